@@ -1,7 +1,7 @@
 import type { Clock } from '../lib/clock.ts'
 import type { Account, Push } from './account.ts'
 import type { Chain } from './chain.ts'
-import { ChainError } from './chain-client.ts'
+import { ChainError } from '../chain/chain-client.ts'
 import type { FeedPusher } from './feed-pusher.ts'
 
 /** How often the chain is read while no feed needs a price, milliseconds. */

@@ -5,7 +5,7 @@ import type { Address } from '../protocol/address.ts'
 import type { Hex } from '../protocol/hex.ts'
 import type { Round } from '../protocol/statement.ts'
 import type { Block, Chain } from './chain.ts'
-import { isQuantity } from './chain-client.ts'
+import { isQuantity } from '../chain/chain-client.ts'
 import type { DueReason } from './due.ts'
 import { SignedPushes } from './signed-pushes.ts'
 

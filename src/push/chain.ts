@@ -1,7 +1,7 @@
 import type { Clock } from '../lib/clock.ts'
 import { utcText } from '../lib/text.ts'
 import type { Hex } from '../protocol/hex.ts'
-import { type ChainClient, ChainError, isQuantity } from './chain-client.ts'
+import { type ChainClient, ChainError, isQuantity } from '../chain/chain-client.ts'
 
 export interface Block {
   /** The number, as servers take it. */

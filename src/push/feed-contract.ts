@@ -5,7 +5,7 @@ import { type Hex, fromHex, toHex } from '../protocol/hex.ts'
 import type { Price } from '../protocol/price.ts'
 import type { Round } from '../protocol/statement.ts'
 import type { Chain } from './chain.ts'
-import { ChainError } from './chain-client.ts'
+import { ChainError } from '../chain/chain-client.ts'
 
 /** What `contracts/GossipPriceFeed.sol` has for everybody. */
 const ABI = parseAbi([

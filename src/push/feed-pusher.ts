@@ -10,7 +10,7 @@ import { type Round, roundAt } from '../protocol/statement.ts'
 import { priceCalldata } from '../protocol/proofs/price-calldata.ts'
 import type { Account, AccountState, Push, Settled } from './account.ts'
 import type { Chain } from './chain.ts'
-import { ChainError } from './chain-client.ts'
+import { ChainError } from '../chain/chain-client.ts'
 import { type DueReason, type PushRules, whyDue } from './due.ts'
 import {
   type FeedConstants,

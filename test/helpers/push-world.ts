@@ -16,7 +16,7 @@ import { type Attestation, listSignatures } from '../../src/protocol/statement.t
 import { Account } from '../../src/push/account.ts'
 import { AccountFeeds } from '../../src/push/account-feeds.ts'
 import { Chain } from '../../src/push/chain.ts'
-import { ChainClient } from '../../src/push/chain-client.ts'
+import { ChainClient } from '../../src/chain/chain-client.ts'
 import { FeedContract, type FeedPrice } from '../../src/push/feed-contract.ts'
 import { type FeedOptions, FeedOptionsError, FeedPusher } from '../../src/push/feed-pusher.ts'
 import { compiledContract } from './compiled-contract.ts'

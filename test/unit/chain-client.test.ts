@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net'
 import { type TestContext, describe, it } from 'node:test'
 import { systemClock } from '../../src/lib/clock.ts'
 import { SecretValue } from '../../src/lib/secret-value.ts'
-import { ChainClient, ChainError } from '../../src/push/chain-client.ts'
+import { ChainClient, ChainError } from '../../src/chain/chain-client.ts'
 import { defer } from '../helpers/defer.ts'
 
 const SECRETS = ['some-user', 'pass/word', 'path-key', 'query-key'] as const
