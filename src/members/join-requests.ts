@@ -1,5 +1,5 @@
 import type { Address } from '../protocol/address.ts'
-import { type DataToSign, dataToSign, structTypes } from '../protocol/eip712.ts'
+import { type DataToSign, Struct } from '../protocol/eip712.ts'
 import type { NetworkVersion } from '../protocol/members/network-version.ts'
 import type { Signature } from '../protocol/statement.ts'
 
@@ -21,12 +21,12 @@ export interface SignedJoinRequest extends JoinRequest {
 
 export type DismissedRequests = readonly (readonly [signer: Address, requestedAt: number])[]
 
-const JOIN_REQUEST_TYPES = /* @__PURE__ */ structTypes({
+const JOIN_REQUEST = /* @__PURE__ */ new Struct('JoinRequest', {
   JoinRequest: 'string name, uint64 requestedAt',
 })
 
 export function joinRequestData(network: string, request: Pick<JoinRequest, 'name' | 'requestedAt'>): DataToSign {
-  return dataToSign(network, JOIN_REQUEST_TYPES, 'JoinRequest', request)
+  return JOIN_REQUEST.toSign(network, request)
 }
 
 /** The requests to join a network, the last one of each signer. */

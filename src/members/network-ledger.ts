@@ -8,9 +8,9 @@ import { PeerExchange } from '../p2p/sync/peer-exchange.ts'
 import type { RequestStreams } from '../p2p/sync/request-streams.ts'
 import type { Address } from '../protocol/address.ts'
 import { approvalData } from '../protocol/members/approval.ts'
-import { type DataToSign, dataToSign } from '../protocol/eip712.ts'
+import type { DataToSign } from '../protocol/eip712.ts'
 import type { Invitation } from '../protocol/members/invitation.ts'
-import { type NetworkChange, VERSION_TYPES, changeId, changeIdOf } from '../protocol/members/network-version.ts'
+import { type NetworkChange, NETWORK_VERSION, changeId, changeIdOf } from '../protocol/members/network-version.ts'
 import { rememberSigners } from '../protocol/remember-signers.ts'
 import type { Secp256k1 } from '../protocol/signature.ts'
 import { type Round, roundAt } from '../protocol/statement.ts'
@@ -371,5 +371,5 @@ function senderOf({ sender, requests }: MembersMessage): Address | null {
 function dataOf(task: SigningTask): DataToSign {
   return task.kind === 'approval'
     ? approvalData(task.approval)
-    : dataToSign(task.version.network, VERSION_TYPES, 'NetworkVersion', task.version)
+    : NETWORK_VERSION.toSign(task.version.network, task.version)
 }

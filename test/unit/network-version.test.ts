@@ -9,7 +9,7 @@ import type { NetworkConstants } from '../../src/protocol/network.ts'
 import {
   type NetworkChange,
   type NetworkVersion,
-  VERSION_TYPES,
+  NETWORK_VERSION,
   applyChange,
   changeOf,
   configuredVersion,
@@ -71,7 +71,7 @@ describe('a version of a network', () => {
     const message = JSON.parse(JSON.stringify(version))
     const typed = {
       domain: domainOf('acme-eth'),
-      types: VERSION_TYPES,
+      types: NETWORK_VERSION.types,
       primaryType: 'NetworkVersion',
       message,
     } as const

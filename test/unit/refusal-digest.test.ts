@@ -7,7 +7,7 @@ import { checksumAddress } from '../../src/protocol/address.ts'
 import { domainOf } from '../../src/protocol/eip712.ts'
 import { toHex } from '../../src/protocol/hex.ts'
 import type { Refusal } from '../../src/protocol/refusal.ts'
-import { REFUSAL_TYPES, refusalData } from '../../src/protocol/typed-data.ts'
+import { REFUSAL, refusalData } from '../../src/protocol/typed-data.ts'
 import * as fc from '../helpers/fast-check.ts'
 import { anyRefusal, refusal } from '../helpers/signed-notices.ts'
 import { carol, testCurve } from '../helpers/statements.ts'
@@ -16,7 +16,7 @@ import { carol, testCurve } from '../helpers/statements.ts'
 function forWallets({ network, statement, reason, ownPrice, signedInstead, refusedAt }: Refusal) {
   return {
     domain: domainOf(network),
-    types: REFUSAL_TYPES,
+    types: REFUSAL.types,
     primaryType: 'Refusal',
     message: {
       statement,
@@ -28,10 +28,10 @@ function forWallets({ network, statement, reason, ownPrice, signedInstead, refus
   } as const
 }
 
-describe('REFUSAL_TYPES', () => {
+describe('the types of REFUSAL', () => {
   it('contains the members defined by the protocol, in order', () => {
     assert.equal(
-      REFUSAL_TYPES.Refusal.map(({ type, name }) => `${type} ${name}`).join(','),
+      REFUSAL.types.Refusal.map(({ type, name }) => `${type} ${name}`).join(','),
       'bytes32 statement,string reason,uint256 ownPrice,bytes32 signedInstead,uint64 refusedAt',
     )
   })

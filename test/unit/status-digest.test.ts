@@ -7,7 +7,7 @@ import { checksumAddress } from '../../src/protocol/address.ts'
 import { domainOf } from '../../src/protocol/eip712.ts'
 import { toHex } from '../../src/protocol/hex.ts'
 import type { AgreedConstants, NodeReport, NodeStatus } from '../../src/protocol/status.ts'
-import { STATUS_TYPES, constantsDigest, statusData } from '../../src/protocol/typed-data.ts'
+import { STATUS, constantsDigest, statusData } from '../../src/protocol/typed-data.ts'
 import * as fc from '../helpers/fast-check.ts'
 import { anyConstants, anyStatus, constants, status } from '../helpers/signed-notices.ts'
 import { bob, testCurve } from '../helpers/statements.ts'
@@ -49,7 +49,7 @@ function reportForWallets(reported: NodeReport) {
 function forWallets(nodeStatus: NodeStatus) {
   return {
     domain: domainOf(nodeStatus.constants.network),
-    types: STATUS_TYPES,
+    types: STATUS.types,
     primaryType: 'Status',
     message: {
       ...nodeStatus,
@@ -61,9 +61,9 @@ function forWallets(nodeStatus: NodeStatus) {
   } as const
 }
 
-describe('STATUS_TYPES', () => {
+describe('the types of STATUS', () => {
   it('contains the members defined by the protocol, in order', () => {
-    const written = Object.entries(STATUS_TYPES).map(
+    const written = Object.entries(STATUS.types).map(
       ([name, members]) => `${name}(${members.map((member) => `${member.type} ${member.name}`).join(',')})`,
     )
     assert.deepEqual(written, [
@@ -100,7 +100,7 @@ describe('constantsDigest', () => {
     fc.assert(
       fc.property(anyConstants, (agreed) => {
         const data = constantsForWallets(agreed)
-        assert.equal(constantsDigest(agreed), hashStruct({ data, types: STATUS_TYPES, primaryType: 'Constants' }))
+        assert.equal(constantsDigest(agreed), hashStruct({ data, types: STATUS.types, primaryType: 'Constants' }))
       }),
     )
   })

@@ -7,7 +7,7 @@ import { domainOf } from '../../src/protocol/eip712.ts'
 import { fromHex, toHex } from '../../src/protocol/hex.ts'
 import { formatPrice, isPriceTextFault, parsePrice } from '../../src/protocol/price.ts'
 import type { PriceStatement, Round } from '../../src/protocol/statement.ts'
-import { PRICE_TYPES, statementId } from '../../src/protocol/typed-data.ts'
+import { PRICE, statementId } from '../../src/protocol/typed-data.ts'
 
 interface Vectors {
   readonly keys: readonly { readonly address: string }[]
@@ -69,7 +69,7 @@ describe('test vectors created by an independent library', () => {
       it('computes the same digest as viem', () => {
         const recomputed = hashTypedData({
           domain: domainOf(statement.network),
-          types: PRICE_TYPES,
+          types: PRICE.types,
           primaryType: 'Price',
           message: { ...statement, round: BigInt(statement.round), observedAt: BigInt(statement.observedAt) },
         })

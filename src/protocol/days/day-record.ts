@@ -2,7 +2,7 @@ import { memoize } from '../../lib/memoize.ts'
 import { DAY_MS } from '../../lib/moment.ts'
 import { utcText } from '../../lib/text.ts'
 import type { Address } from '../address.ts'
-import { type DataToSign, dataToSign, hashText, structTypes, typedDataDigest } from '../eip712.ts'
+import { type DataToSign, Struct, hashText } from '../eip712.ts'
 import { type Hex, ZERO_HASH, fromHex, toHex, writeCount, writeHex } from '../hex.ts'
 import { keccak256 } from '../keccak.ts'
 import { hashLeaf, merklePath, merkleRoot } from './merkle-tree.ts'
@@ -47,30 +47,30 @@ export interface SignedDay extends UnsignedDay {
   readonly signatures: ReadonlyMap<Address, Signature>
 }
 
-const DAY_TYPES = /* @__PURE__ */ structTypes({
+const DAY = /* @__PURE__ */ new Struct('Day', {
   Day: 'uint64 day, bytes32 prices, bytes32[] closes, bytes32 history',
 })
 
 export function dayData(record: DayRecord): DataToSign {
-  return dataToSign(record.network, DAY_TYPES, 'Day', record)
+  return DAY.toSign(record.network, record)
 }
 
 /** The digest of {@link dayData}. */
 export const recordId: (record: DayRecord) => DayRecordId = /* @__PURE__ */ memoize(
-  (record) => typedDataDigest(record.network, DAY_TYPES, 'Day', record) as DayRecordId,
+  (record) => DAY.digest(record.network, record) as DayRecordId,
 )
 
-const ANNOUNCEMENT_TYPES = /* @__PURE__ */ structTypes({ DayAnnouncement: 'uint64 day, bytes32 record' })
-const CONFIRMATION_TYPES = /* @__PURE__ */ structTypes({ DayConfirmation: 'uint64 day, bytes32 record' })
+const ANNOUNCEMENT = /* @__PURE__ */ new Struct('DayAnnouncement', { DayAnnouncement: 'uint64 day, bytes32 record' })
+const CONFIRMATION = /* @__PURE__ */ new Struct('DayConfirmation', { DayConfirmation: 'uint64 day, bytes32 record' })
 
 /** What a signer says that it has computed: it may sign another record of the day. */
 export function announcementData(network: string, day: DayNumber, record: DayRecordId): DataToSign {
-  return dataToSign(network, ANNOUNCEMENT_TYPES, 'DayAnnouncement', { day, record })
+  return ANNOUNCEMENT.toSign(network, { day, record })
 }
 
 /** What a signer of today says of the complete record of a day whose signers have left: it knew the record in time. */
 export function confirmationData(network: string, day: DayNumber, record: DayRecordId): DataToSign {
-  return dataToSign(network, CONFIRMATION_TYPES, 'DayConfirmation', { day, record })
+  return CONFIRMATION.toSign(network, { day, record })
 }
 
 /** In networks of simulated prices, a "day" has so many rounds, so that its end can be seen. */

@@ -1,5 +1,5 @@
 import type { Address } from '../address.ts'
-import { type DataToSign, dataToSign, structTypes } from '../eip712.ts'
+import { type DataToSign, Struct } from '../eip712.ts'
 import type { Hex } from '../hex.ts'
 import type { VersionId } from './network-version.ts'
 import type { Signature } from '../statement.ts'
@@ -30,10 +30,10 @@ export interface SignedApproval {
   readonly signature: Signature
 }
 
-const APPROVAL_TYPES = /* @__PURE__ */ structTypes({
+const APPROVAL = /* @__PURE__ */ new Struct('Approval', {
   Approval: 'bytes32 parent, uint64 number, address leader, bytes32 change, uint64 signedNumber, bytes32 signedChange',
 })
 
 export function approvalData(approval: Approval): DataToSign {
-  return dataToSign(approval.network, APPROVAL_TYPES, 'Approval', approval)
+  return APPROVAL.toSign(approval.network, approval)
 }

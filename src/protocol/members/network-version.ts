@@ -1,6 +1,6 @@
 import { memoize } from '../../lib/memoize.ts'
 import type { Address } from '../address.ts'
-import { hashStruct, structTypes, typedDataDigest } from '../eip712.ts'
+import { Struct } from '../eip712.ts'
 import { type Hex, ZERO_HASH, toHex } from '../hex.ts'
 import type { NetworkConstants } from '../network.ts'
 import { type SignerEntry, createSignerSet } from '../signer-set.ts'
@@ -46,7 +46,7 @@ export interface NetworkVersion {
   readonly members: readonly Member[]
 }
 
-export const VERSION_TYPES = /* @__PURE__ */ structTypes({
+export const NETWORK_VERSION = /* @__PURE__ */ new Struct('NetworkVersion', {
   NetworkVersion:
     'string network, uint64 number, bytes32 parent, uint64 firstRound, string[] pairs, string source, uint64 interval, uint64 quietPeriod, uint16 minimum, uint16 maximum, uint64 deviation, Member[] members',
   Member: 'address signer, string name, uint64 fromRound, uint64 toRound',
@@ -54,7 +54,7 @@ export const VERSION_TYPES = /* @__PURE__ */ structTypes({
 
 /** Hashing a long list of members takes milliseconds. */
 export const versionId: (version: NetworkVersion) => VersionId = memoize(
-  (version) => typedDataDigest(version.network, VERSION_TYPES, 'NetworkVersion', version) as VersionId,
+  (version) => NETWORK_VERSION.digest(version.network, version) as VersionId,
 )
 
 /** What members decide on: all of a version that can change, without its number and first round. */
@@ -79,7 +79,7 @@ export function defaultPairFirst(
   return pairs.toSorted((a, b) => orderOf(a) - orderOf(b))
 }
 
-const CHANGE_TYPES = /* @__PURE__ */ structTypes({
+const CHANGE = /* @__PURE__ */ new Struct('Change', {
   Change: 'string[] pairs, string source, uint64 quietPeriod, uint16 minimum, uint64 deviation, Member[] members',
   Member: 'address signer, string name',
 })
@@ -87,7 +87,7 @@ const CHANGE_TYPES = /* @__PURE__ */ structTypes({
 /** Equal for equal changes. */
 export const changeId: (change: NetworkChange) => Hex = memoize((change) => {
   const members = change.members.toSorted((a, b) => (a.signer < b.signer ? -1 : 1))
-  return toHex(hashStruct(CHANGE_TYPES, 'Change', { ...change, pairs: change.pairs.toSorted(), members }))
+  return toHex(CHANGE.hash({ ...change, pairs: change.pairs.toSorted(), members }))
 })
 
 /** The change that leads to a version, whatever was before. */

@@ -6,8 +6,8 @@ import {
   type Member,
   type NetworkChange,
   type NetworkVersion,
+  NETWORK_VERSION,
   NO_VERSION,
-  VERSION_TYPES,
   changeOf,
   compareMembers,
   isMemberName,
@@ -130,14 +130,14 @@ export function readVersion(json: unknown): NetworkVersion | Fault {
   const fault = versionFault(value)
   if (fault !== undefined) return { fault }
   // Without what else is in the JSON.
-  const names = VERSION_TYPES.NetworkVersion.map(({ name }) => [name, value[name]])
+  const names = NETWORK_VERSION.types.NetworkVersion.map(({ name }) => [name, value[name]])
   const members = value.members.map(({ signer, name, fromRound, toRound }) => ({ signer, name, fromRound, toRound }))
   return { ...Object.fromEntries(names), members } as NetworkVersion
 }
 
 function versionFault(value: NetworkVersion): string | undefined {
   if (typeof value !== 'object' || value === null) return 'a version of a network is an object'
-  for (const { name, type } of VERSION_TYPES.NetworkVersion) {
+  for (const { name, type } of NETWORK_VERSION.types.NetworkVersion) {
     if (type.startsWith('uint') && !isCount(value[name])) return `${name} is not a whole number`
   }
   const { network, pairs, source, interval, minimum, maximum, members, number, parent } = value
