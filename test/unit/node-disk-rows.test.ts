@@ -2,11 +2,11 @@ import assert from 'node:assert/strict'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { DatabaseSync } from 'node:sqlite'
 import { afterEach, beforeEach, describe, it } from 'node:test'
 import type { PendingRowChanges } from '../../src/core/consensus/pending-rows.ts'
 import type { PriceRow } from '../../src/core/consensus/price-rows.ts'
 import { Signer, type SignerAnswer } from '../../src/core/consensus/signer.ts'
+import { Sqlite } from '../../src/db/disk/sqlite.ts'
 import { createLocalSigner } from '../../src/keys/typed-data-signer.ts'
 import { NodeDisk } from '../../src/db/disk/node-disk.ts'
 import { SqlitePendingRows, SqliteSigningHistory } from '../../src/db/disk/sqlite-attestations.ts'
@@ -83,7 +83,7 @@ describe('pending rows on disk', () => {
     assert.deepEqual(disk.pendingRows.waiting(), [second])
     assert.equal(reopen().pendingRows.parked(), 1)
     disk.close()
-    const database = new DatabaseSync(join(directory, 'node.sqlite'))
+    const database = new Sqlite(join(directory, 'node.sqlite'))
     const found = { ...database.prepare('SELECT id, parked FROM outbox WHERE parked IS NOT NULL').get() }
     database.close()
     assert.deepEqual(found, { id: first.attestation.id, parked: 'price_range' })
@@ -98,7 +98,7 @@ describe('pending rows on disk', () => {
     it(`parks a row with an unreadable column and returns the others: ${column}`, () => {
       write({ keep: [first, second] })
       disk.close()
-      const database = new DatabaseSync(join(directory, 'node.sqlite'))
+      const database = new Sqlite(join(directory, 'node.sqlite'))
       database.prepare(`UPDATE outbox SET ${column} = '[["0x1","damage"]]' WHERE id = ?`).run(first.attestation.id)
       database.close()
       assert.deepEqual(reopen().pendingRows.waiting(), [second])
@@ -143,7 +143,7 @@ describe('rows that the database has', () => {
   it('are left out when the disk has damaged them', () => {
     write({ keep: [first, second], release: [first, second] })
     disk.close()
-    const database = new DatabaseSync(join(directory, 'node.sqlite'))
+    const database = new Sqlite(join(directory, 'node.sqlite'))
     database.prepare(`UPDATE written SET signatures = 'damage' WHERE id = ?`).run(first.attestation.id)
     database.close()
     assert.deepEqual(reopen().pendingRows.lost(all, new Set(), 10), [second])
@@ -152,7 +152,7 @@ describe('rows that the database has', () => {
   it('are stored in files of commit 80a74b8d, too, which that version can still open', () => {
     write({ keep: [first, second] })
     disk.close()
-    const database = new DatabaseSync(join(directory, 'node.sqlite'))
+    const database = new Sqlite(join(directory, 'node.sqlite'))
     database.exec('DROP TABLE written')
     assert.deepEqual({ ...database.prepare('PRAGMA user_version').get() }, { user_version: 3 })
     database.close()
@@ -178,7 +178,7 @@ describe('a database file from the version before pending rows', () => {
     disk.close()
     rmSync(directory, { recursive: true })
     directory = mkdtempSync(join(tmpdir(), 'node-disk-rows-'))
-    const old = new DatabaseSync(join(directory, 'node.sqlite'))
+    const old = new Sqlite(join(directory, 'node.sqlite'))
     const { id, statement: signed } = first.attestation
     old.exec(VERSION_1)
     old.exec(`
@@ -205,10 +205,10 @@ describe('a database file from the version before pending rows', () => {
 })
 
 /** Returns the database of the node, limited to three additional pages. */
-function nearlyFull(): DatabaseSync {
+function nearlyFull(): Sqlite {
   disk.signingHistory(bob.address, { isNew: true })
   disk.close()
-  const database = new DatabaseSync(join(directory, 'node.sqlite'))
+  const database = new Sqlite(join(directory, 'node.sqlite'))
   const { page_count: pages } = database.prepare('PRAGMA page_count').get() as { page_count: number }
   database.exec(`PRAGMA max_page_count = ${pages + 3}`)
   return database

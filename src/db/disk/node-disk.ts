@@ -1,25 +1,22 @@
 import { existsSync, mkdirSync, renameSync, statSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { DatabaseSync } from 'node:sqlite'
 import type { PendingRowStore } from '../../core/consensus/pending-rows.ts'
 import type { SigningHistory } from '../../core/consensus/signer.ts'
 import { OTHER_CLOCKS_AHEAD_MS } from '../../core/consensus/timing.ts'
 import type { SignedDaysMemory } from '../../days/day-ledger.ts'
+import type { SavedDays } from '../../days/lasting-days.ts'
 import type { Clock } from '../../lib/clock.ts'
-import type { Logger } from '../../lib/logger.ts'
+import type { Components } from '../../lib/components.ts'
+import type { SavedPeers } from '../../p2p/known-peers.ts'
 import type { Address } from '../../protocol/address.ts'
-import { SqliteSavedPeers } from './saved-peers.ts'
 import { SqlitePendingRows, SqliteSigningHistory } from './sqlite-attestations.ts'
 import { SqliteQuorums } from './sqlite-quorums.ts'
-import { SqliteCompleteDays, SqliteSignedDays } from './sqlite-signed-days.ts'
-import { NodeDiskError, damaged, explain, inTransaction, inUse, lockFile } from './sqlite.ts'
+import { completeDaysIn, signedDaysIn } from './sqlite-signed-days.ts'
+import { NodeDiskError, Sqlite, damaged, explain, inUse, lockFile } from './sqlite.ts'
 
 const FILE = 'node.sqlite'
 
-interface Components {
-  readonly clock: Clock
-  readonly logger: Logger
-}
+type DiskComponents = Pick<Components, 'clock' | 'logger'>
 
 /**
  * A node's own disk: what it has signed, its rows and signed days of two weeks, which peers it knows, and what made a quorum.
@@ -29,14 +26,14 @@ interface Components {
  */
 export class NodeDisk {
   readonly file: string
-  readonly #database: DatabaseSync
+  readonly #database: Sqlite
   readonly #clock: Clock
   readonly pendingRows: PendingRowStore
-  readonly peers: SqliteSavedPeers
+  readonly peers: SavedPeers
   readonly quorums: SqliteQuorums
 
   /** @throws {NodeDiskError} */
-  constructor(components: Components, { directory }: { readonly directory: string }) {
+  constructor(components: DiskComponents, { directory }: { readonly directory: string }) {
     this.#clock = components.clock
     this.file = join(directory, FILE)
     this.#database = openOrReplace(components, this.file)
@@ -46,7 +43,7 @@ export class NodeDisk {
       )
     }
     this.pendingRows = new SqlitePendingRows(this.#database)
-    this.peers = new SqliteSavedPeers(this.#database)
+    this.peers = savedPeersIn(this.#database)
     this.quorums = new SqliteQuorums(this.#database)
   }
 
@@ -56,22 +53,22 @@ export class NodeDisk {
    */
   signingHistory(signer: Address, { isNew }: { readonly isNew: boolean }): SigningHistory {
     const completeFromMs = isNew ? 0 : Math.ceil(this.#clock.now().wallMs) + OTHER_CLOCKS_AHEAD_MS
-    const insert = this.#database.prepare(`
+    const insert = `
       INSERT INTO memory (signer, complete_from_ms) VALUES (?, ?)
       ON CONFLICT (signer) DO UPDATE SET complete_from_ms = excluded.complete_from_ms
       WHERE complete_from_ms > 0
         AND NOT EXISTS (SELECT 1 FROM signed WHERE signed.signer = excluded.signer)
-        AND NOT EXISTS (SELECT 1 FROM low_water WHERE low_water.signer = excluded.signer)`)
-    inTransaction(this.#database, () => void insert.run(signer, completeFromMs))
+        AND NOT EXISTS (SELECT 1 FROM low_water WHERE low_water.signer = excluded.signer)`
+    this.#database.write(insert, signer, completeFromMs)
     return new SqliteSigningHistory(this.#database, signer)
   }
 
-  completeDays(network: string): SqliteCompleteDays {
-    return new SqliteCompleteDays(this.#database, network)
+  completeDays(network: string): SavedDays {
+    return completeDaysIn(this.#database, network)
   }
 
   signedDays(key: { readonly signer: Address; readonly network: string }): SignedDaysMemory {
-    return new SqliteSignedDays(this.#database, key)
+    return signedDaysIn(this.#database, key)
   }
 
   /**
@@ -89,28 +86,38 @@ export class NodeDisk {
   }
 }
 
+function savedPeersIn(database: Sqlite): SavedPeers {
+  return {
+    load: () =>
+      database
+        .all<{ peer_id: string; addresses: string }>('SELECT peer_id, addresses FROM peers')
+        .map((row) => ({ peerId: row.peer_id, addresses: JSON.parse(row.addresses) as string[] })),
+    save: ({ peerId, addresses }) =>
+      database.write('REPLACE INTO peers (peer_id, addresses) VALUES (?, ?)', peerId, JSON.stringify(addresses)),
+    delete: (peerId) => database.write('DELETE FROM peers WHERE peer_id = ?', peerId),
+  }
+}
+
 /**
  * Two nodes with copies of one history would sign the same rounds. A copy has another inode, so its history begins anew.
  *
  * @returns whether it does
  */
-function forgetCopiedHistory(database: DatabaseSync, file: string): boolean {
+function forgetCopiedHistory(database: Sqlite, file: string): boolean {
   const inode = String(statSync(file, { bigint: true }).ino)
   // Beside the versions of the schema, so that earlier programs can open the file.
   database.exec('CREATE TABLE IF NOT EXISTS place (inode TEXT NOT NULL) STRICT')
-  const known = database.prepare('SELECT inode FROM place').get()?.['inode']
+  const known = database.value('SELECT inode FROM place')
   if (known === inode) return false
-  let hasSigned = false
-  inTransaction(database, () => {
+  return database.transaction(() => {
     database.exec('DELETE FROM place')
-    database.prepare('INSERT INTO place VALUES (?)').run(inode)
-    if (known === undefined) return
+    database.run('INSERT INTO place VALUES (?)', inode)
+    if (known === undefined) return false
     // A key that has signed nothing can be made in one place and used in another.
-    const begin = 'UPDATE memory SET complete_from_ms = 1 WHERE signer IN (SELECT signer FROM signed)'
-    hasSigned = Number(database.prepare(begin).run().changes) > 0
+    const signers = database.run('UPDATE memory SET complete_from_ms = 1 WHERE signer IN (SELECT signer FROM signed)')
     database.exec('DELETE FROM signed; DELETE FROM low_water')
+    return signers > 0
   })
-  return hasSigned
 }
 
 /** "GPnd" in SQLite's application_id field: tells our file from anybody else's. */
@@ -178,15 +185,14 @@ const VERSIONS: readonly string[] = [
 ]
 
 /** Brings a database to the newest version, with all that it holds. @throws {NodeDiskError} and changes nothing then */
-function prepareSchema(database: DatabaseSync, file: string): void {
-  const read = (sql: string): unknown => Object.values(database.prepare(sql).get() ?? {})[0]
-  const isEmpty = read('SELECT count(*) FROM sqlite_schema') === 0
-  const version = isEmpty ? 0 : Number(read('PRAGMA user_version'))
+function prepareSchema(database: Sqlite, file: string): void {
+  const isEmpty = database.value('SELECT count(*) FROM sqlite_schema') === 0
+  const version = isEmpty ? 0 : Number(database.value('PRAGMA user_version'))
   if (!isEmpty) {
-    if (read('PRAGMA application_id') !== APPLICATION_ID) {
+    if (database.value('PRAGMA application_id') !== APPLICATION_ID) {
       throw new NodeDiskError('foreign', `${file} is a database of something else`)
     }
-    if (read('PRAGMA quick_check(1)') !== 'ok') throw damaged(file)
+    if (database.value('PRAGMA quick_check(1)') !== 'ok') throw damaged(file)
     if (version > VERSIONS.length) {
       throw new NodeDiskError('newer', `${file} was written by a newer gossip-price: use that version or newer`)
     }
@@ -198,13 +204,13 @@ function prepareSchema(database: DatabaseSync, file: string): void {
 }
 
 /** @throws {NodeDiskError} */
-function open(file: string): DatabaseSync {
-  let database: DatabaseSync | undefined
+function open(file: string): Sqlite {
+  let database: Sqlite | undefined
   try {
     mkdirSync(dirname(file), { recursive: true, mode: 0o700 })
     // SQLite would silently remove such a journal: the database that it belongs to is gone.
     if (sizeOf(file) === 0 && sizeOf(`${file}-wal`) > 0) throw damaged(file)
-    database = new DatabaseSync(file)
+    database = new Sqlite(file)
     database.exec('PRAGMA locking_mode = EXCLUSIVE; PRAGMA synchronous = FULL;')
     // The lock is deferred to the first transaction, so this takes it and tells at once who else holds it.
     database.exec('BEGIN EXCLUSIVE')
@@ -224,7 +230,7 @@ function sizeOf(path: string): number {
 }
 
 /** Opens the file, or a new one in its place when it cannot be used. @throws {NodeDiskError} */
-function openOrReplace({ clock, logger }: Components, file: string): DatabaseSync {
+function openOrReplace({ clock, logger }: DiskComponents, file: string): Sqlite {
   try {
     return open(file)
   } catch (error) {

@@ -1,4 +1,3 @@
-import type { DatabaseSync, StatementSync } from 'node:sqlite'
 import {
   KEPT_MS,
   type ObservedTime,
@@ -11,7 +10,7 @@ import type { Slot, Attestation, Round, StatementId } from '../../protocol/state
 import type { Address } from '../../protocol/address.ts'
 import { type Hex, fromHex, toHex } from '../../protocol/hex.ts'
 import type { Price } from '../../protocol/price.ts'
-import { inTransaction, preparedStatements } from './sqlite.ts'
+import type { Sqlite } from './sqlite.ts'
 
 const COLUMNS = 'network, pair, proposer, round, id, price, observed_at, source, signatures'
 
@@ -70,29 +69,36 @@ CREATE TABLE IF NOT EXISTS written (
   PRIMARY KEY (observed_at, network, id)
 ) STRICT`
 
+const INSERT_WAITING = `
+INSERT INTO outbox (${COLUMNS}, last_signed_at) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)
+ON CONFLICT (id) DO UPDATE SET signatures = excluded.signatures, last_signed_at = excluded.last_signed_at`
+const INSERT_WRITTEN = `
+INSERT INTO written (${COLUMNS}, last_signed_at) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?) ON CONFLICT DO NOTHING`
+const DELETE_WRITTEN = `
+DELETE FROM written WHERE (observed_at, network, id) = (SELECT observed_at, network, id FROM outbox WHERE id = ?)`
+const DELETE_OLDEST = 'DELETE FROM written WHERE observed_at < (SELECT min(observed_at) FROM written) + ?'
+const SIZE = `
+SELECT (page_count - freelist_count) * page_size FROM pragma_page_count, pragma_freelist_count, pragma_page_size`
+
 /** Beyond this size of the file, the oldest rows are deleted earlier, bytes. */
 const SIZE_LIMIT = 1_000_000_000
 const DELETED_AT_ONCE_MS = 3_600_000
 
 /** The rows of a node, in its SQLite file. */
 export class SqlitePendingRows implements PendingRowStore {
-  readonly #database: DatabaseSync
-  readonly #sql: (text: string) => StatementSync
+  readonly #database: Sqlite
 
-  constructor(database: DatabaseSync) {
+  constructor(database: Sqlite) {
     database.exec(CREATE_WRITTEN)
     this.#database = database
-    this.#sql = preparedStatements(database)
   }
 
   /** A row that cannot be read is parked: it must not keep the node from starting. */
   waiting(): PriceRow[] {
     const rows: PriceRow[] = []
     const park = new Map<StatementId, string>()
-    const records = this.#sql(
-      `SELECT ${COLUMNS}, last_signed_at FROM outbox WHERE parked IS NULL ORDER BY observed_at, id`,
-    ).all() as unknown as RowRecord[]
-    for (const record of records) {
+    const select = 'SELECT * FROM outbox WHERE parked IS NULL ORDER BY observed_at, id'
+    for (const record of this.#database.all<RowRecord>(select)) {
       try {
         rows.push(rowOf(record))
       } catch (error) {
@@ -104,16 +110,16 @@ export class SqlitePendingRows implements PendingRowStore {
   }
 
   lost({ network, fromMs, untilMs }: ObservedTime, present: ReadonlySet<StatementId>, limit: number): PriceRow[] {
-    const ids = this.#sql(
-      'SELECT observed_at, id FROM written WHERE observed_at >= ? AND observed_at < ? AND network = ? ORDER BY observed_at, id',
-    ).all(fromMs, untilMs, network) as { observed_at: number; id: StatementId }[]
-    const read = this.#sql('SELECT * FROM written WHERE observed_at = ? AND network = ? AND id = ?')
-    return ids
+    const selectIds = `
+      SELECT observed_at, id FROM written WHERE observed_at >= ? AND observed_at < ? AND network = ? ORDER BY observed_at, id`
+    const select = 'SELECT * FROM written WHERE observed_at = ? AND network = ? AND id = ?'
+    return this.#database
+      .all<{ observed_at: number; id: StatementId }>(selectIds, fromMs, untilMs, network)
       .filter(({ id }) => !present.has(id))
       .slice(0, limit)
       .flatMap((each) => {
         try {
-          return rowOf(read.get(each.observed_at, network, each.id) as unknown as RowRecord)
+          return this.#database.all<RowRecord>(select, each.observed_at, network, each.id).map(rowOf)
         } catch {
           // It is damaged. Other nodes have it, too.
           return []
@@ -122,48 +128,26 @@ export class SqlitePendingRows implements PendingRowStore {
   }
 
   parked(): number {
-    const row = this.#sql('SELECT count(*) AS parked FROM outbox WHERE parked IS NOT NULL').get()
-    return (row as { parked: number }).parked
+    return Number(this.#database.value('SELECT count(*) FROM outbox WHERE parked IS NOT NULL'))
   }
 
   write({ keep, release, park }: PendingRowChanges): void {
-    inTransaction(this.#database, () => {
-      const insert = this.#sql(
-        `INSERT INTO outbox (${COLUMNS}, last_signed_at) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)
-         ON CONFLICT (id) DO UPDATE SET signatures = excluded.signatures, last_signed_at = excluded.last_signed_at`,
-      )
+    const database = this.#database
+    database.transaction(() => {
       for (const { attestation, lastSignedAtMs } of keep) {
-        insert.run(...valuesOf(attestation), Math.floor(lastSignedAtMs))
+        database.run(INSERT_WAITING, ...valuesOf(attestation), Math.floor(lastSignedAtMs))
       }
-      const add = this.#sql(
-        `INSERT INTO written (${COLUMNS}, last_signed_at) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?) ON CONFLICT DO NOTHING`,
-      )
       for (const { attestation, lastSignedAtMs } of release) {
-        add.run(...valuesOf(attestation), Math.floor(lastSignedAtMs))
-        this.#sql('DELETE FROM outbox WHERE id = ?').run(attestation.id)
+        database.run(INSERT_WRITTEN, ...valuesOf(attestation), Math.floor(lastSignedAtMs))
+        database.run('DELETE FROM outbox WHERE id = ?', attestation.id)
       }
-      const forget = this.#sql(
-        `DELETE FROM written
-         WHERE (observed_at, network, id) = (SELECT observed_at, network, id FROM outbox WHERE id = ?)`,
-      )
       for (const [id, reason] of park) {
-        this.#sql('UPDATE outbox SET parked = ? WHERE id = ?').run(reason, id)
-        forget.run(id)
+        database.run('UPDATE outbox SET parked = ? WHERE id = ?', reason, id)
+        database.run(DELETE_WRITTEN, id)
       }
-      this.#deleteOld()
+      database.run('DELETE FROM written WHERE observed_at < (SELECT max(observed_at) FROM written) - ?', KEPT_MS)
+      if (Number(database.value(SIZE)) >= SIZE_LIMIT) database.run(DELETE_OLDEST, DELETED_AT_ONCE_MS)
     })
-  }
-
-  #deleteOld(): void {
-    this.#sql('DELETE FROM written WHERE observed_at < (SELECT max(observed_at) FROM written) - ?').run(KEPT_MS)
-    const size = this.#sql(
-      `SELECT (page_count - freelist_count) * page_size AS bytes
-       FROM pragma_page_count, pragma_freelist_count, pragma_page_size`,
-    ).get() as { bytes: number }
-    if (size.bytes < SIZE_LIMIT) return
-    this.#sql('DELETE FROM written WHERE observed_at < (SELECT min(observed_at) FROM written) + ?').run(
-      DELETED_AT_ONCE_MS,
-    )
   }
 }
 
@@ -178,60 +162,53 @@ function rowOf(record: RowRecord): PriceRow {
 /** What one signer has signed, in the SQLite file of its node. */
 export class SqliteSigningHistory implements SigningHistory {
   readonly completeFromMs: number
-  readonly #database: DatabaseSync
+  readonly #database: Sqlite
   readonly #signer: Address
-  readonly #sql: (text: string) => StatementSync
 
   /** @param signer - one that the table `memory` has */
-  constructor(database: DatabaseSync, signer: Address) {
+  constructor(database: Sqlite, signer: Address) {
     this.#database = database
     this.#signer = signer
-    this.#sql = preparedStatements(database)
-    const row = this.#sql('SELECT complete_from_ms FROM memory WHERE signer = ?').get(signer)
-    this.completeFromMs = (row as { complete_from_ms: number }).complete_from_ms
+    this.completeFromMs = database.value('SELECT complete_from_ms FROM memory WHERE signer = ?', signer) as number
   }
 
   signedIn({ network, pair, proposer, round }: Slot): StatementId | undefined {
-    const row = this.#sql(
-      'SELECT id FROM signed WHERE signer = ? AND network = ? AND pair = ? AND proposer = ? AND round = ?',
-    ).get(this.#signer, network, pair, proposer, round)
-    return (row as { id: StatementId } | undefined)?.id
+    const select = 'SELECT id FROM signed WHERE signer = ? AND network = ? AND pair = ? AND proposer = ? AND round = ?'
+    return this.#database.value(select, this.#signer, network, pair, proposer, round) as StatementId | undefined
   }
 
   lowWaterMark({ network, pair, proposer }: Omit<Slot, 'round'>): Round {
-    const row = this.#sql(
-      'SELECT round FROM low_water WHERE signer = ? AND network = ? AND pair = ? AND proposer = ?',
-    ).get(this.#signer, network, pair, proposer)
-    return (row as { round: Round } | undefined)?.round ?? (-1 as Round)
+    const select = 'SELECT round FROM low_water WHERE signer = ? AND network = ? AND pair = ? AND proposer = ?'
+    return (this.#database.value(select, this.#signer, network, pair, proposer) ?? -1) as Round
   }
 
   record(attestations: readonly Attestation[]): void {
-    inTransaction(this.#database, () => {
-      const insert = this.#sql(
-        `INSERT INTO signed (signer, ${COLUMNS}) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)
-         ON CONFLICT DO UPDATE SET signatures = excluded.signatures WHERE signed.id = excluded.id`,
-      )
+    const insert = `
+      INSERT INTO signed (signer, ${COLUMNS}) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)
+      ON CONFLICT DO UPDATE SET signatures = excluded.signatures WHERE signed.id = excluded.id`
+    this.#database.transaction(() => {
       for (const attestation of attestations) {
-        const { changes } = insert.run(this.#signer, ...valuesOf(attestation))
+        const changes = this.#database.run(insert, this.#signer, ...valuesOf(attestation))
         if (changes === 0) throw new Error(`another statement of the slot of ${attestation.id} is signed already`)
       }
     })
   }
 
   since(network: string, round: Round): Attestation[] {
-    const records = this.#sql('SELECT * FROM signed WHERE signer = ? AND network = ? AND round >= ?')
-    return (records.all(this.#signer, network, round) as unknown as AttestationRecord[]).map(attestationOf)
+    const select = 'SELECT * FROM signed WHERE signer = ? AND network = ? AND round >= ?'
+    return this.#database.all<AttestationRecord>(select, this.#signer, network, round).map(attestationOf)
   }
 
   forgetBefore(network: string, round: Round): void {
-    inTransaction(this.#database, () => {
-      this.#sql(
-        `INSERT INTO low_water (signer, network, pair, proposer, round)
-         SELECT signer, network, pair, proposer, max(round) FROM signed WHERE signer = ? AND network = ? AND round < ?
-         GROUP BY signer, network, pair, proposer
-         ON CONFLICT DO UPDATE SET round = max(low_water.round, excluded.round)`,
-      ).run(this.#signer, network, round)
-      this.#sql('DELETE FROM signed WHERE signer = ? AND network = ? AND round < ?').run(this.#signer, network, round)
+    const raiseMarks = `
+      INSERT INTO low_water (signer, network, pair, proposer, round)
+      SELECT signer, network, pair, proposer, max(round) FROM signed WHERE signer = ? AND network = ? AND round < ?
+      GROUP BY signer, network, pair, proposer
+      ON CONFLICT DO UPDATE SET round = max(low_water.round, excluded.round)`
+    const database = this.#database
+    database.transaction(() => {
+      database.run(raiseMarks, this.#signer, network, round)
+      database.run('DELETE FROM signed WHERE signer = ? AND network = ? AND round < ?', this.#signer, network, round)
     })
   }
 }

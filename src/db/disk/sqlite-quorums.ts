@@ -1,5 +1,4 @@
-import type { DatabaseSync } from 'node:sqlite'
-import { inTransaction } from './sqlite.ts'
+import type { Sqlite } from './sqlite.ts'
 
 /** The minimum of signers for a quorum, as configured from a moment on. */
 export interface QuorumFrom {
@@ -37,26 +36,27 @@ export function quorumAt(history: readonly QuorumFrom[], ms: number): number {
 
 /** The minimum of signers of each network over time, as this node was configured at its starts. */
 export class SqliteQuorums {
-  readonly #database: DatabaseSync
+  readonly #database: Sqlite
 
-  constructor(database: DatabaseSync) {
+  constructor(database: Sqlite) {
     this.#database = database
   }
 
   /** In ascending order of time. */
   load(network: string): readonly QuorumFrom[] {
-    const rows = this.#database
-      .prepare('SELECT from_ms, minimum FROM quorums WHERE network = ? ORDER BY from_ms')
-      .all(network) as { from_ms: number; minimum: number }[]
+    const select = 'SELECT from_ms, minimum FROM quorums WHERE network = ? ORDER BY from_ms'
+    const rows = this.#database.all<{ from_ms: number; minimum: number }>(select, network)
     return rows.map(({ from_ms, minimum }) => ({ fromMs: from_ms, minimumSigners: minimum }))
   }
 
   /** Replaces the history of the network. */
   replace(network: string, history: readonly QuorumFrom[]): void {
-    const insert = this.#database.prepare('INSERT INTO quorums (network, from_ms, minimum) VALUES (?, ?, ?)')
-    inTransaction(this.#database, () => {
-      this.#database.prepare('DELETE FROM quorums WHERE network = ?').run(network)
-      for (const { fromMs, minimumSigners } of history) insert.run(network, Math.round(fromMs), minimumSigners)
+    const insert = 'INSERT INTO quorums (network, from_ms, minimum) VALUES (?, ?, ?)'
+    const database = this.#database
+    database.transaction(() => {
+      database.run('DELETE FROM quorums WHERE network = ?', network)
+      for (const { fromMs, minimumSigners } of history)
+        database.run(insert, network, Math.round(fromMs), minimumSigners)
     })
   }
 }

@@ -1,6 +1,6 @@
 import { accessSync, constants, existsSync, statSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
-import { DatabaseSync, type StatementSync } from 'node:sqlite'
+import { DatabaseSync, type SQLInputValue, type StatementSync } from 'node:sqlite'
 import { CodedError } from '../../lib/error-code.ts'
 
 export type NodeDiskErrorCode = 'in-use' | 'foreign' | 'newer' | 'corrupt' | 'full' | 'read-only' | 'unusable'
@@ -77,30 +77,51 @@ function mountPointOf(file: string): string {
   return directory
 }
 
-/**
- * All that `write` does or nothing of it; on the disk when this returns.
- *
- * @throws {NodeDiskError} when the disk does not take it; and what `write` throws
- */
-export function inTransaction(database: DatabaseSync, write: () => void): void {
-  database.exec('BEGIN IMMEDIATE')
-  try {
-    write()
-    database.exec('COMMIT')
-  } catch (error) {
-    // SQLite has rolled some failures back by itself, a full disk among them.
-    if (database.isTransaction) database.exec('ROLLBACK')
-    const code = resultCodeOf(error)
-    throw code === undefined || code === CONSTRAINT ? error : explain(error, database.location() ?? '')
-  }
-}
+/** An SQLite database that prepares each statement once. */
+export class Sqlite extends DatabaseSync {
+  readonly #statements = new Map<string, StatementSync>()
 
-/** Prepares each statement once. */
-export function preparedStatements(database: DatabaseSync): (sql: string) => StatementSync {
-  const statements = new Map<string, StatementSync>()
-  return (sql) => {
-    const statement = statements.get(sql) ?? database.prepare(sql)
-    statements.set(sql, statement)
+  all<Row>(sql: string, ...values: readonly SQLInputValue[]): Row[] {
+    return this.#prepared(sql).all(...values) as Row[]
+  }
+
+  /** The first column of the first row; undefined when there is no row. */
+  value(sql: string, ...values: readonly SQLInputValue[]): unknown {
+    return Object.values(this.#prepared(sql).get(...values) ?? {})[0]
+  }
+
+  /** Call it in {@link transaction}. @returns how many rows were changed */
+  run(sql: string, ...values: readonly SQLInputValue[]): number {
+    return Number(this.#prepared(sql).run(...values).changes)
+  }
+
+  /** Runs one statement as a {@link transaction}. */
+  write(sql: string, ...values: readonly SQLInputValue[]): void {
+    this.transaction(() => this.run(sql, ...values))
+  }
+
+  /**
+   * All that `write` does or nothing of it; on the disk when this returns.
+   *
+   * @throws {NodeDiskError} when the disk does not take it; and what `write` throws
+   */
+  transaction<T>(write: () => T): T {
+    this.exec('BEGIN IMMEDIATE')
+    try {
+      const result = write()
+      this.exec('COMMIT')
+      return result
+    } catch (error) {
+      // SQLite has rolled some failures back by itself, a full disk among them.
+      if (this.isTransaction) this.exec('ROLLBACK')
+      const code = resultCodeOf(error)
+      throw code === undefined || code === CONSTRAINT ? error : explain(error, this.location() ?? '')
+    }
+  }
+
+  #prepared(sql: string): StatementSync {
+    const statement = this.#statements.get(sql) ?? this.prepare(sql)
+    this.#statements.set(sql, statement)
     return statement
   }
 }
