@@ -16,6 +16,8 @@ contract GossipPriceFeed is AggregatorV3Interface {
     error NoData();
     error NotOwner();
 
+    /// As in Chainlink's feeds. `updatedAt` is when the price was observed, in seconds.
+    event AnswerUpdated(int256 indexed current, uint256 indexed roundId, uint256 updatedAt);
     event SignersChanged(address[] signers, uint256 minimum);
     event OwnershipOffered(address indexed owner, address indexed newOwner);
     event OwnerChanged(address indexed previousOwner, address indexed owner);
@@ -100,6 +102,7 @@ contract GossipPriceFeed is AggregatorV3Interface {
         if (round <= latestRound) revert NotNewer(round, latestRound);
         _verify(current, price, round, observedAt, proposer, signatures);
         state = (current >> 168 << 168) | (observedAt << 120) | price;
+        emit AnswerUpdated(int256(price), round, observedAt / 1000);
     }
 
     /// @notice Reverts unless the current signers signed this price. It can be of any time.
@@ -132,7 +135,10 @@ contract GossipPriceFeed is AggregatorV3Interface {
     function latestPrice(uint256 maxAgeSeconds) external view returns (uint256 price) {
         uint256 updatedAt;
         (, price, updatedAt) = _latest();
-        if (block.timestamp - updatedAt > maxAgeSeconds) revert TooOld(_observedAt(state));
+        // It is never after the block.
+        unchecked {
+            if (block.timestamp - updatedAt > maxAgeSeconds) revert TooOld(_observedAt(state));
+        }
     }
 
     function latestRoundData() external view returns (uint80, int256, uint256, uint256, uint80) {
@@ -177,10 +183,16 @@ contract GossipPriceFeed is AggregatorV3Interface {
 
     function _setSigners(address[] memory newSigners, uint8 newMinimum) private {
         GossipPrice.checkSigners(newSigners, newMinimum);
-        uint256 number = (state >> 176) + 1;
+        // With half or less, two groups of signers could each sign a price without the other.
+        if (newMinimum <= newSigners.length / 2) revert GossipPrice.InvalidSigners();
+        uint256 current = state;
+        uint256 number;
+        unchecked {
+            number = (current >> 176) + 1;
+        }
         // Fails after 127 lists, and on a chain that computes addresses in another way.
         if (address(new SignerList(newSigners)) != _listAddress(number)) revert GossipPrice.InvalidSigners();
-        state = (number << 176) | (uint256(newMinimum) << 168) | uint168(state);
+        state = (number << 176) | (uint256(newMinimum) << 168) | uint168(current);
         emit SignersChanged(newSigners, newMinimum);
     }
 

@@ -13,6 +13,7 @@ import {
 import { dirname, join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import type { BuildOptions, Metafile, Plugin } from 'esbuild'
+import { compilerInput } from './compile-contracts.ts'
 
 /**
  * Makes `dist/`: the program in one file, since its 1,400 modules take several times as long to load by themselves, the
@@ -207,7 +208,8 @@ function packageArchive(): Buffer {
   const programs = filesIn('dist').filter((file) => file.endsWith('.js'))
   // Files with prices have them, and those that others have written are compared with them.
   const page = ['dist/dashboard/receipt.js', 'dist/dashboard/receipt-style.css']
-  const files = [...programs, ...page, 'dist/licenses.txt', 'LICENSE', ...filesIn('dist/client'), ...packagedSources()]
+  const others = ['dist/solc-input.json', 'dist/licenses.txt', 'LICENSE']
+  const files = [...programs, ...page, ...others, ...filesIn('dist/client'), ...packagedSources()]
   return archive([['package.json', manifest], ...files.map((file) => [file, readFileSync(join(ROOT, file))] as const)])
 }
 
@@ -333,6 +335,7 @@ if (!existsSync(SOURCES_FILE) || readFileSync(SOURCES_FILE, 'utf8') !== sources)
   replaceFile(join(DIST, 'peer/peer.html'), readFileSync(join(PEER_SOURCE, 'peer.html')))
   const examples = Object.fromEntries(readdirSync(EXAMPLES).map((name) => [name, readExample(name)]))
   replaceFile(join(DIST, 'dashboard/examples.json'), JSON.stringify(examples))
+  replaceFile(join(DIST, 'solc-input.json'), JSON.stringify(await compilerInput()))
   // npm links to it as a program.
   chmodSync(join(DIST, 'main.js'), 0o755)
   replaceFile(join(DIST, 'gossip-price.tgz'), packageArchive())

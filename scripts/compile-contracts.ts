@@ -4,16 +4,10 @@ import { join } from 'node:path'
 import process from 'node:process'
 import { parseArgs } from 'node:util'
 import type { Abi } from 'viem'
+import compiler from '../contracts/compiler.json' with { type: 'json' }
 
 const CONTRACTS = join(import.meta.dirname, '../contracts')
 const CACHE = join(import.meta.dirname, '../node_modules/.cache/gossip-price-contracts')
-
-/** The settings for the gas figures in docs/contracts.md. */
-const SETTINGS = {
-  viaIR: true,
-  optimizer: { enabled: true, runs: 1_000_000 },
-  outputSelection: { '*': { '*': ['abi', 'evm.bytecode.object'] } },
-}
 
 /** What is needed to deploy and call a contract. */
 export interface CompiledContract {
@@ -34,16 +28,22 @@ export async function compileContracts(evmVersion?: string): Promise<CompiledCon
   return compileSources(await readContracts(), evmVersion)
 }
 
+/** The "standard JSON input" from which the compiled contracts are made, as explorers take it. */
+export async function compilerInput(): Promise<object> {
+  return inputOf(await readContracts())
+}
+
+/** Those that are deployed. */
 async function readContracts(): Promise<Readonly<Record<string, string>>> {
-  const files = (await readdir(CONTRACTS)).filter((name) => name.endsWith('.sol')).toSorted()
+  const names = await readdir(CONTRACTS)
+  const files = names.filter((name) => name.endsWith('.sol') && name !== 'TestPrices.sol').toSorted()
   const entries = files.map(async (file) => [file, await readFile(join(CONTRACTS, file), 'utf8')] as const)
   return Object.fromEntries(await Promise.all(entries))
 }
 
 /** What bytecode of the contracts in `contracts/` is made from, by name: a hash of the metadata is in it. Takes no second. */
 export async function describeContracts(): Promise<Readonly<Record<string, ContractDescription>>> {
-  const settings = { ...SETTINGS, outputSelection: { '*': { '*': ['abi', 'metadata'] } } }
-  return runCompiler<ContractDescription>(inputOf(await readContracts(), { settings }))
+  return runCompiler<ContractDescription>(inputOf(await readContracts(), { outputs: ['abi', 'metadata'] }))
 }
 
 export interface ContractDescription {
@@ -60,8 +60,8 @@ export async function compileSources(
   evmVersion?: string,
 ): Promise<CompiledContracts> {
   const input = inputOf(texts, { evmVersion })
-  const compiler = await readFile(join(import.meta.dirname, '../node_modules/solc/package.json'), 'utf8')
-  const key = createHash('sha256').update(compiler).update(JSON.stringify(input)).digest('hex')
+  const solc = await readFile(join(import.meta.dirname, '../node_modules/solc/package.json'), 'utf8')
+  const key = createHash('sha256').update(solc).update(JSON.stringify(input)).digest('hex')
   const cached = join(CACHE, `${key}.json`)
   try {
     return JSON.parse(await readFile(cached, 'utf8')) as CompiledContracts
@@ -77,12 +77,13 @@ export async function compileSources(
 function inputOf(
   texts: Readonly<Record<string, string>>,
   {
-    evmVersion = 'cancun',
-    settings = SETTINGS,
-  }: { readonly evmVersion?: string | undefined; readonly settings?: object },
+    evmVersion = compiler.settings.evmVersion,
+    outputs = ['abi', 'evm.bytecode.object'],
+  }: { readonly evmVersion?: string | undefined; readonly outputs?: readonly string[] } = {},
 ): object {
   const sources = Object.fromEntries(Object.entries(texts).map(([file, content]) => [file, { content }]))
-  return { language: 'Solidity', sources, settings: { evmVersion, ...settings } }
+  const settings = { ...compiler.settings, evmVersion, outputSelection: { '*': { '*': outputs } } }
+  return { language: 'Solidity', sources, settings }
 }
 
 interface CompilerOutput<Contract> {

@@ -13,6 +13,8 @@ const common = new Common({ chain: Mainnet, hardfork: Hardfork.Osaka })
 export class TestChain {
   /** Seconds since the Unix epoch. */
   time: number
+  /** The events of the last transaction. */
+  logs: readonly { readonly topics: [Hex, ...Hex[]]; readonly data: Hex }[] = []
   readonly #vm: VM
 
   private constructor(vm: VM, time: number) {
@@ -60,6 +62,10 @@ export class TestChain {
     const result = await runTx(this.#vm, { tx: signed, block: this.#block(), skipNonce: true, skipBalance: true })
     const { exceptionError, returnValue } = result.execResult
     if (exceptionError !== undefined) throw revertError(contract, bytesToHex(returnValue), exceptionError.error)
+    this.logs = result.receipt.logs.map(([, topics, content]) => ({
+      topics: topics.map(bytesToHex) as [Hex, ...Hex[]],
+      data: bytesToHex(content),
+    }))
     return result
   }
 

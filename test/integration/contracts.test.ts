@@ -1,6 +1,16 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { type Hex, hexToBigInt, numberToHex, parseSignature, recoverAddress, signatureToCompactSignature } from 'viem'
+import {
+  type Hex,
+  decodeEventLog,
+  hexToBigInt,
+  numberToHex,
+  parseAbi,
+  parseSignature,
+  recoverAddress,
+  signatureToCompactSignature,
+} from 'viem'
+import compiler from '../../contracts/compiler.json' with { type: 'json' }
 import { describeContracts } from '../../scripts/compile-contracts.ts'
 import type { Address } from '../../src/protocol/address.ts'
 import { nobleSecp256k1 } from '../../src/protocol/noble-secp256k1.ts'
@@ -77,6 +87,7 @@ describe('GossipPriceFeed', () => {
       const { abi, bytecode } = compiledContract(name)
       const { metadata, abi: expected } = contracts[name] ?? assert.fail(name)
       assert.deepEqual(abi, expected)
+      assert.ok(metadata.includes(`"version":"${compiler.version.slice(1)}"`), 'correct contracts/compiler.json')
       assert.ok(
         bytecode.includes(metadataHash(metadata)),
         `run npm run -s contracts -- ${name} > contracts/${name}.json`,
@@ -106,6 +117,24 @@ describe('GossipPriceFeed', () => {
     assert.equal(await feed.read('latestPrice', 60n), value)
     chain.time = Number(time) + 61
     await assert.rejects(feed.read('latestPrice', 60n), /^Error: TooOld/)
+  })
+
+  it('emits the event of Chainlink feeds for each price', async () => {
+    const { chain, submit } = await deploy()
+    const { price: current, round, observedAt } = statement()
+    await submit(statement(), alice, bob, carol)
+    const abi = parseAbi(['event AnswerUpdated(int256 indexed current, uint256 indexed roundId, uint256 updatedAt)'])
+    assert.deepEqual(
+      chain.logs.map((log) => decodeEventLog({ abi, ...log }).args),
+      [{ current, roundId: BigInt(round), updatedAt: BigInt(observedAt / 1000) }],
+    )
+  })
+
+  it('refuses a minimum that is not more than half of the signers', async () => {
+    for (const minimum of [1, 2]) await assert.rejects(deploy({ minimum }), /InvalidSigners/)
+    const { feed } = await deploy()
+    await assert.rejects(feed.send(alice, 'setSigners', sorted(testSigners(6)), 3), /InvalidSigners/)
+    await feed.send(alice, 'setSigners', sorted(testSigners(5)), 3)
   })
 
   it('accepts the signatures of a minimum of signers, whoever else signed', async () => {
