@@ -46,7 +46,7 @@ async function verifyAt(
   const width = widthOf(process.stdout)
   let pool: ValidationPool | undefined
   try {
-    const threads = threadsFor((await source.blocks('prices')) + (await source.blocks('equivocations')))
+    const threads = threadsFor(await source.blocks())
     const { curve, fault } = loadSecp256k1()
     if (fault !== undefined) {
       process.stderr.write(`signatures are verified without libsecp256k1, about 30 times slower: ${fault.reason}\n`)

@@ -40,41 +40,31 @@ const IN_RANGE = `
   AND ($2::bigint IS NULL OR observed_time IS NULL OR NOT isfinite(observed_time) OR observed_time < ${time('$2')})
   AND ($3::text IS NULL OR rows.network IS NULL OR rows.network = $3)`
 
-/** The rows that lie from $4 up to $5, both `(block,item)`. */
+/**
+ * The rows that lie from $4 up to $5, both `(block,item)`. Unless they are null: up to $7 of those that were written or changed
+ * since the look $6; see {@link FIND_CHANGES}.
+ */
 export function readRows(table: RowTable): string {
   return `
 SELECT ${rowColumns(table)}
 FROM public.${table} AS rows
 WHERE ctid >= $4::tid AND ctid < $5::tid
-  AND ${IN_RANGE}`
-}
-
-/** Up to $4 rows from $1 to $2 that were written or changed since the look $3; see {@link FIND_CHANGES}. */
-export function readChangedRows(table: RowTable): string {
-  return `
-SELECT ${rowColumns(table)}
-FROM public.${table} AS rows
-WHERE ctid >= $1::tid AND ctid < $2::tid AND age(xmin) BETWEEN 0 AND age($3::xid8::xid)
-LIMIT $4::integer`
+  AND ($6::xid8 IS NULL OR age(xmin) BETWEEN 0 AND age($6::xid8::xid))
+  AND ${IN_RANGE}
+LIMIT $7::integer`
 }
 
 /**
- * How many blocks the table named $1 has, and whether all its rows lie in them: those of a view, a partitioned table or
- * one with descendants lie elsewhere.
+ * How many blocks each table has, and whether all its rows lie in them: those of a view, a partitioned table or one with
+ * descendants lie elsewhere.
  */
-export const SIZE_OF = `
-SELECT ${sizeOf(`('public.' || $1)::regclass`)} AS size`
-
-function sizeOf(relation: string): string {
-  return `(
-    SELECT json_build_object(
-      'blocks', pg_relation_size(oid) / current_setting('block_size')::integer,
-      'plain', relkind = 'r' AND NOT EXISTS (SELECT FROM pg_inherits WHERE inhparent = pg_class.oid)
-    )
-    FROM pg_class
-    WHERE oid = ${relation}
-  )`
-}
+export const READ_SIZES = `
+SELECT json_object_agg(relname, json_build_object(
+  'blocks', pg_relation_size(oid) / current_setting('block_size')::integer,
+  'plain', relkind = 'r' AND NOT EXISTS (SELECT FROM pg_inherits WHERE inhparent = pg_class.oid)
+)) AS sizes
+FROM pg_class
+WHERE oid IN ('public.prices'::regclass, 'public.equivocations'::regclass)`
 
 /**
  * The rows of both tables that were written or changed since the look $1, from the places $2 and $3 on, the first $4 of
@@ -89,10 +79,7 @@ WITH look AS MATERIALIZED (
       AS origin,
     age($1::xid8::xid) AS since
 ),
-sizes AS MATERIALIZED (
-  SELECT json_object_agg(relation.name, ${sizeOf(`('public.' || relation.name)::regclass`)}) AS sizes
-  FROM (VALUES ('prices'), ('equivocations')) AS relation (name)
-)
+sizes AS MATERIALIZED (${READ_SIZES})
 SELECT look.mark, look.origin, sizes.sizes, rows.*
 FROM look CROSS JOIN sizes LEFT JOIN (
   (${changesOf('prices', '$2')})

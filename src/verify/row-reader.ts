@@ -24,10 +24,9 @@ import {
   FIND_CHANGES,
   FIND_CLASHES,
   FIND_HIDDEN,
+  READ_SIZES,
   SEE_ALL_ROWS,
-  SIZE_OF,
   findRowsById,
-  readChangedRows,
   readRows,
 } from './row-reader-sql.ts'
 import { READ_VERSIONS } from '../db/write/version-sql.ts'
@@ -57,8 +56,9 @@ export function createRowReader(
 
   const count = (statement: string): void => counters?.add('gp_sql_statements_total', { statement })
 
-  function blocksOf(table: RowTable, size: Size | undefined): number {
-    if (size?.plain === true) return size.blocks
+  function blocksOf({ sizes }: Sizes): Record<RowTable, number> {
+    const table = ROW_TABLES.find((each) => !sizes[each].plain)
+    if (table === undefined) return { prices: sizes.prices.blocks, equivocations: sizes.equivocations.blocks }
     throw new TableUnavailableError(
       'other',
       `${table} in ${database} is not a table with all its rows in itself (a view, or one that has partitions or ` +
@@ -72,27 +72,22 @@ export function createRowReader(
   }
 
   return {
-    /** How many blocks a table has now. Rows that are added lie in blocks that are added, or in the last ones. */
-    async blocks(table: RowTable): Promise<number> {
-      const [found] = await pool.query<{ size: Size }>(SIZE_OF, [table])
-      return blocksOf(table, found?.size)
-    },
+    /** How many blocks each table has now. Rows that are added lie in blocks that are added, or in the last ones. */
+    blocks: async (): Promise<Record<RowTable, number>> =>
+      blocksOf((await pool.query<Sizes>(READ_SIZES, []))[0] as Sizes),
 
-    /** The rows of some blocks, in the order in which they lie there. */
-    async read(table: RowTable, { from, to }: Blocks, range: RowRange): Promise<readonly RawRow[]> {
-      count('audit_read')
-      const values = [...rangeValues(range), `(${from},0)`, `(${to},0)`]
-      return pool.query<RawRow & QueryResultRow>(readRows(table), values)
-    },
-
-    /** Up to `limit` rows of some blocks that were written or changed since a check of the same origin, which `since` marks. */
-    async readChanged(
+    /**
+     * The rows of some blocks, in the order in which they lie there.
+     *
+     * @param filter - `since`: only those that were written or changed since the check of the same origin with this mark
+     */
+    async read(
       table: RowTable,
       { from, to }: Blocks,
-      { since, limit }: { readonly since: string; readonly limit: number },
+      { since, limit, ...range }: RowRange & Partial<Pick<ChangesQuery, 'since' | 'limit'>>,
     ): Promise<readonly RawRow[]> {
       count('audit_read')
-      return pool.query<RawRow & QueryResultRow>(readChangedRows(table), [`(${from},0)`, `(${to},0)`, since, limit])
+      return pool.query(readRows(table), [...rangeValues(range), `(${from},0)`, `(${to},0)`, since, limit])
     },
 
     /** What no row shows by itself, up to `limit` rows of each kind. */
@@ -110,24 +105,15 @@ export function createRowReader(
       count('audit_look')
       const places = ROW_TABLES.map((table) => `(${from[table]},0)`)
       const found = await pool.query<Look>(FIND_CHANGES, [since ?? null, ...places, limit])
-      const [first] = found
-      return {
-        mark: first?.mark ?? '',
-        origin: first?.origin ?? '',
-        blocks: {
-          prices: blocksOf('prices', first?.sizes.prices),
-          equivocations: blocksOf('equivocations', first?.sizes.equivocations),
-        },
-        rows: found.flatMap(({ mark: _mark, origin: _origin, sizes: _sizes, ...row }) => (isRow(row) ? [row] : [])),
-      }
+      const [look] = found as [Look]
+      const rows = found.flatMap(({ mark: _mark, origin: _origin, sizes: _sizes, ...row }) => (isRow(row) ? [row] : []))
+      return { mark: look.mark, origin: look.origin, blocks: blocksOf(look), rows }
     },
 
     /** The rows with this id, of `prices` first. One at most where the tables have their constraints. */
     async byId(id: StatementId): Promise<readonly RawRow[]> {
       const found: RawRow[] = []
-      for (const table of ROW_TABLES) {
-        found.push(...(await pool.query<RawRow & QueryResultRow>(findRowsById(table), [id])))
-      }
+      for (const table of ROW_TABLES) found.push(...(await pool.query<RawRow>(findRowsById(table), [id])))
       return found
     },
 
@@ -138,15 +124,13 @@ export function createRowReader(
     days: {
       /** By network and in order of day; undefined if the role may not read them, or the tables are of an earlier version. */
       async list(network: string | undefined): Promise<readonly ListedRecord[] | undefined> {
-        return (await mayReadDays())
-          ? pool.query<ListedRecord & QueryResultRow>(LIST_DAYS, [network ?? null])
-          : undefined
+        return (await mayReadDays()) ? pool.query<ListedRecord>(LIST_DAYS, [network ?? null]) : undefined
       },
       /** A record, with its signatures and rounds. */
       record: async (place: string): Promise<QueryResultRow> => (await pool.query(READ_DAY, [place]))[0] ?? {},
       /** The rows of the rounds from `from` to before `before`. */
       rows: (network: string, { from, before }: { from: Round; before: Round }): Promise<readonly RowOfDay[]> =>
-        pool.query<RowOfDay & QueryResultRow>(READ_ROWS_OF_DAY, [network, from, before]),
+        pool.query<RowOfDay>(READ_ROWS_OF_DAY, [network, from, before]),
     },
 
     /** Ends the connection; idempotent. */
@@ -154,17 +138,12 @@ export function createRowReader(
   }
 }
 
-interface Size {
-  readonly blocks: number
-  readonly plain: boolean
+interface Sizes {
+  readonly sizes: Readonly<Record<RowTable, { readonly blocks: number; readonly plain: boolean }>>
 }
 
 /** A row that was found, or only the look itself. */
-type Look = Partial<RawRow> & {
-  readonly mark: string
-  readonly origin: string
-  readonly sizes: Readonly<Record<RowTable, Size>>
-}
+type Look = Partial<RawRow> & Sizes & Pick<RowChanges, 'mark' | 'origin'>
 
 function isRow(row: Partial<RawRow>): row is RawRow {
   return row.table !== undefined && row.table !== null

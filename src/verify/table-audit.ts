@@ -7,11 +7,11 @@ import type { Secp256k1 } from '../protocol/signature.ts'
 import { type FalseRow, describeClash } from './row-fault.ts'
 import type { RowReader } from './row-reader.ts'
 import { type Blocks, ROW_TABLES, type RawRow, type RowTable } from './rows.ts'
-import { type ExpectedRules, createRowValidator } from './validate-row.ts'
+import { type ExpectedRules, findFalseRows } from './validate-row.ts'
 
 export interface TableAuditComponents extends Pick<Components, 'clock' | 'random' | 'logger'> {
   readonly curve: Secp256k1
-  readonly source: Pick<RowReader, 'read' | 'readChanged' | 'clashes' | 'changes'>
+  readonly source: Pick<RowReader, 'read' | 'clashes' | 'changes'>
   /** Called with each false row, once; it is in the log already. */
   readonly onFalse: (found: FalseRow) => void
   /** Called with each row in which nothing is false. */
@@ -69,7 +69,6 @@ interface Range extends Blocks {
 export class TableAudit {
   readonly #components: TableAuditComponents
   readonly #options: TableAuditOptions
-  readonly #findFalseRows: (rows: readonly RawRow[]) => readonly FalseRow[]
   readonly #reported = new RecentMap<string, true>({ limit: MOST_REMEMBERED })
   readonly #stopping = new AbortController()
   #running: Promise<void> | undefined
@@ -94,7 +93,6 @@ export class TableAudit {
   constructor(components: TableAuditComponents, options: TableAuditOptions = {}) {
     this.#components = components
     this.#options = options
-    this.#findFalseRows = createRowValidator(components, options.expected)
   }
 
   /** Idempotent. */
@@ -166,10 +164,7 @@ export class TableAudit {
     const blocks = { from, to: range.to }
     let rows: readonly RawRow[] = []
     if (from < range.to) {
-      const limit = MOST_CHANGES
-      const read =
-        since === undefined ? source.read(table, blocks, {}) : source.readChanged(table, blocks, { since, limit })
-      rows = await this.#answer(read)
+      rows = await this.#answer(source.read(table, blocks, since === undefined ? {} : { since, limit: MOST_CHANGES }))
       const longestMs = (FULL_PASS_MS * (range.to - from)) / this.#blocks[table]
       await this.#validate(rows.toReversed(), longestMs / rows.length)
       if (since !== undefined && from > 0) await this.#pause(CHANGED.everyMs)
@@ -227,11 +222,11 @@ export class TableAudit {
 
   /** @param rowMs - the longest time for a row, milliseconds */
   async #validate(rows: readonly RawRow[], rowMs = Number.POSITIVE_INFINITY): Promise<void> {
-    const { rowsPerSecond = ROWS_PER_SECOND } = this.#options
+    const { rowsPerSecond = ROWS_PER_SECOND, expected } = this.#options
     for (let from = 0; from < rows.length; from += ROWS_AT_ONCE) {
       const some = rows.slice(from, from + ROWS_AT_ONCE)
       for (const row of some) {
-        const found = this.#findFalseRows([row])
+        const found = findFalseRows([row], { curve: this.#components.curve, expected })
         this.#report(found)
         if (found.length === 0) this.#components.onTrue?.(row)
       }

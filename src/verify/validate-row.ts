@@ -1,3 +1,4 @@
+import { parseJson } from '../lib/text.ts'
 import { type Address, isAddress } from '../protocol/address.ts'
 import { type Hex, fromHex } from '../protocol/hex.ts'
 import { parsePrice } from '../protocol/price.ts'
@@ -18,17 +19,12 @@ export interface RowOptions {
 export type ExpectedRules = (statement: PriceStatement) => PriceRules | undefined
 
 /** Validates rows, and returns the false ones in their order. */
-export function createRowValidator(
-  { curve }: Pick<RowOptions, 'curve'>,
-  expected?: ExpectedRules,
-): (rows: readonly RawRow[]) => readonly FalseRow[] {
-  const rules = { curve, expected }
-  return (rows) =>
-    rows.flatMap((row) => {
-      const faults = validateRow(row, rules)
-      const { table, place, id } = row
-      return faults.length === 0 ? [] : [{ row: { table, place, id }, faults }]
-    })
+export function findFalseRows(rows: readonly RawRow[], options: RowOptions): readonly FalseRow[] {
+  return rows.flatMap((row) => {
+    const faults = validateRow(row, options)
+    const { table, place, id } = row
+    return faults.length === 0 ? [] : [{ row: { table, place, id }, faults }]
+  })
 }
 
 type Note = (code: RowFaultCode, message: string) => void
@@ -49,7 +45,7 @@ export function validateRow(row: RawRow, { curve, expected }: RowOptions): reado
   if (row.createdFinite !== 'true') note('writing-time', 'created_time is no moment')
   const entries = readSignData(row, note)
   if (entries !== undefined) {
-    faults.push(...signatureFaults(entries, { curve, id, digest: statement && statementId(statement) }))
+    faults.push(...signatureFaults(curve, entries, { id, digest: statement && statementId(statement) }))
     checkSigners(entries, row, note)
   }
   if (statement === undefined) return faults
@@ -126,12 +122,7 @@ interface SignDataEntry {
 }
 
 function readSignData({ signData }: RawRow, note: Note): readonly SignDataEntry[] | undefined {
-  let parsed: unknown
-  try {
-    parsed = JSON.parse(signData ?? '')
-  } catch {
-    // Noted below.
-  }
+  const parsed = parseJson(signData ?? '')
   if (Array.isArray(parsed) && parsed.length > 0 && parsed.every(isEntry)) return parsed
   note('sign-data', `sign_data is no list of {signer, signature}: ${shown(signData)}`)
   return undefined
@@ -163,14 +154,10 @@ function rulesOf(
  * whichever has more of them right, so that one false column is one fault, and the message can say where it is.
  */
 function signatureFaults(
+  curve: Secp256k1,
   entries: readonly SignDataEntry[],
-  options: {
-    readonly curve: Secp256k1
-    readonly id: StatementId | undefined
-    readonly digest: StatementId | undefined
-  },
+  { id, digest }: Readonly<Record<'id' | 'digest', StatementId | undefined>>,
 ): readonly RowFault[] {
-  const { curve, id, digest } = options
   const over = (signed: Hex): readonly RowFault[] => entries.flatMap((entry) => entryFaults(curve, entry, signed))
   const overId = id && over(id)
   if (digest === undefined || id === digest) return overId ?? []

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { Worker } from 'node:worker_threads'
 import { PACKAGE_DIRECTORY } from '../version.ts'
 import type { FalseRow } from './row-fault.ts'
-import type { RawRow } from './rows.ts'
+import type { RawRow, RowTable } from './rows.ts'
 import type { ValidationData } from './validation-data.ts'
 
 const WORKER = join(PACKAGE_DIRECTORY, 'dist/validation-worker.js')
@@ -13,7 +13,8 @@ const BLOCKS_A_THREAD = 128
 const MOST_THREADS = 16
 
 /** How many threads are of use for tables of so many blocks, on this machine. */
-export function threadsFor(blocks: number): number {
+export function threadsFor({ prices, equivocations }: Readonly<Record<RowTable, number>>): number {
+  const blocks = prices + equivocations
   return Math.max(1, Math.min(availableParallelism(), MOST_THREADS, Math.ceil(blocks / BLOCKS_A_THREAD)))
 }
 

@@ -47,85 +47,72 @@ export async function verifyDays(
     throw new Error(`the node is of ${node.network}, and no such prices were verified: name a node of their network`)
   }
   const results: DaysOfNetwork[] = []
-  for (const records of networks) results.push(await new DayComparison(records, options).run())
+  for (const records of networks) results.push(await verifyNetwork(records, options))
   return results
 }
 
-class DayComparison {
-  readonly #records: SignedRecords
-  readonly #options: DayVerificationOptions
-  readonly #faulty = new Set<DayNumber>()
-  #lateRows = 0
-
-  constructor(records: SignedRecords, options: DayVerificationOptions) {
-    this.#records = records
-    this.#options = options
+async function verifyNetwork(records: SignedRecords, options: DayVerificationOptions): Promise<DaysOfNetwork> {
+  const { network, rules, days } = records
+  const faulty = new Set<DayNumber>()
+  const note = (fault: Omit<DayFault, 'network'>): void => {
+    faulty.add(fault.day)
+    options.onFault({ ...fault, network })
   }
-
-  async run(): Promise<DaysOfNetwork> {
-    const { network, rules, days, faults } = this.#records
-    for (const { code, day, message } of faults) this.#note(code, day, message)
-    this.#compareWithNode()
-    for (const day of days) await this.#compareRows(day)
-    const [first = 0, last = -1] = [days[0], days.at(-1)]
-    const all = Array.from({ length: last - first + 1 }, (_, index) => (first + index) as DayNumber)
-    // Rounds can be longer than days.
-    const hasRounds = (day: DayNumber): boolean => firstRoundOf(day, rules) < firstRoundOf(day + 1, rules)
-    const unsigned = all.filter((day) => !days.includes(day) && !this.#faulty.has(day) && hasRounds(day))
-    return { network, signed: days, unsigned, lateRows: this.#lateRows }
+  records.faults.forEach(note)
+  const ofNode = options.node?.network === network ? options.node.days : []
+  for (const { day, id } of ofNode.toSorted((a, b) => a.day - b.day)) {
+    const known = records.idOf(day)
+    if (known === id || faulty.has(day)) continue
+    if (known === undefined) note({ code: 'missing-record', day, message: 'the node has it, and the table does not' })
+    else note({ code: 'false-record', day, message: `the node has another one: ${id}` })
   }
+  let lateRows = 0
+  for (const day of days) lateRows += await compareRows(records, day, options)
+  const [first = 0, last = -1] = [days[0], days.at(-1)]
+  const all = Array.from({ length: last - first + 1 }, (_, index) => (first + index) as DayNumber)
+  // Rounds can be longer than days.
+  const hasRounds = (day: DayNumber): boolean => firstRoundOf(day, rules) < firstRoundOf(day + 1, rules)
+  const unsigned = all.filter((day) => !days.includes(day) && !faulty.has(day) && hasRounds(day))
+  return { network, signed: days, unsigned, lateRows }
+}
 
-  #note(code: DayFault['code'], day: DayNumber, message: string): void {
-    this.#faulty.add(day)
-    this.#options.onFault({ code, network: this.#records.network, day, message })
-  }
-
-  #compareWithNode(): void {
-    const { node } = this.#options
-    if (node?.network !== this.#records.network) return
-    for (const { day, id } of node.days.toSorted((a, b) => a.day - b.day)) {
-      const known = this.#records.idOf(day)
-      if (known === id || this.#faulty.has(day)) continue
-      if (known === undefined) this.#note('missing-record', day, 'the node has it, and the table does not')
-      else this.#note('false-record', day, `the node has another one: ${id}`)
-    }
-  }
-
-  async #compareRows(day: DayNumber): Promise<void> {
-    const { source, range, changedRows } = this.#options
-    const { fromMs = -Infinity, toMs = Infinity } = range
-    const { network, rules } = this.#records
-    const isInRange = (round: Round): boolean => round * rules.intervalMs >= fromMs && round * rules.intervalMs < toMs
-    const [from, before] = [firstRoundOf(day, rules), firstRoundOf(day + 1, rules)]
-    if (before * rules.intervalMs <= fromMs || from * rules.intervalMs >= toMs) return
-    const rounds = await this.#records.roundsOf(day)
-    if (typeof rounds === 'string') return this.#note('false-record', day, rounds)
-    const rows = new Map((await source.rows(network, { from, before })).map((row) => [row.id, row]))
-    for (const content of rounds.filter(({ round }) => isInRange(round))) {
-      const codes = Map.groupBy(content.ids, (id) => {
-        if (changedRows.has(id)) return 'changed-rows'
-        const row = rows.get(id)
-        if (row === undefined) return 'missing-rows'
-        return row.excluded ? 'excluded-rows' : undefined
-      })
-      for (const [code, ids] of codes) if (code !== undefined) this.#noteRows(code, day, { ...content, ids })
-    }
-    for (const { ids } of rounds) for (const id of ids) rows.delete(id)
-    const others = [...rows.values()].filter(({ round }) => isInRange(round))
-    const added = others.filter(({ excluded }) => !excluded)
-    this.#lateRows += others.length - added.length
-    for (const inRound of Map.groupBy(added, ({ pair, round }) => `${round} ${pair}`).values()) {
-      const [{ pair, round }] = inRound as [RowOfDay]
-      const ids = inRound.map(({ id }) => id as RoundContent['ids'][number])
-      this.#noteRows('added-rows', day, { pair, round, ids })
-    }
-  }
-
-  #noteRows(code: keyof typeof ROWS, day: DayNumber, content: RoundContent): void {
+/** Compares the rows of a day with its record. @returns how many others there are that count for no price */
+async function compareRows(
+  records: SignedRecords,
+  day: DayNumber,
+  { source, range: { fromMs = -Infinity, toMs = Infinity }, changedRows, onFault }: DayVerificationOptions,
+): Promise<number> {
+  const { network, rules } = records
+  const isInRange = (round: Round): boolean => round * rules.intervalMs >= fromMs && round * rules.intervalMs < toMs
+  const noteRows = (code: keyof typeof ROWS, content: RoundContent): void => {
     const message = `${counted(content.ids.length, 'row')} ${ROWS[code]}`
-    const startMs = content.round * this.#records.rules.intervalMs
-    this.#options.onFault({ code, network: this.#records.network, day, message, content: { ...content, startMs } })
+    onFault({ code, network, day, message, content: { ...content, startMs: content.round * rules.intervalMs } })
   }
+  const [from, before] = [firstRoundOf(day, rules), firstRoundOf(day + 1, rules)]
+  if (before * rules.intervalMs <= fromMs || from * rules.intervalMs >= toMs) return 0
+  const rounds = await records.roundsOf(day)
+  if (typeof rounds === 'string') {
+    onFault({ code: 'false-record', network, day, message: rounds })
+    return 0
+  }
+  const rows = new Map((await source.rows(network, { from, before })).map((row) => [row.id, row]))
+  for (const content of rounds.filter(({ round }) => isInRange(round))) {
+    const codes = Map.groupBy(content.ids, (id) => {
+      if (changedRows.has(id)) return 'changed-rows'
+      const row = rows.get(id)
+      if (row === undefined) return 'missing-rows'
+      return row.excluded ? 'excluded-rows' : undefined
+    })
+    for (const [code, ids] of codes) if (code !== undefined) noteRows(code, { ...content, ids })
+  }
+  for (const { ids } of rounds) for (const id of ids) rows.delete(id)
+  const others = [...rows.values()].filter(({ round }) => isInRange(round))
+  const added = others.filter(({ excluded }) => !excluded)
+  for (const inRound of Map.groupBy(added, ({ pair, round }) => `${round} ${pair}`).values()) {
+    const [{ pair, round }] = inRound as [RowOfDay]
+    noteRows('added-rows', { pair, round, ids: inRound.map(({ id }) => id as RoundContent['ids'][number]) })
+  }
+  return others.length - added.length
 }
 
 const ROWS = {

@@ -45,24 +45,19 @@ export class RowsInMemory {
     this.#blocks.prices = []
   }
 
-  async blocks(table: RowTable): Promise<number> {
-    this.#note(`blocks ${table}`)
-    return this.#blocks[table].length
+  async blocks(): Promise<Record<RowTable, number>> {
+    this.#note('blocks')
+    return { prices: this.#blocks.prices.length, equivocations: this.#blocks.equivocations.length }
   }
 
-  async read(table: RowTable, { from, to }: { from: number; to: number }): Promise<readonly RawRow[]> {
-    this.#note(`read ${table} ${from}-${to}`)
-    return this.#blocks[table].slice(from, to).flat()
-  }
-
-  async readChanged(
+  async read(
     table: RowTable,
     { from, to }: { from: number; to: number },
-    { since, limit }: { since: string; limit: number },
+    { since, limit }: Partial<Pick<ChangesQuery, 'since' | 'limit'>>,
   ): Promise<readonly RawRow[]> {
-    this.#note(`read changed ${table} ${from}-${to}`)
+    this.#note(`read ${since === undefined ? '' : 'changed '}${table} ${from}-${to}`)
     const rows = this.#blocks[table].slice(from, to).flat()
-    return rows.filter((row) => (this.#versions.get(row) ?? 0) > Number(since)).slice(0, limit)
+    return rows.filter((row) => (this.#versions.get(row) ?? 0) > Number(since ?? -1)).slice(0, limit)
   }
 
   async clashes(): Promise<readonly RowClash[]> {

@@ -3,8 +3,8 @@ import { type TestContext, describe, it } from 'node:test'
 import { type RowReader, createRowReader } from '../../src/verify/row-reader.ts'
 import { loadSecp256k1 } from '../../src/keys/native-secp256k1.ts'
 import type { FalseRow } from '../../src/verify/row-fault.ts'
-import type { RowRange } from '../../src/verify/rows.ts'
-import { type ExpectedRules, createRowValidator } from '../../src/verify/validate-row.ts'
+import type { RawRow, RowRange } from '../../src/verify/rows.ts'
+import { type ExpectedRules, findFalseRows } from '../../src/verify/validate-row.ts'
 import { type ValidationData, expectedOf } from '../../src/verify/validation-data.ts'
 import { ValidationPool } from '../../src/verify/validation-pool.ts'
 import { verifyTables } from '../../src/verify/verify-tables.ts'
@@ -32,7 +32,7 @@ function readerOf(database: TestDatabase, { url = database.url }: { readonly url
 
 async function verify(source: RowReader, { expected, range }: { expected?: ExpectedRules; range?: RowRange } = {}) {
   const found: FalseRow[] = []
-  const falseRows = createRowValidator(loadSecp256k1(), expected)
+  const falseRows = (rows: readonly RawRow[]) => findFalseRows(rows, { ...loadSecp256k1(), expected })
   const result = await verifyTables({
     source,
     validate: async (rows) => falseRows(rows),
@@ -183,7 +183,7 @@ describe('verifying the tables', () => {
     const query = { from: { prices: 0, equivocations: 0 }, limit: 10 }
     const { mark, origin } = await reader.changes(query)
     const changed = async (limit = 10): Promise<ReadonlySet<string | null>> => {
-      const found = await reader.readChanged('prices', { from: 0, to: 10 }, { since: mark, limit })
+      const found = await reader.read('prices', { from: 0, to: 10 }, { since: mark, limit })
       return new Set(found.map(({ id }) => id))
     }
     assert.deepEqual(await changed(), new Set())
@@ -266,9 +266,9 @@ describe('verifying the tables', () => {
       const { database } = await databaseWith(t, [priceRow()])
       const server = await startSilentServer(t, database.url)
       const reader = readerOf(database, { url: server.url })
-      await reader.blocks('prices')
+      await reader.blocks()
       server.hang()
-      const asked = isAsked ? assert.rejects(reader.blocks('prices')) : undefined
+      const asked = isAsked ? assert.rejects(reader.blocks()) : undefined
       await reader.close()
       await asked
     }
@@ -276,7 +276,7 @@ describe('verifying the tables', () => {
 
   it('reconnects after a lost connection', async (t) => {
     const { database, reader } = await databaseWith(t, [priceRow()])
-    await reader.blocks('prices')
+    await reader.blocks()
     await database.endOthers()
     assert.equal((await verify(reader)).result.rows.prices, 1)
   })
