@@ -1,3 +1,4 @@
+import { waitAtMost } from '../lib/async.ts'
 import type { PriceRow, PriceTable, RoundRange, TableContents, WriteOutcome } from './consensus/price-rows.ts'
 import { KEPT_MS, LOST_AT_ONCE, type PendingRows } from './consensus/pending-rows.ts'
 import { DAY_MS } from '../lib/moment.ts'
@@ -188,10 +189,7 @@ export class TableWriter {
     const { clock, logger } = this.#options
     this.#state = 'stopping'
     this.#sleep.abort()
-    const timeout = Promise.withResolvers<void>()
-    const cancel = clock.after(STOP_TIMEOUT_MS, timeout.resolve)
-    await Promise.race([this.#running, timeout.promise])
-    cancel()
+    await waitAtMost(clock, STOP_TIMEOUT_MS, this.#running)
     this.#state = 'stopped'
     this.#reports.stop()
     const rows = this.#pending.size

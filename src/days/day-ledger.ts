@@ -1,4 +1,5 @@
 import type { TypedDataSigner } from '../keys/typed-data-signer.ts'
+import { oneAtATime } from '../lib/async.ts'
 import type { Clock, Random } from '../lib/clock.ts'
 import type { Logger } from '../lib/logger.ts'
 import { ScheduledTask } from '../lib/scheduled-task.ts'
@@ -88,7 +89,7 @@ export class DayLedger {
   readonly #exchange: PeerExchange<DaysMessage, SentDays>
   readonly #computing: ScheduledTask
   /** One thing at a time, since the disk comes before each signature. */
-  #work: Promise<unknown> = Promise.resolve()
+  readonly #run = oneAtATime()
   #isStopped = false
   readonly #startedAtMs: number
   /** The records in the table, until all that count are known to be there; undefined before it was read. */
@@ -131,7 +132,7 @@ export class DayLedger {
   async stop(): Promise<void> {
     this.#isStopped = true
     this.#exchange.stop()
-    await this.#work
+    await this.#run(() => undefined)
     // The last work may have scheduled more.
     this.#computing.cancel()
   }
@@ -414,11 +415,5 @@ export class DayLedger {
     const known = this.#agreement.get(record.day)
     if (known?.id === id) this.#keep({ ...known, rounds: day.rounds })
     return isNew
-  }
-
-  #run<T>(task: () => Promise<T>): Promise<T> {
-    const result = this.#work.then(task)
-    this.#work = result.catch(() => undefined)
-    return result
   }
 }

@@ -1,6 +1,7 @@
 import { Agent as HttpAgent } from 'node:http'
 import { Agent as HttpsAgent } from 'node:https'
-import { type AxiosError, type AxiosResponse, create as createAxios, isAxiosError } from 'axios'
+import { type AxiosError, type AxiosResponse, create as createAxios, isAxiosError, isCancel } from 'axios'
+import { withTimeout } from '../lib/async.ts'
 import type { Clock } from '../lib/clock.ts'
 import type { SecretValue } from '../lib/secret-value.ts'
 import { parseJson, printable } from '../lib/text.ts'
@@ -53,21 +54,19 @@ export class JsonRpcClient {
    * @throws {SigningError} when there is none; the reason of the signal when that aborts
    */
   async call(method: string, params: readonly unknown[], signal: AbortSignal): Promise<unknown> {
-    const timeout = new AbortController()
-    const cancelTimeout = this.#clock.after(TIMEOUT_MS, () => timeout.abort())
-    const options = { signal: AbortSignal.any([signal, timeout.signal]) }
     const request = { jsonrpc: '2.0', id: 1, method, params }
-    const post = (): Promise<AxiosResponse<string>> => this.#http.post(this.#url.reveal().href, request, options)
     try {
-      return this.#resultOf(await post().catch((error: unknown) => (isStale(error) ? post() : Promise.reject(error))))
+      const response = await withTimeout({ clock: this.#clock, ms: TIMEOUT_MS, signal }, (ended) => {
+        const post = (): Promise<AxiosResponse<string>> =>
+          this.#http.post(this.#url.reveal().href, request, { signal: ended })
+        return post().catch((error: unknown) => (isStale(error) ? post() : Promise.reject(error)))
+      })
+      return this.#resultOf(response)
     } catch (error) {
       signal.throwIfAborted()
-      if (timeout.signal.aborted)
-        throw new SigningError('timeout', `${this.host} gave no answer in ${TIMEOUT_MS / 1_000} s`)
+      if (isCancel(error)) throw new SigningError('timeout', `${this.host} gave no answer in ${TIMEOUT_MS / 1_000} s`)
       // Not with the axios error as its cause, which holds the request with its credentials.
       throw isAxiosError(error) ? this.#requestError(error) : error
-    } finally {
-      cancelTimeout()
     }
   }
 

@@ -23,6 +23,53 @@ export function unlessAborted<T>(task: Promise<T>, signal: AbortSignal): Promise
   })
 }
 
+/** Waits for `task`, which is not cancelled, for `ms` milliseconds at most. */
+export async function waitAtMost<T>(clock: Clock, ms: number, task: Promise<T> | T): Promise<T | 'timeout'> {
+  const timeout = Promise.withResolvers<'timeout'>()
+  const cancel = clock.after(ms, () => timeout.resolve('timeout'))
+  try {
+    return await Promise.race([task, timeout.promise])
+  } finally {
+    cancel()
+  }
+}
+
+interface TimeLimit {
+  readonly clock: Clock
+  readonly ms: number
+  /** Ends the task earlier. */
+  readonly signal?: AbortSignal | undefined
+  /** Makes the reason with which the task is aborted when the time is over. @default an AbortError */
+  readonly reason?: () => Error
+}
+
+/** Runs a task with a signal that aborts after `ms` milliseconds. */
+export async function withTimeout<T>(limit: TimeLimit, task: (signal: AbortSignal) => Promise<T>): Promise<T> {
+  const { clock, ms, signal, reason } = limit
+  // Not `AbortSignal.any`: sockets go on listening to it after the task, and Node.js would keep it for ever.
+  const ended = new AbortController()
+  const end = (): void => ended.abort(signal?.reason)
+  if (signal?.aborted === true) end()
+  signal?.addEventListener('abort', end)
+  const cancel = clock.after(ms, () => ended.abort(reason?.()))
+  try {
+    return await task(ended.signal)
+  } finally {
+    cancel()
+    signal?.removeEventListener('abort', end)
+  }
+}
+
+/** Returns a function that runs tasks one after another, also after one has failed. */
+export function oneAtATime(): <T>(task: () => Promise<T> | T) => Promise<T> {
+  let last: Promise<unknown> = Promise.resolve()
+  return (task) => {
+    const result = last.then(task)
+    last = result.catch(() => undefined)
+    return result
+  }
+}
+
 /** How many tasks run at once. */
 const PARALLEL = 8
 

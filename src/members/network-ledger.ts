@@ -1,7 +1,7 @@
 import { TimeBudget } from '../core/gossip/signature-verifier.ts'
 import type { TypedDataSigner } from '../keys/typed-data-signer.ts'
 import type { Components } from '../lib/components.ts'
-import { unlessAborted } from '../lib/async.ts'
+import { oneAtATime, unlessAborted } from '../lib/async.ts'
 import { RecentMap } from '../lib/recent-map.ts'
 import { ScheduledTask } from '../lib/scheduled-task.ts'
 import { PeerExchange } from '../p2p/sync/peer-exchange.ts'
@@ -73,7 +73,7 @@ export class NetworkLedger implements MembershipControl {
   #saved: SavedNetwork
   #connection: LedgerConnection | undefined
   /** One thing at a time, since the disk comes before each signature. */
-  #work: Promise<unknown> = Promise.resolve()
+  readonly #run = oneAtATime()
   #hasAsked = false
   #hasToldRemoval = false
   /** Resolves when something has changed that {@link #until} waits for. */
@@ -131,7 +131,7 @@ export class NetworkLedger implements MembershipControl {
     this.#stopping.abort(new Error('the node is stopping'))
     this.#exchange.stop()
     this.#repeating.cancel()
-    await this.#work
+    await this.#run(() => undefined)
   }
 
   /** Resolves when there is a version. */
@@ -207,12 +207,6 @@ export class NetworkLedger implements MembershipControl {
     const { next, pending } = this.#agreement
     const interval = (next.parent ?? pending.proposed.at(-1)?.version)?.interval
     return interval === undefined ? (0 as Round) : roundAt(this.#components.clock.now().wallMs, interval)
-  }
-
-  #run<T>(task: () => Promise<T>): Promise<T> {
-    const result = this.#work.then(task)
-    this.#work = result.catch(() => undefined)
-    return result
   }
 
   async #save(): Promise<void> {

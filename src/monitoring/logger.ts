@@ -1,4 +1,5 @@
 import type { Writable } from 'node:stream'
+import { waitAtMost } from '../lib/async.ts'
 import type { Clock } from '../lib/clock.ts'
 import type { Facts, LogFormat, Logger, LogLevel } from '../lib/logger.ts'
 import { REDACTED, redactUrls } from '../lib/secret-value.ts'
@@ -75,11 +76,9 @@ export function createLogger(
     async flush() {
       if (isClosed || stream.destroyed || stream.writableLength === 0) return
       const { promise, resolve } = Promise.withResolvers<void>()
-      const cancelTimeout = clock.after(FLUSH_TIMEOUT_MS, resolve)
       stream.write('', () => resolve())
       stream.once('close', resolve)
-      await promise
-      cancelTimeout()
+      await waitAtMost(clock, FLUSH_TIMEOUT_MS, promise)
     },
   }
 }

@@ -1,3 +1,4 @@
+import { waitAtMost } from '../lib/async.ts'
 import type { Clock } from '../lib/clock.ts'
 import type { Logger } from '../lib/logger.ts'
 
@@ -61,13 +62,8 @@ export class Shutdown {
     }
     const { clock, allMs, stepMs } = this.#limits
     const leftMs = startedAtMs + allMs - clock.now().monoMs
-    const over = Promise.withResolvers<'over'>()
-    const cancel = clock.after(Math.max(0, Math.min(atMostMs ?? stepMs, leftMs)), () => over.resolve('over'))
-    try {
-      if ((await Promise.race([releasing, over.promise])) !== 'over') return
-    } finally {
-      cancel()
-    }
+    const waitMs = Math.max(0, Math.min(atMostMs ?? stepMs, leftMs))
+    if ((await waitAtMost(clock, waitMs, releasing)) !== 'timeout') return
     logger.warn(`stopping the ${what} takes too long: it is not waited for`)
     releasing.catch((error: unknown) => logger.debug(`stopping the ${what} failed, late`, { error }))
   }

@@ -1,5 +1,6 @@
 import type { IdentifyResult } from '@libp2p/interface'
 import { multiaddr } from '@multiformats/multiaddr'
+import { withTimeout } from '../lib/async.ts'
 import type { Components } from '../lib/components.ts'
 import { Attempts, type RetryPace } from '../lib/back-off.ts'
 import { ScheduledTask } from '../lib/scheduled-task.ts'
@@ -66,7 +67,7 @@ export class PeerManager {
   readonly #searches: Attempts
   #searchSoonFromMs = Number.NEGATIVE_INFINITY
   #discovered = 0
-  readonly #underWay = new Map<Promise<void>, AbortController>()
+  readonly #underWay = new Set<Promise<void>>()
   #running: AbortController | undefined
   readonly #heartbeats: ScheduledTask
 
@@ -117,8 +118,7 @@ export class PeerManager {
   async stop(): Promise<void> {
     this.#running?.abort()
     this.#heartbeats.cancel()
-    for (const controller of this.#underWay.values()) controller.abort()
-    await Promise.all(this.#underWay.keys())
+    await Promise.all(this.#underWay)
   }
 
   #heartbeat(): void {
@@ -238,15 +238,13 @@ export class PeerManager {
   }
 
   #run(attempts: Attempts, timeoutMs: number, task: (signal: AbortSignal) => Promise<void>): void {
-    const controller = new AbortController()
-    const cancelTimeout = this.#components.clock.after(timeoutMs, () => controller.abort())
+    const limit = { clock: this.#components.clock, ms: timeoutMs, signal: this.#running?.signal }
     attempts.isUnderWay = true
-    const running = task(controller.signal).finally(() => {
-      cancelTimeout()
+    const running = withTimeout(limit, task).finally(() => {
       attempts.isUnderWay = false
       this.#underWay.delete(running)
     })
-    this.#underWay.set(running, controller)
+    this.#underWay.add(running)
   }
 
   #onConnect(peerId: string): void {

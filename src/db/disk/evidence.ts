@@ -3,9 +3,9 @@ import { mkdir, readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import type { Equivocation, SignedStatement } from '../../core/consensus/equivocation.ts'
+import { oneAtATime } from '../../lib/async.ts'
+import type { Components } from '../../lib/components.ts'
 import { readTextFile, unlessMissing, writeWhole } from '../../lib/files.ts'
-import type { Logger } from '../../lib/logger.ts'
-import type { Counters } from '../../lib/measurements.ts'
 import { type Address, parseAddress } from '../../protocol/address.ts'
 import { fromHex, toHex } from '../../protocol/hex.ts'
 import { isPriceTextFault, priceFromInteger } from '../../protocol/price.ts'
@@ -140,18 +140,13 @@ export function readEvidence(file: string): string | undefined {
 
 /** Keeps proofs of equivocations, a file each. */
 export class EvidenceFolder {
-  readonly #logger: Logger
-  readonly #counters: Counters
+  readonly #components: Pick<Components, 'logger' | 'counters'>
   readonly #directory: string
-  #last: Promise<void> = Promise.resolve()
+  readonly #inTurn = oneAtATime()
   #hasWarned = false
 
-  constructor(
-    { logger, counters }: { readonly logger: Logger; readonly counters: Counters },
-    { directory }: { readonly directory: string },
-  ) {
-    this.#logger = logger
-    this.#counters = counters
+  constructor(components: Pick<Components, 'logger' | 'counters'>, { directory }: { readonly directory: string }) {
+    this.#components = components
     this.#directory = directory
   }
 
@@ -162,9 +157,7 @@ export class EvidenceFolder {
    * @throws when the disk does not take it
    */
   keep(equivocation: Equivocation): Promise<void> {
-    const turn = this.#last.then(() => this.#write(equivocation))
-    this.#last = turn.catch(() => undefined)
-    return turn
+    return this.#inTurn(() => this.#write(equivocation))
   }
 
   async #write(equivocation: Equivocation): Promise<void> {
@@ -172,18 +165,15 @@ export class EvidenceFolder {
     const name = evidenceName(equivocation)
     const names = await evidenceNames(this.#directory)
     if (names.includes(name)) return
-    if (names.length >= EVIDENCE_FILES_LIMIT) {
-      this.#drop()
-      return
-    }
+    if (names.length >= EVIDENCE_FILES_LIMIT) return this.#drop()
     await writeWhole(join(this.#directory, name), formatEvidence(equivocation))
   }
 
   #drop(): void {
-    this.#counters.add('gp_evidence_dropped_total')
+    this.#components.counters.add('gp_evidence_dropped_total')
     if (this.#hasWarned) return
     this.#hasWarned = true
-    this.#logger.warn(
+    this.#components.logger.warn(
       `${this.#directory} holds ${EVIDENCE_FILES_LIMIT} proofs of equivocations, and takes no more: move some elsewhere`,
     )
   }

@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto'
+import { oneAtATime } from '../../lib/async.ts'
 import type { Clock } from '../../lib/clock.ts'
 import type { Logger } from '../../lib/logger.ts'
 import type { Counters } from '../../lib/measurements.ts'
@@ -51,7 +52,8 @@ export class PostgresPriceHistory implements PriceHistory {
   #stale: Days | 'all' | undefined = 'all'
   #rereadAtMs = Number.POSITIVE_INFINITY
   #isReading = false
-  #lastRead: Promise<unknown> = Promise.resolve()
+  /** So that concurrent requests cause one read. */
+  readonly #inTurn = oneAtATime()
   #answers = new RecentMap<string, readonly UtcDayHash[]>({ limit: ANSWERS_LIMIT })
 
   constructor(
@@ -64,10 +66,7 @@ export class PostgresPriceHistory implements PriceHistory {
   }
 
   async days(range: HistoryRange): Promise<readonly UtcDayHash[]> {
-    // One after another, so that concurrent requests cause one read.
-    const read = this.#lastRead.then(() => this.#refresh(range))
-    this.#lastRead = read.catch(() => undefined)
-    await read
+    await this.#inTurn(() => this.#refresh(range))
     const days = this.#daysIn(range)
     const last = utcDayAt(range.untilMs)
     if (!this.#isCutOff(range)) return days

@@ -1,6 +1,5 @@
 import type { Components } from '../../lib/components.ts'
-import { unlessAborted } from '../../lib/async.ts'
-import type { Clock } from '../../lib/clock.ts'
+import { unlessAborted, withTimeout } from '../../lib/async.ts'
 import { REJECT_SEVERITIES } from '../../core/gossip/validation-result.ts'
 import { versionOfMessage } from '../../core/gossip/header.ts'
 import { MalformedMessageError } from '../../lib/protobuf.ts'
@@ -13,7 +12,7 @@ import {
   encodeQuestion,
 } from './sync-messages.ts'
 import type { RequestStreams } from './request-streams.ts'
-import { REFUSALS, SYNC_FAULTS, SyncError, type SyncFault } from './sync-error.ts'
+import { REFUSALS, SYNC_FAULTS, SyncError, type SyncFault, timeoutError } from './sync-error.ts'
 
 /** A response is waited for no longer than this, milliseconds. */
 export const REQUEST_TIMEOUT_MS = 10_000
@@ -61,12 +60,12 @@ export class SyncClient {
   ): Promise<ResponseTo<Kind>> {
     const { streams, clock, counters } = this.#components
     signal?.throwIfAborted()
-    const timeout = timeoutSignal({ clock, ms: REQUEST_TIMEOUT_MS, signal })
+    const limit = { clock, ms: REQUEST_TIMEOUT_MS, signal, reason: () => timeoutError(REQUEST_TIMEOUT_MS) }
     let outcome = 'stopped'
     try {
       const bytes = encodeQuestion(request, { network: this.#network })
-      const received = streams.request(peerId, bytes, timeout.signal)
-      const response = this.#read(await unlessAborted(received, timeout.signal), peerId)
+      const received = await withTimeout(limit, (ended) => unlessAborted(streams.request(peerId, bytes, ended), ended))
+      const response = this.#read(received, peerId)
       if (response.kind === 'refused') {
         // Text of a peer must not become a metric label, unless it is known.
         const reason = REFUSALS.find((code) => code === response.code) ?? 'other'
@@ -81,7 +80,6 @@ export class SyncClient {
       if (failure instanceof SyncError) outcome = failure.reason
       throw failure
     } finally {
-      timeout.cancel()
       counters.add('gp_sync_asked_total', { question: request.kind, outcome })
     }
   }
@@ -110,23 +108,4 @@ export class SyncClient {
     if (wire.answer === undefined) throw this.blame(peerId, 'wrong-answer')
     return wire.answer
   }
-}
-
-/**
- * A signal that aborts with `signal`, or with a {@link SyncError} after `ms` milliseconds unless `cancel` is called.
- *
- * @param limit - `reason`: of that error
- */
-export function timeoutSignal(limit: {
-  readonly clock: Clock
-  readonly ms: number
-  readonly signal: AbortSignal | undefined
-  readonly reason?: string
-}): { readonly signal: AbortSignal; readonly cancel: () => void } {
-  const { clock, ms, signal, reason = 'timeout' } = limit
-  const timeout = new AbortController()
-  const cancel = clock.after(ms, () =>
-    timeout.abort(new SyncError('timeout', `timeout after ${ms / 1_000} s`, { reason })),
-  )
-  return { signal: signal === undefined ? timeout.signal : AbortSignal.any([timeout.signal, signal]), cancel }
 }

@@ -1,11 +1,11 @@
+import { withTimeout } from '../../lib/async.ts'
 import type { Components } from '../../lib/components.ts'
 import { RecentMap } from '../../lib/recent-map.ts'
-import { timeoutSignal } from './client.ts'
 import type { DatabaseCopies } from './database-copies.ts'
 import type { HistorySync, HistorySyncResult } from './history-sync.ts'
 import { type PendingSyncComponents, pendingDigest, pendingEntries, syncPending } from './pending-sync.ts'
 import type { RequestStreams } from './request-streams.ts'
-import { SyncError } from './sync-error.ts'
+import { SyncError, timeoutError } from './sync-error.ts'
 
 /**
  * Sessions at a time, and those that may take over history: this takes long, and pending statements must not wait for it.
@@ -123,14 +123,10 @@ export class PeerSync {
 
   async #session(peerId: string): Promise<void> {
     const { clock, counters, logger } = this.#components
-    const { signal, cancel } = timeoutSignal({
-      clock,
-      ms: SESSION_TIMEOUT_MS,
-      signal: this.#stopping.signal,
-      reason: SESSION_TIME,
-    })
+    const reason = (): Error => timeoutError(SESSION_TIMEOUT_MS, SESSION_TIME)
+    const limit = { clock, ms: SESSION_TIMEOUT_MS, signal: this.#stopping.signal, reason }
     try {
-      const { taken, isComplete } = await this.#sync(peerId, signal)
+      const { taken, isComplete } = await withTimeout(limit, (signal) => this.#sync(peerId, signal))
       counters.add('gp_sync_sessions_total', { outcome: taken === 0 ? 'same' : 'taken' })
       if (!isComplete && taken > 0) this.#waiting.add(peerId)
     } catch (error) {
@@ -139,8 +135,6 @@ export class PeerSync {
       if (isExpected && error.code === 'not-spoken') this.#incompatible.set(peerId, true)
       if (isExpected) logger.debug('synchronising with a peer failed', { peer: peerId, error: error.message })
       else logger.error('synchronising with a peer failed; please report this', { peer: peerId, error })
-    } finally {
-      cancel()
     }
   }
 

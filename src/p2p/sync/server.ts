@@ -1,4 +1,5 @@
 import { TableUnavailableError } from '../../core/consensus/price-rows.ts'
+import { waitAtMost } from '../../lib/async.ts'
 import type { Components } from '../../lib/components.ts'
 import { type BucketSetting, TokenBucket, TokenBuckets } from '../../lib/token-bucket.ts'
 import { type UtcDay, type HistoryRange, type PriceHistory, covers, rootOf, startOf } from '../../protocol/history.ts'
@@ -198,8 +199,6 @@ export class SyncServer {
   ): Promise<T | 'overload' | 'unavailable'> {
     if (this.#historyRequests >= HISTORY_REQUESTS_AT_ONCE) return 'overload'
     const { clock, logger } = this.#components
-    const timeout = Promise.withResolvers<'overload'>()
-    const cancel = clock.after(timeoutMs, () => timeout.resolve('overload'))
     this.#historyRequests += 1
     const answer = query()
       .catch((error: unknown) => {
@@ -209,7 +208,8 @@ export class SyncServer {
         return 'unavailable' as const
       })
       .finally(() => (this.#historyRequests -= 1))
-    return Promise.race([answer, timeout.promise]).finally(cancel)
+    const result = await waitAtMost(clock, timeoutMs, answer)
+    return result === 'timeout' ? 'overload' : result
   }
 
   /** What both nodes have of a range; undefined when that is nothing. */

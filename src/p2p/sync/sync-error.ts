@@ -56,3 +56,7 @@ export class SyncError extends CodedError<SyncErrorCode> {
     this.reason = options.reason ?? code
   }
 }
+
+export function timeoutError(ms: number, reason = 'timeout'): SyncError {
+  return new SyncError('timeout', `timeout after ${ms / 1_000} s`, { reason })
+}
