@@ -97,12 +97,31 @@ it('another program with a table pgmigrations can go on to migrate', async (t) =
   assert.equal(await migrateOther(database, ['1_first', '2_second', '3_third']), 1)
 })
 
+it('a table pgmigrations that cannot be read is left alone', async (t) => {
+  const logger = new RecordingLogger()
+  for (const columns of ['name text', 'version integer']) {
+    const database = await createTestDatabase(t, { migrated: false })
+    await database.query(`CREATE TABLE pgmigrations (${columns})`)
+    assert.deepEqual(await migrate({ logger }, { url: database.url }), NAMES)
+    assert.deepEqual(await migrate({ logger }, await database.createRole()), [])
+    assert.deepEqual(await database.query('SELECT FROM pgmigrations'), [])
+  }
+})
+
+it('a program that comes later can migrate once pgmigrations is dropped', async (t) => {
+  const database = await createTestDatabase(t)
+  await database.query('DROP TABLE pgmigrations')
+  assert.deepEqual(await migrate({ logger: new RecordingLogger() }, { url: database.url }), [])
+  assert.equal(await migrateOther(database, ['1_first']), 1)
+})
+
 it('the list of a released version is continued, which its nodes read', async (t) => {
   const database = await createTestDatabase(t)
   const { url } = await database.createRole()
+  await database.query('GRANT CREATE ON SCHEMA public TO PUBLIC')
   const now = (as = database.url): Promise<readonly string[]> => migrate({ logger: new RecordingLogger() }, { url: as })
   await database.query('DROP TABLE gossip_price_migrations')
-  assert.deepEqual(await now(url), [], 'a role that may not migrate needs no new list')
+  assert.deepEqual(await now(url), [], 'a role that does not own the tables needs no new list')
   await database.query('DELETE FROM pgmigrations WHERE name = $1', [NAMES.at(-1)])
   assert.deepEqual(await now(), NAMES.slice(-1))
   assert.deepEqual(
@@ -114,13 +133,20 @@ it('the list of a released version is continued, which its nodes read', async (t
 })
 
 it('tables of other programs are named, and left as they are', async (t) => {
-  for (const name of ['prices', 'networks']) {
+  for (const name of ['prices', 'networks', 'daily_prices']) {
     const database = await createTestDatabase(t, { migrated: false })
     await database.query(`CREATE TABLE ${name} (id integer, price money)`)
     const migrating = migrate({ logger: new RecordingLogger() }, { url: database.url })
-    await assert.rejects(migrating, { code: 'foreign-table', message: new RegExp(` ${name} .* GP_DATABASEURL`) })
+    await assert.rejects(migrating, { code: 'foreign-table', message: new RegExp(`\\b${name}\\b.* GP_DATABASEURL`) })
     assert.equal((await database.query('SELECT FROM pg_tables WHERE schemaname = $1', ['public'])).length, 1)
   }
+})
+
+it('our own tables without their list are not taken for those of another program', async (t) => {
+  const database = await createTestDatabase(t)
+  await database.query('DROP TABLE gossip_price_migrations, pgmigrations')
+  const migrating = migrate({ logger: new RecordingLogger() }, { url: database.url })
+  await assert.rejects(migrating, { code: 'other', message: /restore the whole backup/ })
 })
 
 it('tables that somebody has removed are named, with a way out', async (t) => {

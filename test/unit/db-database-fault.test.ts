@@ -72,7 +72,7 @@ describe('a database or connection error', () => {
     ],
     ['a missing permission', databaseError('42501'), 'no-permission', /grant it SELECT and INSERT/],
     ['a missing table', databaseError('42P01'), 'not-migrated', /`gossip-price migrate`/],
-    ['tables without their list', databaseError('42P07'), 'other', /restore the whole backup/],
+    ['a table of another program', databaseError('42P07'), 'foreign-table', /CREATE DATABASE/],
     ['a missing column', databaseError('42703'), 'not-migrated', /`npm run migrate`/],
     [
       'a refused connection',

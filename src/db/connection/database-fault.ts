@@ -32,6 +32,11 @@ export function notMigrated(url: string, options?: ErrorOptions): TableUnavailab
   return unavailable(NOT_MIGRATED, { database: describeDatabase(url) }, options)
 }
 
+/** Another program uses names that the tables of this one need. */
+export function foreignTable(url: string, names: string): TableUnavailableError {
+  return unavailable(FOREIGN_TABLE, { database: describeDatabase(url), reason: names }, undefined)
+}
+
 /**
  * Why the database cannot be asked now, as a sentence for an operator.
  *
@@ -151,6 +156,12 @@ const LOCKED: Explanation = {
 const NO_LIST: Explanation = {
   text: '{database} has tables without the list of their migrations ({reason}): restore the whole backup, or wait until it is.',
 }
+const FOREIGN_TABLE: Explanation = {
+  code: 'foreign-table',
+  text:
+    'Another program has a table in {database} whose name gossip-price needs ({reason}): make a database for gossip-price, ' +
+    'with CREATE DATABASE, and name it in GP_DATABASEURL.',
+}
 const UNKNOWN: Explanation = { text: '{database} failed ({reason}): look into the log of Postgres.' }
 
 const TLS_FILE: Explanation = { text: '{database} cannot be connected to: {reason}.' }
@@ -186,7 +197,6 @@ const BY_CODE: Readonly<Record<string, Explanation>> = {
   '3D000': NO_DATABASE,
   '42501': NO_PERMISSION,
   '42P01': NOT_MIGRATED,
-  '42P07': NO_LIST,
   '42703': NOT_MIGRATED,
   '42883': NOT_MIGRATED,
   '53100': DISK_FULL,
@@ -225,6 +235,8 @@ function explanationOf(error: unknown, reason: string, target: DatabaseTarget): 
   if (error instanceof DatabaseError) {
     if (requiresTls(error)) return TLS_REQUIRED
     const code = error.code ?? ''
+    // The first table that migrations create: it is ours, or they would not have begun.
+    if (code === '42P07') return /\bnetworks\b/.test(reason) ? NO_LIST : FOREIGN_TABLE
     const byText = /^(?:08|28|42501|53300|XX000)/.test(code)
       ? BY_TEXT.find(([text]) => text.test(reason))?.[1]
       : undefined

@@ -1,22 +1,26 @@
 import { readFile, readdir } from 'node:fs/promises'
-import { basename, extname, join } from 'node:path'
+import { basename, join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type Client, DatabaseError } from 'pg'
 import { TableUnavailableError } from '../../core/consensus/price-rows.ts'
 import type { Logger } from '../../lib/logger.ts'
 import { PACKAGE_DIRECTORY } from '../../version.ts'
 import { connectDatabase } from './connection.ts'
-import { asUnavailable, notMigrated } from './database-fault.ts'
+import { asUnavailable, foreignTable, notMigrated } from './database-fault.ts'
 import { describeDatabase } from './database-target.ts'
 import { CREATE_INDEXES } from './indexes.ts'
 import { findLockHolder } from './lock-holder.ts'
 
 const MIGRATIONS = join(PACKAGE_DIRECTORY, 'migrations')
 
-/** Asked first: a query of a table that does not exist is an error in the log of the server. */
+/** Asked first: a query that fails is an error in the log of the server. The table of another program may be unreadable. */
 const FIND_LISTS = `
-SELECT to_regclass('public.gossip_price_migrations') IS NOT NULL AS own, to_regclass('public.pgmigrations') IS NOT NULL AS shared`
-const MAY_CREATE = `SELECT has_schema_privilege('public', 'CREATE') AS may`
+SELECT relname AS table, has_table_privilege(oid, 'SELECT') AND attname IS NOT NULL AS readable
+FROM pg_class LEFT JOIN pg_attribute ON attrelid = oid AND attname = 'name'
+WHERE oid IN (to_regclass('public.gossip_price_migrations'), to_regclass('public.pgmigrations'))`
+const MAY_MIGRATE = `
+SELECT WHERE has_schema_privilege('public', 'CREATE')
+  AND NOT EXISTS (SELECT FROM pg_class WHERE oid = to_regclass('public.prices') AND NOT pg_has_role(relowner, 'USAGE'))`
 
 /**
  * What nodes need, each with one of its columns: what is missing, and tables of other programs with such a name. Whoever drops a
@@ -63,18 +67,18 @@ COMMENT ON TABLE public.gossip_price_migrations IS 'Which migrations of gossip-p
 GRANT SELECT ON public.gossip_price_migrations TO PUBLIC`
 const ADD_TO_LIST = `INSERT INTO public.gossip_price_migrations SELECT unnest($1::text[]) ON CONFLICT DO NOTHING`
 
-/** Nodes up to commit d2fea960 have their list in this table, as other programs with the library node-pg-migrate. */
+/** Nodes up to commit d2fea960 have their list in this table, as do other programs with the library node-pg-migrate. */
 const MAKE_SHARED_LIST = `
-CREATE TABLE IF NOT EXISTS public.pgmigrations (
+CREATE TABLE public.pgmigrations (
   id     serial PRIMARY KEY,
   name   varchar(255) NOT NULL,
   run_on timestamp NOT NULL
 );
+COMMENT ON TABLE public.pgmigrations IS 'Only for earlier versions of gossip-price. Drop it if another program needs this name.';
 GRANT SELECT ON public.pgmigrations TO PUBLIC`
-const ADD_TO_SHARED_LIST = `
-INSERT INTO public.pgmigrations (id, name, run_on)
-SELECT (SELECT coalesce(max(id), 0) FROM public.pgmigrations) + place, name, now()
-FROM unnest($1::text[]) WITH ORDINALITY AS added (name, place)`
+/** Logical replication copies rows, but no sequences. */
+const CONTINUE_SHARED_LIST = `SELECT setval(pg_get_serial_sequence('public.pgmigrations', 'id'), max(id)) FROM public.pgmigrations`
+const ADD_TO_SHARED_LIST = `INSERT INTO public.pgmigrations (name, run_on) SELECT unnest($1::text[]), now()`
 const LEAVE_SHARED_LIST = `DELETE FROM public.pgmigrations WHERE name = ANY ($1)`
 
 const INSUFFICIENT_PRIVILEGE = '42501'
@@ -112,61 +116,50 @@ export async function migrate(components: Components, { url }: { readonly url: s
 /** @throws {TableUnavailableError} when it does, and this role may not migrate */
 async function needsMigration(components: Components, url: string): Promise<boolean> {
   await using client = await connectDatabase(components, url, { answerTimeoutMs: ANSWER_TIMEOUT_MS })
-  const { own, shared = own } = await readLists(client)
-  const { rows } = await client.query<{ may: boolean }>(MAY_CREATE)
-  const may = rows[0]?.may === true
-  const isNeeded = !(await hasAll(own)) && (may || !(await hasAll(shared)))
-  await requireTables(client, url, { all: !isNeeded })
-  if (isNeeded && !may) throw notMigrated(url)
-  return isNeeded
+  const lists = await readLists(client)
+  const isCurrent = pendingOf(lists).length === 0
+  await requireTables(client, url, { all: isCurrent })
+  if (isCurrent && lists.own !== undefined) return false
+  const may = (await client.query(MAY_MIGRATE)).rowCount === 1
+  if (!isCurrent && !may) throw notMigrated(url)
+  return may
 }
 
 /** Only a person can have removed what migrations made, or decide what becomes of the rest and of the tables of others. */
 async function requireTables(client: Client, url: string, { all }: { readonly all: boolean }): Promise<void> {
   const { rows } = await client.query<Record<'missing' | 'foreign', string | null>>(FIND_TABLES)
   const { missing = null, foreign = null } = rows[0] ?? {}
-  if (foreign !== null) {
-    throw new TableUnavailableError(
-      'foreign-table',
-      `Another program has a table with the name ${foreign} in ${describeDatabase(url)}: make a database for gossip-price, ` +
-        'with CREATE DATABASE, and name it in GP_DATABASEURL.',
-    )
-  }
+  if (foreign !== null) throw foreignTable(url, foreign)
   if (!all || missing === null) return
   throw new TableUnavailableError(
     'not-migrated',
     `Somebody has removed ${missing} from ${describeDatabase(url)}: restore the whole database from a backup. Without one, ` +
-      'save the other tables with pg_dump, and run DROP SCHEMA public CASCADE; CREATE SCHEMA public. Nodes then make all ' +
-      'tables again, with the prices of the last 14 days.',
+      'name a new database in GP_DATABASEURL; or, if no other program uses this one, save it with pg_dump, and run DROP ' +
+      'SCHEMA public CASCADE; CREATE SCHEMA public. Nodes then make all tables again, with the prices of the last 14 days.',
   )
 }
 
-/** The names of applied migrations. */
+/** Names of migrations. */
 interface Lists {
-  readonly own: ReadonlySet<string>
-  /** Those in a table that other programs can use, too; undefined if there is none. */
-  readonly shared: ReadonlySet<string> | undefined
+  /** Those of this version; a newer version may have applied more. */
+  readonly known: readonly string[]
+  /** Those in gossip_price_migrations, and in pgmigrations; undefined if there is no such table. */
+  readonly own: readonly string[] | undefined
+  readonly shared: readonly string[] | undefined
 }
 
 async function readLists(client: Client): Promise<Lists> {
-  const { rows } = await client.query<Record<keyof Lists, boolean>>(FIND_LISTS)
-  const read = async (table: string): Promise<ReadonlySet<string>> => {
-    const found = await client.query<{ name: string }>(`SELECT name FROM public.${table}`)
-    return new Set(found.rows.map(({ name }) => name))
+  const known = (await readdir(MIGRATIONS)).map((file) => basename(file, '.sql')).toSorted()
+  const lists = new Map<string, readonly string[]>()
+  for (const { table, readable } of (await client.query<{ table: string; readable: boolean }>(FIND_LISTS)).rows) {
+    const found = readable ? await client.query<{ name: string }>(`SELECT name FROM public.${table}`) : undefined
+    lists.set(table, found?.rows.map(({ name }) => name) ?? [])
   }
-  return {
-    own: rows[0]?.own === true ? await read('gossip_price_migrations') : new Set(),
-    shared: rows[0]?.shared === true ? await read('pgmigrations') : undefined,
-  }
+  return { known, own: lists.get('gossip_price_migrations'), shared: lists.get('pgmigrations') }
 }
 
-/** Whether every migration of this version is applied; a newer version may have applied more. */
-async function hasAll(applied: ReadonlySet<string>): Promise<boolean> {
-  return (await knownMigrations()).every((name) => applied.has(name))
-}
-
-async function knownMigrations(): Promise<readonly string[]> {
-  return (await readdir(MIGRATIONS)).map((file) => basename(file, extname(file))).toSorted()
+function pendingOf({ known, own = [], shared = [] }: Lists): readonly string[] {
+  return known.filter((name) => !own.includes(name) && !shared.includes(name))
 }
 
 /** Begins a transaction that holds the lock; false if another process has migrated the database meanwhile. */
@@ -177,8 +170,7 @@ async function begin(client: Client): Promise<boolean> {
     if (rows[0]?.taken === true) return true
     await client.query('ROLLBACK')
     // Commit 9c81302 behind a pooler may migrate, and leave the lock.
-    const { own, shared = own } = await readLists(client)
-    if ((await hasAll(own)) || (await hasAll(shared))) return false
+    if (pendingOf(await readLists(client)).length === 0) return false
     await sleep(LOCK_RETRY_MS)
   }
   throw new Error('another process has been migrating it for a minute')
@@ -187,7 +179,7 @@ async function begin(client: Client): Promise<boolean> {
 async function applyWhenFree({ logger }: Components, url: string, client: Client): Promise<readonly string[]> {
   for (let attempt = 1; ; attempt++) {
     try {
-      return await applyPending(client)
+      return await applyPending(logger, client)
     } catch (error) {
       if (!(error instanceof DatabaseError) || error.code !== LOCK_NOT_AVAILABLE) throw error
       await client.query('ROLLBACK')
@@ -201,25 +193,31 @@ async function applyWhenFree({ logger }: Components, url: string, client: Client
   }
 }
 
-async function applyPending(client: Client): Promise<readonly string[]> {
+async function applyPending(logger: Logger, client: Client): Promise<readonly string[]> {
   if (!(await begin(client))) return []
-  const { own, shared } = await readLists(client)
-  const known = await knownMigrations()
-  const pending = known.filter((name) => !own.has(name) && shared?.has(name) !== true)
+  const lists = await readLists(client)
+  const pending = pendingOf(lists)
   for (const name of pending) {
     const [up = ''] = (await readFile(join(MIGRATIONS, `${name}.sql`), 'utf8')).split(/^-- Down Migration$/m)
     await client.query(up)
   }
+  const { known, shared } = lists
   const isNew = pending.length === known.length
   if (isNew) await client.query(CREATE_INDEXES)
   await client.query(MAKE_LIST)
   await client.query(ADD_TO_LIST, [known])
-  if ([...(shared ?? [])].some((name) => !known.includes(name))) {
-    // The other program could migrate no more.
-    if (known.some((name) => shared?.has(name))) await client.query(LEAVE_SHARED_LIST, [known])
-  } else if (shared === undefined ? isNew : shared.size > 0) {
+  const ours = known.filter((name) => shared?.includes(name))
+  if (shared === undefined && isNew) {
     await client.query(MAKE_SHARED_LIST)
+    await client.query(ADD_TO_SHARED_LIST, [known])
+  } else if (ours.length > 0 && ours.length === shared?.length) {
+    await client.query(CONTINUE_SHARED_LIST)
     await client.query(ADD_TO_SHARED_LIST, [pending])
+  } else if (ours.length > 0) {
+    await client.query(LEAVE_SHARED_LIST, [known])
+    logger.warn(
+      'pgmigrations is left to the other program that uses it. Upgrade all nodes of this database: earlier versions need it',
+    )
   }
   await client.query('COMMIT')
   return pending
