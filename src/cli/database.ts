@@ -4,10 +4,9 @@ import { TableUnavailableError } from '../core/consensus/price-rows.ts'
 import { connectionFile } from '../db/connection/connection-file.ts'
 import { NetworkPrices } from '../db/read/network-prices.ts'
 import type { Attestation } from '../protocol/statement.ts'
-import { DEFAULT_DATA_DIR } from './cluster/cluster-plan.ts'
 import { CommandError } from './failure.ts'
-import { findConnections } from './node-api.ts'
 import { type DatabaseFlags, type FeedFlags, onlyLatest } from './flags.ts'
+import { directoriesOf, findRunningNodes } from './local-nodes.ts'
 import { createCommandLogger, readSettings } from './run.ts'
 
 /**
@@ -40,9 +39,13 @@ export async function queryDatabase<T>(flags: DatabaseFlags, query: (url: string
       if (!(error instanceof TableUnavailableError) || error.code !== 'unreachable') throw error
     }
   }
-  const { connections, denied } = await findConnections(directories)
-  const [ofNode] = connections.flatMap(({ databaseUrl }) => databaseUrl ?? [])
+  const { nodes, denied } = await findRunningNodes(directories)
+  const [ofNode] = nodes.flatMap(({ databaseUrl }) => databaseUrl ?? [])
   if (ofNode !== undefined) return query(ofNode)
+  if (nodes.length > 0)
+    throw new CommandError(
+      'the node here has no database until the first members of its network have signed: see gossip-price members',
+    )
   if (denied !== undefined) throw denied
   throw new CommandError(
     found.length === 0
@@ -51,26 +54,25 @@ export async function queryDatabase<T>(flags: DatabaseFlags, query: (url: string
   )
 }
 
-function directoriesOf({ dataDir }: DatabaseFlags): readonly string[] {
-  return dataDir === undefined ? [readSettings('dataDir').dataDir, DEFAULT_DATA_DIR] : [dataDir]
-}
-
-/** The network that is meant: the named one, or that of the node that runs here. Undefined with `--database`, or without a node. */
-export async function networkOf(flags: DatabaseFlags & FeedFlags): Promise<string | undefined> {
+/** The network that is meant: the named one, or, without `--database`, that of a node that runs here and writes to `url`. */
+export async function networkOf(flags: DatabaseFlags & FeedFlags, url: string): Promise<string | undefined> {
   if (flags.network !== undefined || flags.database !== undefined) return flags.network
-  return (await findConnections(directoriesOf(flags))).connections[0]?.network
+  const { nodes } = await findRunningNodes(directoriesOf(flags))
+  return nodes.find(({ databaseUrl }) => databaseUrl === url)?.network
 }
 
 /** Reads prices of the database that the flags name, and ends the connection. @throws {CommandError} */
 export async function readPrices<T>(
   flags: DatabaseFlags & FeedFlags,
-  read: (prices: NetworkPrices) => Promise<T>,
+  read: (prices: NetworkPrices, network: string | undefined) => Promise<T>,
 ): Promise<T> {
-  const { network } = flags
   const logger = createCommandLogger()
-  const prices = await queryDatabase(flags, (url) => NetworkPrices.open({ logger }, { url, network }))
+  const [prices, network] = await queryDatabase(flags, async (url) => {
+    const meant = await networkOf(flags, url)
+    return [await NetworkPrices.open({ logger }, { url, network: meant }), meant] as const
+  })
   try {
-    return await read(prices)
+    return await read(prices, network)
   } finally {
     await prices.close()
   }

@@ -1,5 +1,6 @@
+import { existsSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import type { Command } from 'commander'
 import {
   type Equivocation,
@@ -23,7 +24,7 @@ import { formatPrice } from '../protocol/price.ts'
 import { statementId } from '../protocol/typed-data.ts'
 import { CommandError } from './failure.ts'
 import { helpText } from './flags.ts'
-import { readSettings } from './run.ts'
+import { findDataDirectory } from './local-nodes.ts'
 import { jsonLine } from './terminal.ts'
 
 interface EvidenceFlags {
@@ -47,10 +48,13 @@ const FAULTS: Readonly<Record<EquivocationFault, string>> = {
 export function register(evidence: Command): void {
   evidence.addHelpText('after', helpText(HELP))
 
-  withDirectory(evidence.command('list').description('list the evidence of this node'))
+  withDirectory(evidence.command('list', { isDefault: true }).description('list the evidence of this node'))
     .option('--json', 'one JSON object a line')
     .action(async (flags: EvidenceFlags) => {
-      const directory = directoryOf(flags)
+      const directory = await directoryOf(flags)
+      if (!existsSync(dirname(directory))) {
+        throw new CommandError(`no node has run on ${dirname(directory)}: name its evidence with --dir or GP_DATADIR`)
+      }
       const names = await evidenceNames(directory)
       if (names.length === 0) process.stderr.write(`no evidence in ${directory}: no equivocation was found\n`)
       for (const name of names) {
@@ -97,13 +101,13 @@ function withDirectory(command: Command): Command {
   return command.option('--dir <directory>', 'directory of the files (default: evidence in GP_DATADIR)')
 }
 
-function directoryOf({ dir }: EvidenceFlags): string {
-  return dir ?? evidenceDirectory(readSettings('dataDir').dataDir)
+async function directoryOf({ dir }: EvidenceFlags): Promise<string> {
+  return dir ?? evidenceDirectory(await findDataDirectory({}))
 }
 
 /** @throws {TextError} when its encoding is unknown, which does not mean that it proves nothing */
 async function readFile(file: string, flags: EvidenceFlags): Promise<string> {
-  const directory = directoryOf(flags)
+  const directory = await directoryOf(flags)
   const text = readEvidence(file) ?? readEvidence(join(directory, file.endsWith('.json') ? file : `${file}.json`))
   if (text !== undefined) return text
   throw new CommandError(`there is no ${file}, neither here nor in ${directory}: see gossip-price evidence list`)

@@ -6,6 +6,7 @@ import { formatSigner } from '../protocol/signer-set.ts'
 import { type ApprovalFlags, approveChange, findControl, withApprovalFlags } from './approve-change.ts'
 import { CommandError } from './failure.ts'
 import { type DirectoryFlags, helpText, wholeNumber, withDirectoryFlag } from './flags.ts'
+import { findDataDirectory } from './local-nodes.ts'
 import { membersLines } from './members-listing.ts'
 import {
   type Proposal,
@@ -91,7 +92,8 @@ export function register(members: Command): void {
   withDirectoryFlag(members.command('signers'))
     .description('print the members as the value of GP_SIGNERS, for nodes without the signed versions of the network')
     .action(async (_flags: DirectoryFlags, command: Command) => {
-      const membership = await findControl(command.optsWithGlobals()).membership()
+      const dataDir = await findDataDirectory(command.optsWithGlobals())
+      const membership = await findControl({ dataDir }).membership()
       if (membership.members.length === 0) throw new CommandError(`${membership.network} has no members yet`)
       process.stdout.write(`${signerEntries(membership).map(formatSigner).join(',')}\n`)
     })
@@ -106,7 +108,7 @@ function withQuorum(command: Command): Command {
 }
 
 async function listMembers(flags: ApprovalFlags): Promise<void> {
-  const node = findControl(flags)
+  const node = findControl({ dataDir: await findDataDirectory(flags) })
   const { invitation: _secret, ...membership } = await node.membership()
   if (flags.json === true) {
     process.stdout.write(jsonLine(membership))

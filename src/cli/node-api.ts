@@ -1,14 +1,9 @@
-import { readdir } from 'node:fs/promises'
 import { isIPv6 } from 'node:net'
-import { join } from 'node:path'
 import type { AxiosResponse } from 'axios'
-import { codeOf } from '../lib/error-code.ts'
 import { parseJson, printable } from '../lib/text.ts'
-import { UrlFile } from '../lib/url-file.ts'
-import { type NodeConnection, controlOf } from '../members/control-socket.ts'
-import { DEFAULT_DATA_DIR } from './cluster/cluster-plan.ts'
 import { CommandError } from './failure.ts'
-import { type NodeFlags, parseNodeUrl } from './flags.ts'
+import type { NodeFlags } from './flags.ts'
+import { directoriesOf, findHttpAddresses } from './local-nodes.ts'
 import { readSettings } from './run.ts'
 
 /** Longer than a node waits for its database, several times. */
@@ -57,7 +52,7 @@ async function findUrls({ url, dataDir }: NodeFlags): Promise<readonly string[]>
     if (found.length > 0) return found
     throw new CommandError(`no node of ${dataDir} serves HTTP: start it, or name a node with --url URL`)
   }
-  const { httpAddress, dataDir: configured } = readSettings('httpAddress', 'dataDir')
+  const { httpAddress } = readSettings('httpAddress')
   if (httpAddress.kind === 'off') {
     throw new CommandError('GP_HTTPADDR is empty, so the node serves no HTTP: set it, or name a node with --url URL')
   }
@@ -65,7 +60,7 @@ async function findUrls({ url, dataDir }: NodeFlags): Promise<readonly string[]>
   const reachable = host === '0.0.0.0' || host === '::' ? '127.0.0.1' : host
   const configuredUrl = `http://${isIPv6(reachable) ? `[${reachable}]` : reachable}:${port}`
   if (httpAddress.kind === 'exact') return [configuredUrl]
-  return [...new Set([...(await findHttpAddresses([configured, DEFAULT_DATA_DIR])), configuredUrl])]
+  return [...new Set([...(await findHttpAddresses(directoriesOf({}))), configuredUrl])]
 }
 
 function clientOf(url: string): NodeApi {
@@ -130,34 +125,4 @@ function describeProblem(answer: object): string | undefined {
         : `${String(fault.parameter)}: ${fault.detail}.`,
   )
   return printable([detail, ...faults].join(' '))
-}
-
-/** Names the HTTP API of a running node. */
-export const httpAddressFile = new UrlFile('http.json', parseNodeUrl)
-
-/** HTTP addresses of nodes with data in `directories` or directly below them, the newest first. */
-export async function findHttpAddresses(directories: readonly string[]): Promise<readonly string[]> {
-  const found = await httpAddressFile.find(await withSubdirectories(directories))
-  return [...new Set(found.map(({ url }) => url))]
-}
-
-/** What the nodes say that run on data in `directories` or directly below them; `denied`: why one does not answer this user. */
-export async function findConnections(
-  directories: readonly string[],
-): Promise<{ readonly connections: readonly NodeConnection[]; readonly denied: unknown }> {
-  const all = await withSubdirectories(directories)
-  const answers = await Promise.allSettled(all.map((directory) => controlOf(directory).connection()))
-  const faults = answers.flatMap((answer) => (answer.status === 'rejected' ? [answer.reason as Error] : []))
-  return {
-    connections: answers.flatMap((answer) => (answer.status === 'fulfilled' ? [answer.value] : [])),
-    denied: faults.find(({ cause }) => /^(?:EACCES|EPERM)$/.test(codeOf(cause))),
-  }
-}
-
-async function withSubdirectories(directories: readonly string[]): Promise<readonly string[]> {
-  const below = directories.map(async (directory) => {
-    const names = await readdir(directory).catch(() => [])
-    return names.map((name) => join(directory, name))
-  })
-  return [...directories, ...(await Promise.all(below)).flat()]
 }

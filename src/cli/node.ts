@@ -4,7 +4,7 @@ import { readEnvironment } from '../config/environment.ts'
 import { systemClock } from '../lib/clock.ts'
 import type { Entry } from '../members/saved-network.ts'
 import { helpText } from './flags.ts'
-import { httpAddressFile } from './node-api.ts'
+import { httpAddressFile } from './local-nodes.ts'
 import { createProcessLogger, runUntilStopped } from './run.ts'
 
 /** `gossip-price node`: one node, bootstrap or gossip, until it is stopped. */

@@ -22,7 +22,7 @@ import {
 } from './flags.ts'
 import { type PriceList, ROUND_LIST, ROW_LIST, createFormat, listOf } from './price-formats.ts'
 import { type PastFlags, type PrintRows, printDays, printPricesAt } from './past-prices.ts'
-import { networkOf, readPrices } from './database.ts'
+import { readPrices } from './database.ts'
 import { createCommandLogger, runUntilStopped } from './run.ts'
 import { widthOf } from './terminal.ts'
 
@@ -105,7 +105,7 @@ export function register(command: Command): void {
       .addHelpText('after', helpText(HELP)),
   ).action(async ({ year: of, ...flags }: PricesFlags) => {
     const range = of === undefined ? {} : { from: Date.UTC(of), to: Date.UTC(of + 1) }
-    await (flags.follow === true ? followPrices : printPrices)({ ...flags, ...range, network: await networkOf(flags) })
+    await (flags.follow === true ? followPrices : printPrices)({ ...flags, ...range })
   })
 }
 
@@ -122,7 +122,7 @@ async function printPrices(flags: PricesFlags): Promise<void> {
   if (hours !== undefined && daily !== true) throw new CommandError('--hours needs --daily')
   const filter = { pair, fromMs: from, toMs: to, limit: limitOf(flags) }
   const printRows: PrintRows = (columns, rows) => printList(rows, listOf(columns), flags)
-  await readPrices(flags, async (prices) => {
+  await readPrices(flags, async (prices, network) => {
     if ((at !== undefined || daily === true || html === true) && !prices.mayReadAll) {
       throw new CommandError(`a right is missing: ${RIGHTS}`)
     }
@@ -135,7 +135,7 @@ async function printPrices(flags: PricesFlags): Promise<void> {
     else if (daily === true) found = await printDays(prices, { ...flags, limit: filter.limit }, printRows)
     else if (printsRows(flags, prices)) found = await printList(prices.rows(filter), ROW_LIST, flags)
     else found = await printList(prices.rounds(filter), ROUND_LIST, flags)
-    if (!found) explainNone(flags, prices.networks)
+    if (!found) explainNone({ ...flags, network }, prices.networks)
   })
 }
 

@@ -60,7 +60,7 @@ export function register(command: Command): void {
   ).action(async (name: string, flags: ProveFlags) => {
     const logger = createCommandLogger()
     const [id, row, url] = await queryDatabase(flags, async (database) => {
-      const network = name === 'latest' ? await networkOf(flags) : flags.network
+      const network = name === 'latest' ? await networkOf(flags, database) : flags.network
       const found = isStatementId(name) ? name : await findId(database, name, { ...flags, network })
       const reader = createRowReader({ logger }, { url: database })
       try {

@@ -14,6 +14,8 @@ const FILE = 'control.sock'
 /** Systems allow 104 to 108 bytes, with a zero at the end. */
 const LONGEST_PATH = 103
 const TIMEOUT_MS = 30_000
+/** Commands that read the database also work while a node hangs. */
+const CONNECTION_TIMEOUT_MS = 5_000
 
 /** A client sends one request and ends its side of the connection; the node responds and ends the other one. */
 type Request =
@@ -93,11 +95,11 @@ async function respond({ control, connection }: Omit<ControlOptions, 'directory'
 
 /** Controls the node that runs on a data directory. The methods throw when there is none. */
 export function controlOf(directory: string): MembershipControl & { connection(): Promise<NodeConnection> } {
-  const ask = async (request: Request): Promise<unknown> => {
+  const ask = async (request: Request, timeoutMs = TIMEOUT_MS): Promise<unknown> => {
     const socket = await withShortPath(resolve(directory, FILE), connect).catch((cause: unknown) => {
       throw new Error(connectionFault(codeOf(cause), directory), { cause })
     })
-    socket.setTimeout(TIMEOUT_MS, () => socket.destroy(new Error('the node does not respond: see its log')))
+    socket.setTimeout(timeoutMs, () => socket.destroy(new Error('the node does not respond: see its log')))
     socket.end(JSON.stringify(request))
     const answer = await text(socket)
     if (answer === '') throw new Error('the node has stopped')
@@ -107,7 +109,7 @@ export function controlOf(directory: string): MembershipControl & { connection()
   }
   return {
     membership: async () => (await ask({ method: 'membership' })) as Membership,
-    connection: async () => (await ask({ method: 'connection' })) as NodeConnection,
+    connection: async () => (await ask({ method: 'connection' }, CONNECTION_TIMEOUT_MS)) as NodeConnection,
     approve: async (change) => void (await ask({ method: 'approve', change })),
     dismiss: async (signers) => void (await ask({ method: 'dismiss', signers })),
   }

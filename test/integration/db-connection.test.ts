@@ -111,6 +111,13 @@ it('commands use the database and the network of the node that runs here, and ne
   assert.equal((await prices('--database', database.url)).length, 2)
   const proof = await runCli(['prove', 'latest'], { directory })
   assert.equal(JSON.parse(proof.stdout).network, 'other', proof.stderr)
+  const elsewhere = await createTestDatabase(t)
+  await tableOf(elsewhere).write([priceRow()])
+  const other = await runCli(['prices', '--json'], { directory, env: { GP_DATABASEURL: elsewhere.url } })
+  assert.equal(JSON.parse(other.stdout).network, 'test-network', 'the node has nothing to do with that database')
+  for (const command of ['members', 'evidence']) assert.equal((await runCli([command], { directory })).exitCode, 0)
+  await server.close()
+  assert.equal((await runCli(['evidence'], { directory })).exitCode, 1, 'it must not say that there is none')
 })
 
 it('the error for a wrong password names the source of the password without showing it', async (t) => {
