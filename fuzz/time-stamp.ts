@@ -1,4 +1,4 @@
-import { readTimeStamp } from '../src/protocol/days/time-stamp.ts'
+import { readTimeStamp } from '../src/protocol/stamps/time-stamp.ts'
 import { type Target, bytesOf, rule } from './target.ts'
 
 const DATA = bytesOf('the record of a day')

@@ -16,7 +16,7 @@ $$;
 GRANT USAGE ON SCHEMA public TO prices_reader;
 GRANT SELECT ON public.prices, public.equivocations, public.networks, public.network_versions TO prices_reader;
 GRANT SELECT ON public.undisputed_prices, public.latest_price, public.price_rounds, public.current_price TO prices_reader;
-GRANT SELECT ON public.daily_prices, public.signed_days TO prices_reader;
+GRANT SELECT ON public.daily_prices, public.signed_days, public.day_stamps TO prices_reader;
 
 -- It is not a right but a guard: a session may lift it, and still has no right to write.
 ALTER ROLE prices_reader SET default_transaction_read_only = on;

@@ -15,6 +15,6 @@ $$;
 
 GRANT SELECT, INSERT ON public.prices TO prices_writer;
 GRANT SELECT, INSERT ON public.equivocations TO prices_writer;
-GRANT SELECT, INSERT ON public.network_versions, public.signed_days TO prices_writer;
+GRANT SELECT, INSERT ON public.network_versions, public.signed_days, public.day_stamps TO prices_writer;
 GRANT SELECT ON public.undisputed_prices TO prices_writer;
 GRANT SELECT, INSERT, UPDATE ON public.networks TO prices_writer;

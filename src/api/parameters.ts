@@ -90,6 +90,10 @@ export const PARAMETERS = {
     expected: 'a day and .json, as 2026-01-31.json',
     pattern: String.raw`^(?:\d{4}-\d\d-\d\d|\d{1,9})\.json$`,
   }),
+  stamp: textOf('A day in UTC', {
+    expected: 'a day and .json or .tsr, as 2026-01-31.tsr',
+    pattern: String.raw`^(?:\d{4}-\d\d-\d\d|\d{1,9})\.(?:json|tsr)$`,
+  }),
   from: moment(
     'Prices observed, or rounds that start, at or after: a day, which starts in UTC, or a time with Z or an offset',
   ),

@@ -81,6 +81,16 @@ const PriceDay = object(
     ),
   },
   'The signed record of the day, which proves that the price was made at its time and is, or is not, that of its round',
+  {
+    stamp: object(
+      {
+        text: text('What was stamped: a SignedRecord as JSON'),
+        token: text('The answer of the authority (RFC 3161), in base64'),
+        historyPath: path('From the record to the history of the stamped one; empty if they are the same'),
+      },
+      'The time-stamp of the earliest stamped record that is that of the day, or contains it',
+    ),
+  },
 )
 
 const Proof = object(
@@ -266,6 +276,7 @@ export const PRICE_SCHEMAS = {
   SignedRecord,
   PriceDay,
   DayFile: object({ record: ref('DayRecord', DayRecord), pairPath, rounds: signedRounds }),
+  StampedDays: list(text('A day in UTC, as 2026-01-31')),
   DayIndex: object({
     network: string,
     intervalMs: milliseconds('Length of a round'),

@@ -280,6 +280,7 @@ export const SCHEMAS = {
     nodes: list(ref('Node', Node)),
     links: list(object({ from: peerId, to: peerId }), 'Connections, as reported by the node at `from`'),
     requests: list(sentence, 'What the operator of this node should decide, or tell other members'),
+    stampRoots: list(text('A certificate of GP_TIMESTAMPROOTS, in base64')),
     sources: list(
       object({
         name: text('An exchange in GP_SOURCE'),

@@ -44,19 +44,19 @@ export function staticRoutes(files: StaticFiles): readonly Route[] {
 }
 
 /**
- * JSON that browsers, proxies and CDNs may keep; or 304 when the client has it.
+ * A response that browsers, proxies and CDNs may keep; or 304 when the client has it.
  *
  * @param seconds - for how long; Infinity if it never changes
  */
-export function cachedJson(
-  text: string,
+export function cached(
+  body: string | Buffer,
   { ifNoneMatch }: Pick<ApiRequest, 'ifNoneMatch'>,
   seconds: number,
+  type = 'application/json; charset=utf-8',
 ): ApiResponse {
-  const type = 'application/json; charset=utf-8'
   const kept = seconds === Infinity ? `${YEAR_SECONDS}, immutable` : Math.floor(seconds)
-  const headers = { etag: etagOf(text), 'cache-control': `public, max-age=${kept}` }
-  return isKnown(headers.etag, ifNoneMatch) ? { status: 304, type, body: '', headers } : { type, body: text, headers }
+  const headers = { etag: etagOf(body), 'cache-control': `public, max-age=${kept}` }
+  return isKnown(headers.etag, ifNoneMatch) ? { status: 304, type, body: '', headers } : { type, body, headers }
 }
 
 const YEAR_SECONDS = 31_536_000

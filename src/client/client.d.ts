@@ -212,7 +212,8 @@ export interface PricesOfDay {
   readonly prices: readonly VerifiedPrice[]
   /**
    * JSON text: what the signers have signed of the day, as `/v1/rounds/signed` lists it, and `signed`, the record that proves it.
-   * Undefined before they have signed it; then each price has their `signatures`.
+   * `stamp` is its time-stamp, if a node has one: this client does not verify it. Undefined before they have signed it;
+   * then each price has their `signatures`.
    */
   readonly proof: string | undefined
   /** Why prices are missing. */

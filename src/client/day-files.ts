@@ -1,11 +1,14 @@
 import { memoize } from '../lib/memoize.ts'
 import { type DayFile, type DayIndex, DAY_INDEX, dayFile, historyOf, readDayIndex } from '../protocol/days/day-files.ts'
+import type { StampProof } from '../protocol/days/day-proof.ts'
 import { type DayNumber, recordsPath, recordsRoot, startOfDay } from '../protocol/days/day-record.ts'
 import { type ListedDays, isWholeDay } from '../protocol/days/verify-day.ts'
 import { toHex } from '../protocol/hex.ts'
-import { DataFault } from './price-error.ts'
+import { findStamps, stampsInFiles } from '../protocol/stamps/day-stamps.ts'
+import { askAll } from './ask-all.ts'
+import { DataFault, faultOf } from './price-error.ts'
 import type { Period } from './request-days.ts'
-import { TOO_MANY_REQUESTS, requestJson } from './request.ts'
+import { TOO_MANY_REQUESTS, requestBody, requestJson } from './request.ts'
 import type { Settings } from './settings.ts'
 
 /** The signed days that an address has as files: that of a node, or of a web server with an archive. */
@@ -64,6 +67,12 @@ export class DayFiles {
     return { days: [listed], signed: [itself ?? signed[0]].flatMap((each) => each ?? []), next: null }
   }
 
+  /** The time-stamps of those of these days that have one. They are not verified. @throws {DataFault} */
+  stampsOf(days: readonly DayNumber[]): Promise<ReadonlyMap<DayNumber, StampProof>> {
+    const read = (path: string) => requestBody(`${this.#node}${path}`, this.#settings, bytesOf).catch(unlessMissing)
+    return findStamps(days, stampsInFiles(read, this.index))
+  }
+
   /** Undefined if there is no such file, or something else in its place. */
   async #request(pair: string, day: DayNumber): Promise<DayFile | undefined> {
     const { timeoutMs, signal } = this.#settings
@@ -71,6 +80,10 @@ export class DayFiles {
     const file = (await requestJson(url, { signal, timeoutMs }).catch(unlessMissing)) as DayFile | undefined
     return Array.isArray(file?.rounds) ? file : undefined
   }
+}
+
+async function bytesOf(response: Response): Promise<Uint8Array> {
+  return new Uint8Array(await response.arrayBuffer())
 }
 
 /** Some object stores refuse what does not exist. */
@@ -93,6 +106,32 @@ export async function openDayFiles(
     known(settings).delete(node)
     throw error
   })
+}
+
+/** The time-stamps of those of these days for which a node or archive has one. They are not verified. */
+export async function askForStamps(
+  settings: Settings,
+  days: readonly DayNumber[],
+): Promise<ReadonlyMap<DayNumber, StampProof>> {
+  const stamps = new Map<DayNumber, StampProof>()
+  if (days.length === 0) return stamps
+  // Those that do not answer were reported when the days were read.
+  const opened = await askAll(settings, async (node, { signal, onDelivered }) => {
+    const files = await openDayFiles(node, settings, signal).catch((error: unknown) => void faultOf(error))
+    if (files !== undefined) onDelivered()
+    return { node, files }
+  })
+  for (const { node, files } of opened) {
+    try {
+      for (const [day, stamp] of (await files?.stampsOf(days.filter((each) => !stamps.has(each)))) ?? [])
+        stamps.set(day, stamp)
+    } catch (error) {
+      const message = `its time-stamps cannot be read: ${faultOf(error).message}`
+      settings.signal?.throwIfAborted()
+      settings.onProblem?.({ node, code: 'unreachable', message })
+    }
+  }
+  return stamps
 }
 
 async function requestIndex(

@@ -1,7 +1,9 @@
 import { inParallel } from '../lib/async.ts'
 import { DAY_MS } from '../lib/moment.ts'
 import { roundsOf } from '../protocol/proofs/verify-moments.ts'
+import type { DayNumber } from '../protocol/days/day-record.ts'
 import type * as Api from './client.d.ts'
+import { askForStamps } from './day-files.ts'
 import { isDay, readMoment } from './moments.ts'
 import { PriceError } from './price-error.ts'
 import { openRounds, outsideArchive, readRounds, requireUntil } from './rounds.ts'
@@ -24,6 +26,8 @@ export const pricesWithProof: typeof Api.pricesWithProof = async (pair, moments,
   await signedDays.read(needed, onProgress)
 
   const days = signedDays.wholeDays(needed)
+  const stamps = await askForStamps(settings, [...proofs.keys()] as DayNumber[])
+  for (const [day, stamp] of stamps) proofs.set(day, JSON.stringify({ ...JSON.parse(proofs.get(day) ?? ''), stamp }))
   const found: Api.PricesOfDay[] = Array.from({ length: days.length })
   let lost: PriceError | undefined
   await inParallel(days, async ({ day, first, last }, index) => {

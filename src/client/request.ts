@@ -47,17 +47,28 @@ async function send(url: string, init: RequestInit, tries = 3): Promise<Response
   }
 }
 
+interface Limits {
+  readonly signal?: AbortSignal | undefined
+  /** How long the whole response may take. */
+  readonly timeoutMs: number
+}
+
 /**
  * Requests a resource that is JSON.
  *
- * @param limits - `timeoutMs`: how long the whole response may take
  * @returns undefined when the response is something else
  * @throws {DataFault} as {@link request} does
  */
-export async function requestJson(
+export async function requestJson(url: string, limits: Limits): Promise<unknown> {
+  return parseJson(await requestBody(url, limits, (response) => response.text()))
+}
+
+/** Requests a resource, and reads it. @throws {DataFault} as {@link request} does */
+export async function requestBody<T>(
   url: string,
-  { signal, timeoutMs }: { readonly signal?: AbortSignal | undefined; readonly timeoutMs: number },
-): Promise<unknown> {
+  { signal, timeoutMs }: Limits,
+  readBody: (response: Response) => Promise<T>,
+): Promise<T> {
   const untilMs = Date.now() + timeoutMs
   const limit = new AbortController()
   const stop = (): void => limit.abort()
@@ -67,10 +78,9 @@ export async function requestJson(
   try {
     // In Node.js 20 and 22, reading a compressed response may never end after it was aborted.
     const read = request(url, { signal: limit.signal }, untilMs).then((response) =>
-      response.text().catch((error: unknown) => failed(error)),
+      readBody(response).catch((error: unknown) => failed(error)),
     )
-    const text = await unlessAborted(read, limit.signal)
-    return parseJson(text)
+    return await unlessAborted(read, limit.signal)
   } catch (error) {
     throw limit.signal.aborted ? new DataFault('unreachable', 'it did not respond in time') : error
   } finally {

@@ -1,10 +1,11 @@
+import { X509Certificate } from 'node:crypto'
 import { addressOfPrivateKey } from '../keys/keystore.ts'
 import { SecretValue } from '../lib/secret-value.ts'
 import { type Address, parseAddress } from '../protocol/address.ts'
 import { fromHex, toHex } from '../protocol/hex.ts'
 import { type Invitation, parseInvitation } from '../protocol/members/invitation.ts'
 import { type SignerSet, createSignerSet, overlapping, parseSigner } from '../protocol/signer-set.ts'
-import { type ParseFault, NO_EMPTY_ITEM, type Parse, fault, orFile } from './parse.ts'
+import { type ParseFault, NO_EMPTY_ITEM, type Parse, fault, orFile, parseFile } from './parse.ts'
 
 /** A secp256k1 private key in hexadecimal, with or without 0x. */
 export const parsePrivateKey: Parse<SecretValue<Uint8Array>> = (text) => {
@@ -103,3 +104,21 @@ function itemsOfFile(content: string, file: string): readonly Item[] {
     return items.map((item) => ({ item, label: `${file} line ${index + 1}` }))
   })
 }
+
+/** The certificates in a PEM file, in base64. */
+export const parseCertificates: Parse<readonly string[]> = (text, files) => {
+  const file = parseFile(text.replace(/^@/, ''), files)
+  const parsed = 'value' in file ? parsePem(`@${file.value}`, files) : undefined
+  return parsed !== undefined && 'value' in parsed ? parsed : fault(PEM)
+}
+
+const PEM = 'an existing file with certificates in PEM; openssl x509 -in FILE.crt -out FILE.pem converts others'
+
+const parsePem = orFile((content) => {
+  const blocks = content.match(/-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g) ?? [content]
+  try {
+    return { value: blocks.map((block) => new X509Certificate(block).raw.toString('base64')) }
+  } catch {
+    return fault(PEM)
+  }
+})

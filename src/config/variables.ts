@@ -1,8 +1,16 @@
 import type { LogFormat, LogLevel } from '../lib/logger.ts'
 import { EXCHANGE_NAMES } from '../exchanges/exchanges.ts'
 import { SIGNATURES_LIMIT } from '../protocol/network.ts'
+import { STAMP_SERVER } from '../protocol/stamps/authorities.ts'
 import { createSignerSet } from '../protocol/signer-set.ts'
-import { parseJoin, parseNetworkKey, parseOneAddress, parsePrivateKey, parseSigners } from './parse-keys.ts'
+import {
+  parseCertificates,
+  parseJoin,
+  parseNetworkKey,
+  parseOneAddress,
+  parsePrivateKey,
+  parseSigners,
+} from './parse-keys.ts'
 import { parseAnnounceAddresses, parseDialAddresses, parseListenAddresses, parsePeerIds } from './parse-multiaddr.ts'
 import {
   type HttpAddress,
@@ -18,6 +26,7 @@ import {
   parseFile,
   parseHistory,
   parseInteger,
+  parseList,
   parseName,
   parseOneOf,
   parsePairs,
@@ -243,6 +252,18 @@ export const VARIABLES = {
     description:
       'committed history to take over from nodes with another database: off, all, or a number of days; none in an open network',
     parse: parseHistory,
+  }),
+  stampServers: define({
+    name: 'GP_TIMESTAMPURL',
+    default: { text: 'none', value: [] },
+    description: `servers that confirm when each day was signed (RFC 3161), comma-separated, such as ${STAMP_SERVER}; accept their terms first`,
+    parse: parseList(parseHttpUrl),
+  }),
+  stampRoots: define({
+    name: 'GP_TIMESTAMPROOTS',
+    default: { text: 'only Sectigo and DigiCert', value: [] },
+    description: 'PEM file with the certificates of further time-stamp authorities',
+    parse: parseCertificates,
   }),
   logLevel: define({
     name: 'GP_LOGLEVEL',

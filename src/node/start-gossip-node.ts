@@ -3,6 +3,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises'
 import type { Config } from '../config/config.ts'
 import { EvidenceFolder, evidenceDirectory } from '../db/disk/evidence.ts'
 import { DayLedger } from '../days/day-ledger.ts'
+import { DayStamper, type StampTable } from '../days/day-stamper.ts'
 import { NodeDiskWatch } from '../monitoring/node-disk-watch.ts'
 import { NodeDisk } from '../db/disk/node-disk.ts'
 import { createPostgresPriceReader } from '../db/read/postgres-price-reader.ts'
@@ -11,7 +12,7 @@ import { type OpenDecisions, NO_OPEN_DECISIONS, measureDecisions } from '../memb
 import type { Entry } from '../members/saved-network.ts'
 import { createCurrentPrices } from '../exchanges/source-prices.ts'
 import { toHex } from '../protocol/hex.ts'
-import { type ConstantsByRound, constantsAt } from '../protocol/network.ts'
+import { type ConstantsByRound, constantsAt, isSimulatedNetwork } from '../protocol/network.ts'
 import type { PriceStatement } from '../protocol/statement.ts'
 import { LastingDays } from '../days/lasting-days.ts'
 import { IncompleteRounds } from '../days/incomplete-rounds.ts'
@@ -170,6 +171,8 @@ async function start(
     shutdown.add('signed days', () => days.stop())
     days.start(network.dayStreams)
   }
+  const stamper = startStamper(components, config, { days, table: table.table })
+  shutdown.add('time-stamps', () => stamper?.stop())
   const versions = (): VersionChain => ledger?.chain ?? []
   const saveVersions = createVersionWriter(logger, table.table, versions)
   node.events.subscribe((activity) => {
@@ -193,6 +196,8 @@ async function start(
     versions,
     days,
     incompleteRounds,
+    stamper,
+    stampRoots: config.stampRoots,
     openDecisions: decisions,
     isPrivate: config.networkKey !== undefined,
     sources: () => sources.latest(),
@@ -239,6 +244,21 @@ async function start(
     readiness: () => view.readiness(),
     stop: () => shutdown.run(components),
   }
+}
+
+/** Undefined without a server, or without anything to stamp. */
+function startStamper(
+  { clock, random, logger: parent }: NodeComponents,
+  { stampServers: servers, stampRoots: roots, constants }: Config,
+  { days, table }: { readonly days: DayLedger | undefined; readonly table: StampTable },
+): DayStamper | undefined {
+  if (servers.length === 0) return undefined
+  const logger = parent.child('days')
+  if (isSimulatedNetwork(constants.network))
+    logger.warn('GP_TIMESTAMPURL is not used: simulated prices get no time-stamps')
+  else if (days === undefined) logger.warn('GP_TIMESTAMPURL is not used: without GP_SIGNERS, no days are signed')
+  else return new DayStamper({ clock, random, logger, table, servers, roots, signedDays: () => days.signedDays() })
+  return undefined
 }
 
 /**

@@ -4,6 +4,7 @@ import { connectionFile } from '../db/connection/connection-file.ts'
 import { describeDatabase, forgetEnvironment } from '../db/connection/database-target.ts'
 import { startEmbeddedPostgres } from '../db/embedded/embedded-postgres.ts'
 import type { DayTable } from '../days/day-ledger.ts'
+import type { StampTable } from '../days/day-stamper.ts'
 import type { RoundsTable } from '../days/incomplete-rounds.ts'
 import { buildIndexes } from '../db/connection/indexes.ts'
 import { PostgresPriceHistory } from '../db/read/price-history.ts'
@@ -27,7 +28,7 @@ const CLOCK_TOLERANCE_S = 30
 const AUDIT_QUERY_TIMEOUT_MS = 30_000
 
 export interface PostgresTable extends TableBackend {
-  readonly table: TableBackend['table'] & Pick<PostgresPriceTable, 'saveVersions'> & DayTable & RoundsTable
+  readonly table: TableBackend['table'] & Pick<PostgresPriceTable, 'saveVersions'> & DayTable & RoundsTable & StampTable
   /** Of its database. */
   readonly url: SecretValue<string>
 }

@@ -5,6 +5,7 @@ import type { EngineEffect } from '../core/consensus/engine.ts'
 import type { HeldStatement } from '../core/consensus/statement-state.ts'
 import { priceExpectedAt } from '../core/consensus/timing.ts'
 import type { NodeActivity } from '../core/events.ts'
+import type { DayStamper } from '../days/day-stamper.ts'
 import type { IncompleteRounds } from '../days/incomplete-rounds.ts'
 import type { PricePage } from '../db/read/price-reader.ts'
 import type { SourcePrice } from '../exchanges/source-prices.ts'
@@ -28,6 +29,8 @@ export interface GossipNodeViewOptions extends Omit<NetworkViewOptions, 'seen' |
   readonly sources: () => readonly SourcePrice[]
   /** @default none: the node signs no days */
   readonly incompleteRounds?: Pick<IncompleteRounds, 'rounds' | 'describe'> | undefined
+  /** @default none: the node asks for no time-stamps */
+  readonly stamper?: Pick<DayStamper, 'problem'> | undefined
   readonly openDecisions: () => OpenDecisions
 }
 
@@ -112,14 +115,13 @@ export class GossipNodeView extends NetworkView implements NodeView {
   }
 
   #requests(): readonly string[] {
-    const { node, openDecisions, incompleteRounds, constants } = this.#options
-    const incomplete = incompleteRounds?.describe()
+    const { node, openDecisions, incompleteRounds, stamper, constants } = this.#options
     const byReason = Map.groupBy(this.overdueDays(), ({ reason }) => reason)
     return [
       ...(isBlocked(this.versions(), this.#round()) ? [BLOCKED_TEXT] : []),
       ...notMemberTexts(this.versions().at(-1)?.version, node.signer.address),
       ...decisionTexts(openDecisions()),
-      ...(incomplete === undefined ? [] : [asSentence(incomplete)]),
+      ...[incompleteRounds?.describe() ?? [], stamper?.problem() ?? []].flat().map(asSentence),
       ...Array.from(byReason, ([reason, days]) => {
         const until = utcText(startOfDay((days.at(-1)?.day ?? 0) + 1, constants))
         const which = days.length === 1 ? `The day until ${until} is` : `${days.length} days until ${until} are`

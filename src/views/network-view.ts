@@ -44,6 +44,8 @@ export interface NetworkViewOptions extends Pick<Components, 'clock' | 'logger'>
   readonly versions: () => VersionChain
   /** @default none: the node signs no days */
   readonly days?: Pick<DayLedger, 'signedDays' | 'overdue'> | undefined
+  /** Certificates of further time-stamp authorities, in base64. @default none */
+  readonly stampRoots?: readonly string[] | undefined
   /** Why the node does not work now. @default nothing prevents it: a bootstrap node waits for nobody */
   readonly readinessFaults?: (() => readonly ReadinessFault[]) | undefined
 }
@@ -131,6 +133,7 @@ export abstract class NetworkView implements Pick<NodeView, 'network' | 'interva
       ...versionJson(newest),
       health: healthJson(this.#readinessFaults()),
       ...own,
+      stampRoots: this.#options.stampRoots ?? [],
       links: linksOf(own.nodes, this.peers()),
     }
   }

@@ -16,7 +16,8 @@ import type {
 import { systemClock } from '../../src/lib/clock.ts'
 import { unmeasured } from '../../src/lib/measurements.ts'
 import { formatPrice } from '../../src/protocol/price.ts'
-import type { SignedDay } from '../../src/protocol/days/day-record.ts'
+import type { DayStamp } from '../../src/protocol/days/day-proof.ts'
+import type { DayNumber, SignedDay } from '../../src/protocol/days/day-record.ts'
 import type { Attestation, Round, StatementId } from '../../src/protocol/statement.ts'
 import { statementId } from '../../src/protocol/typed-data.ts'
 import type { VersionChain } from '../../src/protocol/members/version-chain.ts'
@@ -129,6 +130,7 @@ const NETWORK: ApiJson<'Network'> = {
   ],
   links: [{ from: SELF, to: PEER }],
   requests: ['1 request to join: see gossip-price members.'],
+  stampRoots: [],
   sources: [
     { name: 'coinbase', pair: 'ETH-USD', price: null, time: null, problem: 'it is unreachable' },
     { name: 'kraken', pair: 'ETH-USD', price: '3021.455', time: timeText(OBSERVED_AT), problem: null },
@@ -376,6 +378,15 @@ export class FakeTable implements PriceReader {
 
   async dayProof(attestation: Attestation): ReturnType<PriceReader['dayProof']> {
     return proveByDay(attestation)
+  }
+
+  /** By day. */
+  readonly dayStamps = new Map<DayNumber, DayStamp>()
+
+  readonly stamps: PriceReader['stamps'] = {
+    days: async () => [...this.dayStamps.keys()],
+    read: async (day) => this.dayStamps.get(day),
+    history: async () => ({}),
   }
 
   async versions(): ReturnType<PriceReader['versions']> {

@@ -67,6 +67,8 @@ describe('the configuration of an empty environment', () => {
       httpHosts: [],
       syncIntervalMs: 20_000,
       historyMs: Infinity,
+      stampServers: [],
+      stampRoots: [],
       logLevel: 'info',
       logFormat: 'auto',
     })

@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto'
 import { describe, it } from 'node:test'
 import { encodeUtf8 } from '../../src/lib/text.ts'
 import { toHex } from '../../src/protocol/hex.ts'
-import { readTimeStamp, timeStampRequest } from '../../src/protocol/days/time-stamp.ts'
+import { readTimeStamp, timeStampRequest } from '../../src/protocol/stamps/time-stamp.ts'
 import { type TimeStampAuthority, WITHOUT_OPENSSL, createAuthority } from '../helpers/time-stamp-authority.ts'
 
 const { subtle } = globalThis.crypto

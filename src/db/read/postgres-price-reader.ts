@@ -4,8 +4,10 @@ import { presentTimeZone } from '../../lib/moment.ts'
 import type { Logger } from '../../lib/logger.ts'
 import type { Counters } from '../../lib/measurements.ts'
 import type { Address } from '../../protocol/address.ts'
+import type { DayNumber, DayRecordId } from '../../protocol/days/day-record.ts'
 import { medianStatement } from '../../protocol/median-statement.ts'
 import { isPriceTextFault, parsePrice } from '../../protocol/price.ts'
+import { type StampSource, findStamps } from '../../protocol/stamps/day-stamps.ts'
 import type { Round, StatementId } from '../../protocol/statement.ts'
 import { describeDatabase } from '../connection/database-target.ts'
 import { ConnectionPool } from '../connection/connection-pool.ts'
@@ -35,6 +37,7 @@ import {
 } from './price-reader-sql.ts'
 import type { CommittedRow, CommittedRound, DailyPrices, PriceReader, TableChanges } from './price-reader.ts'
 import { SignedDayReader } from './signed-day-reader.ts'
+import { MAY_READ_STAMPS, READ_HISTORY, READ_STAMP, READ_STAMPED_DAYS } from '../write/stamp-sql.ts'
 import { type RowColumns, readableStoredRow } from '../write/stored-row.ts'
 import { MAY_READ_VERSIONS, READ_VERSIONS_OF_NETWORK } from '../write/version-sql.ts'
 
@@ -74,6 +77,9 @@ const STATEMENTS = {
   read_stored_days: READ_STORED_DAYS,
   read_proving_day: READ_PROVING_DAY,
   read_signed_prices: READ_SIGNED_PRICES,
+  read_stamped_days: READ_STAMPED_DAYS,
+  read_stamp: READ_STAMP,
+  read_history: READ_HISTORY,
   read_versions: READ_VERSIONS_OF_NETWORK,
 } as const
 
@@ -138,28 +144,41 @@ export function createPostgresPriceReader(
     return committedRounds(await ask<RoundRecord>('read_rounds_of', values))
   }
 
-  let mayReadDays = false
-  const signedDays = new SignedDayReader({
-    network,
-    ask,
-    onFault: reportUnreadable,
-    async mayRead() {
-      // A node migrates its database after it has started.
-      mayReadDays ||= (await pool.query<{ readonly may: boolean }>(MAY_READ_DAYS, []))[0]?.may === true
-      return mayReadDays
+  const rights = new Set<string>()
+  /** Asks again until it may: a node migrates its database after it has started. */
+  async function may(question: string): Promise<boolean> {
+    if (!rights.has(question) && (await pool.query<{ may: boolean }>(question, []))[0]?.may) rights.add(question)
+    return rights.has(question)
+  }
+
+  const signedDays = new SignedDayReader({ network, ask, onFault: reportUnreadable, mayRead: () => may(MAY_READ_DAYS) })
+  const stamps: StampSource = {
+    async days() {
+      const rows = (await may(MAY_READ_STAMPS)) ? await ask<{ day: DayNumber }>('read_stamped_days', []) : []
+      return rows.map(({ day }) => day)
     },
-  })
+    async read(day) {
+      const [row] = (await may(MAY_READ_STAMPS)) ? await ask<{ text: string; token: Buffer }>('read_stamp', [day]) : []
+      return row && { text: row.text, token: row.token.toString('base64') }
+    },
+    async history() {
+      const rows = await ask<{ day: DayNumber; id: DayRecordId }>('read_history', [])
+      return Object.fromEntries(rows.map(({ day, id }) => [day, id]))
+    },
+  }
 
   return {
     roundsOf,
+    stamps,
     dayRecords: (query) => signedDays.records(query),
-    dayProof: (price) => signedDays.proofOf(price),
     signedRounds: (query) => signedDays.rounds(query),
     signedPairs: (days) => signedDays.pairsOf(days),
+    versions: async () => ((await may(MAY_READ_VERSIONS)) ? ask('read_versions', []) : []),
 
-    async versions() {
-      const [rights] = await pool.query<{ readonly may: boolean }>(MAY_READ_VERSIONS, [])
-      return rights?.may === true ? ask('read_versions', []) : []
+    async dayProof(price) {
+      const proof = await signedDays.proofOf(price)
+      const stamp = proof && (await findStamps([proof.record.day], stamps)).get(proof.record.day)
+      return proof && stamp ? { ...proof, stamp } : proof
     },
 
     async prices({ pair, fromMs, toMs, proposer, after, limit }) {

@@ -2,6 +2,7 @@ import type { Hours } from '../../lib/moment.ts'
 import type { Address } from '../../protocol/address.ts'
 import type { DayNumber } from '../../protocol/days/day-record.ts'
 import type { DayProof, PriceDayProof } from '../../protocol/days/day-proof.ts'
+import type { StampSource } from '../../protocol/stamps/day-stamps.ts'
 import type { Attestation, Round, StatementId } from '../../protocol/statement.ts'
 import type { DaysQuery, SignedRoundsPage, SignedRoundsQuery } from './signed-day-reader.ts'
 import type { StoredRow } from '../write/stored-row.ts'
@@ -190,6 +191,8 @@ export interface PriceReader {
   dayRecords(query: DaysQuery): Promise<readonly DayProof[]>
   /** What the record of its day says of a price; undefined if there is none, or it does not contain the price. */
   dayProof(price: Pick<Attestation, 'id' | 'statement'>): Promise<PriceDayProof | undefined>
+  /** None that this role may not read. */
+  readonly stamps: StampSource
   /** The signed versions of the network as the HTTP API has them, oldest first; none that this role may not read. */
   versions(): Promise<readonly unknown[]>
   /** The price of each round of signed days, with what proves them. */

@@ -9,6 +9,7 @@ import {
   type WriteOutcome,
 } from '../../core/consensus/price-rows.ts'
 import type { DayTable } from '../../days/day-ledger.ts'
+import type { NewStamp, StampTable } from '../../days/day-stamper.ts'
 import type { IncompleteRound, RoundsTable } from '../../days/incomplete-rounds.ts'
 import type { StatementsOfRound } from '../../days/open-days.ts'
 import type { Logger } from '../../lib/logger.ts'
@@ -33,6 +34,7 @@ import {
   INTERVAL_FIXED,
   NOW,
 } from './price-sql.ts'
+import { INSERT_STAMP, READ_STAMPED_DAYS } from './stamp-sql.ts'
 import { rowParameters } from './stored-row.ts'
 import { INSERT_VERSIONS, versionParameters } from './version-sql.ts'
 import {
@@ -61,6 +63,8 @@ const STATEMENTS = {
   insert_equivocations: INSERT_EQUIVOCATIONS,
   insert_versions: INSERT_VERSIONS,
   insert_day: INSERT_DAY,
+  insert_stamp: INSERT_STAMP,
+  read_stamped_days: READ_STAMPED_DAYS,
   read_signed_days: READ_SIGNED_DAYS,
   read_stored_days: READ_STORED_DAYS,
   read_statements: READ_STATEMENTS,
@@ -84,7 +88,7 @@ interface StatementsRow extends Omit<TableContents, 'committed' | 'disputed'> {
 }
 
 /** The table of committed prices in Postgres. Connects when it is first asked, and again whenever it has to. */
-export class PostgresPriceTable implements PriceTable, DayTable, RoundsTable {
+export class PostgresPriceTable implements PriceTable, DayTable, RoundsTable, StampTable {
   readonly #logger: Logger
   readonly #counters: Counters
   readonly #options: PriceTableOptions
@@ -166,6 +170,14 @@ export class PostgresPriceTable implements PriceTable, DayTable, RoundsTable {
 
   async saveDay(...day: Parameters<DayTable['saveDay']>): Promise<void> {
     await this.#whenPrepared(() => this.#ask('insert_day', dayParameters(...day)))
+  }
+
+  stampedDays(): ReturnType<StampTable['stampedDays']> {
+    return this.#whenPrepared(() => this.#ask('read_stamped_days', [this.#options.network]))
+  }
+
+  async saveStamp({ day, text, token, timeMs }: NewStamp): Promise<void> {
+    await this.#whenPrepared(() => this.#ask('insert_stamp', [this.#options.network, day, text, token, timeMs]))
   }
 
   statementsBetween(from: Round, before: Round): Promise<readonly StatementsOfRound[]> {

@@ -1,6 +1,7 @@
 import type { Address } from '../address.ts'
 import { readRecord } from './day-json.ts'
 import {
+  type DayNumber,
   type DayRecord,
   type DayRules,
   areOfPresent,
@@ -42,6 +43,26 @@ export interface PriceDayProof extends DayProof {
   readonly ids: readonly StatementId[]
   /** The hashes that lead from its round to the `prices` of the record. */
   readonly path: readonly Hex[]
+  readonly stamp?: StampProof
+}
+
+/** The time-stamp of a signed record. */
+export interface DayStamp {
+  /** What was stamped: a `SignedRecord` as JSON. */
+  readonly text: string
+  /** The answer of the authority, in base64. */
+  readonly token: string
+}
+
+/** The stamp of the earliest stamped record that is that of a day, or contains it. */
+export interface StampProof extends DayStamp {
+  /** The hashes that lead from the record of the day to the `history` of the stamped one; empty if that is the same. */
+  readonly historyPath: readonly Hex[]
+}
+
+/** A {@link StampProof} in a file with several days, which has each stamp once. */
+export interface ListedStamp extends DayStamp {
+  readonly days: readonly { readonly day: DayNumber; readonly historyPath: readonly Hex[] }[]
 }
 
 /** A signed record, with valid signatures of anybody. */

@@ -1,4 +1,4 @@
-import { parseIsoTime } from '../../lib/text.ts'
+import { parseIsoTime, printable } from '../../lib/text.ts'
 import { type Hex, equalBytes, fromHex, toHex } from '../hex.ts'
 
 /**
@@ -20,6 +20,9 @@ export interface StampTrust {
   /** The certificates of the authorities that count, in DER. */
   readonly roots: readonly Uint8Array[]
 }
+
+/** A stamp is intact, but its certificates lead to none of the roots. */
+export class UnknownAuthorityError extends RangeError {}
 
 /** An element in DER. */
 interface Element {
@@ -127,7 +130,8 @@ export async function readTimeStamp(
     if (await leadsToRoot(signer, certificates, { subtle, roots, timeMs })) {
       return { timeMs, authority: signer.organisation }
     }
-    throw new RangeError(`${signer.organisation} is no authority that is known here, or its certificate had expired`)
+    if (!wasValid(signer, timeMs)) throw new RangeError('its certificate had expired, or was not valid yet')
+    throw new UnknownAuthorityError(`${printable(signer.organisation)} is no authority that is known here`)
   }
   throw new RangeError('its signature is not valid')
 }
@@ -140,9 +144,9 @@ async function leadsToRoot(
 ): Promise<boolean> {
   const chain = new Set([signer])
   // It grows meanwhile, and has each once.
-  for (const { raw, issuer, signed, validMs } of chain) {
-    const [fromMs = Infinity, toMs = 0] = validMs
-    if (timeMs < fromMs || timeMs > toMs) continue
+  for (const certificate of chain) {
+    const { raw, issuer, signed } = certificate
+    if (!wasValid(certificate, timeMs)) continue
     if (roots.some((root) => equalBytes(root, raw))) return true
     for (const other of certificates) {
       const isIssuer = other.subject === issuer && isAuthority(other) && !chain.has(other)
@@ -150,6 +154,10 @@ async function leadsToRoot(
     }
   }
   return false
+}
+
+function wasValid({ validMs: [fromMs = Infinity, toMs = 0] }: Certificate, timeMs: number): boolean {
+  return fromMs <= timeMs && timeMs <= toMs
 }
 
 /** Whether it may appoint those who stamp the time: many authorities may do so only for websites. */

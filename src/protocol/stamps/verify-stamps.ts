@@ -1,0 +1,138 @@
+import { counted, encodeUtf8, enumerated, parseJson } from '../../lib/text.ts'
+import { type DayStamp, type StampProof, pathRoot, readSignedRecord } from '../days/day-proof.ts'
+import {
+  type DayNumber,
+  type DayRecord,
+  type DayRecordId,
+  type DayRules,
+  hashOfRecord,
+  recordId,
+  signersOf,
+  startOfDay,
+} from '../days/day-record.ts'
+import { fromBase64 } from '../hex.ts'
+import { recoverAddress } from '../recover-address.ts'
+import { type StampTrust, type TimeStamp, readTimeStamp } from './time-stamp.ts'
+
+/** Commands and pages judge time-stamps by this code. A price is valid whatever its stamp is. */
+
+/** The record of a day that counts for a reader, with what a file or table has as its stamp: nothing of that is trusted. */
+export interface RecordToDate {
+  readonly day: DayNumber
+  readonly id: DayRecordId
+  readonly stamp?: unknown
+}
+
+/** A record, and since when it is certain. */
+export interface DatedRecord {
+  readonly day: DayNumber
+  readonly id: DayRecordId
+  /** Undefined without one that counts. */
+  readonly stamp?: TimeStamp | undefined
+  /** Whether that was made more than {@link LATE_DAYS} after the day. */
+  readonly isLate?: boolean
+  /** Why its stamp does not count; undefined if it does, or there is none. */
+  readonly fault?: string | undefined
+  /** The record that was stamped, if enough signers have signed it: the same, a later one, or that of another past. */
+  readonly stamped?: DatedRecord
+}
+
+/** A day without a stamp of its own is covered by that of the eighth day after it. */
+const LATE_DAYS = 10
+
+/** Verifies the stamps of some records, each of them once. */
+export async function dateRecords(
+  records: Iterable<RecordToDate>,
+  rules: DayRules,
+  trust: StampTrust,
+): Promise<readonly DatedRecord[]> {
+  const read = new Map<string, Promise<StampedRecord>>()
+  const date = async ({ day, id, stamp: json }: RecordToDate): Promise<DatedRecord> => {
+    if (json === undefined || json === null) return { day, id }
+    const { text, token, historyPath } = json as StampProof
+    let stamped: StampedRecord | undefined
+    try {
+      if (typeof text !== 'string' || typeof token !== 'string') throw new RangeError('it is malformed')
+      const reading = read.get(token + text) ?? readStamp({ text, token }, rules, trust)
+      read.set(token + text, reading)
+      stamped = await reading
+      if (id !== stamped.id && pathRoot(hashOfRecord(id), historyPath) !== stamped.history) {
+        throw new RangeError('it is of another record')
+      }
+      const { stamp, fault } = stamped
+      const isLate = stamp !== undefined && stamp.timeMs > startOfDay(day + 1 + LATE_DAYS, rules)
+      return { day, id, stamp, isLate, fault, stamped }
+    } catch (error) {
+      if (!(error instanceof RangeError)) throw error
+      return { day, id, fault: error.message, ...(stamped && { stamped }) }
+    }
+  }
+  const dated: DatedRecord[] = []
+  // One at a time, so that pages stay usable.
+  for (const record of new Map(Array.from(records, (each) => [each.id, each])).values()) dated.push(await date(record))
+  return dated.toSorted((a, b) => a.day - b.day)
+}
+
+type StampedRecord = DatedRecord & Pick<DayRecord, 'history'>
+
+/**
+ * Reads the record in a stamp. Its signatures must have been stamped with it: otherwise one signer could have records stamped
+ * now, which the others sign later.
+ *
+ * @throws {RangeError} when it does not have them
+ */
+export async function readStamp({ text, token }: DayStamp, rules: DayRules, trust: StampTrust): Promise<StampedRecord> {
+  const { record, signers } = readSignedRecord({ recover: recoverAddress }, parseJson(text), rules.network)
+  const { day, history } = record
+  const { has, needed } = signersOf(day, rules)
+  const { length } = [...signers].filter(has)
+  if (length < needed) {
+    const cause = signers.size > length ? '; the others are not known here, and can have left since' : ''
+    throw new RangeError(`${length} of the signers had signed the stamped record, not ${needed}${cause}`)
+  }
+  const found = { day, id: recordId(record), history }
+  try {
+    const stamp = await readTimeStamp(fromBase64(token), encodeUtf8(text), trust)
+    if (stamp.timeMs < startOfDay(day + 1, rules)) throw new RangeError('its time is before the end of its day')
+    return { ...found, stamp }
+  } catch (error) {
+    if (error instanceof RangeError) return { ...found, fault: error.message }
+    throw error
+  }
+}
+
+/** What people read of stamps. */
+export interface StampTexts {
+  /** Since when prices are certain, and which are not. They have no text of a file but times and names of known authorities. */
+  readonly texts: readonly string[]
+  /** Why stamps do not count. */
+  readonly faults: readonly string[]
+}
+
+/**
+ * @param records - those of all prices; none if their days are not signed
+ * @param timeText - writes a time in UTC
+ */
+export function describeStamps(records: readonly DatedRecord[], timeText: (ms: number) => string): StampTexts {
+  const stamps = records.flatMap(({ stamp }) => stamp ?? [])
+  const open = records.filter(({ stamp, isLate }) => stamp === undefined || isLate === true)
+  const which = (some: readonly unknown[]): string =>
+    records.length > 1 ? `the records of ${counted(some.length, 'day')}` : records.length === 1 ? 'the record' : 'it'
+  const texts: string[] = []
+  if (stamps.length > 0) {
+    const time = timeText(Math.max(...stamps.map(({ timeMs }) => timeMs)))
+    const authorities = enumerated([...new Set(stamps.map(({ authority }) => authority))])
+    const each = open.length === 0 ? ', each within ten days after its day' : ''
+    texts.push(
+      records.length === 1
+        ? `it existed on ${time}, by a time-stamp of ${authorities}`
+        : `${which(stamps)} existed on ${time} or earlier${each}, by time-stamps of ${authorities}`,
+    )
+  }
+  if (open.length > 0 || records.length === 0) {
+    const late = open.some(({ isLate }) => isLate === true) ? ' from the ten days after the day' : ''
+    texts.push(`without a time-stamp${late}, all signers together could have written ${which(open)} later`)
+  }
+  const faults = new Set(records.flatMap(({ fault }) => (fault === undefined ? [] : fault)))
+  return { texts, faults: Array.from(faults, (fault) => `a time-stamp does not count: ${fault}`) }
+}
