@@ -1,10 +1,9 @@
 import { basename, dirname } from 'node:path'
-import pc from 'picocolors'
 import { quoteForShell } from '../lib/files.ts'
 import { printable } from '../lib/text.ts'
 import { type ClusterOptions, DEFAULT_DATA_DIR } from './cluster/cluster-plan.ts'
 import type { Cluster, ClusterProgress } from './cluster/cluster.ts'
-import { type Paint, wrapToWidth } from './terminal.ts'
+import { type Layout, type Paint, wrapToWidth } from './terminal.ts'
 import { PACKAGE_DIRECTORY } from '../version.ts'
 
 /** New users should not have to wait longer than this for a second price. */
@@ -21,19 +20,11 @@ export interface ClusterState {
   readonly isStopping: boolean
 }
 
-interface Layout {
-  readonly options: ClusterOptions
-  readonly logFile: string
-  readonly colour: boolean
-  readonly width: number
-}
-
 /** The screen of `npm start`: its progress, and then addresses and commands, above the overview of the network. */
 export function clusterLines(
   { progress, cluster, warning, isStopping }: ClusterState,
-  { options, logFile, colour, width }: Layout,
+  { options, logFile, paint, width }: Layout & { readonly options: ClusterOptions; readonly logFile: string },
 ): readonly string[] {
-  const paint = pc.createColors(colour)
   const notices = [
     ...(cluster === undefined ? [] : unreachableTexts(cluster)),
     ...(isStopping ? ['Stopping the nodes, and then Postgres'] : []),
@@ -65,9 +56,8 @@ const [PROGRAM, START] =
     : ['npm run gossip-price --', 'npm start --']
 
 /** The addresses of a cluster and the commands for it, for an output that scrolls. */
-export function clusterBanner(cluster: Cluster, options: ClusterOptions, colour: boolean): string {
+export function clusterBanner(cluster: Cluster, options: ClusterOptions, paint: Paint): string {
   const { constants, dashboardUrl, simulated } = cluster
-  const paint = pc.createColors(colour)
   const warnings = [
     ...unreachableTexts(cluster),
     ...(simulated === undefined

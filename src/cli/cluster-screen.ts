@@ -2,18 +2,19 @@ import { mkdirSync, openSync, statSync, truncateSync, writeSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { Writable } from 'node:stream'
 import type { Environment } from '../config/variables.ts'
-import { type Clock, systemClock } from '../lib/clock.ts'
+import { systemClock as clock } from '../lib/clock.ts'
 import type { LogLevel } from '../lib/logger.ts'
 import type { ClusterOptions } from './cluster/cluster-plan.ts'
 import { type Cluster, type ClusterProgress, startCluster } from './cluster/cluster.ts'
 import { type FormatOptions, formatLine, parseRecord } from '../monitoring/log-format.ts'
 import { createLogger } from '../monitoring/logger.ts'
+import type { StopRequest } from '../node/process.ts'
 import { type ClusterState, clusterLines } from './cluster-lines.ts'
 import { type LiveScreen, openScreen } from './live-screen.ts'
 import { LiveOverview, REFRESH_MS } from './live-overview.ts'
 import { findNode } from './node-api.ts'
 import { runUntilStopped } from './run.ts'
-import { hasColours } from './terminal.ts'
+import type { Layout } from './terminal.ts'
 
 /** How long a warning is shown. */
 const WARNING_MS = 60_000
@@ -31,7 +32,6 @@ interface Run {
 
 /** Runs a cluster until it is stopped: a terminal shows its state, and a file gets its log. */
 export async function runOnScreen({ options, env, level, prefixes }: Run, stopTimeoutMs: number): Promise<void> {
-  const clock = systemClock
   const logFile = join(options.dataDir, 'cluster.log')
   const write = openLogFile(logFile)
   let lastLines: readonly string[] = []
@@ -49,45 +49,37 @@ export async function runOnScreen({ options, env, level, prefixes }: Run, stopTi
     },
   })
   const logger = createLogger({ stream, clock }, { level, format: 'json' })
-  const screen = new ClusterScreen(clock, { options, logFile })
+  const screen = new ClusterScreen(options, logFile)
   const explain = (): void => {
     screen.close()
     if (lastLines.length > 0) process.stderr.write(`${lastLines.join('\n')}\n\nThe whole log is in ${logFile}\n`)
   }
-  await runUntilStopped(
-    logger,
-    async ({ fail }) => {
-      let fatal: Error | undefined
-      const onFatal = (error: Error): void => {
-        fatal ??= error
-        fail(error)
-      }
-      const onProgress = (progress: ClusterProgress): void => {
-        if (screen.state.isStopping) throw new Error('the start was interrupted')
-        screen.update({ progress })
-      }
-      const cluster = await startCluster({ clock, logger, onLine, onProgress, onFatal }, options, env).catch(
-        (error: unknown) => {
-          if (!screen.state.isStopping) explain()
-          throw error
-        },
-      )
-      screen.update({ cluster })
-      void screen.showOverview(cluster)
-      return {
-        async stop() {
-          await cluster.stop()
-          screen.close()
-          if (fatal === undefined) process.stdout.write(`Stopped. The log is in ${logFile}\n`)
-          else {
-            explain()
-            process.stderr.write(`gossip-price: ${fatal.message}\n`)
-          }
-        },
-      }
-    },
-    stopTimeoutMs,
-  )
+  const onProgress = (progress: ClusterProgress): void => {
+    if (screen.state.isStopping) throw new Error('the start was interrupted')
+    screen.update({ progress })
+  }
+  async function start({ fail: onFatal, reason }: StopRequest): Promise<Pick<Cluster, 'stop'>> {
+    const components = { clock, logger, onLine, onProgress, onFatal }
+    const cluster = await startCluster(components, options, env).catch((error: unknown) => {
+      if (!screen.state.isStopping) explain()
+      throw error
+    })
+    screen.update({ cluster })
+    void screen.showOverview(cluster)
+    return {
+      async stop() {
+        await cluster.stop()
+        screen.close()
+        const why = await reason
+        if (why.kind === 'asked') process.stdout.write(`Stopped. The log is in ${logFile}\n`)
+        else {
+          explain()
+          process.stderr.write(`gossip-price: ${why.error.message}\n`)
+        }
+      },
+    }
+  }
+  await runUntilStopped(logger, start, stopTimeoutMs)
 }
 
 /** Opens a log file for appending, and returns a function that writes to it. Lines that cannot be written are lost. */
@@ -106,7 +98,6 @@ function openLogFile(path: string): (text: string) => void {
 
 /** Shows a cluster on a terminal, in place of its log, until {@link ClusterScreen.close}. */
 class ClusterScreen {
-  readonly #clock: Clock
   readonly #screen: LiveScreen
   state: ClusterState = {
     progress: { hasPostgres: false, nodes: 0 },
@@ -118,13 +109,11 @@ class ClusterScreen {
   readonly #usual = new Set<string>()
   #warnedAtMs = 0
 
-  constructor(clock: Clock, layout: { readonly options: ClusterOptions; readonly logFile: string }) {
-    this.#clock = clock
-    const colour = hasColours(process.stdout)
-    const linesOf = (width: number): readonly string[] => [
-      ...clusterLines(this.state, { ...layout, colour, width }),
+  constructor(options: ClusterOptions, logFile: string) {
+    const linesOf = (layout: Layout): readonly string[] => [
+      ...clusterLines(this.state, { ...layout, options, logFile }),
       '',
-      ...(this.#overview?.lines(width, { silence: 'The first node does not answer: the log says why' }) ?? []),
+      ...(this.#overview?.lines(layout, { silence: 'The first node does not answer: the log says why' }) ?? []),
     ]
     this.#screen = openScreen({ clock, output: process.stdout, process, linesOf })
     this.#screen.signal.addEventListener('abort', () => this.update({ isStopping: true }))
@@ -140,7 +129,7 @@ class ClusterScreen {
     // Warnings that are usual at each start are not shown when a node restarts, either.
     if (this.state.cluster === undefined) this.#usual.add(message)
     if (this.#usual.has(message)) return
-    this.#warnedAtMs = this.#clock.now().monoMs
+    this.#warnedAtMs = clock.now().monoMs
     this.update({ warning })
   }
 
@@ -156,7 +145,7 @@ class ClusterScreen {
     this.#overview = overview
     const update = async (): Promise<void> => {
       await overview.update(this.#screen.signal)
-      if (this.#clock.now().monoMs - this.#warnedAtMs > WARNING_MS) this.update({ warning: undefined })
+      if (clock.now().monoMs - this.#warnedAtMs > WARNING_MS) this.update({ warning: undefined })
     }
     await update()
     this.#screen.draw()

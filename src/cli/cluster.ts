@@ -1,4 +1,4 @@
-import { type Command, InvalidArgumentError } from 'commander'
+import type { Command } from 'commander'
 import { requireVariables } from '../config/config.ts'
 import { readEnvironment } from '../config/environment.ts'
 import type { Environment } from '../config/variables.ts'
@@ -10,9 +10,9 @@ import { runOnScreen } from './cluster-screen.ts'
 import { type ClusterOptions, DEFAULT_DATA_DIR, nodeNames, unusedVariables } from './cluster/cluster-plan.ts'
 import { type Cluster, startCluster } from './cluster/cluster.ts'
 import { type FormatOptions, PREFIX_COLOURS, formatLine, parseRecord } from '../monitoring/log-format.ts'
-import { helpText, wholeNumber } from './flags.ts'
+import { helpText, parser, wholeNumber } from './flags.ts'
 import { createProcessLogger, runUntilStopped } from './run.ts'
-import { hasColours, hasEscapeSequences } from './terminal.ts'
+import { hasColours, hasEscapeSequences, layoutOf } from './terminal.ts'
 
 const HELP = `
 A terminal shows an overview of the network; another output gets the log, and so does a terminal if GP_HTTPADDR is empty.
@@ -33,11 +33,9 @@ export function register(command: Command): void {
     .option(
       '--quiet-period <seconds>',
       'time without a new signature before a row is written (default: a fifth of a round, at most 5)',
-      (text) => {
-        const value = Number(text)
-        if (/^\d+(\.\d+)?$/.test(text) && value > 0) return value
-        throw new InvalidArgumentError('It should be a number of seconds above 0.')
-      },
+      parser('a number of seconds above 0', (text) =>
+        /^\d+(\.\d+)?$/.test(text) && Number(text) > 0 ? Number(text) : undefined,
+      ),
     )
     .option('--simulate', 'use simulated prices')
     .option('--verbose', 'print the log, which otherwise goes to cluster.log in the data directory')
@@ -89,7 +87,7 @@ async function runWithLog(
     const components = { clock: systemClock, logger, onLine, onProgress: () => undefined, onFatal: fail }
     const cluster = await startCluster(components, options, env)
     isStarting = false
-    if (format === 'text') logger.print(clusterBanner(cluster, options, colour))
+    if (format === 'text') logger.print(clusterBanner(cluster, options, layoutOf(process.stdout).paint))
     return cluster
   }
   await runUntilStopped(logger, start, STOP_TIMEOUT_MS)

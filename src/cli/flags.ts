@@ -1,13 +1,5 @@
 import { type Command, Help, InvalidArgumentError } from 'commander'
-import {
-  type Hours,
-  HOURS_TEXT,
-  MOMENT_TEXT,
-  TIME_ZONE_TEXT,
-  isTimeZone,
-  readHours,
-  readMoment,
-} from '../lib/moment.ts'
+import { HOURS_TEXT, MOMENT_TEXT, TIME_ZONE_TEXT, isTimeZone, readHours, readMoment } from '../lib/moment.ts'
 import { printable } from '../lib/text.ts'
 import type { VersionId } from '../protocol/members/network-version.ts'
 import { isPair } from '../protocol/statement.ts'
@@ -30,23 +22,46 @@ export function helpText(text: string): () => string {
   }
 }
 
-/** Parses an option that is a whole number; both ends belong to the range. */
-export function wholeNumber(from: number, to: number): (text: string) => number {
+/**
+ * Parses an option or an argument.
+ *
+ * @param expected - follows `It should be`
+ * @param read - returns undefined for an invalid text
+ */
+export function parser<Value>(expected: string, read: (text: string) => Value | undefined): (text: string) => Value {
   return (text) => {
-    const value = Number(text)
-    if (/^\d+$/.test(text) && value >= from && value <= to) return value
-    throw new InvalidArgumentError(`It should be a whole number from ${from} to ${to}.`)
+    const value = read(text)
+    if (value === undefined) throw new InvalidArgumentError(`It should be ${expected}.`)
+    return value
   }
 }
 
+/** Both ends belong to the range. */
+export function wholeNumber(from: number, to: number): (text: string) => number {
+  return parser(`a whole number from ${from} to ${to}`, (text) =>
+    /^\d+$/.test(text) && Number(text) >= from && Number(text) <= to ? Number(text) : undefined,
+  )
+}
+
+const parseMoment = parser(MOMENT_TEXT, readMoment)
+export const parseHours = parser(HOURS_TEXT, readHours)
+export const parseTimeZone = parser(TIME_ZONE_TEXT, (text) => (isTimeZone(text) ? text : undefined))
+export const parsePair = parser('a pair, as ETH-USD', (text) =>
+  isPair(text.toUpperCase()) ? text.toUpperCase() : undefined,
+)
+export const parseNodeUrl = parser('a URL, as http://127.0.0.1:8080', (text) =>
+  /^https?:$/.test(URL.parse(text)?.protocol ?? '') ? text : undefined,
+)
+export const parseVersionId = parser('0x and 64 hexadecimal digits', (text) =>
+  /^0x[0-9a-fA-F]{64}$/.test(text) ? (text.toLowerCase() as VersionId) : undefined,
+)
+export const parseStatementName = parser(
+  '0x and 64 hexadecimal digits or the first 6 or more of them, or latest',
+  (text) => (/^(?:latest|0x[0-9a-fA-F]{6,64})$/.test(text) ? text.toLowerCase() : undefined),
+)
+
 /** A statement as {@link parseStatementName} takes it. */
 export const STATEMENT_HELP = 'id of a price, or its first digits, or latest'
-
-/** Parses an id, the first digits of one, or `latest`; ids are lower case. */
-export function parseStatementName(text: string): string {
-  if (text === 'latest' || /^0x[0-9a-fA-F]{6,64}$/.test(text)) return text.toLowerCase()
-  throw new InvalidArgumentError('It should be 0x and 64 hexadecimal digits or the first 6 or more of them, or latest.')
-}
 
 /**
  * The price that `latest` means.
@@ -90,17 +105,6 @@ export function withDirectoryFlag(command: Command): Command {
   return command.option('--data-dir <directory>', 'data directory of the node (default: GP_DATADIR)')
 }
 
-export function parseNodeUrl(text: string): string {
-  if (URL.canParse(text) && /^https?:$/.test(new URL(text).protocol)) return text
-  throw new InvalidArgumentError('It should be a URL, as http://127.0.0.1:8080.')
-}
-
-/** Parses the hash of a version of a network. */
-export function parseVersionId(text: string): VersionId {
-  if (/^0x[0-9a-fA-F]{64}$/.test(text)) return text.toLowerCase() as VersionId
-  throw new InvalidArgumentError('It should be 0x and 64 hexadecimal digits.')
-}
-
 /** The database that a command reads. */
 export interface DatabaseFlags {
   readonly database?: string
@@ -132,12 +136,6 @@ export function withFeedFlags(command: Command): Command {
     .option('--pair <pair>', 'prices of one pair only, as ETH-USD', parsePair)
 }
 
-export function parsePair(text: string): string {
-  const pair = text.toUpperCase()
-  if (isPair(pair)) return pair
-  throw new InvalidArgumentError('It should be a pair, as ETH-USD.')
-}
-
 /** A range of rows by the time of their observation, milliseconds since the Unix epoch. */
 export interface TimeFlags {
   readonly from?: number
@@ -149,23 +147,6 @@ export function withTimeFlags(command: Command): Command {
   return command
     .option('--from <time>', from, parseMoment)
     .option('--to <time>', 'observed before then; a day itself is not included', parseMoment)
-}
-
-function parseMoment(text: string): number {
-  const ms = readMoment(text)
-  if (ms === undefined) throw new InvalidArgumentError(`It should be ${MOMENT_TEXT}.`)
-  return ms
-}
-
-export function parseHours(text: string): Hours {
-  const hours = readHours(text)
-  if (hours !== undefined) return hours
-  throw new InvalidArgumentError(`It should be ${HOURS_TEXT}.`)
-}
-
-export function parseTimeZone(text: string): string {
-  if (isTimeZone(text)) return text
-  throw new InvalidArgumentError(`It should be ${TIME_ZONE_TEXT}.`)
 }
 
 /** @throws {CommandError} when the range is empty */

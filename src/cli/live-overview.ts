@@ -4,7 +4,7 @@ import { CommandError } from './failure.ts'
 import type { NodeApi } from './node-api.ts'
 import type { LatestPrice, NetworkAnswer, Overview } from './overview.ts'
 import { overviewLines } from './overview-listing.ts'
-import { durationText, hasColours, wrapToWidth } from './terminal.ts'
+import { type Layout, durationText, wrapToWidth } from './terminal.ts'
 
 /** How often a terminal shows the overview anew, milliseconds. */
 export const REFRESH_MS = 2_000
@@ -36,14 +36,14 @@ export class LiveOverview {
    * @param silence - what to say when the node does not answer. @default {@link problem}
    */
   lines(
-    width: number,
+    layout: Layout,
     { keys = '', silence }: { readonly keys?: string; readonly silence?: string },
   ): readonly string[] {
     const nowMs = systemClock.now().wallMs
     const message = this.problem && (silence ?? this.problem.message)
-    if (this.#answers === undefined) return message === undefined ? [] : wrapToWidth(message, { width })
+    if (this.#answers === undefined) return message === undefined ? [] : wrapToWidth(message, layout)
     const problem = message && `${message}. What follows is ${durationText(nowMs - this.#answers.atMs)} old.`
-    return overviewLines(this.#answers, { colour: hasColours(process.stdout), width, nowMs, keys, problem })
+    return overviewLines(this.#answers, { ...layout, nowMs, keys, problem })
   }
 }
 

@@ -1,7 +1,7 @@
 import type { ReadStream, WriteStream } from 'node:tty'
 import { waited } from '../lib/back-off.ts'
 import type { Clock } from '../lib/clock.ts'
-import { columnsOf } from './terminal.ts'
+import { type Layout, columnsOf, layoutOf } from './terminal.ts'
 
 const ENTER = '\u001b[?1049h\u001b[?25l'
 const LEAVE = '\u001b[?25h\u001b[?1049l'
@@ -33,7 +33,7 @@ export interface ScreenComponents {
   readonly output: WriteStream
   readonly process: Pick<NodeJS.Process, 'on' | 'off'>
   /** The content, in lines of at most `width` columns. Those that do not fit the height are left out, and counted. */
-  readonly linesOf: (width: number) => readonly string[]
+  readonly linesOf: (layout: Layout) => readonly string[]
 }
 
 /** Shows lines on the alternate screen of the terminal until {@link LiveScreen.close}. */
@@ -47,7 +47,7 @@ export function openScreen({ clock, input, output, process, linesOf }: ScreenCom
   const draw = (): void => {
     // A terminal that Ctrl-S has stopped gets the newest content when it goes on.
     if (!isOpen || output.writableLength > 0) return
-    const lines = linesOf(columnsOf(output))
+    const lines = linesOf({ ...layoutOf(output), width: columnsOf(output) })
     const rows = output.rows > 0 ? output.rows : USUAL_ROWS
     const shown = lines.length <= rows ? lines : [...lines.slice(0, rows - 1), `… ${lines.length - rows + 1} more`]
     const text = shown.map((line) => `${line}${CLEAR_TO_END_OF_LINE}`).join('\r\n')

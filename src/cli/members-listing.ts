@@ -23,7 +23,7 @@ export function membersLines(membership: Listed, { colour, width, nowMs }: Layou
   const online = new Set([...membership.online, own])
   const paint = pc.createColors(colour)
   const table = <Row>(columns: readonly TextColumn<Row>[], rows: readonly Row[]): readonly string[] =>
-    rows.length === 0 ? [] : ['', ...layOutTable(columns, { rows, width, dim: paint.dim }).lines]
+    rows.length === 0 ? [] : ['', ...layOutTable(columns, { rows, width, paint }).lines]
   const wrap = (text: string): readonly string[] => wrapToWidth(text, { width, indent: '  ' })
   const warnings = current === undefined || state === 'founding' ? [] : warningsOf(current)
   const stateColumn = { heading: 'state', spare: 0 }

@@ -2,8 +2,8 @@ import type { ApiJson } from '../api/schemas.ts'
 import { clockError, enumerated, printable } from '../lib/text.ts'
 import type { NetworkAnswer } from './overview.ts'
 import {
+  type Layout,
   type TextColumn,
-  type Paint,
   durationText,
   layOutTable,
   shortAddress,
@@ -26,12 +26,12 @@ const LEGEND: Readonly<Record<string, string>> = {
 /** A line for each node; `legend` explains the columns, and names those that were left out. */
 export function nodeTable(
   network: Pick<NetworkAnswer, 'self' | 'nodes' | 'names'>,
-  { width, paint, nowMs }: { readonly width: number; readonly paint: Paint; readonly nowMs: number },
+  { width, paint, nowMs }: Layout & { readonly nowMs: number },
 ): { readonly lines: readonly string[]; readonly legend: string } {
   const { nodes } = network
   if (nodes.length === 0) return { lines: ['No status received.'], legend: '' }
   const columns = nodeColumns(network, paint, nowMs)
-  const { lines, leftOut } = layOutTable(columns, { rows: nodes, width, dim: paint.dim })
+  const { lines, leftOut } = layOutTable(columns, { rows: nodes, width, paint })
   const texts = Object.entries(LEGEND).flatMap(([heading, text]) => (leftOut.includes(heading) ? [] : text))
   const hidden = leftOut.length === 0 ? '' : ` A wider terminal also shows ${leftOut.join(', ')}.`
   const unconnected = nodes.filter(isUnconnected)
@@ -54,7 +54,7 @@ export function isUnconnected({ connection, state }: ApiJson<'Node'>): boolean {
 
 function nodeColumns(
   { self, names = {} }: Pick<NetworkAnswer, 'self' | 'names'>,
-  paint: Paint,
+  paint: Layout['paint'],
   nowMs: number,
 ): readonly TextColumn<ApiJson<'Node'>>[] {
   const states = {

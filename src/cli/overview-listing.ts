@@ -1,20 +1,16 @@
-import pc from 'picocolors'
 import { printable } from '../lib/text.ts'
 import { reportedSignerSet } from '../protocol/signer-set.ts'
 import { roundAt } from '../protocol/statement.ts'
 import { isUnconnected, nodeTable } from './node-table.ts'
 import { pendingLine, statementTable } from './statement-table.ts'
 import type { LatestPrice, NetworkAnswer, Overview } from './overview.ts'
-import { type Paint, durationText, shortAddress, wrapToWidth } from './terminal.ts'
+import { type Layout, durationText, shortAddress, wrapToWidth } from './terminal.ts'
 import type { ApiJson } from '../api/schemas.ts'
 
 /** For this time after its start, a node may have found too few others, milliseconds. */
 const STARTING_MS = 30_000
 
-export interface OverviewLayout {
-  readonly colour: boolean
-  /** Columns of the terminal, or Infinity. */
-  readonly width: number
+export interface OverviewLayout extends Layout {
   readonly nowMs: number
   /** Which keys have an effect. */
   readonly keys?: string
@@ -25,8 +21,7 @@ export interface OverviewLayout {
 /** What `gossip-price status` shows, line by line. */
 export function overviewLines(answers: Overview, layout: OverviewLayout): readonly string[] {
   const { network, statements, latest, url, atMs } = answers
-  const { colour, width, nowMs, keys, problem } = layout
-  const paint = pc.createColors(colour)
+  const { paint, width, nowMs, keys, problem } = layout
   const wrap = (text: string, by: (line: string) => string = String): readonly string[] =>
     wrapToWidth(printable(text), { width, indent: text.startsWith('  - ') ? '    ' : '  ' }).map(by)
   const role = network.role === 'bootstrap' ? 'bootstrap node' : network.role
@@ -35,7 +30,7 @@ export function overviewLines(answers: Overview, layout: OverviewLayout): readon
   const [title = '', ...titleRest] = wrap(`${network.network}, as the ${who} sees it at ${url}, ${time}Z`)
   // The last answer of a node that does not respond may be outdated.
   const healthColour = problem !== undefined ? paint.dim : network.health.ready ? paint.green : paint.red
-  const nodes = nodeTable(network, { width, paint, nowMs })
+  const nodes = nodeTable(network, layout)
   return [
     ...(network.simulated ? wrap('PRICES ARE SIMULATED: use them only for tests.', paint.yellow) : []),
     title.startsWith(network.network) ? title.replace(network.network, paint.bold) : title,
@@ -53,7 +48,7 @@ export function overviewLines(answers: Overview, layout: OverviewLayout): readon
     '',
     ...nodes.lines,
     '',
-    ...pendingTable(statements, { width, paint }),
+    ...pendingTable(statements, layout),
     '',
     ...[keys, nodes.legend].flatMap((line) => (line ? wrapToWidth(line, { width }).map(paint.dim) : [])),
   ]
@@ -107,10 +102,7 @@ function priceText(latest: LatestPrice, nowMs: number): string {
 const SHOWN_STATEMENTS = 12
 
 /** The newest pending statements. */
-function pendingTable(
-  statements: readonly ApiJson<'Statement'>[],
-  layout: { readonly width: number; readonly paint: Paint },
-): readonly string[] {
+function pendingTable(statements: readonly ApiJson<'Statement'>[], layout: Layout): readonly string[] {
   if (statements.length === 0) return ['No statement is pending.']
   const lines = statementTable(statements.slice(0, SHOWN_STATEMENTS).map(pendingLine), layout)
   const more = statements.length - SHOWN_STATEMENTS

@@ -1,4 +1,4 @@
-import { type Command, InvalidArgumentError } from 'commander'
+import type { Command } from 'commander'
 import { requireConfig } from '../config/config.ts'
 import { readEnvironment } from '../config/environment.ts'
 import { systemClock } from '../lib/clock.ts'
@@ -8,11 +8,11 @@ import { counted } from '../lib/text.ts'
 import { EXIT, watchForStop } from '../node/process.ts'
 import { type PeerResult, ResyncError, type ResyncReport, resync } from '../node/resync.ts'
 import type { HistoryProgress } from '../p2p/sync/history-session.ts'
-import { createLogger } from '../monitoring/logger.ts'
 import { CommandError, describeFailure, exitCodeOf } from './failure.ts'
-import { helpText } from './flags.ts'
+import { helpText, parser } from './flags.ts'
 import { createProgressBar } from './progress-bar.ts'
-import { jsonLine, hasColours } from './terminal.ts'
+import { createCommandLogger } from './run.ts'
+import { jsonLine } from './terminal.ts'
 
 /** Connections are closed within this time after Ctrl-C, milliseconds. */
 const STOP_DEADLINE_MS = 10_000
@@ -35,17 +35,15 @@ it was stopped.`
 /** `gossip-price resync`: restores committed history from other nodes. */
 export function register(command: Command): void {
   command
-    .option('--from <date>', 'how far back, as 2025-01-31 (default: as GP_HISTORY says)', utcDay)
+    .option('--from <date>', 'how far back, as 2025-01-31 (default: as GP_HISTORY says)', parseDay)
     .option('--json', 'the result as a JSON object')
     .addHelpText('after', helpText(HELP))
     .action(resyncHistory)
 }
 
-function utcDay(text: string): number {
-  const ms = text.length === '2025-01-31'.length ? readMoment(text) : undefined
-  if (ms !== undefined && ms >= 0) return ms
-  throw new InvalidArgumentError('It should be a day, as 2025-01-31.')
-}
+const parseDay = parser('a day, as 2025-01-31', (text) =>
+  text.length === 10 && text >= '1970' ? readMoment(text) : undefined,
+)
 
 /** Restores history, prints the result, and ends the process. */
 async function resyncHistory(flags: ResyncFlags): Promise<void> {
@@ -53,10 +51,7 @@ async function resyncHistory(flags: ResyncFlags): Promise<void> {
   if (flags.from !== undefined && flags.from > systemClock.now().wallMs)
     throw new CommandError('--from is in the future')
   const { stderr } = process
-  const logger = createLogger(
-    { stream: stderr, clock: systemClock },
-    { level: config.logLevel === 'debug' ? 'debug' : 'warn', format: 'text', colour: hasColours(stderr) },
-  )
+  const logger = createCommandLogger(config.logLevel === 'debug' ? 'debug' : 'warn')
   const stopping = new AbortController()
   const stop = new CommandError('stopped')
   const request = watchForStop(
@@ -76,13 +71,7 @@ async function resyncHistory(flags: ResyncFlags): Promise<void> {
   try {
     writeStep('looking for other nodes')
     const report = await resync(
-      {
-        ...unmeasured,
-        clock: systemClock,
-        random: Math.random,
-        logger,
-        onFatal: request.fail,
-      },
+      { ...unmeasured, clock: systemClock, random: Math.random, logger, onFatal: request.fail },
       config,
       {
         historyMs: flags.from === undefined ? config.historyMs : systemClock.now().wallMs - flags.from,

@@ -38,9 +38,9 @@ function terminalOfOther(): WriteStream | undefined {
 }
 
 /** Warnings and errors of a command that ends by itself, on standard error. */
-export function createCommandLogger(): FlushableLogger {
+export function createCommandLogger(level: LoggerOptions['level'] = 'warn'): FlushableLogger {
   const colour = hasColours(process.stderr)
-  return createLogger({ stream: process.stderr, clock: systemClock }, { level: 'warn', format: 'text', colour })
+  return createLogger({ stream: process.stderr, clock: systemClock }, { level, format: 'text', colour })
 }
 
 /**

@@ -1,6 +1,6 @@
 import type { ApiJson } from '../api/schemas.ts'
 import { shortId } from '../lib/text.ts'
-import { type Paint, type TextColumn, layOutTable } from './terminal.ts'
+import { type Layout, type Paint, type TextColumn, layOutTable } from './terminal.ts'
 
 type Story = ApiJson<'Story'>
 type Pending = ApiJson<'Statement'>
@@ -12,10 +12,7 @@ interface Line extends Pick<Story, 'id' | 'phase' | 'statement'>, Partial<Pick<P
 }
 
 /** A line for each statement: its price, who has signed, who has not, and what became of it. */
-export function statementTable(
-  rows: readonly Line[],
-  { width, paint }: { readonly width: number; readonly paint: Paint },
-): readonly string[] {
+export function statementTable(rows: readonly Line[], { width, paint }: Layout): readonly string[] {
   const columns: readonly TextColumn<Line>[] = [
     { heading: 'statement', spare: 0, cell: ({ id }) => shortId(id) },
     { heading: 'pair', spare: 0, cell: ({ statement }) => statement?.pair },
@@ -44,7 +41,7 @@ export function statementTable(
       },
     },
   ]
-  return layOutTable(columns, { rows, width, dim: paint.dim }).lines
+  return layOutTable(columns, { rows, width, paint }).lines
 }
 
 /** The line of a pending statement. */

@@ -4,7 +4,7 @@ import { type NodeFlags, withNodeFlags } from './flags.ts'
 import { LiveOverview, REFRESH_MS } from './live-overview.ts'
 import { openScreen } from './live-screen.ts'
 import { findNode } from './node-api.ts'
-import { hasEscapeSequences, jsonLine, widthOf } from './terminal.ts'
+import { hasEscapeSequences, jsonLine, layoutOf } from './terminal.ts'
 
 /** `gossip-price status`: the network as a running node sees it. */
 export function register(command: Command): void {
@@ -22,7 +22,7 @@ export function register(command: Command): void {
     await overview.update()
     if (overview.problem !== undefined) throw overview.problem
     if (flags.once === true || !hasEscapeSequences(process.stdout)) {
-      process.stdout.write(`${overview.lines(widthOf(process.stdout), {}).join('\n')}\n`)
+      process.stdout.write(`${overview.lines(layoutOf(process.stdout), {}).join('\n')}\n`)
       return
     }
     const screen = openScreen({
@@ -30,7 +30,7 @@ export function register(command: Command): void {
       input: process.stdin,
       output: process.stdout,
       process,
-      linesOf: (width) => overview.lines(width, { keys: 'Updated every 2 s; press q to quit.' }),
+      linesOf: (layout) => overview.lines(layout, { keys: 'Updated every 2 s; press q to quit.' }),
     })
     try {
       await screen.refresh(REFRESH_MS, () => overview.update(screen.signal))

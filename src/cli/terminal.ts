@@ -1,4 +1,4 @@
-import type pc from 'picocolors'
+import pc from 'picocolors'
 import { printable, visibleJson } from '../lib/text.ts'
 
 /** What {@link pc.createColors} gives. */
@@ -29,6 +29,18 @@ export function hasColours(stream: { readonly isTTY?: boolean }, env: Variables 
 /** Columns of a terminal; Infinity where output goes elsewhere and lines may have any length. */
 export function widthOf({ isTTY, columns }: { readonly isTTY: boolean; readonly columns: number }): number {
   return isTTY && columns > 0 ? columns : Infinity
+}
+
+/** How text for people looks. */
+export interface Layout {
+  /** Has no effect where there are no colours. */
+  readonly paint: Paint
+  /** Columns of the terminal, or Infinity. */
+  readonly width: number
+}
+
+export function layoutOf(stream: NodeJS.WriteStream): Layout {
+  return { paint: pc.createColors(hasColours(stream)), width: widthOf(stream) }
 }
 
 /** Columns of a terminal; some do not say how wide they are. */
@@ -145,9 +157,9 @@ function columnsThatFit<Sized extends SizedColumn<never>>(columns: readonly Size
 }
 
 /**
- * A table whose columns are as wide as their content, and together no wider than the terminal.
+ * A table whose columns are as wide as their content, and together no wider than the terminal. Headings are dim, and so are
+ * dashes for what is not known.
  *
- * @param options - `dim`: the colour of headings, and of dashes for what is not known
  * @returns its lines, the columns as they are shown, and the headings of those that were left out
  */
 export function layOutTable<Row>(
@@ -155,13 +167,14 @@ export function layOutTable<Row>(
   {
     rows,
     width,
-    dim,
-  }: { readonly rows: readonly Row[]; readonly width: number; readonly dim?: (text: string) => string },
+    paint: colours,
+  }: { readonly rows: readonly Row[]; readonly width: number; readonly paint?: Pick<Paint, 'dim'> },
 ): {
   readonly lines: readonly string[]
   readonly shown: readonly TextColumn<Row>[]
   readonly leftOut: readonly string[]
 } {
+  const dim = colours?.dim
   const textOf = (cell: Cell): PaintedText => {
     if (cell === null || cell === undefined) return { text: '–', paint: dim }
     return typeof cell === 'object' ? { ...cell, text: printable(cell.text) } : { text: printable(String(cell)) }

@@ -1,5 +1,4 @@
 import type { Command } from 'commander'
-import pc from 'picocolors'
 import type { ApiJson } from '../api/schemas.ts'
 import { printable } from '../lib/text.ts'
 import { EXIT } from '../node/process.ts'
@@ -14,7 +13,7 @@ import {
 } from './flags.ts'
 import { type NodeApi, findNode } from './node-api.ts'
 import { phasePaint, statementTable } from './statement-table.ts'
-import { jsonLine, type Paint, hasColours, widthOf, wrapToWidth } from './terminal.ts'
+import { type Layout, jsonLine, layoutOf, wrapToWidth } from './terminal.ts'
 
 const HELP = `
 Exit code: 0 if the node has an explanation, also for a round without statements or in the future; 1 if it does not know
@@ -34,9 +33,10 @@ export function register(command: Command): void {
   ).action(async (subject: string, flags: NodeFlags & { readonly pair?: string; readonly json?: boolean }) => {
     const node = await findNode(flags)
     const isRound = /^\d+$/.test(subject)
+    const id = subject === 'latest' ? await latestId(node, flags.pair) : subject
     const answer: Pick<ApiJson<'RoundStory'>, 'known' | 'sentences' | 'statements'> = isRound
       ? await node.get<ApiJson<'RoundStory'>>(`/v1/rounds/${subject}/why`)
-      : { known: false, sentences: [], statements: [await explainStatement(node, subject, flags.pair)] }
+      : { known: false, sentences: [], statements: [await node.get<ApiJson<'Story'>>(`/v1/statements/${id}/why`)] }
     const { known, sentences, statements } = answer
     if (!known && statements.every(({ phase }) => phase === 'unknown')) process.exitCode = EXIT.failed
     if (flags.json === true) {
@@ -44,15 +44,12 @@ export function register(command: Command): void {
       process.stdout.write(objects.map(jsonLine).join(''))
       return
     }
-    const paint = pc.createColors(hasColours(process.stdout))
-    const width = widthOf(process.stdout)
+    const layout = layoutOf(process.stdout)
     const blocks = [
       // Nodes of commit d2fea960 and before say only in sentences what was proposed.
-      isRound && statements.some(({ statement }) => statement !== undefined)
-        ? statementTable(statements, { paint, width })
-        : [],
-      sentences.flatMap((sentence) => wrapToWidth(printable(sentence), { width })),
-      ...statements.map((statement) => explanationLines(statement, { paint, width })),
+      isRound && statements.some(({ statement }) => statement !== undefined) ? statementTable(statements, layout) : [],
+      sentences.flatMap((sentence) => wrapToWidth(printable(sentence), layout)),
+      ...statements.map((statement) => explanationLines(statement, layout)),
     ].filter((lines) => lines.length > 0)
     process.stdout.write(blocks.map((lines) => `${lines.join('\n')}\n`).join('\n'))
   })
@@ -60,11 +57,6 @@ export function register(command: Command): void {
 
 function parseSubject(text: string): string {
   return /^\d{1,10}$/.test(text) ? String(Number(text)) : parseStatementName(text)
-}
-
-/** @param name - an id, the first digits of one, or `latest` */
-async function explainStatement(node: NodeApi, name: string, pair: string | undefined): Promise<ApiJson<'Story'>> {
-  return node.get(`/v1/statements/${name === 'latest' ? await latestId(node, pair) : name}/why`)
 }
 
 /** @throws {CommandError} when there is no price, or there are several pairs */
@@ -75,7 +67,7 @@ async function latestId(node: NodeApi, pair: string | undefined): Promise<string
 
 export function explanationLines(
   { id, phase, sentences, missing, wouldPass }: ApiJson<'Story'>,
-  { paint, width }: { readonly paint: Paint; readonly width: number },
+  { paint, width }: Layout,
 ): readonly string[] {
   const wrap = (text: string, indent: string): readonly string[] =>
     wrapToWidth(`${indent}${printable(text)}`, { width, indent })

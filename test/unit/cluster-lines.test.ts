@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import pc from 'picocolors'
 import { type ClusterState, clusterBanner, clusterLines } from '../../src/cli/cluster-lines.ts'
 import type { Cluster } from '../../src/cli/cluster/cluster.ts'
 import { createSignerSet } from '../../src/protocol/signer-set.ts'
@@ -33,10 +34,11 @@ const starting: ClusterState = {
   isStopping: false,
 }
 const running: ClusterState = { ...starting, cluster }
+const paint = pc.createColors(false)
 const options = { nodes: 4, dataDir: '.gossip-price' }
 
 const linesOf = (state: ClusterState): readonly string[] =>
-  clusterLines(state, { options, logFile: '.gossip-price/cluster.log', colour: false, width: 80 })
+  clusterLines(state, { options, logFile: '.gossip-price/cluster.log', paint, width: 80 })
 
 describe('the screen of a cluster', () => {
   it('shows how far the start is', () => {
@@ -57,7 +59,7 @@ describe('the screen of a cluster', () => {
 })
 
 it('an output that scrolls gets the addresses of a cluster in lines of their own', () => {
-  const banner = clusterBanner(cluster, { ...options, dataDir: 'my data' }, false)
+  const banner = clusterBanner(cluster, { ...options, dataDir: 'my data' }, paint)
   for (const line of [
     ' test-network: 4 signing nodes and a bootstrap node',
     '   dashboard  http://127.0.0.1:8080',

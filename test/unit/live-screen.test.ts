@@ -32,7 +32,7 @@ function terminal({ columns = 40, rows = 5 } = {}) {
     input: input as unknown as ReadStream,
     output: output as unknown as WriteStream,
     process: process as unknown as NodeJS.Process,
-    linesOf(width) {
+    linesOf({ width }) {
       widths.push(width)
       return content.lines
     },

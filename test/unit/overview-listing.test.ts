@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { stripVTControlCharacters } from 'node:util'
+import pc from 'picocolors'
 import { latestJson } from '../../src/api/price-json.ts'
 import type { ApiJson } from '../../src/api/schemas.ts'
 import type { Overview } from '../../src/cli/overview.ts'
@@ -12,7 +13,7 @@ import { INTERVAL_MS, OBSERVED_AT, alice, bob, carol, dave, round, testSigner } 
 import { HOSTILE_NAMES } from '../helpers/version-chains.ts'
 
 const NOW_MS = OBSERVED_AT + 90_000
-const LAYOUT = { colour: false, width: Infinity, nowMs: NOW_MS }
+const LAYOUT = { paint: pc.createColors(false), width: Infinity, nowMs: NOW_MS }
 
 /** The API responses for a node. */
 function answered(node: FakeNode): Overview {
@@ -110,9 +111,9 @@ describe('gossip-price status', () => {
   })
 
   it('does not show a lost node as ready', () => {
-    const [green, shown] = ['\u001b[32m● Ready', text(new FakeNode(), { colour: true })]
+    const [green, shown] = ['\u001b[32m● Ready', text(new FakeNode(), { paint: pc.createColors(true) })]
     assert.ok(shown.includes(green))
-    assert.ok(!text(new FakeNode(), { colour: true, problem: 'It cannot be reached' }).includes(green))
+    assert.ok(!text(new FakeNode(), { paint: pc.createColors(true), problem: 'It cannot be reached' }).includes(green))
   })
 
   it('reports if no status of a signer has been received', () => {
@@ -229,7 +230,7 @@ describe('gossip-price status', () => {
     node.described = { nodes: [seenNode({ agent: '\u001b[31mred\u001b[2J', state: 'gone' })] }
     const plain = text(node)
     assert.ok(!plain.includes('\u001b'))
-    const coloured = text(node, { colour: true })
+    const coloured = text(node, { paint: pc.createColors(true) })
     assert.ok(coloured.includes('\u001b[31m○ offline'))
     assert.ok(!coloured.includes('\u001b[2J'))
     assert.equal(stripVTControlCharacters(coloured), plain)

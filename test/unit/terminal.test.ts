@@ -55,7 +55,7 @@ describe('layOutTable', () => {
     const { lines, leftOut } = layOutTable(COLUMNS, {
       rows: ROWS,
       width: Infinity,
-      dim: (text) => `*${text}*`,
+      paint: { dim: (text) => `*${text}*` },
     })
     assert.deepEqual(lines, ['*fruit*  *gram*  *from*', 'apple     9  <here>', '梨      120  <far away>'])
     assert.deepEqual(leftOut, [])

@@ -58,10 +58,6 @@ export class NodeProcess {
     return this.#options.name
   }
 
-  get pid(): number | undefined {
-    return this.#child?.pid
-  }
-
   /** Resolves when the node has started for the first time; rejects when it ends before that. */
   get ready(): Promise<Pick<ReadyMessage, 'httpUrl'>> {
     return this.#ready.promise
