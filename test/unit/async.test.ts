@@ -34,9 +34,9 @@ describe('unlessAborted', () => {
   })
 })
 
-describe('withTimeout', () => {
-  const wait = (signal: AbortSignal): Promise<never> => unlessAborted(never, signal)
+const wait = (signal: AbortSignal): Promise<never> => unlessAborted(never, signal)
 
+describe('withTimeout', () => {
   it('aborts the task when the time is over, or with the reason of the signal', async () => {
     const clock = new ManualClock()
     const late = assert.rejects(withTimeout({ clock, ms: 10, reason: () => new Error('late') }, wait), /late/)

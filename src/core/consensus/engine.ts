@@ -223,7 +223,7 @@ export class Engine {
       effects.push({ kind: 'signature', id: state.id, signer, late: added === 'late' })
     }
     for (const phase of state.advance(now)) this.#moved(state, step, phase)
-    for (const equivocation of this.#pool.slots.equivocations(state, signatures.keys())) {
+    for (const equivocation of this.#pool.equivocations(state, signatures.keys())) {
       effects.push({ kind: 'equivocation', equivocation })
     }
     return hasGrown

@@ -22,7 +22,7 @@ import { collectWindow, collectWindowEnd } from './timing.ts'
 export const STATEMENTS_PER_SLOT = 2
 
 /** The pool as everybody but the engine uses it: for reading. What it answers changes with every event. */
-export interface PoolView extends Omit<Pool, 'rounds' | 'slots' | 'get' | 'admit' | 'hold' | 'forget'> {
+export interface PoolView extends Omit<Pool, 'rounds' | 'equivocations' | 'get' | 'admit' | 'hold' | 'forget'> {
   /** Undefined when the statement is not held. */
   get(id: StatementId): StatementView | undefined
 }
@@ -30,12 +30,20 @@ export interface PoolView extends Omit<Pool, 'rounds' | 'slots' | 'get' | 'admit
 /** A statement whose round is still being collected. */
 export type CollectedStatement = Pick<HeldStatement, 'id' | 'phase' | 'signatures'>
 
+interface HeldInSlot {
+  readonly states: Set<StatementState>
+  /** Who is known to have signed two statements of the slot. */
+  readonly equivocators: Set<Address>
+  isContested: boolean
+}
+
 /** All statements that are held, by id, round and slot. */
 export class Pool {
   readonly rounds: Rounds
-  readonly slots = new Slots()
   readonly #rules: EngineRules
   readonly #states = new Map<StatementId, StatementState>()
+  /** A slot is forgotten with the last of its statements, and contested until then. */
+  readonly #slots = new Map<string, HeldInSlot>()
 
   constructor(rules: EngineRules) {
     this.#rules = rules
@@ -57,7 +65,11 @@ export class Pool {
   hold({ id, statement }: Pick<Attestation, 'id' | 'statement'>, now: Instant): StatementState {
     const state = new StatementState(this.#rules.at(statement.round), { id, statement, now })
     this.#states.set(id, state)
-    this.slots.add(state)
+    const key = slotOf(statement)
+    const slot = this.#slots.get(key) ?? { states: new Set(), equivocators: new Set(), isContested: false }
+    this.#slots.set(key, slot)
+    slot.states.add(state)
+    slot.isContested ||= slot.states.size > 1
     if (!this.rounds.hasEnded(statement.round, now.wallMs)) {
       this.rounds.add(state)
       // Before co-signers can fill the round: without its proposer a statement never reaches quorum.
@@ -69,12 +81,15 @@ export class Pool {
   /** Only statements whose round has ended are forgotten. */
   forget(state: StatementState): void {
     this.#states.delete(state.id)
-    this.slots.remove(state)
+    const key = slotOf(state.statement)
+    const slot = this.#slots.get(key)
+    slot?.states.delete(state)
+    if (slot?.states.size === 0) this.#slots.delete(key)
   }
 
   /** How many statements of its slot are held. */
   heldInSlot(statement: PriceStatement): number {
-    return this.slots.heldIn(statement)
+    return this.#slots.get(slotOf(statement))?.states.size ?? 0
   }
 
   /**
@@ -82,7 +97,25 @@ export class Pool {
    * closed, too: whoever signed both is proved dishonest by them.
    */
   isContested(statement: PriceStatement): boolean {
-    return this.slots.isContested(statement)
+    return this.#slots.get(slotOf(statement))?.isContested ?? false
+  }
+
+  /** Who signed another statement of the slot, too, among `signers` whose signatures `state` has just taken. */
+  equivocations(state: StatementState, signers: Iterable<Address>): Equivocation[] {
+    const slot = this.#slots.get(slotOf(state.statement))
+    const found: Equivocation[] = []
+    if (slot?.isContested !== true) return found
+    for (const signer of signers) {
+      const signed = state.signedBy(signer)
+      if (signed === undefined || slot.equivocators.has(signer)) continue
+      for (const other of slot.states) {
+        const rival = other === state ? undefined : other.signedBy(signer)
+        if (rival === undefined) continue
+        slot.equivocators.add(signer)
+        found.push(createEquivocation(signer, [signed, rival]))
+      }
+    }
+    return found
   }
 
   /** Whether signatures and refusals of a signer would be kept in a round. */
@@ -194,62 +227,5 @@ class Rounds {
       this.#rounds.set(round, held)
     }
     return held
-  }
-}
-
-interface HeldInSlot {
-  readonly states: Set<StatementState>
-  /** Who is known to have signed two statements of the slot. */
-  readonly equivocators: Set<Address>
-  isContested: boolean
-}
-
-/** The statements of each slot, and who signed more than one of them. */
-class Slots {
-  readonly #slots = new Map<string, HeldInSlot>()
-
-  add(state: StatementState): void {
-    const key = slotOf(state.statement)
-    const slot = this.#slots.get(key)
-    if (slot === undefined) {
-      this.#slots.set(key, { states: new Set([state]), equivocators: new Set(), isContested: false })
-      return
-    }
-    slot.states.add(state)
-    slot.isContested = true
-  }
-
-  /** A slot is forgotten with the last of its statements, and contested until then. */
-  remove(state: StatementState): void {
-    const key = slotOf(state.statement)
-    const slot = this.#slots.get(key)
-    slot?.states.delete(state)
-    if (slot?.states.size === 0) this.#slots.delete(key)
-  }
-
-  heldIn(statement: PriceStatement): number {
-    return this.#slots.get(slotOf(statement))?.states.size ?? 0
-  }
-
-  isContested(statement: PriceStatement): boolean {
-    return this.#slots.get(slotOf(statement))?.isContested ?? false
-  }
-
-  /** Who signed another statement of the slot, too, among `signers` whose signatures `state` has just taken. */
-  equivocations(state: StatementState, signers: Iterable<Address>): Equivocation[] {
-    const slot = this.#slots.get(slotOf(state.statement))
-    const found: Equivocation[] = []
-    if (slot?.isContested !== true) return found
-    for (const signer of signers) {
-      const signed = state.signedBy(signer)
-      if (signed === undefined || slot.equivocators.has(signer)) continue
-      for (const other of slot.states) {
-        const rival = other === state ? undefined : other.signedBy(signer)
-        if (rival === undefined) continue
-        slot.equivocators.add(signer)
-        found.push(createEquivocation(signer, [signed, rival]))
-      }
-    }
-    return found
   }
 }
