@@ -8,9 +8,6 @@ import type { TableEvent } from './table-reports.ts'
 import type { TableWriter } from './table-writer.ts'
 import { LONGEST_TIMER_MS } from '../lib/async.ts'
 import type { Components } from '../lib/components.ts'
-import type { Clock } from '../lib/clock.ts'
-import type { Logger } from '../lib/logger.ts'
-import type { Counters } from '../lib/measurements.ts'
 import type { PricePublisher } from './gossip/price-publisher.ts'
 import type { ConstantsByRound } from '../protocol/network.ts'
 import type { Observation } from '../protocol/price.ts'
@@ -28,7 +25,8 @@ const FORGET_AFTER_MS = 1_000
 const REMEMBERED_ROUNDS = 100
 
 /** What the effects of the engine are passed to, and where signatures of this node come from. */
-export interface DriverComponents {
+export interface DriverComponents extends Pick<Components, 'clock' | 'counters' | 'logger'> {
+  readonly events: NodeEvents
   readonly engine: Engine
   readonly signer: Signer
   readonly clockMonitor: Pick<ClockMonitor, 'fault'>
@@ -41,43 +39,29 @@ export interface DriverComponents {
   readonly evidence: Pick<EvidenceWriter, 'store'>
 }
 
-/** What every part of a node uses. */
-interface DriverContext extends Pick<Components, 'clock' | 'counters' | 'logger'> {
-  readonly constants: ConstantsByRound
-  readonly events: NodeEvents
-}
-
 /** Passes events and the time to the engine, and does what it decides. */
 export class EngineDriver {
   /** When the newest price was observed, on the monotonic clock; undefined when there is none. */
   lastPriceAtMs: number | undefined
   readonly #components: DriverComponents
   readonly #constants: ConstantsByRound
-  readonly #clock: Clock
-  readonly #counters: Counters
-  readonly #events: NodeEvents
-  readonly #logger: Logger
   readonly #tasks = new Set<Promise<void>>()
   readonly #stopping = new AbortController()
   #cancelTick: (() => void) | undefined
 
-  constructor(components: DriverComponents, { constants, clock, counters, events, logger }: DriverContext) {
+  constructor(components: DriverComponents, constants: ConstantsByRound) {
     this.#components = components
     this.#constants = constants
-    this.#clock = clock
-    this.#counters = counters
-    this.#events = events
-    this.#logger = logger
   }
 
   /** Proposes a price that was observed just now. */
   async propose(observation: Observation): Promise<void> {
     const { signal } = this.#stopping
     if (signal.aborted) return
-    this.lastPriceAtMs = this.#clock.now().monoMs
-    this.#events.emit({ kind: 'observed', observation })
+    const { signer, clock, events, logger } = this.#components
+    this.lastPriceAtMs = clock.now().monoMs
+    events.emit({ kind: 'observed', observation })
     const { network, intervalMs, signers } = this.#constants
-    const { signer } = this.#components
     const { pair, price, observedAtMs: observedAt } = observation
     const round = roundAt(observedAt, intervalMs)
     if (!signers.allows(signer.address, round)) return
@@ -87,16 +71,16 @@ export class EngineDriver {
       if (signer.hasSigned(statement)) return
       const reason = await this.#signOwn(statement)
       if (reason === undefined) return
-      this.#logger.info(`not proposed: ${reason}`, { pair, round })
-      this.#events.emit({ kind: 'not-proposed', pair, round, reason })
+      logger.info(`not proposed: ${reason}`, { pair, round })
+      events.emit({ kind: 'not-proposed', pair, round, reason })
     } catch (error) {
-      this.#logger.error('a price was not proposed', { error })
+      logger.error('a price was not proposed', { error })
     }
   }
 
   /** Signs a statement of this node. @returns why not; undefined when it is signed */
   async #signOwn(statement: PriceStatement): Promise<string | undefined> {
-    const { engine, signer, clockMonitor } = this.#components
+    const { engine, signer, clockMonitor, clock } = this.#components
     if (engine.pool.heldInSlot(statement) > 0) {
       return 'another statement of this slot, signed with the same key, was received'
     }
@@ -106,7 +90,7 @@ export class EngineDriver {
     const answer = await signer.sign({ id, statement, held: new Map() })
     if ('objection' in answer) return answer.objection.message
     this.handle({ kind: 'signed', id, statement, ...answer })
-    this.#clock.sleep(FORGET_AFTER_MS, this.#stopping.signal).then(
+    clock.sleep(FORGET_AFTER_MS, this.#stopping.signal).then(
       () => signer.forgetBefore(statement.network, (statement.round - REMEMBERED_ROUNDS) as Round),
       () => undefined,
     )
@@ -116,20 +100,20 @@ export class EngineDriver {
   /** Passes an event to the engine: signatures of this node and of others, refusals, what the table answered, or the time. */
   handle(event: EngineEvent): void {
     if (this.#stopping.signal.aborted) return
-    const { engine, signer } = this.#components
+    const { engine, signer, clock, events } = this.#components
     // Peers do not send again what a row on the disk has, and the disk can be that of a copied directory.
     const known = event.kind === 'pending-row' ? event.row.attestation : undefined
     const attestation = event.kind === 'received' ? event.attestation : known
     if (attestation?.signatures.has(signer.address) === true) signer.noteSignature(attestation)
-    const effects = engine.handle(event, this.#clock.now())
+    const effects = engine.handle(event, clock.now())
     for (const effect of effects) this.#perform(effect)
-    this.#events.emit({ kind: 'engine', event, effects })
+    events.emit({ kind: 'engine', event, effects })
     this.#cancelTick?.()
-    const delayMs = engine.nextDelayMs(this.#clock.now())
+    const delayMs = engine.nextDelayMs(clock.now())
     this.#cancelTick =
       delayMs === undefined
         ? undefined
-        : this.#clock.after(Math.min(delayMs, LONGEST_TIMER_MS), () => this.handle({ kind: 'tick' }))
+        : clock.after(Math.min(delayMs, LONGEST_TIMER_MS), () => this.handle({ kind: 'tick' }))
   }
 
   #perform(effect: EngineEffect): void {
@@ -162,7 +146,7 @@ export class EngineDriver {
 
   /** Compares the price of another node with the own one, and signs or refuses it. */
   async #coSign(id: StatementId, statement: PriceStatement): Promise<void> {
-    const { coSigner, refuser } = this.#components
+    const { coSigner, refuser, logger } = this.#components
     const { signal } = this.#stopping
     try {
       const answer = await coSigner.answer({ id, statement }, signal)
@@ -170,29 +154,30 @@ export class EngineDriver {
       if ('objection' in answer) await refuser.refuse(answer.objection, id)
     } catch (error) {
       if (error !== signal.reason) {
-        this.#logger.error('a statement was not considered for co-signing; please report this', { id, error })
+        logger.error('a statement was not considered for co-signing; please report this', { id, error })
       }
     }
   }
 
   /** Takes the table's answer for a row, also after {@link stop}. */
   settle(row: PriceRow, outcome: WriteOutcome): void {
-    const { engine, pendingRows } = this.#components
+    const { engine, pendingRows, events } = this.#components
     const { attestation } = row
     pendingRows.settle(row, outcome)
     // Others are of former rounds, or from the tables of peers.
     if (engine.pool.get(attestation.id)?.isSettled !== false) return
     this.handle({ kind: 'outcome', id: attestation.id, outcome })
-    this.#events.emit({ kind: 'row', attestation, outcome })
+    events.emit({ kind: 'row', attestation, outcome })
   }
 
   /** Takes notice of rows of others: this node need not know their quorum, as after a restart. */
   noteRows(event: TableEvent): void {
     if (event.kind !== 'committed' && event.kind !== 'disputed') return
+    const { engine, counters } = this.#components
     const outcome = { kind: event.kind === 'committed' ? 'present' : 'slot-taken' } as const
     for (const { id } of event.rows) {
-      if (this.#components.engine.pool.get(id)?.phase !== 'collecting') continue
-      this.#counters.add('gp_rows_total', { outcome: outcome.kind })
+      if (engine.pool.get(id)?.phase !== 'collecting') continue
+      counters.add('gp_rows_total', { outcome: outcome.kind })
       this.handle({ kind: 'outcome', id, outcome })
     }
   }

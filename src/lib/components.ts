@@ -11,3 +11,8 @@ export interface Components {
   readonly histograms: Histograms
   readonly logger: Logger
 }
+
+/** The components for a part of the program: its lines in the log have this name. */
+export function forPart<C extends Pick<Components, 'logger'>>(components: C, part: string): C {
+  return { ...components, logger: components.logger.child(part) }
+}

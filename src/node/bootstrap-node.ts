@@ -1,4 +1,8 @@
+import { setImmediate as nextTurn } from 'node:timers/promises'
 import type { Config } from '../config/config.ts'
+import { SignatureVerifier } from '../core/gossip/signature-verifier.ts'
+import { createTimeSlice } from '../lib/async.ts'
+import { receiveStatuses } from '../p2p/notices/status-receiver.ts'
 import { BootstrapView } from '../views/bootstrap-view.ts'
 import { startHttpServer } from './http-server.ts'
 import { openLibp2pNetwork } from './libp2p-network.ts'
@@ -8,7 +12,6 @@ import { joinPeers } from './peers.ts'
 import type { NodeComponents, RunningNode } from './components.ts'
 import { loadCurve } from './secp256k1.ts'
 import { Shutdown } from './shutdown.ts'
-import { StatusReceiver } from '../p2p/notices/status-receiver.ts'
 
 export type BootstrapConfig = NetworkConfig & Pick<Config, 'httpAddress' | 'httpHosts'>
 
@@ -48,8 +51,9 @@ async function start(
     { constants, isBootstrap: true },
   )
   const { peerId, peerList, addresses } = peers
-  const receiver = new StatusReceiver(components, { curve, constants, directory, createInbox })
-  shutdown.add('topic of status', () => receiver.stop())
+  const verifier = new SignatureVerifier({ curve, yieldToEventLoop: createTimeSlice(clock, nextTurn) })
+  const receiver = receiveStatuses(components, { constants, directory, verifier, createInbox })
+  shutdown.add('topic of status', () => receiver.inbox.stop())
   const view = new BootstrapView({
     receiver,
     directory,
@@ -77,7 +81,7 @@ async function start(
     dialled: peers.dialled,
   })
   view.start()
-  receiver.start()
+  receiver.inbox.start()
   peers.start()
   if (constants.signers.open) {
     logger.info('GP_SIGNERS is not set: each node is shown as it describes itself, and no status is forwarded')

@@ -15,8 +15,8 @@ import { OwnPrices } from '../core/own-prices.ts'
 import { RoundObserver } from '../core/round-observer.ts'
 import { STOP_TIMEOUT_MS, TableWriter } from '../core/table-writer.ts'
 import { createTimeSlice } from '../lib/async.ts'
+import { forPart } from '../lib/components.ts'
 import { Emitter } from '../lib/emitter.ts'
-import type { Logger } from '../lib/logger.ts'
 import { LateSignatures } from '../monitoring/late-signatures.ts'
 import type { MonitoredNode } from '../monitoring/monitored-node.ts'
 import { createReachCheck } from '../monitoring/reachability.ts'
@@ -59,9 +59,8 @@ export async function createGossipNode(
   backends: NodeBackends,
   { constants, allowedPeers, sync, ready, shutdown }: GossipNodeOptions,
 ): Promise<GossipNode> {
-  const { clock, random, counters } = components
-  const loggerOf = (part: string): Logger => components.logger.child(part)
-  const logger = loggerOf('node')
+  const common = forPart(components, 'node')
+  const { clock, logger } = common
   const own = backends.key.address
   const events: NodeEvents = new Emitter<NodeActivity>(logger)
   const engine = new Engine(engineRules(constants))
@@ -85,16 +84,12 @@ export async function createGossipNode(
   })
 
   // Fetch: one price of each pair in each round.
-  const ownPrices = new OwnPrices(
-    { priceSource: backends.priceSource, clock, random, logger: loggerOf('feed') },
-    constants,
-  )
+  const feed = forPart(components, 'feed')
+  const ownPrices = new OwnPrices({ ...feed, priceSource: backends.priceSource }, constants)
   const observer = new RoundObserver(
     {
+      ...feed,
       prices: ownPrices,
-      clock,
-      counters,
-      logger: loggerOf('feed'),
       onObservation: (observation) => void driver.propose(observation),
       onFailure: (fault) => events.emit({ kind: 'not-proposed', ...fault }),
     },
@@ -103,14 +98,14 @@ export async function createGossipNode(
 
   // Sign: the statements of this node, and those of others.
   const signer = new Signer(
-    { history: backends.signingHistory, clock, logger: loggerOf('signer') },
+    { ...forPart(components, 'signer'), history: backends.signingHistory },
     { key: backends.key, intervalMs: constants.intervalMs },
   )
 
   // Publish: statements with all signatures that this node has. A quorum is stored before.
-  const pendingRows = new PendingRows({ store: backends.pendingRows, clock, counters, logger })
+  const pendingRows = new PendingRows({ ...common, store: backends.pendingRows })
   const publisher = new PricePublisher(
-    { topic: topics.prices, pool, pendingRows, clock, counters, logger: loggerOf('gossip') },
+    { ...forPart(components, 'gossip'), topic: topics.prices, pool, pendingRows },
     constants,
   )
 
@@ -132,27 +127,16 @@ export async function createGossipNode(
   const inbox = network.createInbox('prices', validator)
 
   // Co-sign: statements whose price is near to that of this node.
-  const coSigner = new CoSigner(
-    {
-      signer,
-      observations: ownPrices,
-      clock,
-      pool,
-      expectedStatements() {
-        const others = directory.nodes().filter(({ listed, signer: other }) => listed && other !== own)
-        return others.length * constantsAt(constants, clock.now().wallMs).pairs.length
-      },
-      counters,
-      logger,
-    },
-    constants,
-  )
+  const expectedStatements = (): number => {
+    const others = directory.nodes().filter(({ listed, signer: other }) => listed && other !== own)
+    return others.length * constantsAt(constants, clock.now().wallMs).pairs.length
+  }
+  const coSigner = new CoSigner({ ...common, signer, observations: ownPrices, pool, expectedStatements }, constants)
 
   // Write: a statement with a quorum becomes a row after the quiet period.
   const { table, isShared } = backends.table
   const writer = new TableWriter({
-    ...components,
-    logger: loggerOf('postgres'),
+    ...forPart(components, 'postgres'),
     table,
     constants,
     turnDelayMs: isShared ? (attestation) => writeTurnDelayMs(attestation, own) : undefined,
@@ -166,11 +150,11 @@ export async function createGossipNode(
     },
   })
 
-  const evidence = new EvidenceWriter({ evidence: backends.evidence, clock, logger })
+  const evidence = new EvidenceWriter({ ...common, evidence: backends.evidence })
   const { clockMonitor, refuser } = notices
   const driver = new EngineDriver(
-    { engine, signer, clockMonitor, publisher, coSigner, refuser, pendingRows, writer, evidence },
-    { constants, clock, counters, events, logger },
+    { ...common, events, engine, signer, clockMonitor, publisher, coSigner, refuser, pendingRows, writer, evidence },
+    constants,
   )
 
   // Synchronise: what this node has missed.
@@ -197,8 +181,8 @@ export async function createGossipNode(
     allowedPeers,
     own,
   })
-  logStart({ logger, clock, signer, constants })
-  logStatements({ events, signer, reachFault, constants, clock, counters, logger })
+  logStart({ ...common, signer, constants })
+  logStatements({ ...common, events, signer, reachFault, constants })
 
   // What is added last stops first: nothing new comes in, what is under way ends, and rows are written.
   const stopping = new AbortController()

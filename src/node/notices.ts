@@ -1,18 +1,19 @@
-import { ClockMonitor, ClockOffset } from '../core/consensus/clock-offset.ts'
+import type { ClockMonitor } from '../core/consensus/clock-offset.ts'
 import type { EngineEvent } from '../core/consensus/engine.ts'
 import { NoticeSigner } from '../core/consensus/notice-signer.ts'
 import type { PoolView } from '../core/consensus/statement-pool.ts'
 import type { NodeEvents } from '../core/events.ts'
 import type { SignatureVerifier } from '../core/gossip/signature-verifier.ts'
-import type { Logger } from '../lib/logger.ts'
+import { forPart } from '../lib/components.ts'
 import { OwnReport } from '../p2p/notices/own-report.ts'
 import { RefusalPublisher } from '../p2p/notices/refusal-publisher.ts'
 import { RefusalValidator } from '../p2p/notices/refusal-validator.ts'
 import { Refuser } from '../p2p/notices/refuser.ts'
 import { StatusPublisher } from '../p2p/notices/status-publisher.ts'
-import { StatusValidator } from '../p2p/notices/status-validator.ts'
-import { StatusWarnings } from '../p2p/notices/status-warnings.ts'
+import { receiveStatuses } from '../p2p/notices/status-receiver.ts'
 import type { ConstantsByRound } from '../protocol/network.ts'
+import type { SignedRefusal } from '../protocol/refusal.ts'
+import type { StatementId } from '../protocol/statement.ts'
 import type { NodeReport, NodeStatus } from '../protocol/status.ts'
 import { AGENT_VERSION } from '../version.ts'
 import type { NodeBackends, NodeComponents } from './components.ts'
@@ -48,21 +49,24 @@ export interface Notices {
 
 /** Creates what sends the statuses and refusals of this node, and what validates those of others. */
 export function createNotices(components: NodeComponents, backends: NodeBackends, options: NoticeOptions): Notices {
-  const { clock, random, counters } = components
+  const gossip = forPart(components, 'gossip')
+  const { clock } = components
   const { constants, network, pool, verifier, events, handle, pendingRows, onSharedKey, historyMs } = options
-  const { peers, directory, scores, topics } = network
+  const { peers, directory, scores, topics, createInbox } = network
   const { instance } = backends
   const { history } = backends.table
   const own = backends.key.address
   const noticeSigner = new NoticeSigner(backends.key)
-  const loggerOf = (part: string): Logger => components.logger.child(part)
 
-  const clockMonitor = new ClockMonitor({
-    offset: new ClockOffset({ clock }, { constants, own, lifetimeMs: () => directory.goneAfterMs() }),
-    clock,
-    counters,
-    logger: loggerOf('clock'),
+  const receiver = receiveStatuses(components, {
+    constants,
+    directory,
+    verifier,
+    createInbox,
+    own: { signer: own, instance, onSharedKey },
   })
+  receiver.events.subscribe((status) => events.emit(status))
+  const { clockMonitor } = receiver
   const report = new OwnReport({
     events,
     clock,
@@ -72,61 +76,27 @@ export function createNotices(components: NodeComponents, backends: NodeBackends
     clockOffsetMs: () => clockMonitor.othersAheadMs(),
     pendingRows,
     history,
-    historyRoot: createHistoryRoot({ history, clock, logger: loggerOf('sync') }, { constants, historyMs }),
+    historyRoot: createHistoryRoot({ ...forPart(components, 'sync'), history }, { constants, historyMs }),
   })
   const statuses = new StatusPublisher(
     {
+      ...gossip,
       topic: topics.status,
       noticeSigner,
-      random,
-      clock,
-      counters,
-      logger: loggerOf('gossip'),
       intervalMs: () => directory.intervalMs(),
       report: () => report.create(),
     },
     { peerId: peers.peerId, instance, constants, agent: AGENT_VERSION },
   )
-  const warnings = new StatusWarnings(
-    { clock, counters, logger: loggerOf('network') },
-    { signer: own, instance, constants, onSharedKey },
-  )
-  const statusValidator = new StatusValidator(
-    {
-      directory,
-      verifier,
-      clock,
-      onStatus: (signed, { listed }) => warnings.check(signed, listed),
-      onTaken: (signed, { listed }) => events.emit({ kind: 'status', signed, listed }),
-      onClock: (signed, at) => clockMonitor.update(signed, at),
-      self: { instance },
-    },
-    constants,
-  )
 
-  const refusals = new RefusalPublisher(
-    {
-      topic: topics.refusals,
-      isCollecting: (id) => pool.get(id)?.phase === 'collecting',
-      clock,
-      counters,
-      logger: loggerOf('gossip'),
-    },
-    constants,
-  )
-  const refusalValidator = new RefusalValidator(
-    {
-      pool,
-      verifier,
-      clock,
-      deliver(received) {
-        for (const refusal of received) handle({ kind: 'refused', refusal })
-      },
-    },
-    constants,
-  )
+  const isCollecting = (id: StatementId): boolean => pool.get(id)?.phase === 'collecting'
+  const refusals = new RefusalPublisher({ ...gossip, topic: topics.refusals, isCollecting }, constants)
+  const deliver = (received: readonly SignedRefusal[]): void => {
+    for (const refusal of received) handle({ kind: 'refused', refusal })
+  }
+  const refusalValidator = new RefusalValidator({ pool, verifier, clock, deliver }, constants)
 
-  const inboxes = [network.createInbox('status', statusValidator), network.createInbox('refusals', refusalValidator)]
+  const inboxes = [receiver.inbox, createInbox('refusals', refusalValidator)]
   return {
     clockMonitor,
     refuser: new Refuser({ noticeSigner, publisher: refusals, pool, handle, clock }, constants),

@@ -1,5 +1,6 @@
 import { Inbox, type Validator } from '../core/gossip/inbox.ts'
-import { IncompatiblePeers, type TopicLabel } from '../core/gossip/incompatible-peers.ts'
+import { IncompatiblePeers, type PeerSummary, type TopicLabel } from '../core/gossip/incompatible-peers.ts'
+import { forPart } from '../lib/components.ts'
 import { NodeDirectory } from '../p2p/notices/node-directory.ts'
 import { PeerScores } from '../core/gossip/peer-scores.ts'
 import { type Topic, topicNames } from '../core/gossip/topics.ts'
@@ -24,10 +25,11 @@ export interface JoinedNetwork<Network extends PeerNetwork = PeerNetwork> {
  * @param options - `isBootstrap`: without a signer set, a bootstrap node only knows of its own connections
  */
 export async function joinPeers<Network extends PeerNetwork>(
-  { clock, counters, logger }: Pick<NodeComponents, 'clock' | 'counters' | 'logger'>,
+  components: NodeComponents,
   connect: (options: ConnectOptions) => Promise<Network>,
   { constants, isBootstrap }: { readonly constants: ConstantsByRound; readonly isBootstrap: boolean },
 ): Promise<JoinedNetwork<Network>> {
+  const { clock } = components
   let peers: Network | undefined
   const connectedPeers = (): readonly string[] => peers?.connectedPeers() ?? []
   const { open } = constants.signers
@@ -39,9 +41,7 @@ export async function joinPeers<Network extends PeerNetwork>(
   )
   const scores = new PeerScores(
     {
-      clock,
-      counters,
-      logger: logger.child('peers'),
+      ...forPart(components, 'peers'),
       signersOf: (peerId) => directory.signersOf(peerId),
       wasSignerPeer: (peerId) => directory.wasSignerPeer(peerId),
       connectedPeers,
@@ -54,13 +54,10 @@ export async function joinPeers<Network extends PeerNetwork>(
     scoreOf: (peerId) => scores.scoreOf(peerId),
     audienceOf: (peerId) => directory.audienceOf(peerId),
   })
+  const summaries = (): readonly PeerSummary[] =>
+    peers.peerList?.peers() ?? connectedPeers().map((peerId) => ({ peerId }))
   const incompatiblePeers = new IncompatiblePeers(
-    {
-      clock,
-      logger: logger.child('peers'),
-      peers: () => peers?.peerList?.peers() ?? connectedPeers().map((peerId) => ({ peerId })),
-      scores,
-    },
+    { ...forPart(components, 'peers'), peers: summaries, scores },
     constants,
   )
   const names = topicNames(constants.network)
@@ -69,7 +66,7 @@ export async function joinPeers<Network extends PeerNetwork>(
     status: peers.openTopic(names.status),
     refusals: peers.openTopic(names.refusals),
   }
-  const inboxComponents = { counters, logger: logger.child('inbox'), scores, incompatiblePeers }
+  const inboxComponents = { ...forPart(components, 'inbox'), scores, incompatiblePeers }
   return {
     peers,
     directory,

@@ -1,6 +1,7 @@
 import type { PoolView } from '../core/consensus/statement-pool.ts'
 import type { TableWriter } from '../core/table-writer.ts'
 import { type BudgetShare, type SignatureVerifier, TimeBudget } from '../core/gossip/signature-verifier.ts'
+import { forPart } from '../lib/components.ts'
 import { SyncClient } from '../p2p/sync/client.ts'
 import { DatabaseCopies } from '../p2p/sync/database-copies.ts'
 import { HistorySync } from '../p2p/sync/history-sync.ts'
@@ -38,21 +39,19 @@ interface SyncDependencies {
 
 /** Serves the requests of peers from now on. @returns what sends requests to them, once it is started */
 export function createSync(components: NodeComponents, parts: SyncDependencies): PeerSync {
-  const { clock, random, counters } = components
   const { network, streams, pool, table, verifier, constants, options } = parts
   const { directory, scores, incompatiblePeers } = network
-  const logger = components.logger.child('sync')
+  const common = { ...forPart(components, 'sync'), table, pending: pool }
   // In an open network anybody could make up a history.
   const historyMs = constants.signers.open ? 0 : options.historyMs
   const history = historyMs === 0 ? undefined : parts.backend.history
   if (constants.signers.open && Number.isFinite(options.historyMs) && options.historyMs > 0) {
-    logger.info('GP_HISTORY has no effect: an open network has no history to synchronise')
+    common.logger.info('GP_HISTORY has no effect: an open network has no history to synchronise')
   }
   const penalize = (peerId: string, fault: SyncFault): void => {
     incompatiblePeers.faulty(peerId, { source: 'sync', code: fault.code })
     scores.penalize(peerId, fault)
   }
-  const common = { clock, counters, logger, table, pending: pool }
   const server = new SyncServer(
     {
       ...common,
@@ -72,8 +71,8 @@ export function createSync(components: NodeComponents, parts: SyncDependencies):
     const [signer] = directory.signersOf(peerId)
     return signer === undefined ? `peer ${peerId}` : signerText(constants, signer)
   }
-  const client = new SyncClient({ streams, clock, counters, blame: penalize }, constants)
-  const budget = new TimeBudget({ clock }, HISTORY_TIME)
+  const client = new SyncClient({ ...common, streams, blame: penalize }, constants)
+  const budget = new TimeBudget(common, HISTORY_TIME)
   const historySync =
     history && new HistorySync({ ...common, client, history, verifier, budget }, { constants, historyMs })
   return new PeerSync(
@@ -85,7 +84,6 @@ export function createSync(components: NodeComponents, parts: SyncDependencies):
       history: historySync,
       copies: new DatabaseCopies({ ...common, database: parts.backend.name, nameOf }),
       isBanned: (peerId) => scores.isBanned(peerId),
-      random,
     },
     { intervalMs: options.syncIntervalMs },
   )

@@ -11,13 +11,13 @@ import { SeenNodes } from './seen-nodes.ts'
 const START_MS = 60_000
 
 interface BootstrapViewOptions extends Omit<NetworkViewOptions, 'seen'> {
-  readonly receiver: Pick<StatusReceiver, 'events' | 'clockOffsetMs'>
+  readonly receiver: StatusReceiver
   readonly directory: NodeDirectory
 }
 
 /** What a bootstrap node shows through its API: the network, as its nodes describe themselves. It holds no statements. */
 export class BootstrapView extends NetworkView implements NodeView {
-  readonly #receiver: BootstrapViewOptions['receiver']
+  readonly #receiver: StatusReceiver
   readonly #seen: SeenNodes
   /** Without a signer set anybody may sign, as far as this node knows. */
   readonly #isOpen: boolean
@@ -62,7 +62,7 @@ export class BootstrapView extends NetworkView implements NodeView {
       outage: null,
       nextPrice: null,
       requests: [],
-      clockOffsetMs: roundedOrNull(this.#receiver.clockOffsetMs()),
+      clockOffsetMs: roundedOrNull(this.#receiver.clockMonitor.othersAheadMs()),
       sources: [],
     }
   }

@@ -141,8 +141,12 @@ export function createDriver(
         clock,
         logger,
       }),
+      clock,
+      counters,
+      events,
+      logger,
     },
-    { constants: fixed, clock, counters, events, logger },
+    fixed,
   )
   logStatements({ events, signer, reachFault: () => undefined, constants: fixed, clock, counters, logger })
   /** Takes up pending rows, as after a restart. */

@@ -136,8 +136,12 @@ const driver = new EngineDriver(
     pendingRows,
     writer,
     evidence: { store: () => Promise.resolve() },
+    clock,
+    counters,
+    events: new Emitter<NodeActivity>(logger),
+    logger,
   },
-  { constants, clock, counters, events: new Emitter<NodeActivity>(logger), logger },
+  constants,
 )
 
 say(

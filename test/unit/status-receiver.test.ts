@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import { SignatureVerifier } from '../../src/core/gossip/signature-verifier.ts'
+import { receiveStatuses } from '../../src/p2p/notices/status-receiver.ts'
 import { BootstrapView } from '../../src/views/bootstrap-view.ts'
-import { StatusReceiver } from '../../src/p2p/notices/status-receiver.ts'
 import { Inbox } from '../../src/core/gossip/inbox.ts'
 import { NodeDirectory } from '../../src/p2p/notices/node-directory.ts'
 import type { Topic, ValidateMessage } from '../../src/core/gossip/topics.ts'
@@ -37,10 +38,10 @@ function createReceiver(signers: readonly TestSigner[]) {
     onPeer: () => () => undefined,
     meshPeers: () => 0,
   }
-  const receiver = new StatusReceiver(
+  const receiver = receiveStatuses(
     { clock, counters, logger },
     {
-      curve: createKeyedHashCurve(),
+      verifier: new SignatureVerifier({ curve: createKeyedHashCurve(), yieldToEventLoop: () => Promise.resolve() }),
       constants: fixedConstants(constants),
       directory,
       createInbox: (label, validator) =>
@@ -50,7 +51,7 @@ function createReceiver(signers: readonly TestSigner[]) {
         ),
     },
   )
-  receiver.start()
+  receiver.inbox.start()
   const peerList = {
     connections: () => new Map(Array.from(connected, (peerId) => [peerId, 'direct' as const])),
     peerId: 'bootstrap',

@@ -9,14 +9,14 @@ import { constantsDigest } from '../../protocol/typed-data.ts'
 /** Each warning is logged once, and so many of a kind: peers with any number of keys could fill the log. */
 const LIMITS = { key: 64, listed: 256, unlisted: 64 } as const
 
-interface Own {
-  /** Undefined for a node without a key. */
-  readonly signer: Address | undefined
-  readonly instance: string | undefined
-  readonly constants: ConstantsByRound
+export interface OwnKey {
+  readonly signer: Address
+  readonly instance: string
   /** Called with every status that another process has signed with the key of this node. */
-  readonly onSharedKey?: (status: NodeStatus) => void
+  readonly onSharedKey: (status: NodeStatus) => void
 }
+
+type Own = Partial<OwnKey> & { readonly constants: ConstantsByRound }
 
 /** Warns about statuses that show a shared key or other constants. */
 export class StatusWarnings {
