@@ -62,9 +62,10 @@ export class ChainClient {
   #refusedMs = -Infinity
   #resumeMs = -Infinity
 
-  constructor(url: SecretValue<string>, clock: Clock) {
-    const { host, username, password, pathname, search, href } = new URL(url.reveal())
-    this.host = host
+  /** @param name - what errors call the server, where its host is secret, too */
+  constructor(url: SecretValue<string>, clock: Clock, name?: string) {
+    const { host, hostname, username, password, pathname, search, href } = new URL(url.reveal())
+    this.host = name ?? host
     const credentials = Buffer.from(`${decodePart(username)}:${decodePart(password)}`).toString('base64')
     // `fetch` refuses URLs with a user.
     this.#url = new SecretValue(href.replace(/\/\/[^/]*@/, '//'))
@@ -74,6 +75,7 @@ export class ChainClient {
       ...(username + password !== '' && { authorization: `Basic ${credentials}` }),
     })
     const parts = [href, pathname, search, username, password, credentials, ...`${pathname}${search}`.split(/[/?&=]/)]
+    if (name !== undefined) parts.push(host, hostname)
     const secrets = parts.flatMap((part) => [part, decodePart(part)]).filter(({ length }) => length >= SECRET_LENGTH)
     this.#secrets = new SecretValue(secrets.toSorted((a, b) => b.length - a.length))
     this.#clock = clock

@@ -1,3 +1,5 @@
+import { UNISWAP, uniswapFaults } from '../protocol/uniswap-v3.ts'
+import { ConfigError } from '../config/problem.ts'
 import { parseOption } from '../config/read-variables.ts'
 import { VARIABLES, type Variable } from '../config/variables.ts'
 import { signedSource } from '../exchanges/exchanges.ts'
@@ -220,12 +222,17 @@ export function changeConstants(membership: Membership, flags: ConstantsFlags): 
   const pairs = [...current.pairs, ...readPairs('--add-pair', addPair)].filter((pair) => !removed.includes(pair))
   if (pairs.length === 0) throw new CommandError('a network needs a pair: add another one with --add-pair')
   const sources = read('--source', source, VARIABLES.source)
+  const signed = sources === undefined ? current.source : signedSource(sources)
+  const [wasExact, isExact] = [current.source, signed].map((each) => each === UNISWAP.source)
+  if (isExact && (source ?? addPair) !== undefined) requireUniswap(pairs, membership.interval)
+  // Nodes compute the same price from the chain, but never get the same one from an exchange.
+  const usual = isExact && sources !== undefined ? '0' : wasExact && !isExact ? '1' : undefined
   const change = {
     ...current,
     pairs: [...new Set(pairs)],
-    source: sources === undefined ? current.source : signedSource(sources),
+    source: signed,
     quietPeriod: read('--quiet-period', quietPeriod, VARIABLES.quietPeriodMs) ?? current.quietPeriod,
-    deviation: Number(read('--max-deviation', maxDeviation, VARIABLES.maxDeviation) ?? current.deviation),
+    deviation: Number(read('--max-deviation', maxDeviation ?? usual, VARIABLES.maxDeviation) ?? current.deviation),
   }
   if ((change.source === SIMULATED_SOURCE) !== isSimulatedNetwork(membership.network)) {
     throw new CommandError(
@@ -237,6 +244,19 @@ export function changeConstants(membership: Membership, flags: ConstantsFlags): 
     return { change: { ...change, minimum }, notes: [] }
   }
   return withMinimum({ change, notes: [] }, minimum)
+}
+
+/** @throws {ConfigError} unless these constants go with the source `uniswap-v3` */
+function requireUniswap(pairs: readonly string[], intervalMs: number = Infinity): void {
+  const others = pairs.filter((pair) => pair !== UNISWAP.pair).join(',')
+  const advice = {
+    pairs: `Add --add-pair ${UNISWAP.pair} --remove-pair ${others}`,
+    intervalMs: 'Create another network',
+  }
+  const problems = uniswapFaults({ pairs, intervalMs }).map(({ key, expected }) => {
+    return { variable: key, place: 'this change', expected: `${expected}. ${advice[key]}` }
+  })
+  if (problems.length > 0) throw new ConfigError(problems)
 }
 
 function read<T>(name: `--${string}`, text: string | undefined, variable: Variable<T>): T | undefined {

@@ -1,4 +1,6 @@
 import type { Command } from 'commander'
+import { UNISWAP } from '../protocol/uniswap-v3.ts'
+import { readEnvironment } from '../config/environment.ts'
 import { type ApprovalFlags, approveChange, findControl, withApprovalFlags } from './approve-change.ts'
 import { CommandError } from './failure.ts'
 import {
@@ -34,6 +36,9 @@ export function register(commands: Command): void {
         return
       }
       process.env['GP_NETWORK'] = network
+      // The node logs the warnings.
+      const { GP_SOURCE: source, GP_MAXDEVIATION: deviation } = readEnvironment(() => undefined)
+      if (source === UNISWAP.source && !deviation) process.env['GP_MAXDEVIATION'] = '0'
       await startNode(flags, { founds: true, onInvitation: showInvitation })
     })
 
@@ -61,7 +66,7 @@ export function register(commands: Command): void {
     .option('--minimum <count>', 'the quorum: signatures that a price needs', wholeNumber(1, 64))
     .option('--add-pair <pair>', 'sign prices of this pair, too, as BTC-USD', several)
     .option('--remove-pair <pair>', 'sign no more prices of this pair', several)
-    .option('--source <names>', 'exchange, or several for their median, as GP_SOURCE')
+    .option('--source <names>', `exchange, several for their median, or ${UNISWAP.source}, as GP_SOURCE`)
     .option('--quiet-period <seconds>', 'as GP_QUIETPERIOD')
     .option('--max-deviation <percent>', 'as GP_MAXDEVIATION')
     .action(async (flags: ApprovalFlags & ConstantsFlags) => {

@@ -3,6 +3,7 @@ import { TextError } from '../lib/decode-text.ts'
 import { readTextFile } from '../lib/files.ts'
 import { nearest } from '../lib/nearest.ts'
 import { withoutInvisible } from '../lib/text.ts'
+import { UNISWAP } from '../protocol/uniswap-v3.ts'
 import { EXCHANGE_NAMES, isExchange, signedSource } from '../exchanges/exchanges.ts'
 import { DEVIATION_SCALE, PAIRS_LIMIT } from '../protocol/network.ts'
 import { isName, isPair } from '../protocol/statement.ts'
@@ -166,9 +167,12 @@ export function parseOneOf<const T extends string>(choices: readonly T[]): Parse
 export const parseName: Parse<string> = (value) =>
   isName(value) ? { value } : fault('1 to 64 letters, digits, dots, underscores and hyphens, a letter or digit first')
 
-const parseExchanges = parseList<string>((item) =>
-  isExchange(item) ? { value: item } : fault(`one of ${EXCHANGE_NAMES.join(', ')}`, nearest(item, EXCHANGE_NAMES)),
-)
+const parseExchanges = parseList<string>((item) => {
+  if (item === UNISWAP.source) return fault(`either ${item} or exchanges: nobody could compute their median again`)
+  return isExchange(item)
+    ? { value: item }
+    : fault(`one of ${EXCHANGE_NAMES.join(', ')}`, nearest(item, EXCHANGE_NAMES))
+})
 
 /** One name of any kind, or several exchanges. */
 export const parseSources: Parse<readonly string[]> = (text) => {

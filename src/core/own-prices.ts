@@ -1,4 +1,5 @@
 import type { OwnObservations } from './consensus/co-signer.ts'
+import { UNISWAP } from '../protocol/uniswap-v3.ts'
 import type { Components } from '../lib/components.ts'
 import { type RetryPace, retryDelayMs } from '../lib/back-off.ts'
 import type { Observation } from '../protocol/price.ts'
@@ -13,6 +14,8 @@ const RETRY = { firstMs: 2_000, capMs: 15_000 }
 /** Longer than co-signing looks back: 60 s, up to 60 s later, by clocks that differ by some seconds. */
 const KEPT_MS = 3 * 60_000
 const KEPT_PER_PAIR = 128
+/** Statements can be of the rounds before and after the current one. */
+const OPEN_ROUNDS = 2
 
 interface OwnPricesComponents extends Pick<Components, 'clock' | 'random' | 'logger'> {
   readonly priceSource: PriceSource
@@ -30,10 +33,16 @@ export class OwnPrices implements OwnObservations {
     this.#constants = constants
   }
 
-  /** The queue for the source of a round: another source need not be spared for what the one before was asked. */
+  /**
+   * The queue for the source of a round: another source need not be spared for what the one before was asked. Where each round
+   * has one price, it has its own queue, since prices of other rounds say nothing about it.
+   */
   queueOf(base: string, round: Round): PriceQueue {
-    const key = `${this.#constants.at(round).source} ${base}`
-    const queue = this.#queues.get(key) ?? new PriceQueue(this.#components)
+    for (const [key, old] of this.#queues) if ((old.round ?? round) < round - OPEN_ROUNDS) this.#queues.delete(key)
+    const { source } = this.#constants.at(round)
+    const own = source === UNISWAP.source ? round : undefined
+    const key = `${source} ${base} ${own}`
+    const queue = this.#queues.get(key) ?? new PriceQueue(this.#components, own)
     this.#queues.set(key, queue)
     return queue
   }
@@ -102,6 +111,8 @@ interface Waiter extends Pick<Need, 'pairs' | 'spacingMs'> {
  * the source asked to wait. Prices of the last three minutes are kept.
  */
 class PriceQueue {
+  /** The round of all its prices; undefined if they are those of the moment. */
+  readonly round: Round | undefined
   readonly #components: OwnPricesComponents
   readonly #observations = new Map<string, readonly Observation[]>()
   readonly #waiters = new Set<Waiter>()
@@ -115,15 +126,16 @@ class PriceQueue {
   #notBeforeMs = Number.NEGATIVE_INFINITY
   #isStopping = false
 
-  constructor(components: OwnPricesComponents) {
+  constructor(components: OwnPricesComponents, round: Round | undefined) {
+    this.round = round
     this.#components = components
   }
 
-  /** The kept price that was observed nearest to a time, and within `withinMs` of it. Milliseconds since the Unix epoch. */
+  /** The kept price that was observed nearest to a time, and within `withinMs` of it unless it is that of a round. */
   nearest(pair: string, at: { readonly observedAtMs: number; readonly withinMs: number }): Observation | undefined {
     const distanceMs = ({ observedAtMs }: Observation): number => Math.abs(observedAtMs - at.observedAtMs)
     const [nearest] = (this.#observations.get(pair) ?? [])
-      .filter((observation) => distanceMs(observation) <= at.withinMs)
+      .filter((observation) => this.round !== undefined || distanceMs(observation) <= at.withinMs)
       .toSorted((a, b) => distanceMs(a) - distanceMs(b))
     return nearest
   }
@@ -201,7 +213,7 @@ class PriceQueue {
     const { clock } = this.#components
     this.#faults = []
     this.#askedAtMs = clock.now().monoMs
-    const answer = await fetchPrices(this.#components, pairs, signal)
+    const answer = await fetchPrices(this.#components, pairs, signal, this.round)
     if (signal.aborted) return
     this.#notBeforeMs = clock.now().monoMs + (answer.retryAfterMs ?? 0)
     this.#faults = answer.faults

@@ -7,10 +7,11 @@ import type { Round } from '../protocol/statement.ts'
 /** Where prices come from. One call is one attempt; the caller decides when to try again. */
 export interface PriceSource {
   /**
+   * @param round - whose price is wanted, of a source that has one for each round. Others have that of now
    * @returns an observation for every pair with a valid price, and a fault for every other
    * @throws {SourceError} when there is no usable answer, and the reason of the signal when that aborts
    */
-  fetch(pairs: readonly string[], signal: AbortSignal): Promise<SourceAnswer>
+  fetch(pairs: readonly string[], signal: AbortSignal, round?: Round): Promise<SourceAnswer>
 }
 
 export interface SourceAnswer {
@@ -67,9 +68,10 @@ export async function fetchPrices(
   { priceSource, logger }: { readonly priceSource: PriceSource; readonly logger: Logger },
   pairs: readonly string[],
   signal: AbortSignal,
+  round?: Round,
 ): Promise<SourceAnswer> {
   try {
-    return await priceSource.fetch(pairs, signal)
+    return await priceSource.fetch(pairs, signal, round)
   } catch (error) {
     const isSourceError = error instanceof SourceError
     if (!isSourceError && !signal.aborted)

@@ -22,13 +22,14 @@ export interface HttpFeedComponents extends Pick<Components, 'clock' | 'logger'>
  * @param options - `source`: the name of the exchange in messages; `timeoutMs`: for a whole request
  */
 export function createHttpFeed(
-  { clock, logger, counters, histograms }: HttpFeedComponents,
+  components: HttpFeedComponents,
   {
     source,
     exchange,
     timeoutMs = TIMEOUT_MS,
   }: { readonly source: string; readonly exchange: Exchange; readonly timeoutMs?: number },
 ): PriceSource {
+  const { clock } = components
   const { host } = new URL(exchange.url)
   let notBeforeMs = Number.NEGATIVE_INFINITY
 
@@ -49,33 +50,15 @@ export function createHttpFeed(
     throw error
   }
 
-  /** Counts and logs what becomes of a request. */
-  async function measured(url: string, pairs: readonly string[], signal: AbortSignal): Promise<SourceAnswer> {
-    const [base = ''] = pairs.map(baseOf)
-    const startMs = clock.now().monoMs
-    let outcome = 'internal-error'
-    try {
-      const answer = await ask(url, pairs, signal)
-      outcome = answer.faults.length === 0 ? 'answered' : 'unsound'
-      return answer
-    } catch (error) {
-      if (signal.aborted) outcome = 'aborted'
-      else if (error instanceof SourceError) outcome = error.code
-      throw error
-    } finally {
-      counters?.add('gp_feed_requests_total', { base, outcome })
-      histograms?.observe('gp_feed_seconds', (clock.now().monoMs - startMs) / 1_000, { base, outcome })
-      logger.debug(`Asked ${source} (${host}) for ${base}: ${outcome}`, { base, pairs, outcome })
-    }
-  }
-
   return {
     async fetch(pairs, signal) {
       signal.throwIfAborted()
       const pairsByUrl = Map.groupBy(pairs, (pair) => fillIn(exchange.url, pair, exchange))
       const requests = [...pairsByUrl].map(async ([url, some]): Promise<SourceAnswer> => {
         try {
-          return await measured(url, some, signal)
+          return await measured(components, { server: `${source} (${host})`, pairs: some, signal }, () =>
+            ask(url, some, signal),
+          )
         } catch (error) {
           // An exchange that does not have one pair may have the others.
           if (pairsByUrl.size === 1 || !(error instanceof SourceError)) throw error
@@ -88,5 +71,33 @@ export function createHttpFeed(
         faults: answers.flatMap(({ faults }) => faults),
       }
     },
+  }
+}
+
+/** Counts and logs what becomes of a request. */
+export async function measured(
+  { clock, logger, counters, histograms }: HttpFeedComponents,
+  {
+    server,
+    pairs,
+    signal,
+  }: { readonly server: string; readonly pairs: readonly string[]; readonly signal: AbortSignal },
+  ask: () => Promise<SourceAnswer>,
+): Promise<SourceAnswer> {
+  const [base = ''] = pairs.map(baseOf)
+  const startMs = clock.now().monoMs
+  let outcome = 'internal-error'
+  try {
+    const answer = await ask()
+    outcome = answer.faults.length === 0 ? 'answered' : 'unsound'
+    return answer
+  } catch (error) {
+    if (signal.aborted) outcome = 'aborted'
+    else if (error instanceof SourceError) outcome = error.code
+    throw error
+  } finally {
+    counters?.add('gp_feed_requests_total', { base, outcome })
+    histograms?.observe('gp_feed_seconds', (clock.now().monoMs - startMs) / 1_000, { base, outcome })
+    logger.debug(`Asked ${server} for ${base}: ${outcome}`, { base, pairs, outcome })
   }
 }

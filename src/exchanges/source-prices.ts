@@ -1,9 +1,13 @@
+import type { PoolReader } from '../chain/pool-reader.ts'
+import { UNISWAP, uniswapFaults } from '../protocol/uniswap-v3.ts'
 import { deviates, formatDeviation } from '../core/consensus/co-signer.ts'
 import type { Logger } from '../lib/logger.ts'
 import { memoize } from '../lib/memoize.ts'
 import { EXCHANGES, type Exchange, isExchange, namesInSource, signedSource } from './exchanges.ts'
-import { type ConstantsByRound, type NetworkConstants, SIMULATED_SOURCE, constantsAt } from '../protocol/network.ts'
+import { type ConstantsByRound, type NetworkConstants, SIMULATED_SOURCE } from '../protocol/network.ts'
 import { type Observation, type Price, formatPrice } from '../protocol/price.ts'
+import { type Round, roundAt } from '../protocol/statement.ts'
+import { createChainFeed } from './chain-feed.ts'
 import { type HttpFeedComponents, TIMEOUT_MS, createHttpFeed } from './http-feed.ts'
 import { type SourceAnswer, SourceError, type PriceSource, fetchPrices } from '../core/price-source.ts'
 
@@ -63,10 +67,10 @@ export class SourcePrices implements PriceSource {
     return [...this.#latest.values()]
   }
 
-  async fetch(pairs: readonly string[], signal: AbortSignal): Promise<SourceAnswer> {
+  async fetch(pairs: readonly string[], signal: AbortSignal, round?: Round): Promise<SourceAnswer> {
     const answers = await Promise.all(
       [...this.#exchanges].map(async ([name, priceSource]) => {
-        return [name, await fetchPrices({ priceSource, logger: this.#logger }, pairs, signal)] as const
+        return [name, await fetchPrices({ priceSource, logger: this.#logger }, pairs, signal, round)] as const
       }),
     )
     signal.throwIfAborted()
@@ -176,25 +180,42 @@ export function createSourcePrices(
   return new SourcePrices({ logger: components.logger, exchanges: new Map(feeds) }, options)
 }
 
-/** The prices of the source of the current round: another source has feeds of its own. */
+/** The prices of the source of each round: another source has feeds of its own. */
 export function createCurrentPrices(
   components: HttpFeedComponents,
-  { sources, priceUrl, constants }: Configured & { readonly constants: ConstantsByRound },
-): PriceSource & Pick<SourcePrices, 'latest'> {
-  const pricesOf = memoize((now: NetworkConstants) => {
-    const isConfigured = now.source === SIMULATED_SOURCE || now.source === signedSource(sources)
-    const names = isConfigured ? sources : namesInSource(now.source)
-    if (priceUrl !== undefined || names.every(isExchange)) {
-      return createSourcePrices(components, { ...now, sources: names, priceUrl })
+  options: Configured & { readonly pool?: PoolReader | undefined; readonly constants: ConstantsByRound },
+): PriceSource & Pick<SourcePrices, 'latest'> & { readonly faultOf: (now: NetworkConstants) => string | undefined } {
+  const { sources, priceUrl, pool, constants } = options
+  const namesOf = ({ source }: NetworkConstants): readonly string[] =>
+    source === SIMULATED_SOURCE || source === signedSource(sources) ? sources : namesInSource(source)
+  /** Why this node cannot have prices with these constants, whatever servers answer. */
+  const faultOf = (now: NetworkConstants): string | undefined => {
+    if (now.source === UNISWAP.source && pool !== undefined) {
+      const [fault] = uniswapFaults(now)
+      return fault && `the network needs ${fault.expected}`
     }
-    const reason = `this version knows no source ${now.source}: update it, or set GP_PRICEURL to a server of its prices`
-    const fetch = (): Promise<never> => Promise.reject(new SourceError('unknown-source', reason))
-    return new SourcePrices({ logger: components.logger, exchanges: new Map([[now.source, { fetch }]]) }, now)
+    if (priceUrl !== undefined || namesOf(now).every(isExchange)) return undefined
+    return now.source === UNISWAP.source
+      ? `${now.source} needs GP_RPC: set it to the URL of an Ethereum server, and start the node again`
+      : `this version knows no source ${now.source}: update it, or set GP_PRICEURL to a server of its prices`
+  }
+  const pricesOf = memoize((now: NetworkConstants) => {
+    const only = (feed: PriceSource): SourcePrices =>
+      new SourcePrices({ logger: components.logger, exchanges: new Map([[now.source, feed]]) }, now)
+    const fault = faultOf(now)
+    if (fault !== undefined) return only({ fetch: () => Promise.reject(new SourceError('unknown-source', fault)) })
+    if (now.source === UNISWAP.source && pool !== undefined) return only(createChainFeed(components, { ...now, pool }))
+    return createSourcePrices(components, { ...now, sources: namesOf(now), priceUrl })
   })
-  const current = (): SourcePrices => pricesOf(constantsAt(constants, components.clock.now().wallMs))
+  const currentRound = (): Round => roundAt(components.clock.now().wallMs, constants.intervalMs)
   return {
-    fetch: (pairs, signal) => current().fetch(pairs, signal),
-    latest: () => current().latest(),
+    async fetch(pairs, signal, round) {
+      const answer = await pricesOf(constants.at(round ?? currentRound())).fetch(pairs, signal, round)
+      if (round === undefined || pool !== undefined || round === currentRound()) return answer
+      throw new SourceError('unknown-source', `without GP_RPC, this node gets only the price of the current round`)
+    },
+    latest: () => pricesOf(constants.at(currentRound())).latest(),
+    faultOf,
   }
 }
 

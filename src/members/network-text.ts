@@ -1,3 +1,4 @@
+import { UNISWAP } from '../protocol/uniswap-v3.ts'
 import { printable, shortId } from '../lib/text.ts'
 import { isLoopback, isPublic } from '../p2p/addresses.ts'
 import type { Invitation } from '../protocol/members/invitation.ts'
@@ -105,6 +106,12 @@ export function warningsOf(change: NetworkChange, before: NetworkChange = change
   }
   if (size > 1 && disputable(minimum, size)) {
     warnings.push(`The quorum is unsafe: with ${minimum} of ${size}, a dishonest signer can get two prices signed.`)
+  }
+  if (change.source === UNISWAP.source && change.deviation > 0) {
+    warnings.push(`Honest nodes get the same price of ${change.source}: with a deviation of 0, no signer can shift it.`)
+  }
+  if (change.source === UNISWAP.source && before.source !== change.source) {
+    warnings.push('Every member has to update its node and set GP_RPC first: without that, it signs no more prices.')
   }
   if (before.source !== change.source) {
     warnings.push(

@@ -28,7 +28,8 @@ export type Objection = { readonly message: string } & (
 export interface OwnObservations {
   /**
    * The observation of `pair` nearest to `observedAtMs` and within `withinMs` of it. Without one the price is fetched now,
-   * again and again until `untilMs` while the feed is down. All in milliseconds.
+   * again and again until `untilMs` while the feed is down. All in milliseconds. Of a source with one price for each round,
+   * it is that of the round of `observedAtMs`.
    */
   near(
     pair: string,

@@ -1,6 +1,8 @@
 import { sha256 } from '@noble/hashes/sha2.js'
+import { UNISWAP } from '../../protocol/uniswap-v3.ts'
 import { ADDRESS_BYTES, type Address } from '../../protocol/address.ts'
 import { type Hex, fromHex } from '../../protocol/hex.ts'
+import type { NetworkConstants } from '../../protocol/network.ts'
 import {
   type Attestation,
   type PriceStatement,
@@ -23,12 +25,17 @@ export function collectWindowEnd(round: Round, intervalMs: number): number {
   return (round + 2) * intervalMs
 }
 
+/** How long after the start of a round its source has a price, milliseconds. */
+export function sourceDelayMs(source: string): number {
+  return source === UNISWAP.source ? UNISWAP.delayMs : 0
+}
+
 /** When the price of a round comes into the table if all sign at once: after its quiet period. Wall clock, milliseconds. */
 export function priceExpectedAt(
   round: Round,
-  { intervalMs, quietPeriodMs }: { readonly intervalMs: number; readonly quietPeriodMs: number },
+  { intervalMs, quietPeriodMs, source }: Pick<NetworkConstants, 'intervalMs' | 'quietPeriodMs' | 'source'>,
 ): number {
-  return round * intervalMs + quietPeriodMs
+  return round * intervalMs + sourceDelayMs(source) + quietPeriodMs
 }
 
 /** Until when a signer waits for a price of its own before it refuses a statement. Wall clock, milliseconds. */

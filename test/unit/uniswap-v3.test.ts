@@ -1,0 +1,69 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import { ChainError } from '../../src/chain/chain-client.ts'
+import { PoolReader } from '../../src/chain/pool-reader.ts'
+import { priceAtTick } from '../../src/protocol/uniswap-v3.ts'
+import { DAY_MS } from '../../src/lib/moment.ts'
+import { exactPrice } from '../helpers/uniswap-chain.ts'
+
+it('computes the price at a tick as exact fractions do', () => {
+  for (const tick of [-138_000, -12_345, -8, -7, -1, 0, 1, 2, 99, 60_001, 196_256, 230_270]) {
+    assert.equal(priceAtTick(tick), exactPrice(tick), `${tick}`)
+  }
+})
+
+describe('requests for past prices', () => {
+  const END = Date.UTC(2026, 0, 1)
+  const FIRST = END - 365 * DAY_MS
+  let seed = 7
+  const random = (): number => (seed = (seed * 48_271) % 2_147_483_647) / 2_147_483_647
+  /** The times of the blocks of a year, seconds. Between 0.4 and 1.6 % of the slots have none. */
+  const blocks: number[] = []
+  for (let time = FIRST / 1_000 - 864_001; time < END / 1_000; time += 12) {
+    if (random() > 0.01 + 0.006 * Math.sin(time / 1e6)) blocks.push(time)
+  }
+
+  /** Each block has a swap, so that the pool reaches back the shortest time. */
+  async function requestsFor(starts: readonly number[]): Promise<number> {
+    let requests = 0
+    const call = async (method: string, first?: unknown, second?: unknown): Promise<unknown> => {
+      requests++
+      if (method === 'eth_chainId') return 1n
+      if (method === 'eth_getBlockByNumber') {
+        const number = first === 'latest' ? blocks.length - 1 : Number(first)
+        return { number, hash: number, timestamp: blocks[number] }
+      }
+      const number = Number((second as { readonly blockHash: string }).blockHash)
+      const words = (first as { readonly data: string }).data.slice(10).match(/.{64}/g) ?? []
+      const oldest = Math.max(...words.slice(2).map((word) => Number.parseInt(word, 16)))
+      if (oldest > Number(blocks[number]) - Number(blocks[number - 722])) throw new ChainError('reverted: OLD')
+      return `0x${'0'.repeat(128 * words.length)}`
+    }
+    const reader = new PoolReader({ host: 'model', call, number: call as () => Promise<bigint> })
+    let found = 0
+    for await (const some of reader.prices(starts.toReversed(), await reader.newestBlock())) {
+      found += some.filter(({ price }) => price !== undefined).length
+    }
+    assert.equal(found, starts.length)
+    return requests
+  }
+
+  it('are at most 6 for a moment of the last year', async (t) => {
+    const counts: number[] = []
+    for (let day = 0; day < 365; day++) counts.push(await requestsFor([FIRST + day * (DAY_MS + 60_000)]))
+    t.diagnostic(`${counts.reduce((sum, count) => sum + count) / counts.length} on average`)
+    assert.ok(Math.max(...counts) <= 6, counts.join())
+  })
+
+  it('are at most 1,301 for the daily closes of a year', async (t) => {
+    const count = await requestsFor(Array.from({ length: 365 }, (_, day) => FIRST + (day + 1) * DAY_MS - 600_000))
+    t.diagnostic(`${count}`)
+    assert.ok(count <= 1_301, `${count}`)
+  })
+
+  it('are at most 8,764 for all rounds of a year', async (t) => {
+    const count = await requestsFor(Array.from({ length: 52_560 }, (_, round) => FIRST + round * 600_000))
+    t.diagnostic(`${count}`)
+    assert.ok(count <= 8_764, `${count}`)
+  })
+})
