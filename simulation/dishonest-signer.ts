@@ -61,8 +61,7 @@ export class DishonestSigner {
     this.#member = world.network.join({
       peerId: peerIdOf(index),
       place: index,
-      access: { isBanned: () => false, admitsConnection: () => true },
-      scoreOf: () => 0,
+      access: { isBanned: () => false },
       audienceOf: () => [],
     })
   }

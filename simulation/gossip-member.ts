@@ -99,7 +99,7 @@ export class GossipMember {
   }
 
   admits(peerId: string): boolean {
-    return this.#options.access.admitsConnection(peerId)
+    return this.#options.access.admitsConnection?.(peerId) ?? true
   }
 
   hangUp(peerId: string): void {
@@ -189,7 +189,8 @@ export class GossipMember {
     this.#options.onPublish?.(topic, data)
     let recipients = 0
     for (const link of this.#links.values()) {
-      if (!link.to.isSubscribed(topic) || this.#options.scoreOf(link.to.peerId) < PUBLISH_THRESHOLD) continue
+      if (!link.to.isSubscribed(topic) || (this.#options.access.scoreOf?.(link.to.peerId) ?? 0) < PUBLISH_THRESHOLD)
+        continue
       this.#send(link, message)
       recipients += 1
     }
@@ -276,7 +277,7 @@ export class GossipMember {
       this.#expected.delete(id)
       return
     }
-    if (this.#options.scoreOf(from) < GRAYLIST_THRESHOLD) {
+    if ((this.#options.access.scoreOf?.(from) ?? 0) < GRAYLIST_THRESHOLD) {
       this.#takeNext(message, { from, atUs: this.#network.scheduler.nowUs })
       return
     }

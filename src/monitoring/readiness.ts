@@ -30,12 +30,11 @@ export interface ReadinessFault {
 }
 
 export interface ReadinessOptions {
-  readonly node: Pick<MonitoredNode, 'writer' | 'reachFault' | 'clockFault' | 'lastPriceAtMs'> & {
+  readonly node: Pick<MonitoredNode, 'writer' | 'tableFault' | 'reachFault' | 'clockFault' | 'lastPriceAtMs'> & {
     readonly signer: Pick<MonitoredNode['signer'], 'fault'>
     readonly topics: { readonly prices: Pick<MonitoredNode['topics']['prices'], 'peers' | 'meshPeers'> }
   }
-  /** Why the table, or this node's own disk, cannot be written now; undefined when it can, as far as is known. */
-  readonly tableFault: () => string | undefined
+  /** Why this node's own disk cannot be written now; undefined when it can, as far as is known. */
   readonly diskFault: () => string | undefined
   /** Why there are no signatures of this node now; undefined when there are, as far as is known. */
   readonly signingFault: () => string | undefined
@@ -45,7 +44,7 @@ export interface ReadinessOptions {
 
 /** Returns a function that checks whether a gossip node can do its work; it returns nothing when it can. */
 export function createReadinessCheck(options: ReadinessOptions): () => readonly ReadinessFault[] {
-  const { node, tableFault, diskFault, signingFault, clock, constants } = options
+  const { node, diskFault, signingFault, clock, constants } = options
   const startedAtMs = clock.now().monoMs
   return () => {
     const { monoMs, wallMs } = clock.now()
@@ -65,7 +64,7 @@ export function createReadinessCheck(options: ReadinessOptions): () => readonly 
     const signing = signingFault()
     note('signer', signing && `this node signs nothing: the remote signer ${signing}`)
     note('shared-key', node.signer.fault())
-    const table = tableFault()
+    const table = node.tableFault()
     if (table !== undefined) {
       faults.push({ code: 'table', about: table, reason: `the table cannot be written: ${table}` })
     }

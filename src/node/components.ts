@@ -31,7 +31,7 @@ export interface NodeComponents extends Components {
  * What a gossip node uses of the outside world. A running node has SQLite, Postgres, an exchange and libp2p behind it; the
  * simulator runs the same node on simulated ones.
  */
-export interface NodeBackends {
+export interface NodeBackends<Network extends PeerNetwork = PeerNetwork> {
   readonly curve: Secp256k1
   readonly key: TypedDataSigner
   readonly signingHistory: SigningHistory
@@ -44,7 +44,7 @@ export interface NodeBackends {
   /** Resolves when the event loop has handled other events. */
   readonly nextTurn: () => Promise<unknown>
   /** Joins the peer-to-peer network; nothing is sent or received before {@link PeerNetwork.start}. */
-  connect(options: ConnectOptions): Promise<PeerNetwork>
+  connect(options: ConnectOptions): Promise<Network>
 }
 
 /** The table that a node writes to. */
@@ -63,8 +63,6 @@ export interface TableBackend {
 export interface ConnectOptions {
   /** Decides which peers may connect. */
   readonly access: AccessPolicy
-  /** The score of a peer by its messages; 0 when nothing is wrong. */
-  readonly scoreOf: (peerId: string) => number
   /** The peers that receive what a peer publishes, as far as is known. */
   readonly audienceOf: (peerId: string) => readonly string[]
 }

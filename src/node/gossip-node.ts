@@ -23,7 +23,7 @@ import { createReachCheck } from '../monitoring/reachability.ts'
 import { logStart } from '../monitoring/start-log.ts'
 import { logStatements } from '../monitoring/statement-log.ts'
 import { type ConstantsByRound, constantsAt } from '../protocol/network.ts'
-import type { NodeBackends, NodeComponents } from './components.ts'
+import type { NodeBackends, NodeComponents, PeerNetwork } from './components.ts'
 import { createNotices } from './notices.ts'
 import { joinPeers } from './peers.ts'
 import type { Shutdown } from './shutdown.ts'
@@ -44,7 +44,8 @@ export interface GossipNodeOptions {
 }
 
 /** A node that signs, co-signs, collects and commits prices. */
-export interface GossipNode extends MonitoredNode {
+export interface GossipNode<Network> extends MonitoredNode {
+  readonly network: Network
   readonly writer: TableWriter
   readonly settle: EngineDriver['settle']
   start(): void
@@ -54,11 +55,11 @@ export interface GossipNode extends MonitoredNode {
  * Creates a gossip node; it does nothing before it is started. Its parts stand in the order in which prices pass them, and
  * {@link EngineDriver} passes them from one to the next.
  */
-export async function createGossipNode(
+export async function createGossipNode<Network extends PeerNetwork>(
   components: NodeComponents,
-  backends: NodeBackends,
+  backends: NodeBackends<Network>,
   { constants, allowedPeers, sync, ready, shutdown }: GossipNodeOptions,
-): Promise<GossipNode> {
+): Promise<GossipNode<Network>> {
   const common = forPart(components, 'node')
   const { clock, logger } = common
   const own = backends.key.address
@@ -235,6 +236,7 @@ export async function createGossipNode(
   }
 
   return {
+    network: peers,
     events,
     engine,
     signer,

@@ -1,14 +1,17 @@
 import { randomBytes } from 'node:crypto'
-import type { ApiServer } from '../api/api-server.ts'
 import type { FoundingServerOptions } from '../api/founding-server.ts'
 import type { NodeView } from '../api/node-view.ts'
 import type { Config } from '../config/config.ts'
 import type { PriceReader } from '../db/read/price-reader.ts'
 import type { Libp2pNetwork } from './libp2p-network.ts'
-import type { NodeComponents } from './components.ts'
+import type { NodeComponents, RunningNode } from './components.ts'
+import type { Shutdown } from './shutdown.ts'
 
 /** How many ports are tried when any free one will do. */
 const PORTS_TO_TRY = 200
+const HTTP_STOP_MS = 1_500
+
+type HttpConfig = Pick<Config, 'httpAddress' | 'httpHosts'>
 
 /**
  * Checks that a configured address is free, before anything else is started.
@@ -24,7 +27,7 @@ export async function requireHttpAddress(address: Config['httpAddress']): Promis
 /** Serves health, metrics and the waiting room while there is nothing else, since `reason`. */
 export async function serveFounding(
   components: NodeComponents,
-  { httpAddress, httpHosts }: Pick<Config, 'httpAddress' | 'httpHosts'>,
+  { httpAddress, httpHosts: hosts }: HttpConfig,
   { reason, membership }: Pick<FoundingServerOptions, 'reason' | 'membership'>,
 ): Promise<{ close(): Promise<void> } | undefined> {
   if (httpAddress.kind === 'off') return undefined
@@ -32,36 +35,29 @@ export async function serveFounding(
     import('../api/founding-server.ts'),
     import('../web/assets.ts'),
   ])
-  const { host, port } = httpAddress
-  const address = { host, port, tries: triesOf(httpAddress) }
   const { metrics } = components
-  const files = await loadAssets()
-  const options = { address, hosts: httpHosts, metrics, reason, membership, files }
+  const options = { address: portsOf(httpAddress), hosts, metrics, reason, membership, files: await loadAssets() }
   const server = await startFoundingServer(components, options)
   await components.onHttp?.(server.url)
   return server
 }
 
-/** Starts the HTTP server at the configured address; undefined when it is turned off. */
-export async function startHttpServer(
+interface ServedParts {
+  readonly view: NodeView
+  readonly prices?: PriceReader | undefined
+  readonly network: Libp2pNetwork
+  readonly shutdown: Shutdown
+}
+
+/** Starts the HTTP server of a node at the configured address, unless it is turned off. */
+export async function serveNode(
   components: NodeComponents,
-  {
-    address,
-    hosts,
-    view,
-    prices,
-    network,
-  }: {
-    readonly address: Config['httpAddress']
-    readonly hosts: Config['httpHosts']
-    readonly view: NodeView
-    readonly prices?: PriceReader | undefined
-    readonly network: Pick<Libp2pNetwork, 'acceptWebSockets'>
-  },
-): Promise<ApiServer | undefined> {
-  if (address.kind === 'off') return undefined
-  const { host, port } = address
-  const tries = triesOf(address)
+  { httpAddress, httpHosts: hosts }: HttpConfig,
+  { view, prices, network, shutdown }: ServedParts,
+): Promise<RunningNode> {
+  const { peerId, addresses } = network
+  const node = { peerId, addresses, readiness: () => view.readiness(), stop: () => shutdown.run(components) }
+  if (httpAddress.kind === 'off') return { ...node, httpUrl: undefined }
   const logger = components.logger.child('http')
   // Loaded only when used, for its memory.
   const [{ startApiServer }, { findLargeFiles, loadAssets }] = await Promise.all([
@@ -71,14 +67,19 @@ export async function startHttpServer(
   const files = [...(await loadAssets()), ...(await findLargeFiles())]
   const server = await startApiServer(
     { ...components, logger, view, prices, files },
-    { address: { host, port, tries }, hosts, boot: randomBytes(6).toString('hex') },
+    { address: portsOf(httpAddress), hosts, boot: randomBytes(6).toString('hex') },
   )
+  shutdown.add('HTTP server', () => server.close(), { atMostMs: HTTP_STOP_MS })
   await components.onHttp?.(server.url)
   server.passWebSockets(network.acceptWebSockets(server.url))
   logger.info(`dashboard at ${server.url}, health at ${server.url}/readyz`)
-  return server
+  return { ...node, httpUrl: server.url }
 }
 
-function triesOf({ kind }: Config['httpAddress']): number {
-  return kind === 'first-free' ? PORTS_TO_TRY : 1
+function portsOf({
+  kind,
+  host,
+  port,
+}: Exclude<Config['httpAddress'], { kind: 'off' }>): FoundingServerOptions['address'] {
+  return { host, port, tries: kind === 'first-free' ? PORTS_TO_TRY : 1 }
 }

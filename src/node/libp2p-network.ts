@@ -1,5 +1,6 @@
 import type { Config } from '../config/config.ts'
-import type { DialledAddresses } from '../members/known-addresses.ts'
+import { forPart } from '../lib/components.ts'
+import type { LedgerConnection } from '../members/network-ledger.ts'
 import type { PeerList } from '../p2p/connected-peers.ts'
 import { createTopic } from '../p2p/gossip-topic.ts'
 import { createHost } from '../p2p/host.ts'
@@ -28,9 +29,9 @@ export interface Libp2pNetwork extends PeerNetwork {
   /** Multiaddrs at which this node listens, with its peer id. */
   readonly addresses: readonly string[]
   readonly peerList: PeerList
-  readonly dialled: DialledAddresses
-  /** Requests about the members of the network. */
-  readonly memberStreams: RequestStreams
+  readonly syncStreams: RequestStreams
+  /** For the ledger of the members; nobody is known to be online. */
+  readonly members: LedgerConnection
   /** Requests about signed days. */
   readonly dayStreams: RequestStreams
   /** Announces the HTTP server of this node at `url`. @returns takes the WebSockets that peers open there */
@@ -49,7 +50,7 @@ export type Libp2pConfig = Pick<
   | 'allowedPeers'
 >
 
-interface Libp2pNetworkOptions extends ConnectOptions {
+interface Libp2pNetworkOptions extends Partial<ConnectOptions> {
   readonly config: Libp2pConfig
   /** Peers of earlier runs. @default none are saved */
   readonly savedPeers?: SavedPeers
@@ -58,57 +59,60 @@ interface Libp2pNetworkOptions extends ConnectOptions {
 
 /** Starts the libp2p node; it connects to nobody before it is started. */
 export async function openLibp2pNetwork(
-  { clock, random, counters, logger, metrics }: NodeComponents,
-  options: Libp2pNetworkOptions,
+  components: NodeComponents,
+  { config, access, audienceOf, savedPeers, shutdown }: Libp2pNetworkOptions,
 ): Promise<Libp2pNetwork> {
-  const { config, access, scoreOf, audienceOf, savedPeers, shutdown } = options
+  const { logger, metrics } = components
   const { bootstrap, constants, allowedPeers } = config
   const topics = topicNames(constants.network)
-  const host = await createHost(
-    { clock, logger: logger.child('libp2p') },
-    {
-      privateKey: await loadPeerKey(config.dataDir, logger.child('keys')),
-      listen: config.listenAddresses,
-      announce: config.announceAddresses,
-      agentVersion: bootstrap ? BOOTSTRAP_AGENT : AGENT_VERSION,
-      networkKey: config.networkKey?.reveal(),
-      allowPeers: allowedPeers,
-      access,
-      metrics: metrics && libp2pMetrics(metrics.registry),
-      gossipsub: {
-        topics: bootstrap ? [topics.status] : Object.values(topics),
-        scoreOf,
-        metrics: metrics && gossipsubMetrics(metrics.registry),
-      },
+  const host = await createHost(forPart(components, 'libp2p'), {
+    privateKey: await loadPeerKey(config.dataDir, logger.child('keys')),
+    listen: config.listenAddresses,
+    announce: config.announceAddresses,
+    agentVersion: bootstrap ? BOOTSTRAP_AGENT : AGENT_VERSION,
+    networkKey: config.networkKey?.reveal(),
+    allowPeers: allowedPeers,
+    access,
+    metrics: metrics && libp2pMetrics(metrics.registry),
+    gossipsub: {
+      topics: bootstrap ? [topics.status] : Object.values(topics),
+      metrics: metrics && gossipsubMetrics(metrics.registry),
     },
-  )
+  })
   shutdown.add('libp2p node', () => host.stop(), { atMostMs: HOST_STOP_MS })
   const peerList = host.services.connectedPeers
+  const on = (part: string) => ({ ...forPart(components, part), host })
   const peerManager = new PeerManager(
-    { host, ...(savedPeers && { savedPeers }), clock, random, counters, logger: logger.child('peers') },
+    { ...on('peers'), savedPeers },
     {
       bootstrapAddresses: config.dialAddresses,
       targetPeers: TARGET_PEERS[bootstrap ? 'bootstrap' : 'gossip'],
-      isAllowed: (peerId) => (allowedPeers.length === 0 || allowedPeers.includes(peerId)) && !access.isBanned(peerId),
+      isAllowed: (peerId) =>
+        (allowedPeers.length === 0 || allowedPeers.includes(peerId)) && access?.isBanned(peerId) !== true,
     },
   )
   shutdown.add('peer manager', () => peerManager.stop())
+  const addresses = host.getMultiaddrs().map(String)
   return {
     peerId: host.peerId.toString(),
     peerList,
-    dialled: {
-      unreachable: () => peerManager.unreachable(),
-      reached() {
-        const peers = peerList.peers().filter((peer) => peer.direction === 'outbound' && peer.connection === 'direct')
-        return peers.flatMap(({ addresses }) => addresses.slice(0, 1))
+    addresses,
+    members: {
+      streams: createSyncStreams(on('members'), MEMBERS_PROTOCOL),
+      addresses: () => addresses,
+      online: () => new Map(),
+      dialled: {
+        unreachable: () => peerManager.unreachable(),
+        reached() {
+          const peers = peerList.peers().filter((peer) => peer.direction === 'outbound' && peer.connection === 'direct')
+          return peers.flatMap((peer) => peer.addresses.slice(0, 1))
+        },
+        forget: (address) => peerManager.forget(address),
       },
-      forget: (address) => peerManager.forget(address),
     },
-    addresses: host.getMultiaddrs().map(String),
-    openTopic: (name) => createTopic({ host, counters, logger: logger.child('gossip'), audienceOf }, name),
-    syncStreams: createSyncStreams({ host, clock, counters, logger: logger.child('sync') }),
-    memberStreams: createSyncStreams({ host, clock, counters, logger: logger.child('members') }, MEMBERS_PROTOCOL),
-    dayStreams: createSyncStreams({ host, clock, counters, logger: logger.child('days') }, DAYS_PROTOCOL),
+    openTopic: (name) => createTopic({ ...on('gossip'), audienceOf }, name),
+    syncStreams: createSyncStreams(on('sync')),
+    dayStreams: createSyncStreams(on('days'), DAYS_PROTOCOL),
     acceptWebSockets: (url) => acceptWebSockets(host, url),
     connectedPeers: () => [...peerList.connections().keys()],
     hangUp: (peerId) => peerList.disconnect(peerId),

@@ -35,7 +35,7 @@ interface Options<C> {
   readonly config: C
   readonly curve: Secp256k1
   /** Undefined where nothing is signed. */
-  readonly key: TypedDataSigner | undefined
+  readonly key?: TypedDataSigner | undefined
   /** Its keystore, if the network can be saved there. */
   readonly ownKeystore?: string | undefined
   readonly entry?: Entry | undefined
@@ -97,8 +97,8 @@ export async function enterNetwork<C extends NetworkConfig>(
   shutdown.add('ledger', () => ledger.stop())
   let { listenAddresses } = config
   if (awaitsFounding(saved)) {
-    const founding = { ledger, config: withInvitation(config, saved), saved, entry }
-    listenAddresses = await waitForFounding({ ...components, logger }, founding)
+    const founding = { config: withInvitation(config, saved), saved, entry }
+    listenAddresses = await waitForFounding({ ...components, logger }, ledger, founding)
   }
   const opened = settingsOf(saved, {
     config: { ...config, listenAddresses },
@@ -118,17 +118,12 @@ export async function enterNetwork<C extends NetworkConfig>(
  */
 async function waitForFounding(
   components: NodeComponents,
+  ledger: NetworkLedger,
   {
-    ledger,
     config,
     saved,
     entry,
-  }: {
-    readonly ledger: NetworkLedger
-    readonly config: NetworkConfig
-    readonly saved: SavedNetwork
-    readonly entry: Entry | undefined
-  },
+  }: { readonly config: NetworkConfig; readonly saved: SavedNetwork; readonly entry: Entry | undefined },
 ): Promise<readonly string[]> {
   const { logger, stopping } = components
   const shutdown = new Shutdown()
@@ -137,20 +132,9 @@ async function waitForFounding(
   try {
     const network = await openLibp2pNetwork(
       { ...components, metrics: undefined },
-      {
-        config: { ...config, constants: { ...config.constants, network: saved.network } },
-        access: { isBanned: () => false, admitsConnection: () => true },
-        scoreOf: () => 0,
-        audienceOf: () => [],
-        shutdown,
-      },
+      { config: { ...config, constants: { ...config.constants, network: saved.network } }, shutdown },
     )
-    ledger.connect({
-      streams: network.memberStreams,
-      addresses: () => network.addresses,
-      online: () => new Map(),
-      dialled: network.dialled,
-    })
+    ledger.connect(network.members)
     network.start()
     const next =
       saved.draft !== undefined

@@ -49,11 +49,7 @@ export async function joinPeers<Network extends PeerNetwork>(
     },
     () => trafficLimits(constantsAt(constants, clock.now().wallMs)),
   )
-  peers = await connect({
-    access: scores,
-    scoreOf: (peerId) => scores.scoreOf(peerId),
-    audienceOf: (peerId) => directory.audienceOf(peerId),
-  })
+  peers = await connect({ access: scores, audienceOf: (peerId) => directory.audienceOf(peerId) })
   const summaries = (): readonly PeerSummary[] =>
     peers.peerList?.peers() ?? connectedPeers().map((peerId) => ({ peerId }))
   const incompatiblePeers = new IncompatiblePeers(

@@ -5,6 +5,7 @@ import { NodeDiskError } from '../db/disk/sqlite.ts'
 import { TableWriter } from '../core/table-writer.ts'
 import { createTimeSlice } from '../lib/async.ts'
 import type { Clock } from '../lib/clock.ts'
+import { forPart } from '../lib/components.ts'
 import { CodedError } from '../lib/error-code.ts'
 import { readLastSettings } from '../members/network-settings.ts'
 import { SignatureVerifier } from '../core/gossip/signature-verifier.ts'
@@ -69,8 +70,9 @@ export async function resync(
   configured: Config,
   options: ResyncOptions,
 ): Promise<ResyncReport> {
-  const { clock, counters } = components
-  const curve = loadCurve({ ...components, logger: components.logger.child('sync') })
+  const common = forPart(components, 'sync')
+  const { clock } = common
+  const curve = loadCurve(common)
   const settings = await readLastSettings({ curve, clock }, configured)
   if (settings === undefined) {
     throw new ResyncError('no-version', 'the members of the network have not signed its first version yet')
@@ -83,7 +85,6 @@ export async function resync(
     const disk = openDisk(components, config)
     shutdown.add('disk', () => disk.close())
     const { table, history, onEvent } = await openTable(components, config, shutdown)
-    if (history === undefined) throw new Error('a table in Postgres has a history')
     const writer = new TableWriter({ ...components, constants, table, onEvent })
     /** Throws the reason why the table cannot be asked. */
     const checkTable = (): Promise<unknown> => writer.countMissing({ from: 0 as Round, before: 0 as Round })
@@ -91,38 +92,19 @@ export async function resync(
     await checkTable()
 
     const liars = new Set<string>()
-    const access = { isBanned: (peerId: string) => liars.has(peerId), admitsConnection: () => true }
-    const network = await openLibp2pNetwork(components, {
-      config,
-      savedPeers: disk.peers,
-      shutdown,
-      access,
-      scoreOf: () => 0,
-      audienceOf: () => [],
-    })
+    const access = { isBanned: (peerId: string) => liars.has(peerId) }
+    const network = await openLibp2pNetwork(components, { config, savedPeers: disk.peers, shutdown, access })
     network.start()
     const { syncStreams: streams } = network
-    if (streams === undefined) throw new Error('a libp2p node can send requests')
 
-    const logger = components.logger.child('sync')
     const blame = (peerId: string): void => {
       liars.add(peerId)
       network.hangUp(peerId)
     }
+    const client = new SyncClient({ ...common, streams, blame }, constants)
+    const verifier = new SignatureVerifier({ curve, yieldToEventLoop: createTimeSlice(clock, nextTurn) })
     const historySync = new HistorySync(
-      {
-        client: new SyncClient({ streams, clock, counters, blame }, constants),
-        history,
-        table: writer,
-        verifier: new SignatureVerifier({
-          curve,
-          yieldToEventLoop: createTimeSlice(clock, nextTurn),
-        }),
-        budget: undefined,
-        clock,
-        counters,
-        logger,
-      },
+      { ...common, client, history, table: writer, verifier, budget: undefined },
       { constants, historyMs },
     )
     const sync = async (peerId: string): Promise<PeerResult> => {

@@ -4,6 +4,7 @@ import type { Config } from '../config/config.ts'
 import { EvidenceFolder, evidenceDirectory } from '../db/disk/evidence.ts'
 import { DayLedger } from '../days/day-ledger.ts'
 import { DayStamper, type StampTable } from '../days/day-stamper.ts'
+import { forPart } from '../lib/components.ts'
 import { NodeDiskWatch } from '../monitoring/node-disk-watch.ts'
 import { NodeDisk } from '../db/disk/node-disk.ts'
 import { createPostgresPriceReader } from '../db/read/postgres-price-reader.ts'
@@ -18,8 +19,8 @@ import { LastingDays } from '../days/lasting-days.ts'
 import { IncompleteRounds } from '../days/incomplete-rounds.ts'
 import type { VersionChain } from '../protocol/members/version-chain.ts'
 import { createGossipNode } from './gossip-node.ts'
-import { startHttpServer } from './http-server.ts'
-import { type Libp2pNetwork, openLibp2pNetwork } from './libp2p-network.ts'
+import { serveNode } from './http-server.ts'
+import { openLibp2pNetwork } from './libp2p-network.ts'
 import { measureGossipNode, measureNode, measureStatements } from '../monitoring/node-metrics.ts'
 import { GossipNodeView } from '../views/gossip-node-view.ts'
 import { openKey } from './open-key.ts'
@@ -27,40 +28,21 @@ import { enterNetwork } from './open-network.ts'
 import type { NodeComponents, RunningNode } from './components.ts'
 import { createReadinessCheck } from '../monitoring/readiness.ts'
 import { loadCurve } from './secp256k1.ts'
-import { Shutdown } from './shutdown.ts'
+import type { Shutdown } from './shutdown.ts'
 import { logFirstStart } from '../monitoring/start-log.ts'
 import { createAudit, createVersionWriter, openTable } from './table.ts'
 
-/** A node is killed ten seconds after SIGTERM: the time for all steps of a shutdown, and for one, milliseconds. */
-const SHUTDOWN_MS = 9_000
-const SHUTDOWN_STEP_MS = 500
-const HTTP_STOP_MS = 1_500
-
-/**
- * Starts a gossip node on libp2p, Postgres, a price source and its own disk. What is opened first is closed last.
- *
- * @throws with a message for operators when something is missing; everything is closed again then
- */
-export async function startGossipNode(components: NodeComponents, config: Config, entry?: Entry): Promise<RunningNode> {
-  const shutdown = new Shutdown({ clock: components.clock, allMs: SHUTDOWN_MS, stepMs: SHUTDOWN_STEP_MS })
-  try {
-    return await start(components, config, { entry, shutdown })
-  } catch (error) {
-    await shutdown.run(components)
-    throw error
-  }
-}
-
-async function start(
+/** Starts a gossip node on libp2p, Postgres, a price source and its own disk. */
+export async function startGossipNode(
   components: NodeComponents,
   configured: Config,
   { entry, shutdown }: { readonly entry: Entry | undefined; readonly shutdown: Shutdown },
 ): Promise<RunningNode> {
-  const { clock, counters, gauges, histograms } = components
-  const logger = components.logger.child('node')
+  const common = forPart(components, 'node')
+  const { clock, gauges, logger } = common
 
-  const curve = loadCurve({ logger, counters })
-  const disk = new NodeDisk({ clock, logger }, { directory: configured.dataDir })
+  const curve = loadCurve(common)
+  const disk = new NodeDisk(common, { directory: configured.dataDir })
   shutdown.add('disk', () => disk.close())
   const { key, isNew, ownKeystore } = await openKey(components, configured.keySource, curve)
   // Together with the key, or the node would have to wait before it signs.
@@ -78,14 +60,10 @@ async function start(
   if (isNew || disk.quorums.load(constants.network).length === 0) {
     logFirstStart({ logger, constants }, { directory: configured.dataDir, isNewKey: isNew })
   }
-  const { allowedPeers } = config
+  const versions = (): VersionChain => ledger?.chain ?? []
   const table = await openTable(components, config, shutdown)
-  const minimumOf = quorumOf(constants, disk, { nowMs: clock.now().wallMs, versions: () => ledger?.chain ?? [] })
-  const sources = createCurrentPrices(
-    { clock, logger: components.logger.child('feed'), counters, histograms },
-    { ...config, constants },
-  )
-  let network: Libp2pNetwork | undefined
+  const minimumOf = quorumOf(constants, disk, { nowMs: clock.now().wallMs, versions })
+  const sources = createCurrentPrices(forPart(components, 'feed'), { ...config, constants })
   const node = await createGossipNode(
     components,
     {
@@ -93,19 +71,16 @@ async function start(
       key,
       signingHistory,
       pendingRows: disk.pendingRows,
-      evidence: new EvidenceFolder({ ...components, logger }, { directory: evidenceDirectory(config.dataDir) }),
+      evidence: new EvidenceFolder(common, { directory: evidenceDirectory(config.dataDir) }),
       priceSource: sources,
       table,
       instance: toHex(randomBytes(16)),
       nextTurn,
-      async connect(options) {
-        network = await openLibp2pNetwork(components, { ...options, config, savedPeers: disk.peers, shutdown })
-        return network
-      },
+      connect: (options) => openLibp2pNetwork(components, { ...options, config, savedPeers: disk.peers, shutdown }),
     },
     {
       constants,
-      allowedPeers,
+      allowedPeers: config.allowedPeers,
       sync: config,
       ready: ledger?.chain.length ? () => ledger.waitForNews() : undefined,
       shutdown,
@@ -124,48 +99,32 @@ async function start(
   })
   // Before the engine, which waits for signatures.
   shutdown.add('signing key', () => key.stop())
-  if (network === undefined) throw new Error('a gossip node connects to its network')
-  const { memberStreams, addresses: ownAddresses, peerList, dialled } = network
+  const { network } = node
   ledger?.connect({
-    streams: memberStreams,
-    addresses: () => ownAddresses,
+    ...network.members,
     online() {
-      const peers = new Map(peerList.peers().map((peer) => [peer.peerId, peer.addresses]))
+      const peers = new Map(network.peerList.peers().map((peer) => [peer.peerId, peer.addresses]))
       return new Map(node.directory.nodes().map(({ signer, status }) => [signer, peers.get(status.peerId) ?? []]))
     },
-    dialled,
   })
+  const ofDays = { ...forPart(components, 'days'), curve, constants }
   const lastingDays = new LastingDays({
-    logger: components.logger.child('days'),
-    curve,
+    ...ofDays,
     table: table.table,
     disk: disk.completeDays(constants.network),
     countMissing: (rounds) => node.writer.countMissing(rounds),
-    constants,
   })
   const days = constants.signers.open
     ? undefined
     : new DayLedger({
-        clock,
-        random: components.random,
-        logger: components.logger.child('days'),
-        curve,
+        ...ofDays,
         key,
         table: lastingDays,
         memory: disk.signedDays({ signer: key.address, network: constants.network }),
         signsFromMs: () => (node.signer.fault() === undefined ? node.signer.completeFromMs : Infinity),
-        constants,
       })
   const incompleteRounds =
-    days &&
-    new IncompleteRounds({
-      clock,
-      logger: components.logger.child('days'),
-      table: table.table,
-      days,
-      constants,
-      historyMs: config.historyMs,
-    })
+    days && new IncompleteRounds({ ...ofDays, table: table.table, days, historyMs: config.historyMs })
   if (days !== undefined) {
     shutdown.add('incomplete rounds', () => incompleteRounds?.stop())
     shutdown.add('signed days', () => days.stop())
@@ -173,7 +132,6 @@ async function start(
   }
   const stamper = startStamper(components, config, { days, table: table.table })
   shutdown.add('time-stamps', () => stamper?.stop())
-  const versions = (): VersionChain => ledger?.chain ?? []
   const saveVersions = createVersionWriter(logger, table.table, versions)
   node.events.subscribe((activity) => {
     if (activity.kind !== 'table') return
@@ -184,7 +142,7 @@ async function start(
     incompleteRounds?.compareSoon()
   })
 
-  const diskWatch = new NodeDiskWatch({ clock, logger }, disk)
+  const diskWatch = new NodeDiskWatch(common, disk)
   shutdown.add('disk check', () => diskWatch.stop())
   const decisions = (): OpenDecisions => ledger?.openDecisions() ?? NO_OPEN_DECISIONS
   const view = new GossipNodeView({
@@ -203,7 +161,6 @@ async function start(
     sources: () => sources.latest(),
     readinessFaults: createReadinessCheck({
       node,
-      tableFault: () => node.tableFault(),
       diskFault: () => diskWatch.fault(),
       signingFault: () => key.fault(),
       clock,
@@ -211,39 +168,25 @@ async function start(
     }),
   })
   shutdown.add('view', () => view.stop())
-  const measured = { counters, gauges, histograms, clock, constants }
+  const measured = { ...components, constants }
   measureNode(gauges, node.topics, view)
   measureGossipNode(node, view, measured)
   gauges.watch('gp_incomplete_rounds', () => incompleteRounds?.rounds().length ?? 0)
   if (ledger === undefined) measureDecisions(gauges, decisions)
   measureStatements({ events: node.events, own: key.address }, measured)
 
-  const prices = createPostgresPriceReader(
-    { logger: components.logger.child('postgres'), counters },
-    { url: table.url.reveal(), network: constants.network },
-  )
-  shutdown.add('price reader', () => prices.close())
-  const server = await startHttpServer(components, {
-    address: config.httpAddress,
-    hosts: config.httpHosts,
-    view,
-    prices,
-    network,
+  const prices = createPostgresPriceReader(forPart(components, 'postgres'), {
+    url: table.url.reveal(),
+    network: constants.network,
   })
-  shutdown.add('HTTP server', () => server?.close(), { atMostMs: HTTP_STOP_MS })
+  shutdown.add('price reader', () => prices.close())
+  const running = await serveNode(components, config, { view, prices, network, shutdown })
 
   view.start()
   diskWatch.start()
   node.start()
-  const { peerId, addresses } = network
-  logger.info(`listening on ${addresses.join(', ')}`)
-  return {
-    peerId,
-    addresses,
-    httpUrl: server?.url,
-    readiness: () => view.readiness(),
-    stop: () => shutdown.run(components),
-  }
+  logger.info(`listening on ${running.addresses.join(', ')}`)
+  return running
 }
 
 /** Undefined without a server, or without anything to stamp. */

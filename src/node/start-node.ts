@@ -5,12 +5,16 @@ import { startBootstrapNode } from './bootstrap-node.ts'
 import { lockNodeDirectory } from './data-directory.ts'
 import { requireHttpAddress } from './http-server.ts'
 import type { NodeComponents, RunningNode } from './components.ts'
+import { Shutdown } from './shutdown.ts'
+
+/** A node is killed ten seconds after SIGTERM: the time for all steps of a shutdown, and for one, milliseconds. */
+const SHUTDOWN_LIMITS = { allMs: 9_000, stepMs: 500 }
 
 /**
- * Starts the node that the configuration describes.
+ * Starts the node that the configuration describes. What is opened first is closed last.
  *
  * @param entry - how it enters a network that it does not know yet. @default as the configuration says
- * @throws {ConfigError} when another node uses its data directory
+ * @throws with a message for operators when it cannot start; everything is closed again then
  */
 export async function startNode(components: NodeComponents, config: Config, entry?: Entry): Promise<RunningNode> {
   try {
@@ -21,24 +25,15 @@ export async function startNode(components: NodeComponents, config: Config, entr
     if (existsSync(config.dataDir)) lockNodeDirectory(components, config.dataDir)()
     throw error
   }
-  const unlock = lockNodeDirectory(components, config.dataDir)
+  const shutdown = new Shutdown({ clock: components.clock, ...SHUTDOWN_LIMITS })
+  shutdown.add('lock of the directory', lockNodeDirectory(components, config.dataDir))
   try {
-    const node = await (config.bootstrap
-      ? startBootstrapNode(components, config)
-      : startGossipNode(components, config, entry))
-    return { ...node, stop: () => node.stop().finally(unlock) }
+    if (config.bootstrap) return await startBootstrapNode(components, config, shutdown)
+    // A bootstrap node does not load Postgres, price feeds and the rest.
+    const { startGossipNode } = await import('./start-gossip-node.ts')
+    return await startGossipNode(components, config, { entry, shutdown })
   } catch (error) {
-    unlock()
+    await shutdown.run(components)
     throw error
   }
-}
-
-async function startGossipNode(
-  components: NodeComponents,
-  config: Config,
-  entry: Entry | undefined,
-): Promise<RunningNode> {
-  // A bootstrap node does not load Postgres, price feeds and the rest.
-  const gossip = await import('./start-gossip-node.ts')
-  return gossip.startGossipNode(components, config, entry)
 }

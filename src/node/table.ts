@@ -3,12 +3,10 @@ import type { Config } from '../config/config.ts'
 import { connectionFile } from '../db/connection/connection-file.ts'
 import { describeDatabase, forgetEnvironment } from '../db/connection/database-target.ts'
 import { startEmbeddedPostgres } from '../db/embedded/embedded-postgres.ts'
-import type { DayTable } from '../days/day-ledger.ts'
-import type { StampTable } from '../days/day-stamper.ts'
-import type { RoundsTable } from '../days/incomplete-rounds.ts'
 import { buildIndexes } from '../db/connection/indexes.ts'
 import { PostgresPriceHistory } from '../db/read/price-history.ts'
 import { PostgresPriceTable } from '../db/write/price-table.ts'
+import type { PriceHistory } from '../protocol/history.ts'
 import { createRowReader } from '../verify/row-reader.ts'
 import { KEPT_MS } from '../core/consensus/pending-rows.ts'
 import type { PriceRow } from '../core/consensus/price-rows.ts'
@@ -28,7 +26,8 @@ const CLOCK_TOLERANCE_S = 30
 const AUDIT_QUERY_TIMEOUT_MS = 30_000
 
 export interface PostgresTable extends TableBackend {
-  readonly table: TableBackend['table'] & Pick<PostgresPriceTable, 'saveVersions'> & DayTable & RoundsTable & StampTable
+  readonly table: PostgresPriceTable
+  readonly history: PriceHistory
   /** Of its database. */
   readonly url: SecretValue<string>
 }

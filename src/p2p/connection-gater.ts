@@ -3,10 +3,12 @@ import type { ConnectionGater } from '@libp2p/interface'
 /** Who may be connected, beyond what is configured. */
 export interface AccessPolicy {
   isBanned(peerId: string): boolean
-  /** Asked once for every incoming connection. */
-  admitsConnection(peerId: string): boolean
+  /** Asked once for every incoming connection. @default all that are not banned */
+  admitsConnection?(peerId: string): boolean
   /** Whether the peer belongs to a known signer. @default for none */
   isSignerPeer?(peerId: string): boolean
+  /** What this node adds to gossipsub's own score of a peer. @default 0 */
+  scoreOf?(peerId: string): number
 }
 
 /** @param allowPeers - peer ids; if there are any, nobody else is connected */
@@ -25,6 +27,6 @@ export function createConnectionGater(allowPeers: readonly string[], access?: Ac
     denyInboundRelayedConnection: (_relay, peerId) => isDenied(peerId),
     // The first check after the handshake has proved the peer's id.
     denyInboundEncryptedConnection: (peerId) =>
-      isDenied(peerId) || access?.admitsConnection(peerId.toString()) === false,
+      isDenied(peerId) || access?.admitsConnection?.(peerId.toString()) === false,
   }
 }

@@ -1,6 +1,5 @@
 import { type SubscriptionChangeData, TopicValidatorResult } from '@chainsafe/libp2p-gossipsub'
-import type { Logger } from '../lib/logger.ts'
-import type { Counters } from '../lib/measurements.ts'
+import type { Components } from '../lib/components.ts'
 import type { GossipHost } from './host.ts'
 import type { Topic } from '../core/gossip/topics.ts'
 import { isFromAuthor, isNotValidated } from '../core/gossip/validation-result.ts'
@@ -11,21 +10,13 @@ const RESULTS = {
   reject: TopicValidatorResult.Reject,
 } as const
 
-export function createTopic(
-  {
-    host,
-    logger,
-    counters,
-    audienceOf,
-  }: {
-    readonly host: GossipHost
-    readonly logger: Logger
-    readonly counters: Counters
-    /** The peers that receive what a peer publishes, as far as is known. */
-    readonly audienceOf: (peerId: string) => readonly string[]
-  },
-  name: string,
-): Topic {
+interface TopicComponents extends Pick<Components, 'counters' | 'logger'> {
+  readonly host: GossipHost
+  /** The peers that receive what a peer publishes, as far as is known. @default none */
+  readonly audienceOf?: ((peerId: string) => readonly string[]) | undefined
+}
+
+export function createTopic({ host, logger, counters, audienceOf }: TopicComponents, name: string): Topic {
   const { pubsub } = host.services
   return {
     start(validate) {
@@ -34,7 +25,7 @@ export function createTopic(
         try {
           const result = await validate(data, from)
           if (isNotValidated(result)) pubsub.forget(data)
-          if (isFromAuthor(result)) pubsub.skipWhenForwarding(data, audienceOf(from))
+          if (isFromAuthor(result)) pubsub.skipWhenForwarding(data, audienceOf?.(from) ?? [])
           return RESULTS[result.kind]
         } catch (error) {
           // Gossipsub would hold it against the peer.

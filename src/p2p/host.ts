@@ -71,7 +71,7 @@ interface HostOptions {
   readonly access?: AccessPolicy | undefined
   /** Where libp2p puts its metrics. */
   readonly metrics?: Libp2pOptions['metrics'] | undefined
-  readonly gossipsub: GossipsubOptions
+  readonly gossipsub: Omit<GossipsubOptions, 'scoreOf'>
   /** Of a peer that others cannot dial, as in a browser: it is no relay, and only asks the DHT. @default those of a node */
   readonly clientTransports?: Libp2pOptions['transports'] | undefined
 }
@@ -125,7 +125,7 @@ export async function createHost(
       connectedPeers: (components: IdentifyPushComponents) => new ConnectedPeers(components),
       ping: ping(SEVERAL_STREAMS),
       dht: createDht({ clientMode: clientTransports !== undefined }),
-      pubsub: createGossipsub(options.gossipsub),
+      pubsub: createGossipsub({ ...options.gossipsub, scoreOf: (peerId) => access?.scoreOf?.(peerId) ?? 0 }),
     },
   })
   for (const address of announce) requireOwnPeerId(host, address)

@@ -23,7 +23,6 @@ export async function startMeasuredHost(): Promise<{ readonly metrics: Metrics; 
       metrics: libp2pMetrics(metrics.registry),
       gossipsub: {
         topics: Object.values(MEASURED_TOPICS),
-        scoreOf: () => 0,
         metrics: gossipsubMetrics(metrics.registry),
       },
     },

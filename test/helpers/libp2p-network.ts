@@ -8,6 +8,7 @@ import { unmeasured } from '../../src/lib/measurements.ts'
 import { SecretValue } from '../../src/lib/secret-value.ts'
 import { startBootstrapNode } from '../../src/node/bootstrap-node.ts'
 import type { RunningNode } from '../../src/node/components.ts'
+import { Shutdown } from '../../src/node/shutdown.ts'
 import { withoutPeerId } from '../../src/p2p/addresses.ts'
 import type { AccessPolicy } from '../../src/p2p/connection-gater.ts'
 import { createTopic } from '../../src/p2p/gossip-topic.ts'
@@ -89,6 +90,8 @@ export class Libp2pNetwork {
 
   async bootstrap(options: BootstrapOptions = {}): Promise<RunningNode & { readonly address: string }> {
     const dataDir = options.dataDir ?? (await this.dataDir())
+    const shutdown = new Shutdown()
+    this.#stops.push(() => shutdown.run({ logger: new RecordingLogger() }))
     const node = await startBootstrapNode(
       {
         ...unmeasured,
@@ -113,8 +116,8 @@ export class Libp2pNetwork {
         httpHosts: [],
         join: undefined,
       },
+      shutdown,
     )
-    this.#stops.push(() => node.stop())
     return { ...node, address: withoutPeerId(node.addresses[0] ?? '') }
   }
 
@@ -129,13 +132,13 @@ export class Libp2pNetwork {
         listen: options.listen ?? [ANY_PORT],
         announce: options.announce,
         agentVersion: AGENT,
-        gossipsub: { topics: [TOPIC], scoreOf: () => 0 },
+        gossipsub: { topics: [TOPIC] },
         networkKey: options.networkKey,
         allowPeers: options.allowPeers,
         access: options.access,
       },
     )
-    const topic = createTopic({ host, logger, counters, audienceOf: options.audienceOf ?? (() => []) }, TOPIC)
+    const topic = createTopic({ host, logger, counters, audienceOf: options.audienceOf }, TOPIC)
     const validate: ValidateMessage = async (data, from) => {
       const text = new TextDecoder().decode(data)
       received.push(text)

@@ -26,12 +26,12 @@ function createReadyNode(intervalMs = INTERVAL_MS) {
     reachFault: () => (found.reach === undefined ? undefined : { about: found.reach, reason: found.reach }),
     writer: { depth: () => 0, oldestMs: () => found.oldestMs, outageMs: () => undefined },
     signer: { fault: () => found.sharedKey },
+    tableFault: () => found.table,
     clockFault: () => found.clock,
     lastPriceAtMs: () => found.priceAtMs,
   }
   const faults = createReadinessCheck({
     node,
-    tableFault: () => found.table,
     diskFault: () => found.disk,
     signingFault: () => found.signing,
     clock,

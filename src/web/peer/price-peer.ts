@@ -98,7 +98,7 @@ export async function startPricePeer(options: PricePeerOptions): Promise<void> {
     agentVersion: BROWSER_AGENT,
     networkKey: options.networkKey,
     access: scores,
-    gossipsub: { topics: [name], scoreOf: (peerId) => scores.scoreOf(peerId) },
+    gossipsub: { topics: [name] },
     clientTransports: [webSockets(), relayTransport()],
   })
   const { connectedPeers } = host.services
@@ -127,7 +127,7 @@ export async function startPricePeer(options: PricePeerOptions): Promise<void> {
   const inbox = new Inbox(
     { ...components, scores, incompatiblePeers: { validated: () => undefined } },
     {
-      topic: createTopic({ ...components, host, audienceOf: () => [] }, name),
+      topic: createTopic({ ...components, host }, name),
       label: 'prices',
       validator: new PriceValidator(
         {
