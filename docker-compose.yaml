@@ -30,6 +30,7 @@ x-environment: &environment
   GP_PAIRS:
   GP_SOURCE:
   GP_PRICEURL:
+  GP_RPC:
   GP_QUIETPERIOD:
   GP_MAXIMUMSIGNERCOUNT:
   GP_SIGNERS: ${GP_SIGNERS:-@/signers/signers.txt}

@@ -91,7 +91,7 @@ export function latestJson(
 
 /** The price at a moment with its proof; undefined if there is none, for which {@link missingPriceText} says why. */
 export function priceAtJson(
-  { price, isFinal }: PriceAtMoment,
+  { price, isFinal }: Pick<PriceAtMoment, 'price' | 'isFinal'>,
   signedDay?: PriceDayProof,
 ): ApiJson<'PriceAt'> | undefined {
   return price && { ...roundPriceJson({ ...price, isFinal }), proof: proofJson(price.price.attestation, signedDay) }

@@ -9,6 +9,9 @@ import { type DatabaseFlags, type FeedFlags, onlyLatest } from './flags.ts'
 import { directoriesOf, findRunningNodes } from './local-nodes.ts'
 import { createCommandLogger, readSettings } from './run.ts'
 
+/** None is named, and no node runs in this directory. */
+export class NoDatabaseError extends CommandError {}
+
 /**
  * The database of `--database` or GP_DATABASEURL; undefined when neither is set.
  *
@@ -47,11 +50,12 @@ export async function queryDatabase<T>(flags: DatabaseFlags, query: (url: string
       'the node here has no database until the first members of its network have signed: see gossip-price members',
     )
   if (denied !== undefined) throw denied
-  throw new CommandError(
-    found.length === 0
-      ? `no database is running for ${directories.join(' or ')}: start a node there, or name one with --database URL or GP_DATABASEURL`
-      : `the database of ${found.map(({ file }) => file).join(', ')} does not respond: start its node, or wait if it is being started`,
-  )
+  if (found.length === 0) {
+    const advice = 'start a node there, or name one with --database URL or GP_DATABASEURL'
+    throw new NoDatabaseError(`no database is running for ${directories.join(' or ')}: ${advice}`)
+  }
+  const files = found.map(({ file }) => file).join(', ')
+  throw new CommandError(`the database of ${files} does not respond: start its node, or wait if it is being started`)
 }
 
 /** The network that is meant: the named one, or, without `--database`, that of a node that runs here and writes to `url`. */

@@ -2,6 +2,7 @@ import type { Json } from '../api/json-schema.ts'
 import { missingPriceText, priceAtJson, timeText } from '../api/price-json.ts'
 import { DAY_COLUMNS, ROUND_COLUMNS } from '../api/csv.ts'
 import type { NetworkPrices } from '../db/read/network-prices.ts'
+import type { PriceAtMoment, PriceReader } from '../db/read/price-reader.ts'
 import { systemClock } from '../lib/clock.ts'
 import { readTextFile, readTextStream } from '../lib/files.ts'
 import { type Hours, DAY_MS, MOMENT_TEXT, dayAt, localMoments, readMoment } from '../lib/moment.ts'
@@ -21,21 +22,16 @@ export interface PastFlags extends FeedFlags, TimeFlags {
 }
 
 /** Prints rows in the requested format. @param columns - members of the rows @returns whether there are rows */
-export type PrintRows = (columns: readonly string[], rows: AsyncIterable<Json>) => Promise<boolean>
+export type PrintRows = (columns: readonly string[], rows: AsyncIterable<Json> | Iterable<Json>) => Promise<boolean>
 
 /** Prints the price at each moment. @throws {CommandError} after that, if some have none */
 export async function printPricesAt(prices: NetworkPrices, flags: PastFlags, print: PrintRows): Promise<boolean> {
-  const { at = [], timezone, maxAge, json } = flags
-  const times = (await Promise.all(at.map(readLines))).flat().map((text) => readTime(text, timezone))
-  if (times.length === 0) throw new CommandError('--at got a list without times')
+  const times = await readTimes(flags)
   const { network, pair } = (await latestPrice(prices, flags.pair)).statement
   const missing: string[] = []
   async function* rows(): AsyncGenerator<Json> {
     for (const timeMs of times) {
-      const reader = prices.of(network)
-      const found = await reader.priceAt({ pair, timeMs, maxAgeMs: maxAge && maxAge * 1_000 })
-      const attestation = json === true ? found.price?.price.attestation : undefined
-      const price = priceAtJson(found, attestation && (await reader.dayProof(attestation)))
+      const { found, price } = await readPriceAt(prices.of(network), { ...flags, pair, timeMs })
       if (price === undefined) missing.push(missingPriceText(found))
       yield { at: timeText(timeMs), ...(price ?? { pair, price: null, detail: missing.at(-1) }) }
     }
@@ -43,6 +39,22 @@ export async function printPricesAt(prices: NetworkPrices, flags: PastFlags, pri
   const found = await print(['at', ...ROUND_COLUMNS], rows())
   if (missing.length > 0) throw new CommandError(missing.join('\n'))
   return found
+}
+
+/** The moments of `--at`. @throws {CommandError} */
+export async function readTimes({ at = [], timezone }: PastFlags): Promise<readonly number[]> {
+  const times = (await Promise.all(at.map(readLines))).flat().map((text) => readTime(text, timezone))
+  if (times.length === 0) throw new CommandError('--at got a list without times')
+  return times
+}
+
+export async function readPriceAt(
+  reader: PriceReader,
+  { pair, timeMs, maxAge, json }: PastFlags & { readonly pair: string; readonly timeMs: number },
+): Promise<{ readonly found: PriceAtMoment; readonly price: Json | undefined }> {
+  const found = await reader.priceAt({ pair, timeMs, maxAgeMs: maxAge && maxAge * 1_000 })
+  const attestation = json === true ? found.price?.price.attestation : undefined
+  return { found, price: priceAtJson(found, attestation && (await reader.dayProof(attestation))) }
 }
 
 /** Prints the newest days, or those of a range. */

@@ -49,8 +49,8 @@ export const ROW_LIST: PriceList<CommittedRow> = {
 
 /** A list of rows that have these members. */
 export function listOf(columns: readonly string[]): PriceList<Json> {
-  // The first columns say what a row is about.
-  const shown = Object.fromEntries(columns.map((name, index) => [name, index < 3 ? 0 : index]))
+  // The first columns say what a row is about, and no terminal may hide that a price is not signed.
+  const shown = Object.fromEntries(columns.map((name, index) => [name, index < 3 || name === 'origin' ? 0 : index]))
   return { columns, shown, rowOf: (row) => row }
 }
 

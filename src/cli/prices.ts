@@ -7,8 +7,10 @@ import { LOOK_EVERY_MS, PriceFollower } from '../db/read/price-follower.ts'
 import { systemClock } from '../lib/clock.ts'
 import { printable } from '../lib/text.ts'
 import type { Attestation } from '../protocol/statement.ts'
+import { type RpcFlags, rpcOption } from './computed-prices.ts'
 import { writeCloses } from './daily-closes-file.ts'
 import { CommandError } from './failure.ts'
+import { printFilled } from './filled-prices.ts'
 import {
   type DatabaseFlags,
   helpText,
@@ -22,11 +24,11 @@ import {
 } from './flags.ts'
 import { type PriceList, ROUND_LIST, ROW_LIST, createFormat, listOf } from './price-formats.ts'
 import { type PastFlags, type PrintRows, printDays, printPricesAt } from './past-prices.ts'
-import { readPrices } from './database.ts'
+import { NoDatabaseError, readPrices } from './database.ts'
 import { createCommandLogger, runUntilStopped } from './run.ts'
 import { widthOf } from './terminal.ts'
 
-interface PricesFlags extends DatabaseFlags, PastFlags {
+interface PricesFlags extends DatabaseFlags, PastFlags, RpcFlags {
   readonly all?: boolean
   readonly follow?: boolean
   readonly csv?: boolean
@@ -50,6 +52,9 @@ one on each line as @FILE, and - for the standard input.
 
 With --follow, a round is printed about a second after its first proposal was written, and again only if a later one changes
 its price: the last line of a round counts.
+
+With --rpc, ETH-USDC is computed from Uniswap's pool for moments, rounds and days that the network lacks, of a day only its close.
+The column origin marks these prices: nobody has signed them. Those older than two hours need an archive node.
 
 The id is shortened: gossip-price prove and why accept it so. --csv, --json and --xlsx have it whole.`
 
@@ -100,6 +105,7 @@ export function register(command: Command): void {
           'xlsx',
         ]),
       )
+      .addOption(rpcOption('compute prices that the network lacks').conflicts(['all', 'follow', 'html']))
       .addOption(new Option('--csv', 'comma-separated values, for programs').conflicts('json'))
       .option('--json', 'every row as a JSON object on one line, with all that is needed to prove it')
       .addHelpText('after', helpText(HELP)),
@@ -111,7 +117,7 @@ export function register(command: Command): void {
 
 async function printPrices(flags: PricesFlags): Promise<void> {
   requireRange(flags)
-  const { pair, from, to, at, daily, timezone, hours, maxAge, html } = flags
+  const { pair, from, to, at, daily, timezone, hours, maxAge, html, rpc } = flags
   if (html === true && timezone !== undefined && timezone !== 'UTC') {
     throw new CommandError('signers sign days of UTC: leave out --timezone, or use --daily with --csv or --xlsx')
   }
@@ -119,13 +125,19 @@ async function printPrices(flags: PricesFlags): Promise<void> {
     throw new CommandError('--timezone needs --at or --daily: the times of other lists are in UTC')
   }
   if (maxAge !== undefined && at === undefined) throw new CommandError('--max-age needs --at')
+  if (rpc !== undefined && flags.xlsx !== undefined && (at ?? from ?? flags.limit) === undefined) {
+    throw new CommandError('with --rpc, --xlsx needs --from, --year or --limit')
+  }
   if (hours !== undefined && daily !== true) throw new CommandError('--hours needs --daily')
   const filter = { pair, fromMs: from, toMs: to, limit: limitOf(flags) }
   const printRows: PrintRows = (columns, rows) => printList(rows, listOf(columns), flags)
+  const fill =
+    rpc && ((prices?: NetworkPrices) => printFilled(prices, { ...flags, rpc, limit: filter.limit }, printRows))
   await readPrices(flags, async (prices, network) => {
-    if ((at !== undefined || daily === true || html === true) && !prices.mayReadAll) {
+    if ((at ?? daily ?? html ?? rpc) !== undefined && !prices.mayReadAll) {
       throw new CommandError(`a right is missing: ${RIGHTS}`)
     }
+    if (fill !== undefined) return fill(prices)
     if (html === true) {
       process.stdout.write(`${await writeCloses(prices, flags)}\n`)
       return
@@ -136,6 +148,10 @@ async function printPrices(flags: PricesFlags): Promise<void> {
     else if (printsRows(flags, prices)) found = await printList(prices.rows(filter), ROW_LIST, flags)
     else found = await printList(prices.rounds(filter), ROUND_LIST, flags)
     if (!found) explainNone({ ...flags, network }, prices.networks)
+  }).catch((error: unknown) => {
+    if (fill === undefined || !(error instanceof NoDatabaseError)) throw error
+    process.stderr.write('no node runs here: all prices are computed, and none is signed\n')
+    return fill()
   })
 }
 
@@ -158,7 +174,7 @@ function formatOf<Item>(list: PriceList<Item>, { json, csv }: PricesFlags): (ite
 
 /** Writes items to the requested file, or prints them. @returns whether there are items */
 async function printList<Item>(
-  items: AsyncIterable<Item>,
+  items: AsyncIterable<Item> | Iterable<Item>,
   list: PriceList<Item>,
   flags: PricesFlags,
 ): Promise<boolean> {
@@ -184,7 +200,7 @@ async function printList<Item>(
  * @returns whether there are items
  */
 async function printText<Item>(
-  items: AsyncIterable<Item>,
+  items: AsyncIterable<Item> | Iterable<Item>,
   format: (items: readonly Item[]) => string,
   { hasHeading }: { readonly hasHeading: boolean },
 ): Promise<boolean> {

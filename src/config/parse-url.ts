@@ -2,7 +2,7 @@ import { isIP } from 'node:net'
 import { ConnectionStringError, parseConnectionString } from '../lib/connection-string.ts'
 import { nearest } from '../lib/nearest.ts'
 import { SecretValue } from '../lib/secret-value.ts'
-import { type Parse, type Parsed, fault, parseInteger, parseList, withSuggestion } from './parse.ts'
+import { type Parse, type Parsed, fault, orFile, parseInteger, parseList, withSuggestion } from './parse.ts'
 
 /** Where the HTTP API listens: not at all, exactly there, or on the first free port from there. */
 export type HttpAddress =
@@ -63,6 +63,13 @@ export const parseSecretUrl: Parse<SecretValue<URL>> = (text) => {
   const parsed = parseHttpUrl(text)
   return 'value' in parsed ? { value: new SecretValue(parsed.value) } : parsed
 }
+
+/** A URL of which every part is secret, or `@FILE` with it. */
+export const parseRpcUrl: Parse<SecretValue<string>> = orFile((text) => {
+  const parsed = parseHttpUrl(text.trim())
+  // Without a suggestion, which would repeat it.
+  return 'value' in parsed ? { value: new SecretValue(text.trim()) } : fault(parsed.faults[0]?.expected ?? HTTP_URL)
+})
 
 /** A connection string of a Postgres database, kept as it was written. */
 export const parseDatabaseUrl: Parse<SecretValue<string>> = (text) => {

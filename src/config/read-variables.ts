@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
+import { UNISWAP, uniswapFaults } from '../protocol/uniswap-v3.ts'
 import { nearest } from '../lib/nearest.ts'
 import { EXCHANGE_NAMES, isExchange, signedSource } from '../exchanges/exchanges.ts'
 import { SIMULATED_SOURCE, SIMULATED_SUFFIX, isSimulatedNetwork } from '../protocol/network.ts'
@@ -148,10 +149,20 @@ function findContradictions(values: Partial<Values>, isSet: (key: VariableKey) =
   if (sources.length > 1 && (priceUrl?.search ?? '') !== '') {
     add('priceUrl', 'a base URL without ?, to which the name and path of each exchange are added')
   }
-  if (!sources.every(isExchange) && !isSet('priceUrl') && bootstrap !== true) {
+  if (source === UNISWAP.source) {
+    if (isMember || bootstrap === true || (isSet('priceUrl') && !isSet('rpc'))) return found
+    if (!isSet('rpc')) add('rpc', `the URL of an Ethereum server, since GP_SOURCE is ${source}`)
+    for (const { key, expected } of uniswapFaults(values)) add(key, expected)
+  } else if (!sources.every(isExchange) && !isSet('priceUrl') && bootstrap !== true) {
     // The source of a network, as signed, has points between the names.
-    const suggestion = source.includes('.') ? source.replaceAll('.', ',') : nearest(source, EXCHANGE_NAMES)
-    add('source', `one or more of ${exchanges}, or GP_PRICEURL to say where prices come from`, suggestion)
+    const suggestion = source.includes('.')
+      ? source.replaceAll('.', ',')
+      : nearest(source, [...EXCHANGE_NAMES, UNISWAP.source])
+    add(
+      'source',
+      `one or more of ${exchanges}, or ${UNISWAP.source}, or GP_PRICEURL to say where prices come from`,
+      suggestion,
+    )
   }
   return found
 }

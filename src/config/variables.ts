@@ -18,6 +18,7 @@ import {
   parseHostNames,
   parseHttpAddress,
   parseHttpUrl,
+  parseRpcUrl,
   parseSecretUrl,
 } from './parse-url.ts'
 import {
@@ -133,7 +134,7 @@ export const VARIABLES = {
   source: define({
     name: 'GP_SOURCE',
     default: 'coinbase',
-    description: `exchange whose prices are signed, of ${EXCHANGE_NAMES.join(', ')}, or several, comma-separated, for their median; with GP_PRICEURL, any name`,
+    description: `exchange whose prices are signed, of ${EXCHANGE_NAMES.join(', ')}, or several, comma-separated, for their median; uniswap-v3 for prices of the chain at GP_RPC; with GP_PRICEURL, any name`,
     parse: parseSources,
   }),
   priceUrl: optional({
@@ -143,6 +144,14 @@ export const VARIABLES = {
       "URL of a price source that responds in the format of Coinbase's exchange rates; ?currency=BASE is added. With several exchanges, a base URL: the name and path of each are added",
     parse: parseHttpUrl,
     secrecy: 'url-password',
+  }),
+  rpc: optional({
+    name: 'GP_RPC',
+    default: none,
+    description:
+      'URL of an Ethereum server, or @FILE with it, for the source uniswap-v3 in place of GP_PRICEURL; members should use different ones',
+    parse: parseRpcUrl,
+    secrecy: 'whole',
   }),
   quietPeriodMs: define({
     name: 'GP_QUIETPERIOD',

@@ -24,6 +24,7 @@ export type RowFaultCode =
   | 'wrong-signer'
   | 'signer-order'
   | 'wrong-count'
+  | 'other-price'
 
 /** One thing that is false about a row. */
 export interface RowFault {

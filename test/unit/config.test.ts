@@ -58,6 +58,7 @@ describe('the configuration of an empty environment', () => {
       announceAddresses: [],
       join: undefined,
       priceUrl: undefined,
+      rpc: undefined,
       sources: ['coinbase'],
       dataDir: '.gossip-price/node',
       keySource: { kind: 'data-dir', directory: '.gossip-price/node' },

@@ -1,6 +1,7 @@
 import type { Components } from '../../lib/components.ts'
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
+import { UNISWAP } from '../../protocol/uniswap-v3.ts'
 import { requireConfig, requireVariables } from '../../config/config.ts'
 import type { Environment } from '../../config/variables.ts'
 import { connectionFile } from '../../db/connection/connection-file.ts'
@@ -9,6 +10,7 @@ import { type EmbeddedPostgres, startEmbeddedPostgres } from '../../db/embedded/
 import { migrate } from '../../db/connection/migrations.ts'
 import { lockFile } from '../../db/disk/sqlite.ts'
 import { provisionSigner } from '../../node/data-directory.ts'
+import { openPool } from '../../node/open-pool.ts'
 import { Shutdown } from '../../node/shutdown.ts'
 import type { NetworkConstants } from '../../protocol/network.ts'
 import { createSourcePrices } from '../../exchanges/source-prices.ts'
@@ -86,7 +88,7 @@ async function start(components: ClusterComponents, { options, env, shutdown }: 
   shutdown.add('lock', lockDataDirectory(dataDir))
 
   const isRequested = isSimulated(env, options)
-  const unreachable = isRequested ? undefined : await whyUnreachable(components, env)
+  const unreachable = isRequested ? undefined : await whyUnreachable(components, env, options)
   const simulate = isRequested || unreachable !== undefined
   const firstPort = options.portBase ?? (await findPorts(nodes + 1))
   const busy = await findBusyPort(nodes + 1, firstPort)
@@ -160,14 +162,19 @@ function lockDataDirectory(directory: string): () => void {
 async function whyUnreachable(
   { clock, logger }: ClusterComponents,
   env: Environment,
+  { interval }: ClusterOptions,
 ): Promise<Unreachable | undefined> {
-  const { source: sources, ...options } = requireVariables(env, [
-    'priceUrl',
-    'source',
-    'pairs',
-    'intervalMs',
-    'maxDeviation',
-  ])
+  const withInterval = interval === undefined ? env : { ...env, GP_FETCHPRICEINTERVAL: String(interval) }
+  const {
+    source: sources,
+    rpc,
+    ...options
+  } = requireVariables(withInterval, ['rpc', 'priceUrl', 'source', 'pairs', 'intervalMs', 'maxDeviation'])
+  if (rpc !== undefined && sources.includes(UNISWAP.source)) {
+    // The price of this round may not be confirmed yet.
+    const { fault } = await openPool(rpc, clock)
+    return fault === undefined ? undefined : { unreachable: sources, reason: fault }
+  }
   const priceSource = createSourcePrices({ clock, logger }, { ...options, sources })
   const { faults } = await fetchPrices({ priceSource, logger }, options.pairs.slice(0, 1), new AbortController().signal)
   return faults[0] && { unreachable: sources, reason: faults[0].reason }

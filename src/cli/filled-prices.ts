@@ -1,0 +1,124 @@
+import { DAY_COLUMNS, ROUND_COLUMNS } from '../api/csv.ts'
+import type { Json } from '../api/json-schema.ts'
+import { priceAtJson, roundPriceJson, timeText } from '../api/price-json.ts'
+import { UNISWAP } from '../protocol/uniswap-v3.ts'
+import type { NetworkPrices } from '../db/read/network-prices.ts'
+import type { PriceReader } from '../db/read/price-reader.ts'
+import { systemClock } from '../lib/clock.ts'
+import { DAY_MS, dayOf, timeOnDay } from '../lib/moment.ts'
+import type { SecretValue } from '../lib/secret-value.ts'
+import { counted, enumerated, utcText } from '../lib/text.ts'
+import { formatPrice } from '../protocol/price.ts'
+import { SETTLED_MS, computePrices } from './computed-prices.ts'
+import { latestPrice } from './database.ts'
+import { CommandError } from './failure.ts'
+import { type PastFlags, type PrintRows, daysOf, readPriceAt, readTimes } from './past-prices.ts'
+import { readSettings } from './run.ts'
+
+const { pair } = UNISWAP
+
+/** A line of a list: what the network has, or else the round to compute, and the line with its price. */
+interface Line {
+  readonly own: Json | undefined
+  readonly startMs: number
+  readonly withPrice: (price: string | null) => Json
+}
+
+interface Source {
+  /** Both undefined without a price of the pair in a database. */
+  readonly prices: NetworkPrices | undefined
+  readonly reader: PriceReader | undefined
+  readonly intervalMs: number
+  /** The start of the newest round that every server has. */
+  readonly newestMs: number
+}
+
+/** `prices --rpc`: prints the prices of the network, and computes those that it lacks. @throws {CommandError} */
+export async function printFilled(
+  prices: NetworkPrices | undefined,
+  flags: PastFlags & { readonly rpc: SecretValue<string>; readonly limit: number },
+  print: PrintRows,
+): Promise<void> {
+  const source = await sourceOf(prices, flags)
+  const [columns, lines] =
+    flags.at !== undefined
+      ? [['at', ...ROUND_COLUMNS], await momentLines(source, flags)]
+      : flags.daily === true
+        ? [DAY_COLUMNS, await dayLines(source, flags)]
+        : [ROUND_COLUMNS, await roundLines(source, flags)]
+  const starts = lines.flatMap(({ own, startMs }) => (own === undefined ? startMs : []))
+  const { prices: computed, fault } = await computePrices(flags.rpc, starts)
+  if (fault !== undefined) throw new CommandError(fault)
+  const rowOf = ({ own, startMs, withPrice }: Line): Json => {
+    if (own !== undefined) return { ...own, origin: 'network', block: null }
+    const { price, block } = computed.get(startMs) ?? {}
+    const mark = price === undefined ? { origin: null, block: null } : { origin: UNISWAP.computed, block }
+    return { ...withPrice(price === undefined ? null : formatPrice(price)), ...mark }
+  }
+  if (!(await print([...columns, 'origin', 'block'], lines.map(rowOf))))
+    throw new CommandError('that time has no price yet')
+  const missing = starts.filter((startMs) => computed.get(startMs)?.price === undefined)
+  if (missing.length === 0) return
+  const rounds = `${counted(missing.length, 'round')}, at ${enumerated(missing.map(utcText))}`
+  throw new CommandError(`the chain has no price of ${rounds}: its pool began in May 2021, and a price takes a minute`)
+}
+
+async function sourceOf(all: NetworkPrices | undefined, flags: PastFlags): Promise<Source> {
+  const hasPrices = all !== undefined && (await all.latest(flags.pair)).length > 0
+  const { statement } = hasPrices ? await latestPrice(all, flags.pair) : {}
+  const other = statement?.pair ?? flags.pair ?? pair
+  if (other !== pair) throw new CommandError(`--rpc computes ${pair}, and not ${other}: for that, use --pair ${pair}`)
+  const reader = statement && all?.of(statement.network)
+  // By default, a price can be two rounds old.
+  const { maxAgeMs = 2 * readSettings('intervalMs').intervalMs } = (await reader?.priceAt({ pair, timeMs: 0 })) ?? {}
+  const [intervalMs, settledMs] = [maxAgeMs / 2, systemClock.now().wallMs - SETTLED_MS]
+  return { prices: reader && all, reader, intervalMs, newestMs: settledMs - (settledMs % intervalMs) }
+}
+
+function roundLine(own: Json | undefined, startMs: number, intervalMs: number, first: Json = {}): Line {
+  const time = timeText(startMs)
+  const withPrice = (price: string | null): Json => ({ ...first, time, pair, price, round: startMs / intervalMs })
+  return { own: own && { ...first, ...own }, startMs, withPrice }
+}
+
+async function momentLines({ reader, intervalMs }: Source, flags: PastFlags): Promise<readonly Line[]> {
+  const lines: Line[] = []
+  for (const timeMs of await readTimes(flags)) {
+    const own = reader && (await readPriceAt(reader, { ...flags, pair, timeMs })).price
+    lines.push(roundLine(own, Math.floor(timeMs / intervalMs) * intervalMs, intervalMs, { at: timeText(timeMs) }))
+  }
+  return lines
+}
+
+/** The rounds that begin in a range, newest first. */
+async function roundLines(
+  { prices, intervalMs, newestMs }: Source,
+  { from = 0, to = Infinity, limit = Infinity, json }: PastFlags,
+): Promise<readonly Line[]> {
+  const last = Math.min(Math.ceil(to / intervalMs) - 1, newestMs / intervalMs)
+  const first = Math.max(Math.ceil(from / intervalMs), last + 1 - limit)
+  const own = new Map<number, Json | undefined>()
+  for await (const price of prices?.rounds({ pair, fromMs: first * intervalMs, toMs: (last + 1) * intervalMs }) ?? []) {
+    own.set(price.round, json === true ? priceAtJson({ price, isFinal: price.isFinal }) : roundPriceJson(price))
+  }
+  const rounds = Array.from({ length: last + 1 - first }, (_, index) => last - index)
+  return rounds.map((round) => roundLine(own.get(round), round * intervalMs, intervalMs))
+}
+
+/** Newest first. A computed day has only its close: the rest would take all of its rounds. */
+async function dayLines({ reader, intervalMs, newestMs }: Source, flags: PastFlags): Promise<readonly Line[]> {
+  const { timezone = 'UTC', hours, limit = Infinity, from = 0, to = Infinity } = flags
+  const [begins, ends] = hours ?? ['00:00', '24:00']
+  const [, end] = daysOf(flags, '--daily')
+  const lastMs = Math.min(to - DAY_MS, Date.parse(dayOf(newestMs, timezone)))
+  const length = Math.min(limit, (lastMs - from) / DAY_MS + 1)
+  const days = Array.from({ length }, (_, index) => dayOf(lastMs - index * DAY_MS, 'UTC'))
+  const found = (await reader?.days({ pair, timezone, hours, from: days.at(-1), to: end })) ?? []
+  return days.flatMap((day) => {
+    const closeMs = (Math.ceil(timeOnDay(day, ends, timezone) / intervalMs) - 1) * intervalMs
+    const startMs = Math.min(closeMs, newestMs)
+    const withPrice = (close: string | null): Json => ({ day, pair, close, final: startMs === closeMs, signed: false })
+    const own = found.find((each) => each.day === day && each.close !== null)
+    return startMs < timeOnDay(day, begins, timezone) ? [] : { own, startMs, withPrice }
+  })
+}

@@ -1,0 +1,113 @@
+import assert from 'node:assert/strict'
+import { readdir, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { type TestContext, describe, it } from 'node:test'
+import { type Price, formatPrice } from '../../src/protocol/price.ts'
+import { createTestDatabase } from '../helpers/postgres.ts'
+import { priceRow } from '../helpers/price-rows.ts'
+import { tableOf } from '../helpers/price-tables.ts'
+import { type CliResult, runCli } from '../helpers/run-cli.ts'
+import { INTERVAL_MS } from '../helpers/statements.ts'
+import { temporaryDirectory } from '../helpers/temporary-directory.ts'
+import { KEY, Provider, USUAL_TICK, UniswapChain } from '../helpers/uniswap-chain.ts'
+
+const HOUR = 3_600_000
+const START = Date.UTC(2025, 2, 1)
+const COMPUTED = 'computed, not signed'
+
+/** A chain of three days with a swap every four hours, and a database with rows for the rounds at these hours. */
+async function prepare(t: TestContext, hours: readonly number[] = [], wrong: readonly number[] = []) {
+  const chain = await UniswapChain.start(t, { timeMs: START - HOUR })
+  for (let hour = 0; hour <= 72; hour += 4) await chain.swap(START + hour * HOUR - 700_000, USUAL_TICK + 1 + hour)
+  await chain.mine(START + 73 * HOUR)
+  const provider = await Provider.start(t, chain)
+  const directory = await temporaryDirectory(t)
+  const rows = hours.map((hour) => {
+    const price = (chain.priceAt(START + hour * HOUR) + BigInt(wrong.includes(hour))) as Price
+    return priceRow({ source: 'uniswap-v3', pair: 'ETH-USDC', price, observedAt: START + hour * HOUR + 51_000 })
+  })
+  const database = hours.length === 0 ? undefined : await createTestDatabase(t)
+  if (database !== undefined) await tableOf(database).write(rows)
+  const run = async (...args: readonly string[]): Promise<CliResult> => {
+    const env = database === undefined ? {} : { GP_DATABASEURL: database.url }
+    const result = await runCli(args.includes('--rpc') ? args : [...args, '--rpc', provider.url], { directory, env })
+    assert.doesNotMatch(result.stdout + result.stderr, new RegExp(KEY))
+    return result
+  }
+  const priceAt = (hour: number, rounds = 0): string =>
+    formatPrice(chain.priceAt(START + hour * HOUR + rounds * INTERVAL_MS))
+  return { chain, provider, database, directory, rows, run, priceAt }
+}
+
+function linesOf({ stdout }: CliResult, ...names: readonly string[]): readonly (readonly unknown[])[] {
+  const objects = stdout
+    .split('\n')
+    .slice(0, -1)
+    .map((line) => JSON.parse(line) as Readonly<Record<string, unknown>>)
+  return objects.map((object) => names.map((name) => object[name]))
+}
+
+describe('gossip-price prices --rpc', () => {
+  it('computes the moments, rounds and days that the network lacks, and marks them', async (t) => {
+    const { rows, run, priceAt, directory } = await prepare(t, [48])
+    const moments = await run('prices', '--json', '--at', '2025-03-01T04:09:59Z', '2025-03-03T00:05:00Z')
+    assert.deepEqual(linesOf(moments, 'price', 'origin', 'id'), [
+      [priceAt(4), COMPUTED, undefined],
+      [priceAt(48), 'network', rows[0]?.attestation.id],
+    ])
+    assert.deepEqual(
+      linesOf(moments, 'block').map(([block]) => typeof block),
+      ['number', 'object'],
+    )
+    await writeFile(join(directory, 'computed.json'), moments.stdout.split('\n')[0] ?? '')
+    assert.notEqual((await runCli(['verify', 'computed.json'], { directory })).exitCode, 0)
+
+    const rounds = await run('prices', '--json', '--from', '2025-03-02T23:50:00Z', '--to', '2025-03-03T00:20:00Z')
+    assert.deepEqual(linesOf(rounds, 'price', 'origin'), [
+      [priceAt(48, 1), COMPUTED],
+      [priceAt(48), 'network'],
+      [priceAt(48, -1), COMPUTED],
+    ])
+    const days = ['prices', '--daily', '--from', '2025-03-01', '--to', '2025-03-04', '--timezone', 'Asia/Dubai']
+    assert.deepEqual(linesOf(await run(...days, '--json'), 'day', 'close', 'origin', 'signed'), [
+      ['2025-03-03', priceAt(48), 'network', false],
+      ['2025-03-02', priceAt(44, -1), COMPUTED, false],
+      ['2025-03-01', priceAt(20, -1), COMPUTED, false],
+    ])
+    assert.match(
+      (await run(...days, '--csv')).stdout,
+      /\r\n2025-03-01,ETH-USDC,,,,[\d.]+,.*,"computed, not signed",\d+\r\n$/,
+    )
+    assert.match((await run(...days)).stdout, /^2025-03-01 .* computed, not signed +\d+$/m)
+    assert.match((await run('prices', '--html')).stderr, /cannot be used with/)
+  })
+
+  it('needs no node, and names a pair or a time that the chain does not have', async (t) => {
+    const { run, priceAt, provider, directory } = await prepare(t)
+    await writeFile(join(directory, 'url.txt'), `${provider.url}\r\n`)
+    const found = await run('prices', '--json', '--at', '2025-03-02', '2020-01-01', '--rpc', '@url.txt')
+    assert.deepEqual(linesOf(found, 'price', 'origin'), [
+      [priceAt(24), COMPUTED],
+      [null, null],
+    ])
+    assert.match(found.stderr, /none is signed\n.*no price of 1 round, at 2020-01-01/)
+    assert.equal(found.exitCode, 1)
+    assert.match((await run('prices', '--pair', 'ETH-USD')).stderr, /computes ETH-USDC, and not ETH-USD/)
+    assert.match((await run('prices')).stderr, /is behind: its newest block is of 2025-03-04/)
+    assert.equal((await run('prices', '--rpc', provider.url.replace('http', 'htp'))).exitCode, 78)
+  })
+
+  it('continues where a server has stopped answering', async (t) => {
+    const { run, priceAt, provider, directory } = await prepare(t)
+    const command = ['prices', '--json', '--at', '2025-03-04', '2025-03-02']
+    provider.quota = 3
+    const stopped = await run(...command)
+    assert.deepEqual([stopped.exitCode, stopped.stdout], [1, ''])
+    assert.match(stopped.stderr, /1 of 2 prices were computed, back to 2025-03-04.*The same command continues/)
+    provider.quota = Infinity
+    provider.requests.length = 0
+    assert.deepEqual(linesOf(await run(...command), 'price').flat(), [priceAt(72), priceAt(24)])
+    assert.equal(provider.requests.filter((method) => method === 'eth_call').length, 1)
+    assert.deepEqual(await readdir(join(directory, '.cache/gossip-price')), [])
+  })
+})
