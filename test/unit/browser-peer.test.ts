@@ -3,7 +3,7 @@ import { describe, it } from 'node:test'
 import { linkedHash } from '../../src/web/dashboard/linked-hash.ts'
 import { PeerDatabase } from '../../src/web/peer/database.ts'
 import { PriceStore } from '../../src/web/peer/price-store.ts'
-import { type PinnedNetwork, TrustedNetwork } from '../../src/web/peer/trusted-network.ts'
+import { type PinnedNetwork, TrustedNetwork, signerLines } from '../../src/web/peer/trusted-network.ts'
 import { peerPageLink } from '../../src/web/dashboard/peer-page-link.ts'
 import { type NetworkConstants, agreedConstants } from '../../src/protocol/network.ts'
 import { configuredVersion } from '../../src/protocol/members/network-version.ts'
@@ -17,7 +17,7 @@ import { INTERVAL_MS, alice, bob, carol, dave, price } from '../helpers/statemen
 import { firstVersion, nextVersion } from '../helpers/version-chains.ts'
 
 describePriceHistory('in a browser', async () => {
-  const store = await PriceStore.open(await PeerDatabase.open(), () => undefined)
+  const store = await PriceStore.open(new PeerDatabase(), () => undefined)
   return { history: store, table: store }
 })
 
@@ -59,6 +59,17 @@ describe('a browser peer', () => {
     assert.equal(network.update([second, forged].map(signedVersionJson)), true)
     assert.equal(network.constants.signers.allows(dave.address, 10 as Round), true)
     assert.equal(network.newest, second.id)
+  })
+
+  it('names the signers of a round, and not those who have left or begin later', () => {
+    const first = firstVersion(founders.map((signer) => [signer, '']))
+    const staying = [bob, carol].map(({ address }) => ({ signer: address, name: '' }))
+    const change = { members: [...staying, { signer: dave.address, name: 'lima' }], firstRound: 10 }
+    const versions = [first, nextVersion(first, change, founders)].map(signedVersionJson)
+    const { constants } = new TrustedNetwork({ pin: first.id, network: known, versions })
+    const linesAt = (round: number): ReadonlySet<string> => new Set(signerLines(constants, round as Round))
+    assert.deepEqual(linesAt(9), new Set([alice.address, bob.address, carol.address]))
+    assert.deepEqual(linesAt(10), new Set([bob.address, carol.address, `${dave.address} lima`]))
   })
 
   it('trusts the constants that have the pinned hash, and what their signers agree on later', () => {
@@ -113,7 +124,7 @@ describe('a browser peer', () => {
   })
 
   it('shows the price of a round that nodes report: of several sources, that with the most statements', async () => {
-    const store = await PriceStore.open(await PeerDatabase.open(), () => undefined)
+    const store = await PriceStore.open(new PeerDatabase(), () => undefined)
     await store.write([
       priceRow({ proposer: alice.address, price: price('3005'), source: 'kraken' }),
       priceRow({ proposer: bob.address, price: price('3001') }),

@@ -24,7 +24,7 @@ const KEY_TIMEOUT_MS = 15_000
 provideSha256()
 initThemeButton()
 const renderPeer = createPeerView()
-const database = await PeerDatabase.open()
+const database = new PeerDatabase()
 
 /** The network that the link names, else the stored one, else the one that the node of the page reports. */
 async function findTrust(): Promise<PinnedNetwork> {

@@ -1,10 +1,10 @@
 import { counted } from '../../lib/text.ts'
 import type { ConnectedPeer } from '../../p2p/connected-peers.ts'
-import { type ConstantsByRound, type NetworkConstants, isSimulatedNetwork } from '../../protocol/network.ts'
+import { type ConstantsByRound, isSimulatedNetwork } from '../../protocol/network.ts'
 import { defaultPairFirst } from '../../protocol/members/network-version.ts'
 import { formatPrice } from '../../protocol/price.ts'
 import { greatestAgeMs } from '../../protocol/price-rules.ts'
-import { roundAt } from '../../protocol/statement.ts'
+import { type Round, roundAt } from '../../protocol/statement.ts'
 import { announce, byId, el, setText } from '../dashboard/dom.ts'
 import { ago, shortPeerId, timeCell } from '../dashboard/format.ts'
 import { showZone } from '../dashboard/header-view.ts'
@@ -13,7 +13,7 @@ import { linkChoice, linkedPair, showLinkFault } from '../dashboard/page-link.ts
 import { showPairs, showPrice } from '../dashboard/price-view.ts'
 import { findTable } from '../dashboard/table-view.ts'
 import type { PriceStore, ReceivedRound } from './price-store.ts'
-import type { PinnedNetwork } from './trusted-network.ts'
+import { type PinnedNetwork, signerLines } from './trusted-network.ts'
 
 const LINES = 10
 
@@ -34,10 +34,10 @@ export function createPeerView() {
 
   return (state: PeerState, nowMs: number): void => {
     const { trust, constants, store, peers } = state
-    const now = constants.at(roundAt(nowMs, constants.intervalMs))
+    const now = roundAt(nowMs, constants.intervalMs)
     byId('simulated', HTMLElement).hidden = !isSimulatedNetwork(constants.network)
     showZone(nowMs)
-    const named = defaultPairFirst(now.pairs, trust.versions[0]?.version)
+    const named = defaultPairFirst(constants.at(now).pairs, trust.versions[0]?.version)
     showLinkFault(named)
     showPairs(named, linkedPair(named))
     const rounds = store.rounds(pairs.value, LINES)
@@ -103,12 +103,13 @@ function showNewest(
 }
 
 /** Who signs, the quorum, and where the page has this from. */
-function showTrust({ from, sinceMs, pin }: PinnedNetwork, now: NetworkConstants, constants: ConstantsByRound): void {
-  const { network, signers, minimumSigners } = now
+function showTrust({ from, sinceMs, pin }: PinnedNetwork, now: Round, constants: ConstantsByRound): void {
+  const { network, signers, minimumSigners } = constants.at(now)
+  const lines = signerLines(constants, now)
   const since = new Date(sinceMs).toLocaleDateString('en-GB', { dateStyle: 'long' })
   const quorum = signers.open
     ? `${counted(minimumSigners, 'signature')} of anybody: this network is open, so its prices prove nothing`
-    : `the signatures of ${minimumSigners} of ${counted(signers.entries.length, 'signer')}`
+    : `the signatures of ${minimumSigners} of ${counted(lines.length, 'signer')}`
   const reason =
     from === 'link'
       ? `The link that you opened on ${since} names them by a hash.`
@@ -117,13 +118,9 @@ function showTrust({ from, sinceMs, pin }: PinnedNetwork, now: NetworkConstants,
   view.hidden = false
   view.dataset['from'] = from
   setText(byId('trust-text', HTMLElement), `Prices of ${network} with ${quorum}. ${reason}`)
-  setText(
-    byId('signers-title', HTMLElement),
-    signers.open ? 'Details' : `The ${counted(signers.entries.length, 'signer')}`,
-  )
+  setText(byId('signers-title', HTMLElement), signers.open ? 'Details' : `The ${counted(lines.length, 'signer')}`)
   setText(byId('pin', HTMLElement), pin)
   const list = byId('signers', HTMLElement)
-  const lines = signers.entries.map(({ address }) => [address, constants.nameOf(address)].filter(Boolean).join(' '))
   if (Array.from(list.children, ({ textContent }) => textContent).join() !== lines.join()) {
     list.replaceChildren(...lines.map((line) => el('li', {}, line)))
   }

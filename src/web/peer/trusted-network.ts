@@ -4,6 +4,7 @@ import type { VersionId } from '../../protocol/members/network-version.ts'
 import { nobleSecp256k1 } from '../../protocol/noble-secp256k1.ts'
 import { configuredChain, pinnedChain } from '../../protocol/members/pinned-chain.ts'
 import { reportedSignerSet } from '../../protocol/signer-set.ts'
+import type { Round } from '../../protocol/statement.ts'
 import { constantsDigest } from '../../protocol/typed-data.ts'
 import { type VersionChain, constantsByRound, preferredChain } from '../../protocol/members/version-chain.ts'
 import { type SignedVersionJson, signedVersionJson } from '../../protocol/members/version-json.ts'
@@ -80,6 +81,13 @@ export class TrustedNetwork {
       ? pinnedChain(nobleSecp256k1, all, this.#pin as VersionId, known)
       : configuredChain(nobleSecp256k1, all, this.#configured, known)
   }
+}
+
+/** Who may sign in a round, with their names: not those who have left, or begin later. */
+export function signerLines(constants: ConstantsByRound, round: Round): readonly string[] {
+  return constants.signers
+    .signersAt(round)
+    .map((signer) => [signer, constants.nameOf(signer)].filter(Boolean).join(' '))
 }
 
 /** @returns undefined for a bootstrap node that knows none */
