@@ -23,8 +23,10 @@ const DECIMAL = /^(\d+)(?:\.(\d+))?$/
  * @returns the price, or why `text` is none: more than 18 places, zero, or 10^18 and above
  */
 export function parsePrice(text: string): Price | PriceTextFault {
-  const [whole, places] = digitsOf(text)
-  return places.length > PRICE_DECIMALS ? 'too-precise' : priceOf(whole, places)
+  const [, whole, places = ''] = (text.length > LONGEST_TEXT ? null : DECIMAL.exec(text)) ?? []
+  if (whole === undefined) return 'not-decimal'
+  if (places.length > PRICE_DECIMALS) return 'too-precise'
+  return priceFromInteger(BigInt(whole + places.padEnd(PRICE_DECIMALS, '0')))
 }
 
 /**
@@ -32,18 +34,8 @@ export function parsePrice(text: string): Price | PriceTextFault {
  * rounded, so that all nodes read the same price from the same text.
  */
 export function truncatePrice(text: string): Price | Exclude<PriceTextFault, 'too-precise'> {
-  const [whole, places] = digitsOf(text)
-  return priceOf(whole, places.slice(0, PRICE_DECIMALS))
-}
-
-/** The digits before and after the point; before it there are none when `text` is not decimal. */
-function digitsOf(text: string): readonly [whole: string, places: string] {
-  const [, whole = '', places = ''] = (text.length > LONGEST_TEXT ? null : DECIMAL.exec(text)) ?? []
-  return [whole, places]
-}
-
-function priceOf(whole: string, places: string): Price | Exclude<PriceTextFault, 'too-precise'> {
-  return whole === '' ? 'not-decimal' : priceFromInteger(BigInt(whole + places.padEnd(PRICE_DECIMALS, '0')))
+  const cut = text.length > LONGEST_TEXT ? text : text.replace(/(\.\d{18})\d+$/, '$1')
+  return parsePrice(cut) as Price | Exclude<PriceTextFault, 'too-precise'>
 }
 
 /** The price that counts `value` units of 10^-18, or why there is none. */
