@@ -13,7 +13,7 @@ const KINDS: Readonly<Record<string, typeof TIME | typeof PRICE>> = {
   day: DAY,
 }
 
-export interface Spreadsheet {
+interface Spreadsheet {
   readonly columns: readonly string[]
   readonly rows: AsyncIterable<Json> | Iterable<Json>
   /** Of days. Excel knows no time zones, so the headings name them. @default 'UTC' */

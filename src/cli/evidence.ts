@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs'
-import { writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
+import { Readable } from 'node:stream'
 import type { Command } from 'commander'
 import {
   type Equivocation,
@@ -15,7 +15,6 @@ import {
   parseEvidence,
   readEvidence,
 } from '../db/disk/evidence.ts'
-import { codeOf } from '../lib/error-code.ts'
 import { TextError } from '../lib/decode-text.ts'
 import { EXIT } from '../node/process.ts'
 import { checksumAddress } from '../protocol/address.ts'
@@ -26,6 +25,7 @@ import { CommandError } from './failure.ts'
 import { helpText } from './flags.ts'
 import { findDataDirectory } from './local-nodes.ts'
 import { jsonLine } from './terminal.ts'
+import { writeNew } from './write-files.ts'
 
 interface EvidenceFlags {
   readonly dir?: string
@@ -70,16 +70,8 @@ export function register(evidence: Command): void {
     .option('--json', 'no effect: the file is JSON')
     .action(async (file: string, flags: EvidenceFlags & { readonly out?: string }) => {
       const text = await readFile(file, flags)
-      const { out } = flags
-      if (out === undefined) {
-        process.stdout.write(text)
-        return
-      }
-      await writeFile(out, text, { flag: 'wx' }).catch((cause: unknown) => {
-        const code = codeOf(cause)
-        const what = code === 'EEXIST' ? 'exists already and is not overwritten' : `cannot be written (${code})`
-        throw new CommandError(`${out} ${what}: choose another file with --out`, { cause })
-      })
+      if (flags.out === undefined) process.stdout.write(text)
+      else await writeNew(flags.out, Readable.from(text), '--out')
     })
 
   withDirectory(evidence.command('check').description('verify files of evidence; exit code 1 if one is invalid'))

@@ -1,27 +1,18 @@
-import pc from 'picocolors'
 import type { JoinRequest } from '../members/join-requests.ts'
 import type { Membership, PendingChange } from '../members/membership.ts'
 import { counted, printable, shortId, utcText } from '../lib/text.ts'
 import { type Address, checksumAddress } from '../protocol/address.ts'
 import type { Member } from '../protocol/members/network-version.ts'
 import { BLOCKED_TEXT, type Named, addCommand, changeLines, valueLines, warningsOf } from '../members/network-text.ts'
-import { type TextColumn, durationText, layOutTable, shortName, wrapToWidth } from './terminal.ts'
-
-interface Layout {
-  readonly colour: boolean
-  /** Columns of the terminal, or Infinity. */
-  readonly width: number
-  readonly nowMs: number
-}
+import { type Layout, type TextColumn, durationText, layOutTable, shortName, wrapToWidth } from './terminal.ts'
 
 type Listed = Omit<Membership, 'invitation'>
 
 /** The members of a network for people, with who asks to join, and what they have to decide; line by line. */
-export function membersLines(membership: Listed, { colour, width, nowMs }: Layout): readonly string[] {
+export function membersLines(membership: Listed, { paint, width }: Layout, nowMs: number): readonly string[] {
   const { state, own, current, members, requests, pending, version } = membership
   // This node has just answered.
   const online = new Set([...membership.online, own])
-  const paint = pc.createColors(colour)
   const table = <Row>(columns: readonly TextColumn<Row>[], rows: readonly Row[]): readonly string[] =>
     rows.length === 0 ? [] : ['', ...layOutTable(columns, { rows, width, paint }).lines]
   const wrap = (text: string): readonly string[] => wrapToWidth(text, { width, indent: '  ' })

@@ -18,7 +18,7 @@ import {
   replaceMember,
 } from './network-change.ts'
 import { memberText } from '../members/network-text.ts'
-import { hasColours, jsonLine, widthOf } from './terminal.ts'
+import { jsonLine, layoutOf } from './terminal.ts'
 
 interface QuorumFlags extends ApprovalFlags {
   readonly minimum?: number
@@ -110,10 +110,7 @@ function withQuorum(command: Command): Command {
 async function listMembers(flags: ApprovalFlags): Promise<void> {
   const node = findControl({ dataDir: await findDataDirectory(flags) })
   const { invitation: _secret, ...membership } = await node.membership()
-  if (flags.json === true) {
-    process.stdout.write(jsonLine(membership))
-    return
-  }
-  const layout = { colour: hasColours(process.stdout), width: widthOf(process.stdout), nowMs: systemClock.now().wallMs }
-  process.stdout.write(`${membersLines(membership, layout).join('\n')}\n`)
+  const { stdout } = process
+  if (flags.json === true) stdout.write(jsonLine(membership))
+  else stdout.write(`${membersLines(membership, layoutOf(stdout), systemClock.now().wallMs).join('\n')}\n`)
 }

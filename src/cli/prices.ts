@@ -27,6 +27,7 @@ import { type PastFlags, type PrintRows, printDays, printPricesAt } from './past
 import { NoDatabaseError, readPrices } from './database.ts'
 import { createCommandLogger, runUntilStopped } from './run.ts'
 import { widthOf } from './terminal.ts'
+import { writeNew } from './write-files.ts'
 
 interface PricesFlags extends DatabaseFlags, PastFlags, RpcFlags {
   readonly all?: boolean
@@ -187,8 +188,8 @@ async function printList<Item>(
       yield list.rowOf(item)
     }
   }
-  const { writeSpreadsheet } = await import('./spreadsheet-file.ts')
-  await writeSpreadsheet(name, { columns: list.columns, rows: rows(), timezone })
+  const { createSpreadsheet } = await import('../api/spreadsheet.ts')
+  await writeNew(name, createSpreadsheet({ columns: list.columns, rows: rows(), timezone }), '--xlsx')
   process.stdout.write(`${name}\n`)
   return !isEmpty
 }

@@ -1,5 +1,8 @@
+import { createWriteStream } from 'node:fs'
 import { rm, writeFile } from 'node:fs/promises'
 import { format, parse } from 'node:path'
+import type { Readable } from 'node:stream'
+import { pipeline } from 'node:stream/promises'
 import { codeOf } from '../lib/error-code.ts'
 import { CommandError } from './failure.ts'
 
@@ -10,6 +13,25 @@ export async function writeHere(name: string, text: string): Promise<string> {
     return name
   } catch (cause) {
     throw new CommandError(`${name} cannot be written here (${codeOf(cause)}): use another directory`, { cause })
+  }
+}
+
+/**
+ * Writes a file that does not exist yet.
+ *
+ * @param option - by which it was named
+ * @throws {CommandError} when it cannot be written; nothing remains of it
+ */
+export async function writeNew(file: string, content: Readable, option: string): Promise<void> {
+  try {
+    await pipeline(content, createWriteStream(file, { flags: 'wx' }))
+  } catch (cause) {
+    const advice = `name another file with ${option} FILE`
+    if (codeOf(cause) === 'EEXIST') throw new CommandError(`${file} exists already: delete it, or ${advice}`, { cause })
+    // Without its end it would be damaged.
+    await rm(file, { force: true }).catch(() => undefined)
+    const isOfFile = cause instanceof Error && 'syscall' in cause
+    throw isOfFile ? new CommandError(`${file} cannot be written (${codeOf(cause)}): ${advice}`, { cause }) : cause
   }
 }
 

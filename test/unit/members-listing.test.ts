@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import pc from 'picocolors'
 import { membersLines } from '../../src/cli/members-listing.ts'
 import type { Membership } from '../../src/members/membership.ts'
 import { changeId } from '../../src/protocol/members/network-version.ts'
@@ -11,12 +12,8 @@ const { current = assert.fail(), members } = testMembership()
 const INTERVAL_MS = 600_000
 
 function listingOf(changed: Partial<Membership>, width = Infinity): string {
-  const nowMs = 100 * INTERVAL_MS
-  return membersLines(testMembership({ interval: INTERVAL_MS, ...changed }), {
-    colour: false,
-    width,
-    nowMs,
-  }).join('\n')
+  const layout = { paint: pc.createColors(false), width }
+  return membersLines(testMembership({ interval: INTERVAL_MS, ...changed }), layout, 100 * INTERVAL_MS).join('\n')
 }
 
 describe('the list of members', () => {
