@@ -1,23 +1,23 @@
 import type { Components } from '../lib/components.ts'
-import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import { LOOK_EVERY_MS, PriceFollower } from '../db/read/price-follower.ts'
 import type { PriceReader } from '../db/read/price-reader.ts'
-import type { AcceptWebSocket } from '../p2p/http-listener.ts'
+import type { Membership } from '../members/membership.ts'
 import { API_LIMITS, type ApiLimits, CORS_HEADERS, clientOf } from './access-control.ts'
 import { EventPublisher } from './event-stream.ts'
 import { checkPageRoute } from './check-page.ts'
-import { type ListenAddress, createApp, listen } from './http-app.ts'
+import { type ApiServer, type ServerComponents, type ServerOptions, startServer } from './http-app.ts'
 import { dayFileRoutes } from './day-file-routes.ts'
 import { type MetricsText, nodeRoutes, serviceRoutes } from './node-routes.ts'
 import type { NodeView } from './node-view.ts'
-import { type Route, STREAM_PATH, STREAM_QUERY, documentationRoutes } from './openapi.ts'
-import { readParameters } from './parameters.ts'
+import { type Route, STREAM_PATH, documentationRoutes } from './openapi.ts'
 import { priceJson, roundJson } from './price-json.ts'
 import { priceRoutes } from './price-routes.ts'
+import { Problem } from './problem.ts'
 import { proofRoutes } from './proof-routes.ts'
 import { type StaticFiles, staticRoutes } from './static-files.ts'
+import { waitingRoomPage } from './waiting-room.ts'
 
-export interface ApiComponents extends Pick<Components, 'logger' | 'clock' | 'counters' | 'histograms' | 'gauges'> {
+export interface ApiComponents extends ServerComponents, Pick<Components, 'gauges'> {
   readonly view: NodeView
   /** The table; undefined on a bootstrap node. */
   readonly prices?: PriceReader | undefined
@@ -26,24 +26,14 @@ export interface ApiComponents extends Pick<Components, 'logger' | 'clock' | 'co
   readonly files: StaticFiles
 }
 
-export interface ApiOptions {
-  readonly address: ListenAddress
-  /** Names of the node at a reverse proxy, in lower case. */
-  readonly hosts: readonly string[]
+export interface ApiOptions extends Omit<ServerOptions, 'limits'> {
   /** Identifies this run of the node in event ids: letters and digits. */
   readonly boot: string
   /** @default API_LIMITS */
   readonly limits?: Partial<ApiLimits>
 }
 
-export interface ApiServer {
-  /** `http://HOST:PORT` */
-  readonly url: string
-  /** Passes the WebSockets that clients open on to `accept`. */
-  passWebSockets(accept: AcceptWebSocket): void
-  /** Ends event streams and requests, within a second; idempotent. */
-  close(): Promise<void>
-}
+const NOT_FOUND = new Problem(404, { detail: 'Nothing is served at this URL: /openapi.json lists all routes.' })
 
 /**
  * Serves the API, metrics, health and the dashboard.
@@ -51,25 +41,9 @@ export interface ApiServer {
  * @throws {HttpAddressError} when no port of the address is free
  */
 export async function startApiServer(components: ApiComponents, options: ApiOptions): Promise<ApiServer> {
-  const { logger, clock, counters, histograms, gauges, view, prices, metrics, files } = components
-  const { address, hosts, boot } = options
+  const { logger, clock, counters, gauges, view, prices, metrics, files } = components
   const limits = { ...API_LIMITS, ...options.limits }
-  const described = [
-    ...priceRoutes(prices, view),
-    ...dayFileRoutes(prices, view),
-    ...proofRoutes(prices),
-    ...nodeRoutes(view, prices),
-    ...serviceRoutes(view, metrics),
-  ]
-  const pages = [checkPageRoute(view), ...staticRoutes(files)]
-  const routes = [...described, ...documentationRoutes(described), ...pages]
-
-  const { app, webSockets } = createApp({ logger, clock, routes, address, hosts, limits })
-  app.addHook('onResponse', async ({ routeOptions: { url: route = 'none' } }, { statusCode, elapsedTime }) => {
-    counters.add('gp_http_requests_total', { route, status: String(statusCode) })
-    if (route !== STREAM_PATH) histograms.observe('gp_http_request_seconds', elapsedTime / 1_000, { route })
-  })
-  const events = new EventPublisher({ clock, counters }, boot, limits)
+  const events = new EventPublisher({ clock, counters }, options.boot, limits)
   // Another node may have written a row, with other signatures than this one has: events show what the table has.
   const follower =
     prices &&
@@ -87,10 +61,16 @@ export async function startApiServer(components: ApiComponents, options: ApiOpti
         ),
       onReset: () => events.reset(),
     })
-  addStream(app, events, follower)
-  await app.ready()
-  const url = await listen(app.server, address)
-  app.server.on('error', (error) => logger.error('the HTTP server failed', { error }))
+  const described = [
+    ...priceRoutes(prices, view),
+    ...dayFileRoutes(prices, view),
+    ...proofRoutes(prices),
+    ...nodeRoutes(view, prices),
+    ...serviceRoutes(view, metrics),
+    streamRoute(events, follower),
+  ]
+  const routes = [...described, ...documentationRoutes(described), checkPageRoute(view), ...staticRoutes(files)]
+  const server = await startServer(components, { ...options, limits }, routes, NOT_FOUND)
 
   const unsubscribe = view.subscribe((event) => {
     if (event.kind === 'written') follower?.look()
@@ -98,30 +78,42 @@ export async function startApiServer(components: ApiComponents, options: ApiOpti
   })
   gauges.watch('gp_http_streams', () => events.clientCount)
 
-  async function close(): Promise<void> {
-    unsubscribe()
-    follower?.stop()
-    events.close()
-    webSockets.close()
-    const cancel = clock.after(limits.closeMs, () => app.server.closeAllConnections())
-    await app.close()
-    cancel()
-  }
-  let closed: Promise<void> | undefined
   return {
-    url,
-    passWebSockets(accept) {
-      webSockets.accept = accept
+    ...server,
+    close() {
+      unsubscribe()
+      follower?.stop()
+      events.close()
+      return server.close()
     },
-    close: () => (closed ??= close()),
   }
 }
 
-declare module 'fastify' {
-  interface FastifyContextConfig {
-    /** Undefined where there is no route. */
-    route?: Pick<Route, 'cost' | 'allowsOtherOrigins'>
+export interface FoundingComponents extends ServerComponents, Pick<ApiComponents, 'metrics' | 'files'> {
+  /** Why there is nothing else yet, a sentence. */
+  readonly reason: string
+  readonly membership: () => Promise<Membership>
+}
+
+/**
+ * Serves health, metrics and a waiting room of a node whose network has no members yet, and says so at all other URLs.
+ *
+ * @throws {HttpAddressError} when no port of the address is free
+ */
+export function startFoundingServer(
+  components: FoundingComponents,
+  options: Omit<ServerOptions, 'limits'>,
+): Promise<ApiServer> {
+  const { metrics, reason, membership, files } = components
+  const page: Route = {
+    path: '/',
+    summary: 'The waiting room',
+    content: { type: 'text/html' },
+    handle: async () => ({ type: 'text/html; charset=utf-8', body: waitingRoomPage(await membership()) }),
   }
+  const others = Array.from(files).filter(([path]) => !['/', '/index.html'].includes(path))
+  const routes = [...serviceRoutes({ readiness: () => [reason] }, metrics), page, ...staticRoutes(others)]
+  return startServer(components, { ...options, limits: API_LIMITS }, routes, new Problem(503, { detail: reason }))
 }
 
 /** More new rows at once are not sent: clients load what they show again. */
@@ -130,28 +122,37 @@ const ROWS_AT_ONCE = 10_000
 /** Events that pages of other origins may read. */
 const SHARED_EVENTS: ReadonlySet<string> = new Set(['round', 'price', 'signature', 'reset'])
 
-function addStream(app: FastifyInstance, events: EventPublisher, follower: PriceFollower | undefined): void {
-  app.route({
-    method: 'GET',
-    url: STREAM_PATH,
-    config: { route: {} },
-    async handler(request: FastifyRequest, reply: FastifyReply) {
-      const { pair, lastEventId } = readParameters(request.query, STREAM_QUERY)
-      const { headers } = request
+function streamRoute(events: EventPublisher, follower: PriceFollower | undefined): Route {
+  return {
+    path: STREAM_PATH,
+    summary: 'Live events (server-sent events)',
+    description:
+      'Events: `round` (a round got or changed its price; with its proof), `price` (a statement was committed), `statement` ' +
+      '(new, or in another phase), `signature` (with the proof if it completed a quorum), `refusal`, `node` (a status was ' +
+      'received, or the state of a node changed), `peer`, `health`. With `pair` there are no rounds, prices, statements and ' +
+      'signatures of other pairs. Pages of other origins receive `round`, `price`, `signature` and `reset` only. With ' +
+      'Last-Event-ID the stream resumes after that event; when events in between are lost, the first event is `reset`: load ' +
+      'what you show again. A comment is sent every 15 s.',
+    query: ['pair', 'lastEventId'],
+    content: { type: 'text/event-stream' },
+    problems: [404, 503],
+    handle({ parameters: { pair, lastEventId }, headers, ip }) {
       // Browsers send it for pages of other origins, which get nothing but prices.
       const isShared = headers.origin !== undefined
-      if (isShared) reply.headers(CORS_HEADERS)
-      reply.header('x-accel-buffering', 'no').type('text/event-stream; charset=utf-8')
-      if (request.method === 'HEAD') return reply.send('')
-      // What the client loads next, and the events from now on, are all there is. Without an answer, a reset follows later.
-      await follower?.start().catch(() => undefined)
-      events.open(reply, headers['last-event-id']?.toString() ?? lastEventId, {
-        address: clientOf(request.ip),
-        accepts: (event) =>
-          (!isShared || SHARED_EVENTS.has(event.name)) &&
-          (pair === undefined || event.pair === undefined || event.pair === pair),
-      })
-      return reply
+      return {
+        type: 'text/event-stream; charset=utf-8',
+        headers: { ...(isShared && CORS_HEADERS), 'x-accel-buffering': 'no' },
+        async body(reply) {
+          // What the client loads next, and the events from now on, are all there is. Without an answer, a reset follows later.
+          await follower?.start().catch(() => undefined)
+          events.open(reply, headers['last-event-id']?.toString() ?? lastEventId, {
+            address: clientOf(ip),
+            accepts: (event) =>
+              (!isShared || SHARED_EVENTS.has(event.name)) &&
+              (pair === undefined || event.pair === undefined || event.pair === pair),
+          })
+        },
+      }
     },
-  })
+  }
 }

@@ -1,8 +1,9 @@
+import { unlessAborted } from '../lib/async.ts'
 import { DAY_INDEX, dayName } from '../protocol/days/day-files.ts'
 import type { DayNumber } from '../protocol/days/day-record.ts'
 import type { ApiRequest, Route } from './openapi.ts'
 import { type ParameterName, pathParameters, readParameters } from './parameters.ts'
-import { Problem } from './problem.ts'
+import { asProblem } from './problem.ts'
 import type { ApiJson } from './schemas.ts'
 
 /** A request with the answer of this node, for people. */
@@ -62,31 +63,30 @@ function queryOf({ query = [], required = [] }: Route, values: Values): Record<s
 
 /** The beginning of an answer, or why there is none. */
 async function answerText(route: Route, given: Values): Promise<string> {
+  const late = AbortSignal.timeout(TIMEOUT_MS)
   try {
-    const body = await bodyOf(route, given)
+    const body = await bodyOf(route, given, late)
     const lines = ('schema' in route.content ? JSON.stringify(JSON.parse(body), null, 2) : body.trim()).split('\n')
     return lines.length > LINES_LIMIT ? [...lines.slice(0, LINES_LIMIT), '…'].join('\n') : lines.join('\n')
   } catch (error) {
-    if (error instanceof Problem) return `There is no example now: ${error.message}`
-    throw error
+    if (error === late.reason) return 'There is no example now: The answer takes too long.'
+    const { status, message } = asProblem(error)
+    if (status === 500) throw error
+    return `There is no example now: ${message}`
   }
 }
 
-/** @throws {Problem} when the request fails, or takes too long */
-async function bodyOf(route: Route, given: Values): Promise<string> {
+/** @throws what the route throws, or the reason of `late` */
+async function bodyOf(route: Route, given: Values, late = AbortSignal.timeout(TIMEOUT_MS)): Promise<string> {
   const parameters = readParameters(given, [...pathParameters(route.path), ...(route.query ?? [])])
   const request: ApiRequest = {
     parameters,
     query: {},
+    headers: {},
+    ip: undefined,
     ifNoneMatch: undefined,
     acceptsGzip: false,
   }
-  const { promise: late, reject } = Promise.withResolvers<never>()
-  const timer = setTimeout(() => reject(new Problem(503, { detail: 'The answer takes too long.' })), TIMEOUT_MS)
-  try {
-    const { body } = await Promise.race([route.handle(request), late])
-    return typeof body === 'string' ? body : ''
-  } finally {
-    clearTimeout(timer)
-  }
+  const { body } = await unlessAborted(Promise.resolve(route.handle(request)), late)
+  return typeof body === 'string' ? body : ''
 }

@@ -4,33 +4,54 @@ import { type AddressInfo, type Server, type Socket, createServer } from 'node:n
 import { Readable } from 'node:stream'
 import { promisify } from 'node:util'
 import { constants, gzip } from 'node:zlib'
-import { type FastifyError, type FastifyInstance, type FastifyReply, type FastifyRequest, fastify } from 'fastify'
+import { type FastifyInstance, type FastifyReply, type FastifyRequest, fastify } from 'fastify'
 import type { Components } from '../lib/components.ts'
 import type { Logger } from '../lib/logger.ts'
+import type { AcceptWebSocket } from '../p2p/http-listener.ts'
 import { type ApiLimits, createAccessControl, isAllowedHost, isLoopbackHost } from './access-control.ts'
-import type { Route } from './openapi.ts'
+import { type Route, STREAM_PATH } from './openapi.ts'
 import { pathParameters, readParameters } from './parameters.ts'
-import { PROBLEM_TYPE, Problem, onClientError } from './problem.ts'
+import { PROBLEM_TYPE, type Problem, asProblem, onClientError } from './problem.ts'
 import { GZIP_HEADERS } from './static-files.ts'
 import { WebSockets } from './web-sockets.ts'
 
-interface AppOptions extends Pick<Components, 'logger' | 'clock'> {
-  readonly routes: readonly Route[]
-  readonly address: Pick<ListenAddress, 'host'>
+export type ServerComponents = Pick<Components, 'logger' | 'clock' | 'counters' | 'histograms'>
+
+export interface ServerOptions {
+  readonly address: ListenAddress
   /** Names of the node at a reverse proxy, in lower case. */
   readonly hosts: readonly string[]
   readonly limits: ApiLimits
-  /** The answer at all other URLs. */
-  readonly notFound?: Problem
 }
 
-const NOT_FOUND = new Problem(404, { detail: 'Nothing is served at this URL: /openapi.json lists all routes.' })
+export interface ApiServer {
+  /** `http://HOST:PORT` */
+  readonly url: string
+  /** Passes the WebSockets that clients open on to `accept`. */
+  passWebSockets(accept: AcceptWebSocket): void
+  /** Ends event streams and requests, within a second; idempotent. */
+  close(): Promise<void>
+}
 
-/** A fastify server with its routes: limits, access control and problem documents. */
-export function createApp({ logger, clock, routes, address, hosts, limits, notFound = NOT_FOUND }: AppOptions): {
-  readonly app: FastifyInstance
-  readonly webSockets: WebSockets
-} {
+declare module 'fastify' {
+  interface FastifyContextConfig {
+    /** Undefined where there is no route. */
+    route?: Route
+  }
+}
+
+/**
+ * Serves routes, with limits, access control and problem documents.
+ *
+ * @param notFound - the answer at all other URLs
+ * @throws {HttpAddressError} when no port of the address is free
+ */
+export async function startServer(
+  { logger, clock, counters, histograms }: ServerComponents,
+  { address, hosts, limits }: ServerOptions,
+  routes: readonly Route[],
+  notFound: Problem,
+): Promise<ApiServer> {
   const isLocal = isLoopbackHost(address.host)
   const acceptsHost = (header: string | undefined): boolean => !isLocal || isAllowedHost(header, hosts)
   const accessControl = createAccessControl(clock, limits, acceptsHost)
@@ -77,8 +98,24 @@ export function createApp({ logger, clock, routes, address, hosts, limits, notFo
   app.setNotFoundHandler(() => {
     throw notFound
   })
+  app.addHook('onResponse', async ({ routeOptions: { url: route = 'none' } }, { statusCode, elapsedTime }) => {
+    counters.add('gp_http_requests_total', { route, status: String(statusCode) })
+    if (route !== STREAM_PATH) histograms.observe('gp_http_request_seconds', elapsedTime / 1_000, { route })
+  })
   for (const route of routes) addRoute(app, route)
-  return { app, webSockets }
+  await app.ready()
+  const url = await listen(app.server, address)
+  app.server.on('error', (error) => logger.error('the HTTP server failed', { error }))
+  return {
+    url,
+    passWebSockets: (accept) => void (webSockets.accept = accept),
+    async close() {
+      webSockets.close()
+      const cancel = clock.after(limits.closeMs, () => app.server.closeAllConnections())
+      await app.close()
+      cancel()
+    },
+  }
 }
 
 const compress = promisify(gzip)
@@ -93,7 +130,7 @@ function addRoute(app: FastifyInstance, route: Route): void {
     method: 'GET',
     url: route.path.replaceAll(/\{(\w+)\}/g, ':$1'),
     config: { route },
-    async handler({ method, query, params, headers }, reply) {
+    async handler({ method, query, params, headers, ip }, reply) {
       const parameters = {
         ...readParameters(params, inPath),
         ...readParameters(query, route.query ?? [], { ignoresOthers, required: route.required }),
@@ -104,12 +141,15 @@ function addRoute(app: FastifyInstance, route: Route): void {
         query: query as Readonly<Record<string, string>>,
         ifNoneMatch: headers['if-none-match'],
         acceptsGzip,
+        headers,
+        ip,
       })
       const { status = 200, type, body, headers: own = {} } = response
       reply.code(status).headers(own).type(type)
       if (acceptsGzip && typeof body === 'string' && body.length >= LONG_TEXT) {
         return reply.headers(GZIP_HEADERS).send(await compress(body, { level: constants.Z_BEST_SPEED }))
       }
+      if (typeof body === 'function') return method === 'HEAD' ? reply.send('') : body(reply).then(() => reply)
       if (method !== 'HEAD' || !(body instanceof Readable)) return reply.send(body)
       // Fastify would read all of it.
       body.destroy()
@@ -134,13 +174,6 @@ function createErrorHandler(logger: Logger) {
     const body = Buffer.from(JSON.stringify(problem))
     reply.code(problem.status).headers(problem.headers).type(PROBLEM_TYPE).send(body)
   }
-}
-
-function asProblem(error: unknown): Problem {
-  if (error instanceof Problem) return error
-  const { code } = error as Partial<FastifyError>
-  if (code === 'FST_ERR_BAD_URL') return new Problem(400, { detail: 'The URL is not valid.' })
-  return new Problem(500, { detail: 'Internal error: see the log of the node.' })
 }
 
 /**
@@ -222,7 +255,7 @@ export async function requireAddress({ host, port }: Pick<ListenAddress, 'host' 
  * @returns `http://HOST:PORT`
  * @throws {HttpAddressError} when none is free
  */
-export async function listen(server: Server, { host, port, tries }: ListenAddress): Promise<string> {
+async function listen(server: Server, { host, port, tries }: ListenAddress): Promise<string> {
   for (let attempt = 0; ; attempt++) {
     try {
       server.listen({ host, port: port + attempt })

@@ -1,5 +1,6 @@
-import { STATUS_CODES } from 'node:http'
+import { type IncomingHttpHeaders, STATUS_CODES } from 'node:http'
 import type { Readable } from 'node:stream'
+import type { FastifyReply } from 'fastify'
 import { VERSION } from '../version.ts'
 import { EXPENSIVE } from './access-control.ts'
 import { findExamples } from './docs-examples.ts'
@@ -15,6 +16,7 @@ export interface Route {
   /** With parameters in braces, as in the document. */
   readonly path: string
   readonly summary: string
+  readonly description?: string
   /** Query parameters. */
   readonly query?: readonly ParameterName[]
   /** Those of them without which there is no answer. */
@@ -40,12 +42,16 @@ export interface ApiRequest {
   readonly query: Readonly<Record<string, string>>
   readonly ifNoneMatch: string | undefined
   readonly acceptsGzip: boolean
+  readonly headers: IncomingHttpHeaders
+  /** Of the client, as a trusted proxy names it. */
+  readonly ip: string | undefined
 }
 
 export interface ApiResponse {
   readonly status?: number
   readonly type: string
-  readonly body: string | Buffer | Readable
+  /** A function takes the connection over. */
+  readonly body: string | Buffer | Readable | ((reply: FastifyReply) => Promise<void>)
   readonly headers?: Readonly<Record<string, string>>
 }
 
@@ -60,12 +66,11 @@ export function plainText(lines: readonly string[], status = 200): ApiResponse {
 export const XLSX_TYPE = 'application/vnd.openxmlformats-officedocument.spreadsheetml.sheet'
 
 export const STREAM_PATH = '/v1/stream'
-export const STREAM_QUERY: readonly ParameterName[] = ['pair', 'lastEventId']
 
 /** Error statuses of every route. */
 const COMMON_PROBLEMS = [400, 405, 408, 414, 421, 429, 431, 500] as const
 
-/** The OpenAPI 3.1 document of `routes`, of the event stream, and of itself; and the same as a page for people. */
+/** The OpenAPI 3.1 document of `routes` and of itself; and the same as a page for people. */
 export function documentationRoutes(routes: readonly Route[]): readonly Route[] {
   const openApi: Route = {
     path: '/openapi.json',
@@ -88,7 +93,8 @@ export function documentationRoutes(routes: readonly Route[]): readonly Route[] 
       content: { type: 'text/html' },
       cost: 10 * EXPENSIVE,
       async handle() {
-        return { type: 'text/html; charset=utf-8', body: docsPage(describeApi(), await findExamples(routes)) }
+        const examples = await findExamples(routes.filter(({ path }) => path !== STREAM_PATH))
+        return { type: 'text/html; charset=utf-8', body: docsPage(describeApi(), examples) }
       },
     },
   ]
@@ -97,7 +103,6 @@ export function documentationRoutes(routes: readonly Route[]): readonly Route[] 
 export type ApiDocument = ReturnType<typeof openApiDocument>
 
 function openApiDocument(routes: readonly Route[]) {
-  const described = routes.map((route) => [route.path, { get: operation(route) }] as const)
   return {
     openapi: '3.1.0',
     info: {
@@ -111,20 +116,13 @@ function openApiDocument(routes: readonly Route[]) {
     },
     // Relative to this document: a reverse proxy may serve both below a path.
     servers: [{ url: '.' }],
-    paths: Object.fromEntries([...described, [STREAM_PATH, { get: STREAM }] as const]),
+    paths: Object.fromEntries(routes.map((route) => [route.path, { get: operation(route) }])),
     components: { schemas: SCHEMAS },
   }
 }
 
-function operation({
-  path,
-  summary,
-  query = [],
-  required = [],
-  content,
-  hasEtag = false,
-  problems = [],
-}: Route): Operation {
+function operation(route: Route): Operation {
+  const { path, summary, description, query = [], required = [], content, hasEtag = false, problems = [] } = route
   const described = {
     ...('schema' in content
       ? { 'application/json': { schema: ref(content.schema) } }
@@ -134,7 +132,9 @@ function operation({
   return {
     operationId: operationId(path),
     summary,
+    ...(description !== undefined && { description }),
     parameters: [
+      ...(path === STREAM_PATH ? [LAST_EVENT_ID] : []),
       ...pathParameters(path).map((name) => parameter(name, 'path')),
       ...query.map((name) => ({ ...parameter(name, 'query'), required: required.includes(name) })),
     ],
@@ -144,6 +144,7 @@ function operation({
       ...(path === '/readyz' ? { 503: { description: 'One reason per line', content: described } } : {}),
       ...problemResponses([...COMMON_PROBLEMS, ...problems]),
     },
+    ...(path === STREAM_PATH && { 'x-events': EVENTS }),
   }
 }
 
@@ -189,29 +190,12 @@ function operationId(path: string): string {
   return words.map((word, index) => (index === 0 ? word : word.charAt(0).toUpperCase() + word.slice(1))).join('')
 }
 
-const STREAM: Operation = {
-  operationId: 'stream',
-  summary: 'Live events (server-sent events)',
-  description:
-    'Events: `round` (a round got or changed its price; with its proof), `price` (a statement was committed), `statement` ' +
-    '(new, or in another phase), `signature` (with the proof if it completed a quorum), `refusal`, `node` (a status was ' +
-    'received, or the state of a node changed), `peer`, `health`. With `pair` there are no rounds, prices, statements and ' +
-    'signatures of other pairs. Pages of other origins receive `round`, `price`, `signature` and `reset` only. With ' +
-    'Last-Event-ID the stream resumes after that event; when events in between are lost, the first event is `reset`: load ' +
-    'what you show again. A comment is sent every 15 s.',
-  parameters: [
-    {
-      name: 'Last-Event-ID',
-      in: 'header',
-      required: false,
-      description: 'The id of the last event received; browsers send it themselves',
-      schema: { type: 'string' },
-    },
-    ...STREAM_QUERY.map((name) => parameter(name, 'query')),
-  ],
-  responses: {
-    200: { description: 'An endless stream', content: { 'text/event-stream': { schema: { type: 'string' } } } },
-    ...problemResponses([...COMMON_PROBLEMS, 404, 503]),
-  },
-  'x-events': Object.fromEntries(Object.entries(EVENT_SCHEMAS).map(([event, name]) => [event, ref(name)])),
+const LAST_EVENT_ID: Operation['parameters'][number] = {
+  name: 'Last-Event-ID',
+  in: 'header',
+  required: false,
+  description: 'The id of the last event received; browsers send it themselves',
+  schema: { type: 'string' },
 }
+
+const EVENTS = Object.fromEntries(Object.entries(EVENT_SCHEMAS).map(([event, name]) => [event, ref(name)]))

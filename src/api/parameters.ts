@@ -202,7 +202,7 @@ export function readParameters(
   const [only, ...others] = errors
   if (only !== undefined && others.length === 0) throw badParameter(only.parameter, only.detail)
   const names = errors.map(({ parameter }) => parameter).join(', ')
-  throw new Problem(400, { detail: `The request has parameters that are wrong: ${names}.`, errors })
+  throw new Problem(400, { detail: `The request has parameters that are wrong: ${names}.`, members: { errors } })
 }
 
 function describeFault({ expected, hint }: Parameter<unknown>, text: string | readonly string[]): string {

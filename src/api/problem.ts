@@ -1,5 +1,7 @@
 import { STATUS_CODES } from 'node:http'
 import type { Duplex } from 'node:stream'
+import { TableUnavailableError } from '../core/consensus/price-rows.ts'
+import { codeOf } from '../lib/error-code.ts'
 
 /** A parameter that is not as it should be. */
 export interface ParameterFault {
@@ -11,7 +13,6 @@ export const PROBLEM_TYPE = 'application/problem+json'
 
 interface ProblemOptions extends ErrorOptions {
   readonly detail: string
-  readonly errors?: readonly ParameterFault[]
   /** Further members of the document. */
   readonly members?: Readonly<Record<string, unknown>>
   /** In addition to those of every response. */
@@ -22,32 +23,39 @@ interface ProblemOptions extends ErrorOptions {
 export class Problem extends Error {
   override readonly name = 'Problem'
   readonly status: number
-  readonly errors: ProblemOptions['errors']
   readonly members: ProblemOptions['members']
   readonly headers: Readonly<Record<string, string>>
 
-  constructor(status: number, { detail, errors, members, headers = {}, cause }: ProblemOptions) {
+  constructor(status: number, { detail, members, headers = {}, cause }: ProblemOptions) {
     super(detail, { cause })
     this.status = status
-    this.errors = errors
     this.members = members
     this.headers = headers
   }
 
   /** The problem document. @see https://www.rfc-editor.org/rfc/rfc9457 */
   toJSON(): object {
-    const { status, message: detail, errors, members } = this
+    const { status, message: detail, members } = this
     const title = STATUS_CODES[status] ?? 'Error'
-    return { type: 'about:blank', title, status, detail, ...(errors && { errors }), ...members }
+    return { type: 'about:blank', title, status, detail, ...members }
   }
 }
 
 /** A 400 about one parameter. */
 export function badParameter(parameter: string, detail: string): Problem {
-  return new Problem(400, {
-    detail: `The parameter ${parameter} is wrong: ${detail}.`,
-    errors: [{ parameter, detail }],
-  })
+  const members = { errors: [{ parameter, detail }] }
+  return new Problem(400, { detail: `The parameter ${parameter} is wrong: ${detail}.`, members })
+}
+
+/** The answer to a request that failed. Causes are for the log only. */
+export function asProblem(cause: unknown): Problem {
+  if (cause instanceof Problem) return cause
+  if (cause instanceof TableUnavailableError) {
+    const detail = 'The database does not answer: try again later. The log of the node has the reason.'
+    return new Problem(503, { detail, headers: { 'retry-after': '5' }, cause })
+  }
+  if (codeOf(cause) === 'FST_ERR_BAD_URL') return new Problem(400, { detail: 'The URL is not valid.' })
+  return new Problem(500, { detail: 'Internal error: see the log of the node.' })
 }
 
 const CONNECTION_PROBLEMS: Readonly<Record<string, Problem>> = {

@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto'
-import type { FoundingServerOptions } from '../api/founding-server.ts'
+import type { FoundingComponents } from '../api/api-server.ts'
+import type { ListenAddress } from '../api/http-app.ts'
 import type { NodeView } from '../api/node-view.ts'
 import type { Config } from '../config/config.ts'
 import type { PriceReader } from '../db/read/price-reader.ts'
@@ -28,16 +29,18 @@ export async function requireHttpAddress(address: Config['httpAddress']): Promis
 export async function serveFounding(
   components: NodeComponents,
   { httpAddress, httpHosts: hosts }: HttpConfig,
-  { reason, membership }: Pick<FoundingServerOptions, 'reason' | 'membership'>,
+  founding: Pick<FoundingComponents, 'reason' | 'membership'>,
 ): Promise<{ close(): Promise<void> } | undefined> {
   if (httpAddress.kind === 'off') return undefined
   const [{ startFoundingServer }, { loadAssets }] = await Promise.all([
-    import('../api/founding-server.ts'),
+    import('../api/api-server.ts'),
     import('../web/assets.ts'),
   ])
-  const { metrics } = components
-  const options = { address: portsOf(httpAddress), hosts, metrics, reason, membership, files: await loadAssets() }
-  const server = await startFoundingServer(components, options)
+  const files = await loadAssets()
+  const server = await startFoundingServer(
+    { ...components, ...founding, files },
+    { address: portsOf(httpAddress), hosts },
+  )
   await components.onHttp?.(server.url)
   return server
 }
@@ -76,10 +79,6 @@ export async function serveNode(
   return { ...node, httpUrl: server.url }
 }
 
-function portsOf({
-  kind,
-  host,
-  port,
-}: Exclude<Config['httpAddress'], { kind: 'off' }>): FoundingServerOptions['address'] {
+function portsOf({ kind, host, port }: Exclude<Config['httpAddress'], { kind: 'off' }>): ListenAddress {
   return { host, port, tries: kind === 'first-free' ? PORTS_TO_TRY : 1 }
 }

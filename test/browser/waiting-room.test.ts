@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict'
 import { createServer } from 'node:http'
 import { it } from 'node:test'
-import { startFoundingServer } from '../../src/api/founding-server.ts'
+import { startFoundingServer } from '../../src/api/api-server.ts'
+import { unmeasured } from '../../src/lib/measurements.ts'
 import { systemClock } from '../../src/lib/clock.ts'
 import { loadAssets } from '../../src/web/assets.ts'
 import { WITHOUT_BROWSER, closeBrowser, openBrowser } from '../helpers/chromium.ts'
@@ -18,15 +19,16 @@ it(
     const asking = testMembership({ state: 'founding', version: undefined, members: [] })
     let membership = { ...asking, requests: [] as typeof asking.requests }
     const server = await startFoundingServer(
-      { clock: systemClock, logger: new RecordingLogger() },
       {
-        address: { host: '127.0.0.1', port: 0, tries: 1 },
-        hosts: [],
+        ...unmeasured,
+        clock: systemClock,
+        logger: new RecordingLogger(),
         metrics: undefined,
         reason: 'waiting',
         membership: async () => membership,
         files: await loadAssets(),
       },
+      { address: { host: '127.0.0.1', port: 0, tries: 1 }, hosts: [] },
     )
     const browser = await openBrowser()
     defer(t, closeBrowser)

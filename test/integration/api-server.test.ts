@@ -4,8 +4,7 @@ import { once } from 'node:events'
 import type { Server as HttpServer } from 'node:http'
 import { type AddressInfo, type Socket, connect, createServer } from 'node:net'
 import { type TestContext, describe, it } from 'node:test'
-import { startApiServer } from '../../src/api/api-server.ts'
-import { startFoundingServer } from '../../src/api/founding-server.ts'
+import { startApiServer, startFoundingServer } from '../../src/api/api-server.ts'
 import { staticFile } from '../../src/api/static-files.ts'
 import { findLargeFiles } from '../../src/web/assets.ts'
 import { systemClock } from '../../src/lib/clock.ts'
@@ -52,15 +51,16 @@ it('a node without members serves its metrics, and says everywhere else what it 
   const reason = 'waiting for the first members'
   const metrics = { text: async () => 'gp_open_decisions 1', contentType: 'text/plain' }
   const server = await startFoundingServer(
-    { clock: systemClock, logger: new RecordingLogger() },
     {
-      address: { host: '127.0.0.1', port: 0, tries: 1 },
-      hosts: [],
+      ...unmeasured,
+      clock: systemClock,
+      logger: new RecordingLogger(),
       metrics,
       reason,
       membership: async () => testMembership(),
       files: FILES,
     },
+    { address: { host: '127.0.0.1', port: 0, tries: 1 }, hosts: [] },
   )
   defer(t, () => server.close())
   const answers = ['/metrics', '/livez', '/readyz', '/v1/network', '/'].map(async (path) => {
