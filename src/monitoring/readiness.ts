@@ -1,3 +1,4 @@
+import { sourceDelayMs } from '../core/consensus/timing.ts'
 import type { Clock } from '../lib/clock.ts'
 import { counted, utcText } from '../lib/text.ts'
 import { sourceText } from '../exchanges/exchanges.ts'
@@ -38,13 +39,15 @@ export interface ReadinessOptions {
   readonly diskFault: () => string | undefined
   /** Why there are no signatures of this node now; undefined when there are, as far as is known. */
   readonly signingFault: () => string | undefined
+  /** Why the settings of this node allow no prices. */
+  readonly sourceFault: () => string | undefined
   readonly clock: Clock
   readonly constants: ConstantsByRound
 }
 
 /** Returns a function that checks whether a gossip node can do its work; it returns nothing when it can. */
 export function createReadinessCheck(options: ReadinessOptions): () => readonly ReadinessFault[] {
-  const { node, diskFault, signingFault, clock, constants } = options
+  const { node, diskFault, signingFault, sourceFault, clock, constants } = options
   const startedAtMs = clock.now().monoMs
   return () => {
     const { monoMs, wallMs } = clock.now()
@@ -56,9 +59,10 @@ export function createReadinessCheck(options: ReadinessOptions): () => readonly 
     const lastPriceAtMs = node.lastPriceAtMs()
     const sincePriceMs = monoMs - (lastPriceAtMs ?? startedAtMs)
     const lastWallMs = lastPriceAtMs === undefined ? undefined : wallMs - sincePriceMs
-    const source = sourceText(constantsAt(constants, wallMs).source)
-    const isPriceMissing = sincePriceMs > priceLimitMs(constants, lastWallMs)
-    note('price', isPriceMissing && `no price has come from ${source} since ${utcText(wallMs - sincePriceMs)}`)
+    const { source } = constantsAt(constants, wallMs)
+    const isPriceMissing = sincePriceMs > priceLimitMs(constants, lastWallMs) + sourceDelayMs(source)
+    const missing = `no price has come from ${sourceText(source)} since ${utcText(wallMs - sincePriceMs)}`
+    note('price', sourceFault() ?? (isPriceMissing && missing))
     note('clock', node.clockFault())
     note('disk', diskFault())
     const signing = signingFault()

@@ -25,6 +25,7 @@ import { measureGossipNode, measureNode, measureStatements } from '../monitoring
 import { GossipNodeView } from '../views/gossip-node-view.ts'
 import { openKey } from './open-key.ts'
 import { enterNetwork } from './open-network.ts'
+import { checkRpc, openPool } from './open-pool.ts'
 import type { NodeComponents, RunningNode } from './components.ts'
 import { createReadinessCheck } from '../monitoring/readiness.ts'
 import { loadCurve } from './secp256k1.ts'
@@ -41,6 +42,8 @@ export async function startGossipNode(
   const common = forPart(components, 'node')
   const { clock, gauges, logger } = common
 
+  const { pool, fault: rpcFault } = await openPool(configured.rpc, clock)
+  if (rpcFault !== undefined) logger.warn(`${rpcFault}: check GP_RPC`)
   const curve = loadCurve(common)
   const disk = new NodeDisk(common, { directory: configured.dataDir })
   shutdown.add('disk', () => disk.close())
@@ -61,9 +64,10 @@ export async function startGossipNode(
     logFirstStart({ logger, constants }, { directory: configured.dataDir, isNewKey: isNew })
   }
   const versions = (): VersionChain => ledger?.chain ?? []
+  const sources = createCurrentPrices(forPart(components, 'feed'), { ...config, pool, constants })
+  checkRpc(logger, config)
   const table = await openTable(components, config, shutdown)
   const minimumOf = quorumOf(constants, disk, { nowMs: clock.now().wallMs, versions })
-  const sources = createCurrentPrices(forPart(components, 'feed'), { ...config, constants })
   const node = await createGossipNode(
     components,
     {
@@ -159,10 +163,12 @@ export async function startGossipNode(
     openDecisions: decisions,
     isPrivate: config.networkKey !== undefined,
     sources: () => sources.latest(),
+    sourceFault: (round) => sources.faultOf(constants.at(round)),
     readinessFaults: createReadinessCheck({
       node,
       diskFault: () => diskWatch.fault(),
       signingFault: () => key.fault(),
+      sourceFault: () => sources.faultOf(constantsAt(constants, clock.now().wallMs)),
       clock,
       constants,
     }),

@@ -27,6 +27,8 @@ import { StatementExplanations, refusalJson } from './statement-explanation.ts'
 export interface GossipNodeViewOptions extends Omit<NetworkViewOptions, 'seen' | 'directory' | 'own'> {
   readonly node: MonitoredNode
   readonly sources: () => readonly SourcePrice[]
+  /** Why the settings of this node allow no prices in a round. */
+  readonly sourceFault: (round: Round) => string | undefined
   /** @default none: the node signs no days */
   readonly incompleteRounds?: Pick<IncompleteRounds, 'rounds' | 'describe'> | undefined
   /** @default none: the node asks for no time-stamps */
@@ -115,13 +117,14 @@ export class GossipNodeView extends NetworkView implements NodeView {
   }
 
   #requests(): readonly string[] {
-    const { node, openDecisions, incompleteRounds, stamper, constants } = this.#options
+    const { node, openDecisions, incompleteRounds, stamper, sourceFault, constants } = this.#options
+    const source = sourceFault(this.versions().at(-1)?.version.firstRound ?? this.#round())
     const byReason = Map.groupBy(this.overdueDays(), ({ reason }) => reason)
     return [
       ...(isBlocked(this.versions(), this.#round()) ? [BLOCKED_TEXT] : []),
       ...notMemberTexts(this.versions().at(-1)?.version, node.signer.address),
       ...decisionTexts(openDecisions()),
-      ...[incompleteRounds?.describe() ?? [], stamper?.problem() ?? []].flat().map(asSentence),
+      ...[source ?? [], incompleteRounds?.describe() ?? [], stamper?.problem() ?? []].flat().map(asSentence),
       ...Array.from(byReason, ([reason, days]) => {
         const until = utcText(startOfDay((days.at(-1)?.day ?? 0) + 1, constants))
         const which = days.length === 1 ? `The day until ${until} is` : `${days.length} days until ${until} are`

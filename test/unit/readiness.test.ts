@@ -7,7 +7,7 @@ import { ManualClock } from '../helpers/manual-clock.ts'
 import { alice, bob, carol, INTERVAL_MS } from '../helpers/statements.ts'
 
 /** A mock node whose state the tests change, with its readiness check. */
-function createReadyNode(intervalMs = INTERVAL_MS) {
+function createReadyNode(intervalMs = INTERVAL_MS, source = 'coinbase') {
   const clock = new ManualClock()
   const found = {
     peers: 2,
@@ -18,6 +18,7 @@ function createReadyNode(intervalMs = INTERVAL_MS) {
     clock: undefined as string | undefined,
     disk: undefined as string | undefined,
     signing: undefined as string | undefined,
+    source: undefined as string | undefined,
     sharedKey: undefined as string | undefined,
     oldestMs: undefined as number | undefined,
   }
@@ -34,8 +35,9 @@ function createReadyNode(intervalMs = INTERVAL_MS) {
     node,
     diskFault: () => found.disk,
     signingFault: () => found.signing,
+    sourceFault: () => found.source,
     clock,
-    constants: fixedConstants({ ...constants([alice, bob, carol]), intervalMs }),
+    constants: fixedConstants({ ...constants([alice, bob, carol]), intervalMs, source }),
   })
   return { clock, found, faults, readiness: () => faults().map(({ code }) => code) }
 }
@@ -90,6 +92,17 @@ describe('the readiness check', () => {
     assert.equal(readiness().length, 1)
     await clock.advance(INTERVAL_MS)
     assert.equal(readiness().length, 1, 'the next round has none either')
+  })
+
+  it('lets the chain confirm a price of uniswap-v3 first, but names a missing setting at once', async () => {
+    const { clock, found, faults, readiness } = createReadyNode(INTERVAL_MS, 'uniswap-v3')
+    found.source = 'it needs GP_RPC'
+    assert.deepEqual(faults(), [{ code: 'price', reason: 'it needs GP_RPC' }])
+    found.source = undefined
+    await clock.advance(110_000)
+    assert.deepEqual(readiness(), [])
+    await clock.advance(3_000)
+    assert.deepEqual(readiness(), ['price'])
   })
 
   it('allows at least one minute for the first price if rounds are short', async () => {
