@@ -7,7 +7,6 @@ import {
   READ_LATEST,
   READ_ROUNDS,
   boundsOf,
-  committedColumns,
   readPrices,
   readPricesOf,
 } from '../../src/db/read/price-reader-sql.ts'
@@ -395,15 +394,15 @@ describe('queries of the price reader', () => {
     const middleMs = 1_500 * INTERVAL_MS
     const zero = `0x${'0'.repeat(64)}`
     const queries: readonly (readonly [sql: string, parameters: unknown[]])[] = [
-      [readPrices(committedColumns('page')), [null, null, null, null, null, null, 5]],
-      [readPrices(committedColumns('page')), ['ETH-USD', null, null, null, middleMs, zero, 5]],
-      [readPrices(committedColumns('page')), ['ETH-USD', middleMs, middleMs + INTERVAL_MS, null, null, null, 5]],
-      [readPrices(committedColumns('page')), [null, null, null, `0x${'2'.repeat(40)}`, null, null, 5]],
+      [readPrices(true), [null, null, null, null, null, null, 5]],
+      [readPrices(true), ['ETH-USD', null, null, null, middleMs, zero, 5]],
+      [readPrices(true), ['ETH-USD', middleMs, middleMs + INTERVAL_MS, null, null, null, 5]],
+      [readPrices(true), [null, null, null, `0x${'2'.repeat(40)}`, null, null, 5]],
       [READ_ROUNDS, [null, null, null, 5]],
       [READ_ROUNDS, ['ETH-USD', 1_500, 'ETH-USD', 5]],
       [READ_LATEST, [null]],
       [READ_LATEST, ['ETH-USD']],
-      [readPricesOf(committedColumns('prices')), [[zero]]],
+      [readPricesOf(true), [[zero]]],
       [FIND_IDS, ['0x123456', ...boundsOf('0x123456')]],
     ]
     for (const [sql, parameters] of queries) {

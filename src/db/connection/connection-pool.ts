@@ -1,7 +1,7 @@
 import { type Client, DatabaseError, type QueryResultRow } from 'pg'
 import { TableUnavailableError } from '../../core/consensus/price-rows.ts'
+import type { Components } from '../../lib/components.ts'
 import { codeOf } from '../../lib/error-code.ts'
-import type { Logger } from '../../lib/logger.ts'
 import { closeClient, connectDatabase } from './connection.ts'
 import { asUnavailable } from './database-fault.ts'
 import { describeDatabase } from './database-target.ts'
@@ -14,6 +14,8 @@ const QUEUE_TIMEOUT_MS = 10_000
 const STATEMENT_TIMEOUT = '57014'
 // For a host that has disappeared: longer than the server's own limit, whose error explains more.
 const ANSWER_SHARE = 1.25
+
+type PoolComponents = Pick<Components, 'logger'> & Partial<Pick<Components, 'counters'>>
 
 export interface PoolOptions {
   /** Connection string of a Postgres. */
@@ -36,7 +38,7 @@ export interface PoolOptions {
  * than the statement alone. The `Pool` of `pg` cannot connect to one of several servers, or retry without encryption.
  */
 export class ConnectionPool {
-  readonly #logger: Logger
+  readonly #components: PoolComponents
   readonly #options: PoolOptions
   readonly #begin: string
   readonly #answerTimeoutMs: number | undefined
@@ -49,8 +51,8 @@ export class ConnectionPool {
   /** How many further statements may run. */
   #free: number
 
-  constructor({ logger }: { readonly logger: Logger }, options: PoolOptions) {
-    this.#logger = logger
+  constructor(components: PoolComponents, options: PoolOptions) {
+    this.#components = components
     this.#options = options
     this.#free = options.size
     const { statementTimeoutMs = STATEMENT_TIMEOUT_MS, setting } = options
@@ -69,11 +71,13 @@ export class ConnectionPool {
   }
 
   /**
-   * The rows of one statement.
+   * The rows of one statement. One that begins with the comment `-- name: NAME` is counted under this name.
    *
    * @throws {TableUnavailableError} with the error of `pg` as its cause; always after {@link close}
    */
   async query<R extends QueryResultRow>(text: string, values: readonly unknown[]): Promise<R[]> {
+    const statement = /^-- name: (\w+)/.exec(text)?.[1]
+    if (statement !== undefined) this.#components.counters?.add('gp_sql_statements_total', { statement })
     this.#closing.signal.throwIfAborted()
     if (this.#free === 0) await this.#waitInQueue()
     else this.#free -= 1
@@ -136,7 +140,7 @@ export class ConnectionPool {
   }
 
   async #connect(): Promise<Client> {
-    const client = await connectDatabase({ logger: this.#logger }, this.#options.url, {
+    const client = await connectDatabase(this.#components, this.#options.url, {
       timeoutMs: this.#options.connectTimeoutMs,
       answerTimeoutMs: this.#answerTimeoutMs,
       pipeline: true,

@@ -1,8 +1,17 @@
 import type { QueryResultRow } from 'pg'
-import type { Logger } from '../../lib/logger.ts'
-import type { Counters } from '../../lib/measurements.ts'
+import type { Components } from '../../lib/components.ts'
+import { DAY_MS } from '../../lib/moment.ts'
 import { toHex } from '../../protocol/hex.ts'
-import { type UtcDay, type UtcDayHash, type HistoryLeaf, utcDayAt, startOf } from '../../protocol/history.ts'
+import {
+  type HistoryLeaf,
+  type HistoryRange,
+  type PriceHistory,
+  type UtcDay,
+  type UtcDayHash,
+  covers,
+  startOf,
+  utcDayAt,
+} from '../../protocol/history.ts'
 import { type Attestation, type StatementId, roundAt } from '../../protocol/statement.ts'
 import { ConnectionPool } from '../connection/connection-pool.ts'
 import { STORED_COLUMNS, millisecondsOf, time } from '../write/price-sql.ts'
@@ -38,7 +47,7 @@ const LEAVES = `
  * at which it was observed, in four bytes. `previous_ms` is when the last statement before $2 was observed; so that it
  * comes even when no day has a leaf, the result then has a row without a day.
  */
-const DAYS = `
+const DAYS = `-- name: root_days
 SELECT
   (
     SELECT ${millisecondsOf('max(observed_time)')}::bigint
@@ -77,7 +86,7 @@ function newestBefore(table: 'prices' | 'equivocations'): string {
 }
 
 /** The first $7 leaves beyond $6. */
-const LEAVES_PAGE = `
+const LEAVES_PAGE = `-- name: history_leaves
 SELECT id, disputed
 FROM (${LEAVES}) AS leaves
 WHERE id COLLATE "C" > $6
@@ -85,15 +94,10 @@ ORDER BY id COLLATE "C"
 LIMIT $7`
 
 /** Statements by their ids, $2. */
-const ATTESTATIONS = ['prices', 'equivocations']
-  .map((table) => `SELECT ${STORED_COLUMNS}\nFROM public.${table}\nWHERE network = $1 AND id = ANY ($2::text[])`)
-  .join('\nUNION ALL\n')
-
-const STATEMENTS = {
-  root_days: DAYS,
-  history_leaves: LEAVES_PAGE,
-  history_attestations: ATTESTATIONS,
-} as const
+const ATTESTATIONS = `-- name: history_attestations
+SELECT ${STORED_COLUMNS} FROM public.prices WHERE network = $1 AND id = ANY ($2::text[])
+UNION ALL
+SELECT ${STORED_COLUMNS} FROM public.equivocations WHERE network = $1 AND id = ANY ($2::text[])`
 
 // One connection: a peer that asks for much waits for itself.
 const POOL_SIZE = 1
@@ -132,19 +136,17 @@ export interface DaysToRead {
 }
 
 /** Reads committed history from Postgres. Everything throws a `TableUnavailableError` when it does not answer. */
-export class HistoryQueries {
-  readonly #counters: Counters
+export class HistoryQueries implements Pick<PriceHistory, 'leaves' | 'attestations'> {
   readonly #options: HistoryQueriesOptions
   readonly #pool: ConnectionPool
 
-  constructor(components: { readonly counters: Counters; readonly logger: Logger }, options: HistoryQueriesOptions) {
-    this.#counters = components.counters
+  constructor(components: Pick<Components, 'counters' | 'logger'>, options: HistoryQueriesOptions) {
     this.#options = options
     this.#pool = new ConnectionPool(components, { url: options.url, size: POOL_SIZE })
   }
 
   /** Newest days first, a year in a statement; years without a row are skipped. */
-  async days({ fromDay, untilMs, leavesFrom }: DaysToRead): Promise<ReadDays> {
+  protected async readDays({ fromDay, untilMs, leavesFrom }: DaysToRead): Promise<ReadDays> {
     const days: UtcDayHash[] = []
     const leaves: DatedLeaf[] = []
     let newestMs: number | undefined
@@ -152,7 +154,7 @@ export class HistoryQueries {
     let lastDay = Math.min(utcDayAt(untilMs - 1), leavesFrom)
     for (;;) {
       const firstDay = Math.max(fromDay, lastDay - DAYS_AT_ONCE + 1) as UtcDay
-      const rows = await this.#query<DayRow>('root_days', [...this.#within(startOf(firstDay), endMs), leavesFrom])
+      const rows = await this.#pool.query<DayRow>(DAYS, [...this.#within(startOf(firstDay), endMs), leavesFrom])
       for (const { day, leaves: count, bytes, newest_ms: newest } of rows) {
         if (day === null || bytes === null) continue
         if (day < leavesFrom) days.push({ day, hash: toHex(bytes), leaves: count })
@@ -166,20 +168,19 @@ export class HistoryQueries {
     }
   }
 
-  /** The first `limit` leaves of a time beyond `after`, in ascending order of id. */
-  leaves(
-    { fromMs, untilMs }: { readonly fromMs: number; readonly untilMs: number },
-    { after = '', limit }: { readonly after?: string | undefined; readonly limit: number },
+  async leaves(
+    day: UtcDay,
+    range: HistoryRange,
+    { after, limit }: { readonly after?: StatementId | undefined; readonly limit: number },
   ): Promise<readonly HistoryLeaf[]> {
-    return this.#query<{ id: StatementId; disputed: boolean }>('history_leaves', [
-      ...this.#within(fromMs, untilMs),
-      after,
-      limit,
-    ])
+    if (!covers(range, day)) return []
+    const within = this.#within(startOf(day), Math.min(startOf(day) + DAY_MS, range.untilMs))
+    return this.#pool.query<HistoryLeaf>(LEAVES_PAGE, [...within, after ?? '', limit])
   }
 
   async attestations(ids: readonly StatementId[]): Promise<readonly Attestation[]> {
-    const records = await this.#query<RowColumns>('history_attestations', [this.#options.network, ids])
+    if (ids.length === 0) return []
+    const records = await this.#pool.query<RowColumns>(ATTESTATIONS, [this.#options.network, ids])
     const distinct = new Map(records.map((record) => [record.id, record]))
     // A row that is no price cannot be proved to anybody.
     return [...distinct.values()].flatMap((record) => readableStoredRow(record)?.attestation ?? [])
@@ -193,11 +194,6 @@ export class HistoryQueries {
   #within(fromMs: number, untilMs: number): readonly unknown[] {
     const { network, intervalMs } = this.#options
     return [network, fromMs, untilMs, roundAt(fromMs, intervalMs), roundAt(untilMs, intervalMs)]
-  }
-
-  #query<R extends QueryResultRow>(name: keyof typeof STATEMENTS, values: readonly unknown[]): Promise<R[]> {
-    this.#counters.add('gp_sql_statements_total', { statement: name })
-    return this.#pool.query<R>(STATEMENTS[name], values)
   }
 }
 

@@ -1,5 +1,4 @@
 import type { Logger } from '../../lib/logger.ts'
-import { unmeasured } from '../../lib/measurements.ts'
 import type { StatementId } from '../../protocol/statement.ts'
 import { ConnectionPool } from '../connection/connection-pool.ts'
 import { requireAllRows } from '../connection/row-security.ts'
@@ -44,23 +43,21 @@ export class NetworkPrices {
   /** Whether the role may read more than the table `prices`, as rounds need it. */
   readonly mayReadAll: boolean
   readonly #logger: Logger
-  readonly #url: string
-  readonly #network: string | undefined
+  readonly #options: NetworkPricesOptions
   readonly #pool: ConnectionPool
   readonly #readers = new Map<string, PriceReader>()
 
   private constructor(
     { logger, pool }: { readonly logger: Logger; readonly pool: ConnectionPool },
-    { url, network }: NetworkPricesOptions,
+    options: NetworkPricesOptions,
     { networks, mayReadAll }: Pick<NetworkPrices, 'networks' | 'mayReadAll'>,
   ) {
     this.#logger = logger
     this.#pool = pool
-    this.#url = url
-    this.#network = network
+    this.#options = options
     this.networks = networks
     this.mayReadAll = mayReadAll
-    for (const each of networks) if ((network ?? each) === each) this.of(each)
+    for (const each of networks) if ((options.network ?? each) === each) this.of(each)
   }
 
   /** @throws {TableUnavailableError} */
@@ -117,13 +114,8 @@ export class NetworkPrices {
   of(network: string): PriceReader {
     const known = this.#readers.get(network)
     if (known !== undefined) return known
-    const components = { logger: this.#logger, counters: unmeasured.counters }
-    const reader = createPostgresPriceReader(components, {
-      url: this.#url,
-      network,
-      sharedPool: this.#pool,
-      mayReadAll: this.mayReadAll,
-    })
+    const options = { url: this.#options.url, network, sharedPool: this.#pool, mayReadAll: this.mayReadAll }
+    const reader = createPostgresPriceReader({ logger: this.#logger }, options)
     this.#readers.set(network, reader)
     return reader
   }
@@ -131,7 +123,7 @@ export class NetworkPrices {
   /** As {@link PriceReader.changes}, also of networks that are new. */
   async changes(since: Parameters<PriceReader['changes']>[0]): Promise<TableChanges> {
     const found = await readChanges(
-      (values) => this.#pool.query<TableChanges>(findChanges(this.mayReadAll), [this.#network, ...values]),
+      (values) => this.#pool.query<TableChanges>(findChanges(this.mayReadAll), [this.#options.network, ...values]),
       since,
     )
     for (const { network } of found.written) this.of(network)

@@ -1,8 +1,7 @@
 import type { QueryResultRow } from 'pg'
 import { TableUnavailableError } from '../../core/consensus/price-rows.ts'
+import type { Components } from '../../lib/components.ts'
 import { presentTimeZone } from '../../lib/moment.ts'
-import type { Logger } from '../../lib/logger.ts'
-import type { Counters } from '../../lib/measurements.ts'
 import type { Address } from '../../protocol/address.ts'
 import type { DayNumber, DayRecordId } from '../../protocol/days/day-record.ts'
 import { medianStatement } from '../../protocol/median-statement.ts'
@@ -11,15 +10,7 @@ import { type StampSource, findStamps } from '../../protocol/stamps/day-stamps.t
 import type { Round, StatementId } from '../../protocol/statement.ts'
 import { describeDatabase } from '../connection/database-target.ts'
 import { ConnectionPool } from '../connection/connection-pool.ts'
-import {
-  MAY_READ_DAYS,
-  READ_DAYS_OF_PAIR,
-  READ_PAIRS_OF_DAYS,
-  READ_PROVING_DAY,
-  READ_RECORDS_OF_DAYS,
-  READ_STORED_DAYS,
-  READ_SIGNED_PRICES,
-} from '../write/day-sql.ts'
+import { MAY_READ_DAYS } from '../write/day-sql.ts'
 import {
   FIND_IDS,
   FIND_ROUNDS_AT,
@@ -30,8 +21,6 @@ import {
   READ_ROUNDS_OF,
   boundsOf,
   findChanges,
-  WITHOUT_DISPUTES,
-  committedColumns,
   readPrices,
   readPricesOf,
 } from './price-reader-sql.ts'
@@ -58,33 +47,6 @@ export interface PostgresPriceReader extends PriceReader {
   close(): Promise<void>
 }
 
-const STATEMENTS = {
-  read_prices: readPrices(committedColumns('page')),
-  read_prices_alone: readPrices(WITHOUT_DISPUTES),
-  find_ids: FIND_IDS,
-  read_prices_of: readPricesOf(committedColumns('prices')),
-  find_changes: findChanges(true),
-  read_rounds: READ_ROUNDS,
-  read_rounds_of: READ_ROUNDS_OF,
-  find_rounds_at: FIND_ROUNDS_AT,
-  read_prices_of_rounds: readPricesOf(WITHOUT_DISPUTES),
-  read_days: READ_DAYS,
-  read_hours: READ_HOURS,
-  read_latest: READ_LATEST,
-  read_records_of_days: READ_RECORDS_OF_DAYS,
-  read_days_of_pair: READ_DAYS_OF_PAIR,
-  read_pairs_of_days: READ_PAIRS_OF_DAYS,
-  read_stored_days: READ_STORED_DAYS,
-  read_proving_day: READ_PROVING_DAY,
-  read_signed_prices: READ_SIGNED_PRICES,
-  read_stamped_days: READ_STAMPED_DAYS,
-  read_stamp: READ_STAMP,
-  read_history: READ_HISTORY,
-  read_versions: READ_VERSIONS_OF_NETWORK,
-} as const
-
-type StatementName = keyof typeof STATEMENTS
-
 // Apart from the connections that write, so that readers do not delay them.
 const POOL_SIZE = 2
 const WAITING_LIMIT = 96
@@ -94,41 +56,37 @@ const STATEMENT_TIMEOUT_MS = 4_000
 const REPORTED_LIMIT = 100
 
 export function createPostgresPriceReader(
-  { logger, counters }: { readonly logger: Logger; readonly counters: Counters },
+  components: Pick<Components, 'logger'> & Partial<Pick<Components, 'counters'>>,
   { url, network, sharedPool, mayReadAll = true }: PostgresPriceReaderOptions,
 ): PostgresPriceReader {
   const database = describeDatabase(url)
   const pool =
     sharedPool ??
-    new ConnectionPool(
-      { logger },
-      {
-        url,
-        size: POOL_SIZE,
-        connectTimeoutMs: CONNECT_TIMEOUT_MS,
-        statementTimeoutMs: STATEMENT_TIMEOUT_MS,
-      },
-    )
+    new ConnectionPool(components, {
+      url,
+      size: POOL_SIZE,
+      connectTimeoutMs: CONNECT_TIMEOUT_MS,
+      statementTimeoutMs: STATEMENT_TIMEOUT_MS,
+    })
   const reported = new Set<string>()
 
-  async function ask<R extends QueryResultRow>(name: StatementName, values: readonly unknown[]): Promise<R[]> {
+  async function ask<R extends QueryResultRow>(sql: string, values: readonly unknown[]): Promise<R[]> {
     if (pool.waiting >= WAITING_LIMIT) {
       throw new TableUnavailableError('other', `${database} is asked for more than it can answer: ask again later.`)
     }
-    counters.add('gp_sql_statements_total', { statement: name })
-    return pool.query<R>(STATEMENTS[name], [network, ...values])
+    return pool.query<R>(sql, [network, ...values])
   }
 
   const readable = (records: readonly CommittedColumns[]): readonly CommittedRow[] =>
     committedRows(records, reportUnreadable)
 
   async function pricesOf(ids: readonly StatementId[]): Promise<readonly CommittedRow[]> {
-    return readable(await ask<CommittedColumns>(mayReadAll ? 'read_prices_of' : 'read_prices_of_rounds', [ids]))
+    return readable(await ask<CommittedColumns>(readPricesOf(mayReadAll), [ids]))
   }
 
   async function committedRounds(records: readonly RoundRecord[]): Promise<readonly CommittedRound[]> {
     const ids = records.flatMap((record) => medianIdOf(record) ?? [])
-    const prices = ids.length === 0 ? [] : readable(await ask<CommittedColumns>('read_prices_of_rounds', [ids]))
+    const prices = ids.length === 0 ? [] : readable(await ask<CommittedColumns>(readPricesOf(false), [ids]))
     const byId = new Map(prices.map((price) => [price.attestation.id, price]))
     return records.flatMap((record) => committedRound(record, byId) ?? [])
   }
@@ -136,12 +94,12 @@ export function createPostgresPriceReader(
   function reportUnreadable(message: string): void {
     if (reported.size >= REPORTED_LIMIT || reported.has(message)) return
     reported.add(message)
-    logger.warn(message)
+    components.logger.warn(message)
   }
 
   async function roundsOf(rounds: Parameters<PriceReader['roundsOf']>[0]): Promise<readonly CommittedRound[]> {
     const values = [rounds.map(({ pair }) => pair), rounds.map(({ round }) => round)]
-    return committedRounds(await ask<RoundRecord>('read_rounds_of', values))
+    return committedRounds(await ask<RoundRecord>(READ_ROUNDS_OF, values))
   }
 
   const rights = new Set<string>()
@@ -154,15 +112,15 @@ export function createPostgresPriceReader(
   const signedDays = new SignedDayReader({ network, ask, onFault: reportUnreadable, mayRead: () => may(MAY_READ_DAYS) })
   const stamps: StampSource = {
     async days() {
-      const rows = (await may(MAY_READ_STAMPS)) ? await ask<{ day: DayNumber }>('read_stamped_days', []) : []
+      const rows = (await may(MAY_READ_STAMPS)) ? await ask<{ day: DayNumber }>(READ_STAMPED_DAYS, []) : []
       return rows.map(({ day }) => day)
     },
     async read(day) {
-      const [row] = (await may(MAY_READ_STAMPS)) ? await ask<{ text: string; token: Buffer }>('read_stamp', [day]) : []
+      const [row] = (await may(MAY_READ_STAMPS)) ? await ask<{ text: string; token: Buffer }>(READ_STAMP, [day]) : []
       return row && { text: row.text, token: row.token.toString('base64') }
     },
     async history() {
-      const rows = await ask<{ day: DayNumber; id: DayRecordId }>('read_history', [])
+      const rows = await ask<{ day: DayNumber; id: DayRecordId }>(READ_HISTORY, [])
       return Object.fromEntries(rows.map(({ day, id }) => [day, id]))
     },
   }
@@ -173,7 +131,7 @@ export function createPostgresPriceReader(
     dayRecords: (query) => signedDays.records(query),
     signedRounds: (query) => signedDays.rounds(query),
     signedPairs: (days) => signedDays.pairsOf(days),
-    versions: async () => ((await may(MAY_READ_VERSIONS)) ? ask('read_versions', []) : []),
+    versions: async () => ((await may(MAY_READ_VERSIONS)) ? ask(READ_VERSIONS_OF_NETWORK, []) : []),
 
     async dayProof(price) {
       const proof = await signedDays.proofOf(price)
@@ -184,7 +142,7 @@ export function createPostgresPriceReader(
     async prices({ pair, fromMs, toMs, proposer, after, limit }) {
       // One more than asked for tells whether there is a next page.
       const values = [pair, fromMs, toMs, proposer, after?.observedAt, after?.id, limit + 1]
-      const records = await ask<CommittedColumns>(mayReadAll ? 'read_prices' : 'read_prices_alone', values)
+      const records = await ask<CommittedColumns>(readPrices(mayReadAll), values)
       const page = records.slice(0, limit)
       const last = records.length > limit ? page.at(-1) : undefined
       return {
@@ -197,13 +155,13 @@ export function createPostgresPriceReader(
     pricesOf,
 
     async idsFrom(digits) {
-      return (await ask<{ readonly id: StatementId }>('find_ids', [digits, ...boundsOf(digits)])).map(({ id }) => id)
+      return (await ask<{ readonly id: StatementId }>(FIND_IDS, [digits, ...boundsOf(digits)])).map(({ id }) => id)
     },
 
-    changes: (since) => readChanges((values) => ask('find_changes', values), since),
+    changes: (since) => readChanges((values) => ask(findChanges(true), values), since),
 
     async rounds({ pair, after, limit }) {
-      const records = await ask<RoundRecord>('read_rounds', [pair, after?.round, after?.pair, limit])
+      const records = await ask<RoundRecord>(READ_ROUNDS, [pair, after?.round, after?.pair, limit])
       const last = records.at(-1)
       return {
         rounds: await committedRounds(records),
@@ -215,7 +173,7 @@ export function createPostgresPriceReader(
     },
 
     async priceAt({ pair, timeMs, maxAgeMs }) {
-      const [found] = await ask<MomentRecord>('find_rounds_at', [pair, timeMs])
+      const [found] = await ask<MomentRecord>(FIND_ROUNDS_AT, [pair, timeMs])
       const { rounds = [], final = false, future = false, interval_ms: intervalMs = 0 } = found ?? {}
       const near = await roundsOf(rounds.map((round) => ({ pair, round: Number(round) as Round })))
       const last = near.findLast((each) => observedAt(each) <= timeMs)
@@ -240,7 +198,7 @@ export function createPostgresPriceReader(
       do {
         // A year at a time, so that each query is short.
         const values = [presentTimeZone(timezone), pair, from, end, ...(hours ?? [])]
-        const found = await ask<DailyPrices>(hours === undefined ? 'read_days' : 'read_hours', values)
+        const found = await ask<DailyPrices>(hours === undefined ? READ_DAYS : READ_HOURS, values)
         days.push(...found)
         end = found.at(-1)?.day
       } while (end !== undefined && end !== from)
@@ -248,7 +206,7 @@ export function createPostgresPriceReader(
     },
 
     async latest({ pair }) {
-      const records = await ask<LatestRecord>('read_latest', [pair])
+      const records = await ask<LatestRecord>(READ_LATEST, [pair])
       return records.flatMap((record) => {
         const prices = readable(record.rows)
         const round = committedRound(record, new Map(prices.map((price) => [price.attestation.id, price])))

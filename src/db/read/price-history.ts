@@ -1,8 +1,7 @@
 import { createHash } from 'node:crypto'
 import { oneAtATime } from '../../lib/async.ts'
 import type { Clock } from '../../lib/clock.ts'
-import type { Logger } from '../../lib/logger.ts'
-import type { Counters } from '../../lib/measurements.ts'
+import type { Components } from '../../lib/components.ts'
 import { DAY_MS } from '../../lib/moment.ts'
 import { RecentMap } from '../../lib/recent-map.ts'
 import { DATE_LIMIT_MS } from '../../lib/text.ts'
@@ -17,7 +16,7 @@ import {
   utcDayAt,
   startOf,
 } from '../../protocol/history.ts'
-import type { Attestation, Round, StatementId } from '../../protocol/statement.ts'
+import type { Round, StatementId } from '../../protocol/statement.ts'
 import { type DatedLeaf, HistoryQueries, type HistoryQueriesOptions } from './history-queries.ts'
 import type { TableEvent } from '../../core/table-reports.ts'
 import { RECENT_ROUNDS } from '../../core/table-writer.ts'
@@ -37,9 +36,8 @@ interface Days {
  * for each day, and the leaves of the last two days one by one, so that a new row costs no query. What an event does
  * not specify is read again at the next request.
  */
-export class PostgresPriceHistory implements PriceHistory {
+export class PostgresPriceHistory extends HistoryQueries implements PriceHistory {
   readonly #clock: Clock
-  readonly #queries: HistoryQueries
   readonly #options: HistoryQueriesOptions
   /** Days before {@link #leavesFrom}. */
   readonly #days = new Map<UtcDay, UtcDayHash>()
@@ -54,14 +52,11 @@ export class PostgresPriceHistory implements PriceHistory {
   #isReading = false
   /** So that concurrent requests cause one read. */
   readonly #inTurn = oneAtATime()
-  #answers = new RecentMap<string, readonly UtcDayHash[]>({ limit: ANSWERS_LIMIT })
+  readonly #answers = new RecentMap<string, readonly UtcDayHash[]>({ limit: ANSWERS_LIMIT })
 
-  constructor(
-    components: { readonly clock: Clock; readonly counters: Counters; readonly logger: Logger },
-    options: HistoryQueriesOptions,
-  ) {
+  constructor(components: Pick<Components, 'clock' | 'counters' | 'logger'>, options: HistoryQueriesOptions) {
+    super(components, options)
     this.#clock = components.clock
-    this.#queries = new HistoryQueries(components, options)
     this.#options = options
   }
 
@@ -71,7 +66,7 @@ export class PostgresPriceHistory implements PriceHistory {
     const last = utcDayAt(range.untilMs)
     if (!this.#isCutOff(range)) return days
     // Only the whole day's hash is known.
-    const cut = await this.#queries.days({ fromDay: last, untilMs: range.untilMs, leavesFrom: (last + 1) as UtcDay })
+    const cut = await this.readDays({ fromDay: last, untilMs: range.untilMs, leavesFrom: (last + 1) as UtcDay })
     return [...days.filter(({ day }) => day < last), ...cut.days]
   }
 
@@ -82,20 +77,6 @@ export class PostgresPriceHistory implements PriceHistory {
 
   get newestObservedMs(): number | undefined {
     return this.#newestMs
-  }
-
-  async leaves(
-    day: UtcDay,
-    range: HistoryRange,
-    page: { readonly after?: StatementId | undefined; readonly limit: number },
-  ): Promise<readonly HistoryLeaf[]> {
-    if (!covers(range, day)) return []
-    const untilMs = Math.min(startOf(day) + DAY_MS, range.untilMs)
-    return this.#queries.leaves({ fromMs: startOf(day), untilMs }, page)
-  }
-
-  async attestations(ids: readonly StatementId[]): Promise<readonly Attestation[]> {
-    return ids.length === 0 ? [] : this.#queries.attestations(ids)
   }
 
   /** Keeps the history in memory up to date with the table. */
@@ -121,11 +102,6 @@ export class PostgresPriceHistory implements PriceHistory {
         this.#forget()
         break
     }
-  }
-
-  /** Ends the connection, also while a query runs; idempotent. Later queries are rejected. */
-  close(): Promise<void> {
-    return this.#queries.close()
   }
 
   async #refresh(range: HistoryRange): Promise<void> {
@@ -158,7 +134,7 @@ export class PostgresPriceHistory implements PriceHistory {
   }
 
   async #read({ from, until }: Days, leavesFrom = this.#leavesFrom): Promise<void> {
-    const read = await this.#queries.days({
+    const read = await this.readDays({
       fromDay: from as UtcDay,
       untilMs: startOf(until as UtcDay),
       leavesFrom: leavesFrom as UtcDay,
@@ -171,7 +147,7 @@ export class PostgresPriceHistory implements PriceHistory {
     })
     this.#leaves = [...others, ...read.leaves].toSorted((a, b) => (a.id < b.id ? -1 : 1))
     if (read.newestMs !== undefined) this.#newestMs = Math.max(this.#newestMs ?? 0, read.newestMs)
-    this.#answers = new RecentMap({ limit: ANSWERS_LIMIT })
+    this.#answers.clear()
   }
 
   #isOutdated({ fromDay }: HistoryRange): boolean {
@@ -209,7 +185,7 @@ export class PostgresPriceHistory implements PriceHistory {
     const place = this.#leaves.findLastIndex((leaf) => leaf.id < id) + 1
     if (this.#leaves[place]?.id === id) return
     this.#leaves = this.#leaves.toSpliced(place, 0, { id, disputed: false, observedMs })
-    this.#answers = new RecentMap({ limit: ANSWERS_LIMIT })
+    this.#answers.clear()
   }
 
   /** Rows of others that this node does not know are of the last rounds: those before have attestations. */

@@ -5,10 +5,13 @@ import { STORED_COLUMNS, millisecondsOf, time } from '../write/price-sql.ts'
  * prepared by name, so that Postgres plans each for its parameters.
  */
 
-/** The columns of a `CommittedColumns`: those of `row`, and whether it counts for no price. */
-export const committedColumns = (row: string): string => `
+/**
+ * The columns of a `CommittedColumns`: those of `row`, and whether it counts for no price. A role that may read the table
+ * `prices` alone finds no row excluded.
+ */
+const committedColumns = (row: string, mayReadAll: boolean): string => `
   ${STORED_COLUMNS},
-  EXISTS (SELECT FROM public.excluded_statements WHERE excluded_statements.id = ${row}.id) AS excluded`
+  ${mayReadAll ? `EXISTS (SELECT FROM public.excluded_statements WHERE excluded_statements.id = ${row}.id)` : 'false'} AS excluded`
 
 /**
  * The owner of the table can remove its constraints. Rows with a time or id that no cursor can contain are left out:
@@ -74,16 +77,13 @@ export const MAY_READ_ALL = `
 SELECT bool_and(has_table_privilege('public.' || name, 'SELECT')) AS may
 FROM unnest('{equivocations,networks,undisputed_prices}'::text[]) AS name`
 
-/** What a role that may read the table `prices` alone gets in place of {@link committedColumns}. */
-export const WITHOUT_DISPUTES = `${STORED_COLUMNS}, false AS excluded`
-
 /**
  * $2 pair, $3 from, $4 to, $5 proposer, $6 and $7 the time and id after which the page begins, $8 limit; times in
  * milliseconds. Each feed gives its newest rows in the order of the index, and the newest of those are the page.
  */
-export const readPrices = (columns: string): string => `
+export const readPrices = (mayReadAll: boolean): string => `-- name: ${mayReadAll ? 'read_prices' : 'read_prices_alone'}
 WITH RECURSIVE ${FEEDS}
-SELECT ${columns}
+SELECT ${committedColumns('page', mayReadAll)}
 FROM (
   SELECT newest.*
   FROM feeds
@@ -109,7 +109,7 @@ FROM (
 ORDER BY observed_time DESC, id`
 
 /** $2 the first digits of ids, $3 and $4 bounds within which all of them are; at most three. */
-export const FIND_IDS = `
+export const FIND_IDS = `-- name: find_ids
 SELECT id
 FROM public.prices
 WHERE id >= $3 AND id < $4 AND starts_with(id, $2) AND network = $1
@@ -125,9 +125,11 @@ export function boundsOf(digits: string): readonly [from: string, to: string] {
   return [`${before}${last}`, `${before}${(Number(last) + 1).toString(16)}`]
 }
 
-/** $2 ids. */
-export const readPricesOf = (columns: string): string => `
-SELECT ${columns}
+/** $2 ids. The prices of rounds are known not to be excluded, and need no more than the table `prices`. */
+export const readPricesOf = (
+  mayReadAll: boolean,
+): string => `-- name: ${mayReadAll ? 'read_prices_of' : 'read_prices_of_rounds'}
+SELECT ${committedColumns('prices', mayReadAll)}
 FROM public.prices
 WHERE id = ANY ($2::text[]) AND network = $1
 ORDER BY observed_time, id`
@@ -137,7 +139,7 @@ ORDER BY observed_time, id`
  * and is visible when that ends. $2 is the time of that look on the clock of the database, null for the first one, and $3
  * how many milliseconds ago it was, since another server has another clock. $1 is null for all networks.
  */
-export const findChanges = (mayReadAll: boolean): string => `
+export const findChanges = (mayReadAll: boolean): string => `-- name: find_changes
 SELECT
   ${millisecondsOf('now()')}::float8 AS "nowMs",
   ${writtenTo('prices')} AS written,
@@ -193,7 +195,7 @@ CROSS JOIN LATERAL (
  * $2 pair, $3 and $4 the round and pair after which the page begins, $5 limit. A round without a price takes a place of the
  * page, so that paging goes on after it.
  */
-export const READ_ROUNDS = `
+export const READ_ROUNDS = `-- name: read_rounds
 WITH RECURSIVE ${FEEDS},
 places AS (
   SELECT pairs.pair, newest.round
@@ -218,7 +220,7 @@ ORDER BY place.round DESC, place.pair`
  * $2 pair, $3 a time in milliseconds. The rounds around it that have a price: the newest two up to its own round, in which
  * the price may be observed later, and the next one.
  */
-export const FIND_ROUNDS_AT = `
+export const FIND_ROUNDS_AT = `-- name: find_rounds_at
 SELECT
   interval_seconds * 1000 AS interval_ms,
   extract(epoch FROM now()) >= (own.round + 2) * interval_seconds AS final,
@@ -242,7 +244,7 @@ CROSS JOIN LATERAL (SELECT floor($3::bigint / (interval_seconds * 1000))::bigint
 WHERE networks.network = $1`
 
 /** $2 time zone, $3 pair, $4 first day, $5 the day after the last one. The last year of these days. */
-export const READ_DAYS = `
+export const READ_DAYS = `-- name: read_days
 SELECT
   pair,
   day::text,
@@ -265,10 +267,13 @@ WHERE network = $1
 ORDER BY day DESC, pair`
 
 /** The same for the hours from $6 to $7 of each day. */
-export const READ_HOURS = READ_DAYS.replace('($2::text)', '($2::text, $6::time, $7::time)')
+export const READ_HOURS = READ_DAYS.replace('read_days', 'read_hours').replace(
+  '($2::text)',
+  '($2::text, $6::time, $7::time)',
+)
 
 /** $2 pairs, $3 the round of each. */
-export const READ_ROUNDS_OF = `
+export const READ_ROUNDS_OF = `-- name: read_rounds_of
 WITH places AS (
   SELECT DISTINCT pair, round
   FROM unnest($2::text[], $3::bigint[]) AS requested (pair, round)
@@ -278,7 +283,7 @@ ${ROUNDS_OF_PLACES}
 ORDER BY place.round, place.pair`
 
 /** $2 pair. The newest round of each pair that has an undisputed price, with all its rows. */
-export const READ_LATEST = `
+export const READ_LATEST = `-- name: read_latest
 WITH RECURSIVE ${FEEDS},
 places AS (
   SELECT pairs.pair, row.round

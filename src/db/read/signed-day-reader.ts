@@ -2,6 +2,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises'
 import type { QueryResultRow } from 'pg'
 import { TableUnavailableError } from '../../core/consensus/price-rows.ts'
 import { loadSecp256k1 } from '../../keys/native-secp256k1.ts'
+import { oneAtATime } from '../../lib/async.ts'
 import { RecentMap } from '../../lib/recent-map.ts'
 import type { Address } from '../../protocol/address.ts'
 import { readRecord, readRounds, readSignedDay } from '../../protocol/days/day-json.ts'
@@ -21,7 +22,15 @@ import { isPriceTextFault, parsePrice } from '../../protocol/price.ts'
 import type { Attestation, Round, StatementId } from '../../protocol/statement.ts'
 import { statementId } from '../../protocol/typed-data.ts'
 import { type RoundsOfDay, type ProvingDay, proveDay, provePrice, proveRounds, provingDay } from './day-proofs.ts'
-import { ROUNDS_OF_PAGE } from '../write/day-sql.ts'
+import {
+  READ_DAYS_OF_PAIR,
+  READ_PAIRS_OF_DAYS,
+  READ_PROVING_DAY,
+  READ_RECORDS_OF_DAYS,
+  READ_SIGNED_PRICES,
+  READ_STORED_DAYS,
+  ROUNDS_OF_PAGE,
+} from '../write/day-sql.ts'
 
 export interface SignedRoundsQuery {
   readonly pair: string
@@ -65,16 +74,8 @@ interface SignedDaysOptions {
   readonly network: string
   /** Whether the role may read the records, and the tables have them. */
   readonly mayRead: () => Promise<boolean>
-  readonly ask: <R extends QueryResultRow>(
-    name:
-      | 'read_records_of_days'
-      | 'read_days_of_pair'
-      | 'read_pairs_of_days'
-      | 'read_stored_days'
-      | 'read_proving_day'
-      | 'read_signed_prices',
-    values: readonly unknown[],
-  ) => Promise<R[]>
+  /** Runs a statement with these values after the network. */
+  readonly ask: <R extends QueryResultRow>(sql: string, values: readonly unknown[]) => Promise<R[]>
   /** Called with a sentence when the tables are not what was signed. */
   readonly onFault: (message: string) => void
 }
@@ -122,9 +123,7 @@ export class SignedDayReader {
   /** Of all pairs in a day, so that one of them can be proven without the rounds of the others. */
   readonly #roots = new RecentMap<DayRecordId, readonly Uint8Array[]>({ limit: ROOTS_LIMIT })
   readonly #pairs = new Map<DayNumber, readonly string[]>()
-
-  /** Settles when the last page that was requested is read. */
-  #lastPage: Promise<unknown> = Promise.resolve()
+  readonly #inTurn = oneAtATime()
 
   constructor(options: SignedDaysOptions) {
     this.#options = options
@@ -142,7 +141,7 @@ export class SignedDayReader {
   async records({ first, last, limit }: DaysQuery): Promise<readonly DayProof[]> {
     const { ask, mayRead } = this.#options
     const proofs: DayProof[] = []
-    const rows = (await mayRead()) ? await ask<RecordRow>('read_records_of_days', [first, last, limit]) : []
+    const rows = (await mayRead()) ? await ask<RecordRow>(READ_RECORDS_OF_DAYS, [first, last, limit]) : []
     for (const row of rows) {
       const proof = await this.#proveRecord(row)
       if (proof !== undefined) proofs.push(proof)
@@ -152,9 +151,7 @@ export class SignedDayReader {
 
   /** The price of each round of signed days. One page at a time is hashed, so that many do not delay the node. */
   rounds(query: SignedRoundsQuery): Promise<SignedRoundsPage> {
-    const page = this.#lastPage.then(() => this.#readPage(query))
-    this.#lastPage = page.catch(() => undefined)
-    return page
+    return this.#inTurn(() => this.#readPage(query))
   }
 
   async pairsOf(days: readonly DayNumber[]): Promise<readonly string[]> {
@@ -162,7 +159,7 @@ export class SignedDayReader {
     const unknown = (await mayRead()) ? days.filter((day) => !this.#pairs.has(day)) : []
     for (let start = 0; start < unknown.length; start += PAIRS_PAGE) {
       const page = unknown.slice(start, start + PAIRS_PAGE)
-      const rows = await ask<{ day: DayNumber; pairs: readonly string[] }>('read_pairs_of_days', [page])
+      const rows = await ask<{ day: DayNumber; pairs: readonly string[] }>(READ_PAIRS_OF_DAYS, [page])
       for (const { day, pairs } of rows) this.#pairs.set(day, pairs)
     }
     return [...new Set(days.flatMap((day) => this.#pairs.get(day) ?? []))].toSorted()
@@ -203,7 +200,7 @@ export class SignedDayReader {
   async #read({ pair, from, before, limit }: SignedRoundsQuery): Promise<readonly DayRow[]> {
     const { ask, mayRead } = this.#options
     if (!(await mayRead())) return []
-    return ask<DayRow>('read_days_of_pair', [pair, from, Math.min(before, Number.MAX_SAFE_INTEGER), limit])
+    return ask<DayRow>(READ_DAYS_OF_PAIR, [pair, from, Math.min(before, Number.MAX_SAFE_INTEGER), limit])
   }
 
   /** Undefined if the pair has no rounds that day, or the table is not what was signed. */
@@ -234,7 +231,7 @@ export class SignedDayReader {
     if (known !== undefined) return known
     let roots = [pairRoot(rounds)] as readonly Uint8Array[]
     if (rounds.length < roundCount) {
-      const [row] = await this.#options.ask<{ readonly rounds: unknown }>('read_stored_days', [[day]])
+      const [row] = await this.#options.ask<{ readonly rounds: unknown }>(READ_STORED_DAYS, [[day]])
       roots = rootsOfPairs(readRounds(row?.rounds))
     }
     if (toHex(merkleRoot(roots)) !== record.prices) throw new Error('its rounds are not those that were signed')
@@ -245,7 +242,7 @@ export class SignedDayReader {
   async #provingDay(id: DayRecordId): Promise<ProvingDay> {
     const known = this.#proving.get(id)
     if (known !== undefined) return known
-    const [row] = await this.#options.ask<ProvingRow>('read_proving_day', [id])
+    const [row] = await this.#options.ask<ProvingRow>(READ_PROVING_DAY, [id])
     const { curve } = loadSecp256k1()
     const day = provingDay(readSignedDay(curve, row ?? {}, this.#options.network), row?.historyIds ?? [])
     this.#proving.set(id, day)
@@ -253,7 +250,7 @@ export class SignedDayReader {
   }
 
   async #prices(ids: readonly StatementId[]): Promise<ReadonlyMap<StatementId, PriceOfDay>> {
-    const rows = ids.length === 0 ? [] : await this.#options.ask<PriceOfDay>('read_signed_prices', [ids])
+    const rows = ids.length === 0 ? [] : await this.#options.ask<PriceOfDay>(READ_SIGNED_PRICES, [ids])
     return new Map(rows.map((row) => [row.id, row]))
   }
 

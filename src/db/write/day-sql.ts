@@ -3,7 +3,7 @@ import type { Round } from '../../protocol/statement.ts'
 import { millisecondsOf } from './price-sql.ts'
 
 /** Inserts the day $3 of the network $1 with the id $2, the JSON $6, and its rounds from $4 to before $5. */
-export const INSERT_DAY = `
+export const INSERT_DAY = `-- name: insert_day
 INSERT INTO public.signed_days
   (network, day, id, first_round, end_round, document, history_days, signatures, rounds)
 SELECT $1, $3, $2, $4, $5, item -> 'record', item -> 'historyDays', item -> 'signatures', item -> 'rounds'
@@ -18,7 +18,7 @@ export function dayParameters(
 }
 
 /** All days of the network $1, as {@link signedDayJson} has them. */
-export const READ_SIGNED_DAYS = `
+export const READ_SIGNED_DAYS = `-- name: read_signed_days
 SELECT document AS record, history_days AS "historyDays", signatures
 FROM public.signed_days
 WHERE network = $1
@@ -60,13 +60,13 @@ WHERE network = $1 AND round >= $2 AND round < $3
 ORDER BY round, pair`
 
 /** The days $2 of the network $1, as {@link storedDayJson} has them. */
-export const READ_STORED_DAYS = `
+export const READ_STORED_DAYS = `-- name: read_stored_days
 SELECT document AS record, history_days AS "historyDays", signatures, rounds
 FROM public.signed_days
 WHERE network = $1 AND day = ANY ($2::integer[])`
 
 /** All pairs that the network $1 had on each of the days $2, also without a price. */
-export const READ_PAIRS_OF_DAYS = `
+export const READ_PAIRS_OF_DAYS = `-- name: read_pairs_of_days
 SELECT day, ARRAY(SELECT DISTINCT jsonb_path_query(rounds, '$[*].pair') #>> '{}') AS pairs
 FROM public.signed_days
 WHERE network = $1 AND day = ANY ($2::integer[])`
@@ -75,7 +75,7 @@ WHERE network = $1 AND day = ANY ($2::integer[])`
  * The rounds of the day $2 of the network $1 of which statements are missing that its record has. They are from $3 to before
  * $4: looking up ids one by one would take ten times as long.
  */
-export const FIND_INCOMPLETE_ROUNDS = `
+export const FIND_INCOMPLETE_ROUNDS = `-- name: find_incomplete_rounds
 SELECT DISTINCT content ->> 'pair' AS pair, (content ->> 'round')::float8 AS round
 FROM public.signed_days
 CROSS JOIN jsonb_array_elements(rounds) AS content
@@ -88,7 +88,7 @@ WHERE network = $1 AND day = $2 AND NOT EXISTS (
 ORDER BY round`
 
 /** The undisputed statements of the network $1 in the rounds from $2 to before $3, by pair, round and source. */
-export const READ_STATEMENTS = `
+export const READ_STATEMENTS = `-- name: read_statements
 SELECT pair, round::float8 AS round, source, array_agg(id ORDER BY price, id COLLATE "C") AS ids
 FROM public.undisputed_prices
 WHERE network = $1 AND round >= $2 AND round < $3
@@ -115,7 +115,7 @@ export const ROUNDS_OF_PAGE = 5_000
  * The newest $5 days of the network $1 with rounds from $3 to before $4, or fewer, and those rounds that are of the pair $2.
  * `roundCount` is that of all pairs.
  */
-export const READ_DAYS_OF_PAIR = `
+export const READ_DAYS_OF_PAIR = `-- name: read_days_of_pair
 SELECT
   day,
   id,
@@ -145,7 +145,7 @@ WHERE place <= $5 AND rounds_before < ${ROUNDS_OF_PAGE}
 ORDER BY day DESC`
 
 /** The newest $4 records of the network $1 of the days from $2 to $3. */
-export const READ_RECORDS_OF_DAYS = `
+export const READ_RECORDS_OF_DAYS = `-- name: read_records_of_days
 SELECT day, document AS record, ${PROVEN_BY}
 FROM (
   SELECT day, id, document
@@ -158,7 +158,7 @@ CROSS JOIN ${NEWEST_RECORD} AS newest
 ORDER BY day DESC`
 
 /** The record $2 of the network $1, and the ids of those in its history. */
-export const READ_PROVING_DAY = `
+export const READ_PROVING_DAY = `-- name: read_proving_day
 SELECT
   document AS record,
   history_days AS "historyDays",
@@ -173,7 +173,7 @@ FROM public.signed_days
 WHERE network = $1 AND id = $2`
 
 /** What is signed of the statements $2 of the network $1, apart from pair and round. */
-export const READ_SIGNED_PRICES = `
+export const READ_SIGNED_PRICES = `-- name: read_signed_prices
 SELECT
   id,
   price::text,

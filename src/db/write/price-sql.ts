@@ -31,7 +31,7 @@ const VALUES = `
  * Inserts what is new, provided that the network's interval is still $11 milliseconds. The lock on that fact makes a
  * change of the interval wait for these rows, and these rows for the change.
  */
-export const INSERT_PRICES = `
+export const INSERT_PRICES = `-- name: insert_prices
 WITH claim AS MATERIALIZED (
   SELECT FROM public.networks
   WHERE network = $1 AND interval_seconds = $11::bigint / 1000.0
@@ -51,7 +51,7 @@ SELECT EXISTS (SELECT FROM claim) AS claimed, ARRAY(SELECT id FROM inserted) AS 
  * Which id holds the slot of each given id. A statement of its own: the snapshot of the insert cannot see a row that
  * another transaction committed meanwhile, though it waited for it.
  */
-export const FIND_HOLDERS = `
+export const FIND_HOLDERS = `-- name: find_holders
 SELECT given.id, prices.id AS holder
 FROM unnest($2::text[], $3::text[], $4::bigint[], $5::text[]) AS given (id, pair, round, first_signer)
 JOIN public.prices ON prices.network = $1
@@ -71,7 +71,7 @@ const STARTED = 'extract(epoch FROM pg_postmaster_start_time())'
  * The statements of the network $1 in the rounds from $2 to before $3, which server has them, whose {@link FIND_SYSTEM} is $4,
  * and what Postgres counts of its tables anyway. TRUNCATE gives a table another file.
  */
-export const FIND_STATEMENTS = `
+export const FIND_STATEMENTS = `-- name: find_statements
 SELECT
   ${idsIn('prices')} AS committed,
   ${idsIn('equivocations')} AS disputed,
@@ -92,7 +92,7 @@ FROM (
 export const FIND_SYSTEM = `
 SELECT system_identifier::text AS system FROM pg_control_system()`
 
-export const INSERT_EQUIVOCATIONS = `
+export const INSERT_EQUIVOCATIONS = `-- name: insert_equivocations
 INSERT INTO public.equivocations (${COLUMNS})
 SELECT ${VALUES}
 FROM ${ROWS}
@@ -100,7 +100,7 @@ ORDER BY position
 ON CONFLICT DO NOTHING`
 
 /** Registers a network and its interval; a trigger refuses to change that of a network that has prices. */
-export const CLAIM_INTERVAL = `
+export const CLAIM_INTERVAL = `-- name: claim_interval
 INSERT INTO public.networks (network, interval_seconds)
 VALUES ($1, $2::bigint / 1000.0)
 ON CONFLICT (network) DO UPDATE SET interval_seconds = EXCLUDED.interval_seconds
@@ -109,7 +109,7 @@ WHERE networks.interval_seconds <> EXCLUDED.interval_seconds`
 /** SQLSTATE of that trigger. */
 export const INTERVAL_FIXED = 'GP001'
 
-export const FIND_INTERVAL = `
+export const FIND_INTERVAL = `-- name: find_interval
 SELECT interval_seconds * 1000 AS interval_ms FROM public.networks WHERE network = $1`
 
 /** The columns of `PriceRecord`. */

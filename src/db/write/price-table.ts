@@ -12,8 +12,8 @@ import type { DayTable } from '../../days/day-ledger.ts'
 import type { NewStamp, StampTable } from '../../days/day-stamper.ts'
 import type { IncompleteRound, RoundsTable } from '../../days/incomplete-rounds.ts'
 import type { StatementsOfRound } from '../../days/open-days.ts'
+import type { Components } from '../../lib/components.ts'
 import type { Logger } from '../../lib/logger.ts'
-import type { Counters } from '../../lib/measurements.ts'
 import type { DayNumber } from '../../protocol/days/day-record.ts'
 import { type Round, type StatementId, slotOf } from '../../protocol/statement.ts'
 import type { VersionChain } from '../../protocol/members/version-chain.ts'
@@ -55,22 +55,6 @@ interface PriceTableOptions {
   readonly intervalMs: number
 }
 
-const STATEMENTS = {
-  claim_interval: CLAIM_INTERVAL,
-  find_interval: FIND_INTERVAL,
-  insert_prices: INSERT_PRICES,
-  find_holders: FIND_HOLDERS,
-  insert_equivocations: INSERT_EQUIVOCATIONS,
-  insert_versions: INSERT_VERSIONS,
-  insert_day: INSERT_DAY,
-  insert_stamp: INSERT_STAMP,
-  read_stamped_days: READ_STAMPED_DAYS,
-  read_signed_days: READ_SIGNED_DAYS,
-  read_stored_days: READ_STORED_DAYS,
-  read_statements: READ_STATEMENTS,
-  find_incomplete_rounds: FIND_INCOMPLETE_ROUNDS,
-} as const
-
 // One that writes, one that reads.
 const POOL_SIZE = 2
 // The question for statements shows whether the server is there at all, and takes some milliseconds.
@@ -90,7 +74,6 @@ interface StatementsRow extends Omit<TableContents, 'committed' | 'disputed'> {
 /** The table of committed prices in Postgres. Connects when it is first asked, and again whenever it has to. */
 export class PostgresPriceTable implements PriceTable, DayTable, RoundsTable, StampTable {
   readonly #logger: Logger
-  readonly #counters: Counters
   readonly #options: PriceTableOptions
   readonly #database: string
   readonly #pool: ConnectionPool
@@ -101,19 +84,17 @@ export class PostgresPriceTable implements PriceTable, DayTable, RoundsTable, St
   #system: string | undefined
   #onLost: (() => void) | undefined
 
-  constructor(
-    { logger, counters }: { readonly logger: Logger; readonly counters: Counters },
-    options: PriceTableOptions,
-  ) {
-    this.#logger = logger
-    this.#counters = counters
+  constructor(components: Pick<Components, 'logger' | 'counters'>, options: PriceTableOptions) {
+    this.#logger = components.logger
     this.#options = options
     this.#database = describeDatabase(options.url)
-    this.#pool = new ConnectionPool({ logger }, { url: options.url, size: POOL_SIZE })
-    this.#questions = new ConnectionPool(
-      { logger },
-      { url: options.url, size: 1, ...QUESTION_TIMEOUTS, onLost: () => this.#onLost?.() },
-    )
+    this.#pool = new ConnectionPool(components, { url: options.url, size: POOL_SIZE })
+    this.#questions = new ConnectionPool(components, {
+      url: options.url,
+      size: 1,
+      ...QUESTION_TIMEOUTS,
+      onLost: () => this.#onLost?.(),
+    })
   }
 
   watch(onLost: () => void): void {
@@ -144,7 +125,6 @@ export class PostgresPriceTable implements PriceTable, DayTable, RoundsTable, St
 
   async contents({ from, before }: RoundRange): Promise<TableContents> {
     return this.#whenPrepared(async () => {
-      this.#counters.add('gp_sql_statements_total', { statement: 'find_statements' })
       const values = [this.#options.network, from, before, this.#system]
       const [found] = await this.#questions.query<StatementsRow>(FIND_STATEMENTS, values)
       if (found === undefined) throw new Error('the database returned no line')
@@ -157,35 +137,35 @@ export class PostgresPriceTable implements PriceTable, DayTable, RoundsTable, St
    * Idempotent; throws the same errors as {@link write}.
    */
   async saveVersions(chain: VersionChain): Promise<void> {
-    await this.#whenPrepared(() => this.#ask('insert_versions', versionParameters(chain)))
+    await this.#whenPrepared(() => this.#pool.query(INSERT_VERSIONS, versionParameters(chain)))
   }
 
   signedDays(): Promise<readonly Readonly<Record<string, unknown>>[]> {
-    return this.#whenPrepared(() => this.#ask('read_signed_days', [this.#options.network]))
+    return this.#ask(READ_SIGNED_DAYS, [])
   }
 
   storedDays(days: readonly DayNumber[]): Promise<readonly Readonly<Record<string, unknown>>[]> {
-    return this.#whenPrepared(() => this.#ask('read_stored_days', [this.#options.network, days]))
+    return this.#ask(READ_STORED_DAYS, [days])
   }
 
   async saveDay(...day: Parameters<DayTable['saveDay']>): Promise<void> {
-    await this.#whenPrepared(() => this.#ask('insert_day', dayParameters(...day)))
+    await this.#whenPrepared(() => this.#pool.query(INSERT_DAY, dayParameters(...day)))
   }
 
   stampedDays(): ReturnType<StampTable['stampedDays']> {
-    return this.#whenPrepared(() => this.#ask('read_stamped_days', [this.#options.network]))
+    return this.#ask(READ_STAMPED_DAYS, [])
   }
 
   async saveStamp({ day, text, token, timeMs }: NewStamp): Promise<void> {
-    await this.#whenPrepared(() => this.#ask('insert_stamp', [this.#options.network, day, text, token, timeMs]))
+    await this.#ask(INSERT_STAMP, [day, text, token, timeMs])
   }
 
   statementsBetween(from: Round, before: Round): Promise<readonly StatementsOfRound[]> {
-    return this.#whenPrepared(() => this.#ask('read_statements', [this.#options.network, from, before]))
+    return this.#ask(READ_STATEMENTS, [from, before])
   }
 
   incompleteRounds(day: DayNumber, { from, before }: RoundRange): Promise<readonly IncompleteRound[]> {
-    return this.#whenPrepared(() => this.#ask('find_incomplete_rounds', [this.#options.network, day, from, before]))
+    return this.#ask(FIND_INCOMPLETE_ROUNDS, [day, from, before])
   }
 
   /** The clock of the database, milliseconds since the Unix epoch. */
@@ -199,9 +179,9 @@ export class PostgresPriceTable implements PriceTable, DayTable, RoundsTable, St
     await Promise.all([this.#pool.close(), this.#questions.close()])
   }
 
-  async #ask<R extends QueryResultRow>(name: keyof typeof STATEMENTS, values: readonly unknown[]): Promise<R[]> {
-    this.#counters.add('gp_sql_statements_total', { statement: name })
-    return this.#pool.query<R>(STATEMENTS[name], values)
+  /** Runs a statement with these values after the network. */
+  #ask<R extends QueryResultRow>(sql: string, values: readonly unknown[]): Promise<R[]> {
+    return this.#whenPrepared(() => this.#pool.query<R>(sql, [this.#options.network, ...values]))
   }
 
   async #whenPrepared<T>(task: () => Promise<T>): Promise<T> {
@@ -253,11 +233,11 @@ export class PostgresPriceTable implements PriceTable, DayTable, RoundsTable, St
   async #claimInterval(): Promise<void> {
     const { network, intervalMs } = this.#options
     try {
-      await this.#ask('claim_interval', [network, intervalMs])
+      await this.#pool.query(CLAIM_INTERVAL, [network, intervalMs])
     } catch (error) {
       const { cause } = error as Error
       if (!(cause instanceof DatabaseError) || cause.code !== INTERVAL_FIXED) throw error
-      const [found] = await this.#ask<{ interval_ms: string }>('find_interval', [network])
+      const [found] = await this.#pool.query<{ interval_ms: string }>(FIND_INTERVAL, [network])
       const seconds = Number(found?.interval_ms) / 1_000
       throw new TableUnavailableError(
         'other-interval',
@@ -271,7 +251,7 @@ export class PostgresPriceTable implements PriceTable, DayTable, RoundsTable, St
     const { network, intervalMs } = this.#options
     for (let attempt = 1; attempt <= CLAIM_ATTEMPTS; attempt++) {
       const values = [network, ...rowParameters(rows), intervalMs]
-      const [answer] = await this.#ask<{ claimed: boolean; inserted: StatementId[] }>('insert_prices', values)
+      const [answer] = await this.#pool.query<{ claimed: boolean; inserted: StatementId[] }>(INSERT_PRICES, values)
       if (answer?.claimed === true) return new Set(answer.inserted)
       await this.#claimInterval()
     }
@@ -313,7 +293,7 @@ export class PostgresPriceTable implements PriceTable, DayTable, RoundsTable, St
     if (rows.length === 0) return []
     const { network } = this.#options
     const statements = rows.map(({ attestation }) => attestation.statement)
-    const found = await this.#ask<{ id: StatementId; holder: StatementId }>('find_holders', [
+    const found = await this.#pool.query<{ id: StatementId; holder: StatementId }>(FIND_HOLDERS, [
       network,
       rows.map(({ attestation }) => attestation.id),
       statements.map(({ pair }) => pair),
@@ -327,7 +307,7 @@ export class PostgresPriceTable implements PriceTable, DayTable, RoundsTable, St
         outcomes.set(attestation.id, { kind: holder === attestation.id ? 'present' : 'slot-taken' })
     }
     const losing = rows.filter(({ attestation }) => outcomes.get(attestation.id)?.kind === 'slot-taken')
-    if (losing.length > 0) await this.#ask('insert_equivocations', [network, ...rowParameters(losing)])
+    if (losing.length > 0) await this.#pool.query(INSERT_EQUIVOCATIONS, [network, ...rowParameters(losing)])
     return rows.filter(({ attestation }) => !holders.has(attestation.id))
   }
 }

@@ -2,7 +2,7 @@ import { signedVersionJson } from '../../protocol/members/version-json.ts'
 import type { VersionChain } from '../../protocol/members/version-chain.ts'
 
 /** Inserts the versions $1, the JSON of the HTTP API with their ids, that are not there yet. */
-export const INSERT_VERSIONS = `
+export const INSERT_VERSIONS = `-- name: insert_versions
 INSERT INTO public.network_versions (id, network, number, parent, first_round, document, signatures)
 SELECT
   item ->> 'id',
@@ -25,7 +25,7 @@ export const MAY_READ_VERSIONS = `
 SELECT coalesce(has_table_privilege(to_regclass('public.network_versions'), 'SELECT'), false) AS may`
 
 /** All versions of the network $1, as the HTTP API has them. */
-export const READ_VERSIONS_OF_NETWORK = `
+export const READ_VERSIONS_OF_NETWORK = `-- name: read_versions
 SELECT document AS version, signatures
 FROM public.network_versions
 WHERE network = $1
