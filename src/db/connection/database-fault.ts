@@ -2,7 +2,7 @@ import { DatabaseError } from 'pg'
 import { type TableUnavailableCode, TableUnavailableError } from '../../core/consensus/price-rows.ts'
 import { CodedError, codeOf } from '../../lib/error-code.ts'
 import { TlsFileError } from './credentials.ts'
-import { type DatabaseTarget, describeDatabase, readTarget } from './database-target.ts'
+import { describeDatabase, readTarget } from './database-target.ts'
 
 /** The server and this client do not agree about TLS; when the handshake failed, the cause is Node's error. */
 export class TlsError extends CodedError<'not-offered' | 'failed' | 'unbound'> {
@@ -34,7 +34,7 @@ export function notMigrated(url: string, options?: ErrorOptions): TableUnavailab
 
 /** Another program uses names that the tables of this one need. */
 export function foreignTable(url: string, names: string): TableUnavailableError {
-  return unavailable(FOREIGN_TABLE, { database: describeDatabase(url), reason: names }, undefined)
+  return unavailable(FOREIGN_TABLE, { database: describeDatabase(url), reason: names })
 }
 
 /**
@@ -47,17 +47,18 @@ export function foreignTable(url: string, names: string): TableUnavailableError 
 export function asUnavailable(error: unknown, url: string, holder?: string): TableUnavailableError {
   if (error instanceof TableUnavailableError) return error
   const reason = reasonOf(error)
-  const target = readTarget(url)
-  const { sslmode = 'verify-full', sslrootcert = 'system' } = target.settings
+  const { settings, isPasswordOfEnvironment } = readTarget(url)
+  const { sslmode = 'verify-full', sslrootcert = 'system' } = settings
   const authority = sslrootcert === 'system' ? 'that is known' : `of ${sslrootcert}`
-  const facts = { database: describeDatabase(url), reason, sslmode, authority, holder: holder ?? '' }
-  return unavailable(holder === undefined ? explanationOf(error, reason, target) : LOCKED, facts, { cause: error })
+  const password = isPasswordOfEnvironment ? OF_PGPASSWORD : 'GP_DATABASEURL, or --database'
+  const facts = { database: describeDatabase(url), reason, sslmode, authority, password, holder: holder ?? '' }
+  return unavailable(holder === undefined ? explanationOf(error, reason) : LOCKED, facts, { cause: error })
 }
 
 function unavailable(
   { code = 'other', text }: Explanation,
   facts: Readonly<Record<string, string>>,
-  options: ErrorOptions | undefined,
+  options?: ErrorOptions,
 ): TableUnavailableError {
   const message = text.replace(/\{(\w+)\}/g, (_, name: string) => facts[name] ?? '')
   return new TableUnavailableError(code, message, options)
@@ -77,84 +78,14 @@ interface Explanation {
   readonly text: string
 }
 
-const WRONG_PASSWORD: Explanation = {
-  code: 'wrong-password',
-  text: '{database} refuses this user and password ({reason}): correct GP_DATABASEURL, or --database.',
-}
-const WRONG_PGPASSWORD: Explanation = {
-  code: 'wrong-password',
-  text:
-    '{database} refuses this user and password ({reason}): correct PGPASSWORD. With docker compose that is ' +
-    'POSTGRES_PASSWORD, which Postgres takes when its volume is made, and never after: put back the one of that time, ' +
-    'or change it there with ALTER ROLE.',
-}
-const NO_PASSWORD: Explanation = {
-  code: 'wrong-password',
-  text: '{database} requires a password: write it into GP_DATABASEURL, or --database, or set PGPASSWORD.',
-}
-const NOT_ALLOWED: Explanation = {
-  code: 'wrong-password',
-  text: '{database} accepts no such connection ({reason}): add it to pg_hba.conf, or correct GP_DATABASEURL, or --database.',
-}
-const TLS_REQUIRED: Explanation = {
-  text: '{database} accepts only encrypted connections ({reason}): set sslmode=require in GP_DATABASEURL, or --database.',
-}
-const CERTIFICATE_REQUIRED: Explanation = {
-  text: '{database} requires a client certificate ({reason}): name its file in sslcert, and that of its key in sslkey.',
-}
-const UNKNOWN_PARAMETER: Explanation = {
-  text:
-    'A pooler before {database} does not know a parameter ({reason}): remove it from GP_DATABASEURL, or --database, ' +
-    'and from the PG* variables.',
-}
-const NO_DATABASE: Explanation = {
-  code: 'no-database',
-  text: 'There is no database {database}: create it, or correct GP_DATABASEURL, or --database.',
-}
-const NO_PERMISSION: Explanation = {
-  code: 'no-permission',
-  text:
-    'The role of {database} lacks a right ({reason}): grant it SELECT and INSERT on prices, equivocations, ' +
-    'network_versions and signed_days, and SELECT, INSERT and UPDATE on networks.',
-}
-const ROW_SECURITY: Explanation = {
-  code: 'no-permission',
-  text:
-    '{database} may hide rows from this role ({reason}): turn that off with ALTER TABLE … DISABLE ROW LEVEL SECURITY, or ' +
-    'connect as the role that owns the tables.',
-}
+const OF_PGPASSWORD =
+  'PGPASSWORD. With docker compose that is POSTGRES_PASSWORD, which Postgres takes when its volume is made, and never after: ' +
+  'put back the one of that time, or change it there with ALTER ROLE'
 const NOT_MIGRATED: Explanation = {
   code: 'not-migrated',
   text:
     'The tables in {database} are missing or old: run `gossip-price migrate` (from a checkout `npm run migrate`) with a ' +
     'GP_DATABASEURL whose role may create tables.',
-}
-const UNREACHABLE: Explanation = {
-  code: 'unreachable',
-  text: '{database} cannot be reached ({reason}): start Postgres, or correct GP_DATABASEURL, or --database.',
-}
-const NO_ANSWER: Explanation = {
-  code: 'unreachable',
-  text:
-    '{database} does not answer in time ({reason}): look into the log of Postgres, and whether a firewall drops ' +
-    'connections; or correct GP_DATABASEURL, or --database.',
-}
-const DISK_FULL: Explanation = { text: 'The disk of {database} is full: make room on it.' }
-const NO_CONNECTION_LEFT: Explanation = {
-  text:
-    '{database} accepts no more connections ({reason}): end some clients, or raise the limit, which is max_connections of ' +
-    'the server, max_client_conn of a pooler, or CONNECTION LIMIT of the role or database. A node needs eight.',
-}
-const READ_ONLY: Explanation = {
-  text:
-    '{database} is read-only: let GP_DATABASEURL name the primary server, not a standby, or all of them with ' +
-    'target_session_attrs=read-write.',
-}
-const LOCKED: Explanation = {
-  text: 'The tables of {database} are locked by {holder} ({reason}): end that transaction, or the connection with pg_terminate_backend.',
-}
-const NO_LIST: Explanation = {
-  text: '{database} has tables without the list of their migrations ({reason}): restore the whole backup, or wait until it is.',
 }
 const FOREIGN_TABLE: Explanation = {
   code: 'foreign-table',
@@ -162,91 +93,144 @@ const FOREIGN_TABLE: Explanation = {
     'Another program has a table in {database} whose name gossip-price needs ({reason}): make a database for gossip-price, ' +
     'with CREATE DATABASE, and name it in GP_DATABASEURL.',
 }
+const LOCKED: Explanation = {
+  text: 'The tables of {database} are locked by {holder} ({reason}): end that transaction, or the connection with pg_terminate_backend.',
+}
 const UNKNOWN: Explanation = { text: '{database} failed ({reason}): look into the log of Postgres.' }
 
-const TLS_FILE: Explanation = { text: '{database} cannot be connected to: {reason}.' }
-const NO_TLS: Explanation = {
-  text:
-    '{database} does not encrypt connections ({reason}), and sslmode={sslmode} requires it: turn on ssl in Postgres, or ' +
-    'set sslmode=prefer.',
-}
-const NO_CHANNEL_BINDING: Explanation = {
-  text: '{database} offers no channel binding, which channel_binding=require requires: remove that, or name Postgres itself.',
-}
-const UNKNOWN_AUTHORITY: Explanation = {
-  text:
-    'The certificate of {database} is signed by no authority {authority} ({reason}): let sslrootcert name the file of ' +
-    'its authority, or encrypt without a check by sslmode=require and no sslrootcert.',
-}
-const OTHER_HOST: Explanation = {
-  text:
-    'The certificate of {database} is for another host ({reason}): name the host as the certificate does, or set ' +
-    'sslmode=verify-ca and, in sslrootcert, the file of its authority.',
-}
-const EXPIRED: Explanation = {
-  text: 'The certificate of {database} is not valid today ({reason}): renew it, or set the clock of this machine.',
-}
-const TLS_FAILED: Explanation = {
-  text: 'TLS with {database} fails ({reason}): check sslmode, sslrootcert, sslcert and sslkey.',
+/** What is known of an error. Texts that it does not have are empty. */
+interface Fault {
+  readonly error: unknown
+  readonly reason: string
+  /** SQLSTATE. @see https://www.postgresql.org/docs/18/errcodes-appendix.html */
+  readonly state: string
+  /** The reason where the state says too little: Postgres has one for several refusals, and poolers have one for all. */
+  readonly refusal: string
+  /** Why TLS failed: a code of {@link TlsError}, or of Node and OpenSSL. */
+  readonly tls: string
 }
 
-/** By SQLSTATE. @see https://www.postgresql.org/docs/18/errcodes-appendix.html */
-const BY_CODE: Readonly<Record<string, Explanation>> = {
-  '28P01': WRONG_PASSWORD,
-  '28000': WRONG_PASSWORD,
-  '3D000': NO_DATABASE,
-  '42501': NO_PERMISSION,
-  '42P01': NOT_MIGRATED,
-  '42703': NOT_MIGRATED,
-  '42883': NOT_MIGRATED,
-  '53100': DISK_FULL,
-  '53300': NO_CONNECTION_LEFT,
-  '25006': READ_ONLY,
+function explanationOf(error: unknown, reason: string): Explanation {
+  const state = error instanceof DatabaseError ? (error.code ?? 'XX000') : ''
+  const refusal = /^(?:08|28|42501|53300|XX000)/.test(state) ? reason : ''
+  const tls = error instanceof TlsError ? codeOf(error.code === 'failed' ? error.cause : error) : ''
+  return EXPLANATIONS.find(({ when }) => when({ error, reason, state, refusal, tls })) ?? UNKNOWN
 }
 
-/** Postgres has one code for several reasons to accept nobody, and poolers have one for all. */
-const BY_TEXT: readonly (readonly [text: RegExp, explanation: Explanation])[] = [
-  [/client certificate/i, CERTIFICATE_REQUIRED],
-  [/pg_hba\.conf/, NOT_ALLOWED],
-  [/startup parameter/i, UNKNOWN_PARAMETER],
-  [/authentication failed|no such user/i, WRONG_PASSWORD],
-  [/row-level security/i, ROW_SECURITY],
-  [/database .*(?:does not exist|not found)|no such database/i, NO_DATABASE],
-  [/too many|no more connections|max client/i, NO_CONNECTION_LEFT],
+/** The first one that applies counts. */
+const EXPLANATIONS: readonly (Explanation & { readonly when: (fault: Fault) => boolean })[] = [
+  { when: ({ error }) => error instanceof TlsFileError, text: '{database} cannot be connected to: {reason}.' },
+  {
+    when: ({ error }) => error instanceof MissingPasswordError,
+    code: 'wrong-password',
+    text: '{database} requires a password: write it into GP_DATABASEURL, or --database, or set PGPASSWORD.',
+  },
+  {
+    when: ({ tls }) => tls === 'not-offered',
+    text:
+      '{database} does not encrypt connections ({reason}), and sslmode={sslmode} requires it: turn on ssl in Postgres, or ' +
+      'set sslmode=prefer.',
+  },
+  {
+    when: ({ tls }) => tls === 'unbound',
+    text: '{database} offers no channel binding, which channel_binding=require requires: remove that, or name Postgres itself.',
+  },
+  {
+    when: ({ tls }) => tls === 'ERR_TLS_CERT_ALTNAME_INVALID',
+    text:
+      'The certificate of {database} is for another host ({reason}): name the host as the certificate does, or set ' +
+      'sslmode=verify-ca and, in sslrootcert, the file of its authority.',
+  },
+  {
+    when: ({ tls }) => /^CERT_(?:HAS_EXPIRED|NOT_YET_VALID)$/.test(tls),
+    text: 'The certificate of {database} is not valid today ({reason}): renew it, or set the clock of this machine.',
+  },
+  {
+    when: ({ tls }) => /SELF_SIGNED|^UNABLE_TO_|^CERT_(?:SIGNATURE_FAILURE|UNTRUSTED)$/.test(tls),
+    text:
+      'The certificate of {database} is signed by no authority {authority} ({reason}): let sslrootcert name the file of ' +
+      'its authority, or encrypt without a check by sslmode=require and no sslrootcert.',
+  },
+  {
+    when: ({ error }) => error instanceof TlsError,
+    text: 'TLS with {database} fails ({reason}): check sslmode, sslrootcert, sslcert and sslkey.',
+  },
+  {
+    when: ({ error }) => error instanceof DatabaseError && requiresTls(error),
+    text: '{database} accepts only encrypted connections ({reason}): set sslmode=require in GP_DATABASEURL, or --database.',
+  },
+  {
+    when: ({ refusal }) => /client certificate/i.test(refusal),
+    text: '{database} requires a client certificate ({reason}): name its file in sslcert, and that of its key in sslkey.',
+  },
+  {
+    when: ({ refusal }) => refusal.includes('pg_hba.conf'),
+    code: 'wrong-password',
+    text: '{database} accepts no such connection ({reason}): add it to pg_hba.conf, or correct GP_DATABASEURL, or --database.',
+  },
+  {
+    when: ({ refusal }) => /startup parameter/i.test(refusal),
+    text:
+      'A pooler before {database} does not know a parameter ({reason}): remove it from GP_DATABASEURL, or --database, ' +
+      'and from the PG* variables.',
+  },
+  {
+    when: ({ refusal }) => /row-level security/i.test(refusal),
+    code: 'no-permission',
+    text:
+      '{database} may hide rows from this role ({reason}): turn that off with ALTER TABLE … DISABLE ROW LEVEL SECURITY, or ' +
+      'connect as the role that owns the tables.',
+  },
+  {
+    when: ({ state, refusal }) =>
+      state === '3D000' || /database .*(?:does not exist|not found)|no such database/i.test(refusal),
+    code: 'no-database',
+    text: 'There is no database {database}: create it, or correct GP_DATABASEURL, or --database.',
+  },
+  {
+    when: ({ state, refusal }) => state === '53300' || /too many|no more connections|max client/i.test(refusal),
+    text:
+      '{database} accepts no more connections ({reason}): end some clients, or raise the limit, which is max_connections of ' +
+      'the server, max_client_conn of a pooler, or CONNECTION LIMIT of the role or database. A node needs eight.',
+  },
+  {
+    when: ({ state, reason }) => state.startsWith('28') || /^SASL|authentication failed|no such user/i.test(reason),
+    code: 'wrong-password',
+    text: '{database} refuses this user and password ({reason}): correct {password}.',
+  },
+  {
+    when: ({ state }) => state === '42501',
+    code: 'no-permission',
+    text:
+      'The role of {database} lacks a right ({reason}): grant it SELECT and INSERT on prices, equivocations, ' +
+      'network_versions and signed_days, and SELECT, INSERT and UPDATE on networks.',
+  },
+  { when: ({ state }) => ['42P01', '42703', '42883'].includes(state), ...NOT_MIGRATED },
+  // The first table that migrations create: it is ours, or they would not have begun.
+  {
+    when: ({ state, reason }) => state === '42P07' && /\bnetworks\b/.test(reason),
+    text: '{database} has tables without the list of their migrations ({reason}): restore the whole backup, or wait until it is.',
+  },
+  { when: ({ state }) => state === '42P07', ...FOREIGN_TABLE },
+  { when: ({ state }) => state === '53100', text: 'The disk of {database} is full: make room on it.' },
+  {
+    when: ({ state }) => state === '25006',
+    text:
+      '{database} is read-only: let GP_DATABASEURL name the primary server, not a standby, or all of them with ' +
+      'target_session_attrs=read-write.',
+  },
+  {
+    when: ({ state, reason }) => state === '' && /timeout|ETIMEDOUT/i.test(reason),
+    code: 'unreachable',
+    text:
+      '{database} does not answer in time ({reason}): look into the log of Postgres, and whether a firewall drops ' +
+      'connections; or correct GP_DATABASEURL, or --database.',
+  },
+  // The operating system's errors have a code, those of pg only a text. 08: connection exception; 57P: the server starts or ends.
+  {
+    when: ({ error, state, reason }) =>
+      state === '' ? 'code' in Object(error) || /connection/i.test(reason) : /^(?:08|57P)/.test(state),
+    code: 'unreachable',
+    text: '{database} cannot be reached ({reason}): start Postgres, or correct GP_DATABASEURL, or --database.',
+  },
 ]
-
-/** By the codes of Node and OpenSSL. */
-const BY_TLS_CODE: readonly (readonly [code: RegExp, explanation: Explanation])[] = [
-  [/^ERR_TLS_CERT_ALTNAME_INVALID$/, OTHER_HOST],
-  [/^CERT_(?:HAS_EXPIRED|NOT_YET_VALID)$/, EXPIRED],
-  [/SELF_SIGNED|^UNABLE_TO_|^CERT_(?:SIGNATURE_FAILURE|UNTRUSTED)$/, UNKNOWN_AUTHORITY],
-]
-
-function explanationOf(error: unknown, reason: string, target: DatabaseTarget): Explanation {
-  if (error instanceof TlsFileError) return TLS_FILE
-  if (error instanceof MissingPasswordError) return NO_PASSWORD
-  if (error instanceof TlsError) {
-    if (error.code === 'not-offered') return NO_TLS
-    if (error.code === 'unbound') return NO_CHANNEL_BINDING
-    const code = codeOf(error.cause)
-    return BY_TLS_CODE.find(([pattern]) => pattern.test(code))?.[1] ?? TLS_FAILED
-  }
-  const wrongPassword = target.isPasswordOfEnvironment ? WRONG_PGPASSWORD : WRONG_PASSWORD
-  if (error instanceof DatabaseError) {
-    if (requiresTls(error)) return TLS_REQUIRED
-    const code = error.code ?? ''
-    // The first table that migrations create: it is ours, or they would not have begun.
-    if (code === '42P07') return /\bnetworks\b/.test(reason) ? NO_LIST : FOREIGN_TABLE
-    const byText = /^(?:08|28|42501|53300|XX000)/.test(code)
-      ? BY_TEXT.find(([text]) => text.test(reason))?.[1]
-      : undefined
-    // Classes 08, connection exception, and 57P, the server starts or ends.
-    const found = byText ?? BY_CODE[code] ?? (/^(?:08|57P)/.test(code) ? UNREACHABLE : UNKNOWN)
-    return found === WRONG_PASSWORD ? wrongPassword : found
-  }
-  if (reason.startsWith('SASL')) return wrongPassword
-  // The operating system's errors have a code, those of pg itself only a text.
-  const isSystemError = error instanceof Error && 'code' in error
-  if (/timeout|ETIMEDOUT/i.test(reason)) return NO_ANSWER
-  return isSystemError || /connection/i.test(reason) ? UNREACHABLE : UNKNOWN
-}
