@@ -10,6 +10,9 @@ import { type KnownRounds, openRounds, outsideArchive, readRounds, reportStart, 
 import { readSettings } from './settings.ts'
 import type { Range } from './proven-days.ts'
 
+/** In the message of an error: a table can have thousands. */
+const NAMED_GAPS = 10
+
 export const prices: typeof Api.prices = async (pair, start, end, options) => {
   const settings = readSettings(pair, options)
   const [fromMs, toMs] = readPeriod(start, end, settings)
@@ -50,13 +53,15 @@ export const priceAt = (async (pair: string, times: Api.Moment | readonly Api.Mo
     onProgress?.((1 + ++done / moments.length) / 2)
   })
   const [gap] = gaps
-  if (gap !== undefined) throw new PriceError(gap.code, gaps.map(({ message }) => message).join('; '), gap.problems)
-  return isList ? found : found[0]
+  if (gap === undefined) return isList ? found : found[0]
+  const messages = gaps.slice(0, NAMED_GAPS).map(({ message }) => message)
+  if (gaps.length > NAMED_GAPS) messages.push(`and ${gaps.length - NAMED_GAPS} more: onMissing is told of each`)
+  throw new PriceError(gap.code, messages.join('; '), gap.problems)
 }) as typeof Api.priceAt
 
 /** Whether a list has no time at a place, as tables with empty cells. */
 function isEmpty(time: Api.Moment | null | undefined): boolean {
-  return ['', 'Invalid Date'].includes(String(time ?? ''))
+  return ['', 'Invalid Date'].includes(String(time ?? '').trim())
 }
 
 interface RoundsBefore {

@@ -3,7 +3,7 @@ import { dissentOf, pinnedChain } from '../protocol/members/pinned-chain.ts'
 import { type SignedVersion, rulesByRound } from '../protocol/members/version-chain.ts'
 import { askAll } from './ask-all.ts'
 import type { NodeProblem } from './client.d.ts'
-import { faultOf } from './price-error.ts'
+import { DataFault, faultOf } from './price-error.ts'
 import { requestJson } from './request.ts'
 import type { Settings } from './settings.ts'
 import { curve } from './verify-statement.ts'
@@ -24,13 +24,16 @@ export async function renewTrust(settings: Settings): Promise<readonly NodeProbl
   const { pin, timeoutMs, trust } = settings
   if (pin === undefined) return undefined
   const answers = await askAll(settings, async (node, { signal, onDelivered }): Promise<VersionsOfNode> => {
-    const message = 'it has no versions of the network that lead to the pinned one'
     try {
       const json = await requestJson(`${node}v1/network/versions`, { signal, timeoutMs })
+      if (!Array.isArray(json))
+        throw new DataFault('invalid', 'it returned no list of versions: is it a gossip-price node?')
       onDelivered()
-      return { node, versions: Array.isArray(json) ? json : [], problem: { node, code: 'invalid', message } }
+      const message = 'it has no versions of the network that lead to the pinned one'
+      return { node, versions: json, problem: { node, code: 'invalid', message } }
     } catch (error) {
-      return { node, versions: [], problem: { node, code: 'unreachable', message: faultOf(error).message } }
+      const { code, message } = faultOf(error)
+      return { node, versions: [], problem: { node, code, message } }
     }
   })
   const versions = answers.flatMap((answer) => answer.versions)

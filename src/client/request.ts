@@ -2,6 +2,7 @@ import { unlessAborted } from '../lib/async.ts'
 import { parseJson } from '../lib/text.ts'
 import { DataFault, faultOf } from './price-error.ts'
 
+const UNAUTHORIZED = 401
 export const TOO_MANY_REQUESTS = 429
 
 /** The address of a resource of a node, which may be served below a path. */
@@ -26,10 +27,11 @@ export async function request(url: string, init: RequestInit, untilMs = 0): Prom
   }
   const problem = (await response.json().catch(() => undefined)) as { readonly detail?: unknown } | undefined
   const { status } = response
+  const hint = status === UNAUTHORIZED ? ': clients send no user and password' : ''
   const message =
     typeof problem?.detail === 'string'
       ? `it responded with HTTP ${status}: ${problem.detail}`
-      : `it, or a proxy before it, responded with HTTP ${status}`
+      : `it, or a proxy before it, responded with HTTP ${status}${hint}`
   throw new DataFault('unreachable', message, { status })
 }
 

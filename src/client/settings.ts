@@ -60,7 +60,9 @@ export interface Trust extends Pick<ConstantsByRound, 'network' | 'signers'> {
 /** @throws {PriceError} when an option is missing or invalid: nothing is left unverified by mistake */
 export function readSettings(pair: string, options: PriceOptions): Settings {
   for (const name of Object.keys(options ?? {})) if (!Object.hasOwn(OPTIONS, name)) failUnknown(name)
-  const { maxAgeMs = greatestAgeMs(), timeoutMs = 10_000, provisional = false, timeZone = 'UTC', pin } = options ?? {}
+  const { maxAgeMs = greatestAgeMs(), timeoutMs = 10_000, provisional = false, timeZone = 'UTC' } = options ?? {}
+  // A file or a variable may end with a line break.
+  const pin = typeof options?.pin === 'string' ? options.pin.trim() : options?.pin
   const { afterRound, hours: givenHours, signal, onProblem, onProgress } = options ?? {}
   if (!isPair(pair)) fail('pair', pair, 'BASE-QUOTE in capitals, such as ETH-USD')
   if (!(maxAgeMs > 0)) fail('maxAgeMs', maxAgeMs, 'a positive number')
@@ -72,7 +74,7 @@ export function readSettings(pair: string, options: PriceOptions): Settings {
   if (givenHours !== undefined && hours === undefined)
     fail('hours', givenHours, "two times, such as ['15:00', '16:00']")
   const nodes = [...new Set(listOf('nodes', options?.nodes).map(nodeUrl))]
-  const trust = readTrust(options)
+  const trust = readTrust(options, pin)
   const limits = { maxAgeMs, timeoutMs: Math.min(timeoutMs, LONGEST_TIMER_MS), provisional, timeZone, hours }
   return { pair, nodes, ...limits, pin: pin as VersionId | undefined, trust, signal, onProblem, onProgress }
 }
@@ -93,8 +95,8 @@ function failUnknown(name: string): never {
   throw new PriceError('options', `there is no option ${name}: ${hint}`)
 }
 
-function readTrust(options: PriceOptions): Trust {
-  const { pin, signers, minimum = 3, network = 'gossip-price', intervalMs } = options
+function readTrust(options: PriceOptions, pin: string | undefined): Trust {
+  const { signers, minimum = 3, network = 'gossip-price', intervalMs } = options
   if (pin !== undefined) {
     const isAlone = (options.signers ?? options.minimum ?? options.network ?? options.intervalMs) === undefined
     if (!isAlone || !/^0x[0-9a-f]{64}$/.test(pin)) {

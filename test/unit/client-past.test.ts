@@ -279,6 +279,8 @@ describe('priceAt with a column of a table', () => {
       ['no-price', 3],
     ])
     await assert.rejects(settle(priceAt('ETH-USD', [at(31), ''], optionsFor('node'))), /there is no time at index 1$/)
+    const blanks = priceAt('ETH-USD', Array<string>(1_000).fill(' '), optionsFor('node'))
+    await assert.rejects(settle(blanks), /at index 9; and 990 more: onMissing/)
     const wrong = priceAt('ETH-USD', ['29.3.2025'], { ...optionsFor('node'), onMissing })
     await assert.rejects(settle(wrong), { code: 'options' })
   })

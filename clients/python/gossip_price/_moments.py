@@ -33,13 +33,14 @@ def _complete(text: str) -> str:
     return f"{day}T{minute}:{second or '00'}.{(fraction or '')[:6]:0<6}{offset}"
 
 
-def read_moment(moment: Moment, zone: tzinfo | None) -> int:
-    """Milliseconds since the Unix epoch. Raises PriceError."""
+def read_moment(moment: Any, zone: tzinfo | None, index: int | None = None) -> int:
+    """Milliseconds since the Unix epoch. Raises PriceError, which names the `index` of a moment in a list."""
     found: Any = moment
     try:
-        if hasattr(found, "astype"):  # Of numpy, as in `frame.time.values`.
+        if getattr(found, "dtype", None) is not None and found.dtype.kind == "M":  # Of numpy, as in `frame.time.values`.
             found = found.astype("datetime64[us]").item()
         if isinstance(found, str):
+            found = found.strip()
             is_day = len(found) == 10
             found = date.fromisoformat(found) if is_day else datetime.fromisoformat(_complete(found))
         if not isinstance(found, datetime):
@@ -51,12 +52,13 @@ def read_moment(moment: Moment, zone: tzinfo | None) -> int:
         return int((found.astimezone(timezone.utc) - EPOCH) / timedelta(milliseconds=1))
     except (TypeError, ValueError) as error:
         expected = "a date, a time, or text such as 2026-11-20 or 2026-11-20T14:05:00Z"
-        raise PriceError("options", f"the time is {moment!r}, it must be {expected}") from error
+        place = "" if index is None else f" at index {index}"
+        raise PriceError("options", f"the time{place} is {moment!r}, it must be {expected}") from error
 
 
 def is_empty(moment: object) -> bool:
     """Whether a list has no time at a place, as columns of pandas."""
-    return str(moment) in ("", "None", "NaT", "nan", "<NA>")
+    return str(moment).strip() in ("", "None", "NaT", "nan", "<NA>")
 
 
 def _warn_if_unclear(local: datetime) -> None:

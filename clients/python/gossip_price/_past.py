@@ -23,6 +23,8 @@ if TYPE_CHECKING:
 
 _HOUR_MS = 3_600_000
 _DAY_MS = 86_400_000
+_NAMED_GAPS = 10
+"""In the message of an error: a table can have thousands."""
 
 
 def prices(
@@ -85,12 +87,12 @@ def price_at(
     :raises PriceError: when there is none. The message names the gap
     """
     settings = with_trust(read_settings(pair, options))
-    moments = [moment] if isinstance(moment, (str, date)) else list(moment)
-    is_list = not isinstance(moment, (str, date))
+    is_list = isinstance(moment, Iterable) and not isinstance(moment, str)
+    moments: Any = moment if is_list else [moment]
     rows = [
         PriceError("no-price", f"there is no time at index {index}")
-        if each is None or (is_list and is_empty(each))
-        else read_moment(each, settings.time_zone)
+        if is_list and is_empty(each)
+        else read_moment(each, settings.time_zone, index if is_list else None)
         for index, each in enumerate(moments)
     ]
     times = [each for each in rows if isinstance(each, int)]
@@ -115,7 +117,8 @@ def price_at(
                 found.append(None)
             settings.on_progress((1 + (len(found) + len(gaps)) / len(rows)) / 2)
     if gaps:
-        raise PriceError(gaps[0].code, "; ".join(str(gap) for gap in gaps), gaps[0].problems)
+        more = f"; and {len(gaps) - _NAMED_GAPS} more: on_missing is told of each" if len(gaps) > _NAMED_GAPS else ""
+        raise PriceError(gaps[0].code, "; ".join(str(gap) for gap in gaps[:_NAMED_GAPS]) + more, gaps[0].problems)
     result = [math.nan if price is None else float(price.price) for price in found] if plain else found
     return result if is_list else result[0]
 

@@ -50,7 +50,7 @@ def request(url: str, timeout: float, headers: dict[str, str] | None = None) -> 
 
 
 def _is_local(url: str) -> bool:
-    return re.match(r"https?://(localhost|127\.[\d.]+|\[::1\])(:\d+)?/", url) is not None
+    return re.fullmatch(r"(.+\.)?localhost|127\.[\d.]+|0\.0\.0\.0|::1", urlsplit(url).hostname or "") is not None
 
 
 def _proxy_of(url: str) -> str | None:

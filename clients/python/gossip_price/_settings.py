@@ -123,9 +123,10 @@ def read_settings(pair: str, options: Mapping[str, Any]) -> Settings:
     signers, minimum, pin = options.get("signers"), options.get("minimum", 3), options.get("pin")
     allowed: dict[str, list[tuple[int, float]]] = {}
     if pin is not None:
+        pin = pin.strip() if isinstance(pin, str) else pin
         is_alone = signers is None and minimum == 3 and network == "gossip-price" and interval is None
         if not is_alone or not re.fullmatch(r"0x[0-9a-f]{64}", str(pin)):
-            _fail("pin", pin, "the hash of a version of the network, without signers, minimum, network and interval")
+            _fail("pin", pin, "the fingerprint of a network, without signers, minimum, network and interval")
     else:
         for text in _texts("signers", signers):
             address, first, last = _read_signer(text)
@@ -186,7 +187,9 @@ def _read_signer(text: str) -> tuple[str, int, float]:
 
 
 def _node_url(text: str) -> str:
-    url = urlsplit(text)
+    url = urlsplit(text.strip())
+    if "@" in url.netloc:
+        _fail("nodes", f"{url.scheme}://…@{url.hostname}", "an address without a user and password")
     if url.scheme not in ("http", "https") or not url.netloc:
         _fail("nodes", text, "an address with https:// or http://")
     return f"{url.scheme}://{url.netloc}{url.path.rstrip('/')}/"

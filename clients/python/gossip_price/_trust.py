@@ -54,6 +54,8 @@ def with_trust(settings: Settings) -> Settings:
 def _problem(node: str, answer: Any) -> NodeProblem:
     if isinstance(answer, DataFault):
         return NodeProblem(node, answer.code, str(answer))
+    if not isinstance(answer, list):
+        return NodeProblem(node, "invalid", "it returned no list of versions: is it a gossip-price node?")
     return NodeProblem(node, "invalid", "it has no versions of the network that lead to the pinned one")
 
 

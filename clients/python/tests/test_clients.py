@@ -200,6 +200,11 @@ class ClientTest(unittest.TestCase):
         self.assertEqual(str(error), str(caught.exception))
         self.assertEqual((error.code, error.problems), ("too-old", caught.exception.problems))
 
+    def test_the_password_in_an_address_is_in_no_error(self) -> None:
+        with self.assertRaisesRegex(PriceError, "without a user and password") as caught:
+            latest_price("ETH-USD", nodes=["http://joe:secret@127.0.0.1:1"], **OPTIONS)
+        self.assertNotIn("secret", str(caught.exception))
+
     def test_a_proxy_that_refuses(self) -> None:
         proxy = HTTPServer(("127.0.0.1", 0), Proxy)
         threading.Thread(target=proxy.serve_forever, args=(0.01,), daemon=True).start()

@@ -178,8 +178,16 @@ class PastTest(unittest.TestCase):
         self.assertEqual(missing, [("no-price", 1), ("no-price", 2)])
         with self.assertRaisesRegex(PriceError, "no time at index 1; there is no time at index 2$"):
             price_at("ETH-USD", column, **options)
-        with self.assertRaisesRegex(PriceError, "the time is 'yesterday'"):
-            price_at("ETH-USD", ["yesterday"], on_missing=ignore, **options)
+        with self.assertRaisesRegex(PriceError, "the time at index 1 is 'yesterday'"):
+            price_at("ETH-USD", [" ", "yesterday"], on_missing=ignore, **options)
+        with self.assertRaisesRegex(PriceError, "at index 9; and 990 more: on_missing"):
+            price_at("ETH-USD", [None] * 1000, **options)
+
+    def test_a_number_is_no_time(self) -> None:
+        seconds: Any = int(at(7).timestamp())
+        for moment in (seconds, [seconds]):
+            with self.assertRaisesRegex(PriceError, f"is {seconds}, it must be a date"):
+                price_at("ETH-USD", moment, **OPTIONS | {"nodes": [self.nodes.add("node")]})
 
     def test_daily_prices(self) -> None:
         node = self.nodes.add("node", [row for row in ROWS if row["round"] != FIRST + 9])
