@@ -1,4 +1,5 @@
 import type { Command } from 'commander'
+import { redactUrls } from '../lib/secret-value.ts'
 import { printable } from '../lib/text.ts'
 import { EXIT } from '../node/process.ts'
 import { type NodeFlags, withNodeFlags } from './flags.ts'
@@ -19,15 +20,20 @@ export function register(command: Command): void {
   ).action(async (flags: NodeFlags & { readonly json?: boolean }) => {
     const node = await findNode(flags)
     const path = new URL(node.url).pathname.endsWith('/livez') ? '/livez' : '/readyz'
+    const url = redactUrls(node.url)
     const { status, text } = await node.text(path)
-    const ready = status === 200
-    const lines = text.split('\n').filter((line) => line !== '')
+    const ready = status === 200 && /^(?:ready|live)$/.test(text.trim())
+    // Many programs listen on the default port, and some answer all requests with status 200.
+    const isOfNode = ready || (status === 503 && !text.trimStart().startsWith('<'))
+    const lines = isOfNode
+      ? text.split('\n').filter((line) => line !== '')
+      : [`${url} answers with status ${status}, but not as a node: start the node, or name it with --url URL`]
     // A proxy can pass on health checks alone.
     const { requests = [] }: Pick<NetworkAnswer, 'requests'> =
       path === '/readyz'
         ? await node.get<NetworkAnswer>('/v1/network', AbortSignal.timeout(DETAILS_MS)).catch(() => ({}))
         : {}
-    const answer = { ready, reasons: ready ? [] : lines, requests, url: node.url }
+    const answer = { ready, reasons: ready ? [] : lines, requests, url }
     process.stdout.write(flags.json === true ? jsonLine(answer) : lines.map((line) => `${printable(line)}\n`).join(''))
     // Programs compare the standard output with "ready".
     if (flags.json !== true) process.stderr.write(requests.map((request) => `${printable(request)}\n`).join(''))

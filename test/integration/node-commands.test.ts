@@ -98,6 +98,9 @@ describe('gossip-price status', { timeout: 300_000 }, () => {
     const { exitCode, stdout, stderr } = await runCli(['status', '--url', url], { directory })
     assert.deepEqual([exitCode, stdout], [1, ''])
     assert.match(stderr, / status 200, .* URL /)
+    const health = await runCli(['health', '--url', url], { directory })
+    assert.equal(health.exitCode, 1)
+    assert.match(health.stdout, / status 200, but not as a node/)
   })
 
   it(
