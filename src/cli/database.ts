@@ -2,6 +2,7 @@ import { parseOption } from '../config/read-variables.ts'
 import { VARIABLES } from '../config/variables.ts'
 import { TableUnavailableError } from '../core/consensus/price-rows.ts'
 import { connectionFile } from '../db/connection/connection-file.ts'
+import { describeDatabase } from '../db/connection/database-target.ts'
 import { NetworkPrices } from '../db/read/network-prices.ts'
 import type { Attestation } from '../protocol/statement.ts'
 import { CommandError } from './failure.ts'
@@ -62,7 +63,8 @@ export async function queryDatabase<T>(flags: DatabaseFlags, query: (url: string
 export async function networkOf(flags: DatabaseFlags & FeedFlags, url: string): Promise<string | undefined> {
   if (flags.network !== undefined || flags.database !== undefined) return flags.network
   const { nodes } = await findRunningNodes(directoriesOf(flags))
-  return nodes.find(({ databaseUrl }) => databaseUrl === url)?.network
+  return nodes.find(({ databaseUrl }) => databaseUrl && describeDatabase(databaseUrl) === describeDatabase(url))
+    ?.network
 }
 
 /** Reads prices of the database that the flags name, and ends the connection. @throws {CommandError} */

@@ -1,5 +1,6 @@
 import type { Config } from '../config/config.ts'
 import { ConfigError } from '../config/problem.ts'
+import { withEnvironment } from '../db/connection/database-target.ts'
 import type { TypedDataSigner } from '../keys/typed-data-signer.ts'
 import { serveControl } from '../members/control-socket.ts'
 import { NetworkLedger } from '../members/network-ledger.ts'
@@ -89,7 +90,10 @@ export async function enterNetwork<C extends NetworkConfig>(
   // A bootstrap node that knows its network need not write to its directory.
   if (awaitsFounding(saved) || (key !== undefined && !isConfigured(saved))) await save(saved)
   if (key !== undefined) {
-    const connection = { network: saved.network, databaseUrl: config.databaseUrl?.reveal() }
+    const connection = {
+      network: saved.network,
+      databaseUrl: config.databaseUrl && withEnvironment(config.databaseUrl.reveal()),
+    }
     const control = await serveControl({ logger }, { directory: config.dataDir, control: ledger, connection })
     shutdown.add('control socket', () => control.close())
   }

@@ -69,6 +69,13 @@ export function readTarget(url: string): DatabaseTarget {
   }
 }
 
+/** A connection string with what the PG* variables of this process add, for a process that does not have them. */
+export function withEnvironment(url: string): string {
+  const given = parseConnectionString(url)
+  const settings = Object.entries({ ...environmentSettings(given), ...given }).filter(([name]) => /^\w+$/.test(name))
+  return settings.map(([name, value]) => `${name}='${value.replace(/['\\]/g, '\\$&')}'`).join(' ')
+}
+
 /** Where a database is, for people: user, host, port and name; never the password. */
 export function describeDatabase(url: string): string {
   try {
