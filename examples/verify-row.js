@@ -7,15 +7,32 @@ import { hashTypedData, keccak256, parseAbiParameters, parseUnits, recoverAddres
 
 const client = new pg.Client(process.env.GP_DATABASEURL)
 await client.connect()
-const { rows: [row] } = await client.query('SELECT *, extract(epoch FROM observed_time) * 1000 AS ms FROM prices ORDER BY created_time DESC LIMIT 1')
+const {
+  rows: [row],
+} = await client.query(
+  'SELECT *, extract(epoch FROM observed_time) * 1000 AS ms FROM prices ORDER BY created_time DESC LIMIT 1',
+)
 const id = hashTypedData({
   domain: { name: 'gossip-price', version: '1', salt: keccak256(toHex(row.network)) },
-  types: { Price: parseAbiParameters('string pair, uint256 price, uint64 round, uint64 observedAt, string source, address proposer') },
+  types: {
+    Price: parseAbiParameters(
+      'string pair, uint256 price, uint64 round, uint64 observedAt, string source, address proposer',
+    ),
+  },
   primaryType: 'Price',
-  message: { ...row, price: parseUnits(row.price, 18), round: BigInt(row.round), observedAt: BigInt(parseInt(row.ms)), proposer: row.first_signer },
+  message: {
+    ...row,
+    price: parseUnits(row.price, 18),
+    round: BigInt(row.round),
+    observedAt: BigInt(parseInt(row.ms)),
+    proposer: row.first_signer,
+  },
 })
 console.log(`${row.pair} ${row.price}`, id === row.id ? 'is what was signed' : 'IS FALSE')
 for (const { signer, signature } of row.sign_data) {
-  console.log(signer, (await recoverAddress({ hash: id, signature })).toLowerCase() === signer ? 'signed it' : 'DID NOT SIGN IT')
+  console.log(
+    signer,
+    (await recoverAddress({ hash: id, signature })).toLowerCase() === signer ? 'signed it' : 'DID NOT SIGN IT',
+  )
 }
 await client.end()

@@ -123,7 +123,7 @@ function outcome(
 ): string {
   const staying = electors.filter((elector) => change.members.some(({ signer }) => signer === elector))
   if (missing > 0 && staying.length < needed) {
-    return `Approved. This needs the approval of whom it removes, since ${needed} of ${electors.length} members have to approve. If a key is lost or stolen, found a new network without it: docs/node.md says how.`
+    return `Approved. A member that this removes has to approve it, too, since a change needs ${needed} of ${electors.length} approvals. If its key is lost or stolen, found a new network without it, with four members or more: see "A partner was hacked" in docs/security.md.`
   }
   if (missing > 0) {
     const others = `gossip-price members approve ${shortId(id)}`

@@ -193,7 +193,10 @@ function withMinimum({ change, notes }: Proposal, minimum: number | undefined): 
   if (minimum !== undefined) return { change: { ...change, minimum }, notes }
   const safest = safestMinimum(size)
   if (safest <= change.minimum && change.minimum <= size) return { change, notes }
-  const reason = change.minimum > size ? 'there are not more members' : `${change.minimum} of ${size} would be unsafe`
+  const reason =
+    change.minimum > size
+      ? `it cannot be larger than the number of members`
+      : `${change.minimum} of ${size} would be unsafe`
   return { change: { ...change, minimum: safest }, notes: [...notes, `The quorum becomes ${safest}: ${reason}.`] }
 }
 

@@ -71,7 +71,7 @@ describe('gossip-price members', { timeout: 300_000 }, () => {
     const three = { ...current, members: current.members.slice(0, 3) }
     const { cli } = await startWithCli(t, { ...rest, current: three, electors: electors.slice(0, 3) })
     const { stdout } = await cli('members', 'remove', 'lima')
-    assert.match(stdout, /needs the approval of whom it removes, since 3 of 3 .* found a new network/)
+    assert.match(stdout, /has to approve it, too, since a change needs 3 of 3 .* found a new network .* four members/)
     assert.match((await cli('members', 'rename', 'lima', 'quito')).stdout, / 2 more approvals needed/)
   })
 

@@ -1,4 +1,5 @@
 import { dayOf, startOfDay } from '../../protocol/days/day-record.ts'
+import { isSimulatedNetwork } from '../../protocol/network.ts'
 import type { Round as RoundNumber } from '../../protocol/statement.ts'
 import type { OverdueDayJson, RoundJson, SignedDayJson } from './api-types.ts'
 import type { TimeWindow } from './chart-data.ts'
@@ -72,9 +73,10 @@ export function finalityText(
   const { intervalMs } = state.network?.constants ?? {}
   // In an open network, anybody could have signed it.
   if (state.network?.signers === null) return ''
+  const day = isSimulatedNetwork(network) ? 'this simulated day (60 rounds)' : 'this day'
   if (role !== undefined) {
     const other = role === 'price' ? '' : ' This one was a proposal, and not the price of its round.'
-    return `The signers have signed all prices of this day together: nobody can add, remove or change one any more.${other}`
+    return `The signers have signed all prices of ${day} together: nobody can add, remove or change one any more.${other}`
   }
   if (newest === undefined || intervalMs === undefined) return ''
   const constants = { network, intervalMs }
@@ -84,7 +86,7 @@ export function finalityText(
     return `The signers have not signed this day, which is overdue: ${localText(overdue.reason)}`
   }
   return endMs > Date.parse(newest.endTime)
-    ? `The signers sign all prices of this day together soon after ${formatClock(endMs)}. Until then, they can change.`
+    ? `The signers sign all prices of ${day} together, usually within an hour after ${formatClock(endMs)}. Until then, they can change.`
     : 'The signers have not signed this day.'
 }
 
