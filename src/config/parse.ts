@@ -168,7 +168,8 @@ export const parseName: Parse<string> = (value) =>
   isName(value) ? { value } : fault('1 to 64 letters, digits, dots, underscores and hyphens, a letter or digit first')
 
 const parseExchanges = parseList<string>((item) => {
-  if (item === UNISWAP.source) return fault(`either ${item} or exchanges: nobody could compute their median again`)
+  if (item === UNISWAP.source)
+    return fault(`${item} alone, or only exchanges: nobody could compute a median of both again`)
   return isExchange(item)
     ? { value: item }
     : fault(`one of ${EXCHANGE_NAMES.join(', ')}`, nearest(item, EXCHANGE_NAMES))

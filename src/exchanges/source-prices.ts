@@ -196,7 +196,7 @@ export function createCurrentPrices(
     }
     if (priceUrl !== undefined || namesOf(now).every(isExchange)) return undefined
     return now.source === UNISWAP.source
-      ? `${now.source} needs GP_RPC: set it to the URL of an Ethereum server, and start the node again`
+      ? `the source ${now.source} needs GP_RPC: set it to the URL of an Ethereum server, and start the node again`
       : `this version knows no source ${now.source}: update it, or set GP_PRICEURL to a server of its prices`
   }
   const pricesOf = memoize((now: NetworkConstants) => {

@@ -19,7 +19,7 @@ describe('the variables of uniswap-v3', () => {
     [{ GP_RPC: '' }, /^GP_RPC is unset: expected the URL of an Ethereum server/],
     [{ GP_PAIRS: '' }, /^GP_PAIRS="ETH-USD": expected only the pair ETH-USDC/],
     [{ GP_PAIRS: 'ETH-USDC,BTC-USDC' }, /only the pair ETH-USDC/],
-    [{ GP_SOURCE: 'kraken,uniswap-v3' }, /either uniswap-v3 or exchanges/],
+    [{ GP_SOURCE: 'kraken,uniswap-v3' }, /uniswap-v3 alone, or only exchanges/],
     [{ GP_SOURCE: 'uniswapv3' }, /did you mean uniswap-v3/],
     [{ GP_FETCHPRICEINTERVAL: '59' }, /^GP_FETCHPRICEINTERVAL="59": expected rounds of at least 60 s/],
     ...['htps://', 'wss://', ''].map(
