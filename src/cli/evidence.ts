@@ -1,4 +1,4 @@
-import { existsSync } from 'node:fs'
+import { statSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { Readable } from 'node:stream'
 import type { Command } from 'commander'
@@ -52,7 +52,7 @@ export function register(evidence: Command): void {
     .option('--json', 'one JSON object a line')
     .action(async (flags: EvidenceFlags) => {
       const directory = await directoryOf(flags)
-      if (!existsSync(dirname(directory))) {
+      if (statSync(dirname(directory), { throwIfNoEntry: false }) === undefined) {
         throw new CommandError(`no node has run on ${dirname(directory)}: name its evidence with --dir or GP_DATADIR`)
       }
       const names = await evidenceNames(directory)

@@ -11,6 +11,7 @@ import { promisify } from 'node:util'
 import { runner } from 'node-pg-migrate'
 import { Client } from 'pg'
 import { migrate } from '../../src/db/connection/migrations.ts'
+import { textOf } from '../helpers/documents.ts'
 import { type TestDatabase, createTestDatabase } from '../helpers/postgres.ts'
 import { RecordingLogger } from '../helpers/recorders.ts'
 import { until } from '../helpers/until.ts'
@@ -157,6 +158,14 @@ it('tables that somebody has removed are named, with a way out', async (t) => {
   await database.query('DROP SCHEMA public CASCADE')
   await database.query('CREATE SCHEMA public')
   assert.deepEqual(await migrate({ logger: new RecordingLogger() }, { url: database.url }), NAMES)
+})
+
+it('the steps for logical replication publish all tables but the lists of migrations', async (t) => {
+  const database = await createTestDatabase(t)
+  await database.query(/^CREATE PUBLICATION [^;]*/m.exec(textOf('docs/database.md'))?.[0] ?? '')
+  const others = await database.query(`
+    SELECT tablename FROM pg_tables WHERE schemaname = 'public' EXCEPT SELECT tablename FROM pg_publication_tables ORDER BY 1`)
+  assert.deepEqual(others, [{ tablename: 'gossip_price_migrations' }, { tablename: 'pgmigrations' }])
 })
 
 it('the first migration causes no error in the server log', async (t) => {

@@ -308,7 +308,7 @@ describe('the dashboard of a mocked network', { skip: WITHOUT_BROWSER }, () => {
     await page.locator('#summary').getByText('this node has problems').waitFor()
     const pending = world.propose(first)
     const line = page.locator('#statements tbody tr').first()
-    await line.getByText('3 signatures needed').waitFor()
+    await line.getByText('waits for a quorum of 3').waitFor()
     await line.locator('button').click()
     await page.locator('dialog[open]').getByText('Needed for a quorum').waitFor()
     await page.keyboard.press('Escape')

@@ -160,7 +160,7 @@ function lineOf(
 /** @param elapsedMs - since the statement was received */
 function phaseText({ phase, signers, minimum, quietEndsInMs }: PendingStatement, elapsedMs: number): string {
   if (phase === 'parked') return 'rejected by the database'
-  if (signers.length < minimum) return `${minimum} signatures needed`
+  if (signers.length < minimum) return `waits for a quorum of ${minimum}`
   const leftMs = (quietEndsInMs ?? 0) - elapsedMs
   return leftMs > 0 ? `stored in ${duration(leftMs + 999)}` : 'being stored'
 }
