@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
-import { type RowColumns, rowParameters, storedRow } from '../src/db/write/stored-row.ts'
+import { type RowColumns, type StoredRow, rowParameters, storedRow } from '../src/db/write/stored-row.ts'
 import { attest, statement, testSigners } from '../test/helpers/statements.ts'
 import { type Target, bytesOf, rule, textOf } from './target.ts'
 
@@ -25,23 +25,22 @@ export const storedRows: Target = {
   open: () => (input) => {
     const record = readRecord(textOf(input))
     if (record === undefined) return 'no row'
-    try {
-      const { attestation, lastSignedAtMs } = storedRow(record)
-      const again = storedRow({
-        ...recordOf(rowParameters([{ attestation, lastSignedAtMs }])),
-        created_ms: record.created_ms,
-        network: record.network,
-      })
-      rule(isDeepStrictEqual(sorted(again), sorted(storedRow(record))), 'reading the written row returns the same')
-      return 'a price'
-    } catch (error) {
-      if (!(error instanceof RangeError)) throw error
-      return 'refused'
-    }
+    const stored = storedRow(record)
+    if (stored === undefined) return 'refused'
+    const again = storedRow({
+      ...recordOf(rowParameters([stored])),
+      created_ms: record.created_ms,
+      network: record.network,
+    })
+    rule(
+      again !== undefined && isDeepStrictEqual(sorted(again), sorted(stored)),
+      'reading the written row returns the same',
+    )
+    return 'a price'
   },
 }
 
-function sorted(stored: ReturnType<typeof storedRow>): unknown {
+function sorted(stored: StoredRow): unknown {
   const signatures = [...stored.attestation.signatures].toSorted(([a], [b]) => (a < b ? -1 : 1))
   return { ...stored, attestation: { ...stored.attestation, signatures } }
 }

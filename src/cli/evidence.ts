@@ -20,7 +20,6 @@ import { EXIT } from '../node/process.ts'
 import { checksumAddress } from '../protocol/address.ts'
 import { nobleSecp256k1 } from '../protocol/noble-secp256k1.ts'
 import { formatPrice } from '../protocol/price.ts'
-import { statementId } from '../protocol/typed-data.ts'
 import { CommandError } from './failure.ts'
 import { helpText } from './flags.ts'
 import { findDataDirectory } from './local-nodes.ts'
@@ -119,7 +118,7 @@ function parse(read: () => string): { readonly claim?: Equivocation; readonly fa
 /** Computes everything again from the statements and the signatures. */
 function findFault(claim: Equivocation | undefined): string | undefined {
   if (claim === undefined) return undefined
-  const fault = equivocationFault({ curve: nobleSecp256k1, digest: statementId }, claim)
+  const fault = equivocationFault(nobleSecp256k1, claim)
   return fault && FAULTS[fault]
 }
 

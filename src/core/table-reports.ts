@@ -24,18 +24,13 @@ export type TableEvent =
 /** More than the table has of the last rounds, which it is asked for again and again: about two megabytes. */
 const KNOWN_LIMIT = 16_384
 
-interface TableReportsOptions {
-  readonly onEvent?: ((event: TableEvent) => void) | undefined
-}
-
 /** Reports what a node learns about its table: each row once. */
 export class TableReports {
-  readonly #options: TableReportsOptions
-  #known = new RecentMap<StatementId, 'committed' | 'disputed'>({ limit: KNOWN_LIMIT })
-  #isStopped = false
+  #onEvent: ((event: TableEvent) => void) | undefined
+  readonly #known = new RecentMap<StatementId, 'committed' | 'disputed'>({ limit: KNOWN_LIMIT })
 
-  constructor(options: TableReportsOptions) {
-    this.#options = options
+  constructor({ onEvent }: { readonly onEvent?: ((event: TableEvent) => void) | undefined }) {
+    this.#onEvent = onEvent
   }
 
   has(id: StatementId): boolean {
@@ -44,7 +39,7 @@ export class TableReports {
 
   /** Another server answers. */
   forget(): void {
-    this.#known = new RecentMap({ limit: KNOWN_LIMIT })
+    this.#known.clear()
     this.emit({ kind: 'server' })
   }
 
@@ -55,11 +50,11 @@ export class TableReports {
   }
 
   emit(event: TableEvent): void {
-    if (!this.#isStopped) this.#options.onEvent?.(event)
+    this.#onEvent?.(event)
   }
 
   /** Nothing is reported any more. */
   stop(): void {
-    this.#isStopped = true
+    this.#onEvent = undefined
   }
 }

@@ -22,19 +22,12 @@ export function retryDelayMs(
 
 /** Waits, and returns whether `signal` was not aborted before the end. With a delay of 0 it does not wait. */
 export async function waited(
-  components: { readonly clock: Clock },
-  options: { readonly delayMs: number; readonly signal: AbortSignal },
+  { clock }: { readonly clock: Clock },
+  { delayMs, signal }: { readonly delayMs: number; readonly signal: AbortSignal },
 ): Promise<boolean> {
-  const { delayMs, signal } = options
-  if (signal.aborted) return false
-  if (delayMs <= 0) return true
-  try {
-    await components.clock.sleep(delayMs, signal)
-    return true
-  } catch (error) {
-    if (signal.aborted) return false
-    throw error
-  }
+  // It fails only when the signal aborts.
+  if (delayMs > 0) await clock.sleep(delayMs, signal).catch(() => undefined)
+  return !signal.aborted
 }
 
 /** When to repeat a task that may fail, with back-off. Times are milliseconds on the monotonic clock. */

@@ -1,6 +1,6 @@
 import pc from 'picocolors'
 import type { LogLevel } from '../lib/logger.ts'
-import { printable } from '../lib/text.ts'
+import { parseJson, printable } from '../lib/text.ts'
 
 /** A line of the JSON log. */
 export interface LogRecord {
@@ -53,14 +53,11 @@ export function formatRecord(record: LogRecord, { colour, prefix }: FormatOption
 /** The record in a line of JSON; undefined when it is something else. */
 export function parseRecord(line: string): LogRecord | undefined {
   if (!line.startsWith('{')) return undefined
-  try {
-    const record = JSON.parse(line) as Partial<LogRecord>
-    const { level = '', time, msg, part = '' } = record
-    const isRecord = Object.hasOwn(LEVEL_COLOURS, level) && [time, msg, part].every((text) => typeof text === 'string')
-    return isRecord ? (record as LogRecord) : undefined
-  } catch {
-    return undefined
-  }
+  const record = (parseJson(line) ?? {}) as Partial<LogRecord>
+  const { level = '', time, msg, part = '' } = record
+  const isRecord =
+    [level, time, msg, part].every((text) => typeof text === 'string') && Object.hasOwn(LEVEL_COLOURS, level)
+  return isRecord ? (record as LogRecord) : undefined
 }
 
 /** Formats a line of a process, which may not be a record. */

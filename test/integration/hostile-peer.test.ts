@@ -34,7 +34,7 @@ import { RecordingLogger } from '../helpers/recorders.ts'
 import { requestWithRetry } from '../helpers/request-with-retry.ts'
 import { roundThatLasts } from '../helpers/round-length.ts'
 import { type TableRow, prove, tableRows } from '../helpers/row-proof.ts'
-import { attest, digest, price, testSigner, testSigners } from '../helpers/statements.ts'
+import { attest, price, testSigner, testSigners } from '../helpers/statements.ts'
 import { message } from '../helpers/test-inbox.ts'
 
 /** Differs from the price that honest nodes observe: they do not co-sign it. */
@@ -206,8 +206,7 @@ describe('dishonest peers and signers', { timeout: 480_000 }, () => {
           const proofs = await evidenceOf(node)
           return proofs.length >= dishonestSigners.length && proofs
         }, `${node.name} has proof`)
-        for (const proof of evidence)
-          assert.equal(equivocationFault({ curve: nobleSecp256k1, digest }, proof), undefined)
+        for (const proof of evidence) assert.equal(equivocationFault(nobleSecp256k1, proof), undefined)
         assert.deepEqual(evidence.map(({ signer }) => signer).toSorted(), dishonestSigners)
         assert.equal(takeExpectedErrors(node, /^equivocation: /).length, dishonestSigners.length)
         await network.until(

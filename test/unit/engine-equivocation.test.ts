@@ -54,7 +54,7 @@ describe('a proposer of two statements in one slot', () => {
         equivocation.statements.map(({ id }) => id),
         ids,
       )
-      assert.equal(equivocationFault({ curve: createKeyedHashCurve(), digest }, equivocation), undefined)
+      assert.equal(equivocationFault(createKeyedHashCurve(), equivocation), undefined)
     })
   }
 
@@ -122,7 +122,7 @@ describe('a co-signer of two statements in one slot', () => {
       assert.deepEqual(reportedSigners(node).toSorted(), addresses(alice, bob).toSorted())
       const proof = node.equivocations().find(({ signer }) => signer === bob.address)
       assert.ok(proof)
-      assert.equal(equivocationFault({ curve: createKeyedHashCurve(), digest }, proof), undefined)
+      assert.equal(equivocationFault(createKeyedHashCurve(), proof), undefined)
     })
   }
 

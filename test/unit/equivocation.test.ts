@@ -6,9 +6,8 @@ import {
   equivocationFault,
   isByProposer,
 } from '../../src/core/consensus/equivocation.ts'
-import { type TestSigner, alice, attest, bob, digest, price, statement, testCurve } from '../helpers/statements.ts'
+import { type TestSigner, alice, attest, bob, price, statement, testCurve } from '../helpers/statements.ts'
 
-const components = { curve: testCurve, digest }
 const proposed = statement()
 const rival = statement({ price: price('3021.456') })
 
@@ -34,7 +33,7 @@ describe('equivocation proof', () => {
   })
 
   it('is valid with two conflicting statements signed by the same signer', () => {
-    assert.equal(equivocationFault(components, valid), undefined)
+    assert.equal(equivocationFault(testCurve, valid), undefined)
   })
 
   const swapped = { ...second, signature: first.signature }
@@ -102,7 +101,7 @@ describe('equivocation proof', () => {
 
   for (const { name, proof, fault } of invalidProofs) {
     it(`${name} is invalid: ${fault}`, () => {
-      assert.equal(equivocationFault(components, proof), fault)
+      assert.equal(equivocationFault(testCurve, proof), fault)
     })
   }
 })

@@ -15,7 +15,7 @@ import {
 } from '../../src/db/disk/evidence.ts'
 import { RecordingCounters, RecordingLogger } from '../helpers/recorders.ts'
 import { runCli } from '../helpers/run-cli.ts'
-import { attest, bob, digest, price, statement, testCurve } from '../helpers/statements.ts'
+import { attest, bob, price, statement, testCurve } from '../helpers/statements.ts'
 import { temporaryDirectory } from '../helpers/temporary-directory.ts'
 
 /** Creates a proof with two signatures by bob for conflicting prices by alice in one slot. */
@@ -57,7 +57,7 @@ describe('evidence file', () => {
 
   it('is parsed back to the same equivocation', () => {
     assert.deepEqual(parseEvidence(text), equivocation)
-    assert.equal(equivocationFault({ curve: testCurve, digest }, parseEvidence(text)), undefined)
+    assert.equal(equivocationFault(testCurve, parseEvidence(text)), undefined)
   })
 
   it('contains integers as decimal strings', () => {

@@ -1,6 +1,7 @@
 import type { Address } from '../../protocol/address.ts'
 import { type Secp256k1, recoverSigner } from '../../protocol/signature.ts'
 import type { PriceStatement, Signature, StatementId, Slot } from '../../protocol/statement.ts'
+import { statementId } from '../../protocol/typed-data.ts'
 
 /** A statement with one signature over it. */
 export interface SignedStatement {
@@ -33,13 +34,13 @@ export type EquivocationFault = 'same-statement' | 'other-slot' | 'wrong-id' | '
 
 /** Why an equivocation proves nothing; undefined when its signer did sign both statements. */
 export function equivocationFault(
-  components: { readonly curve: Secp256k1; readonly digest: (statement: PriceStatement) => StatementId },
+  curve: Secp256k1,
   { signer, slot, statements }: Equivocation,
 ): EquivocationFault | undefined {
   for (const { id, statement, signature } of statements) {
     if (!isOf(slot, statement)) return 'other-slot'
-    if (components.digest(statement) !== id) return 'wrong-id'
-    const recovered = recoverSigner(components.curve, { id, signature })
+    if (statementId(statement) !== id) return 'wrong-id'
+    const recovered = recoverSigner(curve, { id, signature })
     if ('fault' in recovered) return 'bad-signature'
     if (recovered.signer !== signer) return 'other-signer'
   }

@@ -3,10 +3,10 @@ import { closeSync } from 'node:fs'
 import { mkdir, open, stat } from 'node:fs/promises'
 import { resolve } from 'node:path'
 import process from 'node:process'
-import type { Clock } from '../../lib/clock.ts'
+import { waited } from '../../lib/back-off.ts'
+import type { Components } from '../../lib/components.ts'
 import { codeOf } from '../../lib/error-code.ts'
 import { freePort } from '../../lib/free-port.ts'
-import type { Logger } from '../../lib/logger.ts'
 import { connectDatabase } from '../connection/connection.ts'
 import { lockFile } from '../disk/sqlite.ts'
 import { EmbeddedPostgresError, findBinaries } from './binaries.ts'
@@ -39,10 +39,7 @@ export interface EmbeddedPostgres {
   stop(): Promise<void>
 }
 
-interface Components {
-  readonly logger: Logger
-  readonly clock: Clock
-}
+type PostgresComponents = Pick<Components, 'clock' | 'logger'>
 
 interface Request {
   readonly paths: ServerPaths
@@ -80,7 +77,7 @@ const LOG_TAIL_BYTES = 2_000
  * @throws {EmbeddedPostgresError}
  */
 export async function startEmbeddedPostgres(
-  components: Components,
+  components: PostgresComponents,
   options: { readonly directory: string; readonly port?: number | undefined; readonly database: string },
 ): Promise<EmbeddedPostgres> {
   const { logger } = components
@@ -130,7 +127,7 @@ export async function startEmbeddedPostgres(
 }
 
 /** Joins the server or starts one, until that succeeds. */
-async function connect(components: Components, request: Request): Promise<Connection> {
+async function connect(components: PostgresComponents, request: Request): Promise<Connection> {
   const { clock } = components
   const { paths } = request
   const deadlineMs = clock.now().monoMs + START_TIMEOUT_MS
@@ -158,14 +155,13 @@ async function connect(components: Components, request: Request): Promise<Connec
 
 /** Tries until there is a server again; undefined when `signal` ended that. */
 async function reconnect(
-  components: Components,
+  components: PostgresComponents,
   request: Request,
   signal: AbortSignal,
 ): Promise<Connection | undefined> {
-  const { logger, clock } = components
+  const { logger } = components
   for (let delayMs = RESTART_MS.first; ; delayMs = Math.min(2 * delayMs, RESTART_MS.longest)) {
-    await clock.sleep(delayMs, signal).catch(() => undefined)
-    if (signal.aborted) return undefined
+    if (!(await waited(components, { delayMs, signal }))) return undefined
     try {
       const connection = await connect(components, request)
       logger.info('Postgres is up again', { port: request.port })
@@ -182,7 +178,10 @@ async function reconnect(
  * @returns undefined when another process is starting one, or when the free port was taken meanwhile: try again
  * @throws {EmbeddedPostgresError} no-binaries, cannot-run, port-in-use, password-lost or start-failed
  */
-async function launch(components: Components, { paths, port: wantedPort }: Request): Promise<Connection | undefined> {
+async function launch(
+  components: PostgresComponents,
+  { paths, port: wantedPort }: Request,
+): Promise<Connection | undefined> {
   const { logger, clock } = components
   const unlock = lockFile(paths.lock)
   if (unlock === undefined) return undefined
@@ -244,7 +243,7 @@ async function readEnd(file: string, start: number): Promise<string> {
 
 /** Makes the database where it is missing; false, and the lease given back, when the server is ending. */
 async function isUsable(
-  components: Components,
+  components: PostgresComponents,
   { paths, database }: Request,
   { postmaster, lease }: Connection,
 ): Promise<boolean> {
@@ -274,7 +273,7 @@ const DUPLICATE_DATABASE = '42P04'
 /** What another process that makes the same database at the same moment is told. */
 const UNIQUE_VIOLATION = '23505'
 
-async function ensureDatabase(components: Components, address: Address, database: string): Promise<void> {
+async function ensureDatabase(components: PostgresComponents, address: Address, database: string): Promise<void> {
   try {
     const url = `${urlOf(address, 'postgres')}?sslmode=disable`
     await using client = await connectDatabase(components, url, { timeoutMs: 5_000 })
@@ -292,7 +291,7 @@ async function ensureDatabase(components: Components, address: Address, database
 }
 
 async function disconnect(
-  { logger, clock }: Components,
+  { logger, clock }: PostgresComponents,
   { data }: ServerPaths,
   { postmaster: { pid, port }, lease }: Connection,
 ): Promise<void> {

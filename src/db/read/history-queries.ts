@@ -15,7 +15,7 @@ import {
 import { type Attestation, type StatementId, roundAt } from '../../protocol/statement.ts'
 import { ConnectionPool } from '../connection/connection-pool.ts'
 import { STORED_COLUMNS, millisecondsOf, time } from '../write/price-sql.ts'
-import { type RowColumns, readableStoredRow } from '../write/stored-row.ts'
+import { type RowColumns, storedRow } from '../write/stored-row.ts'
 
 // All of network $1, observed from $2 on and before $3, in milliseconds since the Unix epoch. Days are counted in seconds
 // since then, so the time zone of the session does not matter. The rounds $4 to $5 hold all statements of those slots.
@@ -183,7 +183,7 @@ export class HistoryQueries implements Pick<PriceHistory, 'leaves' | 'attestatio
     const records = await this.#pool.query<RowColumns>(ATTESTATIONS, [this.#options.network, ids])
     const distinct = new Map(records.map((record) => [record.id, record]))
     // A row that is no price cannot be proved to anybody.
-    return [...distinct.values()].flatMap((record) => readableStoredRow(record)?.attestation ?? [])
+    return [...distinct.values()].flatMap((record) => storedRow(record)?.attestation ?? [])
   }
 
   /** Ends the connection, also while a query runs; idempotent. Later queries are rejected. */

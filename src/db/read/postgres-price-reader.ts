@@ -27,7 +27,7 @@ import {
 import type { CommittedRow, CommittedRound, DailyPrices, PriceReader, TableChanges } from './price-reader.ts'
 import { SignedDayReader } from './signed-day-reader.ts'
 import { MAY_READ_STAMPS, READ_HISTORY, READ_STAMP, READ_STAMPED_DAYS } from '../write/stamp-sql.ts'
-import { type RowColumns, readableStoredRow } from '../write/stored-row.ts'
+import { type RowColumns, storedRow } from '../write/stored-row.ts'
 import { MAY_READ_VERSIONS, READ_VERSIONS_OF_NETWORK } from '../write/version-sql.ts'
 
 interface PostgresPriceReaderOptions {
@@ -239,7 +239,7 @@ function committedRows(
   onFault: (message: string) => void,
 ): readonly CommittedRow[] {
   return records.flatMap((record) => {
-    const price = readableStoredRow(record, onFault)
+    const price = storedRow(record, onFault)
     return price === undefined ? [] : [{ ...price, excluded: record.excluded }]
   })
 }

@@ -52,24 +52,13 @@ export interface RowColumns {
   readonly observed_ms: string
 }
 
-/** @throws {RangeError} with a sentence for operators, for a row that only a table without its constraints can have */
-export function storedRow(record: RowColumns): StoredRow {
+/** Undefined for a row that only a table without its constraints can have, after `onFault` was called with a sentence. */
+export function storedRow(record: RowColumns, onFault?: (message: string) => void): StoredRow | undefined {
   try {
     return readPrice(record)
-  } catch (cause) {
+  } catch {
     const id = printable(record.id)
-    throw new RangeError(`the row ${id} of the table is no price: gossip-price verify says what is false about it`, {
-      cause,
-    })
-  }
-}
-
-/** The same; undefined for such a row, after `onFault` was called with that sentence. */
-export function readableStoredRow(record: RowColumns, onFault?: (message: string) => void): StoredRow | undefined {
-  try {
-    return storedRow(record)
-  } catch (error) {
-    onFault?.((error as Error).message)
+    onFault?.(`the row ${id} of the table is no price: gossip-price verify says what is false about it`)
     return undefined
   }
 }

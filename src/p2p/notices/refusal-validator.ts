@@ -1,5 +1,6 @@
 import type { PoolView } from '../../core/consensus/statement-pool.ts'
 import { collectWindowEnd } from '../../core/consensus/timing.ts'
+import type { MessageRules } from '../../core/gossip/price-validator.ts'
 import type { Clock } from '../../lib/clock.ts'
 import type { Address } from '../../protocol/address.ts'
 import { equalBytes } from '../../protocol/hex.ts'
@@ -19,11 +20,7 @@ import {
 } from '../../core/gossip/validation-result.ts'
 import { REFUSAL_BYTES_LIMIT, RefusalMessage, type ShapedRefusal, shapeRefusal } from './refusal-message.ts'
 
-export interface RefusalRules {
-  readonly network: string
-  readonly intervalMs: number
-  readonly signers: { allows(signer: Address, round: Round): boolean }
-}
+type RefusalRules = Pick<MessageRules, 'network' | 'intervalMs' | 'signers'>
 
 export interface RefusalValidatorComponents {
   readonly pool: Pick<PoolView, 'get' | 'takesSigner'>
