@@ -1,4 +1,4 @@
-import type { Command } from 'commander'
+import { type Command, Option } from 'commander'
 import { type KeySource, KEY_VARIABLES, keySourceOf } from '../config/config.ts'
 import { parsePrivateKey } from '../config/parse-keys.ts'
 import { type KeyFiles, isExisting, keyFilesIn, readKeyFiles, writeKeyFiles } from '../keys/key-files.ts'
@@ -86,7 +86,12 @@ export function register(keys: Command): void {
   withOutput(
     withSource(keys.command('export').description('copy the signing key into a keystore with another password')),
   )
-    .option('--raw', 'print the private key itself to standard output: whoever has it signs as this node')
+    .addOption(
+      new Option(
+        '--raw',
+        'print the private key itself to standard output: whoever has it signs as this node',
+      ).conflicts('out'),
+    )
     .action(async (flags: OutputFlags & SourceFlags & { readonly raw?: boolean }) => {
       if (flags.raw !== true && flags.out === undefined) {
         throw new CommandError('name the keystore to write with --out FILE, or print the private key itself with --raw')

@@ -72,6 +72,7 @@ describe('the command line', () => {
       ['resync --from 2025-02-30', /It should be a day, as 2025-01-31/],
       [`prove 0x${'1'.repeat(65)}`, /It should be 0x and 64 hexadecimal digits/],
       ['why last', /It should be 0x and 64 hexadecimal digits or the first 6/],
+      ['keys export --raw --out key.json', /'--raw' cannot be used with option '--out/],
       ['status --url ftp://h', /It should be a URL/],
       ['health --url nowhere', /It should be a URL/],
     ] as const) {
