@@ -138,9 +138,7 @@ const PEER: BuildOptions = {
   minifyIdentifiers: true,
   define: WITHOUT_NODE,
   inject: [join(PEER_SOURCE, 'buffer.ts')],
-  alias: Object.fromEntries(
-    ['crypto', 'module', 'net', 'os', 'path', 'timers/promises', 'util'].map((name) => [`node:${name}`, PEER_NODE]),
-  ),
+  alias: Object.fromEntries(['crypto', 'net', 'os', 'path'].map((name) => [`node:${name}`, PEER_NODE])),
 }
 
 /**

@@ -1,4 +1,3 @@
-import { findPackageJSON } from 'node:module'
 import { dirname } from 'node:path'
 import manifest from '../package.json' with { type: 'json' }
 
@@ -6,7 +5,7 @@ import manifest from '../package.json' with { type: 'json' }
 export const VERSION = manifest.version
 
 /** Where package.json is, whether this runs from `src/` or from `dist/`. */
-export const PACKAGE_DIRECTORY = dirname(findPackageJSON(import.meta.url) ?? import.meta.dirname)
+export const PACKAGE_DIRECTORY = dirname(import.meta.dirname)
 
 /** The agent version that libp2p sends to peers. */
 export const AGENT_VERSION = `gossip-price/${VERSION}`

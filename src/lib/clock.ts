@@ -1,5 +1,3 @@
-import { setTimeout as sleep } from 'node:timers/promises'
-
 /** The time on both clocks. */
 export interface Instant {
   /** Wall clock, milliseconds since the Unix epoch. It may jump; prices and messages contain this time. */
@@ -29,13 +27,17 @@ export const systemClock: Clock = {
     return () => clearTimeout(timer)
   },
 
-  async sleep(delayMs, signal) {
-    try {
-      await sleep(delayMs, undefined, signal === undefined ? {} : { signal })
-    } catch (error) {
-      // Timers reject with their own AbortError instead of the signal's reason.
+  sleep: (delayMs, signal) =>
+    new Promise((resolve, reject) => {
       signal?.throwIfAborted()
-      throw error
-    }
-  },
+      const timer = setTimeout(() => {
+        signal?.removeEventListener('abort', onAbort)
+        resolve()
+      }, delayMs)
+      const onAbort = (): void => {
+        clearTimeout(timer)
+        reject(signal?.reason as Error)
+      }
+      signal?.addEventListener('abort', onAbort, { once: true })
+    }),
 }

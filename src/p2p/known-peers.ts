@@ -1,4 +1,3 @@
-import { isDeepStrictEqual } from 'node:util'
 import type { Components } from '../lib/components.ts'
 import { Attempts, type RetryPace } from '../lib/back-off.ts'
 
@@ -61,7 +60,7 @@ export class KnownPeers {
   /** Saves a connected peer; one that was never connected, or that cannot be reached, makes room for it. */
   addConnected({ peerId, addresses }: PeerAddresses): void {
     const known = this.#peers.get(peerId)
-    if (known?.wasConnected === true && isDeepStrictEqual(known.addresses, addresses)) return
+    if (known?.wasConnected === true && known.addresses.join() === addresses.join()) return
     if (known === undefined && this.#peers.size >= KNOWN_LIMIT) {
       const worst = this.all().find(({ wasConnected, dials, peerId: id }) => {
         return !dials.isUnderWay && !this.#components.isConnected(id) && (!wasConnected || dials.failures > 0)

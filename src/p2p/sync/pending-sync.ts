@@ -1,8 +1,8 @@
-import { createHash } from 'node:crypto'
+import { hash } from 'node:crypto'
 import type { PoolView } from '../../core/consensus/statement-pool.ts'
 import type { StatementView } from '../../core/consensus/statement-state.ts'
 import type { Instant } from '../../lib/clock.ts'
-import { type Hex, fromHex } from '../../protocol/hex.ts'
+import { type Hex, fromHex, toHex } from '../../protocol/hex.ts'
 import type { StatementId } from '../../protocol/statement.ts'
 import { type ValidationResult, isNotValidated } from '../../core/gossip/validation-result.ts'
 import { IDS_LIMIT, type PendingEntry } from './sync-messages.ts'
@@ -30,14 +30,11 @@ export function pendingEntries(pool: Pick<PendingStatements, 'pending'>, now: In
  * when its set is closed, or 1, the number of signers (2 bytes, big-endian) and their addresses (20 bytes each), ascending.
  */
 export function pendingDigest(entries: readonly PendingEntry[]): Hex {
-  const hash = createHash('sha256')
-  for (const { id, signers } of entries) {
-    hash.update(fromHex(id))
-    if (signers === undefined) hash.update(Uint8Array.of(0))
-    else hash.update(Uint8Array.of(1, signers.length >> 8, signers.length & 0xff))
-    for (const signer of signers ?? []) hash.update(fromHex(signer))
-  }
-  return `0x${hash.digest('hex')}`
+  const parts = entries.flatMap(({ id, signers }) => {
+    const head = signers === undefined ? [0] : [1, signers.length >> 8, signers.length & 0xff]
+    return [fromHex(id), Uint8Array.from(head), ...(signers ?? []).map(fromHex)]
+  })
+  return toHex(hash('sha256', Buffer.concat(parts), 'buffer'))
 }
 
 export interface PendingSyncComponents {
