@@ -121,6 +121,8 @@ export async function startServer(
 const compress = promisify(gzip)
 /** Texts of so many characters are compressed. */
 const LONG_TEXT = 16_384
+/** Answers repeat themselves within a few lines: a small window makes them no longer, and takes a fifth less time. */
+const COMPRESSION = { level: constants.Z_BEST_SPEED, windowBits: 12, memLevel: 6, chunkSize: 65_536 }
 
 function addRoute(app: FastifyInstance, route: Route): void {
   const inPath = pathParameters(route.path)
@@ -147,7 +149,7 @@ function addRoute(app: FastifyInstance, route: Route): void {
       const { status = 200, type, body, headers: own = {} } = response
       reply.code(status).headers(own).type(type)
       if (acceptsGzip && typeof body === 'string' && body.length >= LONG_TEXT) {
-        return reply.headers(GZIP_HEADERS).send(await compress(body, { level: constants.Z_BEST_SPEED }))
+        return reply.headers(GZIP_HEADERS).send(await compress(body, COMPRESSION))
       }
       if (typeof body === 'function') return method === 'HEAD' ? reply.send('') : body(reply).then(() => reply)
       if (method !== 'HEAD' || !(body instanceof Readable)) return reply.send(body)

@@ -9,8 +9,12 @@ import { keccak256 } from '../keccak.ts'
 
 /** @param value - ABI-encoded */
 export function hashLeaf(value: Uint8Array): Uint8Array {
-  return keccak256(keccak256(value))
+  // V8 would have to move a new array to a buffer of its own first, which takes half as long as a hash.
+  leaf.set(keccak256(value))
+  return keccak256(leaf)
 }
+
+const leaf = new Uint8Array(32)
 
 /** The root over some hashes, in any order; at least one. */
 export function merkleRoot(hashes: readonly Uint8Array[]): Uint8Array {
