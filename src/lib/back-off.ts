@@ -26,7 +26,7 @@ export async function waited(
   { delayMs, signal }: { readonly delayMs: number; readonly signal: AbortSignal },
 ): Promise<boolean> {
   // It fails only when the signal aborts.
-  if (delayMs > 0) await clock.sleep(delayMs, signal).catch(() => undefined)
+  if (delayMs > 0 && !signal.aborted) await clock.sleep(delayMs, signal).catch(() => undefined)
   return !signal.aborted
 }
 
