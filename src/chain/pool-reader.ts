@@ -11,6 +11,7 @@ const REACH_MS = 8_100_000
 const OBSERVE = '0x883bdbfd'
 /** How servers say that they lack the state of a block. */
 const NO_STATE = / with ".*(?:trie|state|prun|archiv|histor|range)/i
+const NO_ARCHIVE = 'it is no archive node, and has prices of about two hours only'
 
 export interface Block {
   readonly number: number
@@ -98,7 +99,7 @@ export class PoolReader {
     const block = { number: Number(number), hash: String(hash), timeMs: Number(timestamp) * 1_000 }
     const isAsked = tag === 'latest' ? Number.isSafeInteger(block.number) : block.number === Number(tag)
     if (isAsked && Number.isSafeInteger(block.timeMs)) return block
-    const which = tag === 'latest' ? 'newest block' : `block ${Number(tag)}: it is no archive node`
+    const which = tag === 'latest' ? 'newest block' : `block ${Number(tag)}: ${NO_ARCHIVE}`
     throw new ChainError(`${this.#client.host} has no ${which}`)
   }
 
@@ -142,7 +143,7 @@ export class PoolReader {
       return await this.#client.call(method, ...params)
     } catch (error) {
       const { message } = error as ChainError
-      throw NO_STATE.test(message) ? new ChainError(`${message}: it is no archive node`) : error
+      throw NO_STATE.test(message) ? new ChainError(`${message}: ${NO_ARCHIVE}`) : error
     }
   }
 }

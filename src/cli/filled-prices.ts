@@ -9,6 +9,7 @@ import { DAY_MS, dayOf, timeOnDay } from '../lib/moment.ts'
 import type { SecretValue } from '../lib/secret-value.ts'
 import { counted, enumerated, utcText } from '../lib/text.ts'
 import { formatPrice } from '../protocol/price.ts'
+import { roundAt } from '../protocol/statement.ts'
 import { SETTLED_MS, computePrices } from './computed-prices.ts'
 import { latestPrice } from './database.ts'
 import { CommandError } from './failure.ts'
@@ -29,7 +30,7 @@ interface Source {
   readonly prices: NetworkPrices | undefined
   readonly reader: PriceReader | undefined
   readonly intervalMs: number
-  /** The start of the newest round that every server has. */
+  /** The start of the newest round that every server has, or the network. */
   readonly newestMs: number
 }
 
@@ -71,8 +72,9 @@ async function sourceOf(all: NetworkPrices | undefined, flags: PastFlags): Promi
   const reader = statement && all?.of(statement.network)
   // By default, a price can be two rounds old.
   const { maxAgeMs = 2 * readSettings('intervalMs').intervalMs } = (await reader?.priceAt({ pair, timeMs: 0 })) ?? {}
-  const [intervalMs, settledMs] = [maxAgeMs / 2, systemClock.now().wallMs - SETTLED_MS]
-  return { prices: reader && all, reader, intervalMs, newestMs: settledMs - (settledMs % intervalMs) }
+  const intervalMs = maxAgeMs / 2
+  const newest = Math.max(roundAt(systemClock.now().wallMs - SETTLED_MS, intervalMs), statement?.round ?? 0)
+  return { prices: reader && all, reader, intervalMs, newestMs: newest * intervalMs }
 }
 
 function roundLine(own: Json | undefined, startMs: number, intervalMs: number, first: Json = {}): Line {
@@ -85,7 +87,7 @@ async function momentLines({ reader, intervalMs }: Source, flags: PastFlags): Pr
   const lines: Line[] = []
   for (const timeMs of await readTimes(flags)) {
     const own = reader && (await readPriceAt(reader, { ...flags, pair, timeMs })).price
-    lines.push(roundLine(own, Math.floor(timeMs / intervalMs) * intervalMs, intervalMs, { at: timeText(timeMs) }))
+    lines.push(roundLine(own, roundAt(timeMs, intervalMs) * intervalMs, intervalMs, { at: timeText(timeMs) }))
   }
   return lines
 }

@@ -1,6 +1,7 @@
 import type { PricePage } from '../db/read/price-reader.ts'
 import { timeText } from '../api/price-json.ts'
 import type { ApiJson } from '../api/schemas.ts'
+import { sourceDelayMs } from '../core/consensus/timing.ts'
 import type { IncompleteRound } from '../days/incomplete-rounds.ts'
 import type { Clock } from '../lib/clock.ts'
 import { RecentMap } from '../lib/recent-map.ts'
@@ -153,9 +154,10 @@ export class RoundExplanations {
       const reason = faults.get(pair)
       return reason === undefined ? [] : [`This node proposed no price of ${pair}: ${reason}.`]
     })
+    const isEarly = nowMs < startMs + sourceDelayMs(constants.at(round).source)
     return [
       ...head,
-      countText(arrived, statements),
+      arrived === 0 && isEarly ? 'Its price is not confirmed by the chain yet.' : countText(arrived, statements),
       // The explanation of a statement says it itself.
       ...(arrived === 0 && reachFault !== undefined ? [asSentence(reachFault)] : []),
       ...(signers.allows(own, round) ? notProposed : ['This node is an observer: it proposes no prices.']),

@@ -77,7 +77,7 @@ describe('the pool of uniswap-v3', () => {
 
     provider.states = 2
     assert.deepEqual(await read(provider, starts.slice(0, 1)), expected.slice(0, 1))
-    await assert.rejects(read(provider, starts), /missing trie node": it is no archive node$/)
+    await assert.rejects(read(provider, starts), /missing trie node": it is no archive node/)
   })
 
   it('is not read on another chain, and errors have no part of the URL', async (t) => {

@@ -15,7 +15,12 @@ import { INTERVAL_MS, alice, attest, bob, statement, testSigner } from '../helpe
 const { id } = attest(statement(), alice)
 
 /** RoundExplanations of a node that starts at the beginning of a round, and remembers some statements. */
-function createRounds(own = alice, clock = new ManualClock(), incomplete: readonly IncompleteRound[] = []) {
+function createRounds(
+  own = alice,
+  clock = new ManualClock(),
+  incomplete: readonly IncompleteRound[] = [],
+  source = 'coinbase',
+) {
   const remembered = new Map<Round, StatementId[]>()
   const { pair, round: signedRound, proposer } = statement()
   const said = { pair, price: '3021', round: signedRound, observedTime: '', source: '', proposer, signers: [] }
@@ -34,7 +39,7 @@ function createRounds(own = alice, clock = new ManualClock(), incomplete: readon
     incompleteRounds: () => incomplete,
     node: { tableFault: () => undefined },
     clock,
-    constants: fixedConstants(constants([alice, bob])),
+    constants: fixedConstants({ ...constants([alice, bob]), source }),
     own: own.address,
   })
   const receive = (round: Round): void => {
@@ -58,6 +63,14 @@ describe('RoundExplanations', () => {
     assert.match(why(), /^Round \d+ lasts from \S+Z to \S+Z\. No statement of it arrived: /)
     assert.match(why(), /This node proposed no price of ETH-USD: coinbase answers with status 500\./)
     assert.match(why(), /This node was connected to no other node of the network\.$/)
+  })
+
+  it('says that a price of the chain is not confirmed yet, which is no failure', async () => {
+    const { clock, rounds, now, why } = createRounds(alice, new ManualClock(), [], 'uniswap-v3')
+    rounds.noteConnections(now(), 1, undefined)
+    assert.match(why(), /Z\. Its price is not confirmed by the chain yet\. This node was connected/)
+    await clock.advance(60_000)
+    assert.match(why(), /No statement of it arrived/)
   })
 
   it('reports why a quorum was out of reach, if this lasted the whole round and no statement was received', () => {
