@@ -1,9 +1,11 @@
 import { mkdir, readFile, readdir } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { unlessMissing, writeWhole } from '../lib/files.ts'
-import { DAYS, DAY_INDEX, dayOfName } from '../protocol/days/day-files.ts'
+import { type DayIndex, DAYS, DAY_INDEX, dayOfName, historyByDay } from '../protocol/days/day-files.ts'
 import type { DayNumber } from '../protocol/days/day-record.ts'
+import { STAMPS, type StampSource, readStampFiles, stampFiles } from '../protocol/stamps/day-stamps.ts'
 import { isPair } from '../protocol/statement.ts'
+import { readIndex } from '../verify/archive.ts'
 
 /** A file with the prices of a pair in a day. */
 export interface ArchivedDay {
@@ -26,11 +28,11 @@ export class ArchiveDirectory {
   }
 
   /** Whole or not at all. */
-  async write(path: string, text: string): Promise<void> {
+  async write(path: string, content: string | Uint8Array): Promise<void> {
     const file = this.pathOf(path)
     await mkdir(dirname(file), { recursive: true })
     // Another command may write the same file.
-    await writeWhole(file, text, { draft: `${file}.${process.pid}.new` })
+    await writeWhole(file, content, { draft: `${file}.${process.pid}.new` })
   }
 
   /** The files of all days of a network, and paths that no archive has. */
@@ -48,6 +50,32 @@ export class ArchiveDirectory {
       }
     }
     return { days, others }
+  }
+
+  /** It is not verified. Undefined if it is missing or damaged. */
+  async index(): Promise<DayIndex | undefined> {
+    try {
+      return readIndex((await this.read(DAY_INDEX))?.toString() ?? '')
+    } catch (error) {
+      if (error instanceof RangeError) return undefined
+      throw error
+    }
+  }
+
+  /** Its days are those of which a file of a stamp is there: the other one can be missing. */
+  stamps(network: string, directory = STAMPS): StampSource {
+    return {
+      days: async () => {
+        const names = (await this.#list(directory)).filter((name) => /\.(?:json|tsr)$/.test(name))
+        const days = names.flatMap((name) => dayOfName(name.replace(/\.\w+$/, ''), network) ?? [])
+        return [...new Set(days)].toSorted((a, b) => a - b)
+      },
+      read: (day) => readStampFiles((path) => this.read(path), stampFiles(day, network, directory)),
+      history: async () => {
+        const index = await this.index()
+        return index?.network === network ? historyByDay(index) : {}
+      },
+    }
   }
 
   pathOf(path: string): string {

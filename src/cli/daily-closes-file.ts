@@ -11,6 +11,7 @@ import { isSimulatedNetwork } from '../protocol/network.ts'
 import { formatPrice } from '../protocol/price.ts'
 import type { ListedPrice, PriceText } from '../protocol/proofs/price-list.ts'
 import { type CloseProof, type ClosesProof, readCloses } from '../protocol/proofs/verify-daily-closes.ts'
+import { findStamps, listStamps } from '../protocol/stamps/day-stamps.ts'
 import { type Attestation, type StatementId, listSignatures } from '../protocol/statement.ts'
 import { CommandError } from './failure.ts'
 import type { FeedFlags, TimeFlags } from './flags.ts'
@@ -163,7 +164,11 @@ async function proveCloses(
       present.has(close.statement.proposer) && signatures.length >= Math.min(QUORUM, close.signatures.size)
     return { day, ...absence, ...(isProven ? { close: textOf(close), signatures } : { close: null, isUnproven: true }) }
   }
-  return { network, pair, signed, days: days.map(proveClose) }
+  const stamps = await findStamps(
+    proofs.map(({ record }) => record.day),
+    reader.stamps,
+  )
+  return { network, pair, signed, days: days.map(proveClose), ...listStamps(stamps) }
 }
 
 function textOf({ statement }: Attestation): PriceText {

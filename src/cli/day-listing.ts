@@ -4,14 +4,18 @@ import { counted, printable, utcText } from '../lib/text.ts'
 import { type DayNumber, type DayRecordId, dayText } from '../protocol/days/day-record.ts'
 import { isHash } from '../protocol/hex.ts'
 import { isCount, isName } from '../protocol/statement.ts'
+import type { DatedRecord } from '../protocol/stamps/verify-stamps.ts'
 import type { DayFault } from '../verify/signed-records.ts'
 import type { DaysOfNetwork, DaysOfNode } from '../verify/verify-days.ts'
 import { CommandError } from './failure.ts'
 import { findNode } from './node-api.ts'
 import { jsonLine, wrapToWidth } from './terminal.ts'
+import { stampNotes } from './verify-stamps.ts'
 
 /** What {@link verifyDays} found, and with which node it compared. */
 export interface VerifiedDays {
+  /** Since when the records are certain, by network. */
+  readonly stamps: ReadonlyMap<string, readonly DatedRecord[]>
   /** Undefined if the records cannot be read. */
   readonly networks: readonly DaysOfNetwork[] | undefined
   readonly faults: number
@@ -84,22 +88,27 @@ function faultJson({ code, network, day, message, content }: DayFault): string {
 }
 
 /** The signed days of each network for the summary as JSON. */
-export function daysJson({ networks = [] }: VerifiedDays): readonly object[] {
+export function daysJson({ networks = [], stamps }: VerifiedDays): readonly object[] {
   return networks.map(({ network, signed, unsigned, lateRows }) => {
     const [first, newest] = [signed[0], signed.at(-1)].map((day) => (day === undefined ? null : dayText(day, network)))
-    return { network, signed: signed.length, first, newest, unsigned: unsigned.length, lateRows }
+    const stamped = stamps.get(network)?.filter(({ stamp, isLate }) => stamp !== undefined && !isLate).length ?? 0
+    return { network, signed: signed.length, first, newest, unsigned: unsigned.length, lateRows, stamped }
   })
 }
 
 /** What signed days show, and what they do not, a sentence each. */
-export function daysNotes({ networks, node }: VerifiedDays): readonly string[] {
+export function daysNotes({ networks, node, stamps }: VerifiedDays): readonly string[] {
   if (networks === undefined) {
     return [
       'missing rows are not noticed: this role cannot read the table signed_days, or gossip-price migrate has not run',
     ]
   }
   const comparison = node !== undefined && 'fault' in node ? [`signed days were not compared: ${node.fault}`] : []
-  return [...networks.flatMap((each) => notesOf(each, node)), ...comparison]
+  const notes = networks.flatMap((each) => {
+    const dated = stamps.get(each.network) ?? []
+    return notesOf(each, node).concat(dated.length === 0 ? [] : stampNotes(dated).map(printable))
+  })
+  return [...notes, ...comparison]
 }
 
 /** Unsigned days that are listed. */

@@ -21,7 +21,7 @@ export interface NodeApi {
   /** @throws {CommandError} when there is no answer, or an error, or `signal` is aborted */
   get<T>(path: string, signal?: AbortSignal): Promise<T>
   /** The answer with any status. @throws {CommandError} when there is none */
-  text(path: string): Promise<{ readonly status: number; readonly text: string }>
+  text(path: string): Promise<{ readonly status: number; readonly text: string; readonly bytes: Buffer }>
 }
 
 /**
@@ -68,14 +68,14 @@ function clientOf(url: string): NodeApi {
     url: new URL(url).href.replace(/\/$/, ''),
     async get<T>(path: string, signal?: AbortSignal): Promise<T> {
       const { data, status } = await request(url, path, signal)
-      const answer = parseObject(data)
+      const answer = parseObject(data.toString())
       if (status === 200 && answer !== undefined) return answer as T
       const unknown = `${urlOf(url, path)} answers with status ${status}, but not as a node: check that the URL is that of one`
       throw new CommandError(answer === undefined ? unknown : (describeProblem(answer) ?? unknown))
     },
     async text(path) {
       const { data, status } = await request(url, path)
-      return { status, text: data }
+      return { status, text: data.toString(), bytes: data }
     },
   }
 }
@@ -87,17 +87,17 @@ function urlOf(url: string, path: string): string {
   return new URL(`.${path}`, node).href
 }
 
-async function request(url: string, path: string, signal?: AbortSignal): Promise<AxiosResponse<string>> {
+async function request(url: string, path: string, signal?: AbortSignal): Promise<AxiosResponse<Buffer>> {
   const { default: axios, AxiosError } = await import('axios')
   const href = urlOf(url, path)
   try {
-    return await axios.get<string>(href, {
+    return await axios.get<Buffer>(href, {
       timeout: /^\/(?:livez|readyz)$/.test(path) ? HEALTH_TIMEOUT_MS : TIMEOUT_MS,
       ...(signal && { signal }),
       maxContentLength: LARGEST_BYTES,
       maxRedirects: 0,
       proxy: false,
-      responseType: 'text',
+      responseType: 'arraybuffer',
       validateStatus: () => true,
     })
   } catch (cause) {

@@ -3,6 +3,7 @@ import { requireConfig } from '../config/config.ts'
 import { readEnvironment } from '../config/environment.ts'
 import { systemClock } from '../lib/clock.ts'
 import type { Entry } from '../members/saved-network.ts'
+import { STAMP_SERVER } from '../protocol/stamps/authorities.ts'
 import { helpText } from './flags.ts'
 import { httpAddressFile } from './local-nodes.ts'
 import { createProcessLogger, runUntilStopped } from './run.ts'
@@ -23,6 +24,11 @@ export async function runNode(entry?: Entry): Promise<void> {
   const config = requireConfig(readEnvironment((warning) => warnings.push(warning)))
   const logger = createProcessLogger({ level: config.logLevel, format: config.logFormat })
   for (const warning of warnings) logger.warn(warning)
+  if (entry !== undefined && config.stampServers.length === 0) {
+    logger.info(
+      `to prove when each day was signed, accept the terms of Sectigo and set GP_TIMESTAMPURL=${STAMP_SERVER}`,
+    )
+  }
   // libp2p also makes errors for what is none, and their stacks, which only debug logs have, take longer than all else.
   if (config.logLevel !== 'debug') Error.stackTraceLimit = 0
   // A rejection that libp2p does not handle must not end the node.

@@ -8,6 +8,9 @@ import { type DayFile, type DayIndex, DAY_INDEX, VERSIONS, dayFile } from '../pr
 import { readRecord } from '../protocol/days/day-json.ts'
 import { type DayNumber, type DayRecordId, dayText, recordId, startOfDay } from '../protocol/days/day-record.ts'
 import { isCompleteDay } from '../protocol/days/verify-day.ts'
+import { fromBase64 } from '../protocol/hex.ts'
+import { STAMP_LIST, stampFiles, stampListText, stampsInFiles } from '../protocol/stamps/day-stamps.ts'
+import { dateRecords, isDamaged, isIntactStamp } from '../protocol/stamps/verify-stamps.ts'
 import { ArchiveVerifier, type VerifiedFile, readIndex, versionsText } from '../verify/archive.ts'
 import { ArchiveDirectory } from './archive-directory.ts'
 import { describeDays, trustIn } from './archive-trust.ts'
@@ -22,7 +25,7 @@ const LATE_DAYS = 2
 
 const HELP = `
 The directory is an archive: any web server that has it answers for nodes, and clients take its address in nodes. Its files are
-those of /v1/days at a node. Everything is verified before it is written, and each file is written whole. Only what is missing is
+those of /v1/days and /v1/stamps at a node. Everything is verified before it is written, and each file is written whole. Only what is missing is
 read, so run it every hour or every day; the exit code is 1 when the newest signed day is more than two days old, or a file is
 missing.
 
@@ -55,9 +58,9 @@ async function publishArchive(directory: string, { url, pin, ...flags }: Publish
   const node = await findNode({ url })
   const faults: string[] = []
   try {
-    const versions = await read(node, VERSIONS)
+    const versions = (await read(node, VERSIONS))?.toString()
     const trusted = trustIn(versions, trust)
-    const listed = await read(node, DAY_INDEX)
+    const listed = (await read(node, DAY_INDEX))?.toString()
     if (listed === undefined) {
       const reason = 'no day is signed yet, or it is a bootstrap node or of an earlier version'
       throw new CommandError(`${node.url} has no ${DAY_INDEX}: ${reason}`)
@@ -66,11 +69,13 @@ async function publishArchive(directory: string, { url, pin, ...flags }: Publish
     const verifier = new ArchiveVerifier(index.network, { curve, trusted })
     const { unproven } = verifier.indexText(index)
     await requireSameDays(archive, index)
-    const written = await writeDays({ archive, node, verifier, index, faults })
+    const publication = { archive, node, verifier, index, faults }
+    let written = await writeDays(publication)
     if (versions !== undefined) await archive.write(VERSIONS, versionsText(versions, { curve, trusted }))
     const { days } = await archive.days(index.network)
     const pairs = index.pairs.filter((pair) => days.some((file) => file.pair === pair))
     await archive.write(DAY_INDEX, verifier.indexText({ ...index, pairs }).text)
+    written += await writeStamps(publication)
     const { text, gaps } = describeDays({ ...index, pairs }, unproven)
     process.stdout.write(
       `${printable(directory)}: ${text}; ${counted(written, 'new file')}\nNot in the files: ${gaps.join('; ')}\n`,
@@ -88,7 +93,7 @@ async function publishArchive(directory: string, { url, pin, ...flags }: Publish
 
 /** @throws {CommandError} when the directory has days of another network, or newer or other ones than the node */
 async function requireSameDays(archive: ArchiveDirectory, { network, days }: DayIndex): Promise<void> {
-  const own = readOwn((await archive.read(DAY_INDEX))?.toString())
+  const own = await archive.index()
   if (own === undefined) return
   const [place, newest, ownNewest] = [archive.pathOf(''), newestOf(days), newestOf(own.days)]
   if (own.network !== network) {
@@ -106,16 +111,6 @@ async function requireSameDays(archive: ArchiveDirectory, { network, days }: Day
   if (newest >= ownNewest) return
   const [behind, ahead] = [newest, ownNewest].map((day) => dayText(day, network))
   throw new CommandError(`the newest signed day of the node is ${behind}, and ${place} has ${ahead}: name another node`)
-}
-
-/** Undefined if it is damaged: then it is replaced. */
-function readOwn(index: string | undefined): DayIndex | undefined {
-  try {
-    return index === undefined ? undefined : readIndex(index)
-  } catch (error) {
-    if (error instanceof RangeError) return undefined
-    throw error
-  }
 }
 
 function newestOf(days: DayIndex['days']): DayNumber {
@@ -169,7 +164,7 @@ async function writeDays({ archive, node, verifier, index, faults }: Publication
     for (const file of lacking) {
       // The network did not have the other pairs on that day.
       if (isComplete()) break
-      const text = await read(node, file.path)
+      const text = (await read(node, file.path))?.toString()
       const fault = text === undefined ? undefined : await take(file, text)
       if (fault !== undefined) faults.push(`${node.url}/${file.path} is not what was signed: ${fault}`)
     }
@@ -177,6 +172,40 @@ async function writeDays({ archive, node, verifier, index, faults }: Publication
     bar.at((done + 1) / numbers.length, () => dayText(day, network))
   }
   bar.clear()
+  return written
+}
+
+/**
+ * Copies the time-stamps that are missing or damaged. Others stay, since they can be the oldest ones. Which authorities count is
+ * left to readers.
+ *
+ * @returns how many files
+ */
+async function writeStamps({ archive, node, verifier, index, faults }: Publication): Promise<number> {
+  const { network, days } = index
+  const [own, source] = [archive.stamps(network), stampsInFiles((path) => read(node, path), index)]
+  const trust = { subtle: crypto.subtle, roots: [] }
+  let written = 0
+  for (const day of await source.days()) {
+    const [id, kept] = [days[day], await own.read(day)]
+    if (id === undefined || (kept !== undefined && (await isIntactStamp(kept, trust)))) continue
+    const [textFile, tokenFile] = stampFiles(day, network)
+    const stamp = await source.read(day)
+    const [{ fault } = {}] = await dateRecords(
+      [{ day, id, stamp: { ...stamp, historyPath: [] } }],
+      verifier.rules(index),
+      trust,
+    )
+    if (stamp === undefined || isDamaged(fault)) {
+      faults.push(`${node.url}/${tokenFile} is no time-stamp of the record: ${fault?.message}`)
+      continue
+    }
+    await archive.write(textFile, stamp.text)
+    await archive.write(tokenFile, fromBase64(stamp.token))
+    written += 2
+  }
+  const stamped = await own.days()
+  if (stamped.length > 0) await archive.write(STAMP_LIST, stampListText(stamped, network))
   return written
 }
 
@@ -204,10 +233,10 @@ const ATTEMPTS = 5
 const FIRST_RETRY_MS = 1_000
 
 /** A file of a node or an archive; undefined if it has none. @throws {CommandError} */
-async function read(node: NodeApi, path: string): Promise<string | undefined> {
+async function read(node: NodeApi, path: string): Promise<Buffer | undefined> {
   for (let attempt = 1; ; attempt++) {
-    const { status, text } = await node.text(`/${path}`)
-    if (status === 200) return text
+    const { status, bytes } = await node.text(`/${path}`)
+    if (status === 200) return bytes
     // Some object stores refuse what does not exist.
     if (status === 404 || status === 403) return undefined
     if (attempt === ATTEMPTS || (status !== 429 && status < 500)) {

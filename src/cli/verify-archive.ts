@@ -1,15 +1,18 @@
 import { loadSecp256k1 } from '../keys/native-secp256k1.ts'
-import { printable } from '../lib/text.ts'
+import { asSentence, parseJson, printable } from '../lib/text.ts'
 import { EXIT } from '../node/process.ts'
 import { type DayIndex, DAY_INDEX, VERSIONS, dayFile } from '../protocol/days/day-files.ts'
-import { type DayNumber, type DayRecordId, dayText } from '../protocol/days/day-record.ts'
+import { type DayNumber, type DayRecordId, type DayRules, dayText } from '../protocol/days/day-record.ts'
 import { isCompleteDay } from '../protocol/days/verify-day.ts'
+import { STAMPS, STAMP_LIST, stampFiles, stampListText } from '../protocol/stamps/day-stamps.ts'
+import { type DatedRecord, isDamaged } from '../protocol/stamps/verify-stamps.ts'
 import { ArchiveVerifier, type VerifiedFile, readIndex, versionsText } from '../verify/archive.ts'
 import type { ValidationData } from '../verify/validation-data.ts'
 import { type ArchivedDay, ArchiveDirectory } from './archive-directory.ts'
 import { type ArchiveTrust, describeDays, trustIn } from './archive-trust.ts'
 import { CommandError } from './failure.ts'
 import { jsonLine } from './terminal.ts'
+import { type PastComparison, dateDays, stampJson, stampNotes } from './verify-stamps.ts'
 
 /** By path. */
 type Faults = Map<string, string>
@@ -20,11 +23,12 @@ type Faults = Map<string, string>
  */
 export async function verifyArchive(
   directory: string,
-  { json, ...trust }: ArchiveTrust & { readonly json: boolean },
+  { json, past, ...trust }: ArchiveTrust & { readonly json: boolean; readonly past: PastComparison },
 ): Promise<void> {
   const archive = new ArchiveDirectory(directory)
   const faults: Faults = new Map()
   const found = await findFaults(archive, trust, faults)
+  const dated = found === undefined ? [] : await verifyStamps(archive, found, { past, faults })
   for (const [path, message] of [...faults].toSorted(([a], [b]) => (a < b ? -1 : 1))) {
     const file = archive.pathOf(path)
     process.stdout.write(
@@ -42,20 +46,62 @@ export async function verifyArchive(
     return
   }
   const { network, pairs, days } = found.index
+  const stamps = dated.map((each) => stampJson(each, network))
   const { text, gaps } = describeDays(found.index, found.unproven)
   process.stdout.write(
     json
-      ? jsonLine({ file: directory, valid: true, network, pairs, days: Object.keys(days).length, notProven: gaps })
-      : `${printable(directory)}: valid: ${text}. It does not prove ${gaps.join('; ')}\n`,
+      ? jsonLine({
+          file: directory,
+          valid: true,
+          network,
+          pairs,
+          days: Object.keys(days).length,
+          notProven: gaps,
+          stamps,
+        })
+      : `${printable(directory)}: valid: ${text}. It does not prove ${gaps.join('; ')}\n${printable(stampNotes(dated).map(asSentence).join(' '))}\n`,
   )
 }
 
-/** @returns the index, if it can be read, and the days that it does not prove yet */
+interface ReadArchive {
+  readonly index: DayIndex
+  /** The days that it does not prove yet. */
+  readonly unproven: readonly DayNumber[]
+  readonly rules: DayRules
+}
+
+/** Stamps of authorities or signers that the reader does not know are no faults. @returns all days */
+async function verifyStamps(
+  archive: ArchiveDirectory,
+  { index: { network, days }, rules }: ReadArchive,
+  { past, faults }: { readonly past: PastComparison; readonly faults: Faults },
+): Promise<readonly DatedRecord[]> {
+  // Its days are not known to be signed.
+  if (faults.has(DAY_INDEX)) return []
+  const source = archive.stamps(network)
+  const records = Object.entries(days).map(([day, id]) => ({ day: Number(day) as DayNumber, id }))
+  const dated = await dateDays(records, source, { rules, trust: past.trust })
+  await past.add(archive.pathOf(''), dated, rules)
+  const stamped = await source.days()
+  for (const day of stamped) {
+    const [, path] = stampFiles(day, network)
+    const { stamp, fault } = dated.find((each) => each.day === day) ?? {}
+    if (isDamaged(fault)) faults.set(path, fault?.message ?? '')
+    else if (!stamp && !fault)
+      faults.set(path, days[day] ? 'one of its two files is missing' : 'the index does not have this day')
+  }
+  const list = parseJson((await archive.read(STAMP_LIST))?.toString() ?? '[]')
+  if (JSON.stringify(list) !== stampListText(stamped, network))
+    faults.set(STAMP_LIST, `it does not list the files in ${STAMPS}`)
+  return dated
+}
+
+/** @returns undefined if the index cannot be read */
 async function findFaults(
   archive: ArchiveDirectory,
   trust: ArchiveTrust,
   faults: Faults,
-): Promise<{ readonly index: DayIndex; readonly unproven: readonly DayNumber[] } | undefined> {
+): Promise<ReadArchive | undefined> {
   const { curve } = loadSecp256k1()
   const attempt = async <T>(path: string, action: () => T | Promise<T>): Promise<T | undefined> => {
     try {
@@ -108,8 +154,8 @@ async function findFaults(
       compare(file.path, bytes, made.text)
     }
     const [first] = verified
-    const isDamaged = files.some(({ path }) => faults.has(path))
-    if (!isDamaged && first !== undefined && !isCompleteDay(first.record.prices, verified))
+    const hasFaults = files.some(({ path }) => faults.has(path))
+    if (!hasFaults && first !== undefined && !isCompleteDay(first.record.prices, verified))
       incomplete.set(day, verified)
   }
   if (index === undefined) return undefined
@@ -124,7 +170,7 @@ async function findFaults(
   const proven = made === undefined ? index : readIndex(made.text, network)
   compareRecords(ids, proven, faults)
   findMissing(incomplete, { index: proven, days, faults })
-  return { index: proven, unproven: made?.unproven ?? [] }
+  return { index: proven, unproven: made?.unproven ?? [], rules: verifier.rules(proven) }
 }
 
 function networkOf({ versions, network }: ValidationData): string | undefined {

@@ -1,13 +1,16 @@
+import type { NetworkPrices } from '../db/read/network-prices.ts'
 import { createRowReader } from '../verify/row-reader.ts'
 import { loadSecp256k1 } from '../keys/native-secp256k1.ts'
 import { systemClock } from '../lib/clock.ts'
+import { type DayRecordId, startOfDay } from '../protocol/days/day-record.ts'
+import type { DatedRecord } from '../protocol/stamps/verify-stamps.ts'
 import { isChanged } from '../verify/row-fault.ts'
 import type { ValidationData } from '../verify/validation-data.ts'
 import { ValidationPool, threadsFor } from '../verify/validation-pool.ts'
-import { readRecords, withoutProven } from '../verify/signed-records.ts'
+import { type SignedRecords, readRecords, withoutProven } from '../verify/signed-records.ts'
 import { verifyDays } from '../verify/verify-days.ts'
 import { verifyTables } from '../verify/verify-tables.ts'
-import { queryDatabase } from './database.ts'
+import { queryDatabase, readPrices } from './database.ts'
 import { createDayFaultList, readNodeDays } from './day-listing.ts'
 import { CommandError } from './failure.ts'
 import { createProgressBar } from './progress-bar.ts'
@@ -22,14 +25,19 @@ import {
   summaryJson,
   summaryText,
 } from './verify-listing.ts'
+import { type PastComparison, dateDays } from './verify-stamps.ts'
 
 /** Verifies all rows and signed days, and prints what is false. @returns whether nothing is */
-export async function verifyDatabase(flags: VerifyFlags, expected: ValidationData): Promise<boolean> {
+export async function verifyDatabase(
+  flags: VerifyFlags,
+  expected: ValidationData,
+  past: PastComparison,
+): Promise<boolean> {
   const { url, pin, json = false } = flags
   // Before the table is read, which may be that of the node.
   const node = url === undefined ? undefined : await readNodeDays(url)
   if (node !== undefined && 'fault' in node && pin === undefined) throw new CommandError(node.fault)
-  const verified = await queryDatabase(flags, (database) => verifyAt(database, flags, { expected, node }))
+  const verified = await queryDatabase(flags, (database) => verifyAt(database, flags, { expected, node, past }))
   process.stdout.write(json ? summaryJson(verified) : summaryText(verified, widthOf(process.stdout)))
   return verified.result.falseRows + verified.days.faults === 0
 }
@@ -37,7 +45,11 @@ export async function verifyDatabase(flags: VerifyFlags, expected: ValidationDat
 async function verifyAt(
   url: string,
   { from, to, network, json = false }: VerifyFlags,
-  { expected, node }: { readonly expected: ValidationData; readonly node: Verified['days']['node'] },
+  {
+    expected,
+    node,
+    past,
+  }: Pick<Verified, 'expected'> & Pick<Verified['days'], 'node'> & { readonly past: PastComparison },
 ): Promise<Verified> {
   const range = { fromMs: from, toMs: to, network: expected.versions?.[0]?.version.network ?? network }
   const startMs = systemClock.now().monoMs
@@ -106,11 +118,29 @@ async function verifyAt(
       }))
     bar.clear()
     process.stdout.write(list.end())
-    const days = { networks, faults: list.count(), node }
+    const stamps = new Map<string, readonly DatedRecord[]>()
+    for (const each of records ?? []) stamps.set(each.network, await verifyStamps(url, each, { range, past }))
+    const days = { networks, faults: list.count() + past.report(), node, stamps }
     return { result, advice: [...advice], days, expected, range, seconds: (systemClock.now().monoMs - startMs) / 1_000 }
   } finally {
     bar.clear()
     await pool?.close()
     await source.close()
   }
+}
+
+/** Verifies the stamps of the signed days in a range. */
+async function verifyStamps(
+  url: string,
+  records: SignedRecords,
+  { range: { fromMs = -Infinity, toMs = Infinity }, past }: Pick<Verified, 'range'> & { readonly past: PastComparison },
+): Promise<readonly DatedRecord[]> {
+  const { network, rules } = records
+  const days = records.days
+    .filter((day) => startOfDay(day, rules) < toMs && startOfDay(day + 1, rules) > fromMs)
+    .map((day) => ({ day, id: records.idOf(day) as DayRecordId }))
+  const read = (prices: NetworkPrices) => dateDays(days, prices.of(network).stamps, { rules, trust: past.trust })
+  const dated = days.length === 0 ? [] : await readPrices({ database: url, network }, read)
+  await past.add(`${network} in the database`, dated, rules)
+  return dated
 }

@@ -18,10 +18,10 @@ import { type TrustFlags, readTrusted, withTrustFlags } from './trust-flags.ts'
 import { verifyArchive } from './verify-archive.ts'
 import { verifyDatabase } from './verify-database.ts'
 import { verifyFiles } from './verify-files.ts'
+import { PastComparison, type StampFlags } from './verify-stamps.ts'
 
-export interface VerifyFlags extends DatabaseFlags, TimeFlags, TrustFlags {
+export interface VerifyFlags extends DatabaseFlags, TimeFlags, TrustFlags, StampFlags {
   readonly url?: string
-  readonly json?: boolean
   readonly table?: readonly string[]
 }
 
@@ -50,6 +50,9 @@ The signers of a network sign which rows each day has: rows of signed days that 
 with their rounds. With --url the signed days are also compared with those of a node, since whoever deletes rows can delete
 the newest signed days, too.
 
+A time-stamp says since when a price is certain; without one it is valid, too. Two records of one day, among the files or beside
+the stamps of --stamps, are reported as ANOTHER PAST, with exit code 1.
+
 Exit code: 0 when all rows are true and none is missing, 1 otherwise, 2 when they could not be verified, 78 when --signers, --database
 or GP_* are invalid.`
 
@@ -69,6 +72,11 @@ export function register(command: Command): void {
           'compare a table of gossip-price value with its proof; repeat it for others',
         ).argParser((file: string, before: readonly string[] | undefined) => [...(before ?? []), file]),
       )
+      .option(
+        '--stamps <directory>',
+        'time-stamps or an archive that you have kept: report days that have another record now',
+      )
+      .option('--stamp-roots <file>', 'certificates (PEM) of time-stamp authorities other than Sectigo and DigiCert')
       .option('--json', 'one JSON object a line: every false row and signed day, and a summary last')
       .addHelpText('after', helpText(HELP)),
   )
@@ -79,10 +87,12 @@ export function register(command: Command): void {
         requireRange(flags)
         const { json = false } = flags
         const options = readTrusted(flags)
+        const past = new PastComparison(flags)
         const directory = files.find((file) => statSync(file, { throwIfNoEntry: false })?.isDirectory() === true)
         if (directory !== undefined) {
           if (files.length > 1) throw new CommandError(`${directory} is a directory: name no other files with it`)
-          await verifyArchive(directory, { trusted: options, pin: flags.pin, json })
+          await verifyArchive(directory, { trusted: options, pin: flags.pin, json, past })
+          past.report()
           return
         }
         if (files.length > 0) {
@@ -90,11 +100,12 @@ export function register(command: Command): void {
             throw new CommandError('--url names the node that has the versions for --pin: add --pin')
           }
           await verifyFiles(files, { ...flags, json }, options)
+          past.report()
           return
         }
         const versions = flags.pin && (await readPinnedVersions(flags.pin, flags))
         const trusted: ValidationData = { ...options, versions }
-        if (!(await verifyDatabase(flags, trusted))) process.exitCode = EXIT.failed
+        if (!(await verifyDatabase(flags, trusted, past))) process.exitCode = EXIT.failed
       } catch (error) {
         throw error instanceof ConfigError ? error : new NotVerifiedError(error)
       }

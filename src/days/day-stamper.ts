@@ -1,4 +1,4 @@
-import { createHash, randomBytes, subtle } from 'node:crypto'
+import { createHash, randomBytes } from 'node:crypto'
 import axios, { isAxiosError } from 'axios'
 import type { Clock, Random } from '../lib/clock.ts'
 import type { Logger } from '../lib/logger.ts'
@@ -173,7 +173,7 @@ export class DayStamper {
         ...(isLoopback(url) && { proxy: false }),
       })
       .finally(cancel)
-    const stamp = await readTimeStamp(answer, data, { subtle: subtle as SubtleCrypto, roots: stampRoots(roots), nonce })
+    const stamp = await readTimeStamp(answer, data, { subtle: crypto.subtle, roots: stampRoots(roots), nonce })
     const { wallMs } = clock.now()
     if (Math.abs(stamp.timeMs - wallMs) <= CLOCK_TOLERANCE_MS) return { ...stamp, token: toBase64(answer) }
     const times = `it says ${utcText(stamp.timeMs)}, and this machine ${utcText(wallMs)}`

@@ -1,7 +1,14 @@
 import { type DayIndex, dayFileText, dayIndexText, historyOf, readDayIndex } from '../protocol/days/day-files.ts'
 import { readRecord } from '../protocol/days/day-json.ts'
 import { ONLY_FORMER_SIGNERS, signersFault } from '../protocol/days/day-proof.ts'
-import { type DayNumber, type DayRecord, type DayRecordId, recordId, recordsRoot } from '../protocol/days/day-record.ts'
+import {
+  type DayNumber,
+  type DayRecord,
+  type DayRecordId,
+  type DayRules,
+  recordId,
+  recordsRoot,
+} from '../protocol/days/day-record.ts'
 import { type ListedDay, type PairOfDay, isWholeDay, verifyDay } from '../protocol/days/verify-day.ts'
 import { chainFault } from '../protocol/members/version-chain.ts'
 import { readChain, signedVersionJson, validSignatures } from '../protocol/members/version-json.ts'
@@ -49,15 +56,20 @@ export class ArchiveVerifier {
     this.#intervalMs = versions?.[0]?.version.interval ?? intervalMs
   }
 
+  /** Whose signatures count. */
+  rules(index: DayIndex): DayRules {
+    return rulesOf(this.#options.trusted, this.#network, this.#intervalMs ?? index.intervalMs)
+  }
+
   /**
    * Makes an index again.
    *
    * @returns its text, and the days that it does not prove yet, since most of their signers have left
    */
   indexText(index: DayIndex): { readonly text: string; readonly unproven: readonly DayNumber[] } {
-    const { curve, trusted } = this.#options
-    const { days, intervalMs = index.intervalMs } = { days: index.days, intervalMs: this.#intervalMs }
-    const rules = rulesOf(trusted, this.#network, intervalMs)
+    const { curve } = this.#options
+    const [{ days }, intervalMs] = [index, this.#intervalMs ?? index.intervalMs]
+    const rules = this.rules(index)
     const unproven: DayNumber[] = []
     const signed = index.signed.map(({ record, signatures: listed }, place) => {
       const signatures = validSignatures(curve, recordId(record), listed)

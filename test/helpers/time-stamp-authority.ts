@@ -1,4 +1,5 @@
 import { execFileSync, spawnSync } from 'node:child_process'
+import { createHash } from 'node:crypto'
 import { once } from 'node:events'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { type IncomingMessage, type ServerResponse, createServer } from 'node:http'
@@ -6,6 +7,9 @@ import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { buffer } from 'node:stream/consumers'
 import type { TestContext } from 'node:test'
+import type { DayStamp } from '../../src/protocol/days/day-proof.ts'
+import { toBase64, toHex } from '../../src/protocol/hex.ts'
+import { timeStampRequest } from '../../src/protocol/stamps/time-stamp.ts'
 import { defer } from './defer.ts'
 import { temporaryDirectory } from './temporary-directory.ts'
 
@@ -125,6 +129,12 @@ export class TimeStampAuthority {
     writeFileSync(join(this.#directory, 'request.tsq'), request)
     this.#openssl('ts', '-reply', '-config', 'openssl.cnf', '-queryfile', 'request.tsq', '-out', 'answer.tsr')
     return new Uint8Array(readFileSync(join(this.#directory, 'answer.tsr')))
+  }
+
+  /** Stamps a text, as a node has it done. */
+  stampText(text: string): DayStamp {
+    const hash = toHex(createHash('sha256').update(text).digest())
+    return { text, token: toBase64(this.stamp(timeStampRequest(hash, '0x0123456789abcdef'))) }
   }
 
   #openssl(...options: readonly string[]): Buffer {

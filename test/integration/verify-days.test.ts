@@ -284,7 +284,7 @@ describe('verifying signed days', () => {
     const { true: isTrue, dayFaults, signedDays } = lines.at(-1)
     assert.deepEqual([isTrue, dayFaults], [false, 3])
     assert.deepEqual(signedDays, [
-      { network: NETWORK, signed: 9, first: '2025-01-01', newest: '2025-01-09', unsigned: 0, lateRows: 0 },
+      { network: NETWORK, signed: 9, first: '2025-01-01', newest: '2025-01-09', unsigned: 0, lateRows: 0, stamped: 0 },
     ])
   })
 })

@@ -75,9 +75,13 @@ export function createDayIndex(
 }
 
 /** The ids of the records that the newest one contains. */
-export function historyOf({ signed, days }: Pick<DayIndex, 'signed' | 'days'>): readonly DayRecordId[] {
+export function historyOf(index: Pick<DayIndex, 'signed' | 'days'>): readonly DayRecordId[] {
+  return Object.values(historyByDay(index))
+}
+
+export function historyByDay({ signed, days }: Pick<DayIndex, 'signed' | 'days'>): DayIndex['days'] {
   const own = new Set(signed.map(({ record }) => String(record.day)))
-  return Object.entries(days).flatMap(([day, id]) => (own.has(day) ? [] : id))
+  return Object.fromEntries(Object.entries(days).filter(([day]) => !own.has(day)))
 }
 
 /** The text of an index: see {@link dayFileText}. */

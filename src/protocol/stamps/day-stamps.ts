@@ -1,6 +1,6 @@
 import { inParallel } from '../../lib/async.ts'
 import { parseJson } from '../../lib/text.ts'
-import { type DayIndex, dayName, dayOfName } from '../days/day-files.ts'
+import { type DayIndex, dayName, dayOfName, historyByDay } from '../days/day-files.ts'
 import type { DayStamp, ListedStamp, StampProof } from '../days/day-proof.ts'
 import { type DayNumber, type DayRecordId, HISTORY_DELAY, recordsPath } from '../days/day-record.ts'
 import { toBase64, toHex } from '../hex.ts'
@@ -88,7 +88,8 @@ export async function readStampFiles(read: ReadFile, files: readonly string[]): 
 }
 
 /** The stamps of a node or an archive. Those of commit d2fea960 have none. */
-export function stampsInFiles(read: ReadFile, { network, signed, days }: DayIndex): StampSource {
+export function stampsInFiles(read: ReadFile, index: DayIndex): StampSource {
+  const { network } = index
   return {
     async days() {
       // Some web servers answer with their start page for a file that they lack.
@@ -96,7 +97,6 @@ export function stampsInFiles(read: ReadFile, { network, signed, days }: DayInde
       return Array.isArray(names) ? names.flatMap((name) => dayOfName(String(name), network) ?? []) : []
     },
     read: (day) => readStampFiles(read, stampFiles(day, network)),
-    history: async () =>
-      Object.fromEntries(Object.entries(days).filter(([day]) => signed.every(({ record }) => record.day !== +day))),
+    history: async () => historyByDay(index),
   }
 }

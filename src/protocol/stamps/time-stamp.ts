@@ -15,8 +15,8 @@ export interface TimeStamp {
 }
 
 export interface StampTrust {
-  /** Verifies signatures: `crypto.subtle`. */
-  readonly subtle: SubtleCrypto
+  /** Verifies signatures: `crypto.subtle`, which pages with http:// lack. */
+  readonly subtle: SubtleCrypto | undefined
   /** The certificates of the authorities that count, in DER. */
   readonly roots: readonly Uint8Array[]
 }
@@ -97,6 +97,7 @@ export async function readTimeStamp(
   data: Uint8Array,
   { subtle, roots, nonce }: StampTrust & { readonly nonce?: Hex },
 ): Promise<TimeStamp> {
+  if (subtle === undefined) throw new RangeError('browsers can verify it only in pages with https://, and in files')
   const [status, token] = inside(elements(answer)[0])
   if (token === undefined || (inside(status)[0]?.value[0] ?? 2) > 1) throw new RangeError('the server has refused it')
   const [, , content, ...others] = inside(inside(inside(token)[1])[0])
@@ -122,6 +123,7 @@ export async function readTimeStamp(
   }
   const isWhole = hex(values.get(MESSAGE_DIGEST)) === toHex(await digest(subtle, signed.hash, infoBytes))
   const sent = inside(others.find(({ tag }) => tag === 0xa0)).slice(0, CERTIFICATES_LIMIT)
+  if (sent.length === 0) throw new RangeError('it lacks the certificate of its authority')
   const certificates = [...sent.map(({ raw }) => raw), ...roots].map(readCertificate)
   const possible = isWhole ? certificates.filter(({ extensions }) => usagesIn(extensions) === TIME_STAMPING) : []
   const timeMs = readTime(time)
@@ -140,7 +142,7 @@ export async function readTimeStamp(
 async function leadsToRoot(
   signer: Certificate,
   certificates: readonly Certificate[],
-  { subtle, roots, timeMs }: StampTrust & Pick<TimeStamp, 'timeMs'>,
+  { subtle, roots, timeMs }: StampTrust & Pick<TimeStamp, 'timeMs'> & { readonly subtle: SubtleCrypto },
 ): Promise<boolean> {
   const chain = new Set([signer])
   // It grows meanwhile, and has each once.

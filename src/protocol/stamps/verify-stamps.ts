@@ -12,7 +12,7 @@ import {
 } from '../days/day-record.ts'
 import { fromBase64 } from '../hex.ts'
 import { recoverAddress } from '../recover-address.ts'
-import { type StampTrust, type TimeStamp, readTimeStamp } from './time-stamp.ts'
+import { type StampTrust, type TimeStamp, UnknownAuthorityError, readTimeStamp } from './time-stamp.ts'
 
 /** Commands and pages judge time-stamps by this code. A price is valid whatever its stamp is. */
 
@@ -32,10 +32,13 @@ export interface DatedRecord {
   /** Whether that was made more than {@link LATE_DAYS} after the day. */
   readonly isLate?: boolean
   /** Why its stamp does not count; undefined if it does, or there is none. */
-  readonly fault?: string | undefined
+  readonly fault?: RangeError | undefined
   /** The record that was stamped, if enough signers have signed it: the same, a later one, or that of another past. */
   readonly stamped?: DatedRecord
 }
+
+/** Others have signed a stamped record than those whom the reader knows. */
+class UnknownSignersError extends RangeError {}
 
 /** A day without a stamp of its own is covered by that of the eighth day after it. */
 const LATE_DAYS = 10
@@ -64,7 +67,7 @@ export async function dateRecords(
       return { day, id, stamp, isLate, fault, stamped }
     } catch (error) {
       if (!(error instanceof RangeError)) throw error
-      return { day, id, fault: error.message, ...(stamped && { stamped }) }
+      return { day, id, fault: error, ...(stamped && { stamped }) }
     }
   }
   const dated: DatedRecord[] = []
@@ -87,8 +90,9 @@ export async function readStamp({ text, token }: DayStamp, rules: DayRules, trus
   const { has, needed } = signersOf(day, rules)
   const { length } = [...signers].filter(has)
   if (length < needed) {
-    const cause = signers.size > length ? '; the others are not known here, and can have left since' : ''
-    throw new RangeError(`${length} of the signers had signed the stamped record, not ${needed}${cause}`)
+    const fault = `${length} of the signers had signed the stamped record, not ${needed}`
+    if (signers.size === length) throw new RangeError(fault)
+    throw new UnknownSignersError(`${fault}: its other signers are not known here, and can have left since`)
   }
   const found = { day, id: recordId(record), history }
   try {
@@ -96,9 +100,22 @@ export async function readStamp({ text, token }: DayStamp, rules: DayRules, trus
     if (stamp.timeMs < startOfDay(day + 1, rules)) throw new RangeError('its time is before the end of its day')
     return { ...found, stamp }
   } catch (error) {
-    if (error instanceof RangeError) return { ...found, fault: error.message }
+    if (error instanceof RangeError) return { ...found, fault: error }
     throw error
   }
+}
+
+/** Whether a stamp counts for nobody, whichever signers and authorities they know. */
+export function isDamaged(fault: RangeError | undefined): boolean {
+  return fault !== undefined && !(fault instanceof UnknownAuthorityError || fault instanceof UnknownSignersError)
+}
+
+/** Whether the token of a stamp is of its text. */
+export async function isIntactStamp({ text, token }: DayStamp, trust: StampTrust): Promise<boolean> {
+  return readTimeStamp(fromBase64(token), encodeUtf8(text), trust).then(
+    () => true,
+    (error: RangeError) => !isDamaged(error),
+  )
 }
 
 /** What people read of stamps. */
@@ -125,7 +142,7 @@ export function describeStamps(records: readonly DatedRecord[], timeText: (ms: n
     const each = open.length === 0 ? ', each within ten days after its day' : ''
     texts.push(
       records.length === 1
-        ? `it existed on ${time}, by a time-stamp of ${authorities}`
+        ? `the record of the day existed on ${time}, by a time-stamp of ${authorities}`
         : `${which(stamps)} existed on ${time} or earlier${each}, by time-stamps of ${authorities}`,
     )
   }
@@ -133,6 +150,6 @@ export function describeStamps(records: readonly DatedRecord[], timeText: (ms: n
     const late = open.some(({ isLate }) => isLate === true) ? ' from the ten days after the day' : ''
     texts.push(`without a time-stamp${late}, all signers together could have written ${which(open)} later`)
   }
-  const faults = new Set(records.flatMap(({ fault }) => (fault === undefined ? [] : fault)))
+  const faults = new Set(records.flatMap(({ fault }) => fault?.message ?? []))
   return { texts, faults: Array.from(faults, (fault) => `a time-stamp does not count: ${fault}`) }
 }

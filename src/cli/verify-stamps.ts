@@ -1,0 +1,183 @@
+import { join } from 'node:path'
+import { parseOption } from '../config/read-variables.ts'
+import { VARIABLES } from '../config/variables.ts'
+import { counted, printable, utcText } from '../lib/text.ts'
+import { EXIT } from '../node/process.ts'
+import { DAY_INDEX } from '../protocol/days/day-files.ts'
+import { type DayNumber, type DayRules, dayText } from '../protocol/days/day-record.ts'
+import { stampRoots } from '../protocol/stamps/authorities.ts'
+import { STAMPS, type StampSource, findStamps } from '../protocol/stamps/day-stamps.ts'
+import { type StampTrust, UnknownAuthorityError } from '../protocol/stamps/time-stamp.ts'
+import { type DatedRecord, dateRecords, describeStamps, readStamp } from '../protocol/stamps/verify-stamps.ts'
+import { ArchiveDirectory } from './archive-directory.ts'
+import { CommandError } from './failure.ts'
+import { jsonLine } from './terminal.ts'
+
+export interface StampFlags {
+  /** A directory with stamps that somebody has kept. */
+  readonly stamps?: string
+  readonly stampRoots?: string
+  readonly json?: boolean
+}
+
+/** A record of a day, and where it was found. */
+interface FoundRecord extends DatedRecord {
+  readonly place: string
+  readonly network: string
+}
+
+/** One changed record changes all later ones. */
+const SHOWN_DAYS = 3
+
+/** Notices another past: two records of one day, among all that a command verifies, and the stamps that somebody has kept. */
+export class PastComparison {
+  readonly trust: StampTrust
+  readonly #flags: StampFlags
+  readonly #found: FoundRecord[] = []
+  /** The days that kept stamps prove, by network. */
+  readonly #kept = new Map<string, ReadonlySet<DayNumber>>()
+
+  /** @throws {ConfigError} */
+  constructor(flags: StampFlags) {
+    const { stampRoots: file } = flags
+    this.#flags = flags
+    const others = file === undefined ? [] : parseOption('--stamp-roots', file, VARIABLES.stampRoots)
+    this.trust = { subtle: crypto.subtle, roots: stampRoots(others) }
+  }
+
+  /** Takes records that count for the reader. */
+  async add(place: string, records: readonly DatedRecord[], rules: DayRules): Promise<void> {
+    const { stamps: directory } = this.#flags
+    const { network } = rules
+    const kept = directory === undefined ? undefined : (this.#kept.get(network) ?? (await this.#read(directory, rules)))
+    this.#note(place, records, network)
+    if (kept === undefined) return
+    const { length } = records.filter(({ day }) => kept.has(day))
+    if (length === 0) process.exitCode ??= EXIT.notVerified
+    const days =
+      records.length === 0 ? 'it has no signed day' : `${length} of its ${counted(records.length, 'signed day')}`
+    warn(`${place}: ${length === 0 ? 'NOT compared' : 'compared'} with the time-stamps in ${directory}: ${days}`)
+  }
+
+  /** Prints the days that have several records, and sets the exit code. @returns how many there are */
+  report(): number {
+    const days = Map.groupBy(
+      this.#found.toSorted((a, b) => a.day - b.day),
+      ({ network, day }) => `${network} ${day}`,
+    )
+    const conflicts = Array.from(days.values(), (found) =>
+      // Of each record, the earliest time.
+      Array.from(Map.groupBy(found, ({ id }) => id).values(), (same) => same.reduce(earlier)),
+    ).filter((records): records is [FoundRecord, ...FoundRecord[]] => records.length > 1)
+    if (conflicts.length > 0) process.exitCode = EXIT.failed
+    const { json = false } = this.#flags
+    for (const records of json ? conflicts : conflicts.slice(0, SHOWN_DAYS)) {
+      const [{ network, day }] = records
+      const fault = `the signers of ${network} have signed ${records.length} records of ${dayText(day, network)}`
+      const listed = records.map((each) => Object.assign({ file: each.place }, stampJson(each, network)))
+      const lines = [`ANOTHER PAST: ${fault}`, ...records.map(describeRecord)].map((line) => `${printable(line)}\n`)
+      process.stdout.write(
+        json ? jsonLine({ kind: 'another-past', valid: false, fault, records: listed }) : lines.join(''),
+      )
+    }
+    const more = conflicts.length - SHOWN_DAYS
+    if (!json && more > 0)
+      process.stdout.write(`ANOTHER PAST of ${counted(more, 'later day')}, too: --json lists them\n`)
+    return conflicts.length
+  }
+
+  #note(place: string, records: readonly DatedRecord[], network: string): void {
+    for (const record of records.flatMap((each) => [each, each.stamped ?? []].flat())) {
+      this.#found.push({ ...record, place, network })
+    }
+  }
+
+  /** Reads an archive, or a directory with only the files of stamps. */
+  async #read(directory: string, rules: DayRules): Promise<ReadonlySet<DayNumber>> {
+    const { network } = rules
+    const archive = new ArchiveDirectory(directory)
+    const isArchive = (await archive.stamps(network).days()).length > 0
+    const source = archive.stamps(network, isArchive ? STAMPS : '.')
+    const days = await source.days()
+    if (days.length === 0) {
+      throw new CommandError(
+        `${directory} has no time-stamps: name an archive, or a directory with DATE.json and DATE.tsr`,
+      )
+    }
+    const own: DatedRecord[] = []
+    for (const day of days) {
+      try {
+        const found = await readStamp((await source.read(day)) ?? { text: '', token: '' }, rules, this.trust)
+        own.push(found)
+        if (found.fault !== undefined) throw found.fault
+      } catch (error) {
+        if (!(error instanceof RangeError)) throw error
+        process.exitCode ??= EXIT.notVerified
+        warn(`${directory}: the time-stamp of ${dayText(day, network)} does not count: ${error.message}`)
+      }
+    }
+    // Nobody has signed the index: its ids count as far as a stamp contains them.
+    const others = Object.entries(await source.history()).flatMap(([day, id]) =>
+      days.includes(+day as DayNumber) ? [] : { day: +day as DayNumber, id },
+    )
+    const covered = (await dateDays(others, source, { rules, trust: this.trust })).filter(
+      ({ stamp }) => stamp !== undefined,
+    )
+    this.#note(directory, own, network)
+    this.#note(join(directory, DAY_INDEX), covered, network)
+    const kept = new Set([...own, ...covered].map(({ day }) => day))
+    this.#kept.set(network, kept)
+    return kept
+  }
+}
+
+/** Verifies the stamps that a database or an archive has of some records. */
+export async function dateDays(
+  records: readonly Pick<DatedRecord, 'day' | 'id'>[],
+  source: StampSource,
+  { rules, trust }: { readonly rules: DayRules; readonly trust: StampTrust },
+): Promise<readonly DatedRecord[]> {
+  const stamps = await findStamps(
+    records.map(({ day }) => day),
+    source,
+  )
+  return dateRecords(
+    records.map(({ day, id }) => ({ day, id, stamp: stamps.get(day) })),
+    rules,
+    trust,
+  )
+}
+
+/** Since when these records are certain, a phrase each. */
+export function stampNotes(records: readonly DatedRecord[]): readonly string[] {
+  const { texts, faults } = describeStamps(records, minuteText)
+  const isUnknown = records.some(({ fault }) => fault instanceof UnknownAuthorityError)
+  return [
+    ...texts,
+    ...faults,
+    ...(isUnknown ? ['if you trust this authority, name its certificate with --stamp-roots FILE'] : []),
+  ]
+}
+
+export function stampJson({ day, id, stamp, isLate = false, fault }: DatedRecord, network: string): object {
+  const found = stamp && { time: new Date(stamp.timeMs).toISOString(), authority: stamp.authority, late: isLate }
+  return { day: dayText(day, network), record: id, stamp: found ?? null, fault: fault?.message }
+}
+
+function describeRecord({ id, place, stamp }: FoundRecord): string {
+  const since = stamp && `existed on ${minuteText(stamp.timeMs)}, by a time-stamp of ${stamp.authority}`
+  return `  ${id} in ${place}: ${since ?? 'no time-stamp that counts'}`
+}
+
+function earlier(a: FoundRecord, b: FoundRecord): FoundRecord {
+  return (b.stamp?.timeMs ?? Infinity) < (a.stamp?.timeMs ?? Infinity) ? b : a
+}
+
+/** As 2026-12-22 00:13 UTC. */
+function minuteText(ms: number): string {
+  return `${utcText(ms).slice(0, 16).replace('T', ' ')} UTC`
+}
+
+function warn(text: string): void {
+  process.stderr.write(`${printable(text)}\n`)
+}
