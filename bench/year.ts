@@ -4,6 +4,7 @@ import { mkdirSync, writeFileSync } from 'node:fs'
 import { type Server, createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { pathToFileURL } from 'node:url'
 import { promisify } from 'node:util'
 import { provedPriceJson } from '../src/api/price-json.ts'
@@ -26,31 +27,48 @@ const CONSTANTS = { network: statement().network, intervalMs: INTERVAL_MS }
 const PAIR = 'ETH-USD'
 const attest = attestBy(loadSecp256k1().curve)
 /** Of the node, whose rows have signatures. */
-const NODE_DAYS = 14
-/** The fastest of them counts: during the first ones, the node compiles its code, and copies the rows to its disk. */
-const PASSES = 15
+const NODE_DAYS = 3
+/** Over all days of a node. The first ones do not count: the node compiles its code. */
+const PASSES = { first: 100, counted: 200 }
 /** The fastest of them counts. */
 const READERS = 4
 
-const sampleUntilToday = (count: number): ReturnType<typeof sampleDays> =>
+type Sample = ReturnType<typeof sampleDays>
+
+const sampleUntilToday = (count: number): Sample =>
   sampleDays({ first: Math.floor(Date.now() / DAY_MS) - count, count, proposers: SIGNERS, signers: SIGNERS })
 
 /** Measures how a year of past prices is read: by the client, and from a node. */
 export async function measureYear(workbench: Workbench): Promise<Measurement[]> {
+  const sample = sampleUntilToday(NODE_DAYS)
+  const nodes: DaysNode[] = []
+  try {
+    for (const version of workbench.versions) nodes.push(await startNode(workbench, version, sample))
+    const clientMs = await measureClients(workbench.versions)
+    return measurementsOf(clientMs, await measureNodes(nodes, sample))
+  } finally {
+    await Promise.all(nodes.map(({ node }) => node.stop()))
+  }
+}
+
+/** @returns the CPU time in which the client of each version reads a year, in milliseconds */
+async function measureClients(versions: readonly Version[]): Promise<readonly number[]> {
   const year = await serveDays(365)
-  const clientMs = workbench.versions.map(() => Infinity)
+  const clientMs = versions.map(() => Infinity)
   try {
     // In turn, so that other work on the machine concerns all of them. It only adds to the time.
     for (let reader = 0; reader < READERS; reader++) {
-      for (const [index, version] of workbench.versions.entries()) {
+      for (const [index, version] of versions.entries()) {
         clientMs[index] = Math.min(clientMs[index] as number, await readYear(version, year.url))
       }
     }
   } finally {
     await year.close()
   }
-  const nodeMs: number[] = []
-  for (const version of workbench.versions) nodeMs.push(await measureNode(workbench, version))
+  return clientMs
+}
+
+function measurementsOf(clientMs: readonly number[], nodeMs: readonly number[]): Measurement[] {
   return [
     {
       name: 'JavaScript client: a year of prices',
@@ -180,9 +198,13 @@ async function close(server: Server): Promise<void> {
   await once(server, 'close')
 }
 
-/** @returns the CPU time in which a node returns a signed day, in milliseconds */
-async function measureNode(workbench: Workbench, version: Version): Promise<number> {
-  const { days, statements } = sampleUntilToday(NODE_DAYS)
+interface DaysNode {
+  readonly node: NodeProcess
+  readonly url: string
+}
+
+/** Starts a node whose database has signed days. */
+async function startNode(workbench: Workbench, version: Version, { days, statements }: Sample): Promise<DaysNode> {
   const url = await workbench.createDatabase(version)
   const table = new PostgresPriceTable({ logger, counters: unmeasured.counters }, { url, ...CONSTANTS })
   const rows = Array.from(statements.values(), (each) => {
@@ -206,22 +228,36 @@ async function measureNode(workbench: Workbench, version: Version): Promise<numb
     GP_HTTPADDR: `${HOST}:${port + 1}`,
     GP_DATABASEURL: url,
   })
-  try {
-    await node.started
-    const passes: number[] = []
-    for (let pass = 0; pass < PASSES; pass++) {
-      const cpuMs = node.cpuMs()
-      for (const { record } of days) {
-        const [from, to] = [record.day, record.day + 1].map((day) => new Date(day * DAY_MS).toISOString())
-        const query = new URLSearchParams({ pair: PAIR, from: from ?? '', to: to ?? '', limit: '1' })
-        const answer = await fetch(`http://${HOST}:${port + 1}/v1/rounds/signed?${query}`)
-        const { days: found } = (await answer.json()) as { readonly days?: readonly unknown[] }
-        if (found?.length !== 1) throw new Error(`the node returned no day: status ${answer.status}`)
-      }
-      passes.push((node.cpuMs() - cpuMs) / NODE_DAYS)
+  await node.started
+  return { node, url: `http://${HOST}:${port + 1}` }
+}
+
+/** @returns the CPU time in which each node returns a signed day, in milliseconds */
+async function measureNodes(nodes: readonly DaysNode[], { days, statements }: Sample): Promise<readonly number[]> {
+  // After its start, a node validates all rows in the background, which would count as the time of the answers.
+  for (const { url } of nodes) while ((await auditedRows(url)) < statements.size) await sleep(1_000)
+  const readInTurn = async (passes: number): Promise<void> => {
+    for (let pass = 0; pass < passes; pass++) {
+      for (const { url } of nodes) for (const { record } of days) await readDay(url, record.day)
+      // Nodes limit the requests of a client.
+      await sleep(75)
     }
-    return Math.min(...passes)
-  } finally {
-    await node.stop()
   }
+  await readInTurn(PASSES.first)
+  const before = nodes.map(({ node }) => node.cpuMs())
+  await readInTurn(PASSES.counted)
+  return nodes.map(({ node }, index) => (node.cpuMs() - (before[index] as number)) / (PASSES.counted * days.length))
+}
+
+async function auditedRows(url: string): Promise<number> {
+  const [, rows] = /^gp_audited_rows (\d+)$/m.exec(await (await fetch(`${url}/metrics`)).text()) ?? []
+  if (rows === undefined) throw new Error('the node has no metric gp_audited_rows')
+  return Number(rows)
+}
+
+async function readDay(url: string, day: number): Promise<void> {
+  const [from = '', to = ''] = [day, day + 1].map((each) => new Date(each * DAY_MS).toISOString())
+  const answer = await fetch(`${url}/v1/rounds/signed?${new URLSearchParams({ pair: PAIR, from, to, limit: '1' })}`)
+  const { days } = (await answer.json()) as { readonly days?: readonly unknown[] }
+  if (days?.length !== 1) throw new Error(`the node returned no day: status ${answer.status}`)
 }

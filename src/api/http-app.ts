@@ -121,8 +121,8 @@ export async function startServer(
 const compress = promisify(gzip)
 /** Texts of so many characters are compressed. */
 const LONG_TEXT = 16_384
-/** Answers repeat themselves within a few lines: a small window makes them no longer, and takes a fifth less time. */
-const COMPRESSION = { level: constants.Z_BEST_SPEED, windowBits: 12, memLevel: 6, chunkSize: 65_536 }
+/** Answers repeat themselves within a few lines: a window of 8 kB takes less time, for about the same size. */
+const COMPRESSION = { level: constants.Z_BEST_SPEED, windowBits: 13, memLevel: 6, chunkSize: 65_536 }
 
 function addRoute(app: FastifyInstance, route: Route): void {
   const inPath = pathParameters(route.path)
