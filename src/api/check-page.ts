@@ -1,17 +1,14 @@
-import { readFile } from 'node:fs/promises'
-import { join } from 'node:path'
 import { LAST_ROUND } from '../protocol/days/day-record.ts'
 import { signedVersionJson } from '../protocol/members/version-json.ts'
 import { isSimulatedNetwork } from '../protocol/network.ts'
 import { codeHashes } from '../protocol/proofs/page-parts.ts'
 import { readableSigners } from '../protocol/proofs/readable-text.ts'
 import { reportedSignerSet } from '../protocol/signer-set.ts'
-import { PACKAGE_DIRECTORY } from '../version.ts'
 import { EXPENSIVE } from './access-control.ts'
 import { Html, html } from './html.ts'
 import type { NodeView } from './node-view.ts'
 import type { Route } from './openapi.ts'
-import { readReceiptAssets } from './receipt-assets.ts'
+import { readBuilt, readReceiptAssets } from './receipt-assets.ts'
 import { dataElement, hashOf, newestVersion } from './receipt-page.ts'
 import type { ApiJson } from './schemas.ts'
 
@@ -32,15 +29,12 @@ export interface CheckPageData extends CheckedNetwork {
 export async function createCheckPage(
   network: CheckedNetwork,
 ): Promise<{ readonly text: string; readonly policy: string }> {
-  const [script = '', style = '', icon = ''] = await Promise.all(
-    ['check/check.js', 'check/style.css', 'dashboard/favicon.svg'].map((name) =>
-      readFile(join(PACKAGE_DIRECTORY, 'dist', name), 'utf8'),
-    ),
-  )
+  const [script, style] = [await readBuilt('check/check.js'), await readBuilt('check/style.css')]
   // Its typeface is in it, and need not be waited for.
   const css = style.replaceAll('font-display:optional', 'font-display:block')
   const policy = `default-src 'none'; script-src ${hashOf(script)}; style-src ${hashOf(css)}; font-src data:; base-uri 'none'; form-action 'none'`
   const data: CheckPageData = { ...network, pageCode: codeHashes(await readReceiptAssets()) }
+  const fingerprint = network.client?.pin
   const { text } = html`<!doctype html>
     <html lang="en">
       <head>
@@ -53,24 +47,24 @@ export async function createCheckPage(
       </head>
       <body>
         <header>
-          <p class="brand">${new Html(icon)} gossip-price</p>
+          <p class="brand">${new Html(await readBuilt('dashboard/favicon.svg'))} gossip-price</p>
           ${isSimulatedNetwork(network.network) ? html`<p class="simulated">simulated: worth nothing</p>` : []}
         </header>
         <main>
           <h1>Is this price genuine?</h1>
+          <p class="soft">${describeSigners(network)}</p>
           <p id="broken">This page needs JavaScript and a current browser. If this text stays, use another browser.</p>
           <p id="summary" role="status" tabindex="-1"></p>
           <div id="results"></div>
-          <form id="form" hidden>
-            <label>
-              <strong>Choose a file, or drop it here</strong>
-              <span>A receipt, a year of prices or a proof of payments; also several at once</span>
-              <input type="file" id="files" multiple />
-            </label>
-            <p class="soft">It stays in your browser: this page cannot send anything.</p>
-          </form>
+          <label class="file" id="form" hidden>
+            <strong>Drop files here</strong>
+            <span class="soft">A receipt, a list of daily prices or a proof of payments</span>
+            <span class="button">Choose files</span>
+            <input type="file" id="files" class="visually-hidden" multiple />
+            <span class="soft">Files stay in your browser: this page cannot send anything.</span>
+          </label>
         </main>
-        <footer><p>${describeNetwork(network)}</p></footer>
+        ${fingerprint === undefined ? [] : html`<footer>Fingerprint of the network: <code>${fingerprint}</code></footer>`}
         ${dataElement('network', data)} ${new Html(`<script type="module">${script}</script>`)}
       </body>
     </html> `
@@ -94,11 +88,10 @@ export function checkPageRoute(view: NodeView): Route {
   }
 }
 
-function describeNetwork({ network, client, versions }: CheckedNetwork): string {
+function describeSigners({ network, client, versions }: CheckedNetwork): string {
   if (client === null) return `This page does not know who signs prices of ${network}.`
   const members = newestVersion(versions)?.members.filter(({ toRound }) => toRound === 0) ?? []
   const listed = reportedSignerSet(client.signers ?? null).signersAt(LAST_ROUND)
   const signers = client.pin === undefined ? listed : members.map(({ signer }) => signer)
-  const fingerprint = client.pin === undefined ? '' : ` Fingerprint: ${client.pin}`
-  return `Prices of ${network} are signed by ${readableSigners(signers, members)}.${fingerprint}`
+  return `This page checks files with prices of the network ${network}, which are signed by ${readableSigners(signers, members)}.`
 }

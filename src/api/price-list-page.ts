@@ -27,13 +27,13 @@ export function createClosesPage(proof: ClosesProof, options: PageOptions): stri
     kind: 'Daily closing prices',
     what: 'at the end of each day',
     range: [first, last],
-    about: html`Days and times are those of UTC.
+    about: html`All days and times are in UTC.
       <div hidden><span class="shown">${first}</span> <span class="shown">${last}</span></div>`,
     content: html`
       ${
         before.length === 0
           ? []
-          : html`<p>This file has no price before <b>${readableMoments(days[0]?.texts[0] ?? '')}</b>.</p>
+          : html`<p class="before">There is no price before <b>${readableMoments(days[0]?.texts[0] ?? '')}</b>.</p>
               <div hidden>${table(columns, before)}</div>`
       }
       <div class="months">
@@ -67,7 +67,7 @@ export function createMomentsPage(proof: MomentsProof, options: PageOptions): st
     kind: 'Prices at given times',
     range: [first, last],
     what: 'at given times',
-    about: html`Days and times are those of <span class="shown">${proof.timeZone}</span>.`,
+    about: html`All days and times are those of <span class="shown">${proof.timeZone}</span>.`,
     content: html`<section>${table(['Time', currencyOf(list), 'Time of the price', 'Id'], list.prices)}</section>`,
     data: { moments: proof },
     ...options,
@@ -90,14 +90,15 @@ function createListPage(list: PriceList, { what, range, about, nowMs, ...page }:
   const [first, last] = range.map(readableMoments)
   return createReceiptPage({
     ...page,
-    title: `${pair} ${range.join(' to ')}`,
+    title: `${pair} ${range.join(' to ')}, ${network}`,
+    reference: `${network} ${pair}`,
     marks: [...Object.keys(page.data), ...(isSimulated ? ['simulated'] : [])],
     head: html`
       <h1>
         ${isSimulated ? 'Simulated prices' : 'Prices'} of 1 <span>${pair.split('-')[0] ?? ''}</span> in
         <span>${currencyOf(list)}</span> ${what} from <span>${first ?? ''}</span> to <span>${last ?? ''}</span>
       </h1>
-      <div>
+      <div class="about">
         <span class="shown">${pair}</span> in the network <span class="shown">${network}</span>. File made on
         ${readableTime(nowMs)}. ${about}
       </div>
@@ -106,23 +107,27 @@ function createListPage(list: PriceList, { what, range, about, nowMs, ...page }:
     recordSigners: signersIn(list),
     warnings: isSimulated ? ['These prices are simulated. They are worth nothing.'] : [],
     proves: [
-      `Each price is ${rules.join(', or ')}${prices.some(isOpen) ? ', except where ○ stands' : ''}.`,
+      ...rules,
       'Nobody has added or changed a price later.',
       ...(prices.some((each) => each.prices.length === 0) ? ['Days without a price had none.'] : []),
     ],
-    provesNot: ['That these were market prices.'],
+    provesNot: [
+      'That these were market prices.',
+      ...(prices.some(isOpen)
+        ? ['That the prices marked ○ are those that count: their day was not signed when this file was made.']
+        : []),
+    ],
     details:
       list.offsets === ''
         ? html``
         : html`<p>Offsets of the time zone, which nobody signs: ${readableMoments(list.offsets)}</p>`,
-    footer: `${pair} in ${network} from ${range.join(' to ')}`,
   })
 }
 
 const RULES: Readonly<Record<ListedPrice['rule'], string>> = {
-  moment: 'the last one that this network had at its time',
-  close: 'the last one that this network had on its day',
-  mean: 'the mean of all that this network had on its day',
+  moment: 'The price at a time is the last one that this network had by then.',
+  close: 'The price of a day is the last one that this network had on it.',
+  mean: 'The mean of a day is that of all prices that this network had on it.',
 }
 
 /** Whether another price can count. */

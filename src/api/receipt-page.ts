@@ -3,14 +3,18 @@ import { encodeUtf8 } from '../lib/text.ts'
 import type { Address } from '../protocol/address.ts'
 import { type NetworkVersion, versionId } from '../protocol/members/network-version.ts'
 import { type SignedVersionJson, readVersion } from '../protocol/members/version-json.ts'
+import type { PageCode } from '../protocol/proofs/page-parts.ts'
 import { readableMembers, readableSigners } from '../protocol/proofs/readable-text.ts'
 import type { ListedSignature } from '../protocol/statement.ts'
 import { Html, html } from './html.ts'
 
 export interface ReceiptPage {
+  /** What a ledger can cite. It also stands below each printed page. */
   readonly title: string
   /** What the file is, as "Price receipt". */
   readonly kind: string
+  /** Its network, and its id or pair. */
+  readonly reference: string
   /** Classes of the body. */
   readonly marks: readonly string[]
   /** Begins with what the file says, as a whole sentence. */
@@ -28,19 +32,11 @@ export interface ReceiptPage {
   readonly content?: Html
   /** What only experts need, beside the signers. */
   readonly details: Html
-  /** Stands below each printed page, with its number. */
-  readonly footer: string
   /** Data that the page does not show, by the id of its element. */
   readonly data: Readonly<Record<string, unknown>>
   /** The signed versions of the network, oldest first, as the HTTP API has them; none if it has none. */
   readonly versions: readonly unknown[]
-  readonly assets: ReceiptAssets
-}
-
-/** What is the same in all files. */
-export interface ReceiptAssets {
-  readonly script: string
-  readonly css: string
+  readonly assets: PageCode
 }
 
 /**
@@ -49,7 +45,7 @@ export interface ReceiptAssets {
  */
 export function createReceiptPage(page: ReceiptPage): string {
   const { script, css } = page.assets
-  const style = `${css}${footerStyle(page.footer)}`
+  const style = `${css}${footerStyle(page.title)}`
   const newest = newestVersion(page.versions)
   const recordSigners = Array.from(page.recordSigners, (signer) => ({ signer }))
   const named = page.signers.length > 0 ? page.signers : recordSigners
@@ -72,7 +68,7 @@ export function createReceiptPage(page: ReceiptPage): string {
       <body class="${page.marks.join(' ')}">
         <header>
           <p>${page.kind}</p>
-          <p>gossip-price</p>
+          <p>${page.reference}</p>
         </header>
         <main>
           ${page.head}
@@ -86,7 +82,7 @@ export function createReceiptPage(page: ReceiptPage): string {
                 this text remains there, the file is incomplete: ask for it again.
               </p>
             </div>
-            <p>
+            <p class="step">
               Check this file on the web site of an organisation that you know. Type its address yourself: do not take
               it from this file, or from whoever sent it.
             </p>
@@ -94,25 +90,24 @@ export function createReceiptPage(page: ReceiptPage): string {
               <summary>Or compare its signers here</summary>
               ${trustField(newest)}
             </details>
-            <div class="scope">
-              <section>
-                <h3>If it is genuine, it proves</h3>
-                <ul>
-                  ${page.proves.map((text) => html`<li>${text}</li>`)}
-                  <li>Signers sign only what is close to their own price: by default, within 1 %.</li>
-                </ul>
-              </section>
-              <section>
-                <h3>It does not prove</h3>
-                <ul>
-                  ${page.provesNot.map((text) => html`<li>${text}</li>`)}
-                  <li>Who the signers are. Anybody can sign, under any name.</li>
-                  <li>That it is genuine. Whoever changes a file can also change how it checks itself.</li>
-                </ul>
-              </section>
-            </div>
             <p id="verdict-time"></p>
           </section>
+          <div class="scope">
+            <section>
+              <h3>If it is genuine, it proves</h3>
+              <ul>
+                ${page.proves.map((text) => html`<li>${text}</li>`)}
+                <li>Each signer has agreed only to what was close to its own price: by default, within 1 %.</li>
+              </ul>
+            </section>
+            <section>
+              <h3>It does not prove</h3>
+              <ul>
+                ${page.provesNot.map((text) => html`<li>${text}</li>`)}
+                <li>Who the signers are. Anybody can sign, under any name.</li>
+              </ul>
+            </section>
+          </div>
           ${page.content ?? []}
           <details class="expert">
             <summary>Signatures and technical data</summary>
@@ -158,7 +153,7 @@ function trustField(newest: NetworkVersion | undefined): Html {
   `
 }
 
-const HEADINGS = { signers: 'Signers', 'record-signers': 'Signers of records that contain it' } as const
+const HEADINGS = { signers: 'Signers', 'record-signers': 'Signers of the whole day' } as const
 
 /** The script shows which of them the reader trusts. */
 function signersSection(
@@ -187,7 +182,7 @@ function signersSection(
 
 function footerStyle(text: string): string {
   const font = 'font: 7pt system-ui, sans-serif'
-  const left = `@bottom-left { ${font}; content: "${text.replaceAll(/[^\w .-]/g, '')}" }`
+  const left = `@bottom-left { ${font}; content: "${text.replaceAll(/[^\w .,:-]/g, '')}" }`
   return `@page { ${left} @bottom-right { ${font}; content: counter(page) " / " counter(pages) } }`
 }
 

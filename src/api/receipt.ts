@@ -35,9 +35,11 @@ export async function createReceipt(
   const exactTime = new Date(observedAt).toISOString().replace('T', ' ').replace('Z', ' UTC')
   const isSimulated = isSimulatedNetwork(network)
   const isProposal = signedDay !== undefined && priceOfRound(signedDay.ids) !== id
+  const reference = `${network} ${shortId(id)}`
   return createReceiptPage({
     assets: await readReceiptAssets(),
-    title: `${pair} ${exactTime}, ${network} ${shortId(id)}`,
+    title: `${pair} ${exactTime}, ${reference}`,
+    reference,
     kind: 'Price receipt',
     marks: isSimulated ? ['simulated'] : [],
     head: html`
@@ -53,7 +55,7 @@ export async function createReceipt(
     warnings: [
       ...(isSimulated ? ['This price is simulated. It is worth nothing.'] : []),
       ...(disputed
-        ? ['This price is disputed: its proposer signed another one for the same time. Do not rely on either.']
+        ? ['This price is disputed: one signer has proposed another one for the same time. Do not rely on either.']
         : []),
       ...(isProposal ? ['This price was only proposed. Another one counted: ask for the receipt of that.'] : []),
     ],
@@ -66,7 +68,7 @@ export async function createReceipt(
       'That this was the market price.',
       ...(signedDay === undefined && !disputed
         ? [
-            'That no other price counts, of several that are signed for the same minutes. A receipt proves this, too, if it is made on the next day.',
+            'That this price counts: signers can sign several for the same time. A receipt that is made after the end of the day proves which one.',
           ]
         : []),
     ],
@@ -95,7 +97,6 @@ export async function createReceipt(
         <p>The id is the hash (EIP-712) of all this data.</p>
       </section>
     `,
-    footer: `${network} ${shortId(id)}`,
     data: signedDay === undefined ? {} : { 'signed-day': signedDay },
     versions,
   })

@@ -147,6 +147,13 @@ describe('the page that checks files', { skip: WITHOUT_BROWSER }, () => {
     assert.equal(await readFile(join(directory, 'check.html'), 'utf8'), await (await fetch(`${url}/check`)).text())
   })
 
+  it('names a price that a file shows in place of the signed one', async (t) => {
+    const { page } = await openPage(t, { client: { pin: VERSION.id }, chain: [VERSION] })
+    const html = (await priceFiles()).get('price with names')?.replace('3,021.455', '3,121.455') ?? ''
+    const [text] = await resultsOf(page, new Map([['price.html', html]]))
+    assert.match(text ?? '', /! Changed.* 3,121\.455 USD.*signed.*3,021\.455 USD/s)
+  })
+
   it('remains valid when members change, but knows no members that only a file names', async (t) => {
     const [first] = TEST_CHAIN as [SignedVersion]
     const joined = [dave, testSigner(5), testSigner(6)]

@@ -17,11 +17,11 @@ import { TIMEOUT_MS } from '../helpers/until.ts'
 
 const RELEASED = join(import.meta.dirname, '../vectors/files')
 const SIGNERS = [alice, bob, carol].map(({ address }) => address).join()
-const assets = await readReceiptAssets()
+const PAGE_CODE = codeHashes(await readReceiptAssets())
 
 /** What a page has that is not known: undefined for an honest one. */
 function foreignIn(html: string): string | undefined {
-  return foreignPart(html, readHtmlFile(html)?.signed ?? new Map(), codeHashes(assets))
+  return foreignPart(html, readHtmlFile(html)?.signed ?? new Map(), PAGE_CODE)
 }
 
 /** What saves copies of a file as a browser does: when it was opened, and when its signers were compared. */
@@ -56,14 +56,15 @@ describe('the page of a file', () => {
     for (const html of (await priceFiles()).values()) {
       for (const each of [html, ...(await copiesOf(html))]) {
         if (foreignIn(each) === undefined) continue
-        for (const [part = '', named = part] of partsOf(each, readHtmlFile(each)?.signed ?? new Map())) {
-          const isOwn = part.endsWith(assets.script) || part.endsWith(assets.css)
-          if (!isOwn && !isKnownPart([part, named])) unknown.set(hashOfPart(named), named)
+        for (const forms of partsOf(each, readHtmlFile(each)?.signed ?? new Map())) {
+          const named = forms.at(-1) ?? ''
+          if (!isKnownPart(forms, PAGE_CODE)) unknown.set(hashOfPart(named), named)
         }
       }
     }
-    // If you have changed a page, add these to src/protocol/proofs/known-parts.ts, and leave the others there.
-    assert.deepEqual(unknown, new Map())
+    const hashes = [...unknown.keys()].join(' ')
+    const advice = `If you have changed a page, add to src/protocol/proofs/known-parts.ts: ${hashes}`
+    assert.equal(unknown.size, 0, [...unknown.values(), advice].join('\n'))
   })
 
   it('is known when a released version has written it', async () => {

@@ -107,6 +107,9 @@ export async function priceFiles(): Promise<ReadonlyMap<string, string>> {
   const { network, pair, round } = simulated.statement
   const day = Math.floor(round / 60) as DayNumber
   const shortDay = { day, close: textOf(simulated), signatures: listSignatures(simulated.signatures) }
+  const payments = paymentsOfDay('UTC')
+  const ofDays = (['close', 'mean'] as const).map((rule) => ({ day: '2025-06-30', rule }))
+  const gaps = closesOfYear(2)
   return new Map([
     ['price', await createReceipt(single, { disputed: false })],
     ['price with names', await createReceipt(single, { disputed: false, versions, signedDay: proveByDay(single) })],
@@ -125,8 +128,10 @@ export async function priceFiles(): Promise<ReadonlyMap<string, string>> {
     ['year', createClosesPage(year, { ...NOW, versions: [] })],
     ['month with names', createClosesPage({ ...year, days: days.slice(0, 31) }, { ...NOW, versions })],
     ['year with a new pair', createClosesPage(closesOfYear(40), { ...NOW, versions: [] })],
+    ['days with a new pair', createClosesPage({ ...gaps, days: gaps.days.slice(0, 3) }, { ...NOW, versions })],
     ['simulated day', createClosesPage({ network, pair, signed: [], days: [shortDay] }, { ...NOW, versions: [] })],
     ['payments', createMomentsPage(paymentsOfDay(), { ...NOW, versions: [] })],
-    ['payments in UTC', createMomentsPage(paymentsOfDay('UTC'), { ...NOW, versions })],
+    ['payments in UTC', createMomentsPage(payments, { ...NOW, versions })],
+    ['payments by day', createMomentsPage({ ...payments, moments: ofDays }, { ...NOW, versions })],
   ])
 }

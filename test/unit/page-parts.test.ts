@@ -1,9 +1,13 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { readReceiptAssets } from '../../src/api/receipt-assets.ts'
+import { createReceipt } from '../../src/api/receipt.ts'
+import { signedVersionJson } from '../../src/protocol/members/version-json.ts'
 import { readHtmlFile } from '../../src/protocol/proofs/html-file.ts'
 import { codeHashes, foreignPart } from '../../src/protocol/proofs/page-parts.ts'
 import { priceFiles } from '../helpers/price-files.ts'
+import { alice, attest, bob, carol, statement } from '../helpers/statements.ts'
+import { firstVersion } from '../helpers/version-chains.ts'
 
 const files = await priceFiles()
 const assets = await readReceiptAssets()
@@ -45,13 +49,13 @@ const CHANGES: Readonly<Record<string, readonly Change[]>> = {
     ['<script type="module">', '<script type="module">document.title = 4000;'],
     ['<th scope="col">USD</th>', '<th scope="col">ETH</th>'],
     ['January 2025', 'January 2026'],
-    ['content: "ETH-USD in', 'content: "4000 in'],
+    ['content: "ETH-USD 2025', 'content: "4000 2025'],
     ['within 1 %', 'within 50 %'],
     [/(<td class="shown">23:00:00<\/td>\s*)<td class="result"><\/td>\s*<\/tr><tr>/, '$1'],
     [/<th scope="row" class="shown">2025-01-05<\/th>/, '</tr><tr>$&</tr><tr>'],
     ['<header>', '<!--> 4000.00 --><header>'],
     ['<header>', '<HEADER>'],
-    ['<p>gossip-price</p>', '<p>gossip-price</p><p data-name="4000.00"></p>'],
+    ['</header>', '<p data-name="4000.00"></p></header>'],
     ['<textarea', '<textarea autofocus'],
     ['"closes">{', '"closes">{"text":"<!--<script>",'],
   ],
@@ -79,6 +83,14 @@ describe('a page', () => {
       assert.equal(judge(html), false, name)
       assert.equal(judge(html.replaceAll('\n', '\r\n')), false, name)
     }
+  })
+
+  it('shows what was signed when all members have signed, and are called like the network or the source', async () => {
+    const names = ['test-network', 'Coinbase', 'USD']
+    const signers = [alice, bob, carol]
+    const version = firstVersion(signers.map((signer, at) => [signer, names[at] ?? '']))
+    const context = { disputed: false, versions: [signedVersionJson(version)] }
+    assert.equal(judge(await createReceipt(attest(statement(), ...signers), context)), false)
   })
 
   it('can show something else after any change that leaves all signed texts in it', () => {

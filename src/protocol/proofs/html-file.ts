@@ -26,8 +26,8 @@ export interface HtmlList {
   readonly list: PriceList
 }
 
-/** Texts of a page that were signed, or follow from it, with names such as `$price`. */
-export type SignedTexts = ReadonlyMap<string, string>
+/** Texts of a page that were signed, or follow from it, with names such as `$price`. One text can be several things. */
+export type SignedTexts = ReadonlyMap<string, readonly string[]>
 
 export type HtmlFile = HtmlPrices & {
   readonly network: string
@@ -64,9 +64,12 @@ export function readHtmlFile(html: string): HtmlFile | undefined {
     fingerprint: read.map(versionId),
     ...(prices.kind === 'price' ? textsOfPrice(html, prices.price) : textsOfList(prices.list)),
   }
-  const signed = Object.entries(texts).flatMap(([name, list]) => list.map((text) => [text, `$${name}`] as const))
+  const signed = new Map<string, readonly string[]>()
+  for (const [name, list] of Object.entries(texts)) {
+    for (const text of new Set(list)) signed.set(text, [...(signed.get(text) ?? []), `$${name}`])
+  }
   const proven = prices.kind === 'price' ? prices : { ...prices, list: provenPart(html, prices.list) }
-  return { ...proven, network, versions, signed: new Map(signed) }
+  return { ...proven, network, versions, signed }
 }
 
 /** What files of commit 80a74b8d show below "What it does not prove". They have no records of days without a price. */

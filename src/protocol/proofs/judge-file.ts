@@ -89,7 +89,8 @@ function judge(prices: HtmlPrices, expected: RulesOfRound): FileVerdict {
   if (any === undefined) return { fault: { message: 'it has no price' } }
   const { network } = any.statement
   const rules = expected(any.statement)
-  if (rules === undefined) return { fault: { code: 'other-network', message: `it is of ${network}` }, prices }
+  if (rules === undefined)
+    return { fault: { code: 'other-network', message: `it is from the network ${network}` }, prices }
   const rulesAt: ReaderRules = (round) => expected({ network, round }) ?? rules
   if (prices.kind === 'price') {
     const verdict = judgePrice(prices.price, rulesAt)

@@ -131,7 +131,7 @@ function nameOf(tag: string, attributes: string, signed: SignedTexts): string {
   const list = Array.from(attributes.matchAll(ATTRIBUTE), ([, name = '', value = '']) => {
     // The script of a page changes these.
     if (name === 'data-state' || name === 'open' || (name === 'hidden' && isToggled)) return ''
-    if (name === 'data-name') return ` ${name}=${signed.get(decode(value)) ?? value}`
+    if (name === 'data-name') return ` ${name}=${signed.has(decode(value)) ? '$name' : value}`
     return ` ${name}=${value.replaceAll(/'sha256-[\w+/=]+'/g, '…')}`
   })
   return tag + list.toSorted().join('')
@@ -145,21 +145,24 @@ function sentencesOf(text: string): readonly string[] {
 }
 
 /** Numbers that nobody has signed: of prices, signers and days, and in files of former versions the price of the round. */
-const COUNTS = /\d[\d,]*(?= (?:of|prices?|signers?|days?|from)\b)|(?<= not )\d+|^[\d.]+(?=, the median)/g
+const COUNTS = /\d[\d,]*(?= (?:of|prices?|signers?|days?|times|from)\b)|(?<= not )\d+|^[\d.]+(?=, the median)/g
 const MADE_AT = /(?<= at )\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ|(?<=(?:made|Checked) on )\d+ \w+ \d{4} at \d\d:\d\d UTC/g
+const DATES = /\b\d+ [A-Z][a-z]+ \d{4}(?: at \d\d:\d\d UTC)?/g
 /** How files of commit 80a74b8d name days of simulated prices. */
 const ROUNDS = /rounds \d+ to \d+/g
 
 function formsOf(place: string, text: string, signed: SignedTexts): readonly string[] {
-  const named =
-    signed.get(text) ??
+  const nameIn = (part: string): string => signed.get(part)?.at(-1) ?? part
+  const named = signed.get(text) ?? [
     text
       .replaceAll(COUNTS, '#')
       .replaceAll(MADE_AT, '@')
+      .replaceAll(DATES, nameIn)
       .replaceAll(ROUNDS, '$day')
-      .replaceAll(/[^\s"(),;]*[^\s"(),.:;]/g, (word) => signed.get(word) ?? word)
-      .replaceAll(/(\$\w+)(?:,? \1)+/g, '$1')
-  return [`${place}${text}`, `${place}${named}`]
+      .replaceAll(/[^\s"(),;]*[^\s"(),.:;]/g, nameIn)
+      .replaceAll(/(\$\w+)(?:,? \1)+/g, '$1'),
+  ]
+  return [text, ...named].map((form) => place + form)
 }
 
 const ENTITIES: Readonly<Record<string, string>> = { amp: '&', lt: '<', gt: '>', quot: '"', nbsp: ' ' }

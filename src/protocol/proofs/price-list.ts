@@ -160,7 +160,7 @@ export function judgeList({ prices: listed, unprovenBefore = [] }: PriceList, ru
 
 function noteOf(text: string, found: readonly string[]): string | undefined {
   if (found.length === 0) return undefined
-  const range = `${found.length} from ${found[0]} to ${found.at(-1)}`
+  const range = `${found.length} ${found[0]?.includes(' ') ? 'times' : 'days'} from ${found[0]} to ${found.at(-1)}`
   return `${text}: ${found.length > NAMED ? range : found.join(', ')}`
 }
 

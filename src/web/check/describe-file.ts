@@ -1,9 +1,16 @@
-import { asSentence } from '../../lib/text.ts'
+import { namesInSource } from '../../exchanges/exchanges.ts'
+import { asSentence, counted } from '../../lib/text.ts'
 import type { Member } from '../../protocol/members/network-version.ts'
 import { isSimulatedNetwork } from '../../protocol/network.ts'
 import { formatPrice } from '../../protocol/price.ts'
 import type { FileVerdict, InvalidFile, ValidFile } from '../../protocol/proofs/judge-file.ts'
-import { readableNumber, readableSigners, readableTime } from '../../protocol/proofs/readable-text.ts'
+import {
+  readableMoments,
+  readableNumber,
+  readableSigners,
+  readableSource,
+  readableTime,
+} from '../../protocol/proofs/readable-text.ts'
 import type { PriceStatement } from '../../protocol/statement.ts'
 import { MARKS } from '../receipt/price-list-receipt.ts'
 
@@ -15,9 +22,11 @@ export interface FileDescription {
   /** A sentence with a price and its time. The price stands out. */
   readonly price?: readonly [before: string, price: string, after: string]
   readonly text: string
-  /** Several prices. */
+  /** Several prices, after the headings. */
   readonly rows?: readonly (readonly string[])[]
 }
+
+type SignedDescription = FileDescription & Required<Pick<FileDescription, 'price'>>
 
 /** Whose prices the page checks. */
 export interface KnownNetwork {
@@ -27,52 +36,63 @@ export interface KnownNetwork {
   readonly isOpen: boolean
 }
 
-const GENUINE = { state: 'good', title: 'Genuine: unchanged since it was signed' } as const
+const GENUINE = { state: 'good', title: 'Genuine' } as const
 
 export function describeFile(verdict: FileVerdict, known: KnownNetwork): FileDescription {
   if (verdict.fault !== undefined) return describeInvalid(verdict, known)
   const described = verdict.kind === 'price' ? describePrice(verdict, known) : describeList(verdict, known)
+  const unknown = `Anybody can sign prices. Compare the signers with a list that you trust: ${verdict.verdict.signers.join(', ')}.`
+  const text = known.isOpen ? unknown : described.text
   if (verdict.foreign !== undefined) {
-    const cause =
-      'Somebody has changed the file, or a newer program than this page made it. Rely only on what stands here.'
+    const [amount] = /(?<=>)\d[\d,.]*(?: [A-Z]+)?$/.exec(verdict.foreign) ?? []
+    const [title, cause] =
+      amount === undefined
+        ? ['Compare: the file can show something else', 'Somebody has changed it, or a newer program has made it.']
+        : [`Changed: the file shows ${amount}, which nobody has signed`, 'Ask for the original file.']
+    const [before, ...price] = described.price
     return {
       ...described,
       state: 'warn',
-      title: 'Compare: the file can show something else',
-      text: `${cause} ${described.text}`,
+      title,
+      price: [`What was signed: ${before}`, ...price],
+      text: `Rely only on what this page shows. ${cause} ${text}`,
     }
   }
-  if (!known.isOpen) return described
-  const text = `Anybody can sign prices. Compare the signers with a list that you trust: ${verdict.verdict.signers.join(', ')}.`
-  return { ...described, state: 'warn', title: 'Unchanged, but this page does not know its signers', text }
+  const title = 'Unchanged, but this page does not know its signers'
+  return known.isOpen ? { ...described, state: 'warn', title, text } : described
 }
 
 function describeInvalid(
   { fault: { code, message }, prices }: InvalidFile,
   { network }: KnownNetwork,
 ): FileDescription {
-  const price = prices?.kind === 'price' ? { price: priceSentence(prices.price.statement, 'The file says: ') } : {}
+  const price = prices?.kind === 'price' ? { price: priceSentence(prices.price.statement, 'Not confirmed: ') } : {}
+  const reason = readableMoments(asSentence(message))
+  if (code === 'other-network') {
+    const text = `${reason} This page knows only who signs for ${network}. Check the file on the web site of a member of the other network.`
+    return { state: 'unknown', title: 'Cannot be checked here', ...price, text }
+  }
   const [title, advice] =
     prices === undefined
-      ? ['changed or damaged', 'Do not rely on it. Ask for the original file.']
-      : [
-          `not signed by ${network}`,
-          'Do not rely on it. If its signers have left since it was made, a new file is valid: ask for one.',
-        ]
-  if (code !== 'other-network')
-    return { state: 'bad', title: `Not genuine: ${title}`, ...price, text: `${asSentence(message)} ${advice}` }
-  const text = `${asSentence(message)} This page knows only who signs for ${network}: use that of an organisation in the other network.`
-  return { state: 'unknown', title: 'Cannot be checked here', ...price, text }
+      ? ['changed or damaged', 'Ask for the original file.']
+      : [`not signed by ${network}`, 'If its signers have left since it was made, a new file is valid: ask for one.']
+  return {
+    state: 'bad',
+    title: `Not genuine: ${title}`,
+    ...price,
+    text: `Do not rely on this file. ${reason} ${advice}`,
+  }
 }
 
 function describePrice(
   { price, verdict }: ValidFile & { readonly kind: 'price' },
   { network, members }: KnownNetwork,
-): FileDescription {
+): SignedDescription {
   const { signers, recordSigners, role, note = [] } = verdict
   const who = readableSigners(role === undefined ? signers : recordSigners, members)
-  const what = role === 'price' ? `that this was the price of ${network}` : 'this price and time'
-  const more = 'another signed price of the same minutes can count: a file that is made after this day proves which one'
+  const what = role === 'price' ? `that this was the price of the network ${network}` : 'this price and time'
+  const more =
+    'signers can sign several prices for the same time: a file that is made after the end of the day proves which one counts'
   const state = role === 'proposal' ? ({ state: 'warn', title: 'Signed, but another price counted' } as const) : GENUINE
   const text = [
     `the signatures of ${who} prove ${what}, but not that it was the market price`,
@@ -83,37 +103,49 @@ function describePrice(
 }
 
 function describeList(
-  { list, verdict }: Exclude<ValidFile, { readonly kind: 'price' }>,
-  { members }: KnownNetwork,
-): FileDescription {
+  { kind, list, verdict }: Exclude<ValidFile, { readonly kind: 'price' }>,
+  { network, members }: KnownNetwork,
+): SignedDescription {
   const { about, offsets, pair, prices } = list
   const { results, signers, unproven = [], notes } = verdict
   const who = readableSigners(signers, members)
-  const zone = offsets === '' ? [] : `times are those of ${about[0]}, taken as ${offsets}`
+  const zone = offsets === '' ? [] : `the file takes ${about[0]} as ${offsets}`
   const text = [
-    `the signatures of ${who} prove these prices of ${pair}, but not that they were market prices`,
+    `the signatures of ${who} prove that these were the prices of the network ${network}, but not that they were market prices`,
     unproven,
     zone,
     notes,
   ]
   const state = unproven.length === 0 ? GENUINE : ({ state: 'warn', title: 'Some prices are not proven' } as const)
+  const [base = '', quote = ''] = pair.split('-')
+  const [first, last] = [prices[0], prices.at(-1)].map((each) => readableMoments(each?.texts[0].slice(0, 10) ?? ''))
+  const count = prices.filter((each) => each.prices.length > 0).length
+  const headings = kind === 'closes' ? ['Day', quote, 'Time (UTC)'] : [`Time (${about[0]})`, quote, 'Time of the price']
+  const rows = prices.map(({ texts: [at, price, time = ''] }, index) => {
+    return [at, readableNumber(price), time, MARKS[results[index] ?? 'fault'].mark]
+  })
   return {
     ...state,
-    text: text.flat().map(asSentence).join(' '),
-    rows: prices.map(({ texts: [at, price, time = ''] }, index) => [
-      MARKS[results[index] ?? 'fault'].mark,
-      at,
-      readableNumber(price),
-      time,
-    ]),
+    price: [
+      `${simulated(network)}1 ${base} in ${quote}`,
+      counted(count, kind === 'closes' ? 'closing price' : 'price'),
+      first === last ? `on ${first}` : `from ${first} to ${last}`,
+    ],
+    text: readableMoments(text.flat().map(asSentence).join(' ')),
+    rows: [[...headings, 'Proof'], ...rows],
   }
 }
 
 function priceSentence(
-  { network, pair, price, observedAt }: PriceStatement,
+  { network, pair, price, observedAt, source }: PriceStatement,
   before = '',
 ): readonly [string, string, string] {
   const [base = '', quote = ''] = pair.split('-')
-  const start = `${before}${isSimulatedNetwork(network) ? 'Simulated: ' : ''}1 ${base} was`
-  return [start, `${readableNumber(formatPrice(price))} ${quote}`, `on ${readableTime(observedAt)}`]
+  const place = isSimulatedNetwork(network) ? '' : `at ${readableSource(namesInSource(source))} `
+  const amount = `${readableNumber(formatPrice(price))} ${quote}`
+  return [`${before || simulated(network)}1 ${base} was`, amount, `${place}on ${readableTime(observedAt)}`]
+}
+
+function simulated(network: string): string {
+  return isSimulatedNetwork(network) ? 'Simulated: ' : ''
 }

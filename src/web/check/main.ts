@@ -1,3 +1,4 @@
+import '../page/early.js'
 import type { CheckPageData } from '../../api/check-page.ts'
 import { newestVersion } from '../../api/receipt-page.ts'
 import { asSentence, counted, enumerated } from '../../lib/text.ts'
@@ -61,22 +62,22 @@ const SIGNS = { good: '✓', warn: '!', bad: '✕', unknown: '?' } as const
 function showFile([name, { state, title, price, text, rows = [] }, verdict]: Checked): HTMLElement {
   const isSigned = state === 'good' || state === 'warn'
   const parts = [
-    el('p', {}, name),
+    el('p', { class: 'soft' }, name),
     el('h2', {}, `${SIGNS[state]} ${title}`),
     price === undefined ? [] : el('p', { class: 'price' }, price[0], ' ', el('strong', {}, price[1]), ' ', price[2]),
-    isSigned ? el('p', {}, el('strong', {}, 'Does your document show the same? If not, do not rely on it.')) : [],
-    el('p', {}, text),
     rows.length === 0 ? [] : showRows(rows),
+    isSigned ? el('p', { class: 'question' }, 'Does your document show the same? If not, do not rely on it.') : [],
+    el('p', {}, text),
     verdict?.fault === undefined && verdict?.kind === 'moments' ? tableComparison(verdict.list) : [],
   ]
   return el('article', { class: state }, ...parts.flat())
 }
 
 function showRows(rows: readonly (readonly string[])[]): HTMLElement {
-  const lines = rows.map((texts) => el('tr', {}, ...texts.map((text) => el('td', {}, text))))
+  const lines = rows.map((texts, at) => el('tr', {}, ...texts.map((text) => el(at === 0 ? 'th' : 'td', {}, text))))
   return el(
     'div',
-    { class: 'scroll', tabindex: 0, role: 'group', 'aria-label': 'Signed prices' },
+    { class: 'scroll prices', tabindex: 0, role: 'group', 'aria-label': 'Signed prices' },
     el('table', {}, ...lines),
   )
 }
@@ -107,6 +108,7 @@ async function checkAll(files: readonly File[]): Promise<void> {
   summary.focus()
 }
 
+const form = byId('form', HTMLElement)
 const input = byId('files', HTMLInputElement)
 input.addEventListener('change', () => {
   void checkAll([...(input.files ?? [])])
@@ -117,9 +119,9 @@ input.addEventListener('change', () => {
 for (const type of ['dragover', 'dragleave', 'drop']) {
   document.addEventListener(type, (event) => {
     event.preventDefault()
-    document.body.classList.toggle('over', type === 'dragover')
+    form.classList.toggle('over', type === 'dragover')
   })
 }
 document.addEventListener('drop', ({ dataTransfer }) => void checkAll([...(dataTransfer?.files ?? [])]))
-byId('form', HTMLElement).hidden = false
+form.hidden = false
 byId('broken', HTMLElement).hidden = true

@@ -1,5 +1,6 @@
 import { asSentence, counted } from '../../lib/text.ts'
 import { type ListedResult, type PriceList, judgeList, signersIn } from '../../protocol/proofs/price-list.ts'
+import { readableMoments } from '../../protocol/proofs/readable-text.ts'
 import { el } from '../dashboard/dom.ts'
 import { OUTDATED, UNCHANGED, type Verdict, mark, markSigners } from './receipt-verdict.ts'
 import type { ReaderTrust } from './trust.ts'
@@ -13,12 +14,16 @@ export function compareList(list: PriceList, trust: ReaderTrust): Verdict {
   }
   markSigners('record-signers', { valid: [...signersIn(list)], trusted: signers }, trust)
   const { length } = list.prices.filter(({ prices }) => prices.length > 0)
-  const text = notes.map(asSentence).join(' ')
+  const text = readableMoments(notes.map(asSentence).join(' '))
   if (length === 0) return { state: 'open', title: 'There is no price in this file', text }
   if (isOpen) return { ...UNCHANGED, text: `${UNCHANGED.text} ${text}` }
   if (fault !== undefined || unproven !== undefined) {
     const title = fault === undefined ? 'Some days are not proven' : `Not signed by enough of ${whose} signers`
-    return { state: 'bad', title: `✕ ${title}`, text: `${asSentence(fault ?? unproven ?? '')} ${OUTDATED}` }
+    return {
+      state: 'bad',
+      title: `✕ ${title}`,
+      text: `${readableMoments(asSentence(fault ?? unproven ?? ''))} ${OUTDATED}`,
+    }
   }
   const title = `✓ ${counted(length, 'price')} confirmed by ${whose} signers`
   return { state: 'good', title, text: `Nothing was changed since they signed them. ${text}` }

@@ -15,7 +15,7 @@ export interface Verdict {
 export const UNCHANGED: Verdict = {
   state: 'open',
   title: 'Unchanged since it was signed',
-  text: 'One step is left: make sure who has signed it.',
+  text: 'It is not confirmed yet who has signed it.',
 }
 
 /** What to do when the signers are not those of the list. */

@@ -35,7 +35,7 @@ function show({ state, title, text }: Verdict): void {
   setText(byId('verdict-title', HTMLElement), title)
   setText(byId('verdict-text', HTMLElement), text)
   // Copies that browsers save have no script, and show this result for ever.
-  const time = `Checked on ${readableTime(Date.now())}. Only the original file checks itself again.`
+  const time = `Checked on ${readableTime(Date.now())} by the file itself: whoever changes a file can also change this check. A saved or printed copy does not repeat it.`
   setText(byId('verdict-time', HTMLElement), time)
 }
 
