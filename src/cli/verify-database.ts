@@ -4,7 +4,7 @@ import { loadSecp256k1 } from '../keys/native-secp256k1.ts'
 import { systemClock } from '../lib/clock.ts'
 import { type DayRecordId, startOfDay } from '../protocol/days/day-record.ts'
 import type { DatedRecord } from '../protocol/stamps/verify-stamps.ts'
-import { isChanged } from '../verify/row-fault.ts'
+import { type FalseRow, isChanged } from '../verify/row-fault.ts'
 import type { ValidationData } from '../verify/validation-data.ts'
 import { ValidationPool, threadsFor } from '../verify/validation-pool.ts'
 import { type SignedRecords, readRecords, withoutProven } from '../verify/signed-records.ts'
@@ -17,6 +17,7 @@ import { createProgressBar } from './progress-bar.ts'
 import { createCommandLogger } from './run.ts'
 import { widthOf } from './terminal.ts'
 import type { VerifyFlags } from './verify.ts'
+import { type ChainRow, chainRowOf, compareWithChain } from './verify-chain.ts'
 import {
   type Verified,
   falseRowJson,
@@ -38,13 +39,15 @@ export async function verifyDatabase(
   const node = url === undefined ? undefined : await readNodeDays(url)
   if (node !== undefined && 'fault' in node && pin === undefined) throw new CommandError(node.fault)
   const verified = await queryDatabase(flags, (database) => verifyAt(database, flags, { expected, node, past }))
+  const isTrue = verified.result.falseRows + verified.days.faults === 0
+  if (isTrue && verified.chain?.fault !== undefined) throw new CommandError(verified.chain.fault)
   process.stdout.write(json ? summaryJson(verified) : summaryText(verified, widthOf(process.stdout)))
-  return verified.result.falseRows + verified.days.faults === 0
+  return isTrue
 }
 
 async function verifyAt(
   url: string,
-  { from, to, network, json = false }: VerifyFlags,
+  { from, to, network, rpc, json = false }: VerifyFlags,
   {
     expected,
     node,
@@ -69,24 +72,29 @@ async function verifyAt(
     let isFirst = true
     const advice = new Set<string>()
     const changedRows = new Set<string>()
+    const chainRows: ChainRow[] = []
+    const onFalse = (found: FalseRow): void => {
+      bar.clear()
+      if (found.row.id !== null && isChanged(found)) changedRows.add(found.row.id)
+      if (isFirst && !json) process.stdout.write(falseRowsHeading(width))
+      isFirst = false
+      if (expected.signers !== undefined && found.faults.some(({ code }) => code === 'below-threshold')) {
+        advice.add(
+          'if signers have left or joined, name the present ones, and former ones as ADDRESS@-ROUND, with their last round',
+        )
+      }
+      process.stdout.write(json ? falseRowJson(found) : falseRowLines(found, width))
+    }
     const result = await verifyTables({
       source,
-      validate: async (page) => withoutProven(await validation.validate(page), page, records),
+      async validate(page) {
+        if (rpc !== undefined) chainRows.push(...page.flatMap(chainRowOf))
+        return withoutProven(await validation.validate(page), page, records)
+      },
       range,
       // Two pages wait for each thread, so that none waits for the database.
       ahead: 2 * threads,
-      onFalse(found) {
-        bar.clear()
-        if (found.row.id !== null && isChanged(found)) changedRows.add(found.row.id)
-        if (isFirst && !json) process.stdout.write(falseRowsHeading(width))
-        isFirst = false
-        if (expected.signers !== undefined && found.faults.some(({ code }) => code === 'below-threshold')) {
-          advice.add(
-            'if signers have left or joined, name the present ones, and former ones as ADDRESS@-ROUND, with their last round',
-          )
-        }
-        process.stdout.write(json ? falseRowJson(found) : falseRowLines(found, width))
-      },
+      onFalse,
       onProgress({ rows, blocks, blocksInAll }) {
         bar.at(blocks / blocksInAll, (elapsedMs) => {
           if (blocks >= blocksInAll) return 'looking for rows that are missing or contradict each other'
@@ -95,6 +103,9 @@ async function verifyAt(
         })
       },
     })
+    const chain = rpc && (await compareWithChain(chainRows, rpc))
+    chain?.differing.forEach(onFalse)
+    const falseRows = result.falseRows + (chain?.differing.length ?? 0)
     const list = createDayFaultList({ json, width })
     const networks =
       records &&
@@ -121,7 +132,8 @@ async function verifyAt(
     const stamps = new Map<string, readonly DatedRecord[]>()
     for (const each of records ?? []) stamps.set(each.network, await verifyStamps(url, each, { range, past }))
     const days = { networks, faults: list.count() + past.report(), node, stamps }
-    return { result, advice: [...advice], days, expected, range, seconds: (systemClock.now().monoMs - startMs) / 1_000 }
+    const seconds = (systemClock.now().monoMs - startMs) / 1_000
+    return { result: { ...result, falseRows }, advice: [...advice], days, chain, expected, range, seconds }
   } finally {
     bar.clear()
     await pool?.close()

@@ -13,6 +13,8 @@ export interface Verified {
   /** What to do about the findings. */
   readonly advice: readonly string[]
   readonly days: VerifiedDays
+  /** With `--rpc`: how many rows were computed again, and why not all. */
+  readonly chain?: { readonly compared: number; readonly fault: string | undefined } | undefined
   readonly expected: ValidationData
   readonly range: RowRange
   readonly seconds: number
@@ -50,7 +52,7 @@ export function falseRowJson({ row, faults }: FalseRow): string {
   return jsonLine({ kind: 'false-row', ...row, faults })
 }
 
-export function summaryJson({ result, days, expected, range, seconds }: Verified): string {
+export function summaryJson({ result, days, chain, expected, range, seconds }: Verified): string {
   const { rows, falseRows } = result
   const { fromMs, toMs, network } = range
   const { signers, minimumSigners, versions } = expected
@@ -61,6 +63,7 @@ export function summaryJson({ result, days, expected, range, seconds }: Verified
     falseRows,
     dayFaults: days.faults,
     signedDays: daysJson(days),
+    ...(chain !== undefined && { computedRows: chain.compared, computeFault: chain.fault }),
     ...(fromMs !== undefined && { from: new Date(fromMs).toISOString() }),
     ...(toMs !== undefined && { to: new Date(toMs).toISOString() }),
     ...(network !== undefined && { network }),
@@ -71,7 +74,7 @@ export function summaryJson({ result, days, expected, range, seconds }: Verified
   })
 }
 
-export function summaryText({ result, advice, days, expected, seconds }: Verified, width: number): string {
+export function summaryText({ result, advice, days, chain, expected, seconds }: Verified, width: number): string {
   const { rows, falseRows, clashesCut } = result
   const disputes = rows.equivocations === 0 ? '' : ` and ${rows.equivocations.toLocaleString('en')} of equivocations`
   const all = `${counted(rows.prices, 'row')} of prices${disputes}`
@@ -83,7 +86,15 @@ export function summaryText({ result, advice, days, expected, seconds }: Verifie
       ? `${all} verified in ${time}: all are valid`
       : `${all} verified in ${time}: ${counted(findings, 'finding')} above`
   const more = clashesCut ? ['more rows contradict each other than are listed'] : []
-  return [verdict, ...more, ...advice, ...unchecked(expected), ...daysNotes(days)]
+  const computed = chain && (chain.fault ?? `${counted(chain.compared, 'row')} computed again from the chain`)
+  return [
+    verdict,
+    ...(computed === undefined ? [] : [computed]),
+    ...more,
+    ...advice,
+    ...unchecked(expected),
+    ...daysNotes(days),
+  ]
     .flatMap((line) => wrapToWidth(line, { width, indent: '  ' }))
     .map((line) => `${line}\n`)
     .join('')

@@ -3,6 +3,7 @@ import { type Command, Option } from 'commander'
 import { ConfigError } from '../config/problem.ts'
 import { EXIT } from '../node/process.ts'
 import type { ValidationData } from '../verify/validation-data.ts'
+import { type RpcFlags, rpcOption } from './computed-prices.ts'
 import { CommandError, NotVerifiedError } from './failure.ts'
 import {
   type DatabaseFlags,
@@ -20,7 +21,7 @@ import { verifyDatabase } from './verify-database.ts'
 import { verifyFiles } from './verify-files.ts'
 import { PastComparison, type StampFlags } from './verify-stamps.ts'
 
-export interface VerifyFlags extends DatabaseFlags, TimeFlags, TrustFlags, StampFlags {
+export interface VerifyFlags extends DatabaseFlags, TimeFlags, TrustFlags, StampFlags, RpcFlags {
   readonly url?: string
   readonly table?: readonly string[]
 }
@@ -77,6 +78,7 @@ export function register(command: Command): void {
         'time-stamps or an archive that you have kept: report days that have another record now',
       )
       .option('--stamp-roots <file>', 'certificates (PEM) of time-stamp authorities other than Sectigo and DigiCert')
+      .addOption(rpcOption('compute each row of the source uniswap-v3 again'))
       .option('--json', 'one JSON object a line: every false row and signed day, and a summary last')
       .addHelpText('after', helpText(HELP)),
   )
@@ -85,6 +87,9 @@ export function register(command: Command): void {
     .action(async (files: readonly string[], flags: VerifyFlags) => {
       try {
         requireRange(flags)
+        if (flags.rpc !== undefined && files.length > 0) {
+          throw new CommandError('--rpc is for a database: compare the price in a file with prices --at TIME --rpc')
+        }
         const { json = false } = flags
         const options = readTrusted(flags)
         const past = new PastComparison(flags)

@@ -47,6 +47,32 @@ function linesOf({ stdout }: CliResult, ...names: readonly string[]): readonly (
   return objects.map((object) => names.map((name) => object[name]))
 }
 
+describe('gossip-price verify --rpc', () => {
+  it('computes each row again, and prints both prices where they differ', async (t) => {
+    const { run, rows, priceAt } = await prepare(t, [72, 24], [24])
+    const right = await run('verify', '--from', '2025-03-03')
+    assert.equal(right.exitCode, 0, right.stderr)
+    assert.match(right.stdout, /all are valid\n1 row computed again from the chain\n/)
+
+    const { id, statement } = rows[1]?.attestation ?? assert.fail()
+    const { exitCode, stdout } = await run('verify')
+    assert.equal(exitCode, 1)
+    assert.match(stdout, new RegExp(`${id} .* has ${formatPrice(statement.price)} .* the chain ${priceAt(24)} `))
+    assert.match(stdout, /: 1 finding above\n2 rows computed/)
+  })
+
+  it('says how far back a server without an archive got, and when there is nothing to compute', async (t) => {
+    const { run, provider } = await prepare(t, [72, 24])
+    provider.states = 2
+    const { exitCode, stdout, stderr } = await run('verify')
+    assert.deepEqual([exitCode, stdout], [2, ''])
+    assert.match(stderr, /it is no archive node.* 1 of 2 prices were computed, back to 2025-03-04T00:00:00Z/)
+    const none = await run('verify', '--to', '2025-01-01')
+    assert.deepEqual([none.exitCode, /there are none/.test(none.stderr)], [2, true])
+    assert.match((await run('verify', 'receipt.html')).stderr, /--rpc is for a database/)
+  })
+})
+
 describe('gossip-price prices --rpc', () => {
   it('computes the moments, rounds and days that the network lacks, and marks them', async (t) => {
     const { rows, run, priceAt, directory } = await prepare(t, [48])
