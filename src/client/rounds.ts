@@ -70,7 +70,7 @@ async function openArchive(settings: Settings, { period, days, problems }: Archi
     // That it has no newest price is no fault.
     faults = faults.filter((each) => each.node !== node)
     if (index.network !== trust.network) {
-      const message = `it has signed days of ${index.network}, not of ${trust.network}: choose one (--network)`
+      const message = `it has signed days of ${index.network}, not of ${trust.network}: correct the option network (--network)`
       faults = [...faults, { node, code: 'invalid', message }]
       continue
     }

@@ -53,7 +53,10 @@ export function readListed(json: unknown, settings: Settings): ListedStatement {
 function read({ network, disputed, provisional, proof }: ProvedPrice, settings: Settings): ListedStatement {
   const { trust } = settings
   if (network !== trust.network) {
-    throw new DataFault('invalid', `its prices are of the network ${String(network)}, not ${trust.network}`)
+    throw new DataFault(
+      'invalid',
+      `its prices are of the network ${String(network)}, not ${trust.network}: correct the option network (--network)`,
+    )
   }
   const statement = readStatement(typedMembers(network, proof.typedData.message))
   if (statement.pair !== settings.pair) throw new DataFault('invalid', `it returned a price of ${statement.pair}`)

@@ -253,8 +253,8 @@ describe('gossip-price verify FILE', () => {
     assert.match((await verify(receipt)).stdout, /signed by 3 signers: .*--signers or --pin$/m)
 
     const invalid: readonly (readonly [reason: RegExp, ...args: string[]])[] = [
-      [/^edited\.html: INVALID: it was changed/m, 'edited.html'],
-      [/^edited\.json: INVALID: it was changed/m, 'edited.json', receipt],
+      [/^edited\.html: INVALID: its price, time or other data is not what was signed/m, 'edited.html'],
+      [/^edited\.json: INVALID: its price, time or other data is not what was signed/m, 'edited.json', receipt],
       [/INVALID: 2 of the signers have signed it, not 3$/m, receipt, '--signers', `${alice.address},${bob.address}`],
       [/INVALID: its proposer is not one/, receipt, '--signers', `${bob.address},${carol.address}`, '--threshold', '2'],
       [/INVALID: it is of test-network: .*--network/m, receipt, '--network', 'gossip-price'],

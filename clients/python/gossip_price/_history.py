@@ -107,7 +107,7 @@ def _open_archive(
         # That it has no newest price is no fault.
         faults = [each for each in faults if each.node != node]
         if files.network != settings.network:
-            message = f"it has signed days of {files.network}, not of {settings.network}: choose one (network=)"
+            message = f"it has signed days of {files.network}, not of {settings.network}: correct the option network"
             faults.append(NodeProblem(node, "invalid", message))
             continue
         if settings.pair not in files.pairs:

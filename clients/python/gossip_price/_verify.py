@@ -82,7 +82,7 @@ def read_statement(row: Any, settings: Settings) -> Statement:
 
 def _read(row: Any, settings: Settings) -> Statement:
     if row["network"] != settings.network:
-        raise DataFault("invalid", f"its prices are of the network {row['network']}, not {settings.network}")
+        raise DataFault("invalid", f"its prices are of the network {row['network']}, not {settings.network}: correct the option network")
     proof, message = row["proof"], row["proof"]["typedData"]["message"]
     if message["pair"] != settings.pair:
         raise DataFault("invalid", f"it returned a price of {message['pair']}")

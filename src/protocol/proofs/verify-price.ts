@@ -70,7 +70,7 @@ export interface PriceVerdict {
 export function readSignedPrice({ id, statement: members, signatures, signedDay }: SignedPriceText): SignedPrice {
   const statement = readStatement(members)
   const digest = statementId(statement)
-  if (digest !== id) throw new RangeError('it was changed: its price, time or other data is not what was signed')
+  if (digest !== id) throw new RangeError('its price, time or other data is not what was signed')
   const signers = [...validSignatures({ recover: recoverAddress }, digest, signatures).keys()]
   const record = readRecordOfPrice({ id: digest, statement }, signedDay)
   if (signers.length === 0 && record === undefined) throw new RangeError('none of its signatures is valid')
