@@ -190,7 +190,9 @@ describe('gossip-price verify', () => {
       rows: { prices: rows.length, equivocations: 0 },
       falseRows: FALSE_ROW_CASES.length,
       dayFaults: 0,
-      signedDays: [{ network: 'test-network', signed: 0, first: null, newest: null, unsigned: 0, lateRows: 0 }],
+      signedDays: [
+        { network: 'test-network', signed: 0, first: null, newest: null, unsigned: 0, lateRows: 0, stamped: 0 },
+      ],
       signersChecked: true,
       thresholdChecked: true,
     })
@@ -257,7 +259,7 @@ describe('gossip-price verify FILE', () => {
       [/^edited\.json: INVALID: its price, time or other data is not what was signed/m, 'edited.json', receipt],
       [/INVALID: 2 of the signers have signed it, not 3$/m, receipt, '--signers', `${alice.address},${bob.address}`],
       [/INVALID: its proposer is not one/, receipt, '--signers', `${bob.address},${carol.address}`, '--threshold', '2'],
-      [/INVALID: it is of test-network: .*--network/m, receipt, '--network', 'gossip-price'],
+      [/INVALID: it is from the network test-network: .*--network/m, receipt, '--network', 'gossip-price'],
     ]
     for (const [reason, ...args] of invalid) {
       const { exitCode, stdout } = await verify(...args)
