@@ -3,11 +3,12 @@ import { counted, printable } from '../lib/text.ts'
 import { EXIT } from '../node/process.ts'
 import { type CheckedLine, type CheckedPrices, TOLERANCE, checkPrices } from '../payments/check-prices.ts'
 import type { Rule } from '../payments/payments.ts'
-import { describeTable, rowsText } from '../payments/summary.ts'
+import { describeFile } from '../payments/summary.ts'
+import type { NamedBytes } from '../payments/table-file.ts'
+import { rowsText } from '../payments/table.ts'
+import { type ValueRequest, openPayments } from '../payments/value-files.ts'
 import { CommandError } from './failure.ts'
-import { explaining, openPaymentFiles } from './payment-file.ts'
 import { type TextColumn, jsonLine, layOutTable } from './terminal.ts'
-import type { ValueFlags } from './value.ts'
 import { writeBeside } from './write-files.ts'
 
 const NAMES: Readonly<Record<Rule, string>> = {
@@ -17,23 +18,24 @@ const NAMES: Readonly<Record<Rule, string>> = {
 }
 
 /** Compares the prices in a ledger with those of each rule, and writes these to a new file beside it. */
-export async function checkFile(names: readonly string[], column: string, flags: ValueFlags): Promise<void> {
+export async function checkFile(
+  named: readonly NamedBytes[],
+  request: ValueRequest,
+  { column, json }: { readonly column: string; readonly json?: boolean },
+): Promise<void> {
+  const { answers, client } = request
   // Dates without a time can be compared with the prices of their day.
-  const { files, source } = await openPaymentFiles(names, { ...flags, rule: 'close' })
-  const { pair, client } = source
-  const [{ name: file, file: whole }, found, another] = [
-    files[0] as (typeof files)[number],
-    ...files.flatMap(({ tables }) => tables),
-  ]
-  if (found === undefined || another !== undefined) {
+  const { files, pair } = await openPayments(named, { ...request, answers: { ...answers, rule: 'close' } })
+  const [[file], [found, another]] = [files, files.flatMap(({ tables }) => tables)]
+  if (file === undefined || found === undefined || another !== undefined) {
     throw new CommandError('--check compares one table: name one file, and its sheet with --sheet')
   }
-  const checked = await explaining(names, flags, () => checkPrices(found, { column, pair, client }))
-  const content = await whole.write(new Map([[found.table, checked.added]]), { decimalMark: checked.decimalMark })
-  const [name = ''] = await writeBeside(file, [{ end: '-checked', content }])
+  const checked = await checkPrices(found, { column, pair, client, answers })
+  const content = await file.file.write(new Map([[found.table, checked.added]]), { decimalMark: checked.decimalMark })
+  const [name = ''] = await writeBeside(file.name, [{ end: '-checked', content }])
   const unexplained = checked.lines.filter(({ explainedBy }) => explainedBy.length === 0)
   if (unexplained.length > 0 || checked.lines.length === 0) process.exitCode = EXIT.failed
-  if (flags.json === true) {
+  if (json === true) {
     const { rules, areValues, lines } = checked
     const rows = lines.map(({ row, ...line }) => Object.assign(line, { row: row + 1 }))
     process.stdout.write(
@@ -43,7 +45,7 @@ export async function checkFile(names: readonly string[], column: string, flags:
   }
   const kind = checked.areValues ? 'values' : 'prices'
   const texts = [
-    describeTable(found, pair),
+    ...describeFile(file, pair),
     `${counted(checked.lines.length, 'line')} with ${kind} in "${column}"    ${name}`,
     ...tableOf(checked),
     ...describeOthers(checked, unexplained),

@@ -4,9 +4,9 @@ import type { PriceOptions } from '../client/client.d.ts'
 import { systemClock } from '../lib/clock.ts'
 import { codeOf } from '../lib/error-code.ts'
 import { QuestionError, optionName, quoted } from '../payments/questions.ts'
-import { type PaymentFile, readPaymentFiles, requireSize } from '../payments/read-files.ts'
-import { describeTable } from '../payments/summary.ts'
+import { type NamedBytes, requireSize } from '../payments/table-file.ts'
 import { TableError } from '../payments/table.ts'
+import type { ValueRequest } from '../payments/value-files.ts'
 import { VERSIONS } from '../protocol/days/day-files.ts'
 import { formatSigner } from '../protocol/signer-set.ts'
 import { CommandError } from './failure.ts'
@@ -14,73 +14,52 @@ import { findNode } from './node-api.ts'
 import type { ValueFlags } from './value.ts'
 import { type TrustFlags, readTrusted, thresholdOf } from './trust-flags.ts'
 
-export interface OpenedPayments {
-  readonly files: readonly PaymentFile[]
-  readonly source: ValueSource
-  readonly nowMs: number
-}
+/** What the network signs, where its prices are, and its signed versions, if it has any. */
+type ValueSource = Pick<ValueRequest, 'pairs' | 'client'> & { readonly versions: readonly unknown[] }
 
-/** Reads the payments of some files, and finds out where their prices are. @throws {CommandError} */
-export async function openPaymentFiles(names: readonly string[], flags: ValueFlags): Promise<OpenedPayments> {
-  const named = await Promise.all(names.map(async (name) => ({ name, bytes: await readTable(name) })))
-  const source = await findSource(flags)
-  const nowMs = systemClock.now().wallMs
-  const [base = ''] = source.pair.split('-')
-  const files = await explaining(names, flags, () => readPaymentFiles(named, { base, nowMs, answers: flags }))
-  const tables = files.flatMap((file) => file.tables)
-  if (tables.some(({ list }) => list.payments.length > 0)) return { files, source, nowMs }
-  const columns = tables.map((table) => describeTable(table, source.pair)).join('; ')
-  throw new CommandError(`${names.join(', ')} has no payment of ${base}. Choose the columns, or --pair: ${columns}`)
-}
-
-/** Errors about tables are those of the command, and questions end with the command that answers them. */
-export async function explaining<Result>(
+/**
+ * Reads some files, finds out where their prices are, and passes both on. Questions end with the command that answers them.
+ *
+ * @throws {CommandError}
+ */
+export async function withPaymentFiles(
   names: readonly string[],
   flags: ValueFlags,
-  read: () => Promise<Result>,
-): Promise<Result> {
+  use: (named: readonly NamedBytes[], request: ValueRequest & ValueSource) => Promise<void>,
+): Promise<void> {
   try {
-    return await read()
+    const named = await Promise.all(names.map(readNamed))
+    const rates = flags.rates === undefined ? undefined : await readNamed(flags.rates)
+    await use(named, { ...(await findSource(flags)), answers: flags, rates, nowMs: systemClock.now().wallMs })
   } catch (cause) {
     if (!(cause instanceof TableError)) throw cause
-    if (!(cause instanceof QuestionError)) throw new CommandError(cause.message, { cause })
-    const { questions, message } = cause
-    const open = new Set(questions.map(({ option }) => option))
-    const given = Object.entries(flags).flatMap(([name, value]) => {
-      const option = optionName(name as keyof ValueFlags & (typeof questions)[number]['option'])
-      if (value === undefined || open.has(name as (typeof questions)[number]['option'])) return []
-      return value === true ? option : [option, ...[value].flat().map((each) => quoted(String(each)))].join(' ')
-    })
-    const asked = questions.map(({ option, answers }) =>
-      answers.length === 1 ? `${optionName(option)} ${quoted(answers[0] ?? '')}` : `${optionName(option)} ANSWER`,
-    )
-    const command = ['gossip-price value', ...names.map(quoted), ...given, ...asked].join(' ')
-    const lines = message.split('\n').map((line) => `  ${line}`)
-    throw new CommandError(
-      [`${names.join(', ')} can mean several things.`, ...lines, `With your answers: ${command}`].join('\n'),
-      { cause },
-    )
+    throw new CommandError(cause instanceof QuestionError ? describeQuestions(cause) : cause.message, { cause })
   }
 }
 
-export async function readTable(file: string): Promise<Uint8Array> {
+/** The command has no answers, since whoever copies it would take a guess for them. */
+function describeQuestions({ questions, message }: QuestionError): string {
+  const open = [...new Set(questions.map(({ option }) => optionName(option)))]
+  const given = process.argv
+    .slice(2)
+    .filter((word, index, all) => !open.includes(word) && !open.includes(all[index - 1] ?? ''))
+  const command = ['gossip-price', ...given.map(quoted), ...open.map((option) => `${option} ANSWER`)].join(' ')
+  const lines = message.split('\n').map((line) => `  - ${line}`)
+  return [
+    'nothing was valued yet, since something is not known.',
+    ...lines,
+    `Run it with your answers:`,
+    `  ${command}`,
+  ].join('\n')
+}
+
+async function readNamed(name: string): Promise<NamedBytes> {
   try {
-    requireSize((await stat(file)).size)
-    return await readFile(file)
+    requireSize(name, (await stat(name)).size)
+    return { name, bytes: await readFile(name) }
   } catch (cause) {
-    const reason = cause instanceof TableError ? `: ${cause.message}` : ` cannot be read (${codeOf(cause)})`
-    throw new CommandError(`${file}${reason}`, { cause })
+    throw cause instanceof TableError ? cause : new CommandError(`${name} cannot be read (${codeOf(cause)})`, { cause })
   }
-}
-
-/** The pair whose prices are read, and where. */
-export interface ValueSource {
-  readonly pair: string
-  /** All that the network signs; none if that is not known. */
-  readonly pairs: readonly string[]
-  readonly client: PriceOptions
-  /** The signed versions of the network, if it has any. */
-  readonly versions: readonly unknown[]
 }
 
 /**
@@ -88,7 +67,7 @@ export interface ValueSource {
  *
  * @throws {CommandError}
  */
-async function findSource({ url: urls, pair, ...flags }: ValueFlags): Promise<ValueSource> {
+async function findSource({ url: urls, ...flags }: ValueFlags): Promise<ValueSource> {
   const isNamed = flags.signers !== undefined || flags.pin !== undefined
   if (urls !== undefined && !isNamed && !urls.every(isLocal)) {
     throw new CommandError(
@@ -110,7 +89,7 @@ async function findSource({ url: urls, pair, ...flags }: ValueFlags): Promise<Va
   const versions = await node.get<readonly unknown[]>(`/${VERSIONS}`).catch(() => [])
   const client = { nodes, ...trust } as PriceOptions
   const pairs = answer?.constants?.pairs ?? []
-  return { pair: pair ?? onlyPair(pairs), pairs, client, versions: Array.isArray(versions) ? versions : [] }
+  return { pairs, client, versions: Array.isArray(versions) ? versions : [] }
 }
 
 function isLocal(url: string): boolean {
@@ -123,10 +102,4 @@ function trustOf({ pin, ...flags }: TrustFlags): Omit<PriceOptions, 'nodes'> {
   const { network, signers = [], intervalMs } = trusted
   const minimum = thresholdOf(trusted)
   return { signers: signers.map(formatSigner), minimum, ...(network && { network }), ...(intervalMs && { intervalMs }) }
-}
-
-function onlyPair(pairs: readonly string[]): string {
-  const [pair = 'ETH-USD', another] = pairs
-  if (another === undefined) return pair
-  throw new CommandError(`the network has prices of ${pairs.join(', ')}: choose one, as --pair ${pair}`)
 }

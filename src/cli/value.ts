@@ -1,17 +1,15 @@
 import { type Command, Option } from 'commander'
 import { createMomentsPage } from '../api/price-list-page.ts'
 import { readReceiptAssets } from '../api/receipt-assets.ts'
-import { counted, printable } from '../lib/text.ts'
+import { printable } from '../lib/text.ts'
 import { EXIT } from '../node/process.ts'
 import type { Answers } from '../payments/questions.ts'
-import { type OfficialRates, readOfficialRates } from '../payments/official-rates.ts'
-import type { PaymentFile } from '../payments/read-files.ts'
-import { summarize } from '../payments/summary.ts'
-import { type ValuedPayments, valuePayments } from '../payments/value-payments.ts'
+import { byReason } from '../payments/summary.ts'
+import type { NamedBytes } from '../payments/table-file.ts'
+import { type ValueRequest, type ValuedFiles, valueFiles } from '../payments/value-files.ts'
 import { checkFile } from './check-file.ts'
 import { helpText, parseNodeUrl, parsePair, parseTimeZone } from './flags.ts'
-import { CommandError } from './failure.ts'
-import { type ValueSource, explaining, openPaymentFiles, readTable } from './payment-file.ts'
+import { withPaymentFiles } from './payment-file.ts'
 import { jsonLine } from './terminal.ts'
 import { type TrustFlags, withTrustFlags } from './trust-flags.ts'
 import { writeBeside } from './write-files.ts'
@@ -26,9 +24,9 @@ export interface ValueFlags extends TrustFlags, Answers {
 }
 
 const HELP = `
-The file is a CSV or .xlsx table with a payment on each line. The result is the same table with four more columns: price, value,
-time of the price, and its id, or the reason why there is none. A second file proves all prices, and has no names or amounts. Both
-are written beside the first, and replace none.
+The files are CSV or .xlsx tables with a payment on each line. The result is the same tables with more columns: a code for the proof,
+price, value, time of the price, and its id, or the reason why there is none. Another file proves all prices, and shows no names or
+amounts. All are written beside the first, and replace none. What a table leaves open is asked for, with the options that answer.
 
 The price of a payment is the last one before or at its time. Dates without a time need --rule: close is the last price of the day
 in --timezone, mean that of all its prices.
@@ -56,7 +54,8 @@ export function register(command: Command): void {
       .option('--asset <column>', 'of that with the assets')
       .option('--unit <unit>', 'what the amounts are in, as ETH or wei')
       .option('--types <types>', 'types or states of lines that are payments, as "deposit,sale"')
-      .option('--sheet <name>', 'sheet of a workbook')
+      .option('--sent <types>', 'those of lines that went out and have no minus, or none')
+      .option('--sheet <names>', 'sheets of a workbook, as "May,June" (default: all with payments)')
       .addOption(
         new Option('--dates <order>', 'order of numbers in dates').choices(['day-first', 'month-first', 'year-first']),
       )
@@ -64,17 +63,20 @@ export function register(command: Command): void {
       .option('--pair <pair>', 'what is paid, and the currency of its value (default: that of the network)', parsePair)
       .addOption(new Option('--url <url...>', 'URLs of nodes or archives').argParser(parseUrls))
       .option('--network <name>', 'the network that it must be')
-      .option('--currency <currency>', 'also convert values to this currency, with --rates')
+      .option('--currency <currency>', 'the currency of your books; it needs --rates unless the network signs it')
       .option('--rates <file>', 'official daily rates, as eurofxref-hist.zip of the European Central Bank')
       .addOption(new Option('--own-prices <ignore>', 'values in the file may differ').choices(['ignore']))
       .option('--check <column>', 'compare the prices or values in this column with those of each rule')
       .option('--json', 'print the result as a JSON object'),
   )
     .addHelpText('after', helpText(HELP))
-    .action(async (files: readonly string[], flags: ValueFlags) => {
-      if (flags.check === undefined) await valueFiles(files, flags)
-      else await checkFile(files, flags.check, flags)
-    })
+    .action(async (names: readonly string[], flags: ValueFlags) =>
+      withPaymentFiles(names, flags, async (named, request) =>
+        flags.check === undefined
+          ? writeValues(named, request, flags)
+          : checkFile(named, request, { ...flags, column: flags.check }),
+      ),
+    )
 }
 
 function parseUrls(url: string, before: readonly string[] | undefined): readonly string[] {
@@ -82,58 +84,35 @@ function parseUrls(url: string, before: readonly string[] | undefined): readonly
 }
 
 /** Writes the values of the payments in some files, and their proof, to new files beside them. */
-async function valueFiles(names: readonly string[], flags: ValueFlags): Promise<void> {
-  const { files, source, nowMs } = await openPaymentFiles(names, flags)
-  const { pair, client, versions } = source
-  const { ownPrices } = flags
-  const rates = await readRates(source, flags)
-  const valued = await explaining(names, flags, () =>
-    valuePayments(files, { pair, client, ownPrices, rates }).catch((error: Error) => {
-      if (source.pairs.length === 0 || source.pairs.includes(pair)) throw error
-      const advice = 'convert them with --currency EUR --rates eurofxref-hist.zip'
-      throw new CommandError(`the network has prices of ${source.pairs.join(', ')}, and not of ${pair}: ${advice}`)
-    }),
-  )
-  const assets = await readReceiptAssets()
-  const proof = valued.proof && createMomentsPage(valued.proof, { nowMs, versions, assets })
+async function writeValues(
+  named: readonly NamedBytes[],
+  request: ValueRequest & { readonly versions: readonly unknown[] },
+  { json }: ValueFlags,
+): Promise<void> {
+  const { nowMs, versions } = request
+  const result = await valueFiles(named, request)
+  const { valued, contents, summary } = result
+  const page = valued.proof && createMomentsPage(valued.proof, { nowMs, versions, assets: await readReceiptAssets() })
   const written: (readonly string[])[] = []
-  for (const [index, { name, file, tables }] of files.entries()) {
-    const content = await file.write(valued.added, { decimalMark: tables[0]?.list.decimalMark })
-    const proofs = index > 0 || proof === undefined ? [] : [{ end: '-proof', extension: '.html', content: proof }]
-    written.push(await writeBeside(name, [{ end: '-valued', content }, ...proofs]))
+  for (const [index, content] of contents.entries()) {
+    const proofs = index > 0 || page === undefined ? [] : [{ end: '-proof', extension: '.html', content: page }]
+    written.push(await writeBeside(named[index]?.name ?? '', [{ end: '-valued', content }, ...proofs]))
   }
-  const [[first = '', proofFile] = [], ...others] = written
-  const result = { files, valued, pair, tables: [first, ...others.flat()], proofFile }
-  if (flags.json === true) printJson(result)
-  else printSummary(result, nowMs)
-  if (valued.faults.length > 0) process.exitCode = EXIT.failed
+  const names = { tables: written.map(([table = '']) => table), proof: written[0]?.[1] }
+  if (json === true) printJson(result, names)
+  else printSummary(result, names)
+  if (summary.faults.length > 0) process.exitCode = EXIT.failed
 }
 
-async function readRates(
-  { pair, pairs }: Pick<ValueSource, 'pair' | 'pairs'>,
-  { currency: to, rates: name }: ValueFlags,
-): Promise<OfficialRates | undefined> {
-  const [base = '', from = ''] = pair.split('-')
-  if (to === undefined && name === undefined) return undefined
-  if (to !== undefined && name !== undefined)
-    return readOfficialRates({ name, bytes: await readTable(name) }, { from, to })
-  const own = `${base}-${to ?? 'EUR'}`
-  const other = pairs.includes(own) ? `, or --pair ${own}` : `: the network has prices of ${pairs.join(', ')}`
-  throw new CommandError(`--currency and --rates need each other, as --currency EUR --rates eurofxref-hist.zip${other}`)
-}
-
-interface Result {
-  readonly files: readonly PaymentFile[]
-  readonly valued: ValuedPayments
-  readonly pair: string
-  /** The names of the files that were written. */
+/** The names of the files that were written. */
+interface Written {
   readonly tables: readonly string[]
-  readonly proofFile: string | undefined
+  readonly proof: string | undefined
 }
 
-function printJson({ files, valued, pair, tables: [file, ...others], proofFile: proof }: Result): void {
-  const { count: payments, amount, total, converted, proven, faults } = valued
-  const [table] = files.flatMap(({ tables }) => tables)
+function printJson({ files, valued, pair, summary }: ValuedFiles, { tables, proof }: Written): void {
+  const { count: payments, amount, total, converted, proven } = valued
+  const [table] = files.flatMap((file) => file.tables)
   const { time, clock, amounts = [] } = table?.columns ?? {}
   const asset = amounts.find((each) => each.asset !== undefined)?.asset?.name
   const columns = {
@@ -143,20 +122,36 @@ function printJson({ files, valued, pair, tables: [file, ...others], proofFile: 
     asset,
   }
   const { rule, timeZone } = table?.list ?? {}
-  const missing = faults.map(({ table: { name }, reason, rows }) => {
-    return { table: name || undefined, reason, rows: rows.map((row) => row + 1) }
-  })
-  const json = { pair, payments, amount, total, converted, proven, rule, timeZone, columns, missing, file, proof }
-  process.stdout.write(jsonLine(others.length === 0 ? json : { ...json, files: [file, ...others] }))
+  const [missing, others] = [true, false].map((isFault) =>
+    byReason(valued.others.filter(({ kind }) => (kind === 'fault') === isFault)).map((lines) => {
+      const [
+        {
+          table: { name },
+          kind,
+          reason,
+        },
+      ] = lines
+      return {
+        table: name || undefined,
+        kind: isFault ? undefined : kind,
+        reason,
+        rows: lines.map(({ row }) => row + 1),
+      }
+    }),
+  )
+  const json = { pair, payments, amount, total, converted, proven, rule, timeZone, columns, missing, others }
+  process.stdout.write(jsonLine({ ...json, notes: summary.source, file: tables[0], files: tables, proof }))
 }
 
-function printSummary({ files, valued, pair, tables, proofFile }: Result, nowMs: number): void {
-  const { source, value, proof, lines, faults } = summarize(valued, { files, pair, nowMs })
+function printSummary({ summary }: ValuedFiles, written: Written): void {
+  const { source, value, proof, lines, others, faults } = summary
   const width = Math.max(value.length, proof.length) + 4
-  const written = [`${value.padEnd(width)}${tables.join(', ')}`, `${proof.padEnd(width)}${proofFile ?? ''}`.trimEnd()]
-  for (const line of [...source, ...written, lines]) process.stdout.write(`${printable(line)}\n`)
-  if (faults.length === 0) return
-  const count = valued.faults.reduce((total, { rows }) => total + rows.length, 0)
-  process.stderr.write(`${counted(count, 'line')} without a price:\n`)
+  const results = [
+    `${value.padEnd(width)}${written.tables.join(', ')}`,
+    `${proof.padEnd(width)}${written.proof ?? ''}`.trimEnd(),
+  ]
+  for (const line of [...source, ...results, lines, ...others.map((other) => `  ${other}`)])
+    process.stdout.write(`${printable(line)}\n`)
+  if (faults.length > 0) process.stderr.write('Without a price:\n')
   for (const fault of faults) process.stderr.write(`  ${printable(fault)}\n`)
 }

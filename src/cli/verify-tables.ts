@@ -1,6 +1,6 @@
 import { readBytes } from '../lib/files.ts'
 import { EXIT } from '../node/process.ts'
-import { type ComparedTables, compareTables } from '../payments/bound-tables.ts'
+import { type ComparedTables, compareTables } from '../payments/compare-tables.ts'
 import { TableError } from '../payments/table.ts'
 import type { FileVerdict } from '../protocol/proofs/judge-file.ts'
 import { CommandError } from './failure.ts'

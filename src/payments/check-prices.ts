@@ -1,13 +1,12 @@
 import type { PriceOptions } from '../client/client.d.ts'
-import { byName, columnsOf } from './columns.ts'
+import { byName } from './columns.ts'
 import { type DecimalMark, findDecimalMark, readDecimal } from './decimals.ts'
-import { DayPrices } from './day-prices.ts'
-import { medianOf } from './own-prices.ts'
+import { DayPrices, momentRule } from './day-prices.ts'
+import { medianOf } from './money.ts'
 import { type Payment, RULES, type Rule } from './payments.ts'
-import { Questions } from './questions.ts'
+import { type Answers, type Question, QuestionError } from './questions.ts'
 import type { PaymentTable } from './read-files.ts'
 import type { AddedCell, AddedCells } from './table.ts'
-import { momentRule } from './value-payments.ts'
 
 /** How far prices of other sources may be from ours, as a part: exchanges rarely differ by more. */
 export const TOLERANCE = 0.001
@@ -50,6 +49,7 @@ interface CheckOptions {
   readonly column: string
   readonly pair: string
   readonly client: PriceOptions
+  readonly answers?: Answers
 }
 
 interface LedgerLine {
@@ -68,12 +68,12 @@ interface LedgerLine {
  */
 export async function checkPrices(
   { table, columns, list }: PaymentTable,
-  { column: name, pair, client }: CheckOptions,
+  { column: name, pair, client, answers = {} }: CheckOptions,
 ): Promise<CheckedPrices> {
-  const column = byName(columnsOf(table.rows, columns.headingRow), name)
-  const questions = new Questions()
-  const mark = findDecimalMark([column], questions) ?? list.decimalMark
-  questions.requireAnswers()
+  const column = byName(columns.all, name)
+  const questions: Question[] = []
+  const mark = findDecimalMark([column], { answers, questions }) ?? list.decimalMark
+  if (questions.length > 0) throw new QuestionError(questions)
   const { payments, timeZone } = list
   const needed = payments.flatMap((payment) => rulesOf(payment).map((rule) => momentRule(payment, rule)))
   const history = await DayPrices.read(pair, needed, { ...client, timeZone })

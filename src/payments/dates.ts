@@ -1,8 +1,8 @@
-import type { Fault } from '../lib/fault.ts'
-import { HOUR_MS, isTimeZone, localMoments, readMoment } from '../lib/moment.ts'
-import { type PlacedCell, nameOf } from './decimals.ts'
-import type { Questions } from './questions.ts'
-import { type Cell, DateOnly, textOf } from './table.ts'
+import { readMoment } from '../lib/moment.ts'
+import type { Column } from './columns.ts'
+import type { Reading } from './questions.ts'
+import { type Cell, nameOf, textOf } from './table.ts'
+import { offsetOf } from './zones.ts'
 
 /** The order of numbers in a date whose year is not first. */
 export const DATE_ORDERS = ['day-first', 'month-first', 'year-first'] as const
@@ -19,26 +19,6 @@ export interface WrittenTime {
   /** An abbreviation, as `CET`. */
   readonly zoneName?: string | undefined
 }
-
-/** Abbreviations by hours from UTC. People write them without regard to summer time, and some stand for several time zones. */
-const ZONE_NAMES: readonly (readonly [hours: number, names: string])[] = [
-  [-8, 'PST'],
-  [-7, 'PDT MST'],
-  [-6, 'MDT CST'],
-  [-5, 'CDT EST'],
-  [-4, 'EDT'],
-  [0, 'WET'],
-  [1, 'WEST BST CET MEZ'],
-  [2, 'CEST MESZ EET'],
-  [3, 'EEST MSK'],
-  [6, 'BST'],
-  [8, 'CST'],
-  [9, 'KST'],
-  [10, 'AEST'],
-  [11, 'AEDT'],
-  [12, 'NZST'],
-  [13, 'NZDT'],
-]
 
 /** Names of months in these languages, without accents. */
 const LANGUAGES = ['en', 'de', 'fr', 'es', 'it', 'nl', 'pt', 'sv', 'pl']
@@ -67,26 +47,22 @@ function monthOf(word: string): number {
 }
 
 const TIME =
-  /^(.*?)(?:^|[ T,]+|(?<=日))(?:(?:at|um|à|kl\.?) )?(?:(午前|午後) ?)?(\d{1,2})(?::|\.(?=\d\d)| ?[Hh] ?|時)(\d\d)?(?:(?::|分)(\d\d)?(?:[.,](\d+))?)?[分秒]?(?: ?Uhr)?(?: ?([AaPp])\.?[Mm]\.?)?(?: ?(?:(Z|UTC|GMT|JST)? ?([+-]\d{1,2}(?::?\d\d)?)?(?: UTC)?|([A-Z]{2,5})))$/
+  /^(.*?)(?:^|[ T,]+|(?<=日))(?:(?:at|um|à|kl\.?) )?(?:(午前|午後) ?)?(\d{1,2})(?::|\.(?=\d\d)| ?[Hh] ?|時)(\d\d)?(?:(?::|分)(\d\d)?(?:[.,](\d+))?)?[分秒]?(?: ?Uhr)?(?: ?([AaPp])\.?[Mm]\.?)?(?: ?(?:(Z|UTC|GMT)? ?([+-]\d{1,2}(?::?\d\d)?)?(?: UTC| \([^)]+\))?|([A-Z]{2,5})))$/
 
 /**
- * Reads a date or time as people and programs write it. Cells of spreadsheets have dates at midnight where there is no time.
+ * Reads a date or time as people and programs write it.
  *
  * @param nowYear - years with two digits are not after it
  * @returns undefined when it is none
  */
-export function readTime(cell: Cell | undefined, order: DateOrder, nowYear: number): WrittenTime | undefined {
+export function readTime(cell: Cell | undefined, order: DateOrder, nowYear = 2_099): WrittenTime | undefined {
   if (cell instanceof Date) {
     const text = new Date(Math.round(cell.getTime() / 1_000) * 1_000).toISOString()
-    return {
-      day: text.slice(0, 10),
-      time: cell instanceof DateOnly ? undefined : text.slice(11, 19),
-      offset: undefined,
-    }
+    return { day: text.slice(0, 10), time: text.slice(11, 19), offset: undefined }
   }
   // Days of the week add nothing.
   const text = textOf(cell).replace(/ ?\([月火水木金土日]\)|^\p{L}{2,4}\.?,? (?=\d+[-/.])/u, '')
-  if (/^\d{10}(?:\d{3})?(?:\.\d+)?$/.test(text)) {
+  if (/^1\d{9}(?:\d{3})?(?:\.\d+)?$/.test(text)) {
     // Seconds or milliseconds since 1970.
     const iso = new Date(Number(text) * (/^\d{13}/.test(text) ? 1 : 1_000)).toISOString()
     return { day: iso.slice(0, 10), time: iso.slice(11, 23), offset: '+00:00' }
@@ -101,14 +77,26 @@ export function readTime(cell: Cell | undefined, order: DateOrder, nowYear: numb
   const hour = is12 ? (Number(hours) % 12) + (isAfternoon ? 12 : 0) : Number(hours)
   if (hour > 23 || Number(minutes) > 59 || Number(seconds) > 59) return undefined
   const time = `${String(hour).padStart(2, '0')}:${minutes}:${seconds}${fraction === undefined ? '' : `.${fraction.slice(0, 3).padEnd(3, '0')}`}`
-  return { day, time, offset: offsetOf(zone, offset), zoneName }
+  return { day, time, offset: (zone ?? offset) && offsetOf(offset ?? ''), zoneName }
 }
 
-/** As `+09:00`. */
-function offsetOf(zone: string | undefined, offset: string | undefined): string | undefined {
-  const [, sign, hours = '', minutes = '00'] = /^([+-])(\d{1,2}):?(\d\d)?$/.exec(offset ?? '') ?? []
-  if (sign !== undefined) return `${sign}${hours.padStart(2, '0')}:${minutes}`
-  return zone === undefined ? undefined : zone === 'JST' ? '+09:00' : '+00:00'
+export function isDate(cell: Cell): boolean {
+  return DATE_ORDERS.some((order) => readTime(cell, order) !== undefined)
+}
+
+/** Whether a cell has a time of day other than midnight, which dates have in spreadsheets. */
+export function hasClock(cell: Cell): boolean {
+  const { time, offset } = readTime(cell, 'day-first') ?? readTime(cell, 'month-first') ?? {}
+  return time !== undefined && (offset !== undefined || !time.startsWith('00:00:00'))
+}
+
+/** Reads a time of day that has no date. */
+export function readClock(cell: Cell | undefined): Omit<WrittenTime, 'day'> | undefined {
+  // Workbooks have it as one of their first day.
+  if (cell instanceof Date) return cell.getUTCFullYear() < 1_905 ? readTime(cell, 'day-first') : undefined
+  return /^(?:午[前後] ?)?\d\d?[:時h]\d/.test(textOf(cell))
+    ? readTime(`2000-01-01 ${textOf(cell)}`, 'day-first')
+    : undefined
 }
 
 const NUMBERS = /^(\d{1,4})([-/.]|年) ?(\d{1,2})(?:[-/.]|月) ?(\d{1,4})(?:\.|日)?$/
@@ -147,29 +135,12 @@ function dayOf(year?: string | number, month?: string | number, day?: string | n
   return /^(?:19|20)\d\d-\d\d-\d\d$/.test(text) && readMoment(text) !== undefined ? text : undefined
 }
 
-/** How to read the dates of a column. */
-export interface DateStyle {
-  readonly order: DateOrder
-  /** Whether Excel has exchanged day and month wherever both are possible. */
-  readonly isExchanged: boolean
-}
-
 /** The order of day and month in a whole column. It is asked for if it follows from none of its dates, or they contradict each other. */
-export function findDateStyle(
-  { name, cells }: { readonly name: string; readonly cells: readonly PlacedCell[] },
-  nowYear: number,
-  { chosen, questions }: { readonly chosen: DateOrder | undefined; readonly questions: Questions },
-): DateStyle {
-  const texts = cells.filter(({ cell }) => typeof cell === 'string')
-  const days = texts.map((each) => DATE_ORDERS.map((order) => readTime(each.cell, order, nowYear)?.day))
-  // Excel leaves dates as text that its language cannot read, and takes the first number of others for the other one.
-  const leftOver = days.filter(([dayFirst, monthFirst]) => (dayFirst === undefined) !== (monthFirst === undefined))
-  const dates = cells.filter(({ cell }) => cell instanceof Date)
-  const isExchanged =
-    leftOver.length > 0 &&
-    leftOver.length === days.filter((read) => read.some((day) => day !== undefined)).length &&
-    dates.every(({ cell }) => cell instanceof Date && cell.getUTCDate() <= 12)
-  if (chosen !== undefined) return { order: chosen, isExchanged }
+export function findDateOrder({ name, cells }: Column, { nowMs, answers, questions, notes }: Reading): DateOrder {
+  if (answers.dates !== undefined) return answers.dates
+  const nowYear = new Date(nowMs).getUTCFullYear()
+  const texts = cells.filter(({ cell }) => typeof cell === 'string' && !/^\d{4}/.test(cell))
+  const days = texts.map(({ cell }) => DATE_ORDERS.map((order) => readTime(cell, order, nowYear)?.day))
   /** For each order, the first date that only another one can read. */
   const faults = DATE_ORDERS.map((_, place) =>
     days.findIndex((read) => read[place] === undefined && read.some((day) => day !== undefined)),
@@ -178,60 +149,15 @@ export function findDateStyle(
   const [order = 'day-first'] = possible
   const places = possible.map((each) => DATE_ORDERS.indexOf(each))
   const open = texts.find((_, index) => new Set(places.map((place) => days[index]?.[place])).size > 1)
-  if (possible.length > 0 && open === undefined) return { order, isExchanged }
   const found = [...new Set(faults)].flatMap((place) => texts[place] ?? []).slice(0, 2)
-  const text =
-    open === undefined
-      ? `"${name}" has dates in different orders, as ${found.map(nameOf).join(' and ')}`
-      : `"${name}" leaves open which number is the month, as in ${nameOf(open)}`
-  const answers = possible.length > 0 ? possible : DATE_ORDERS.slice(0, 2)
-  questions.ask({ option: 'dates', text, answers })
-  return { order, isExchanged: false }
-}
-
-/** A date of which Excel has exchanged day and month. */
-export function withDayAndMonthExchanged(cell: Cell | undefined): Cell | undefined {
-  if (!(cell instanceof Date)) return cell
-  const [year, month, day] = [cell.getUTCFullYear(), cell.getUTCMonth(), cell.getUTCDate()]
-  const ms = Date.UTC(year, day - 1, month + 1) + (cell.getTime() - Date.UTC(year, month, day))
-  return cell instanceof DateOnly ? new DateOnly(ms) : new Date(ms)
-}
-
-/** What a cell says of the time zone of its line: an offset, the name of a time zone, or an abbreviation, as `CET`. */
-export function readZone(text: string): { readonly zone?: string; readonly zoneName?: string } | undefined {
-  if (ZONE_NAMES.some(([, names]) => names.split(' ').includes(text))) return { zoneName: text }
-  if (!/^(?:UTC|GMT|(?:UTC|GMT) ?[+-]\d{1,2}(?::?\d\d)?|[+-]\d\d:?\d\d|[A-Z][A-Za-z]+\/[\w/+-]+)$/.test(text))
-    return undefined
-  const zone = zoneIn(/^[+-]/.test(text) ? `UTC${text}` : text)
-  return zone === undefined ? undefined : { zone }
-}
-
-/** The time zone that a heading names, as `Date (UTC)`: an offset, or the name of a time zone. */
-export function zoneIn(heading: string): string | undefined {
-  const [name = ''] = /[A-Z][A-Za-z]+\/[\w/+-]+/.exec(heading) ?? []
-  if (isTimeZone(name)) return name
-  const [, zone, offset] = /(?:UTC|(?:^|[^a-z])(utc|gmt|jst)(?![a-z])) ?([+-]\d{1,2}(?::?\d\d)?)?/i.exec(heading) ?? []
-  return zone === undefined && !/UTC/i.test(heading) ? undefined : offsetOf(zone?.toUpperCase() ?? 'UTC', offset)
-}
-
-/** The moment of a time, milliseconds since the Unix epoch, or why there is none. @param zone - an offset or a time zone */
-export function momentOf(written: WrittenTime, zone: string): number | Fault {
-  const ms = clockMoment(written, zone)
-  const { day, time, zoneName = '' } = written
-  const hours = ZONE_NAMES.flatMap(([each, names]) => (names.split(' ').includes(zoneName) ? each : []))
-  if (typeof ms !== 'number' || hours.length === 0) return ms
-  const utcMs = readMoment(`${day}T${time}+00:00`) ?? ms
-  if (hours.some((each) => Math.abs(utcMs - each * HOUR_MS - ms) <= HOUR_MS)) return ms
-  return { fault: `its time is in ${zoneName}, not in ${zone}: choose another --timezone` }
-}
-
-function clockMoment({ day, time = '00:00:00', offset }: WrittenTime, zone: string): number | Fault {
-  const own = offset ?? (/^[+-]/.test(zone) ? zone : undefined)
-  if (own !== undefined) return readMoment(`${day}T${time}${own}`) ?? { fault: 'there is no such time' }
-  const [second, fraction = '0'] = time.split('.')
-  const [ms, again] = localMoments(`${day} ${second}`, zone)
-  if (ms === undefined) return { fault: `clocks in ${zone} skipped this time` }
-  if (again !== undefined)
-    return { fault: `clocks in ${zone} showed this time twice: add the offset from UTC, as +02:00` }
-  return ms + Number(fraction)
+  if (possible.length === 0) {
+    const text = `"${name}" has dates in different orders, as ${found.map(nameOf).join(' and ')}`
+    questions.push({ option: 'dates', text, answers: DATE_ORDERS.slice(0, 2) })
+  } else if (open !== undefined) {
+    const text = `"${name}" leaves open which number is the month, as in ${nameOf(open)}`
+    questions.push({ option: 'dates', text, answers: possible })
+  } else if (days.some(([dayFirst, monthFirst]) => dayFirst && monthFirst && dayFirst !== monthFirst)) {
+    notes.push(`dates have the ${order.replace('-', ' ')}`)
+  }
+  return order
 }

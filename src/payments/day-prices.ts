@@ -5,6 +5,7 @@ import { DAY_MS } from '../lib/moment.ts'
 import { utcText } from '../lib/text.ts'
 import { type Price, formatPrice, meanPrice } from '../protocol/price.ts'
 import { MOST_ROUNDS, type MomentRounds, type MomentRule, roundsOf } from '../protocol/proofs/verify-moments.ts'
+import type { Payment, Rule } from './payments.ts'
 
 /** The price that counts at a moment or for a day. */
 export interface FoundPrice {
@@ -16,6 +17,11 @@ export interface FoundPrice {
   readonly single: VerifiedPrice | undefined
   /** The rounds that show that no other price counts. */
   readonly rounds: MomentRounds
+}
+
+/** What counts for a payment. */
+export function momentRule({ timeMs, day }: Payment, rule: Rule): MomentRule {
+  return rule === 'moment' ? { at: timeMs } : { day, rule }
 }
 
 /** The prices of the days that some moments need. */

@@ -1,6 +1,7 @@
 import { decimal } from '../protocol/price.ts'
-import type { Questions } from './questions.ts'
-import { type Cell, Quantity, textOf } from './table.ts'
+import type { Column } from './columns.ts'
+import type { Reading } from './questions.ts'
+import { type Cell, Quantity, nameOf, textOf } from './table.ts'
 
 export type DecimalMark = '.' | ','
 
@@ -13,7 +14,7 @@ export interface Decimal {
 }
 
 const NUMBER = /^([+-]?)(\d[\d.,' ]*|[.,]\d+)(?:E([+-]?\d{1,2}))?([+-]?)$/i
-const UNIT = /^(-?[^\d.,+-]*)([+-]?[\d.,][\d.,' ]*(?:E[+-]?\d{1,2})?[+-]?)(?! *\d)([^\d]*)$/i
+const UNIT = /^([+-]?[^\d.,+-]*)([+-]?[\d.,][\d.,' ]*(?:E[+-]?\d{1,2})?[+-]?)(?! *\d)([^\d]*)$/i
 
 /** What people write before a number that they have from memory. */
 const ABOUT = /^(?:~|≈|(?:ca|circa|about|approx|etwa|env)\b\.?) */i
@@ -30,7 +31,10 @@ export function readDecimal(cell: Cell | undefined, mark: DecimalMark): Decimal 
     const { number, unit } = typeof cell === 'number' ? { number: cell, unit: '' } : cell
     return Number.isFinite(number) ? { text: plain(String(Number(number.toPrecision(15)))), unit } : undefined
   }
-  const text = textOf(cell).replace(/[−‐–]/g, '-').replace(/[’`´]/g, "'").replace(ABOUT, '')
+  const text = textOf(cell)
+    .replace(/[−‐–—▲△]/g, '-')
+    .replace(/[’`´]/g, "'")
+    .replace(ABOUT, '')
   const isBracketed = /^\(.*\)$/.test(text)
   const [, before = '', digits = '', after = ''] = UNIT.exec(isBracketed ? text.slice(1, -1) : text) ?? []
   const [, sign, number = '', exponent = '0', lastSign] = NUMBER.exec(digits.trim()) ?? []
@@ -40,12 +44,18 @@ export function readDecimal(cell: Cell | undefined, mark: DecimalMark): Decimal 
   // Groups have three digits, and the same mark between them.
   const isWhole = isGrouped ? new RegExp(`^[1-9]\\d{0,2}([${group}' ])\\d{3}(?:\\1\\d{3})*$`).test(whole) : true
   if (number === '' || !isWhole || rest.length > 0 || !/^\d*$/.test(places)) return undefined
-  const isNegative = [sign, lastSign, before[0]].includes('-') || isBracketed
+  const isNegative =
+    [sign, lastSign, before[0]].includes('-') || isBracketed || (before.includes('(') && after.includes(')'))
   const value = shift(whole.replace(/\D/g, ''), places, Number(exponent))
   return {
     text: `${isNegative && /[1-9]/.test(value) ? '-' : ''}${value}`,
-    unit: `${before} ${after}`.replace('-', '').trim(),
+    unit: `${before} ${after}`.replace(/^[-+]|\( +\)/, '').trim(),
   }
+}
+
+/** Reads a number with the decimal mark that it can have. */
+export function anyDecimal(cell: Cell | undefined): Decimal | undefined {
+  return readDecimal(cell, '.') ?? readDecimal(cell, ',')
 }
 
 function plain(text: string): string {
@@ -65,21 +75,16 @@ function shift(whole: string, places: string, exponent: number): string {
   return decimal(BigInt(digits), digits.length - whole.length - exponent)
 }
 
-/** A cell with its row, as messages name it. */
-export interface PlacedCell {
-  readonly row: number
-  readonly cell: Cell
-}
-
 /**
  * The decimal mark of some columns. It is asked for if it follows from none of their numbers, or they contradict each other.
  *
  * @returns undefined if all numbers are the same with both
  */
 export function findDecimalMark(
-  columns: readonly { readonly name: string; readonly cells: readonly PlacedCell[] }[],
-  questions: Questions,
+  columns: readonly Column[],
+  { answers, questions }: Pick<Reading, 'answers' | 'questions'>,
 ): DecimalMark | undefined {
+  if (answers.decimal !== undefined) return answers.decimal === 'point' ? '.' : ','
   const name = columns[0]?.name ?? ''
   const texts = columns
     .flatMap(({ cells }) => cells.filter(({ cell }) => typeof cell === 'string'))
@@ -91,16 +96,11 @@ export function findDecimalMark(
   const question = { option: 'decimal', answers: ['point', 'comma'] } as const
   if (pointed !== undefined && comma !== undefined) {
     const text = `"${name}" has numbers with a decimal point (${nameOf(pointed)}) and with a comma (${nameOf(comma)})`
-    questions.ask({ ...question, text })
+    questions.push({ ...question, text })
   }
   if (pointed === undefined && comma === undefined && open !== undefined) {
     const text = `"${name}" can have decimals or thousands, as ${nameOf(open)}`
-    questions.ask({ ...question, text })
+    questions.push({ ...question, text })
   }
   return mark
-}
-
-/** A cell in a message. */
-export function nameOf({ row, cell }: PlacedCell): string {
-  return `"${textOf(cell).slice(0, 40)}" in row ${row + 1}`
 }

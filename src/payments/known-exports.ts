@@ -1,13 +1,16 @@
 import { plainHeading } from './headings.ts'
 import type { Table } from './table.ts'
 
-/** What a column of an export has. `in` is what came in, or has a sign; assets belong to amounts in this order. */
-export type ColumnRole = 'time' | 'utc' | 'in' | 'out' | 'asset' | 'type' | 'id'
+/**
+ * What a column of an export has. Amounts are `in` or `out`, where the type of a line can say otherwise, or `signed`; assets belong
+ * to them in their order. Lines without an `id` are preliminary.
+ */
+export type ColumnRole = 'time' | 'utc' | 'in' | 'out' | 'signed' | 'asset' | 'type' | 'id'
 
 /** The export of a program that says less than one needs to know. */
 export interface KnownExport {
   readonly program: string
-  /** All its headings. Some have a role, `?` if others may lack them, and `*` for the name of a currency. */
+  /** All its headings. Some have a role after `=`, `?` if some versions lack them, and `*` for the name of a currency. */
   readonly headings: string
   /** Types of lines that move amounts within an account. */
   readonly internal?: RegExp
@@ -20,20 +23,26 @@ const EXPORTS: readonly KnownExport[] = [
   {
     program: 'Coinbase',
     headings: `ID?,Timestamp=utc,Transaction Type=type,Asset=asset,Quantity Transacted=in,Price Currency,Price at Transaction,${COINBASE}`,
+    internal: /staking transfer|eth2 deprecation|^(?:pro|exchange|vault) (?:deposit|withdrawal)/,
   },
   {
     program: 'Kraken',
     headings:
-      'txid=id,refid,time=utc,type=type,subtype=type,aclass,subclass?,asset=asset,wallet?,amount=in,fee,balance,amountusd?',
-    internal: /transfer|allocation|migration/,
+      'txid=id,refid,time=utc,type=type,subtype=type,aclass,subclass?,asset=asset,wallet?,amount=signed,fee,balance,amountusd?',
+    internal: /^(?:spot|staking)(?:to|from)|allocat|migration/,
   },
   {
     program: 'Binance',
-    headings: 'User_ID?,UTC_Time=utc,Account,Operation=type,Coin=asset,Change=in,Remark',
+    headings: 'User_ID?,UTC_Time=utc,Account,Operation=type,Coin=asset,Change=signed,Remark',
     internal: /transfer between|subscription|redemption|staking purchase|savings purchase/,
   },
   { program: 'Binance', headings: 'Date(UTC+0)=utc,Coin=asset,Network,Amount=in,Address,TXID,Status=type' },
   { program: 'Binance', headings: 'Date(UTC+0)=utc,Coin=asset,Network,Amount=out,Fee,Address,TXID,Status=type' },
+  {
+    program: 'Kraken',
+    headings:
+      'txid,ordertxid,pair=asset,aclass?,subclass?,time=utc,type=type,ordertype,price,cost,fee,vol=in,margin,misc,ledgers',
+  },
   {
     program: 'CoinTracking',
     headings: 'Type=type,Buy=in,Cur.=asset,Sell=out,Cur.=asset,Fee,Cur.,Exchange,Group,Comment,Date=time,Tx-ID?',
@@ -46,7 +55,7 @@ const EXPORTS: readonly KnownExport[] = [
   {
     program: 'Crypto.com',
     headings:
-      'Timestamp (UTC)=utc,Transaction Description,Currency=asset,Amount=in,To Currency=asset,To Amount=in,Native Currency,Native Amount,Native Amount (in USD),Transaction Kind=type,Transaction Hash?',
+      'Timestamp (UTC)=utc,Transaction Description,Currency=asset,Amount=signed,To Currency=asset,To Amount=signed,Native Currency,Native Amount,Native Amount (in USD),Transaction Kind=type,Transaction Hash?',
     internal: /earn_program|lockup|wallet_swap|dust_conversion/,
   },
   {
@@ -66,12 +75,11 @@ const EXPORTS: readonly KnownExport[] = [
   },
 ]
 
-/** An export whose headings are in a row, with the places of its columns. */
+/** An export whose headings are in a row. */
 export interface FoundExport extends KnownExport {
   readonly headingRow: number
-  readonly isInUtc: boolean
-  /** In the order of the columns. */
-  readonly columns: readonly { readonly place: number; readonly role: ColumnRole }[]
+  /** By the place of their column. */
+  readonly roles: readonly (ColumnRole | undefined)[]
 }
 
 /** Recognises an export if all its headings are there, in their order, and no others. */
@@ -79,27 +87,23 @@ export function findExport(rows: Table['rows']): FoundExport | undefined {
   for (const [headingRow, row] of rows.slice(0, 20).entries()) {
     const headings = row.map(plainHeading)
     while (headings.at(-1) === '') headings.pop()
-    if (headings.length < 5) continue
     for (const known of EXPORTS) {
-      const columns = matchHeadings(headings, known.headings.split(','))
-      if (columns === undefined) continue
-      return Object.assign({ headingRow, columns, isInUtc: columns.some(({ role }) => role === 'utc') }, known)
+      const roles = matchHeadings(headings, known.headings.split(','))
+      if (roles !== undefined) return { ...known, headingRow, roles }
     }
   }
   return undefined
 }
 
-function matchHeadings(headings: readonly string[], expected: readonly string[]): FoundExport['columns'] | undefined {
-  const columns: FoundExport['columns'][number][] = []
-  let place = 0
+function matchHeadings(headings: readonly string[], expected: readonly string[]): FoundExport['roles'] | undefined {
+  const roles: (ColumnRole | undefined)[] = []
   for (const each of expected) {
     const [, text = '', mark, role] = /^(.*?)(\?)?(?:=(\w+))?$/.exec(each) ?? []
     const [start = '', end] = plainHeading(text).split('*')
-    const heading = headings[place] ?? ''
+    const heading = headings[roles.length] ?? ''
     const isSame = end === undefined ? heading === start : heading.startsWith(start) && heading.endsWith(end)
-    if (isSame && role !== undefined) columns.push({ place, role: role as ColumnRole })
-    if (isSame) place++
+    if (isSame) roles.push(role as ColumnRole | undefined)
     else if (mark === undefined) return undefined
   }
-  return place === headings.length ? columns : undefined
+  return roles.length === headings.length ? roles : undefined
 }

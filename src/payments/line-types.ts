@@ -1,38 +1,256 @@
-/**
- * What words in a column of types or states say of a line: that nothing was paid, that it is a payment, or also its direction.
- * Undefined if that depends on the program.
- */
-export type LineType = 'failed' | 'paid' | 'in' | 'out' | undefined
+import { enumerated } from '../lib/text.ts'
+import { type Column, areMost } from './columns.ts'
+import { isDate } from './dates.ts'
+import * as words from './headings.ts'
+import { sumOf } from './money.ts'
+import { type PaymentColumns, withRole } from './payment-columns.ts'
+import { type Reading, partsOf } from './questions.ts'
+import type { Line } from './read-lines.ts'
+import { type Cell, textOf } from './table.ts'
 
-const WORDS: readonly (readonly [Exclude<LineType, undefined>, RegExp])[] = [
-  [
-    'failed',
-    /^(?:fail|error|reject|declin|denied|expire|cancel|void|revers|refunded|charge ?back|abandon|unpaid|draft|invalid|dropped|time[d ]*out|false$|no$|fehl|abgelehnt|abgebrochen|abgelaufen|storn|erstattet|entwurf|unbezahlt|echou|annul|rembours|fallid|cancelad|rechazad)/,
-  ],
-  [
-    'out',
-    /^(?:withdraw|send|sent|out\b|outgoing|sell|sold|spen[dt]|refund$|auszahl|ausgang|ausgehend|gesendet|verkauf|envoi|envoy|retrait|vente|retir|enviad)/,
-  ],
-  [
-    'in',
-    /^(?:deposit|receiv|recv|in\b|incoming|buy|bought|income|einzahl|eingang|eingehend|empfang|kauf|recu|depot|achat|recib)/,
-  ],
-  [
-    'paid',
-    /^(?:complet|confirm|success|succeed|paid|payment|settled|done|ok$|true$|yes$|executed|filled|captured|processed|finali|abgeschlossen|bezahlt|zahlung|gebucht|erfolg|termine|paye|paiement|pagad|pago)/,
-  ],
-]
+/** Words of types and states, in lower case and without accents. */
+const FAILED =
+  /\b(?:fail(?:ed|ure|$)|error(?:\W*\d*\W*$|:)|rejected|declined|denied|expired|cancell?ed|void(?:ed)?|reversed|reverted|refunded|abandoned|unpaid|not (?:paid|received)|unsuccessful|draft|invalid|dropped|timed? ?out|fehlgeschlagen|fehler$|abgelehnt|abgebrochen|abgelaufen|storniert|erstattet|entwurf|unbezahlt|nicht bezahlt|echoue|annulee?|remboursee?|fallid[ao]|cancelad[ao]|rechazad[ao])(?![a-z])/
+/** Such lines are often no payments, but not in all programs. */
+const DOUBTFUL =
+  /\b(?:pending|unconfirmed|processing|a?waiting|on.hold|overdue|internal|duplicate|reversal|charge ?back|storno|ausstehend|en attente|pendiente|partial\w*|teilweise|not \w+|nicht \w+)\b|^(?:open|offen|new|due|self)$/
+const OUT =
+  /\b(?:withdraw\w*|send|sent|out$|outgoing|outbound|sell|spen[dt]|refund|payout|expense|fee|auszahlung|ausgang|ausgabe|ausgehend|gesendet|(?:ruck)?erstattung|gebuhr|envoi|envoye|retrait|retiro|enviado|verzonden)(?:s|e?n)?\b/
+const IN =
+  /\b(?:deposit\w*|received?|recv|in$|incoming|inbound|buy|income|reward|interest|airdrop|einzahlung|eingang|einnahme|eingehend|empfangen|erhalten|recu|depot|recibido|ontvangen)(?:s|e?n)?\b/
+const PAID =
+  /^(?:completed?|confirmed|success(?:ful)?|succeeded|paid|payment|settled|done|ok|executed|filled|captured|processed|finished|finalized|abgeschlossen|bezahlt|zahlung|gebucht|erfolgreich|termine|paye|paiement|pagado|pago)$/
+/** Which of these is the side of what went out depends on whose books they are. */
+const SIDE = /^(?:[-+shcd]|soll|haben|[cd]r|credit|debit|af|bij)$/
 
-/** @param text - without accents, in lower case */
-export function lineTypeOf(text: string): LineType {
-  return WORDS.find(([, words]) => words.test(text))?.[0]
+/** How questions and answers name an empty cell, and all remarks that say nothing of their line. */
+const [EMPTY, OTHER] = ['empty', 'other']
+
+export function directionOf(type: string): 'in' | 'out' | undefined {
+  const isOut = OUT.test(type)
+  return isOut === IN.test(type) ? undefined : isOut ? 'out' : 'in'
 }
 
-/** Lines with the sum of others, or a balance. */
-const SUM =
-  /^(?:(?:grand |sub-? ?)?total|sums?|(?:zwischen|gesamt)?summe|gesamt(?:betrag)?|(?:opening|closing|starting|ending|running|account)? ?balance|(?:anfangs|end|schluss)?(?:saldo|bestand)|ubertrag|solde|somme|suma|saldo|合計|小計)(?: (?:for|of|per|am|zum|bis|at|on|du|de)\b.*|:)?$/
+/** Undefined if it depends on the program that wrote the file. */
+function meaningOf(type: string): 'doubtful' | 'failed' | 'in' | 'out' | 'paid' | 'side' | undefined {
+  if (type.startsWith('with ') || words.SUM_WORD.test(type)) return 'doubtful'
+  if (FAILED.test(type) && !/partial|teilweise/.test(type)) return 'failed'
+  if (SIDE.test(type)) return 'side'
+  return DOUBTFUL.test(type) ? 'doubtful' : (directionOf(type) ?? (PAID.test(type) ? 'paid' : undefined))
+}
 
-/** @param text - without accents, in lower case */
-export function isSumText(text: string): boolean {
-  return SUM.test(text)
+/** A column that says something of what lines are. */
+interface TypeColumn extends Pick<Column, 'name' | 'place'> {
+  /** What became of a line, what it is, free text, or who has sent it. */
+  readonly kind: 'state' | 'type' | 'remark' | 'sender'
+  /** The lines of each type. */
+  readonly lines: ReadonlyMap<string, readonly Line[]>
+}
+
+export interface LineTypes {
+  /** The columns that have types or states. */
+  readonly columns: readonly Pick<Column, 'name' | 'place'>[]
+  /** The type by which a line is no payment. */
+  readonly others: ReadonlyMap<Line, string>
+  readonly directions: ReadonlyMap<Line, 'in' | 'out'>
+  /** Lines that went out, and have no minus. */
+  readonly sent: ReadonlySet<Line>
+  /** All that answers can name. */
+  readonly names: readonly string[]
+}
+
+/**
+ * Finds out which lines are payments, and which of them went out. It asks where that depends on the program that wrote the file.
+ *
+ * @param lines - those with an amount of the asset
+ */
+export function readTypes(lines: readonly Line[], columns: PaymentColumns, reading: Reading): LineTypes {
+  // Journals have each payment twice, with both signs.
+  const isJournal = lines.length > 1 && sumOf(lines.map(({ amounts }) => amounts[0]?.text ?? '')) === '0'
+  const found = columns.all.flatMap((column): TypeColumn | readonly [] => {
+    const { kind, typeOf } = readerOf(column, columns, isJournal) ?? {}
+    if (kind === undefined || typeOf === undefined) return []
+    const byType = Map.groupBy(lines, ({ cells }) => typeOf(cells[column.place]))
+    return { name: column.name, place: column.place, kind, lines: byType }
+  })
+  const others = findOthers(found, columns, reading)
+  const payments = found.map((column) => without(column, others))
+  const directions = new Map<Line, 'in' | 'out'>()
+  for (const column of payments.filter(({ kind }) => kind === 'type' || kind === 'state')) {
+    for (const [type, same] of column.lines) {
+      const direction = directionOf(type)
+      if (direction !== undefined) for (const line of same) directions.set(line, directions.get(line) ?? direction)
+    }
+  }
+  const titles = Map.groupBy(
+    lines.filter((line) => !others.has(line)),
+    ({ title }) => OUT.exec(directionOf(plainType(title)) === 'out' ? plainType(title) : '')?.[0] ?? OTHER,
+  )
+  payments.push({ name: 'its title', place: -1, kind: 'remark', lines: titles })
+  const hasSigns =
+    columns.amounts.length > 1 || columns.amounts[0]?.isOut === true || withRole(columns, 'signed').length > 0
+  return {
+    columns: found.filter(({ kind }) => kind === 'type' || kind === 'state'),
+    others,
+    directions,
+    sent: hasSigns ? new Set() : findSent(payments, { ...reading, directions, hasMinus: lines.some(isNegative) }),
+    names: [...found, ...payments].flatMap((column) => Array.from(column.lines.keys())),
+  }
+}
+
+const isNegative = ({ amounts }: Line): boolean => amounts[0]?.text.startsWith('-') === true
+
+/** A type or address as questions and answers have it. */
+export function plainType(cell: Cell | undefined): string {
+  const text = textOf(cell)
+  return (text.startsWith('0x') ? text.toLowerCase() : words.plainHeading(text)).replaceAll(',', '') || EMPTY
+}
+
+const isNo = (cell: Cell | undefined): boolean => /^(?:|0|no?|false|nein|falsch|non|-)$/i.test(textOf(cell))
+
+/** How the cells of a column say what lines are; undefined if they do not. */
+function readerOf(
+  column: Column,
+  columns: PaymentColumns,
+  isJournal: boolean,
+): { readonly kind: TypeColumn['kind']; readonly typeOf: (cell: Cell | undefined) => string } | undefined {
+  const { plain, cells } = column
+  const { all, known, time, amounts } = columns
+  const kind = words.STATE_HEADING.test(plain) ? 'state' : 'type'
+  if (known !== undefined) return known.roles[column.place] === 'type' ? { kind, typeOf: plainType } : undefined
+  if (cells.length === 0 || column === time || amounts.some((each) => [each.column, each.asset].includes(column)))
+    return undefined
+  if (
+    areMost(column, (cell) => isNo(cell) || isDate(cell) || /^(?:1|x|y|yes|true|ja|wahr|oui|✓)$/i.test(textOf(cell)))
+  ) {
+    if (words.FAILED_HEADING.test(plain)) return { kind: 'state', typeOf: (cell) => (isNo(cell) ? 'ok' : 'failed') }
+    if (words.SUCCESS_HEADING.test(plain))
+      return { kind: 'state', typeOf: (cell) => (isNo(cell) ? 'not paid' : 'paid') }
+    if (areMost(column, isDate)) return undefined
+  }
+  if (words.SENDER_HEADING.test(plain)) {
+    const recipients = all.find((each) => words.RECIPIENT_HEADING.test(each.plain))?.cells ?? []
+    const [from, to] = [cells, recipients].map((list) => new Set(list.map(({ cell }) => plainType(cell)))) as [
+      Set<string>,
+      Set<string>,
+    ]
+    // The own address has also received something, or has sent everything.
+    const isOwn = (sender: string): boolean => to.has(sender) || (from.size === 1 && to.size > 1)
+    return { kind: 'sender', typeOf: (cell) => (isOwn(plainType(cell)) ? plainType(cell) : OTHER) }
+  }
+  const isType = (cell: Cell): boolean => {
+    const type = plainType(cell)
+    return type.split(' ').length < 3 && meaningOf(type) !== undefined && !words.SUM_WORD.test(type)
+  }
+  const isTitled = kind === 'state' || words.TYPE_HEADING.test(plain) || (isJournal && /account|konto/.test(plain))
+  if (isTitled || (areMost(column, isType) && cells.some(({ cell }) => !/^(?:payment|-)$/.test(plainType(cell)))))
+    return { kind, typeOf: plainType }
+  return areMost(column, (cell) => /\p{L}{3}/u.test(textOf(cell))) ? { kind: 'remark', typeOf: remarkType } : undefined
+}
+
+/** The word of free text that can mean that its line is no payment, or went out. */
+function remarkType(cell: Cell | undefined): string {
+  const text = plainType(cell)
+  const [word] =
+    FAILED.exec(text) ?? words.SUM_WORD.exec(text) ?? /\b(?:pending|unconfirmed|duplicate|storno)\b/.exec(text) ?? []
+  // In a sentence, the word can be about another payment.
+  if (word !== undefined) return text === word ? text : `with ${word}`
+  const [first = ''] = text.split(' ')
+  return OUT.test(first) && !/fee|gebuhr/.test(first) ? first : OTHER
+}
+
+/** A column without some of its lines. */
+function without(column: TypeColumn, others: ReadonlyMap<Line, unknown>): TypeColumn {
+  const lines = Array.from(column.lines, ([type, same]) => [type, same.filter((line) => !others.has(line))] as const)
+  return { ...column, lines: new Map(lines.filter(([, { length }]) => length > 0)) }
+}
+
+/** Asks to choose among the types of some columns. */
+function askTypes(
+  option: 'types' | 'sent',
+  question: string,
+  columns: readonly TypeColumn[],
+  { questions }: Reading,
+): void {
+  const texts = columns.map(({ name, place, lines }) => {
+    const counts = Array.from(lines, ([type, { length }]) => `${type} (${length})`)
+    return `${place === -1 ? name : `"${name}"`} has ${enumerated(counts, 40)}`
+  })
+  const answers = [...new Set(columns.flatMap(({ lines }) => [...lines.keys()]))]
+  questions.push({ option, text: `${texts.join('; ')}. ${question}`, answers, kind: 'several' })
+}
+
+/** A refund with a minus is a payment of its own in some programs. */
+const hasFailed = (type: string, lines: readonly Line[]): boolean =>
+  meaningOf(type) === 'failed' && !(/refund|erstatt|revers|storn/.test(type) && lines.some(isNegative))
+
+/** The lines that are no payments, with the type that says so. */
+function findOthers(
+  all: readonly TypeColumn[],
+  { known }: PaymentColumns,
+  reading: Reading,
+): ReadonlyMap<Line, string> {
+  const columns = all.filter(({ kind }) => kind !== 'sender')
+  const chosen = new Set(partsOf(reading.answers.types ?? '').flatMap((type) => (type === '' ? [] : plainType(type))))
+  const isAnswered = ({ lines }: TypeColumn): boolean => Array.from(lines.keys()).some((type) => chosen.has(type))
+  const others = new Map<Line, string>()
+  const leaveOut = ({ name, lines }: TypeColumn, is: (type: string, lines: readonly Line[]) => boolean): void => {
+    for (const [type, same] of lines) {
+      if (!chosen.has(type) && is(type, same)) for (const line of same) others.set(line, `"${name}" says ${type}`)
+    }
+  }
+  for (const column of columns)
+    leaveOut(column, (type, lines) => hasFailed(type, lines) || known?.internal?.test(type) === true)
+  const isOpen = ({ kind, lines }: TypeColumn): boolean => {
+    const meanings = new Set(Array.from(lines.keys(), meaningOf))
+    if (meanings.has('doubtful') || meanings.has('failed')) return true
+    if (kind === 'remark' || known !== undefined || lines.size < 2) return false
+    const hasFees = lines.has('fee') || lines.has('fees')
+    // An invoice that was sent is not paid yet.
+    return meanings.has(undefined) || hasFees || (kind === 'state' && meanings.has('out') && !meanings.has('in'))
+  }
+  const open = columns.filter((column) => isOpen(without(column, others)))
+  if (!open.every(isAnswered)) {
+    askTypes(
+      'types',
+      'Which of these are payments',
+      open.map((column) => without(column, others)),
+      reading,
+    )
+  }
+  // Answers for a column of remarks say nothing of other such columns.
+  const answered = columns.filter((column) => isAnswered(column) && (column.kind !== 'remark' || open.includes(column)))
+  for (const column of answered) leaveOut(column, () => true)
+  return others
+}
+
+/** The payments without a minus that went out. */
+function findSent(
+  columns: readonly TypeColumn[],
+  { directions, hasMinus, ...reading }: Reading & Pick<LineTypes, 'directions'> & { readonly hasMinus: boolean },
+): ReadonlySet<Line> {
+  const { answers } = reading
+  const open = columns.flatMap(({ name, place, kind, lines }): TypeColumn | readonly [] => {
+    const meanings = new Set(Array.from(lines.keys(), meaningOf))
+    const isOpen = (type: string, line: Line): boolean => {
+      // Where other amounts have a minus, a refund without one may have come in.
+      if (hasMinus) return kind === 'type' && directionOf(type) === 'out' && !isNegative(line)
+      if (directions.has(line) || line.amounts[0]?.isOut === true || kind === 'state') return false
+      if (kind !== 'type') return kind === 'sender' ? type !== OTHER : directionOf(type) === 'out'
+      // Beside "received", "paid" is the other direction.
+      return lines.size > 1 && (meaningOf(type) !== 'paid' || meanings.has('in'))
+    }
+    const found = Array.from(lines, ([type, same]) => [type, same.filter((line) => isOpen(type, line))] as const)
+    const left = found.filter(([, { length }]) => length > 0)
+    return left.length === 0 ? [] : { name, place, kind, lines: new Map(left) }
+  })
+  if (open.length > 0 && answers.sent === undefined) {
+    askTypes('sent', 'They have no minus. Which of these went out (or none)', open, reading)
+  }
+  const chosen = partsOf(answers.sent ?? 'none').map(plainType)
+  const sent = columns.flatMap(({ lines }) => chosen.flatMap((type) => lines.get(type) ?? []))
+  const byType = hasMinus
+    ? []
+    : Array.from(directions).flatMap(([line, direction]) => (direction === 'out' ? line : []))
+  return new Set([...sent, ...byType].filter((line) => !isNegative(line)))
 }

@@ -42,3 +42,7 @@ export function groupedText(decimal: string): string {
   const [whole = '', decimals] = decimal.split('.')
   return `${whole.replace(/\B(?=(\d{3})+$)/g, ',')}${decimals === undefined ? '' : `.${decimals}`}`
 }
+
+export function medianOf(numbers: readonly number[]): number {
+  return numbers.toSorted((a, b) => a - b)[Math.floor(numbers.length / 2)] ?? 0
+}

@@ -1,12 +1,14 @@
 import type { Fault } from '../lib/fault.ts'
 import { DAY_MS } from '../lib/moment.ts'
 import { type Price, formatPrice, parsePrice } from '../protocol/price.ts'
-import type { NamedBytes } from './read-files.ts'
-import { TableError } from './table.ts'
+import { readTime } from './dates.ts'
+import type { NamedBytes } from './table-file.ts'
+import { TableError, textOf } from './table.ts'
 import { readTextTable } from './text-table.ts'
 
 /** Banks are closed for less than a week. */
 const MOST_DAYS = 7
+const END_OF_ZIP = 0x06_05_4b_50
 const UNIT = 10n ** 18n
 
 export interface OfficialRate {
@@ -35,24 +37,31 @@ export async function readOfficialRates(
   { name, bytes }: NamedBytes,
   { from, to }: { readonly from: string; readonly to: string },
 ): Promise<OfficialRates> {
-  const [table] = readTextTable(bytes[0] === 0x50 && bytes[1] === 0x4b ? await unzip(bytes) : bytes).tables
-  const [headings = [], ...rows] = (table?.rows ?? []).map((row) => row.map((cell) => String(cell).trim()))
+  if (from === to) throw new TableError(`the prices are in ${to} already: they need no --rates`)
+  const [table] = readTextTable(bytes[0] === 0x50 && bytes[1] === 0x4b ? await unzip({ name, bytes }) : bytes).tables
+  const [headings = [], ...rows] = (table?.rows ?? []).map((row) => row.map(textOf))
   const places = [from, to].map((currency) => (currency === 'EUR' ? 0 : headings.indexOf(currency)))
-  if (headings[0] !== 'Date' || places.includes(-1)) {
-    const example = 'take eurofxref-hist.zip of the European Central Bank'
+  const example = 'take eurofxref-hist.zip of the European Central Bank, as it was downloaded'
+  // Other tables may have what a dollar costs, or another currency than the euro.
+  if (headings[0] !== 'Date' || headings.includes('EUR') || places.includes(-1)) {
     throw new TableError(`${name} has no daily rates of ${from} and ${to}: ${example}`)
   }
   const byDay = new Map(
     rows.flatMap((row) => {
-      const texts = places.map((place) => (place === 0 ? '1' : (row[place] ?? '')))
+      const [date = ''] = row
+      const day = readTime(date, 'day-first')?.day
+      if (date !== '' && (day === undefined || /^\d\d?[/-]\d/.test(date)))
+        throw new TableError(`${name} has "${date}" for a date: ${example}`)
+      const texts = places.map((place) => (place === 0 ? '1' : (row[place] ?? '').replace(',', '.')))
       const rates = texts.map(parsePrice).filter((rate) => typeof rate === 'bigint')
-      return rates.length === 2 ? [[row[0] ?? '', rates] as const] : []
+      return rates.length === 2 && day !== undefined ? [[day, rates] as const] : []
     }),
   )
   const newest = [...byDay.keys()].reduce((last, day) => (day > last ? day : last), '')
+  if (newest === '') throw new TableError(`${name} has no daily rates of ${from} and ${to}: ${example}`)
   return {
     currency: to,
-    source: name,
+    source: name.replace(/.*[/\\]/, ''),
     on(wanted) {
       for (let age = 0; age < MOST_DAYS; age++) {
         const time = new Date(Date.parse(wanted) - age * DAY_MS)
@@ -65,19 +74,26 @@ export async function readOfficialRates(
         // A weekday after the last rate has one of its own, which the file does not know yet.
         if (day > newest && time.getUTCDay() % 6 !== 0) break
       }
-      return { fault: `${name} has no rate for ${wanted}: its last one is of ${newest}` }
+      return { fault: `${name} has no rate for ${wanted}${wanted > newest ? `: its last one is of ${newest}` : ''}` }
     },
   }
 }
 
-/** The only file of an archive. */
-async function unzip(bytes: Uint8Array): Promise<Uint8Array> {
+/** The first file of an archive. @throws {TableError} */
+async function unzip({ name, bytes }: NamedBytes): Promise<Uint8Array> {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
-  // The directory at the end also has the sizes that are missing before a file that was written as a stream.
-  const directory = view.getUint32(bytes.length - 6, true)
-  const size = view.getUint32(directory + 20, true)
-  const start = 30 + view.getUint16(26, true) + view.getUint16(28, true)
-  const content = new Blob([bytes.slice(start, start + size)])
-  const plain = new Response(content.stream().pipeThrough(new DecompressionStream('deflate-raw')))
-  return new Uint8Array(await plain.arrayBuffer())
+  try {
+    // The directory at the end also has the sizes that are missing before a file that was written as a stream.
+    const end = bytes.findLastIndex(
+      (_, place) => place < bytes.length - 21 && view.getUint32(place, true) === END_OF_ZIP,
+    )
+    const size = view.getUint32(view.getUint32(end + 16, true) + 20, true)
+    const start = 30 + view.getUint16(26, true) + view.getUint16(28, true)
+    const content = bytes.slice(start, start + size)
+    if (view.getUint16(8, true) === 0) return content
+    const plain = new Response(new Blob([content]).stream().pipeThrough(new DecompressionStream('deflate-raw')))
+    return new Uint8Array(await plain.arrayBuffer())
+  } catch (cause) {
+    throw new TableError(`${name} is damaged or incomplete: download it again`, { cause })
+  }
 }

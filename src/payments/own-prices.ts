@@ -1,125 +1,174 @@
 import type { PriceOptions } from '../client/client.d.ts'
 import { HOUR_MS } from '../lib/moment.ts'
-import { currencyOfHeading, isFeeHeading, plainHeading } from './headings.ts'
-import { type Column, columnsOf } from './columns.ts'
+import { otherCurrencyIn } from './assets.ts'
+import type { Column } from './columns.ts'
 import { DayPrices } from './day-prices.ts'
-import { readDecimal } from './decimals.ts'
+import { anyDecimal, readDecimal } from './decimals.ts'
+import { ASSET_HEADING, BALANCE_HEADING, FEE_HEADING } from './headings.ts'
+import { medianOf } from './money.ts'
 import { QuestionError } from './questions.ts'
-import type { PaymentTable } from './read-files.ts'
+import { rowsText, textOf } from './table.ts'
 import type { ValuedPayment } from './value-payments.ts'
 
-/** Prices of exchanges differ by less. */
+/** Prices of exchanges differ by less in half of the lines, and by less than twice as much in each. */
 const MOST_DIFFERENCE = 0.05
-/** So many lines show whether times or units are wrong. */
+/** Prices of the same time differ by less. */
+const SAME = 0.005
+/** So many lines show whether times are wrong. */
 const SAMPLE = 200
 
-const PRICE_OR_VALUE = /price|value|worth|total|amount|kurs|preis|wert|betrag|gross|net\b|cours|prix|valeur/
+const PRICE_OR_VALUE =
+  /price|\brate\b|value|worth|total|amount|kurs|preis|wert|betrag|gross|net\b|cours|prix|valeur|fiat|equivalent|^\W*\w{3}\W*$/
 /** Of another time, or of a part. */
-const OTHER = /current|export|cost|gain|profit|tax|steuer|balance|saldo|discount|refund|proceeds/
+const OTHER = /current|\bnow\b|today|export|cost|gain|profit|tax|vat|steuer|discount|refund|shipping|proceeds|item/
+const SYMBOLS: Readonly<Record<string, string>> = { $: 'USD', '€': 'EUR', '£': 'GBP' }
 
-/** A line with a price of its own. */
+/** What a line says that one unit costs, and our price in the same currency. */
 interface OwnPrice {
   readonly valued: ValuedPayment
-  /** For one unit. */
+  readonly column: Column
   readonly price: number
+  readonly ours: number
+  /** As a part of ours, without what rounding explains. */
+  readonly difference: number
+}
+
+interface CompareOptions {
+  readonly pair: string
+  readonly prices: PriceOptions & { readonly timeZone: string }
+  /** The currency of official rates. */
+  readonly converted: string | undefined
 }
 
 /**
- * Compares the prices and values that tables have in the same currency with ours.
+ * Compares the prices and values that tables have in the same currency with ours. Of several, the closest one of a line counts.
  *
- * @throws {QuestionError} when they differ, with the likely cause
+ * @returns by how much they differ, for each table that has any
+ * @throws {QuestionError} when that is too much, with the likely cause
  */
 export async function compareOwnPrices(
   valued: readonly ValuedPayment[],
-  { pair, prices }: { readonly pair: string; readonly prices: PriceOptions & { readonly timeZone: string } },
-): Promise<void> {
-  for (const [table, own] of Map.groupBy(valued, (each) => each.table)) {
-    for (const column of columnsOf(table.table.rows, table.columns.headingRow)) {
-      const lines = isOwnPrice(column, table, pair) ? ownPrices(column, own.slice(0, SAMPLE)) : []
-      const difference = medianOf(lines.map(({ price, valued: { found } }) => differenceOf(price, found.price)))
-      if (lines.length === 0 || difference < 0.005 || (difference < MOST_DIFFERENCE && lines.length < 3)) continue
-      const cause = await findCause(lines, difference, { pair, prices })
-      if (cause === undefined && difference < MOST_DIFFERENCE) continue
-      const [first] = lines as [OwnPrice, ...OwnPrice[]]
-      const { row, amount } = first.valued.payment
-      const text = `"${column.name}" has other prices than the network, by ${(100 * difference).toFixed(1)} % in half of the lines, as in row ${row + 1}: ${first.price.toFixed(2)} and ${Number(first.valued.found.price).toFixed(2)} for 1 of ${amount}. ${cause ?? 'The times, the amounts or their unit are probably read wrongly'}. If the file is wrong`
-      throw new QuestionError([{ option: 'ownPrices', text, answers: ['ignore'] }])
-    }
+  options: CompareOptions,
+): Promise<readonly string[]> {
+  const notes: string[] = []
+  for (const [{ name, columns }, own] of Map.groupBy(valued, ({ table }) => table)) {
+    const possible = columns.all.filter(
+      (column) =>
+        PRICE_OR_VALUE.test(column.plain) &&
+        ![OTHER, FEE_HEADING, BALANCE_HEADING].some((heading) => heading.test(column.plain)) &&
+        ![...columns.amounts, columns.leftOut].some((amount) => amount?.column === column),
+    )
+    const found = possible.flatMap((column) => ownPrices(column, own, options))
+    const byLine = Map.groupBy(found, (price) => price.valued).values()
+    const lines = Array.from(byLine, (same) => same.reduce((a, b) => (a.difference <= b.difference ? a : b)))
+    const [worst] = lines.toSorted((a, b) => b.difference - a.difference)
+    if (worst === undefined) continue
+    const median = medianOf(lines.map(({ difference }) => difference))
+    const far = lines.filter(({ difference }) => difference > (median > MOST_DIFFERENCE ? 1 : 2) * MOST_DIFFERENCE)
+    const sample = (far.length > 0 ? far : median > SAME ? lines : []).slice(0, SAMPLE)
+    const cause = sample.length === 0 ? undefined : await findCause(sample, far.length > 0, options)
+    const place = `${name && `${name}: `}"${worst.column.name}"`
+    notes.push(`${place} differs from the prices of the network by ${percent(worst.difference)} at most`)
+    if (far.length === 0 && cause === undefined) continue
+    const rows = rowsText((far.length > 0 ? far : lines).map((line) => line.valued.payment.row))
+    const example = `in row ${worst.valued.payment.row + 1}, it makes a price of ${worst.price.toFixed(2)} instead of ${worst.ours.toFixed(2)}`
+    const text = `${place} differs from the network by up to ${percent(worst.difference)}, in ${rows}: ${example}. ${cause ?? 'Check the times, their time zone, and the amounts'}. Only if these are right`
+    throw new QuestionError([{ option: 'ownPrices', text, answers: ['ignore'] }])
   }
+  return notes
 }
 
-function isOwnPrice({ name, place, cells }: Column, { columns }: PaymentTable, pair: string): boolean {
-  const [base = '', currency = ''] = pair.split('-')
-  const heading = plainHeading(name)
-  if (columns.amounts.some(({ column }) => column.place === place) || isFeeHeading(name)) return false
-  if (!PRICE_OR_VALUE.test(heading) || OTHER.test(heading)) return false
-  const symbols = new Set([currency, { USD: '$', EUR: '€' }[currency]])
-  const unit = readDecimal(cells[0]?.cell, '.')?.unit ?? ''
-  return symbols.has(currencyOfHeading(name, base) ?? '') || symbols.has(unit.toUpperCase())
+function percent(part: number): string {
+  return `${(100 * part).toFixed(1)} %`
 }
 
 /** Whether a column has prices or values follows from which are closer to ours. */
-function ownPrices({ place }: Column, lines: readonly ValuedPayment[]): readonly OwnPrice[] {
+function ownPrices(
+  column: Column,
+  lines: readonly ValuedPayment[],
+  { pair, converted }: CompareOptions,
+): readonly OwnPrice[] {
+  const [base = '', currency = ''] = pair.split('-')
+  const ofHeading = otherCurrencyIn(column.name, base)
+  const { table, columns, list } = (lines[0] as ValuedPayment).table
+  // Without a currency of its own, it is that of the nearest column of currencies.
+  const [beside] = columns.all
+    .filter(
+      (each) => ASSET_HEADING.test(each.plain) && !FEE_HEADING.test(each.plain) && !anyDecimal(each.cells[0]?.cell),
+    )
+    .filter((each) => !columns.amounts.some(({ asset }) => asset === each))
+    .toSorted((a, b) => Math.abs(a.place - column.place) - Math.abs(b.place - column.place))
   const read = lines.flatMap((valued) => {
-    const { table, list } = valued.table
-    const text = readDecimal(table.rows[valued.payment.row]?.[place], list.decimalMark ?? '.')?.text
-    const [number, amount] = [Math.abs(Number(text ?? 0)), Math.abs(Number(valued.payment.amount))]
-    return number === 0 || amount === 0 ? [] : { valued, number, amount }
+    const cells = table.rows[valued.payment.row] ?? []
+    const { text = '0', unit = '' } =
+      readDecimal(cells[column.place], list.decimalMark ?? '.') ?? anyDecimal(cells[column.place]) ?? {}
+    const ofLine = textOf(beside && cells[beside.place]).toUpperCase()
+    // Many currencies are written with $.
+    const named = (unit === '$' && ofLine) || unit || ofHeading || ofLine
+    const own = SYMBOLS[named] ?? named.toUpperCase()
+    const ours = Number(valued.found.price) / (own === converted ? Number(valued.rate?.rate) : 1)
+    const [number, amount] = [Math.abs(Number(text)), Math.abs(Number(valued.payment.amount))]
+    return number === 0 || (own !== currency && own !== converted) ? [] : { valued, number, amount, ours }
   })
-  const [prices, values] = [false, true].map((areValues) =>
-    read.map(({ valued, number, amount }) => ({ valued, price: areValues ? number / amount : number })),
-  ) as [OwnPrice[], OwnPrice[]]
-  const [ofPrices, ofValues] = [prices, values].map((list) =>
-    medianOf(list.map(({ price, valued: { found } }) => Math.abs(Math.log(price / Number(found.price))))),
-  ) as [number, number]
-  return ofPrices < ofValues ? prices : values
+  const [prices = [], values = []] = [false, true].map((areValues) =>
+    read.map(({ valued, number, amount, ours }) => {
+      const units = areValues ? amount : 1
+      const rounding = Number.isInteger(number) ? 0.5 : 0.005
+      const difference = Math.max(0, Math.abs(number - ours * units) - rounding) / (ours * units)
+      return { valued, column, price: number / units, ours, difference }
+    }),
+  )
+  const distanceOf = (own: readonly OwnPrice[]): number =>
+    medianOf(own.map(({ price, ours }) => Math.abs(Math.log(price / ours))))
+  return distanceOf(prices) < distanceOf(values) && !/value|total|amount|wert|betrag/.test(column.plain)
+    ? prices
+    : values
 }
 
-/** Which other reading of the file explains its prices. */
+/**
+ * Which other reading of the file explains the prices of some lines.
+ *
+ * @param areFar - otherwise few lines can agree with another time by chance
+ */
 async function findCause(
   lines: readonly OwnPrice[],
-  difference: number,
-  { pair, prices }: { readonly pair: string; readonly prices: PriceOptions & { readonly timeZone: string } },
+  areFar: boolean,
+  { pair, prices }: CompareOptions,
 ): Promise<string | undefined> {
-  const ratio = medianOf(lines.map(({ price, valued: { found } }) => price / Number(found.price)))
-  const power = Math.round(Math.log10(ratio))
-  if (power !== 0 && Math.abs(Math.log10(ratio) - power) < 0.03)
-    return `The amounts are probably in another unit: ${ratio.toPrecision(2)} times ours`
-  const timed = lines.filter(({ valued: { rule } }) => rule.rule === undefined)
+  const ratio = medianOf(lines.map(({ price, ours }) => price / ours))
+  if (ratio > 5 || ratio < 0.2) return 'The amounts are probably of another unit or currency: see --amount and --unit'
+  const timed = lines.filter(({ valued }) => valued.rule.rule === undefined)
+  if (timed.length < (areFar ? 1 : 3)) return undefined
   const hours = Array.from({ length: 27 }, (_, index) => index - 12).filter((hour) => hour !== 0)
   const readings: readonly (readonly [cause: string, (ms: number) => number])[] = [
     ...hours.map((hour) => {
-      const cause = `The prices are those of ${Math.abs(hour)} hours ${hour > 0 ? 'later' : 'earlier'}: the time zone is probably another one`
+      const cause = `Its prices are those of ${Math.abs(hour)} h ${hour > 0 ? 'later' : 'earlier'}: --timezone is probably another one`
       return [cause, (ms: number) => ms + hour * HOUR_MS] as const
     }),
     ['Day and month are probably exchanged: see --dates', withMonthAsDay],
   ]
-  if (timed.length < 3) return undefined
   const moments = readings.map(([, read]) => timed.map(({ valued: { payment } }) => ({ at: read(payment.timeMs) })))
-  const possible = moments.flat().filter(({ at }) => at < Date.now() && !Number.isNaN(at))
-  const history = await DayPrices.read(pair, possible, prices)
+  const history = await DayPrices.read(
+    pair,
+    moments.flat().filter(({ at }) => at < Date.now()),
+    prices,
+  )
   const differences = moments.map((list) =>
     medianOf(
-      list.map((moment, index) => {
-        const found = Number.isNaN(moment.at) ? { fault: '' } : history.find(moment)
-        return 'fault' in found ? Infinity : differenceOf(timed[index]?.price ?? 0, found.price)
+      timed.map(({ price, ours, valued }, index) => {
+        const found = history.find(list[index] ?? valued.rule)
+        return 'fault' in found
+          ? Infinity
+          : Math.abs(price / ours / (Number(found.price) / Number(valued.found.price)) - 1)
       }),
     ),
   )
   const least = Math.min(...differences)
-  return least < 0.005 && least < difference / 4 ? readings[differences.indexOf(least)]?.[0] : undefined
+  const isClear = least < SAME && least < medianOf(timed.map(({ difference }) => difference)) / 4
+  return isClear ? readings[differences.indexOf(least)]?.[0] : undefined
 }
 
 function withMonthAsDay(ms: number): number {
   const date = new Date(ms)
-  if (date.getUTCDate() > 12) return Number.NaN
-  return date.setUTCMonth(date.getUTCDate() - 1, date.getUTCMonth() + 1)
-}
-
-function differenceOf(price: number, own: string): number {
-  return Math.abs(price - Number(own)) / Number(own)
-}
-
-export function medianOf(numbers: readonly number[]): number {
-  return numbers.toSorted((a, b) => a - b)[Math.floor(numbers.length / 2)] ?? 0
+  return date.getUTCDate() > 12 ? ms : date.setUTCMonth(date.getUTCDate() - 1, date.getUTCMonth() + 1)
 }

@@ -1,12 +1,14 @@
-import { enumerated } from '../lib/text.ts'
-import type { PaymentColumns } from './columns.ts'
+import { isAsset } from './assets.ts'
 import { type DecimalMark, findDecimalMark } from './decimals.ts'
-import { plainHeading } from './headings.ts'
-import { isSumText } from './line-types.ts'
-import type { Answers, Questions } from './questions.ts'
-import { type LineAmount, findOtherTypes, readLines } from './read-lines.ts'
+import { ASSET_HEADING, BALANCE_HEADING, FEE_HEADING, PRICE_HEADING } from './headings.ts'
+import { type LineTypes, readTypes } from './line-types.ts'
+import { medianOf } from './money.ts'
+import { type PaymentColumns, complementsOf, withRole } from './payment-columns.ts'
+import type { Reading } from './questions.ts'
+import { type Line, type LineAmount, amountReader, readLines } from './read-lines.ts'
 import { type PaymentTime, readTimes } from './read-times.ts'
-import { type Table, textOf } from './table.ts'
+import { findSums } from './sums.ts'
+import { type Table, rowsText, textOf } from './table.ts'
 
 /** How the price of a payment follows from its time. */
 export const RULES = ['moment', 'close', 'mean'] as const
@@ -36,71 +38,141 @@ export interface PaymentList {
   readonly timeZone: string
   /** Undefined if the numbers do not show it. */
   readonly decimalMark: DecimalMark | undefined
+  readonly types: Pick<LineTypes, 'columns' | 'names'>
   /** What was assumed. */
   readonly notes: readonly string[]
 }
 
-export interface PaymentOptions {
-  /** What was paid, such as `ETH`. */
-  readonly base: string
-  readonly nowMs: number
-}
-
 /** Reads all lines of a table. What they leave open is asked for. */
-export function readPayments(
-  table: Table,
-  columns: PaymentColumns,
-  options: PaymentOptions & { readonly answers: Answers; readonly questions: Questions },
-): PaymentList {
-  const { base, nowMs, answers, questions } = options
-  const { known, id } = columns
-  const chosenMark = answers.decimal && ({ point: '.', comma: ',' } as const)[answers.decimal]
-  const decimalMark =
-    chosenMark ??
-    findDecimalMark(
-      columns.amounts.map(({ column }) => column),
-      questions,
-    )
-  const lines = readLines(table, columns, { ...options, mark: decimalMark ?? '.' })
-  const otherTypeOf = findOtherTypes(lines, columns, options)
-  const { rule, timeZone, isExchanged, below, timeOf } = readTimes(lines, columns, options)
-  // Without any minus, the type of a line says what went out.
-  const isUnsigned = !lines.some(({ direction, amounts }) => direction === 'out' && amounts[0]?.text.startsWith('-'))
+export function readPayments(table: Table, columns: PaymentColumns, reading: Reading): PaymentList {
+  const { base, nowMs, notes } = reading
+  const { known, leftOut } = columns
+  if (known !== undefined) notes.push(`an export of ${known.program}`)
+  const decimalMark = findDecimalMark(
+    columns.amounts.map(({ column }) => column),
+    reading,
+  )
+  const options = { ...reading, mark: decimalMark ?? '.' }
+  const lines = readLines(table, columns, options)
+  const sums = findSums(lines, columns)
+  const own = lines.filter(
+    (line) => line.amounts[0]?.isOfAsset === true && !sums.has(line) && !table.hidden.has(line.row),
+  )
+  const types = readTypes(own, columns, reading)
+  const { rule, timeZone, timeOf } = readTimes(own, columns, {
+    ...reading,
+    titles: table.rows.slice(0, Math.max(0, columns.headingRow)).flat(),
+  })
+  const [id] = withRole(columns, 'id')
+  const readLeftOut = leftOut && amountReader(leftOut, options)
+  const unreadOf = unreadAssets(own, columns, base)
+
+  /** Why a line has no price, whatever its time is. */
+  function otherOf(line: Line): Omit<OtherLine, 'row'> | undefined {
+    const { row, cells, amounts } = line
+    const [amount, second] = amounts
+    const none = (reason: string): Omit<OtherLine, 'row'> => ({ kind: 'no-payment', reason, amount })
+    const unchosen = amount?.isOfAsset === true ? undefined : readLeftOut?.(cells)
+    if (sums.get(line) === true) return none('a sum or balance')
+    if (amount !== undefined && table.hidden.has(row)) return none('hidden')
+    if (sums.has(line))
+      return {
+        kind: 'fault',
+        reason: 'the sum of the lines above, or a payment: write "Total" in it, or fill its cells',
+      }
+    if (unchosen?.isOfAsset === true)
+      return { ...none(`in "${leftOut?.column.name}", which was not chosen`), amount: unchosen }
+    const fault = isCutAtComma(line, table, columns)
+      ? 'a comma divides its amount: write a decimal point'
+      : unreadOf(line)
+    if (fault !== undefined) return { kind: 'fault', reason: fault }
+    if (amount === undefined) return { kind: 'no-amount', reason: 'no amount' }
+    if (types.others.has(line)) return none(types.others.get(line) ?? '')
+    const unclear = amounts.find((each) => each.fault !== undefined)?.fault
+    if (unclear !== undefined) return { kind: 'fault', reason: unclear }
+    if (!amount.isOfAsset) return { kind: 'other-asset', reason: `${amount.unit}, not ${base}`, amount }
+    if (id !== undefined && textOf(cells[id.place]) === '') return none('preliminary')
+    if (second?.isOfAsset !== true || types.directions.has(line)) return undefined
+    const isTransfer =
+      Number(amount.text) === Math.abs(Number(second.text)) || cells.some((cell) => /^transfer$/i.test(textOf(cell)))
+    return isTransfer
+      ? none('a transfer: it came in and went out')
+      : { kind: 'fault', reason: `${base} came in and went out: write a line for each` }
+  }
+
+  const outs = own.flatMap(({ amounts }) => amounts.filter(({ isOfAsset, isOut }) => isOfAsset && isOut))
+  // Where what went out has no minus, an amount with one came back.
+  const areOutsPlain =
+    columns.amounts.length > 1 && 2 * outs.filter(({ text }) => text.startsWith('-')).length < outs.length
+  function signedAmount(line: Line): string {
+    const amounts = line.amounts.filter(({ isOfAsset }) => isOfAsset)
+    const { text = '', isOut = false } = amounts.find((each) => !each.isOut) ?? amounts[0] ?? {}
+    if (!isOut && !types.sent.has(line) && (amounts.length === 1 || types.directions.get(line) === 'in')) return text
+    return !text.startsWith('-') ? `-${text}` : areOutsPlain ? text.slice(1) : text
+  }
+
   const payments: Payment[] = []
   const others: OtherLine[] = []
   for (const line of lines) {
-    const { row, cells, amounts, direction } = line
-    const [amount, second] = amounts
-    const otherType = otherTypeOf(line)
-    const isTransfer = second?.isOfAsset === true && direction === undefined
-    const other = (reason: string, kind: OtherLine['kind'] = 'fault'): void =>
-      void others.push({ row, reason, kind, amount: amount?.text ? amount : undefined })
-    if (amount === undefined) other('no amount', 'no-amount')
-    else if (cells.some((cell) => isSumText(plainHeading(cell)))) other('a sum or balance', 'no-payment')
-    else if (table.hidden.has(row)) other('a hidden row', 'no-payment')
-    else if (!amount.isOfAsset && amount.fault === undefined) other(`${amount.unit}, not ${base}`, 'other-asset')
-    else if (otherType !== undefined) other(otherType, 'no-payment')
-    else if (id !== undefined && textOf(cells[id.place]) === '') other('preliminary', 'no-payment')
-    else if (known?.internal?.test(line.types.join()) === true) other('a transfer within the account', 'no-payment')
-    else if (amount.fault !== undefined) other(amount.fault)
-    else if (isTransfer) other('a transfer: the same asset came in and went out', 'no-payment')
-    else {
-      const time = timeOf(line)
-      const isOut =
-        second?.isOfAsset === true ? direction === 'out' : amount.isOut || (isUnsigned && direction === 'out')
-      const { text } = amounts.find((each) => each.isOfAsset && !each.isOut) ?? amount
-      if (typeof time === 'string') other(time)
-      else if (time.timeMs > nowMs) other('in the future')
-      else payments.push({ row, amount: isOut ? `-${text.replace('-', '')}` : text, ...time })
-    }
+    const { row } = line
+    const result = otherOf(line) ?? timeOf(line)
+    if ('kind' in result) others.push({ row, ...result })
+    else if ('fault' in result) others.push({ row, kind: 'fault', reason: result.fault })
+    else if (result.timeMs > nowMs) others.push({ row, kind: 'fault', reason: 'in the future' })
+    else payments.push({ row, amount: signedAmount(line), ...result })
   }
-  const paidBelow = payments.flatMap(({ row }) => (below.has(row) ? String(row + 1) : []))
-  const isSigned = isUnsigned && columns.amounts.length === 1 && lines.some(({ direction }) => direction === 'out')
-  const notes = [
-    known && `an export of ${known.program}${known.isInUtc ? ', whose times are in UTC' : ''}`,
-    isExchanged && 'day and month exchanged again, where Excel had exchanged them',
-    paidBelow.length > 0 && `the date above also counts for rows ${enumerated(paidBelow)}`,
-    isSigned && 'minus added to what went out',
-  ].filter((note) => typeof note === 'string')
-  return { payments, others, rule, timeZone, decimalMark, notes }
+  if (types.sent.size > 0)
+    notes.push(`went out, and got a minus: ${rowsText(Array.from(types.sent, ({ row }) => row))}`)
+  const typical = medianOf(payments.map(({ amount }) => -Math.abs(Number(amount))))
+  const large = payments.filter(({ amount }) => Math.abs(Number(amount)) > Math.max(100, -500 * typical))
+  if (large.length > 0)
+    notes.push(`much larger than the others, and taken as ${base}: ${rowsText(large.map(({ row }) => row))}`)
+  const fees = columns.all.find(
+    ({ plain, cells }) => FEE_HEADING.test(plain) && cells.some(({ cell }) => /[1-9]/.test(textOf(cell))),
+  )
+  if (fees !== undefined) notes.push(`"${fees.name}" is neither valued nor deducted`)
+  return { payments, others, rule, timeZone, decimalMark, types: { columns: types.columns, names: types.names }, notes }
+}
+
+/** Whether a line has more cells than the headings, since its amount is written as `0,85` between commas. */
+function isCutAtComma({ cells }: Line, { rows, sheet }: Table, { headingRow, amounts }: PaymentColumns): boolean {
+  if (sheet !== undefined || cells.length <= (rows[headingRow]?.length ?? Infinity)) return false
+  return amounts.some(({ column: { place } }) =>
+    /^-?\d+,\d/.test(
+      cells
+        .slice(place, place + 2)
+        .map(textOf)
+        .join(),
+    ),
+  )
+}
+
+/**
+ * Finds the asset in other columns of lines whose amount is not of it, as in `Converted 900 USDC to 0.3 ETH`.
+ *
+ * @param own - the lines with amounts of the asset, of which one can be the other side of such a trade
+ * @returns what gives that fault of a line
+ */
+function unreadAssets(own: readonly Line[], columns: PaymentColumns, base: string): (line: Line) => string | undefined {
+  const { all, time, amounts: read, leftOut } = columns
+  const times = new Set(own.map(({ cells }) => textOf(cells[time.place])))
+  const used = new Set([...read, leftOut].flatMap((each) => [each?.column, each?.asset]))
+  const others = all.filter(
+    (column) =>
+      !used.has(column) && ![FEE_HEADING, PRICE_HEADING, BALANCE_HEADING].some((heading) => heading.test(column.plain)),
+  )
+  const complements = read.flatMap(({ column }) => complementsOf(column, others, base))
+  const amountInText = new RegExp(`\\d ?${base}\\b`, 'i')
+  return ({ cells, amounts: [amount] }) => {
+    const when = textOf(cells[time.place])
+    if (amount?.isOfAsset === true || amount?.fault !== undefined || !/\d/.test(when)) return undefined
+    const other = amount === undefined && complements.find(({ place }) => /[1-9]/.test(textOf(cells[place])))
+    if (other) return `its amount is in "${other.name}": name that column with --amount or --out`
+    if (times.has(when)) return undefined
+    const column = others.find(({ place, plain }) => {
+      const text = textOf(cells[place])
+      return amountInText.test(text) || (ASSET_HEADING.test(plain) && text !== '' && isAsset(text, base))
+    })
+    return column && `"${column.name}" has ${base}, but its amount is not in "${read[0]?.column.name}"`
+  }
 }

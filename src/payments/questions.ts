@@ -8,7 +8,7 @@ export interface Answers {
   readonly rule?: Rule | undefined
   readonly dates?: DateOrder | undefined
   readonly decimal?: 'point' | 'comma' | undefined
-  /** Headings or letters of columns. */
+  /** Headings or letters of columns. For tables with different headings, there are several, with commas between them. */
   readonly time?: string | undefined
   readonly amount?: string | undefined
   readonly out?: string | undefined
@@ -17,6 +17,9 @@ export interface Answers {
   readonly unit?: string | undefined
   /** The types or states of lines that are payments, with commas between them. */
   readonly types?: string | undefined
+  /** Those of lines that went out although they have no minus, or `none`. */
+  readonly sent?: string | undefined
+  /** The names of sheets, with commas between them. */
   readonly sheet?: string | undefined
   /** Whether the prices in the file may differ from ours. */
   readonly ownPrices?: 'ignore' | undefined
@@ -27,11 +30,26 @@ export interface Question {
   /** What is not known, and why. */
   readonly text: string
   readonly answers: readonly string[]
-  /** Whether there are other answers. */
-  readonly isOpen?: boolean
+  /** Whether there are other answers than these, or several of them can be chosen. */
+  readonly kind?: 'examples' | 'several'
 }
 
-/** Something about a file cannot be known. Its message names the options that answer. */
+/** What is known of a table, and collects what is not, so that all is asked at once. */
+export interface Reading {
+  /** What was paid, such as `ETH`. */
+  readonly base: string
+  readonly nowMs: number
+  readonly answers: Answers
+  /** Of the file, without its directory. */
+  readonly fileName: string
+  /** Whether other tables are read with it. */
+  readonly isOneOfSeveral: boolean
+  readonly questions: Question[]
+  /** What was assumed. */
+  readonly notes: string[]
+}
+
+/** Something about a file cannot be known. Its message has a line for each question, with the options that answer. */
 export class QuestionError extends TableError {
   override readonly name = 'QuestionError'
   readonly questions: readonly Question[]
@@ -42,13 +60,14 @@ export class QuestionError extends TableError {
   }
 }
 
-function describeQuestion({ option, text, answers, isOpen }: Question): string {
+function describeQuestion({ option, text, answers, kind }: Question): string {
+  if (kind === 'several') return `${text}: all or some of ${optionName(option)} ${quoted(answers.join())}`
   const choices = answers.map((answer) => `${optionName(option)} ${quoted(answer)}`).join(' or ')
-  return `${text}: ${isOpen === true ? 'for example ' : ''}${choices}`
+  return `${text}: ${kind === 'examples' ? 'for example ' : ''}${choices}`
 }
 
 /** As commands have it. */
-export function optionName(option: keyof Answers): string {
+export function optionName(option: string): string {
   return `--${option.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`
 }
 
@@ -57,20 +76,7 @@ export function quoted(text: string): string {
   return /^[\w./:@%+,-]+$/.test(text) ? text : `"${text.replace(/["$`\\]/g, '\\$&')}"`
 }
 
-/** Collects all questions about a file, so that they are asked at once. */
-export class Questions {
-  readonly #asked = new Map<keyof Answers, Question>()
-
-  ask(question: Question): void {
-    if (!this.#asked.has(question.option)) this.#asked.set(question.option, question)
-  }
-
-  has(option: keyof Answers): boolean {
-    return this.#asked.has(option)
-  }
-
-  /** @throws {QuestionError} when there are any */
-  requireAnswers(): void {
-    if (this.#asked.size > 0) throw new QuestionError([...this.#asked.values()])
-  }
+/** The parts of an answer that can have several. A name with a comma is the first. */
+export function partsOf(answer: string): readonly string[] {
+  return [...new Set([answer, ...answer.split(',')].map((part) => part.trim()))]
 }

@@ -1,12 +1,17 @@
-import { type PaymentColumns, findColumns, hasColumn } from './columns.ts'
-import { type PaymentList, type PaymentOptions, readPayments } from './payments.ts'
-import { type Answers, QuestionError, Questions } from './questions.ts'
-import { type Table, TableError, type TableFile, textOf } from './table.ts'
-import { readTextTable } from './text-table.ts'
+import { enumerated } from '../lib/text.ts'
+import { isAsset, unitIn } from './assets.ts'
+import { columnsOf, findHeadings, namedColumns } from './columns.ts'
+import { AMOUNT_HEADING, plainHeading } from './headings.ts'
+import { findExport } from './known-exports.ts'
+import { plainType } from './line-types.ts'
+import { type Layout, type PaymentColumns, findColumns } from './payment-columns.ts'
+import { type OtherLine, type PaymentList, readPayments } from './payments.ts'
+import { type Answers, type Question, QuestionError, type Reading, partsOf } from './questions.ts'
+import { type NamedBytes, openTableFile } from './table-file.ts'
+import { type Table, TableError, type TableFile, rowsText, textOf } from './table.ts'
 
-const MOST_ROWS = 10_000
-/** A row rarely has more than a thousand characters. */
-const MOST_BYTES = 10_000_000
+/** Names of sheets that have the sums of others. */
+const SUMMARY = /summary|overview|total|pivot|balance|ubersicht|summe|zusammenfassung|auswertung|bestand|resume/
 
 /** The payments of a table, and where they are. */
 export interface PaymentTable {
@@ -22,11 +27,16 @@ export interface PaymentFile {
   readonly file: TableFile
   /** The tables that have payments. */
   readonly tables: readonly PaymentTable[]
+  /** The names of the other sheets that are not empty. */
+  readonly unread: readonly string[]
 }
 
-export interface NamedBytes {
-  readonly name: string
-  readonly bytes: Uint8Array
+type PaymentOptions = Pick<Reading, 'base' | 'nowMs'> & { readonly answers?: Answers | undefined }
+
+/** A table that is to be read. */
+interface Sheet extends Pick<PaymentTable, 'name' | 'table'> {
+  readonly fileName: string
+  readonly layout: Layout
 }
 
 /**
@@ -37,122 +47,176 @@ export interface NamedBytes {
  */
 export async function readPaymentFiles(
   named: readonly NamedBytes[],
-  { answers = {}, ...options }: PaymentOptions & { readonly answers?: Answers | undefined },
+  { answers = {}, ...options }: PaymentOptions,
 ): Promise<readonly PaymentFile[]> {
-  const questions = new Questions()
-  const opened: { readonly name: string; readonly file: TableFile; readonly tables: readonly Table[] }[] = []
-  for (const { name, bytes } of named) {
-    const file = await naming(name, () => openTableFile(bytes))
-    opened.push({ name, file, tables: await naming(name, async () => chosenSheets(file, answers.sheet)) })
-  }
-  const all = opened.flatMap(({ tables }) => tables)
-  const files = opened.map(({ name, file, tables }) => {
-    const errors: unknown[] = []
-    const found = tables.flatMap((table): PaymentTable | readonly [] => {
-      const sheet = tables.length === 1 ? undefined : table.sheet
-      const place = [named.length === 1 ? undefined : name, sheet].filter((part) => part !== undefined).join(', ')
+  const opened = await Promise.all(named.map(async (each) => openSheets(each, answers.sheet, named.length > 1)))
+  const all = opened.flatMap(({ sheets }) => sheets)
+  const known = { ...options, answers, isOneOfSeveral: all.length > 1 }
+  const asked: { readonly name: string; readonly question: Question }[] = []
+  const files = opened.map(({ name, file, sheets }) => {
+    const failed: { readonly sheet: Sheet; readonly error: TableError }[] = []
+    const tables = sheets.flatMap((sheet): PaymentTable | readonly [] => {
       try {
-        const context = { answers: answersFor(table, all, answers), questions }
-        const columns = findColumns(table, options.base, context)
-        return { name: place, table, columns, list: readPayments(table, columns, { ...options, ...context }) }
+        const { found, questions } = readSheet(sheet, { ...known, answers: answersFor(sheet, all, known) })
+        asked.push(...questions.map((question) => ({ name: sheet.name, question })))
+        return found
       } catch (error) {
         if (!(error instanceof TableError)) throw error
-        errors.push(error)
+        failed.push({ sheet, error })
         return []
       }
     })
     // The largest sheet says what is wrong.
-    const sizes = tables.map(({ rows }) => rows.length)
-    if (found.length === 0)
-      throw inFile(name, errors[sizes.indexOf(Math.max(...sizes))] ?? new TableError('it is empty'))
-    return { name, file, tables: found }
+    const [fault] = failed
+      .filter(
+        ({ sheet }) => tables.length === 0 || answers.sheet !== undefined || mayHavePayments(sheet.table, options.base),
+      )
+      .toSorted((a, b) => b.sheet.table.rows.length - a.sheet.table.rows.length)
+    if (tables.length === 0 || fault !== undefined) {
+      const sheet = sheets.length > 1 ? `, sheet "${fault?.sheet.table.sheet}"` : ''
+      const others =
+        tables.length === 0 ? '' : `. To leave it out: --sheet "${tables.map(({ table }) => table.sheet).join()}"`
+      throw new TableError(`${name}${sheet}: ${fault?.error.message ?? 'it is empty'}${others}`)
+    }
+    const unread = file.tables.filter((table) => !isEmpty(table) && !tables.some((found) => found.table === table))
+    return { name, file, tables, unread: unread.map(({ sheet }) => sheet ?? '') }
   })
-  questions.requireAnswers()
-  return withoutCopies(files)
-}
-
-/** Names of columns only count for the tables that have them, unless none has. */
-function answersFor(table: Table, all: readonly Table[], answers: Answers): Answers {
-  const isOfOthers = (name: string | undefined): boolean =>
-    name !== undefined && !hasColumn(table, name) && all.some((other) => hasColumn(other, name))
-  const { time, amount, out, asset, ...others } = answers
-  const columns = Object.entries({ time, amount, out, asset }).filter(([, name]) => !isOfOthers(name))
-  return { ...others, ...Object.fromEntries(columns) }
-}
-
-function chosenSheets({ tables }: TableFile, name: string | undefined): readonly Table[] {
-  const chosen = name === undefined ? tables : tables.filter(({ sheet }) => sheet === undefined || sheet === name)
-  if (chosen.length === 0) {
-    const names = tables.map(({ sheet }) => `"${sheet}"`).join(', ')
-    throw new TableError(`there is no sheet "${name}": there are ${names}`)
+  const tables = files.flatMap((file) => file.tables)
+  if (new Set(tables.map(({ list }) => list.timeZone)).size > 1) {
+    const zones = [...new Set(tables.map(({ list }) => list.timeZone))]
+    asked.push({
+      name: '',
+      question: { option: 'timezone', text: 'which time zone shall the result have', answers: zones },
+    })
   }
-  const long = chosen.find(({ rows }) => rows.length > MOST_ROWS + 1)
-  if (long !== undefined) throw new TableError(`it has more than ${MOST_ROWS.toLocaleString('en')} rows: ${SPLIT}`)
-  return chosen
+  const same = Map.groupBy(asked, ({ question }) => JSON.stringify(question)).values()
+  const questions = Array.from(same, (group) => {
+    const { question } = group[0] as (typeof asked)[number]
+    const names = enumerated(group.map(({ name }) => name))
+    return { ...question, text: `${names && `${names}: `}${question.text}` }
+  })
+  if (questions.length > 0) throw new QuestionError(questions)
+  requireTypes(tables, answers)
+  return withoutCopies(files, options.base)
 }
 
-/** @throws {TableError} when it is neither CSV nor a workbook */
-export async function openTableFile(bytes: Uint8Array): Promise<TableFile> {
-  requireSize(bytes.length)
-  const start = String.fromCharCode(...bytes.subarray(0, 4))
-  if (start === '\xd0\xcf\x11\xe0') {
-    throw new TableError('it is a workbook of an old version of Excel, or has a password: save it as .xlsx without one')
+/** Opens a file, and chooses its sheets: those that the user names, or all visible ones but those with sums. */
+async function openSheets(
+  { name, bytes }: NamedBytes,
+  chosen: string | undefined,
+  isOneOfSeveral: boolean,
+): Promise<Pick<PaymentFile, 'name' | 'file'> & { readonly sheets: readonly Sheet[] }> {
+  const file = await openTableFile({ name, bytes })
+  const filled = file.tables.filter((table) => !isEmpty(table))
+  const visible = filled.filter(({ isHidden }) => isHidden !== true)
+  const plain = visible.filter(({ sheet }) => !SUMMARY.test(plainHeading(sheet)))
+  const isChosen = ({ sheet }: Table): boolean => sheet === undefined || partsOf(chosen ?? '').includes(sheet.trim())
+  const tables = chosen !== undefined ? filled.filter(isChosen) : plain.length > 0 ? plain : visible
+  if (chosen !== undefined && tables.length === 0 && filled.length > 0) {
+    const names = filled.map(({ sheet }) => `"${sheet}"`).join(', ')
+    throw new TableError(`${name}: there is no sheet "${chosen}": there are ${names}`)
   }
-  if (start === '%PDF') throw new TableError('it is a PDF: export the table as CSV or .xlsx')
-  if (!start.startsWith('PK')) return readTextTable(bytes)
-  const { readWorkbook } = await import('./workbook.ts')
-  return readWorkbook(bytes, MOST_ROWS + 2)
+  const sheets = tables.map((table) => {
+    const known = findExport(table.rows)
+    const headingRow = known?.headingRow ?? findHeadings(table.rows)
+    const place = [isOneOfSeveral ? name : undefined, tables.length > 1 ? table.sheet : undefined]
+    const layout = { known, headingRow, all: columnsOf(table.rows, headingRow) }
+    return {
+      name: place.filter((part) => part !== undefined).join(', '),
+      fileName: name.replace(/.*[/\\]/, ''),
+      table,
+      layout,
+    }
+  })
+  return { name, file, sheets }
 }
 
-/** @throws {TableError} when a file is too large to be read */
-export function requireSize(bytes: number): void {
-  if (bytes > MOST_BYTES) throw new TableError(`it has more than ${MOST_BYTES / 1e6} MB: ${SPLIT}`)
+function isEmpty({ rows }: Table): boolean {
+  return rows.every((row) => row.every((cell) => textOf(cell) === ''))
 }
 
-const SPLIT = 'split it, for example by year'
+/** Whether a sheet has numbers, and a heading for amounts. */
+function mayHavePayments({ rows }: Table, base: string): boolean {
+  const isHeading = (text: string): boolean =>
+    AMOUNT_HEADING.test(plainHeading(text)) ||
+    (text.length < 16 && isAsset(unitIn(text, base), base) && !/[/-]|price|rate|kurs/i.test(text))
+  const index = rows.findIndex((row) => row.map(textOf).some(isHeading))
+  return index !== -1 && rows.slice(index + 1).some((row) => row.some((cell) => /\d/.test(textOf(cell))))
+}
 
-/** Errors about a file get its name. */
-async function naming<Result>(name: string, read: () => Promise<Result>): Promise<Result> {
-  try {
-    return await read()
-  } catch (error) {
-    throw inFile(name, error)
+function readSheet(
+  { name, fileName, table, layout }: Sheet,
+  options: Omit<Reading, 'questions' | 'notes' | 'fileName'>,
+): { readonly found: PaymentTable; readonly questions: readonly Question[] } {
+  const reading: Reading = { ...options, fileName, questions: [], notes: [] }
+  const columns = findColumns(layout, reading)
+  const list = readPayments(table, columns, reading)
+  return { found: { name, table, columns, list }, questions: reading.questions }
+}
+
+/** Of several tables, columns count for those that have them, unless none has; and formats for those that leave them open. */
+function answersFor(
+  sheet: Sheet,
+  all: readonly Sheet[],
+  options: Omit<Reading, 'questions' | 'notes' | 'fileName'>,
+): Answers {
+  if (all.length === 1) return options.answers
+  const { time, amount, out, asset, unit, dates, decimal, ...others } = options.answers
+  const has = ({ layout }: Sheet, name: string): boolean => namedColumns(layout.all, name).length > 0
+  const columns = Object.entries({ time, amount, out, asset }).filter(
+    ([, name]) =>
+      name !== undefined &&
+      ((sheet.layout.known === undefined && has(sheet, name)) ||
+        !all.some((other) => other !== sheet && has(other, name))),
+  )
+  const answers = { ...others, ...Object.fromEntries(columns) }
+  const formats = Object.entries({ unit, dates, decimal }).filter(([, answer]) => answer !== undefined)
+  const { questions = [] } = formats.length === 0 ? {} : readSheet(sheet, { ...options, answers })
+  return {
+    ...answers,
+    ...Object.fromEntries(formats.filter(([name]) => questions.some(({ option }) => option === name))),
   }
 }
 
-function inFile(name: string, error: unknown): unknown {
-  if (!(error instanceof TableError) || error instanceof QuestionError) return error
-  return new TableError(`${name}: ${error.message}`, { cause: error })
+/** A mistyped answer would leave out payments. @throws {TableError} */
+function requireTypes(tables: readonly PaymentTable[], answers: Answers): void {
+  const names = [...new Set(tables.flatMap(({ list }) => list.types.names))]
+  for (const option of ['types', 'sent'] as const) {
+    const unknown = answers[option]?.split(',').find((type) => ![...names, 'none'].includes(plainType(type)))
+    if (unknown !== undefined)
+      throw new TableError(
+        `no line is "${unknown}", as --${option} says: there are ${enumerated(names, 40) || 'no types'}`,
+      )
+  }
 }
 
-/** Exports can overlap, and a sheet can have the lines of others. */
-function withoutCopies(files: readonly PaymentFile[]): readonly PaymentFile[] {
-  const known = new Map<string, PaymentTable>()
-  return files.map((file) => ({
-    ...file,
-    tables: file.tables.map((found) => {
-      const { table, list, name } = found
-      const copies = new Map<number, string>()
-      for (const { row, hasTime } of list.payments) {
-        const texts = (table.rows[row] ?? []).map(textOf).filter((text) => text !== '')
-        const key = texts.join('\n')
-        const first = known.get(key)
-        if (first === undefined) known.set(key, found)
-        else if (first !== found && hasTime && texts.length > 2) copies.set(row, first.name)
+/** Exports can overlap, and a sheet can have the lines of others. Lines that only resemble each other are named. */
+function withoutCopies(files: readonly PaymentFile[], base: string): readonly PaymentFile[] {
+  const first = new Map<string, PaymentTable>()
+  const textAt = ({ table }: PaymentTable, row: number): string => table.rows[row]?.map(textOf).join(' ').trim() ?? ''
+  const without = (found: PaymentTable): PaymentTable => {
+    const { list } = found
+    const copies: OtherLine[] = []
+    const similar: number[] = []
+    const payments = list.payments.filter(({ row, timeMs, amount, hasTime }) => {
+      const [key, same] = [`${timeMs} ${amount}`, `${timeMs} ${amount} ${textAt(found, row)}`]
+      const other = first.get(same) ?? found
+      if (other !== found) {
+        copies.push({ row, kind: 'no-payment', reason: `also in ${other.name}`, amount: { text: amount, unit: base } })
+        return false
       }
-      if (copies.size === 0) return found
-      const others = list.payments.flatMap(({ row, amount }) => {
-        const other = copies.get(row)
-        const same = {
-          row,
-          reason: `also in ${other}`,
-          kind: 'no-payment',
-          amount: { text: amount, unit: '' },
-        } as const
-        return other === undefined ? [] : same
-      })
-      const payments = list.payments.filter(({ row }) => !copies.has(row))
-      return { name, table, columns: found.columns, list: { ...list, payments, others: [...list.others, ...others] } }
-    }),
-  }))
+      if (first.has(hasTime ? key : same)) similar.push(row)
+      first.set(key, found).set(same, found)
+      return true
+    })
+    const notes =
+      similar.length === 0
+        ? []
+        : [`counted, although an earlier line has the same time and amount: ${rowsText(similar)}`]
+    return {
+      ...found,
+      list: { ...list, payments, others: [...list.others, ...copies], notes: [...list.notes, ...notes] },
+    }
+  }
+  return files.map((file) => ({ ...file, tables: file.tables.map(without) }))
 }

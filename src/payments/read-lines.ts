@@ -1,19 +1,20 @@
-import { matchAsset, unitOfHeading } from './assets.ts'
-import { type AmountColumn, type PaymentColumns, isMethod, looksLikeMoney } from './columns.ts'
+import { isAsset, isCurrency, matchAsset, unitIn } from './assets.ts'
 import { type DecimalMark, readDecimal, shiftDecimal } from './decimals.ts'
-import { plainHeading } from './headings.ts'
-import { lineTypeOf } from './line-types.ts'
-import type { Answers, Questions } from './questions.ts'
+import { METHOD_HEADING } from './headings.ts'
+import { directionOf } from './line-types.ts'
+import { medianOf } from './money.ts'
+import type { AmountColumn, PaymentColumns } from './payment-columns.ts'
+import type { Reading } from './questions.ts'
 import { type Cell, type Table, textOf } from './table.ts'
 
 /** An amount of a line. */
 export interface LineAmount {
-  /** In the unit of the asset, if it is of that. */
+  /** Exact decimal text, in whole units if it is of the asset; empty if it is no number. */
   readonly text: string
-  /** As the file has it. */
+  /** That of the asset, or another one as the file has it. */
   readonly unit: string
   readonly isOfAsset: boolean
-  /** Whether its column has what went out. */
+  /** Whether its column, or a word beside the number, says that it went out. */
   readonly isOut: boolean
   /** Why it cannot be used. */
   readonly fault: string | undefined
@@ -25,108 +26,111 @@ export interface Line {
   readonly cells: readonly Cell[]
   /** Those that are not zero, of the asset first. */
   readonly amounts: readonly LineAmount[]
-  /** What its columns of types have, for comparisons. */
-  readonly types: readonly string[]
-  readonly direction: 'in' | 'out' | undefined
+  /** The last title above it, as `Withdrawals`; among several tables also the names of file, sheet and column. */
+  readonly title: string
 }
 
-interface LineOptions {
-  readonly base: string
-  readonly answers: Answers
-  readonly questions: Questions
+export interface AmountOptions extends Reading {
+  readonly mark: DecimalMark
 }
 
-/** Reads the amount and type of each line. What amounts are of is asked for if nothing shows it. */
+/** Reads the amounts of each line. What they are of is asked for if their size makes that doubtful. */
 export function readLines(
-  { rows }: Table,
-  { headingRow, amounts, types: typeColumns }: PaymentColumns,
-  { mark, ...options }: LineOptions & { readonly mark: DecimalMark },
+  { rows, sheet = '' }: Table,
+  { headingRow, amounts: columns }: PaymentColumns,
+  options: AmountOptions,
 ): readonly Line[] {
-  for (const column of amounts) askUnit(column, options)
-  return rows.flatMap((cells, row): Line | readonly [] => {
-    if (row <= headingRow || cells.every((cell) => textOf(cell) === '')) return []
-    const types = typeColumns.map(({ place }) => plainHeading(cells[place]))
-    const read = amounts.flatMap((column) => readAmount(cells, column, { mark, ...options }))
-    const known = [...read.flatMap(({ words }) => words), ...types].map(lineTypeOf)
-    const direction = known.find((type) => type === 'in' || type === 'out')
-    const ownFirst = read.toSorted((a, b) => Number(b.isOfAsset) - Number(a.isOfAsset))
-    return { row, cells, amounts: ownFirst, types, direction }
-  })
-}
-
-function readAmount(
-  cells: readonly Cell[],
-  { column, asset: assets, isOut }: AmountColumn,
-  { mark, base, answers }: LineOptions & { readonly mark: DecimalMark },
-): (LineAmount & { readonly words: readonly string[] }) | readonly [] {
-  const written = textOf(cells[column.place])
-  const number = readDecimal(cells[column.place], mark)
-  if (/^[-–\s]*$/.test(written) || (number !== undefined && Number(number.text) === 0)) return []
-  // As in `refund 0.1 ETH`.
-  const [words = [], units = []] = [true, false].map((isType) =>
-    (number?.unit ?? '').split(' ').filter((word) => (lineTypeOf(word.toLowerCase()) !== undefined) === isType),
-  )
-  const ownUnit = units.join(' ').trim()
-  const asset = assets && textOf(cells[assets.place])
-  const ofColumn = answers.unit === undefined ? unitOfHeading(column.name, base) : matchAsset(answers.unit, base)
-  const ofAsset = matchAsset(asset || base, base)
-  const match =
-    ownUnit !== '' ? matchAsset(ownUnit, base) : typeof ofAsset === 'object' ? (ofColumn ?? ofAsset) : ofAsset
-  const unit = ownUnit || asset || base
-  const faultOf = (): string | undefined => {
-    if (asset === '' && ownUnit === '') return 'no asset'
-    if (match === 'unclear') return `"${unit}" may be ${base} or not: write ${base}, or the name of the other asset`
-    if (match === 'other')
-      return asset !== undefined && typeof ofAsset === 'object' ? `"${written}" is no amount of ${base}` : undefined
-    return number === undefined ? `"${written}" is no amount` : undefined
-  }
-  const isOfAsset = typeof match === 'object'
-  const text = number === undefined ? '' : shiftDecimal(number.text, isOfAsset ? match.exponent : 0)
-  return { text, unit, isOfAsset, isOut, fault: faultOf(), words: words.map((word) => word.toLowerCase()) }
-}
-
-/** Asks what amounts are of, if neither the file nor their size shows it. */
-function askUnit({ column, ...amount }: AmountColumn, { base, answers, questions }: LineOptions): void {
-  if (answers.unit !== undefined || questions.has('amount')) return
-  const { name, cells } = column
-  const numbers = cells.flatMap(({ cell }) => readDecimal(cell, '.') ?? readDecimal(cell, ',') ?? [])
-  const unit = unitOfHeading(name, base)
-  const isKnown = unit !== undefined || numbers.some((number) => number.unit !== '')
-  const large = amount.asset === undefined && unit?.exponent !== -18 && numbers.find(({ text }) => Number(text) >= 1e9)
-  if (large) {
-    const text = `"${name}" has numbers that are too large for ${base}, as ${large.text}`
-    questions.ask({ option: 'unit', text, answers: base === 'BTC' ? ['satoshi'] : ['wei', 'gwei'] })
-  } else if (!isKnown && (amount.asset === undefined || isMethod({ column, ...amount })) && looksLikeMoney(column)) {
-    const text = `"${name}" has numbers with two decimals, as money has, such as ${textOf(cells[0]?.cell)}. If they are no ${base}, choose another column with --amount. If they are`
-    questions.ask({ option: 'unit', text, answers: [base] })
-  }
-}
-
-/**
- * Finds out why a line is no payment by its types. It is asked for if that depends on the program that wrote the file.
- *
- * @returns what gives that type of a line; undefined for a payment
- */
-export function findOtherTypes(
-  lines: readonly Line[],
-  { types: columns, known }: PaymentColumns,
-  { answers, questions }: Omit<LineOptions, 'base'>,
-): (line: Line) => string | undefined {
-  const chosen = answers.types?.split(',').map(plainHeading)
-  const isAnswered = columns.map((column, index) => {
-    const ofAsset = lines.filter(({ amounts }) => amounts[0]?.isOfAsset === true)
-    const counts = Map.groupBy(ofAsset, ({ types }) => types[index] ?? '')
-    if (chosen?.some((type) => counts.has(type)) === true) return true
-    const possible = Array.from(counts.keys()).filter((type) => type !== '' && lineTypeOf(type) !== 'failed')
-    if (known === undefined && possible.length > 1 && possible.some((type) => lineTypeOf(type) === undefined)) {
-      const values = possible.map((type) => `${type} (${counts.get(type)?.length})`).join(', ')
-      const text = `"${column.name}" has ${values}. Which of these are payments`
-      questions.ask({ option: 'types', text, answers: [possible.join(',')], isOpen: true })
+  const { base, fileName, isOneOfSeveral } = options
+  const headings = rows[headingRow]?.map(textOf).join()
+  const readers = columns.map((column) => amountReader(column, options))
+  let titled = unitIn(sheet, base) ?? unitIn(fileName, base)
+  let title = isOneOfSeveral ? `${fileName} ${sheet} ${columns[0]?.column.name}` : ''
+  const lines = rows.flatMap((cells, row): Line | readonly [] => {
+    const texts = cells.map(textOf)
+    const filled = texts.filter((text) => text !== '')
+    // Headings are repeated on each page of some reports.
+    const isData = row > headingRow && texts.join() !== headings
+    const amounts = isData ? readers.flatMap((read) => read(cells, titled) ?? []) : []
+    if (amounts.length === 0 && filled.length === 1) {
+      title = row < headingRow ? `${title} ${filled.join()}` : filled.join()
+      titled = unitIn(filled.join(), base) ?? titled
     }
-    return false
+    if (row <= headingRow || filled.length === 0) return []
+    return { row, cells, title, amounts: amounts.toSorted((a, b) => Number(b.isOfAsset) - Number(a.isOfAsset)) }
   })
-  return ({ types }) =>
-    types.find((type, index) =>
-      isAnswered[index] === true ? chosen?.includes(type) !== true : lineTypeOf(type) === 'failed',
-    )
+  for (const column of columns) askUnit(column, lines, options)
+  return lines
+}
+
+/** Gives the amount that a line has in a column, unless it is empty or zero. `titled` is the unit that a title above it names. */
+export function amountReader(
+  { column, asset: assets, isOut }: AmountColumn,
+  { mark, base, answers }: AmountOptions,
+): (cells: readonly Cell[], titled?: string) => LineAmount | undefined {
+  const ofColumn = answers.unit ?? unitIn(column.name, base)
+  return (cells, titled) => {
+    const written = textOf(cells[column.place])
+    const number = readDecimal(cells[column.place], mark)
+    if (/^[-–—\s]*$/.test(written) || Number(number?.text) === 0) return undefined
+    // As in `refund 0.1 ETH`.
+    const beside = number?.unit.match(/\S+/g) ?? []
+    const ofCell = beside.filter((word) => directionOf(word.toLowerCase()) === undefined).join(' ')
+    const asset = assets && textOf(cells[assets.place])
+    // A heading can name a smaller unit than the column of assets.
+    const ofLine = isAsset(asset, base)
+      ? isAsset(ofColumn, base) && matchAsset(asset ?? '', base) === 0
+        ? ofColumn
+        : asset
+      : (asset ?? ofColumn)
+    const unit = ofCell || (ofLine ?? titled ?? base)
+    const match = matchAsset(unit, base)
+    const faultOf = (): string | undefined => {
+      if (unit === '') return 'no asset'
+      if (match === 'unclear') return `"${unit}" may be ${base} or not: write ${base}, or the name of the other asset`
+      if (match !== 'other') {
+        const isContrary =
+          isAsset(unit, base) && isCurrency(ofColumn ?? '') && !isAsset(ofColumn, base) && ofCell === ''
+        if (isContrary) return `"${column.name}" has ${ofColumn}, not ${base}`
+        return number === undefined ? `"${written}" is no amount` : undefined
+      }
+      const isTicker = /\p{Sc}|^\p{L}*\p{Lu}{3}\p{L}*$/u.test(ofCell) || isCurrency(ofCell)
+      return ofCell !== '' && (isAsset(ofLine, base) || !isTicker) ? `"${written}" is no amount of ${base}` : undefined
+    }
+    const isOfAsset = typeof match === 'number'
+    return {
+      text: number === undefined ? '' : shiftDecimal(number.text, isOfAsset ? match : 0),
+      unit: isOfAsset ? base : unit,
+      isOfAsset,
+      isOut: isOut || beside.some((word) => directionOf(word.toLowerCase()) === 'out'),
+      fault: faultOf(),
+    }
+  }
+}
+
+/** Asks what amounts are of if they are too large, or look like money and nothing beside them says otherwise. */
+function askUnit({ column, asset }: AmountColumn, lines: readonly Line[], { base, answers, questions }: Reading): void {
+  if (answers.unit !== undefined || questions.some(({ option }) => option === 'amount')) return
+  const own = lines.flatMap(({ cells, amounts: [amount] }) => {
+    const written = textOf(cells[column.place])
+    return amount?.isOfAsset === true && /[1-9]/.test(written) ? { written, size: Math.abs(Number(amount.text)) } : []
+  })
+  const large = own.find(({ size }) => size >= 1e6)
+  if (large !== undefined) {
+    const text = `"${column.name}" has numbers that are too large for ${base}, as ${large.written}. What are they of`
+    questions.push({ option: 'unit', text, answers: [...(base === 'BTC' ? ['satoshi'] : ['wei', 'gwei']), base] })
+    return
+  }
+  const bare = own.filter(({ written }) => !/[\p{L}₿]/u.test(written))
+  if (bare.length === 0 || isAsset(unitIn(column.name, base), base)) return
+  const isLarge = medianOf(bare.map(({ size }) => size)) >= 100
+  const hasCents = bare.every(
+    ({ written }) => !/[.,]\d{3,}\D*$/.test(written) || /^\D*\d{1,3}[.,]\d{3}\D*$/.test(written),
+  )
+  const looksLikeMoney =
+    bare.every(({ written }) => /[.,]\d\d\D*$/.test(written)) && bare.some(({ size }) => size >= 10)
+  // A column of assets can say how somebody paid a total in another currency.
+  const isCertain = asset !== undefined && (!METHOD_HEADING.test(asset.plain) || METHOD_HEADING.test(column.plain))
+  if (!(isLarge && hasCents) && (isCertain || !looksLikeMoney)) return
+  const text = `"${column.name}" has numbers that look like money, as ${bare[0]?.written}. If so, choose another column with --amount. If they are ${base}`
+  questions.push({ option: 'unit', text, answers: [base] })
 }

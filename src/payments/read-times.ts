@@ -1,18 +1,13 @@
+import type { Fault } from '../lib/fault.ts'
 import { dayOf } from '../lib/moment.ts'
-import { type Column, type PaymentColumns, hasClock } from './columns.ts'
-import {
-  type WrittenTime,
-  findDateStyle,
-  momentOf,
-  readTime,
-  readZone,
-  withDayAndMonthExchanged,
-  zoneIn,
-} from './dates.ts'
+import type { Column } from './columns.ts'
+import { type WrittenTime, findDateOrder, hasClock, readClock, readTime } from './dates.ts'
+import { type PaymentColumns, withRole } from './payment-columns.ts'
 import type { Rule } from './payments.ts'
-import type { Answers, Questions } from './questions.ts'
+import type { Reading } from './questions.ts'
 import type { Line } from './read-lines.ts'
-import { type Cell, textOf } from './table.ts'
+import { type Cell, rowsText, textOf } from './table.ts'
+import { momentOf, readZone, zoneIn } from './zones.ts'
 
 export interface PaymentTime {
   /** Milliseconds since the Unix epoch; the start of the day without a time. */
@@ -25,80 +20,128 @@ export interface PaymentTime {
 export interface ReadTimes {
   readonly rule: Rule
   readonly timeZone: string
-  readonly isExchanged: boolean
-  /** Rows that have the date of a row above. */
-  readonly below: ReadonlySet<number>
   /** When a line was paid, or why that is not known. */
-  readonly timeOf: (line: Line) => PaymentTime | string
+  readonly timeOf: (line: Line) => PaymentTime | Fault
 }
 
-/** Finds out how a table writes times. What it leaves open is asked for. */
+/** Finds out how a table writes the times of some lines. What it leaves open is asked for. */
 export function readTimes(
   lines: readonly Line[],
-  { time, clock, zone: zones, known }: PaymentColumns,
-  { nowMs, answers, questions }: { readonly nowMs: number; readonly answers: Answers; readonly questions: Questions },
+  columns: PaymentColumns,
+  { titles, ...reading }: Reading & { readonly titles: readonly Cell[] },
 ): ReadTimes {
+  const { time, clock, zone: zones } = columns
+  const { nowMs, answers, questions, notes } = reading
   const nowYear = new Date(nowMs).getUTCFullYear()
-  const { order, isExchanged } = findDateStyle(time, nowYear, { chosen: answers.dates, questions })
+  const order = findDateOrder(time, reading)
   const hasTimes = clock !== undefined || time.cells.some(({ cell }) => hasClock(cell))
   const { rule = 'moment' } = answers
   if (!hasTimes && rule === 'moment') {
-    questions.ask({ option: 'rule', text: `"${time.name}" has dates without a time`, answers: ['close', 'mean'] })
+    const text = `"${time.name}" has dates without a time. Does the last price of the day count, or its mean`
+    questions.push({ option: 'rule', text, answers: ['close', 'mean'] })
   }
-  const ownZone = zoneIn(time.name) ?? (clock && zoneIn(clock.name)) ?? (known?.isInUtc === true ? 'UTC' : undefined)
-  const zone = ownZone ?? answers.timezone
-  const timeZone = answers.timezone ?? (zone === undefined || /^[+-]/.test(zone) ? 'UTC' : zone)
-  const { dates, below } = datesOf(lines, time)
+  const isInUtc = withRole(columns, 'utc').includes(time)
+  // A title with a date says when the file was made.
+  const ofTitle = zones
+    ? undefined
+    : titles
+        .map(textOf)
+        .filter((title) => !/\d{4}|\d:\d\d:/.test(title))
+        .map(zoneIn)
+        .find((found) => found?.zone)
+  const ofHeading = zoneIn(time.name) ?? (clock && zoneIn(clock.name)) ?? (isInUtc ? { zone: '+00:00' } : ofTitle)
+  const ownZone = ofHeading?.zone
+  const timeZone = answers.timezone ?? (ownZone === undefined || /^[+-]/.test(ownZone) ? 'UTC' : ownZone)
+  if (hasTimes && ownZone !== undefined && (isInUtc || ofHeading === ofTitle || answers.timezone !== undefined)) {
+    notes.push(`its own times are in ${ownZone.replace(/^(?=[+-])/, 'UTC').replace('+00:00', '')}`)
+  }
+  const dates = withDatesAbove(time, lines, reading)
+  const exchange = findExchange(time, { ...reading, read: (cell) => readTime(cell, order, nowYear) })
+  let isZoneAsked = false
   return {
     rule,
     timeZone,
-    isExchanged,
-    below,
     timeOf({ row, cells }) {
-      const cell = isExchanged ? withDayAndMonthExchanged(dates.get(row)) : dates.get(row)
-      const written = withClock(readTime(cell, order, nowYear), clock && cells[clock.place])
-      if (written === undefined) return textOf(cell) === '' ? 'no time' : `"${textOf(cell)}" is no time`
-      const { day } = written
-      if (!hasTimes || written.time === undefined) {
-        if (rule === 'moment') return 'a date without a time: it needs --rule close or --rule mean'
+      const cell = dates.get(row) ?? null
+      const read = readTime(cell, order, nowYear)
+      if (read === undefined) return { fault: textOf(cell) === '' ? 'no time' : `"${textOf(cell)}" is no time` }
+      const day = cell instanceof Date ? exchange(read.day) : read.day
+      if (typeof day !== 'string') return day
+      const written = { ...read, ...(clock && { time: undefined, ...readClock(cells[clock.place]) }), day }
+      // Spreadsheets have a date without a time as midnight.
+      if (!hasTimes || written.time === undefined || (cell instanceof Date && !clock && !hasClock(cell))) {
+        if (rule === 'moment') return { fault: 'a date without a time: add it, or choose --rule close or --rule mean' }
         return { day, timeMs: Date.parse(day), hasTime: false }
       }
-      const ofLine = zones && readZone(textOf(cells[zones.place]))
-      const own = ofLine?.zone ?? zone
-      if (own === undefined && written.offset === undefined) {
-        const text = `"${time.name}" has times without a time zone. Exports are often in UTC, and what people write in the time of their place`
-        questions.ask({ option: 'timezone', text, answers: ['UTC', 'Europe/Berlin'], isOpen: true })
+      const zoneText = zones === undefined || ofHeading !== undefined ? '' : textOf(cells[zones.place])
+      const ofLine = ofHeading ?? readZone(zoneText)
+      if (ofLine === undefined && !/^(?:local.*)?$/i.test(zoneText) && written.offset === undefined) {
+        return { fault: `"${zoneText}" is no time zone: write one as Europe/Berlin, or an offset as +01:00` }
       }
-      const timeMs = momentOf({ zoneName: ofLine?.zoneName, ...written }, own ?? 'UTC')
-      return typeof timeMs === 'number' ? { timeMs, hasTime: true, day: dayOf(timeMs, timeZone) } : timeMs.fault
+      const zone = ofLine?.zone ?? answers.timezone
+      const timeMs = momentOf({ ...written, zoneName: written.zoneName ?? ofLine?.zoneName }, zone)
+      if (typeof timeMs === 'number') return { timeMs, hasTime: true, day: dayOf(timeMs, timeZone) }
+      if (zone === undefined && written.offset === undefined && !isZoneAsked) {
+        const text = `"${time.name}" does not say its time zone. Exports are often in UTC, and what people write is in the time of their place`
+        questions.push({ option: 'timezone', text, answers: ['UTC', 'Europe/Berlin'], kind: 'examples' })
+        isZoneAsked = true
+      }
+      return timeMs
     },
   }
 }
 
-/** The date of each line. Where dates without a time are written once, each also counts for the lines below it. */
-function datesOf(
-  lines: readonly Line[],
-  { place, cells }: Column,
-): { readonly dates: ReadonlyMap<number, Cell>; readonly below: ReadonlySet<number> } {
-  const texts = cells.map(({ cell }) => textOf(cell))
-  const isRepeated = texts.some((text, index) => index > 0 && text === texts[index - 1])
-  const isGrouped = !isRepeated && !cells.some(({ cell }) => hasClock(cell))
-  const dates = new Map<number, Cell>()
-  const below = new Set<number>()
-  for (const { row, cells: own } of lines) {
-    const cell = own[place] ?? null
-    const above = dates.get(row - 1) ?? null
-    const isBelow = isGrouped && textOf(cell) === '' && above !== null
-    dates.set(row, isBelow ? above : cell)
-    if (isBelow) below.add(row)
+/**
+ * The date of each row. Where a table has dates without a time only once, each also counts for the lines below it. A few empty
+ * cells are dates that somebody has forgotten.
+ */
+function withDatesAbove({ cells }: Column, lines: readonly Line[], { notes }: Reading): ReadonlyMap<number, Cell> {
+  const dates = new Map(cells.map(({ row, cell }) => [row, cell]))
+  const undated = lines.filter(({ row }) => !dates.has(row)).map(({ row }) => row)
+  if (undated.length < Math.max(2, lines.length / 5)) return dates
+  if (cells.some(({ cell }, index) => hasClock(cell) || textOf(cell) === textOf(cells[index - 1]?.cell))) return dates
+  for (const row of undated) {
+    const above = cells.findLast((each) => each.row < row)
+    if (above !== undefined) dates.set(row, above.cell)
   }
-  return { dates, below }
+  notes.push(`the date above also counts for ${rowsText(undated)}`)
+  return dates
 }
 
-/** A date with the time of day of another cell. */
-function withClock(written: WrittenTime | undefined, clock: Cell | undefined): WrittenTime | undefined {
-  if (written === undefined || clock === undefined || clock === null) return written
-  const text = clock instanceof Date ? clock.toISOString().slice(11, 19) : textOf(clock)
-  const read = readTime(`${written.day} ${text}`, 'day-first', 0)
-  return read?.time === undefined ? { ...written, time: undefined } : { ...read, day: written.day }
+const isLeftOver = (cell: Cell): boolean => {
+  const [, first, second] = /^(\d\d?)[-/.](\d\d?)[-/.]\d/.exec(textOf(cell)) ?? []
+  return Number(first) > 12 || Number(second) > 12
+}
+
+const exchanged = (day: string): string => `${day.slice(0, 4)}-${day.slice(8)}-${day.slice(5, 7)}`
+
+/**
+ * Excel leaves dates as text that its language cannot read, and exchanges day and month of the others. Since a date that somebody
+ * has entered as text looks the same, the order of the rows decides.
+ *
+ * @returns what gives the day that was meant for one that a cell has as a date
+ */
+function findExchange(
+  { cells }: Column,
+  { read, notes }: Reading & { readonly read: (cell: Cell) => WrittenTime | undefined },
+): (day: string) => string | Fault {
+  if (!cells.some(({ cell }) => cell instanceof Date) || !cells.some(({ cell }) => isLeftOver(cell)))
+    return (day) => day
+  if (cells.some(({ cell }) => cell instanceof Date && cell.getUTCDate() > 12)) return (day) => day
+  const [asTheyAre = 0, asExchanged = 0] = [false, true].map((isExchanged) => {
+    const times = cells.flatMap(({ cell }) => {
+      const day = read(cell)?.day
+      return day === undefined ? [] : Date.parse(isExchanged && cell instanceof Date ? exchanged(day) : day)
+    })
+    return times.reduce((jumps, time, index) => jumps + Math.abs(time - (times[index - 1] ?? time)), 0)
+  })
+  if (asTheyAre * 1.5 < asExchanged) return (day) => day
+  if (asExchanged < asTheyAre) {
+    notes.push('day and month are exchanged back where Excel had exchanged them')
+    return exchanged
+  }
+  return (day) =>
+    day === exchanged(day)
+      ? day
+      : { fault: `Excel may have exchanged day and month: write '${day} or '${exchanged(day)}` }
 }

@@ -1,12 +1,14 @@
 import { DAY_MS } from '../lib/moment.ts'
 import { counted, enumerated } from '../lib/text.ts'
+import { unitIn } from './assets.ts'
 import { groupedText, sumOf } from './money.ts'
 import type { OtherLine } from './payments.ts'
 import type { PaymentFile, PaymentTable } from './read-files.ts'
-import type { ValuedPayments } from './value-payments.ts'
+import { rowsText } from './table.ts'
+import type { UnvaluedLine, ValuedPayments } from './value-payments.ts'
 
-/** Reasons and rows that are named; the table has all. */
-const NAMED = 5
+/** Reasons that are named; the table has all. */
+const NAMED = 8
 
 /** What the command and the page say of payments. */
 export interface PaymentSummary {
@@ -16,79 +18,82 @@ export interface PaymentSummary {
   readonly proof: string
   /** What became of all lines. */
   readonly lines: string
+  /** Lines that need no price, and why. */
+  readonly others: readonly string[]
   /** Lines without a price, and why. */
   readonly faults: readonly string[]
 }
 
 export function summarize(
-  { count, amount, total, converted, proven, unprovenMs, faults }: ValuedPayments,
+  { count, amount, total, converted, proven, unprovenMs, others, notes }: ValuedPayments,
   { files, pair, nowMs }: { readonly files: readonly PaymentFile[]; readonly pair: string; readonly nowMs: number },
 ): PaymentSummary {
   const [asset = '', currency = ''] = pair.split('-')
-  const tables = files.flatMap((file) => file.tables)
   const isOfToday = unprovenMs !== undefined && unprovenMs >= nowMs - (nowMs % DAY_MS)
   const later = `, ${count - proven} ${isOfToday ? 'from tomorrow on' : 'when their day is signed'}`
   const other = converted === undefined ? '' : `, ${groupedText(converted.total)} ${converted.currency}`
-  const reasons = faults.map(
-    ({ table, reason, rows }) => `${table.name && `${table.name}, `}${rowsText(rows)}: ${reason}`,
-  )
-  const more = reasons.length > NAMED ? [`and ${reasons.length - NAMED} more reasons, in the last column`] : []
+  const ofKind = (kind: OtherLine['kind']): readonly UnvaluedLine[] => others.filter((line) => line.kind === kind)
+  const [assets, none, empty, faults] = [
+    ofKind('other-asset'),
+    ofKind('no-payment'),
+    ofKind('no-amount'),
+    ofKind('fault'),
+  ]
+  const parts = [
+    counted(count, 'payment'),
+    assets.length > 0 && `${assets.length} of other assets (${sumsOf(assets)})`,
+    none.length > 0 && `${none.length} ${none.length === 1 ? 'is no payment' : 'are no payments'}`,
+    empty.length > 0 && `${empty.length} without an amount`,
+    faults.length > 0 && `${faults.length} without a price`,
+  ]
   return {
-    source: tables.map((table) => `${table.name && `${table.name}: `}${describeTable(table, pair)}`),
+    source: [...files.flatMap((file) => describeFile(file, pair)), ...notes],
     value: `${counted(count, 'payment')}, ${groupedText(amount)} ${asset}: ${groupedText(total)} ${currency}${other}`,
     proof: `${counted(proven, 'price')} ${proven === 1 ? 'is' : 'are'} proven${unprovenMs === undefined ? '' : later}`,
-    lines: describeLines(tables, { count, faults }),
-    faults: [...reasons.slice(0, NAMED), ...more],
+    lines: `${counted(count + others.length, 'line')}: ${parts.filter((part) => part !== false).join(', ')}`,
+    others: [...reasonsOf(none), ...reasonsOf(empty)],
+    faults: reasonsOf(faults),
   }
 }
 
-/** What became of each line that is not empty. */
-function describeLines(
-  tables: readonly PaymentTable[],
-  { count, faults }: Pick<ValuedPayments, 'count' | 'faults'>,
-): string {
-  const others = tables.flatMap(({ list }) => list.others)
-  const missing = faults.reduce((sum, { rows }) => sum + rows.length, 0)
-  const ofKind = (kind: OtherLine['kind']): readonly OtherLine[] => others.filter((line) => line.kind === kind)
-  const [assets, none, empty] = [ofKind('other-asset'), ofKind('no-payment'), ofKind('no-amount')]
-  const byReason = Map.groupBy(none, ({ reason }) => reason)
-  const parts = [
-    counted(count, 'payment'),
-    assets.length === 0 ? '' : `${assets.length} of other assets (${sumsOf(assets)})`,
-    none.length === 0
-      ? ''
-      : `${none.length} no ${none.length === 1 ? 'payment' : 'payments'} (${enumerated(
-          Array.from(
-            byReason,
-            ([reason, lines]) => `${rowsText(lines.map(({ row }) => row))}: ${reason}, ${sumsOf(lines)}`,
-          ),
-          NAMED,
-        )})`,
-    empty.length === 0 ? '' : `${empty.length} without an amount`,
-    missing === 0 ? '' : `${missing} without a price`,
-  ]
-  const all = count + missing + assets.length + none.length + empty.length
-  return `${counted(all, 'line')}: ${parts.filter((part) => part !== '').join(', ')}`
+/** The lines of each table that have the same reason. */
+export function byReason(lines: readonly UnvaluedLine[]): readonly (readonly [UnvaluedLine, ...UnvaluedLine[]])[] {
+  const groups = Map.groupBy(lines, ({ table, reason }) => `${table.name}\n${reason}`)
+  return [...groups.values()] as [UnvaluedLine, ...UnvaluedLine[]][]
+}
+
+function reasonsOf(lines: readonly UnvaluedLine[]): readonly string[] {
+  const texts = byReason(lines).map((same) => {
+    const [{ table, reason, amount }] = same
+    const sums = amount === undefined ? '' : ` (${sumsOf(same)})`
+    return `${table.name && `${table.name}, `}${rowsText(same.map(({ row }) => row))}: ${reason}${sums}`
+  })
+  return texts.length > NAMED + 1
+    ? [...texts.slice(0, NAMED), `and ${texts.length - NAMED} more reasons, in the column "Price id"`]
+    : texts
 }
 
 /** Such as `1,250 USDC and 3 BTC`. */
 function sumsOf(lines: readonly OtherLine[]): string {
-  const byUnit = Map.groupBy(lines, ({ amount }) => amount?.unit ?? '')
-  const sums = Array.from(byUnit, ([unit, same]) => {
-    const texts = same.flatMap(({ amount }) => (amount === undefined ? [] : amount.text))
-    return `${groupedText(sumOf(texts))} ${unit}`.trim()
-  })
-  return enumerated(sums)
+  const amounts = lines.flatMap(({ amount }) => amount ?? [])
+  const sums = Array.from(
+    Map.groupBy(amounts, ({ unit }) => unit),
+    ([unit, same]) => `${groupedText(sumOf(same.map(({ text }) => text)))} ${unit}`.trim(),
+  )
+  return enumerated(sums, NAMED)
 }
 
-/** Rows as spreadsheets number them. */
-export function rowsText(rows: readonly number[]): string {
-  const numbers = rows.map((row) => String(row + 1))
-  return `row${rows.length === 1 ? '' : 's'} ${enumerated(numbers, NAMED)}`
+/** Which sheets and columns of a file were read, what they mean, and what was assumed. */
+export function describeFile({ name, tables, unread }: PaymentFile, pair: string): readonly string[] {
+  const sheets = unread.map((sheet) => `"${sheet}"`)
+  const others =
+    unread.length === 0
+      ? []
+      : [`${name}: not read: ${unread.length === 1 ? 'sheet' : 'sheets'} ${enumerated(sheets, 20)}`]
+  return [...tables.map((table) => `${table.name && `${table.name}: `}${describeTable(table, pair)}`), ...others]
 }
 
-/** Which columns were found, what they mean, and what was assumed. */
-export function describeTable({ columns, list }: PaymentTable, pair: string): string {
+function describeTable({ columns, list }: PaymentTable, pair: string): string {
   const { time, clock, zone, amounts } = columns
   const [base = ''] = pair.split('-')
   const assets = amounts.flatMap(({ asset }) => asset?.name ?? [])
@@ -97,8 +102,8 @@ export function describeTable({ columns, list }: PaymentTable, pair: string): st
     `amount ${amounts.map(({ column: { name }, isOut }) => `${isOut ? 'minus ' : ''}"${name}"`).join(' and ')}`,
     ...(assets.length === 0 ? [] : [`asset ${[...new Set(assets)].map((name) => `"${name}"`).join(' and ')}`]),
   ]
-  const rules = { moment: `times in ${list.timeZone}`, close: 'last price', mean: 'mean' }
-  const rule = list.rule === 'moment' ? rules.moment : `${rules[list.rule]} of each day in ${list.timeZone}`
-  const assumed = assets.length === 0 ? [`all are taken as ${base}, with prices of ${pair}`] : []
-  return [found.join(', '), rule, ...assumed, ...list.notes].join('; ')
+  const rules = { moment: 'times', close: 'last price of each day', mean: 'mean of each day' }
+  const isNamed = assets.length > 0 || amounts.every(({ column }) => unitIn(column.name, base) !== undefined)
+  const assumed = isNamed ? [] : [`plain numbers are taken as ${base}`]
+  return [found.join(', '), `${rules[list.rule]} in ${list.timeZone}`, ...assumed, ...list.notes].join('; ')
 }

@@ -1,3 +1,5 @@
+import { enumerated } from '../lib/text.ts'
+
 /**
  * What a spreadsheet or text file has in a cell. A `Date` is what clocks showed, in its UTC members: files have no time zones.
  */
@@ -18,8 +20,11 @@ export class Quantity {
   }
 }
 
-/** A date without a time of day. */
-export class DateOnly extends Date {}
+/** A cell with its row. */
+export interface PlacedCell {
+  readonly row: number
+  readonly cell: Cell
+}
 
 /** What a column that we add has in a row. Text is never evaluated by a spreadsheet. */
 export type AddedCell = { readonly text: string } | { readonly decimal: string } | { readonly time: string } | undefined
@@ -35,6 +40,8 @@ export interface Table {
   readonly rows: readonly (readonly Cell[])[]
   /** Rows that a filter, or somebody, has hidden. */
   readonly hidden: ReadonlySet<number>
+  /** Whether its sheet is hidden. */
+  readonly isHidden?: boolean
 }
 
 /** A file with one table, or with one on each of its sheets. */
@@ -60,6 +67,22 @@ export class TableError extends Error {
 export function textOf(cell: Cell | undefined): string {
   if (cell === null || cell === undefined) return ''
   if (cell instanceof Date) return cell.toISOString().slice(0, 19).replace('T', ' ').replace(' 00:00:00', '')
+  if (typeof cell === 'string' && /^(?:[!-~]+(?: [!-~]+)*)?$/.test(cell)) return cell
   // Full-width digits and letters become plain ones.
-  return String(cell).normalize('NFKC').replace(/\s+/g, ' ').trim()
+  return String(cell)
+    .normalize('NFKC')
+    .replace(/\p{Cf}/gu, '')
+    .replace(/\s+/g, ' ')
+    .trim()
+}
+
+/** A cell in a message. */
+export function nameOf({ row, cell }: PlacedCell): string {
+  return `"${textOf(cell).slice(0, 40)}" in row ${row + 1}`
+}
+
+/** The first of some rows, as spreadsheets number them. */
+export function rowsText(rows: readonly number[]): string {
+  const numbers = rows.map((row) => String(row + 1))
+  return `row${rows.length === 1 ? '' : 's'} ${enumerated(numbers, 5)}`
 }

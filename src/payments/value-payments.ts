@@ -2,21 +2,19 @@ import type { PriceOptions } from '../client/client.d.ts'
 import { localText } from '../lib/moment.ts'
 import { shortId } from '../lib/text.ts'
 import type { MomentRule, MomentsProof } from '../protocol/proofs/verify-moments.ts'
-import { type BoundTable, CODE_HEADING, bindTables } from './bound-tables.ts'
-import { DayPrices, type FoundPrice } from './day-prices.ts'
+import { type BoundRow, type BoundTable, CODE_HEADING, MEAN_ID, PROVEN_COLUMNS, bindTables } from './bound-tables.ts'
+import { DayPrices, type FoundPrice, momentRule } from './day-prices.ts'
 import { decimalText, placesOf, sumOf, valueOf } from './money.ts'
 import type { OfficialRate, OfficialRates } from './official-rates.ts'
 import { compareOwnPrices } from './own-prices.ts'
-import type { Payment, Rule } from './payments.ts'
+import type { OtherLine, Payment } from './payments.ts'
 import { proveMoments } from './prove-moments.ts'
 import type { PaymentFile, PaymentTable } from './read-files.ts'
 import { type AddedCell, type AddedCells, type Table, textOf } from './table.ts'
 
-/** Payments that should have a price, and why they have none. */
-export interface ValueFault {
+/** A line without a value. */
+export interface UnvaluedLine extends OtherLine {
   readonly table: PaymentTable
-  readonly reason: string
-  readonly rows: readonly number[]
 }
 
 export interface ValuedPayments {
@@ -30,7 +28,9 @@ export interface ValuedPayments {
   readonly total: string
   /** That in the currency of {@link ValueOptions.rates}. */
   readonly converted: { readonly total: string; readonly currency: string } | undefined
-  readonly faults: readonly ValueFault[]
+  readonly others: readonly UnvaluedLine[]
+  /** What the prices in the tables showed. */
+  readonly notes: readonly string[]
   /** How many payments have a price that signed days prove. */
   readonly proven: number
   /** The time of the oldest other one, milliseconds since the Unix epoch; undefined if all are proven. */
@@ -55,12 +55,9 @@ export interface ValuedPayment {
   readonly found: FoundPrice
   /** In the smallest units of the currency. */
   readonly value: bigint
-  readonly converted: { readonly value: bigint; readonly rate: OfficialRate } | undefined
-}
-
-/** What counts for a payment. */
-export function momentRule({ timeMs, day }: Pick<Payment, 'timeMs' | 'day'>, rule: Rule): MomentRule {
-  return rule === 'moment' ? { at: timeMs } : { day, rule }
+  /** That in the currency of official rates. */
+  readonly converted: bigint
+  readonly rate: OfficialRate | undefined
 }
 
 function keyOf(moment: MomentRule): string | number {
@@ -91,75 +88,62 @@ export async function valuePayments(
     prices,
   )
   const valued: ValuedPayment[] = []
-  const reasons = tables.flatMap((table) =>
-    table.list.others.map(({ row, reason, kind }) => ({ table, row, reason, isFault: kind === 'fault' })),
-  )
+  const others = tables.flatMap((table) => table.list.others.map((line): UnvaluedLine => ({ ...line, table })))
+  const otherPlaces = placesOf(rates?.currency ?? currency)
   for (const { table, payment, rule } of needed) {
+    const { row, amount, day } = payment
     const found = history.find(rule)
-    const rate = rates?.on(payment.day)
-    const fault = 'fault' in found ? found.fault : rate !== undefined && 'fault' in rate ? rate.fault : undefined
-    if ('fault' in found || (rate !== undefined && 'fault' in rate)) {
-      reasons.push({ table, row: payment.row, reason: fault ?? '', isFault: true })
-      continue
+    const rate = rates?.on(day)
+    if ('fault' in found) others.push({ table, row, kind: 'fault', reason: found.fault })
+    else if (rate !== undefined && 'fault' in rate) others.push({ table, row, kind: 'fault', reason: rate.fault })
+    else {
+      const converted = rate === undefined ? 0n : valueOf(amount, rate.convert(found.value), otherPlaces)
+      valued.push({ table, payment, rule, found, value: valueOf(amount, found.value, places), converted, rate })
     }
-    const value = valueOf(payment.amount, found.value, places)
-    const converted = rate && {
-      rate,
-      value: valueOf(payment.amount, rate.convert(found.value), placesOf(rates?.currency ?? '')),
-    }
-    valued.push({ table, payment, rule, found, value, converted })
   }
-  if (ownPrices !== 'ignore') await compareOwnPrices(valued, { pair, prices })
-  const columns = addedColumns({ currency, places, timeZone, rates })
+  const notes =
+    ownPrices === 'ignore' ? [] : await compareOwnPrices(valued, { pair, prices, converted: rates?.currency })
+  const columns = addedColumns({ currency, timeZone, rates })
   const { proof, ...proven } = proofOf(valued, { pair, timeZone, days: history.days })
-  const { sealed, codeOf } = bindTables(tables.map((table) => boundTable(table, valued, { columns, proof })))
-  const added = new Map<Table, Map<number, readonly AddedCell[]>>()
-  for (const { table, columns: own } of tables) {
-    const headings = [CODE_HEADING, ...columns.map(({ heading }) => heading)].map((text) => ({ text }))
-    added.set(table, new Map(own.headingRow < 0 ? [] : [[own.headingRow, headings]]))
+  const cells = valued.map((each) => columns.map(({ cellOf }) => cellOf(each)))
+  const moments = new Map(proof?.moments.map((moment, index) => [keyOf(moment), index]))
+  const bound = new Map(tables.map((table) => [table, boundTable(table, columns)]))
+  for (const [index, { table, payment, rule }] of valued.entries()) {
+    const { read, rows } = bound.get(table) as BoundTable & { readonly rows: BoundRow[] }
+    const moment = moments.get(keyOf(rule)) ?? -1
+    const own = read.map(({ place }) => textOf(table.table.rows[payment.row]?.[place]))
+    const added = cells[index]?.slice(moment === -1 ? 0 : PROVEN_COLUMNS) ?? []
+    rows.push([moment, payment.amount, own, added.flatMap((cell) => Object.values(cell ?? {}))])
   }
-  for (const { table, row, reason } of reasons) {
-    const cells = columns.map(({ heading }) => (heading === ID_HEADING ? { text: reason } : undefined))
-    added.get(table.table)?.set(row, [undefined, ...cells])
-  }
-  // In the order of the tables, as they are bound.
-  for (const [index, each] of valued.entries()) {
-    const cells = columns.map(({ cellOf }) => cellOf(each))
-    added.get(each.table.table)?.set(each.payment.row, [{ text: codeOf(index) }, ...cells])
-  }
-  const faults = Map.groupBy(
-    reasons.filter(({ isFault }) => isFault),
-    ({ table, reason }) => `${tables.indexOf(table)} ${reason}`,
+  const { sealed, codeOf } = bindTables([...bound.values()])
+  const headings = [CODE_HEADING, ...columns.map(({ heading }) => heading)].map((text) => ({ text }))
+  const added = new Map<Table, Map<number, readonly AddedCell[]>>(
+    tables.map(({ table, columns: { headingRow } }) => [
+      table,
+      new Map(headingRow < 0 ? [] : [[headingRow, headings]]),
+    ]),
   )
+  for (const { table, row, reason } of others) {
+    added.get(table.table)?.set(
+      row,
+      headings.map(({ text }) => (text === ID_HEADING ? { text: reason } : undefined)),
+    )
+  }
+  for (const [index, { table, payment }] of valued.entries()) {
+    added.get(table.table)?.set(payment.row, [{ text: codeOf(index) }, ...(cells[index] ?? [])])
+  }
+  const sum = (of: 'value' | 'converted'): bigint => valued.reduce((total, each) => total + each[of], 0n)
   return {
     added,
     count: valued.length,
     amount: sumOf(valued.map(({ payment }) => payment.amount)),
-    total: totalOf(
-      valued.map(({ value }) => value),
-      places,
-    ),
-    converted: rates && {
-      total: totalOf(
-        valued.flatMap(({ converted }) => converted?.value ?? []),
-        placesOf(rates.currency),
-      ),
-      currency: rates.currency,
-    },
-    faults: Array.from(faults.values(), (lines) => {
-      const { table, reason } = lines[0] as (typeof lines)[number]
-      return { table, reason, rows: lines.map(({ row }) => row) }
-    }),
+    total: decimalText(sum('value'), places),
+    converted: rates && { total: decimalText(sum('converted'), otherPlaces), currency: rates.currency },
+    others: others.toSorted((a, b) => tables.indexOf(a.table) - tables.indexOf(b.table) || a.row - b.row),
+    notes,
     ...proven,
     proof: proof && { ...proof, payments: sealed },
   }
-}
-
-function totalOf(values: readonly bigint[], places: number): string {
-  return decimalText(
-    values.reduce((total, value) => total + value, 0n),
-    places,
-  )
 }
 
 interface AddedColumn {
@@ -170,71 +154,46 @@ interface AddedColumn {
 /** Of the column with the id of a price, or why there is none. */
 const ID_HEADING = 'Price id'
 
-function addedColumns({
-  currency,
-  places,
-  timeZone,
-  rates,
-}: Pick<ValueOptions, 'rates'> & {
-  readonly currency: string
-  readonly places: number
-  readonly timeZone: string
-}): readonly AddedColumn[] {
-  const converted: readonly AddedColumn[] =
-    rates === undefined
-      ? []
-      : [
-          {
-            heading: `Value (${rates.currency})`,
-            cellOf: (each) => ({ decimal: decimalText(each.converted?.value ?? 0n, placesOf(rates.currency)) }),
-          },
-          {
-            heading: `${currency} per ${rates.currency}`,
-            cellOf: (each) => ({ decimal: each.converted?.rate.rate ?? '' }),
-          },
-          { heading: 'Rate date', cellOf: (each) => ({ time: each.converted?.rate.day ?? '' }) },
-          { heading: 'Rate source', cellOf: () => ({ text: rates.source }) },
-        ]
-  return [
+function addedColumns(
+  options: Pick<ValueOptions, 'rates'> & { readonly currency: string; readonly timeZone: string },
+): readonly AddedColumn[] {
+  const { currency, timeZone, rates } = options
+  const [places, otherPlaces] = [placesOf(currency), placesOf(rates?.currency ?? currency)]
+  const columns: readonly AddedColumn[] = [
     { heading: `Price (${currency})`, cellOf: ({ found }) => ({ decimal: found.price }) },
     { heading: `Value (${currency})`, cellOf: ({ value }) => ({ decimal: decimalText(value, places) }) },
     {
       heading: `Price time (${timeZone})`,
-      cellOf: ({ rule, found: { single } }) => ({
-        time:
-          single !== undefined ? localText(single.time.getTime(), timeZone) : rule.rule === undefined ? '' : rule.day,
+      cellOf: ({ payment, found: { single } }) => ({
+        time: single === undefined ? payment.day : localText(single.time.getTime(), timeZone),
       }),
     },
     {
       heading: ID_HEADING,
-      cellOf: ({ found: { single } }) => ({ text: single === undefined ? 'mean of the day' : shortId(single.id) }),
+      cellOf: ({ found: { single } }) => ({ text: single === undefined ? MEAN_ID : shortId(single.id) }),
     },
-    ...converted,
+  ]
+  if (rates === undefined) return columns
+  return [
+    ...columns,
+    {
+      heading: `Value (${rates.currency})`,
+      cellOf: ({ converted }) => ({ decimal: decimalText(converted, otherPlaces) }),
+    },
+    { heading: `${currency} per ${rates.currency}`, cellOf: ({ rate }) => rate && { decimal: rate.rate } },
+    { heading: 'Rate date', cellOf: ({ rate }) => rate && { time: rate.day } },
+    { heading: 'Rate source', cellOf: () => ({ text: rates.source }) },
   ]
 }
 
-/** What the proof has of the payments of a table. */
-function boundTable(
-  table: PaymentTable,
-  valued: readonly ValuedPayment[],
-  { columns, proof }: { readonly columns: readonly AddedColumn[]; readonly proof: MomentsProof | undefined },
-): BoundTable {
-  const { time, clock, zone, amounts } = table.columns
-  const read = [time, clock, zone, ...amounts.map(({ column }) => column)].filter((column) => column !== undefined)
-  const moments = new Map(proof?.moments.map((moment, index) => [keyOf(moment), index]))
+/** The columns of a table that its proof has, without rows. */
+function boundTable({ columns, list }: PaymentTable, added: readonly AddedColumn[]): BoundTable {
+  const { time, clock, zone, amounts } = columns
+  const read = [time, clock, zone, ...amounts.flatMap(({ column, asset }) => [column, asset]), ...list.types.columns]
   return {
-    read: read.map(({ name, place }) => ({ name, place })),
-    added: columns.map(({ heading }) => heading),
-    rows: valued.flatMap((each): BoundTable['rows'] => {
-      if (each.table !== table) return []
-      const cells = table.table.rows[each.payment.row] ?? []
-      const moment = moments.get(keyOf(each.rule)) ?? -1
-      // Price and value follow from the moment.
-      const others = columns
-        .slice(moment === -1 ? 0 : 2)
-        .map(({ cellOf }) => Object.values(cellOf(each) ?? {}).join(''))
-      return [[moment, each.payment.amount, read.map(({ place }) => textOf(cells[place])), others]]
-    }),
+    read: read.flatMap((column) => (column === undefined ? [] : { name: column.name, place: column.place })),
+    added: added.map(({ heading }) => heading),
+    rows: [],
   }
 }
 

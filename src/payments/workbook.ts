@@ -1,6 +1,8 @@
 import { type Cell as StyledCell, type RoundtripWorkbook, openXlsx, saveXlsx } from 'hucre/xlsx'
+import { isDate } from './dates.ts'
+import { anyDecimal } from './decimals.ts'
 import { computeFormula } from './formula.ts'
-import { type AddedCell, type Cell, DateOnly, Quantity, type Table, TableError, type TableFile } from './table.ts'
+import { type AddedCell, type Cell, Quantity, type Table, TableError, type TableFile } from './table.ts'
 
 type Sheet = RoundtripWorkbook['sheets'][number]
 
@@ -8,13 +10,11 @@ type Sheet = RoundtripWorkbook['sheets'][number]
  * Reads an Excel workbook. All that it has is kept: other sheets, formulas, formats and charts.
  *
  * @param maxRows - of each sheet; later ones are not read
- * @returns its visible sheets
  * @throws {TableError}
  */
 export async function readWorkbook(bytes: Uint8Array, maxRows: number): Promise<TableFile> {
   const workbook = await open(bytes, maxRows)
-  const visible = workbook.sheets.filter(({ hidden, veryHidden }) => hidden !== true && veryHidden !== true)
-  const tables = new Map<Table, Sheet>(visible.map((sheet) => [tableOf(sheet), sheet]))
+  const tables = new Map<Table, Sheet>(workbook.sheets.map((sheet) => [tableOf(sheet), sheet]))
   return {
     tables: [...tables.keys()],
     async write(added) {
@@ -44,24 +44,23 @@ function tableOf(sheet: Sheet): Table {
   // One date or name for several payments. An amount is that of one.
   for (const { startRow, startCol, endRow } of merges) {
     const cell = rows[startRow]?.[startCol] ?? null
-    if (typeof cell !== 'string' && !(cell instanceof Date)) continue
+    if (anyDecimal(cell) !== undefined && !isDate(cell)) continue
     for (const row of rows.slice(startRow + 1, endRow + 1)) row[startCol] = cell
   }
   const hidden = new Set(Array.from(rowDefs, ([row, def]) => (def.hidden === true ? [row] : [])).flat())
-  return { sheet: sheet.name, rows, hidden }
+  return { sheet: sheet.name, rows, hidden, isHidden: sheet.hidden === true || sheet.veryHidden === true }
 }
 
 function cellOf(value: Sheet['rows'][number][number], styled: StyledCell | undefined, sheet: Sheet): Cell {
   const format = styled?.style?.numFmt ?? ''
   if (value === null && styled?.formula !== undefined)
     return computeFormula(styled.formula, sheet) ?? `=${styled.formula}`
-  if (value instanceof Date)
-    return /h/i.test(format) || value.getTime() % 86_400_000 !== 0 ? value : new DateOnly(value)
   if (typeof value === 'number') {
-    // As in [$€-407] #,##0.00, 0.00 "ETH" or "$"#,##0.
-    const [, currency, text] = /\[\$([^\]-]+)|"([^"]*\S[^"]*)"/.exec(format) ?? /([$€£¥])/.exec(format) ?? []
-    const unit = currency ?? text
-    return unit === undefined ? value : new Quantity(value, unit.trim())
+    // As in [$€-407] #,##0.00, 0.00 "ETH", "$"#,##0 or 0\ \U\S\D. Later sections are those of negative numbers and zero.
+    const [section = ''] = format.replace(/[_*]./g, '').split(';')
+    const parts = section.match(/(?<=\[\$)[^\]-]+|"[^"]*"|\\.|(?<!\[)\p{Sc}/gu) ?? []
+    const unit = parts.join('').replace(/[^\p{L}\p{Sc}]/gu, '')
+    return unit === '' ? value : new Quantity(value, unit)
   }
   return typeof value === 'boolean' ? String(value) : value
 }

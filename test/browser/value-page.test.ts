@@ -67,11 +67,11 @@ describe('the page that values payments', { skip: WITHOUT_BROWSER }, () => {
     const { url, sent } = await serve(t)
     const page = await openPhone(t, url)
     const day = new Date(Date.now() - 3 * DAY_MS).toISOString().slice(0, 10)
-    const text = `Datum;Betrag;Preis\n${day} 10:05;1000;1,234\n${day} 11:05;-0,5;\n`
+    const text = `Datum;Betrag;Preis\n${day} 10:05;10;1,234\n${day} 11:05;-0,5;\n`
     await page.setInputFiles('#file', { name: 'april.csv', mimeType: 'text/csv', buffer: Buffer.from(text) })
     await page.click('button[type=submit]')
     // The time zone of the browser is no answer.
-    const zone = page.locator('#questions #timezone')
+    const zone = page.locator('#questions [name=timezone]')
     await zone.waitFor()
     assert.deepEqual([await zone.inputValue(), await accessibilityProblems(page), await overflowOf(page)], ['', [], 0])
     await zone.fill('Europe/Berlin')
@@ -92,7 +92,7 @@ describe('the page that values payments', { skip: WITHOUT_BROWSER }, () => {
     const proof = await save(1)
     assert.match(
       await readFile(valued, 'utf8'),
-      new RegExp(`^Datum;Betrag;Preis;Proof code;Price.*\\n${day} 10:05;1000;1,234;1-\\w+;2,9\\d+;29\\d\\d,\\d\\d;`),
+      new RegExp(`^Datum;Betrag;Preis;Proof code;Price.*\\n${day} 10:05;10;1,234;1-\\w+;2,9\\d+;29,\\d\\d;`),
     )
     await page.goto(pathToFileURL(proof).href)
     await trustSigners(page, SIGNERS.join('\n'))
@@ -114,7 +114,7 @@ describe('the page that values payments', { skip: WITHOUT_BROWSER }, () => {
     await table.setInputFiles(valued)
     await rows.first().waitFor()
     assert.deepEqual(await rows.allInnerTexts(), ['✓ right', '✓ right'])
-    const changed = (await readFile(valued, 'utf8')).replace(';1000;', ';1001;')
+    const changed = (await readFile(valued, 'utf8')).replace(';10;', ';11;')
     await table.setInputFiles({ name: 'april.csv', mimeType: 'text/csv', buffer: Buffer.from(changed) })
     await page.locator('article .tables .bad').waitFor()
     assert.deepEqual(await rows.allInnerTexts(), ['✕ changed', '✓ right'])
@@ -127,7 +127,7 @@ describe('the page that values payments', { skip: WITHOUT_BROWSER }, () => {
     const buffer = Buffer.from('Date,Amount\n01/02/2026 10:00,1.5\n')
     await page.setInputFiles('#file', { name: 'a.csv', mimeType: 'text/csv', buffer })
     await page.click('button[type=submit]')
-    await page.selectOption('#questions #dates', 'day-first')
+    await page.check('#questions [value=day-first]')
     assert.match(await page.locator('#questions').innerText(), /"01\/02\/2026 10:00" in row 2/)
   })
 })

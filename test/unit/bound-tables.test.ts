@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { type TestContext, describe, it } from 'node:test'
 import { writeXlsx } from 'hucre/xlsx'
 import type { PriceOptions } from '../../src/client/client.d.ts'
-import { compareTables } from '../../src/payments/bound-tables.ts'
+import { compareTables } from '../../src/payments/compare-tables.ts'
 import { readOfficialRates } from '../../src/payments/official-rates.ts'
 import { readPaymentFiles } from '../../src/payments/read-files.ts'
 import { valuePayments } from '../../src/payments/value-payments.ts'
@@ -86,7 +86,7 @@ describe('a table and its proof', () => {
       ['changed', 'added', 'added', 'missing'],
     )
     assert.match(faults[0] ?? '', new RegExp(`right is ${right.replace('2', '2,')}$`))
-    assert.match(faults[3] ?? '', /payment of 7$/)
+    assert.match(faults[3] ?? '', / 7 ETH at 2025-04-05 10:05:00/)
     assert.match(
       (await faultsOf([heading, first.replace(',1000,', ',1001,'), second, third].join('\n'), list))[0] ?? '',
       /"ETH" is 1001/,

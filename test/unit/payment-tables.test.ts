@@ -141,17 +141,23 @@ describe('a table of payments', () => {
     assert.deepEqual(inBerlin.payments, ['2026-07-03T12:05:00 1', '2026-07-03T12:05:00 3'])
     assert.match(inBerlin.others.join(), /^3: .* EST, .*--timezone$/)
     const inNewYork = await read(text, { timezone: 'America/New_York' })
-    assert.deepEqual(inNewYork.payments, ['2026-07-03T18:05:00 2'])
+    assert.deepEqual(inNewYork.payments, ['2026-07-03T18:05:00 2', '2026-07-03T12:05:00 3'])
+    const inWinter = await read('time,amount\n2026-11-03 14:05 CET,1\n', { timezone: 'UTC' })
+    assert.deepEqual(inWinter.payments, ['2026-11-03T13:05:00 1'])
   })
 
   it('needs an option where it is ambiguous', async () => {
     const asked: readonly (readonly [string, RegExp, Answers])[] = [
       ['time,amount\n01/02/2026 10:00,1.5\n', /"01\/02\/2026 10:00" in row 2.*--dates/, { dates: 'day-first' }],
       ['time;amount\n2026-02-01 10:00;1,234\n', /"1,234" in row 2.*--decimal/, { decimal: 'comma' }],
-      ['sent;received;amount\n2026-02-01 10:00;2026-02-02 10:00;1,5\n', /"sent", "received".*--time/, { time: 'Sent' }],
+      [
+        'sent;received;amount\n2026-02-01 10:00;2026-02-02 10:00;1,5\n',
+        /--time sent or --time received/,
+        { time: 'Sent' },
+      ],
       [
         'time;Amount paid;Amount due\n2026-02-01 10:00;1,5;1,6\n',
-        /"Amount paid", "Amount due".*--amount/,
+        /--amount "Amount paid" or --amount "Amount due"/,
         { amount: 'B' },
       ],
     ]
@@ -172,7 +178,7 @@ describe('a table of payments', () => {
   })
 
   it('is refused at once when it is too large', async () => {
-    const rows = Array.from({ length: 10_001 }, () => '2026-11-03 13:05,1.5')
+    const rows = Array.from({ length: 10_101 }, () => '2026-11-03 13:05,1.5')
     await assert.rejects(read(`time,amount\n${rows.join('\n')}`, berlin), { message: /10,000 rows/ })
   })
 })
@@ -192,8 +198,13 @@ const EXCEL_DAY = new Date('2026-11-03T00:00:00Z')
 describe('each line of a table', () => {
   const cases: Readonly<Record<string, readonly [text: string, expected: readonly string[], answers?: Answers]>> = {
     'a date for several payments': [
+      'Date,Name,ETH\n2026-11-03,a,1.5\n,b,2\n,c,4\n2026-11-04,d,3\n,,10.5\n',
+      ['2: 1.5 11-03T00:00', '3: 2 11-03T00:00', '4: 4 11-03T00:00', '5: 3 11-04T00:00', '6 no-payment'],
+      { rule: 'close' },
+    ],
+    'a forgotten date': [
       'Date,ETH\n2026-11-03,1.5\n,2\n2026-11-04,3\n',
-      ['2: 1.5 11-03T00:00', '3: 2 11-03T00:00', '4: 3 11-04T00:00'],
+      ['2: 1.5 11-03T00:00', '4: 3 11-04T00:00', '3 fault'],
       { rule: 'close' },
     ],
     'a missing date': ['Date (UTC),ETH\n2026-11-03 14:05,1.5\n,2\n', ['2: 1.5 11-03T14:05', '3 fault']],
@@ -204,7 +215,7 @@ describe('each line of a table', () => {
         .concat('6 other-asset', '7 other-asset', '8 fault'),
     ],
     'lines that are no payments': [
-      'Time (UTC),Name,ETH,Status\n2026-11-03 14:05,a,1.5,Paid\n2026-11-03 14:05,b,2,Expired\n2026-11-03 14:05,Closing balance,1.5,\n,,1.5,\n,Note,,\n',
+      'Time (UTC),Name,ETH,Status\n2026-11-03 14:05,a,1.5,Paid\n2026-11-03 14:05,b,2,Expired\n2026-11-03 14:05,Closing balance,1.5,\n,c,1.7,Paid\n,Note,,\n',
       ['2: 1.5 11-03T14:05', '3 no-payment', '4 no-payment', '5 fault', '6 no-amount'],
     ],
     'sends without a minus': [
@@ -217,7 +228,7 @@ describe('each line of a table', () => {
     ],
     'another currency in a column of ether': [
       'Time (UTC),ETH\n2026-11-03 14:05,1.5\n2026-11-03 14:05,"$2,240.00"\n2026-11-03 14:05,refund 0.1 ETH\n2026-11-03 14:05,ca. 3 ETH.\n',
-      ['2: 1.5 11-03T14:05', '4: -0.1 11-03T14:05', '5: 3 11-03T14:05', '3 other-asset'],
+      ['2: 1.5 11-03T14:05', '4: -0.1 11-03T14:05', '5: 3 11-03T14:05', '3 fault'],
     ],
     'a time zone of its own': [
       'Date,Time,Zone,ETH\n2026-11-03,14:05,GMT,1.5\n2026-11-03,14:05,-05:00,2\n',
@@ -262,7 +273,7 @@ describe('each line of a table', () => {
       '7: 7 11-03T14:05',
       '4 no-payment',
       '5 fault',
-      '6 other-asset',
+      '6 fault',
     ])
   })
 
@@ -299,11 +310,12 @@ describe('questions about a table', () => {
       error.questions.map(({ option, answers }) => [option, answers.join()]),
       [
         ['types', 'gift,cashback'],
+        ['sent', 'gift,cashback'],
         ['dates', 'day-first,month-first'],
         ['timezone', 'UTC,Europe/Berlin'],
       ],
     )
-    const answers = { types: 'Gift', dates: 'day-first', timezone: 'UTC' } as const
+    const answers = { types: 'Gift', sent: 'none', dates: 'day-first', timezone: 'UTC' } as const
     assert.deepEqual(await linesOf(text, answers), ['2: 1.5 02-01T10:00', '3: 2 02-03T10:00', '4 no-payment'])
   })
 

@@ -42,7 +42,7 @@ async function value(
 ): Promise<ValuedPayments> {
   const nodes = { node: archive === undefined ? { rows, files } : { files: archive } }
   const run = simulateNodes(t, nodes, NOW)
-  const named = { name: 'a.csv', bytes: new TextEncoder().encode(['time,amount', ...lines].join('\n')) }
+  const named = { name: 'a.csv', bytes: new TextEncoder().encode(['time,ETH', ...lines].join('\n')) }
   const read = await readPaymentFiles([named], { base: 'ETH', nowMs: NOW, answers: { rule, timezone: timeZone } })
   const signers = SIGNERS.map(({ address }) => address)
   const client = { nodes: ['http://node'], signers, network: 'test-network' } as PriceOptions
@@ -76,7 +76,7 @@ describe('the value of payments', () => {
     assert.deepEqual(rowOf(valued, 3)[2], '2025-04-02 09:50:00')
     const cents = [1, 2, 3].map((row) => Math.round(100 * Number(rowOf(valued, row)[1])))
     assert.equal(valued.total, (cents.reduce((a, b) => a + b) / 100).toFixed(2))
-    assert.deepEqual([valued.count, valued.amount, valued.proven, valued.faults.length], [3, '1000', 3, 0])
+    assert.deepEqual([valued.count, valued.amount, valued.proven, valued.others.length], [3, '1000', 3, 0])
   })
 
   it('is asked for in whole days', async (t) => {
@@ -117,7 +117,10 @@ describe('the value of payments', () => {
   it('is missing with the reason where there is no price', async (t) => {
     const lines = ['2025-01-01 10:05,1', '2025-04-01 10:05,1', '2025-04-10 00:15,2']
     const valued = await value(t, lines, { archive: files })
-    assert.deepEqual([valued.count, valued.faults.map(({ rows: each }) => each)], [1, [[1], [3]]])
+    assert.deepEqual(
+      [valued.count, valued.others.map(({ row, kind }) => `${row} ${kind}`)],
+      [1, ['1 fault', '3 fault']],
+    )
     // Its offsets are those of the prices.
     assert.ok((valued.proof?.offsets?.[0]?.from ?? 0) >= (FIRST - 1) * DAY_MS)
     assert.match(rowOf(valued, 3)[3] ?? '', /ETH-USD end at/)
@@ -165,11 +168,11 @@ describe('payments of many days without a record', () => {
     const found = await readPaymentFiles([{ name: 'a.csv', bytes }], options)
     const signers = SIGNERS.map(({ address }) => address)
     const client = { nodes: ['http://node'], signers, network: 'test-network' } as PriceOptions
-    const { faults } = await run(valuePayments(found, { pair: 'ETH-USD', client }))
+    const { others } = await run(valuePayments(found, { pair: 'ETH-USD', client }))
     const { mock } = globalThis.fetch as unknown as { mock: { calls: { arguments: [string] }[] } }
     // Only the first, longest parts take more than a page.
     const later = mock.calls.filter((call) => new URL(call.arguments[0]).searchParams.has('cursor'))
-    assert.equal(faults.length, 30)
+    assert.equal(others.filter(({ kind }) => kind === 'fault').length, 30)
     assert.ok(later.length < 10, `${later.length} further pages were read`)
   })
 })

@@ -1,4 +1,4 @@
-import { compareTables } from '../../payments/bound-tables.ts'
+import { compareTables } from '../../payments/compare-tables.ts'
 import type { PriceList } from '../../protocol/proofs/price-list.ts'
 import { el } from '../dashboard/dom.ts'
 

@@ -1,11 +1,10 @@
 import { createMomentsPage } from '../../api/price-list-page.ts'
 import type { PinOptions, PriceOptions, SignerOptions } from '../../client/client.d.ts'
 import { isTimeZone } from '../../lib/moment.ts'
-import { type Answers, type Question, QuestionError } from '../../payments/questions.ts'
-import { readOfficialRates } from '../../payments/official-rates.ts'
-import { type NamedBytes, readPaymentFiles } from '../../payments/read-files.ts'
-import { summarize } from '../../payments/summary.ts'
-import { valuePayments } from '../../payments/value-payments.ts'
+import { asSentence } from '../../lib/text.ts'
+import { type Question, QuestionError } from '../../payments/questions.ts'
+import type { NamedBytes } from '../../payments/table-file.ts'
+import { type ValueRequest, valueFiles } from '../../payments/value-files.ts'
 import { fetchJson } from '../dashboard/api-client.ts'
 import { byId, el } from '../dashboard/dom.ts'
 
@@ -22,7 +21,6 @@ const input = byId('file', HTMLInputElement)
 const drop = byId('drop', HTMLElement)
 const form = byId('form', HTMLFormElement)
 const questions = byId('questions', HTMLElement)
-const settings = byId('more', HTMLDetailsElement).querySelector('.fields')
 const button = form.querySelector('button')
 const network = fetchJson<NetworkAnswer>('/v1/network')
 
@@ -37,9 +35,12 @@ const fields = Array.from(
   form.querySelectorAll<HTMLInputElement | HTMLSelectElement>('.fields :is(input:not([type=file]), select)'),
 )
 
-/** What is in the fields that are not empty. */
-function readAnswers(): Answers & { readonly pair?: string; readonly currency?: string } {
-  return Object.fromEntries(fields.flatMap(({ id, value }) => (value.trim() === '' ? [] : [[id, value.trim()]])))
+/** What is in the fields that are not empty, and the answers to questions. */
+function readAnswers(): ValueRequest['answers'] {
+  const asked = new FormData(form)
+  const answers = Array.from(asked.keys(), (name) => [name, (asked.getAll(name) as string[]).join()] as const)
+  const all = [...answers, ...fields.map(({ id, value }) => [id, value] as const)]
+  return Object.fromEntries(all.flatMap(([name, value]) => (value.trim() === '' ? [] : [[name, value.trim()]])))
 }
 
 function show(state: 'good' | 'bad' | 'open', ...lines: readonly (string | Node)[]): void {
@@ -62,84 +63,75 @@ async function readNamed(file: File): Promise<NamedBytes> {
   return { name: file.name, bytes: new Uint8Array(await file.arrayBuffer()) }
 }
 
-async function valueFiles(chosen: readonly File[]): Promise<void> {
+async function showValues(chosen: readonly File[]): Promise<void> {
   show('open', 'Reading prices…')
-  const { pair = 'ETH-USD', currency, ...answers } = readAnswers()
-  const { timezone, ownPrices } = answers
-  if (timezone !== undefined && !isTimeZone(timezone)) throw new Error(`${timezone} is no time zone, as Europe/Berlin`)
-  const { client } = await network
-  if (client === null) throw new Error('this node does not say who signs its prices')
-  const [base = '', from = ''] = pair.split('-')
+  const answers = readAnswers()
+  const { timezone = 'UTC' } = answers
+  if (!isTimeZone(timezone)) throw new Error(`${timezone} is no time zone, as Europe/Berlin`)
+  const { client: trusted, constants } = await network
+  if (trusted === null) throw new Error('this node does not say who signs its prices')
   const nowMs = Date.now()
-  const named = await Promise.all(chosen.map(readNamed))
-  const [ratesFile] = byId('rates', HTMLInputElement).files ?? []
-  if ((currency === undefined) !== (ratesFile === undefined)) {
-    throw new Error('choose both a currency and the file with its official rates')
-  }
-  const rates = ratesFile && currency && (await readOfficialRates(await readNamed(ratesFile), { from, to: currency }))
-  const files = await readPaymentFiles(named, { base, nowMs, answers })
-  const options = { ...client, nodes: [new URL('.', location.href).href] } as PriceOptions
-  const valued = await valuePayments(files, { pair, client: options, ownPrices, rates: rates || undefined })
-  const links: HTMLAnchorElement[] = []
-  for (const [index, { name, file, tables }] of files.entries()) {
-    const table = await file.write(valued.added, { decimalMark: tables[0]?.list.decimalMark })
-    links.push(saveLink(withEnd(name, '-valued'), table as BlobPart, chosen[index]?.type ?? ''))
-  }
+  const [rates] = await Promise.all(Array.from(byId('rates', HTMLInputElement).files ?? [], readNamed))
+  const client = { ...trusted, nodes: [new URL('.', location.href).href] } as PriceOptions
+  const request = { answers, rates, pairs: constants?.pairs ?? [], client, nowMs }
+  const { valued, summary, contents } = await valueFiles(await Promise.all(chosen.map(readNamed)), request)
+  const links = chosen.map(({ name, type }, index) =>
+    saveLink(withEnd(name, '-valued'), contents[index] as BlobPart, type),
+  )
   if (valued.proof !== undefined) {
     const [script, css] = await Promise.all([requestText('receipt.js'), requestText('receipt-style.css')])
     const versions = await fetchJson<readonly unknown[]>('/v1/network/versions').catch(() => [])
     const page = createMomentsPage(valued.proof, { nowMs, versions, assets: { script, css } })
-    links.push(saveLink(withEnd(files[0]?.name ?? '', '-proof', '.html'), page, 'text/html'))
+    links.push(saveLink(withEnd(chosen[0]?.name ?? '', '-proof', '.html'), page, 'text/html'))
   }
-  const { source, value, proof, lines, faults } = summarize(valued, { files, pair, nowMs })
+  const { source, value, proof, lines, others, faults } = summary
   const missing = faults.length === 0 ? [] : [el('strong', {}, 'Without a price:'), ...faults.map(withFields)]
-  show(faults.length === 0 ? 'good' : 'bad', value, ...missing, ...links, proof, lines, ...source)
-}
-
-function labelOf(id: string): HTMLLabelElement | null {
-  return document.getElementById(id)?.closest('label') ?? null
+  show(faults.length === 0 ? 'good' : 'bad', value, ...missing, ...links, proof, lines, ...others, ...source)
 }
 
 /** Messages name the options of the command, which are fields here. */
 function withFields(message: string): string {
   return message.replace(/--(\w+)/g, (option, id: string) => {
-    const label = labelOf(id)?.firstChild?.textContent?.trim()
+    const label = document.getElementById(id)?.closest('label')?.firstChild?.textContent?.trim()
     return label === undefined ? option : `“${label}”`
   })
 }
 
-/** Moves the fields that are needed to their questions. */
+/** Adds a group of choices for each option. Earlier answers stay, and none is chosen in advance. */
 function ask(asked: readonly Question[]): void {
-  const parts = asked.map(({ option, text, answers }) => {
-    const label = labelOf(option)
-    const field = label?.querySelector('input')
-    if (field !== null && field !== undefined && option !== 'timezone') {
-      const list = el(
-        'datalist',
-        { id: `${option}-answers` },
-        ...answers.map((answer) => el('option', { value: answer })),
+  for (const [name, same] of Map.groupBy(asked, ({ option }) => option)) {
+    const answers = [
+      ...new Set([...same.flatMap((question) => question.answers), ...(name === 'sent' ? ['none'] : [])]),
+    ]
+    // Each table can have its own column.
+    const areSeveral = same[0]?.kind === 'several' || (same.length > 1 && /^(?:time|amount|out|asset)$/.test(name))
+    const choice = (value: string): HTMLElement =>
+      el(
+        'label',
+        {},
+        el('input', { type: areSeveral ? 'checkbox' : 'radio', name, value, required: !areSeveral }),
+        ` ${value}`,
       )
-      field.setAttribute('list', list.id)
-      field.after(list)
-      if (answers.length === 1) field.value = answers[0] ?? ''
-      field.placeholder = answers.join(' or ')
-    }
-    label?.querySelector('input, select')?.setAttribute('required', '')
-    return el('div', {}, el('p', {}, `${withFields(text)}.`), ...(label === null ? [] : [label]))
-  })
-  questions.querySelector('div')?.append(...parts)
+    const zone = el('input', { name, list: 'zones', required: true, autocomplete: 'off', 'aria-label': 'Time zone' })
+    const text = same.map((question) => withFields(asSentence(question.text))).join(' ')
+    const group = el(
+      'fieldset',
+      { id: `${name}-question` },
+      el('legend', {}, text),
+      ...(name === 'timezone' ? [zone] : answers.map(choice)),
+    )
+    document.getElementById(group.id)?.remove()
+    questions.querySelector('div')?.append(group)
+  }
   questions.hidden = false
-  questions.querySelector<HTMLElement>('input, select')?.focus()
+  questions.querySelector<HTMLElement>(`#${asked[0]?.option}-question input`)?.focus()
   result.replaceChildren()
 }
 
 /** Answers are those for one choice of files. */
 function forgetAnswers(): void {
-  for (const field of fields) {
-    if (field.id !== 'pair') field.value = ''
-    field.removeAttribute('required')
-    settings?.append(field.closest('label') as Node)
-  }
+  for (const field of fields)
+    if (field.id !== 'pair' && field.id !== 'currency' && !result.matches(':empty')) field.value = ''
   questions.hidden = true
   questions.querySelector('div')?.replaceChildren()
   result.replaceChildren()
@@ -150,7 +142,7 @@ async function submit(): Promise<void> {
   if (chosen.length === 0 || button === null) return
   button.disabled = true
   try {
-    await valueFiles(chosen)
+    await showValues(chosen)
   } catch (error) {
     if (error instanceof QuestionError) ask(error.questions)
     else show('bad', withFields((error as Error).message))

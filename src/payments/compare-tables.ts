@@ -1,0 +1,180 @@
+import { counted, enumerated } from '../lib/text.ts'
+import { type Price, parsePrice } from '../protocol/price.ts'
+import type { PriceList } from '../protocol/proofs/price-list.ts'
+import {
+  type BoundRow,
+  type BoundTable,
+  CODE_HEADING,
+  MEAN_ID,
+  PROVEN_COLUMNS,
+  openTables,
+  readCode,
+} from './bound-tables.ts'
+import { DATE_ORDERS, readClock, readTime } from './dates.ts'
+import { readDecimal } from './decimals.ts'
+import { decimalText, groupedText, placesOf, sumOf, valueOf } from './money.ts'
+import { type NamedBytes, openTableFile } from './table-file.ts'
+import { type Cell, TableError, textOf } from './table.ts'
+
+export interface ComparedRow {
+  readonly state: 'right' | 'changed' | 'missing' | 'added'
+  /** Where it is, or when it was paid. */
+  readonly place: string
+  /** What was paid, or what is wrong, with the right value. */
+  readonly text: string
+}
+
+export interface ComparedTables {
+  readonly rows: readonly ComparedRow[]
+  readonly isRight: boolean
+  readonly sentence: string
+}
+
+/** A payment as the proof has it. */
+interface ProvenRow {
+  readonly table: BoundTable
+  readonly read: readonly string[]
+  /** Price, value, and the other added columns. */
+  readonly added: readonly string[]
+  readonly isProven: boolean
+  readonly text: string
+}
+
+/**
+ * Compares tables with the proof of their values, also after a spreadsheet has sorted or saved them.
+ *
+ * @param list - the prices of the proof, which are verified
+ * @throws {TableError} when the proof or the tables do not have what is compared, or belong to others
+ */
+export async function compareTables(files: readonly NamedBytes[], list: PriceList): Promise<ComparedTables> {
+  const { payments: sealed } = list
+  if (sealed === undefined)
+    throw new TableError('this proof is of a version that does not know its table: ask for a new one')
+  const opened = await Promise.all(
+    files.map(async (file) => ({ name: file.name, tables: (await openTableFile(file)).tables })),
+  )
+  const sheets = opened.flatMap(({ name, tables }) => {
+    const coded = tables.flatMap(({ sheet, rows }) => {
+      const place = rows.find((cells) => cells.some(readCode))?.findIndex(readCode)
+      return place === undefined ? [] : { name: sheet === undefined ? name : `${name}, ${sheet}`, rows, place }
+    })
+    if (coded.length > 0) return coded
+    throw new TableError(
+      `${name} has no column "${CODE_HEADING}": choose the table that was made with this proof, whose name ends in -valued`,
+    )
+  })
+  const keys = [
+    ...new Set(sheets.flatMap(({ rows, place }) => rows.flatMap((cells) => readCode(cells[place])?.key ?? []))),
+  ]
+  const key = keys.find((each) => openTables(sealed, each) !== undefined)
+  if (key === undefined)
+    throw new TableError('the table belongs to another proof: choose the one that was made with it')
+  const proven = (openTables(sealed, key) ?? []).flatMap((table) =>
+    table.rows.map((row) => provenRow(row, table, list)),
+  )
+  const missing = new Set(proven)
+  const compared = sheets.flatMap(({ name, rows, place }) => {
+    const headingRow = rows.findIndex((cells) => textOf(cells[place]) === CODE_HEADING)
+    const headings = rows[headingRow]?.map(textOf) ?? []
+    const own = rows
+      .map((cells) => readCode(cells[place]))
+      .map((code) => (code?.key === key ? proven[code.row] : undefined))
+    const { table } = own.find((row) => row !== undefined) ?? proven[0] ?? {}
+    if (table === undefined) return []
+    // Columns may have been moved, or inserted.
+    const columns = [
+      ...table.read,
+      ...table.added.map((heading, index) => ({ name: heading, place: place + 1 + index })),
+    ]
+    const places = columns.map((column, index) => {
+      const moved = headings.indexOf(column.name, index < table.read.length ? 0 : place)
+      return headings[column.place] === column.name || moved === -1 ? column.place : moved
+    })
+    const total = sumOf(own.flatMap((row) => row?.added[1] ?? []))
+    return rows.flatMap((cells, index): ComparedRow | readonly [] => {
+      const row = own[index]
+      const where = `${name}, row ${index + 1}`
+      const found = places.map((each) => cells[each] ?? null)
+      if (row !== undefined && missing.delete(row)) {
+        const faults = [...row.read, ...row.added].flatMap((right, column) =>
+          isSame(found[column], right)
+            ? []
+            : `"${columns[column]?.name}" is ${textOf(found[column]) || 'empty'}, right is ${/^-?\d+\.\d+$/.test(right) ? groupedText(right) : right || 'empty'}`,
+        )
+        return { state: faults.length === 0 ? 'right' : 'changed', place: where, text: faults.join('; ') || row.text }
+      }
+      // Lines without a value have a reason in the place of the id.
+      const [, value, , reason] = found.slice(table.read.length, table.read.length + PROVEN_COLUMNS)
+      const isDated = /\d/.test(textOf(found[0]))
+      const isAdded = textOf(value) === '' ? isDated && textOf(reason) === '' : isDated || !isSame(value, total)
+      if (index <= headingRow || (headingRow === -1 && !isDated) || !isAdded) return []
+      const text =
+        row === undefined ? `it is not in the proof, and has ${textOf(value) || 'no value'}` : `a copy of ${row.text}`
+      return { state: 'added', place: where, text }
+    })
+  })
+  const rows = [
+    ...compared,
+    ...Array.from(missing, ({ read: [place = ''], text }) => ({ state: 'missing', place, text }) satisfies ComparedRow),
+  ]
+  const counts = Array.from(
+    Map.groupBy(rows, ({ state }) => state),
+    ([state, same]) => `${same.length} ${state}`,
+  )
+  const unproven = proven.filter(({ isProven }) => !isProven).length
+  const total = `${groupedText(sumOf(proven.map(({ added }) => added[1] ?? '0')))} ${list.pair.split('-')[1]}`
+  return {
+    rows,
+    isRight: rows.every(({ state }) => state === 'right'),
+    sentence: `The proof has ${counted(proven.length, 'payment')} worth ${total}${unproven === 0 ? '' : `, ${unproven} without a proven price`}. Rows of the table: ${enumerated(counts)}.`,
+  }
+}
+
+function provenRow(
+  [moment, amount, read, others]: BoundRow,
+  table: BoundTable,
+  { pair, prices }: PriceList,
+): ProvenRow {
+  const [base = '', currency = ''] = pair.split('-')
+  const places = placesOf(currency)
+  const [when = read[0] ?? '', price, ...single] = prices[moment]?.texts ?? []
+  const origin = prices[moment]?.rule === 'mean' ? [when, MEAN_ID] : single
+  const added =
+    price === undefined
+      ? others
+      : [price, decimalText(valueOf(amount, parsePrice(price) as Price, places), places), ...origin, ...others]
+  const text = `${amount} ${base} at ${when}, worth ${groupedText(added[1] ?? '')} ${currency}`
+  return {
+    table,
+    read,
+    added,
+    isProven: price !== undefined,
+    text: price === undefined ? `${text}, whose price is not proven` : text,
+  }
+}
+
+/** Whether a cell means the same as a text. Spreadsheets save what they show: fewer digits, and times without seconds. */
+function isSame(cell: Cell | undefined, right: string): boolean {
+  const text = textOf(cell)
+  if (text.toLowerCase() === right.toLowerCase()) return true
+  const [numbers, expected] = [cell, right].map((each) =>
+    (['.', ','] as const).flatMap((mark) => readDecimal(each, mark) ?? []),
+  )
+  const isRounded = numbers?.some((found) =>
+    expected?.some(({ text: exact, unit }) => {
+      const difference = Math.abs(Number(found.text) - Number(exact))
+      const most = /\dE[+-]\d/i.test(text)
+        ? 5e-6 * Math.abs(Number(exact))
+        : Math.max(5e-10, 5e-10 * Math.abs(Number(exact)))
+      return difference <= most && (unit === found.unit || unit === '' || found.unit === '')
+    }),
+  )
+  if (isRounded === true) return true
+  const [times, rightTimes] = [cell, right].map((each) => {
+    const clock = readClock(each)
+    const read =
+      clock === undefined ? DATE_ORDERS.flatMap((order) => readTime(each, order) ?? []) : [{ ...clock, day: '' }]
+    return read.map(({ day, time = '00:00:00', offset = '+00:00' }) => `${offset} ${day} ${time.slice(0, 8)}`)
+  })
+  return times?.some((time) => rightTimes?.some((each) => each === time || `${each.slice(0, -2)}00` === time)) === true
+}

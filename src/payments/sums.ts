@@ -1,0 +1,65 @@
+import { isDate } from './dates.ts'
+import { SUM_WORD, plainHeading } from './headings.ts'
+import { directionOf } from './line-types.ts'
+import type { PaymentColumns } from './payment-columns.ts'
+import type { Line } from './read-lines.ts'
+import { textOf } from './table.ts'
+
+/** What else the label of a sum or balance has: its period, or its account. */
+const ADDITION =
+  /\b(?:grand|sub|net|opening|closing|starting|beginning|ending|end|final|initial|current|new|previous|running|account|wallet|all|(?:dai|week|month|quarter|year)(?:ly)?|day|monat|jahr|neuer|alter|as|for|of|per|am|zum|bis|at|on|in|out|du|de|au|[bc]|f|d|q|kw|eth|btc|start|period|the|(?:jan|febr?)(?:uary?)?|mar(?:ch|z)?|apr(?:il)?|ma[iy]|ju[nl][eiy]?|aug(?:ust)?|(?:sept?|o[ck]t|nov|de[cz])(?:(?:em|o)ber)?)\b|[^\p{L}]/gu
+
+/**
+ * Finds the lines with a balance, or with the sum of lines above them. A label alone says so only if it has no other words, since
+ * "Balance of invoice 7" is a payment.
+ *
+ * @returns whether that is certain
+ */
+export function findSums(
+  lines: readonly Line[],
+  { time, amounts: columns }: PaymentColumns,
+): ReadonlyMap<Line, boolean> {
+  const found = new Map<Line, boolean>()
+  /** Of all lines and of those since the last sum; by column, and for the asset only. */
+  const [all, part] = [new Map<boolean, Sum>(), new Map<boolean, Sum>()]
+  let leastCells = Infinity
+  for (const line of lines) {
+    const { cells, amounts } = line
+    const [amount] = amounts
+    if (amount === undefined) continue
+    const number = Number(amount.text)
+    const labels = cells.flatMap((cell) => (typeof cell === 'string' && cell.length < 60 ? plainHeading(cell) : []))
+    const named = labels.filter((label) => SUM_WORD.test(label))
+    const isLabelled = named.some((label) => label.replace(SUM_WORD, '').replace(ADDITION, '') === '')
+    const isFormula = columns.some(({ column }) => /^=(?:SUM|SUBTOTAL)\(/i.test(textOf(cells[column.place])))
+    const isSum = [all, part].some((sums) => {
+      const { sum = 0, count = 0 } = sums.get(amount.isOut) ?? {}
+      return count > (named.length > 0 ? 0 : 1) && Math.abs(sum - number) <= 1e-9 * Math.abs(number)
+    })
+    const filled = cells.filter((cell) => textOf(cell) !== '').length
+    const isUndated = (isSum || named.length > 0) && !isDate(cells[time.place] ?? null)
+    if (isLabelled || isFormula || (named.length > 0 && (isSum || isUndated))) found.set(line, true)
+    else if (isSum && isUndated) found.set(line, filled < leastCells - 1 || line === lines.at(-1))
+    // Whoever sends all that came in has a payment of this sum.
+    else if (isSum && !labels.some((label) => directionOf(label) !== undefined)) {
+      if (filled < leastCells || (line === lines.at(-1) && /\.\d[1-9]/.test(amount.text))) found.set(line, false)
+    }
+    if (found.has(line)) {
+      part.clear()
+      continue
+    }
+    leastCells = Math.min(leastCells, filled)
+    for (const { text, isOut } of amounts.filter(({ isOfAsset }) => isOfAsset)) {
+      for (const sums of [all, part]) {
+        const { sum = 0, count = 0 } = sums.get(isOut) ?? {}
+        sums.set(isOut, { sum: sum + Number(text), count: count + 1 })
+      }
+    }
+  }
+  return found
+}
+
+interface Sum {
+  readonly sum: number
+  readonly count: number
+}

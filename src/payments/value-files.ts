@@ -1,0 +1,108 @@
+import type { PriceOptions } from '../client/client.d.ts'
+import { readOfficialRates } from './official-rates.ts'
+import type { Answers } from './questions.ts'
+import { type PaymentFile, readPaymentFiles } from './read-files.ts'
+import { type PaymentSummary, describeFile, summarize } from './summary.ts'
+import type { NamedBytes } from './table-file.ts'
+import { TableError } from './table.ts'
+import { type ValuedPayments, valuePayments } from './value-payments.ts'
+
+/** What the command and the page know of the network, and what the user wants. */
+export interface ValueRequest {
+  readonly answers: Answers & { readonly pair?: string | undefined; readonly currency?: string | undefined }
+  /** The file with official rates. */
+  readonly rates?: NamedBytes | undefined
+  /** All that the network signs; none if that is not known. */
+  readonly pairs: readonly string[]
+  readonly client: PriceOptions
+  readonly nowMs: number
+}
+
+export interface OpenedPayments {
+  readonly pair: string
+  readonly files: readonly PaymentFile[]
+}
+
+export interface ValuedFiles extends OpenedPayments {
+  readonly valued: ValuedPayments
+  readonly summary: PaymentSummary
+  /** The new content of each file. */
+  readonly contents: readonly Uint8Array[]
+}
+
+const RATES_EXAMPLE = '--currency EUR and --rates eurofxref-hist.zip, the daily rates of the European Central Bank'
+
+/**
+ * Reads the payments of some files.
+ *
+ * @throws {TableError} when there are none, or {@link QuestionError} when something is ambiguous
+ */
+export async function openPayments(named: readonly NamedBytes[], request: ValueRequest): Promise<OpenedPayments> {
+  const pair = choosePair(request)
+  const [base = ''] = pair.split('-')
+  const files = await readPaymentFiles(named, { base, nowMs: request.nowMs, answers: request.answers })
+  const lists = files.flatMap(({ tables }) => tables.map(({ list }) => list))
+  if (lists.some(({ payments, others }) => payments.length > 0 || others.some(({ kind }) => kind === 'fault'))) {
+    return { pair, files }
+  }
+  const reason = lists.flatMap(({ others }) => others).find(({ kind }) => kind !== 'no-amount')
+  const found = [
+    ...files.flatMap((file) => describeFile(file, pair)),
+    ...(reason ? [`row ${reason.row + 1}: ${reason.reason}`] : []),
+  ]
+  const names = named.map(({ name }) => name).join(', ')
+  throw new TableError(
+    `${names} has no payment of ${base} (${found.join('; ')}): choose another --amount, --asset, --unit or --pair`,
+  )
+}
+
+/** A currency that the network signs needs no rates. @throws {TableError} */
+function choosePair({ answers: { pair: chosen, currency }, rates, pairs }: ValueRequest): string {
+  const has = pairs.length === 0 ? '' : `the network has prices of ${pairs.join(', ')}: `
+  if (rates !== undefined && currency === undefined)
+    throw new TableError('--rates needs the --currency of your books, as EUR')
+  const isSigned = currency !== undefined && rates === undefined
+  const [base = ''] = chosen?.split('-') ?? []
+  const all =
+    chosen === undefined
+      ? pairs
+      : isSigned
+        ? [chosen, ...pairs.filter((pair) => pair.startsWith(`${base}-`))]
+        : [chosen]
+  const possible = (all.length === 0 ? ['ETH-USD'] : all).filter(
+    (pair) => !isSigned || pair.endsWith(`-${currency.toUpperCase()}`),
+  )
+  const [pair, another] = new Set(possible)
+  if (pair === undefined)
+    throw new TableError(`${has}values in another currency need its official rates, as ${RATES_EXAMPLE}`)
+  if (another !== undefined) throw new TableError(`${has}choose one, as --pair ${pair}`)
+  return pair
+}
+
+/**
+ * Finds the values of the payments in some files.
+ *
+ * @throws {TableError} as {@link openPayments}, and when the network lacks the pair
+ */
+export async function valueFiles(named: readonly NamedBytes[], request: ValueRequest): Promise<ValuedFiles> {
+  const { answers, pairs, client, nowMs } = request
+  const { pair, files } = await openPayments(named, request)
+  const [, from = ''] = pair.split('-')
+  const rates =
+    request.rates && (await readOfficialRates(request.rates, { from, to: answers.currency?.toUpperCase() ?? '' }))
+  // A pair that the network does not sign any more has prices of the past.
+  const lacking = new TableError(
+    `the network has prices of ${pairs.join(', ')}, and not of ${pair}: convert them with ${RATES_EXAMPLE}`,
+  )
+  const isLacking = pairs.length > 0 && !pairs.includes(pair)
+  const valued = await valuePayments(files, { pair, client, ownPrices: answers.ownPrices, rates }).catch(
+    (error: unknown) => {
+      throw isLacking && !(error instanceof TableError) ? lacking : error
+    },
+  )
+  if (isLacking && valued.count === 0) throw lacking
+  const contents = await Promise.all(
+    files.map(async ({ file, tables }) => file.write(valued.added, { decimalMark: tables[0]?.list.decimalMark })),
+  )
+  return { pair, files, valued, summary: summarize(valued, { files, pair, nowMs }), contents }
+}

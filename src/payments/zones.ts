@@ -1,0 +1,112 @@
+import type { Fault } from '../lib/fault.ts'
+import { HOUR_MS, isTimeZone, localMoments, readMoment } from '../lib/moment.ts'
+
+/** What a file says of a time zone. */
+export interface WrittenZone {
+  /** An offset, as `+09:00`, or the name of a time zone. */
+  readonly zone?: string | undefined
+  /** An abbreviation, as `CET`. */
+  readonly zoneName?: string | undefined
+}
+
+/**
+ * Abbreviations by hours from UTC. Some stand for several time zones, and people write those of standard time in summer, too: these
+ * have a time zone that shows when summer is.
+ */
+const ZONE_NAMES: readonly (readonly [hours: number, names: string, zone?: string])[] = [
+  [-10, 'HST'],
+  [-8, 'PST PT', 'America/Los_Angeles'],
+  [-7, 'PDT'],
+  [-7, 'MST MT', 'America/Denver'],
+  [-6, 'MDT'],
+  [-6, 'CST CT', 'America/Chicago'],
+  [-5, 'CDT'],
+  [-5, 'EST ET', 'America/New_York'],
+  [-4, 'EDT'],
+  [-3, 'BRT'],
+  [0, 'WET', 'Europe/Lisbon'],
+  [1, 'WEST BST IST'],
+  [1, 'CET MEZ', 'Europe/Berlin'],
+  [2, 'CEST MESZ IST'],
+  [2, 'EET', 'Europe/Athens'],
+  [3, 'EEST MSK'],
+  [5.5, 'IST'],
+  [6, 'BST'],
+  [8, 'CST HKT SGT AWST'],
+  [9, 'JST KST'],
+  [10, 'AEST', 'Australia/Sydney'],
+  [11, 'AEDT'],
+  [12, 'NZST', 'Pacific/Auckland'],
+  [13, 'NZDT'],
+]
+
+const CITIES = [...Intl.supportedValuesOf('timeZone'), 'US/Eastern', 'US/Central', 'US/Mountain', 'US/Pacific']
+
+function zonesCalled(name: string): typeof ZONE_NAMES {
+  return name === '' ? [] : ZONE_NAMES.filter(([, names]) => names.split(' ').includes(name))
+}
+
+/** As `+09:00`, of `+9` or `+0900`. */
+export function offsetOf(text: string): string {
+  const [, sign = '+', hours = '', minutes = '00'] = /^([+-])(\d{1,2}):?(\d\d)?$/.exec(text) ?? []
+  return `${sign}${hours.padStart(2, '0')}:${minutes}`
+}
+
+/** What a cell says of the time zone of its line. */
+export function readZone(text: string): WrittenZone | undefined {
+  if (/^(?:[+-]\d\d?(?::?\d\d)?|0)$/.test(text)) return { zone: offsetOf(text) }
+  // As `Berlin` and `Eastern Time`.
+  const zone =
+    /^[A-Z][a-z]/.test(text) &&
+    CITIES.find((name) => name.endsWith(`/${text.replace(/ time$/i, '').replaceAll(' ', '_')}`))
+  if (zone) return { zone }
+  return /^(?:\(?(?:UTC|GMT)(?:$| ?[+-]\d)|[A-Z]{2,4}$|[A-Z][a-z]+\/[\w/+-]+$)/.test(text) ? zoneIn(text) : undefined
+}
+
+/** The time zone that a heading names, as `Date (UTC)`. */
+export function zoneIn(heading: string): WrittenZone | undefined {
+  const [name = ''] = /[A-Z][A-Za-z]+\/[\w/+-]+/.exec(heading) ?? []
+  if (isTimeZone(name)) return { zone: name }
+  const [utc, offset = ''] = /(?:utc|(?<![a-z])gmt(?![a-z])) ?([+-]\d{1,2}(?::?\d\d)?)?/i.exec(heading) ?? []
+  if (utc !== undefined) return { zone: offsetOf(offset) }
+  const words = heading.replace(/_[a-z]{3,4}$/, (end) => end.toUpperCase()).split(/[\W_]+/)
+  const zoneName = words.find((word) => zonesCalled(word).length > 0)
+  return zoneName === undefined ? undefined : { zoneName }
+}
+
+interface LocalTime extends Pick<WrittenZone, 'zoneName'> {
+  readonly day: string
+  readonly time: string | undefined
+  readonly offset?: string | undefined
+}
+
+/**
+ * The moment of a time, milliseconds since the Unix epoch, or why there is none.
+ *
+ * @param zone - an offset or a time zone, for times that say none
+ */
+export function momentOf(
+  { day, time = '00:00:00', offset, zoneName = '' }: LocalTime,
+  zone: string | undefined,
+): number | Fault {
+  const named = offset === undefined ? zonesCalled(zoneName) : []
+  const fixed = offset ?? (named.length === 0 && /^[+-]|^UTC$/.test(zone ?? '') ? zone?.replace('UTC', 'Z') : undefined)
+  const shownMs = readMoment(`${day}T${time}${fixed ?? 'Z'}`)
+  if (shownMs === undefined || fixed !== undefined) return shownMs ?? { fault: 'there is no such time' }
+  const momentsIn = (name: string): readonly number[] =>
+    localMoments(`${day} ${time.slice(0, 8)}`, name).map((ms) => ms + (shownMs % 1_000))
+  const moments = zone === undefined ? [] : momentsIn(zone)
+  for (const [hours, , ownZone] of named) {
+    const ms = shownMs - hours * HOUR_MS
+    if (moments.includes(ms)) return ms
+    const isSummer = ownZone !== undefined && !momentsIn(ownZone).includes(ms)
+    if (isSummer && moments[0] === ms - HOUR_MS) return moments[0]
+    if (!isSummer && named.length === 1) return ms
+  }
+  if (named.length > 0 || zone === undefined)
+    return { fault: `its time is in ${zoneName}, not in ${zone}: choose another --timezone` }
+  const [ms, again] = moments
+  if (again !== undefined)
+    return { fault: `clocks in ${zone} showed this time twice: add the offset from UTC, as +02:00` }
+  return ms ?? { fault: `clocks in ${zone} skipped this time` }
+}

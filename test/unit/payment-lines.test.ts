@@ -1,0 +1,171 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import { writeXlsx } from 'hucre/xlsx'
+import { type Answers, QuestionError } from '../../src/payments/questions.ts'
+import { type PaymentFile, readPaymentFiles } from '../../src/payments/read-files.ts'
+
+const NOW = Date.parse('2026-12-21T12:00:00Z')
+/** In the tables below, these letters stand for two times. */
+const TIMES: Readonly<Record<string, string>> = { A: '2026-11-05T14:05:00Z', B: '2026-11-16T09:30:00Z' }
+
+function open(contents: readonly (string | Uint8Array)[], answers: Answers = {}): Promise<readonly PaymentFile[]> {
+  const named = contents.map((content, index) => {
+    const text = typeof content === 'string' && content.replace(/@([AB])/g, (_, name: string) => TIMES[name] ?? '')
+    return { name: `file ${index}`, bytes: Buffer.from(text || content) }
+  })
+  return readPaymentFiles(named, { base: 'ETH', nowMs: NOW, answers })
+}
+
+/** What becomes of each line: the letter of its time and its amount, or its kind. */
+function linesOf(files: readonly PaymentFile[]): string {
+  const lines = files.flatMap(({ tables }) =>
+    tables.flatMap(({ list: { payments, others } }) => {
+      const paid = payments.map(({ row, timeMs, amount }) => {
+        const [name = timeMs] = Object.entries(TIMES).find(([, time]) => Date.parse(time) === timeMs) ?? []
+        return { row, kind: `${name} ${amount}` }
+      })
+      return [...paid, ...others].toSorted((a, b) => a.row - b.row)
+    }),
+  )
+  return lines.map(({ kind }) => kind).join(', ')
+}
+
+async function askedOf(contents: readonly (string | Uint8Array)[]): Promise<readonly string[]> {
+  const error = await open(contents).catch((thrown: unknown) => thrown)
+  assert.ok(error instanceof QuestionError, 'nothing was asked')
+  return error.questions.map(({ option }) => option)
+}
+
+const BOTH = 'A 0.85, B -0.3'
+
+describe('a table that says all', () => {
+  const cases: Readonly<Record<string, readonly [text: string, lines: string]>> = {
+    'a flag for errors': ['Time,ETH,isError\n@A,0.85,false\n@B,2,true', 'A 0.85, no-payment'],
+    'a flag for payments': ['Time,ETH,Paid?\n@A,0.85,yes\n@B,2,', 'A 0.85, no-payment'],
+    'a failure at the end of a type': ['Time,ETH,Type\n@A,0.85,Deposit\n@B,2,Deposit failed', 'A 0.85, no-payment'],
+    'types under any heading': ['Time,ETH,What\n@A,0.85,received\n@B,0.3,sent', BOTH],
+    'an empty column for what came in': ['Time,ETH received,ETH sent\n@B,,0.3', 'B -0.3'],
+    'assets for both directions': [
+      'Time,From symbol,To symbol,From amount,To amount\n@A,EUR,ETH,2000,0.85\n@B,ETH,EUR,0.3,700',
+      BOTH,
+    ],
+    'sections for assets': [
+      'Time,Name,Amount\nEther,,\n@A,a,0.85\nBitcoin,,\n@B,b,2',
+      'no-amount, A 0.85, no-amount, other-asset',
+    ],
+    'a column for each asset': ['Time,stETH,ETH\n@A,,0.85\n@B,2,', 'A 0.85, no-amount'],
+    'assets under any heading': ['Time,Amount,What\n@A,0.85,Ether\n@B,10,Cardano', 'A 0.85, other-asset'],
+    'a time zone in its title': ['All times are in UTC+8\nDate,ETH\n2026-11-05 22:05,0.85', 'A 0.85'],
+    'time zones in a column': ['Date,Time zone,ETH\n2026-11-05 06:05,PST,0.85\n2026-11-16 10:30,Berlin,-0.3', BOTH],
+    'dated balances and sums': [
+      'Time,Text,ETH\n@A,Balance b/f,12.5\n@A,Ada,0.85\n@B,Ben,-0.3\n@B,November total,0.55',
+      `no-payment, ${BOTH}, no-payment`,
+    ],
+  }
+  for (const [name, [text, lines]] of Object.entries(cases)) {
+    it(`is read with ${name}`, async () => assert.equal(linesOf(await open([text])), lines))
+  }
+})
+
+describe('a line that can mean two things', () => {
+  const lines: Readonly<Record<string, string>> = {
+    'a mistyped asset': '@B,Ben,2,EHT',
+    'ditto marks': '@B,Ben,2,""""',
+    'a pair with prices in the asset': '@B,Ben,2,LINKETH',
+    'a word beside its amount': '@B,Ben,2 or so,',
+    'a decimal comma between commas': '@B,Ben,1,5,ETH',
+    'the asset in its text only': '2026-11-17T10:00Z,Converted to 2 ETH,5000,USDC',
+    'the sum of the others': '@B,November,0.55,ETH',
+  }
+  for (const [name, line] of Object.entries(lines)) {
+    it(`is a fault with ${name}`, async () => {
+      const text = `Time,Text,Amount,Coin\n@A,Ada,0.85,ETH\n@B,Ben,-0.3,ETH\n${line}`
+      assert.equal(linesOf(await open([text])), `${BOTH}, fault`)
+    })
+  }
+})
+
+describe('a table that leaves something open', () => {
+  const cases: Readonly<Record<string, readonly [text: string, answers: Answers, lines: string]>> = {
+    'a pending payment': ['Time,ETH,Status\n@A,0.85,Paid\n@B,2,Pending', { types: 'paid' }, 'A 0.85, no-payment'],
+    'an empty state': ['Time,ETH,Status\n@A,0.85,Paid\n@B,2,', { types: 'paid' }, 'A 0.85, no-payment'],
+    'a remark': ['Time,ETH,Note\n@A,0.85,\n@B,2,cancelled by Ben', { types: 'other' }, 'A 0.85, no-payment'],
+    'a name with "total"': ['Time,ETH,Name\n@A,0.85,Total Energies', { types: 'with total' }, 'A 0.85'],
+    'both sides of a journal': [
+      'Time,ETH,Account\n@A,0.85,wallet\n@A,-0.85,sales',
+      { types: 'wallet' },
+      'A 0.85, no-payment',
+    ],
+    '"paid" beside "received"': ['Time,ETH,Type\n@A,0.85,received\n@B,0.3,paid', { sent: 'paid' }, BOTH],
+    'marks for debit and credit': ['Time,ETH,S/H\n@A,0.85,S\n@B,0.3,H', { sent: 'H' }, BOTH],
+    'addresses only': ['Time,From,To,ETH\n@A,0xa,0xB,0.85\n@B,0xb,0xc,0.3', { sent: '0xB' }, BOTH],
+    'a refund in a remark': ['Time,ETH,Note\n@A,0.85,\n@B,0.3,Refund to Ben Oak', { sent: 'refund' }, BOTH],
+    'debit and credit': ['Time,Debit,Credit\n@A,0.85,\n@B,,0.3', { amount: 'Debit', out: 'Credit' }, BOTH],
+    'the number of articles': ['Time,Qty,Total,Currency\n@A,2,0.85,ETH', { amount: 'Total' }, 'A 0.85'],
+    'a running total': ['Time,Change,ETH\n@A,0.85,0.85\n@B,-0.3,0.55', { amount: 'Change' }, BOTH],
+    'gwei beside the name of the asset': ['Time,Token,Value\n@A,ETH,850000000', { unit: 'gwei' }, 'A 0.85'],
+    'whole numbers that can be dollars': ['Time,Amount\n@A,2240', { unit: 'ETH' }, 'A 2240'],
+    'two dates': ['Date,Arrived,ETH\n@B,@A,0.85', { time: 'Arrived' }, 'A 0.85'],
+  }
+  for (const [name, [text, answers, lines]] of Object.entries(cases)) {
+    it(`is asked about with ${name}`, async () => {
+      assert.deepEqual(await askedOf([text]), Object.keys(answers))
+      assert.equal(linesOf(await open([text], answers)), lines)
+    })
+  }
+
+  it('is refused with an answer that no line has', async () => {
+    const text = 'Time,ETH,Status\n@A,0.85,Paid\n@B,2,Pending'
+    await assert.rejects(open([text], { types: 'paid,pendng' }), { message: /"pendng"/ })
+  })
+})
+
+describe('several tables', () => {
+  const heading = ['Time', 'Amount']
+  const november = { name: 'November', rows: [heading, [TIMES['A'] ?? '', 0.85]] }
+
+  it('take an answer only where it was asked for', async () => {
+    const files = ['Time,Value\n@A,850000000000000000', 'Time,Amount\n@B,-0.3']
+    assert.equal(linesOf(await open(files, { unit: 'wei' })), BOTH)
+  })
+
+  it('are told apart by the names of their sheets', async () => {
+    const rows = [heading, [TIMES['B'] ?? '', 0.3]]
+    const sheets = [november, ...['Withdrawals', 'BTC', 'Summary'].map((name) => ({ name, rows }))]
+    const bytes = await writeXlsx({ sheets })
+    assert.deepEqual(await askedOf([bytes]), ['sent'])
+    const files = await open([bytes], { sent: 'withdrawals' })
+    assert.deepEqual([linesOf(files), files[0]?.unread], [`${BOTH}, other-asset`, ['Summary']])
+  })
+
+  it('are refused if a sheet with amounts cannot be read', async () => {
+    const bytes = await writeXlsx({ sheets: [november, { name: 'December', rows: [heading, ['first Monday', 2]] }] })
+    await assert.rejects(open([bytes]), { message: /"December".*--sheet "November"/ })
+    assert.equal(linesOf(await open([bytes], { sheet: 'November' })), 'A 0.85')
+  })
+})
+
+describe('cells of a workbook', () => {
+  it('keep their day and month if the order of the rows agrees', async () => {
+    const rows = [
+      ['Date (UTC)', 'ETH'],
+      [new Date(TIMES['A'] ?? ''), 0.85],
+      ['16/11/2026 09:30', -0.3],
+    ]
+    assert.equal(linesOf(await open([await writeXlsx({ sheets: [{ name: 'Sales', rows }] })])), BOTH)
+  })
+
+  it('have no time at midnight, and no unit in the format for accounts', async () => {
+    const [at, midnight] = [new Date(TIMES['A'] ?? ''), new Date('2026-11-16')]
+    const cells = new Map([
+      ['1,1', { value: 0.85, type: 'number', style: { numFmt: '_(* #,##0.00_);_(* (#,##0.00);_(* "-"??_)' } }],
+      ['2,0', { value: midnight, type: 'date', style: { numFmt: 'yyyy-mm-dd hh:mm' } }],
+    ] as const)
+    const rows = [
+      ['Date (UTC)', 'ETH'],
+      [at, 0.85],
+      [midnight, 2],
+    ]
+    assert.equal(linesOf(await open([await writeXlsx({ sheets: [{ name: 'Sales', rows, cells }] })])), 'A 0.85, fault')
+  })
+})
