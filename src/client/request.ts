@@ -1,4 +1,5 @@
-import { unlessAborted } from '../lib/async.ts'
+import { unlessAborted, withTimeout } from '../lib/async.ts'
+import { systemClock } from '../lib/clock.ts'
 import { parseJson } from '../lib/text.ts'
 import { DataFault, faultOf } from './price-error.ts'
 
@@ -72,23 +73,15 @@ export async function requestBody<T>(
   readBody: (response: Response) => Promise<T>,
 ): Promise<T> {
   const untilMs = Date.now() + timeoutMs
-  const limit = new AbortController()
-  const stop = (): void => limit.abort()
-  const timer = setTimeout(stop, timeoutMs)
-  signal?.addEventListener('abort', stop)
-  if (signal?.aborted === true) stop()
-  try {
-    // In Node.js 20 and 22, reading a compressed response may never end after it was aborted.
-    const read = request(url, { signal: limit.signal }, untilMs).then((response) =>
+  return withTimeout({ clock: systemClock, ms: timeoutMs, signal }, async (limit) => {
+    const read = request(url, { signal: limit }, untilMs).then((response) =>
       readBody(response).catch((error: unknown) => failed(error)),
     )
-    return await unlessAborted(read, limit.signal)
-  } catch (error) {
-    throw limit.signal.aborted ? new DataFault('unreachable', 'it did not respond in time') : error
-  } finally {
-    clearTimeout(timer)
-    signal?.removeEventListener('abort', stop)
-  }
+    // In Node.js 20 and 22, reading a compressed response may never end after it was aborted.
+    return unlessAborted(read, limit).catch((error: unknown) => {
+      throw limit.aborted ? new DataFault('unreachable', 'it did not respond in time') : error
+    })
+  })
 }
 
 /** In Node.js and Deno, the message of the error itself is only "fetch failed". */
@@ -105,14 +98,5 @@ function failed(error: unknown, url = ''): never {
 
 /** Resolves after `ms`, or when the signal is aborted. */
 export function pause(ms: number, signal?: AbortSignal): Promise<void> {
-  return new Promise((resolve) => {
-    const done = (): void => {
-      clearTimeout(timer)
-      signal?.removeEventListener('abort', done)
-      resolve()
-    }
-    const timer = setTimeout(done, ms)
-    signal?.addEventListener('abort', done)
-    if (signal?.aborted === true) done()
-  })
+  return systemClock.sleep(ms, signal).catch(() => undefined)
 }

@@ -1,10 +1,10 @@
 import { createTimeSlice } from '../lib/async.ts'
+import { systemClock } from '../lib/clock.ts'
 
 /** Browsers wait some milliseconds between two turns. */
 const TURN_MS = 50
-const clock = { now: () => ({ wallMs: Date.now(), monoMs: performance.now() }) }
 
 /** Keeps long calculations from blocking the page, and from letting connections be closed. */
 export function takeTurns(): () => Promise<void> {
-  return createTimeSlice(clock, () => new Promise((resolve) => setTimeout(resolve)), TURN_MS)
+  return createTimeSlice(systemClock, () => systemClock.sleep(0), TURN_MS)
 }
