@@ -1,5 +1,4 @@
 import { isIPv6 } from 'node:net'
-import type { AxiosResponse } from 'axios'
 import { parseJson, printable } from '../lib/text.ts'
 import { CommandError } from './failure.ts'
 import type { NodeFlags } from './flags.ts'
@@ -16,12 +15,56 @@ const NOTHING_THERE: ReadonlySet<string | undefined> = new Set(['ECONNREFUSED', 
 const LARGEST_BYTES = 200_000_000
 
 /** A client for the HTTP API of a running node. */
-export interface NodeApi {
+export class NodeApi {
   readonly url: string
+
+  constructor(url: string) {
+    this.url = new URL(url).href.replace(/\/$/, '')
+  }
+
   /** @throws {CommandError} when there is no answer, or an error, or `signal` is aborted */
-  get<T>(path: string, signal?: AbortSignal): Promise<T>
+  async get<T>(path: string, signal?: AbortSignal): Promise<T> {
+    const { status, text } = await this.text(path, signal)
+    const answer = parseJson(text)
+    const isObject = typeof answer === 'object' && answer !== null
+    if (status === 200 && isObject) return answer as T
+    const unknown = `${this.#urlOf(path)} answers with status ${status}, but not as a node: check that the URL is that of one`
+    throw new CommandError(isObject ? (describeProblem(answer) ?? unknown) : unknown)
+  }
+
   /** The answer with any status. @throws {CommandError} when there is none */
-  text(path: string): Promise<{ readonly status: number; readonly text: string; readonly bytes: Buffer }>
+  async text(
+    path: string,
+    signal?: AbortSignal,
+  ): Promise<{ readonly status: number; readonly text: string; readonly bytes: Buffer }> {
+    const { default: axios, AxiosError } = await import('axios')
+    const href = this.#urlOf(path)
+    try {
+      const { status, data } = await axios.get<Buffer>(href, {
+        timeout: /^\/(?:livez|readyz)$/.test(path) ? HEALTH_TIMEOUT_MS : TIMEOUT_MS,
+        ...(signal && { signal }),
+        maxContentLength: LARGEST_BYTES,
+        maxRedirects: 0,
+        proxy: false,
+        responseType: 'arraybuffer',
+        validateStatus: () => true,
+      })
+      return { status, text: data.toString(), bytes: data }
+    } catch (cause) {
+      const code = cause instanceof AxiosError ? cause.code : undefined
+      const advice = NOTHING_THERE.has(code)
+        ? 'start the node, or name another with --url URL'
+        : 'the node may be running and too busy to answer in time: try again, or look into its log'
+      throw new CommandError(`no answer from ${href}${code === undefined ? '' : ` (${code})`}: ${advice}`, { cause })
+    }
+  }
+
+  /** A proxy may serve a node below a path; URLs of health checks end with their own path. */
+  #urlOf(path: string): string {
+    const node = new URL(this.url)
+    node.pathname = node.pathname.replace(/\/(?:livez|readyz)?$/, '').concat('/')
+    return new URL(`.${path}`, node).href
+  }
 }
 
 /**
@@ -30,13 +73,12 @@ export interface NodeApi {
  * @throws {CommandError}
  */
 export async function findNode(flags: NodeFlags): Promise<NodeApi> {
-  const [first = '', ...others] = await findUrls(flags)
-  if (others.length === 0) return clientOf(first)
+  const nodes = (await findUrls(flags)).map((url) => new NodeApi(url))
   const errors: unknown[] = []
-  for (const url of [first, ...others]) {
+  for (const node of nodes) {
     try {
-      await request(url, '/livez')
-      return clientOf(url)
+      if (nodes.length > 1) await node.text('/livez')
+      return node
     } catch (error) {
       errors.push(error)
     }
@@ -61,57 +103,6 @@ async function findUrls({ url, dataDir }: NodeFlags): Promise<readonly string[]>
   const configuredUrl = `http://${isIPv6(reachable) ? `[${reachable}]` : reachable}:${port}`
   if (httpAddress.kind === 'exact') return [configuredUrl]
   return [...new Set([...(await findHttpAddresses(directoriesOf({}))), configuredUrl])]
-}
-
-function clientOf(url: string): NodeApi {
-  return {
-    url: new URL(url).href.replace(/\/$/, ''),
-    async get<T>(path: string, signal?: AbortSignal): Promise<T> {
-      const { data, status } = await request(url, path, signal)
-      const answer = parseObject(data.toString())
-      if (status === 200 && answer !== undefined) return answer as T
-      const unknown = `${urlOf(url, path)} answers with status ${status}, but not as a node: check that the URL is that of one`
-      throw new CommandError(answer === undefined ? unknown : (describeProblem(answer) ?? unknown))
-    },
-    async text(path) {
-      const { data, status } = await request(url, path)
-      return { status, text: data.toString(), bytes: data }
-    },
-  }
-}
-
-/** A proxy may serve a node below a path; URLs of health checks end with their own path. */
-function urlOf(url: string, path: string): string {
-  const node = new URL(url)
-  node.pathname = node.pathname.replace(/\/(?:livez|readyz)?$/, '').concat('/')
-  return new URL(`.${path}`, node).href
-}
-
-async function request(url: string, path: string, signal?: AbortSignal): Promise<AxiosResponse<Buffer>> {
-  const { default: axios, AxiosError } = await import('axios')
-  const href = urlOf(url, path)
-  try {
-    return await axios.get<Buffer>(href, {
-      timeout: /^\/(?:livez|readyz)$/.test(path) ? HEALTH_TIMEOUT_MS : TIMEOUT_MS,
-      ...(signal && { signal }),
-      maxContentLength: LARGEST_BYTES,
-      maxRedirects: 0,
-      proxy: false,
-      responseType: 'arraybuffer',
-      validateStatus: () => true,
-    })
-  } catch (cause) {
-    const code = cause instanceof AxiosError ? cause.code : undefined
-    const advice = NOTHING_THERE.has(code)
-      ? 'start the node, or name another with --url URL'
-      : 'the node may be running and too busy to answer in time: try again, or look into its log'
-    throw new CommandError(`no answer from ${href}${code === undefined ? '' : ` (${code})`}: ${advice}`, { cause })
-  }
-}
-
-function parseObject(text: string): object | undefined {
-  const data = parseJson(text)
-  return typeof data === 'object' && data !== null ? data : undefined
 }
 
 /** The text of a problem document with its errors for each parameter; undefined when it is something else. */
