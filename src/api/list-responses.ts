@@ -14,9 +14,13 @@ interface Table {
 
 interface Page {
   readonly rows: readonly Json[]
-  /** The cursor of the next page; null after the last. */
-  readonly next: string | null
+  /** The cursor of the next page; null after the last, and undefined in a list without pages. */
+  readonly next?: string | null
+  /** Further members of the JSON. */
+  readonly others?: Json
 }
+
+const CSV_TYPE = 'text/csv; charset=utf-8'
 
 /** Lists of any length: each can keep the database busy for minutes. */
 const DOWNLOADS_LIMIT = 4
@@ -29,13 +33,12 @@ export class ListResponses {
    * A page of a list; the header Link has the next one, relative to the request. A spreadsheet has all pages, and so has CSV with
    * a start and without a limit: programs that load it do not read headers.
    */
-  async pages(
-    request: ApiRequest,
+  async respond(
+    { parameters, query }: ApiRequest,
     { name, columns }: Table,
     read: (parameters: Parameters) => Promise<Page>,
   ): Promise<ApiResponse> {
-    const { parameters, query } = request
-    const { format, from } = parameters
+    const { format, from, pair, timezone } = parameters
     const isPart = parameters.limit !== undefined || parameters.cursor !== undefined
     if (format === 'xlsx' && isPart) {
       const parameter = parameters.limit === undefined ? 'cursor' : 'limit'
@@ -46,24 +49,19 @@ export class ListResponses {
     // Before the response begins, so that a failure of the database is a 503.
     const first = await read(page)
     const pages = pagesFrom(first, (cursor) => read({ ...page, cursor }))
-    if (format === 'xlsx') return this.#spreadsheet(request, { name, columns }, rowsOf(pages))
-    const { rows, next } = first
-    const response = format === 'csv' ? csv(columns, rows) : json({ [name]: rows, next })
-    if (next === null) return response
+    if (format === 'xlsx') {
+      const { createSpreadsheet } = await import('./spreadsheet.ts')
+      const body = this.#download(createSpreadsheet({ columns, rows: rowsOf(pages), timezone }))
+      const file = [pair?.toLowerCase(), name].filter((part) => part !== undefined).join('-')
+      return { type: XLSX_TYPE, body, headers: { 'content-disposition': `attachment; filename="${file}.xlsx"` } }
+    }
+    const { rows, next, others } = first
+    const response =
+      format === 'csv' ? { type: CSV_TYPE, body: csvText(columns, rows) } : json({ ...others, [name]: rows, next })
+    if (typeof next !== 'string') return response
     if (isWhole) return { ...response, body: this.#download(Readable.from(csvPages(columns, pages))) }
     const link = new URLSearchParams({ ...query, cursor: next }).toString()
     return { ...response, headers: { link: `<?${link}>; rel="next"` } }
-  }
-
-  /** All rows of a list without pages. */
-  async whole(
-    request: ApiRequest,
-    table: Table,
-    { rows, others }: { readonly rows: readonly Json[]; readonly others: Json },
-  ): Promise<ApiResponse> {
-    const { format } = request.parameters
-    if (format === 'xlsx') return this.#spreadsheet(request, table, rows)
-    return format === 'csv' ? csv(table.columns, rows) : json({ ...others, [table.name]: rows })
   }
 
   /** @throws {Problem} 503 when there are too many at once */
@@ -76,23 +74,12 @@ export class ListResponses {
     this.#downloads += 1
     return body.once('close', () => (this.#downloads -= 1))
   }
-
-  async #spreadsheet(
-    { parameters: { pair, timezone } }: ApiRequest,
-    { name, columns }: Table,
-    rows: AsyncIterable<Json> | Iterable<Json>,
-  ): Promise<ApiResponse> {
-    const { createSpreadsheet } = await import('./spreadsheet.ts')
-    const body = this.#download(createSpreadsheet({ columns, rows, timezone }))
-    const file = [pair?.toLowerCase(), name].filter((part) => part !== undefined).join('-')
-    return { type: XLSX_TYPE, body, headers: { 'content-disposition': `attachment; filename="${file}.xlsx"` } }
-  }
 }
 
 async function* pagesFrom(first: Page, readAfter: (cursor: string) => Promise<Page>): AsyncGenerator<Page> {
   for (let page = first; ; page = await readAfter(page.next)) {
     yield page
-    if (page.next === null) return
+    if (typeof page.next !== 'string') return
   }
 }
 
@@ -106,8 +93,4 @@ async function* csvPages(columns: readonly string[], pages: AsyncIterable<Page>)
     yield csvText(columns, rows, { hasHeader })
     hasHeader = false
   }
-}
-
-function csv(columns: readonly string[], rows: readonly Json[]): ApiResponse {
-  return { type: 'text/csv; charset=utf-8', body: csvText(columns, rows) }
 }

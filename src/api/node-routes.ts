@@ -6,7 +6,7 @@ import { EXPENSIVE } from './access-control.ts'
 import type { NodeView } from './node-view.ts'
 import { type Route, json, plainText } from './openapi.ts'
 import { Problem } from './problem.ts'
-import { findId, tryTable } from './table-queries.ts'
+import { asUnavailable, findId, requireTable } from './table-queries.ts'
 
 /** All metrics, for Prometheus. */
 export interface MetricsText {
@@ -69,10 +69,10 @@ export function nodeRoutes(view: NodeView, prices: PriceReader | undefined): rea
         const pending = view.statements().map(({ id: each }) => each)
         const id = await findId(prices, parameters, pending)
         if (prices === undefined) return json(view.why(id, 'no table'))
-        const row = await tryTable(prices, (reader) => reader.price(id))
-        const story = view.why(id, row instanceof Problem ? 'unavailable' : (row ?? 'no row'))
+        const row = await prices.price(id).catch(asUnavailable)
+        const story = view.why(id, row instanceof Error ? 'unavailable' : (row ?? 'no row'))
         // What this node knows is sent even without the table.
-        if (row instanceof Problem && story.phase === 'unknown') throw row
+        if (row instanceof Error && story.phase === 'unknown') throw row
         return json(story)
       },
     },
@@ -85,8 +85,8 @@ export function nodeRoutes(view: NodeView, prices: PriceReader | undefined): rea
       async handle({ parameters }) {
         const round = (parameters.round ?? 0) as Round
         const [fromMs, toMs] = [round, round + 1].map((each) => Math.min(each * view.intervalMs, DATE_LIMIT_MS))
-        const page = await tryTable(prices, (reader) => reader.prices({ fromMs, toMs, limit: ROWS_PER_ROUND }))
-        return json(view.whyRound(round, page instanceof Problem ? undefined : page))
+        const page = await requireTable(prices).prices({ fromMs, toMs, limit: ROWS_PER_ROUND }).catch(asUnavailable)
+        return json(view.whyRound(round, page instanceof Error ? undefined : page))
       },
     },
     {

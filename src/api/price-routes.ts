@@ -18,7 +18,7 @@ import {
 } from './parameters.ts'
 import { latestJson, priceJson, provedPriceJson, roundJson, timeText } from './price-json.ts'
 import { badParameter } from './problem.ts'
-import { TABLE_ROUTE, queryTable, requireTable } from './table-queries.ts'
+import { TABLE_ROUTE, requireTable } from './table-queries.ts'
 
 /** Lists of prices. @param prices - undefined on a node without a table, where all routes are a 404 */
 export function priceRoutes(
@@ -33,20 +33,13 @@ export function priceRoutes(
       summary: 'The price now: the newest undisputed round of each pair',
       query: ['pair', 'proof', 'format'],
       content: { schema: 'Latest' },
-      async handle(request) {
-        const { parameters } = request
-        const proof = wantsProof(parameters)
-        const found = await queryTable(prices, (reader) => reader.latest({ pair: parameters.pair }))
-        const { network } = view
-        return lists.whole(
-          request,
-          { name: 'latest', columns: ROUND_COLUMNS },
-          {
-            rows: found.map((each) => latestJson(each, { proof })),
-            others: { network, simulated: isSimulatedNetwork(network) },
-          },
-        )
-      },
+      handle: (request) =>
+        lists.respond(request, { name: 'latest', columns: ROUND_COLUMNS }, async (parameters) => {
+          const proof = wantsProof(parameters)
+          const found = await requireTable(prices).latest({ pair: parameters.pair })
+          const others = { network: view.network, simulated: isSimulatedNetwork(view.network) }
+          return { rows: found.map((each) => latestJson(each, { proof })), others }
+        }),
     },
     {
       path: '/v1/prices/provisional',
@@ -73,14 +66,14 @@ export function priceRoutes(
       query: ['pair', 'from', 'to', 'proof', 'format', 'limit', 'cursor'],
       content: { schema: 'RoundPage' },
       handle: (request) =>
-        lists.pages(request, { name: 'rounds', columns: ROUND_COLUMNS }, async (parameters) => {
+        lists.respond(request, { name: 'rounds', columns: ROUND_COLUMNS }, async (parameters) => {
           const proof = wantsProof(parameters)
           const { pair, cursor, limit = DEFAULT_LIMIT } = parameters
           const { intervalMs } = view
           const { fromMs = 0, toMs } = timeRange(parameters)
           const firstRound = Math.ceil(fromMs / intervalMs)
           const after = roundsAfter(cursor, toMs === undefined ? undefined : Math.ceil(toMs / intervalMs))
-          const { rounds, next } = await queryTable(prices, (reader) => reader.rounds({ pair, after, limit }))
+          const { rounds, next } = await requireTable(prices).rounds({ pair, after, limit })
           const inRange = rounds.filter(({ round }) => round >= firstRound)
           return {
             rows: inRange.map((each) => roundJson(each, { proof, intervalMs })),
@@ -103,7 +96,7 @@ export function priceRoutes(
         // It can be the cursor of a request with another end.
         const after = cursor === undefined ? Infinity : readRoundCursor(cursor).round
         const before = Math.min(after, Math.ceil(toMs / view.intervalMs))
-        const page = await queryTable(prices, (reader) => reader.signedRounds({ pair, from, before, limit }))
+        const page = await requireTable(prices).signedRounds({ pair, from, before, limit })
         return json({ ...page, next: page.next === undefined ? null : roundCursor({ round: page.next, pair }) })
       },
     },
@@ -115,17 +108,13 @@ export function priceRoutes(
       query: ['pair', 'from', 'to', 'timezone', 'hours', 'format'],
       required: ['pair'],
       content: { schema: 'Days' },
-      async handle(request) {
-        const { parameters } = request
-        const { pair, timezone = 'UTC', hours } = parameters
-        const [from, to] = [dayOf(parameters, 'from'), dayOf(parameters, 'to')]
-        const rows = await queryTable(prices, (reader) => reader.days({ pair, timezone, hours, from, to }))
-        return lists.whole(
-          request,
-          { name: 'days', columns: DAY_COLUMNS },
-          { rows, others: { timezone, ...(hours && { hours: hours.join('-') }) } },
-        )
-      },
+      handle: (request) =>
+        lists.respond(request, { name: 'days', columns: DAY_COLUMNS }, async (parameters) => {
+          const { pair, timezone = 'UTC', hours } = parameters
+          const [from, to] = [dayOf(parameters, 'from'), dayOf(parameters, 'to')]
+          const rows = await requireTable(prices).days({ pair, timezone, hours, from, to })
+          return { rows, others: { timezone, hours: hours?.join('-') } }
+        }),
     },
     {
       path: '/v1/prices/signed-days',
@@ -156,12 +145,12 @@ export function priceRoutes(
       query: ['pair', 'from', 'to', 'proposer', 'proof', 'format', 'limit', 'cursor'],
       content: { schema: 'PricePage' },
       handle: (request) =>
-        lists.pages(request, { name: 'prices', columns: PRICE_COLUMNS }, async (parameters) => {
+        lists.respond(request, { name: 'prices', columns: PRICE_COLUMNS }, async (parameters) => {
           const proof = wantsProof(parameters)
           const { pair, proposer, cursor, limit = DEFAULT_LIMIT } = parameters
           const after = cursor === undefined ? undefined : readPriceCursor(cursor)
           const range = timeRange(parameters)
-          const found = await queryTable(prices, (reader) => reader.prices({ pair, ...range, proposer, after, limit }))
+          const found = await requireTable(prices).prices({ pair, ...range, proposer, after, limit })
           return {
             rows: found.prices.map((price) => (proof ? provedPriceJson(price) : priceJson(price))),
             next: found.next === undefined ? null : priceCursor(found.next),

@@ -14,37 +14,18 @@ export function requireTable(prices: PriceReader | undefined): PriceReader {
   throw new Problem(404, { detail: 'A bootstrap node has no prices: send the request to a gossip node.' })
 }
 
-/**
- * Queries the table.
- *
- * @throws {Problem} 404 where there is no table; 503 when the database does not answer, with the reason in the log only
- */
+/** Queries the table. @throws {Problem} 404 where there is no table */
 export async function queryTable<T>(
   prices: PriceReader | undefined,
   query: (reader: PriceReader) => Promise<T>,
 ): Promise<T> {
-  const reader = requireTable(prices)
-  try {
-    return await query(reader)
-  } catch (cause) {
-    if (!(cause instanceof TableUnavailableError)) throw cause
-    throw new Problem(503, {
-      detail: 'The database does not answer: try again later. The log of the node has the reason.',
-      headers: { 'retry-after': '5' },
-      cause,
-    })
-  }
+  return query(requireTable(prices))
 }
 
-/** As {@link queryTable}, for those who can do without it: returns the problem when the database does not answer. */
-export async function tryTable<T>(
-  prices: PriceReader | undefined,
-  query: (reader: PriceReader) => Promise<T>,
-): Promise<T | Problem> {
-  return queryTable(prices, query).catch((error: unknown) => {
-    if (error instanceof Problem && error.status === 503) return error
-    throw error
-  })
+/** For `catch`, where an answer is possible without the database: the result is the error when that does not answer. */
+export function asUnavailable(error: unknown): TableUnavailableError {
+  if (error instanceof TableUnavailableError) return error
+  throw error
 }
 
 /**
@@ -62,10 +43,10 @@ export async function findId(
   const digits = id.toLowerCase()
   if (isStatementId(digits)) return digits
   const uncommitted = pending.filter(isStatementId).filter((each) => each.startsWith(digits))
-  const committed = await tryTable(prices, (reader) => reader.idsFrom(digits))
+  const committed = await requireTable(prices).idsFrom(digits).catch(asUnavailable)
   // Pending statements are found without the database, too.
-  if (committed instanceof Problem && uncommitted.length === 0) throw committed
-  const [found, ...others] = new Set([...uncommitted, ...(committed instanceof Problem ? [] : committed)])
+  if (committed instanceof Error && uncommitted.length === 0) throw committed
+  const [found, ...others] = new Set([...uncommitted, ...(committed instanceof Error ? [] : committed)])
   if (found === undefined) throw new Problem(404, { detail: `No id begins with ${digits}.` })
   if (others.length > 0) {
     throw badParameter('id', `several ids begin with it, give more digits: ${[found, ...others].join(', ')}`)
