@@ -31,6 +31,7 @@ const COMMANDS: Readonly<Record<string, readonly [description: string, load: () 
   prove: ['print a proof of one price that any Ethereum library can verify', () => import('./prove.ts')],
   'check-page': ['write a web page on which anybody can check files with prices', () => import('./check-page.ts')],
   publish: ['write the signed days of a network as files, which any web server can have', () => import('./publish.ts')],
+  deploy: ['deploy a price feed of a network on a blockchain', () => import('./deploy.ts')],
   push: ['keep price feeds on a blockchain up to date', () => import('./push.ts')],
   psql: ['open a database shell', () => import('./psql.ts')],
   keys: ['generate, show, import and export signing keys', () => import('./keys.ts')],

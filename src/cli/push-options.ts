@@ -1,112 +1,136 @@
+import type { Command } from 'commander'
 import { expandHome } from '../config/home-path.ts'
 import { type Parse, fault, parsePercent } from '../config/parse.ts'
+import { parseOneAddress } from '../config/parse-keys.ts'
 import { parseHttpUrl } from '../config/parse-url.ts'
 import { readKeyFiles } from '../keys/key-files.ts'
-import type { PrivateKey } from '../keys/keystore.ts'
 import { readTextFile } from '../lib/files.ts'
 import type { Logger } from '../lib/logger.ts'
 import { SecretValue } from '../lib/secret-value.ts'
-import { type Address, parseAddress } from '../protocol/address.ts'
 import type { VersionId } from '../protocol/members/network-version.ts'
 import { parsePrice } from '../protocol/price.ts'
-import type { PushOptions } from '../push/push.ts'
+import type { Payer } from '../push/account.ts'
+import type * as Bundle from '../push/push.ts'
 import { CommandError } from './failure.ts'
-import type { OptionName, OptionTable } from './push.ts'
 
-export type OptionValues = Readonly<Partial<Record<OptionName, unknown>>>
-
-/** @throws {CommandError} that names the option which is missing or invalid; {@link KeyError} */
-export async function readFeedOptions(
-  { name, values }: { readonly name: string; readonly values: OptionValues },
-  options: OptionTable,
-  logger: Logger,
-): Promise<PushOptions['feeds'][number]> {
-  const read = <Value>(option: OptionName, parse: Parse<Value>): Value => {
-    const value = values[option] ?? options[option].fallback
-    const place = name === '' ? `--${option}` : `${name}${option}`
-    if (value === undefined) throw new CommandError(`${place} is missing: ${options[option].help}`)
-    const parsed = parse((typeof value === 'string' ? value : JSON.stringify(value)).trim())
-    if ('value' in parsed) return parsed.value
-    throw new CommandError(`${place}: expected ${parsed.faults.map(({ expected }) => expected).join('; ')}`)
-  }
-  const given = {
-    feed: read('feed', parseFeed),
-    rpc: read('rpc', parseRpc),
-    nodes: read('node', parseNodes),
-    pin: read('pin', parsePin),
-    heartbeatMs: read('heartbeat', parseDuration),
-    deviation: read('deviation', (text) => parsePercent(text.replace(/\s*%$/, ''))),
-    delayMs: read('delay', parseDuration),
-    chainId: read('chain-id', (text) => {
-      if (text === '') return { value: undefined }
-      return /^(?:\d{1,18}|0x[0-9a-f]{1,16})$/i.test(text)
-        ? { value: BigInt(text) }
-        : fault('a number, as 8453 for Base')
-    }),
-    maxFee: read('max-fee', parseFee),
-    maxFeePerDay: read('max-fee-per-day', parseFee),
-  }
-  return { ...given, key: await readKey(read('key-file', parsePath), read('password-file', parsePath), logger) }
+/** The code that sends transactions. Nodes and other commands never load it. */
+export async function loadPush(): Promise<typeof Bundle> {
+  return (await import(new URL('push.js', import.meta.url).href)) as typeof Bundle
 }
 
-async function readKey(file: string, passwordFile: string, logger: Logger): Promise<PrivateKey> {
-  const key = await readKeyFiles({ file, passwordFile }, logger)
-  if (key !== undefined) return key
-  throw new CommandError(
-    `${file} does not exist: gossip-price keys new --out ${file} --password-file ${passwordFile} creates it`,
-  )
-}
-
-const parseFeed: Parse<Address> = (text) => {
-  const value = parseAddress(text)
-  return value === undefined ? fault('an address, 0x and 40 hexadecimal digits, without a typing error') : { value }
-}
-
-const parsePin: Parse<VersionId | undefined> = (text) => {
-  if (text === '') return { value: undefined }
-  return /^0x[0-9a-f]{64}$/i.test(text)
+const parsePin: Parse<VersionId> = (text) =>
+  /^0x[0-9a-f]{64}$/i.test(text)
     ? { value: text.toLowerCase() as VersionId }
     : fault('the fingerprint of a network, 0x and 64 hexadecimal digits: gossip-price members prints it')
-}
+
+const parseChainId: Parse<bigint> = (text) =>
+  /^(?:\d{1,18}|0x[0-9a-f]{1,16})$/i.test(text) ? { value: BigInt(text) } : fault('a number, as 8453 for Base')
 
 const parsePath: Parse<string> = (text) => ({ value: expandHome(text, { warn: () => undefined }) })
+const parseDeviation: Parse<bigint> = (text) => parsePercent(text.replace(/\s*%$/, ''))
+const parseRpc: Parse<readonly string[]> = (text) => parseUrls(urlsOf(text))
+const parseNodes: Parse<readonly string[]> = (text) => parseUrls(text.split(/[\s,;]+/).filter((each) => each !== ''))
 
-const parseFee: Parse<bigint | undefined> = (text) => {
-  if (text === '') return { value: undefined }
+const parseFee: Parse<bigint> = (text) => {
   const value = parsePrice(text)
   return typeof value === 'string' ? fault('an amount, as 0.01') : { value }
 }
 
-const parseRpc: Parse<readonly SecretValue<string>[]> = (text) => {
-  // Several options come as a JSON list, as from a file.
-  const given = text.startsWith('[') ? (JSON.parse(text) as readonly unknown[]).map(String) : [text]
-  const parsed = parseUrls(given.flatMap(urlsOf))
-  return 'value' in parsed ? { value: parsed.value.map((url) => new SecretValue(url)) } : parsed
-}
-
-/** From `@FILE`, or separated by commas, which can also be a part of a URL. */
+/** From `@FILE`, or separated by lines or commas, which can also be a part of a URL. */
 function urlsOf(text: string): readonly string[] {
-  if (text.startsWith('@')) return urlsOf(readTextFile(text.slice(1)).trim())
-  const [first = '', ...others] = text.split(/[\s,]+(?=@|https?:)/i)
-  return [first, ...others.flatMap(urlsOf)]
+  const items = text.split(/[\s,]+(?=@|https?:)|\n/i)
+  return items.flatMap((item) => (item.startsWith('@') ? urlsOf(readTextFile(item.slice(1)).trim()) : item))
 }
-
-/** From the command line and from files, lists come as JSON. */
-const parseNodes: Parse<readonly string[]> = (text) =>
-  parseUrls(text.split(/[\s,;"[\]]+/).filter((each) => each !== ''))
 
 function parseUrls(urls: readonly string[]): ReturnType<Parse<readonly string[]>> {
-  const invalid = urls.map((each) => parseHttpUrl(each)).find((parsed) => !('value' in parsed))
-  return invalid === undefined || 'value' in invalid ? { value: urls } : invalid
+  return urls.map((url) => parseHttpUrl(url)).find((parsed) => 'faults' in parsed) ?? { value: urls }
 }
 
 const UNITS = { s: 1, m: 60, h: 3_600, d: 86_400 } as const
 
 /** Milliseconds from `90s`, `15m`, `1h30m` or `1d`; a number alone is in seconds. */
-export const parseDuration: Parse<number> = (text) => {
+const parseDuration: Parse<number> = (text) => {
   const seconds = /^\d+$/.test(text) ? `${text}s` : text.toLowerCase().replaceAll(' ', '')
   if (!/^(?:\d+[smhd])+$/.test(seconds)) return fault('a time, as 90s, 15m, 1h or 1h30m')
   const parts = seconds.matchAll(/(\d+)([smhd])/g)
   const value = Array.from(parts, ([, count, unit]) => Number(count) * UNITS[unit as keyof typeof UNITS])
   return { value: value.reduce((sum, each) => sum + each, 0) * 1_000 }
+}
+
+/** The options of a feed, on the command line and in a file with several feeds: argument, help, parser and default. */
+export const OPTIONS = {
+  feed: ['<address>', 'the GossipPriceFeed contract', parseOneAddress],
+  rpc: ['<url...>', 'JSON-RPC servers of the chain; @FILE reads URLs that contain a secret', parseRpc],
+  'chain-id': ['<number>', 'never pay on another chain (default: the chain of the first server)', parseChainId],
+  'key-file': ['<file>', 'keystore of the account that pays: gossip-price keys new creates one', parsePath],
+  'password-file': ['<file>', 'the file whose first line is its password', parsePath],
+  node: ['<url...>', 'nodes of the network; several are safer', parseNodes],
+  pin: ['<hash>', 'the fingerprint of the network: the feed gets its signers, if the account owns it', parsePin],
+  heartbeat: ['<time>', 'the greatest age of the price in the feed', parseDuration, '1h'],
+  deviation: ['<percent>', 'the least change that makes a new price due', parseDeviation, '0.5'],
+  delay: ['<time>', 'wait so long before each push, in which another program can send it first', parseDuration, '0s'],
+  'max-fee': [
+    '<ether>',
+    'the largest fee of a transaction, in the currency of the chain (default: 0.01, or what fits the chain)',
+    parseFee,
+  ],
+  'max-fee-per-day': [
+    '<ether>',
+    'the largest fee of all transactions in 24 hours (default: 25 times --max-fee)',
+    parseFee,
+  ],
+} as const
+
+export type OptionName = keyof typeof OPTIONS
+type ValueOf<Name extends OptionName> = (typeof OPTIONS)[Name][2] extends Parse<infer Value> ? Value : never
+
+export function addOptions(command: Command, names: readonly OptionName[]): Command {
+  for (const name of names) {
+    const [argument, help, , fallback] = OPTIONS[name]
+    command.option(`--${name} ${argument}`, fallback === undefined ? help : `${help} (default: ${fallback})`)
+  }
+  return command
+}
+
+/** The options of one feed. Its methods throw a {@link CommandError} that names the one which is missing or invalid. */
+export class OptionReader {
+  readonly #values: Readonly<Record<string, unknown>>
+  readonly #prefix: string
+
+  /** @param values - by the names of options, or as commander has them @param prefix - of names in messages */
+  constructor(values: object, prefix = '--') {
+    this.#values = { ...values }
+    this.#prefix = prefix
+  }
+
+  /** As they were given, or the default. */
+  texts(name: OptionName): readonly string[] {
+    const flag = name.replace(/-(.)/g, (_, letter: string) => letter.toUpperCase())
+    return [this.#values[name] ?? this.#values[flag] ?? OPTIONS[name].at(3) ?? []].flat().map(String)
+  }
+
+  optional<Name extends OptionName>(name: Name): ValueOf<Name> | undefined {
+    const text = this.texts(name).join('\n').trim()
+    if (text === '') return undefined
+    const parsed = OPTIONS[name][2](text)
+    if ('value' in parsed) return parsed.value as ValueOf<Name>
+    const expected = parsed.faults.map((each) => each.expected).join('; ')
+    throw new CommandError(`${this.#prefix}${name}: expected ${expected}`)
+  }
+
+  required<Name extends OptionName>(name: Name): ValueOf<Name> {
+    const value = this.optional(name)
+    if (value === undefined) throw new CommandError(`${this.#prefix}${name} is missing: ${OPTIONS[name][1]}`)
+    return value
+  }
+
+  /** @throws {KeyError} */
+  async payer(logger: Logger): Promise<Payer> {
+    const [rpc, chainId] = [this.required('rpc').map((url) => new SecretValue(url)), this.optional('chain-id')]
+    const [file, passwordFile] = [this.required('key-file'), this.required('password-file')]
+    const key = await readKeyFiles({ file, passwordFile }, logger)
+    if (key !== undefined) return { key, rpc, chainId }
+    const advice = `gossip-price keys new --out ${file} --password-file ${passwordFile} creates it`
+    throw new CommandError(`${file} does not exist: ${advice}`)
+  }
 }

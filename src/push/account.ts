@@ -1,12 +1,11 @@
 import { Transaction } from 'micro-eth-signer'
 import type { PrivateKey } from '../keys/keystore.ts'
 import type { Clock } from '../lib/clock.ts'
+import type { SecretValue } from '../lib/secret-value.ts'
 import type { Address } from '../protocol/address.ts'
 import type { Hex } from '../protocol/hex.ts'
-import type { Round } from '../protocol/statement.ts'
 import type { Block, Chain } from './chain.ts'
 import { isQuantity } from '../chain/chain-client.ts'
-import type { DueReason } from './due.ts'
 import { SignedPushes } from './signed-pushes.ts'
 
 /** After this time, a transaction that is in no block is replaced, milliseconds: two or three blocks of Ethereum. */
@@ -16,6 +15,15 @@ const RECEIPT_MS = 60_000
 /** A replacement never offers more than this multiple of the current fees, however often an earlier one was refused. */
 const LARGEST_MULTIPLE = 10n
 
+/** Who pays, and on which chain. */
+export interface Payer {
+  readonly key: PrivateKey
+  /** Servers of the chain. */
+  readonly rpc: readonly SecretValue<string>[]
+  /** Undefined: that of the first server. */
+  readonly chainId: bigint | undefined
+}
+
 /** What the account has in a block. */
 export interface AccountState {
   readonly block: Block
@@ -24,30 +32,21 @@ export interface AccountState {
   readonly balance: bigint
 }
 
-/** A transaction that a feed needs. */
+/** A transaction that is wanted. */
 export interface Push {
-  readonly to: Address
-  /** What it has, as `the price of round 5`. */
-  readonly name: string
-  /** What the feed has after it, as `ETH-USD 3021.455`. */
-  readonly content: string
-  readonly round: Round
+  /** The feed; `0x` creates a contract. */
+  readonly to: Hex
+  readonly data: Hex
   /** Higher than that of all earlier ones of the feed. */
   readonly order: number
-  readonly reason: DueReason
-  /** Since when it is due, milliseconds on the monotonic clock. */
-  readonly sinceMs: number
-  readonly data: Hex
   /** Simulates the call. */
   readonly estimateGas: () => Promise<bigint>
-  /** Whether the feed would need no other transaction at once after it. */
-  readonly isUseful: () => boolean
   /** The largest fee of the transaction, wei. */
   readonly maxFee: bigint
   /** The largest fee of all in 24 hours. */
   readonly maxFeePerDay: bigint
-  /** What the heartbeat alone needs in this time, in transactions. */
-  readonly heartbeatsPerDay: bigint
+  /** For so many more urgent transactions, up to half of it is left. */
+  readonly reserved: bigint
 }
 
 /** Wei for a unit of gas: the limit, and what the block producer gets. */
@@ -56,8 +55,8 @@ interface Fees {
   readonly tip: bigint
 }
 
-interface Sent extends Fees {
-  readonly push: Push
+interface Sent<Wanted> extends Fees {
+  readonly push: Wanted
   readonly nonce: bigint
   readonly gas: bigint
   readonly atMs: number
@@ -65,44 +64,35 @@ interface Sent extends Fees {
   readonly afterBlock: number
   readonly raw: string
   /** All transactions with this nonce, of which the chain executes one. */
-  readonly attempts: readonly { readonly hash: Hex; readonly push: Push }[]
+  readonly attempts: readonly { readonly hash: string; readonly push: Wanted }[]
 }
 
-/**
- * - `pending`: a transaction is in no block yet, and gets more time
- * - `refused`: no server takes it, see {@link Account.refusal}
- * - `signed`: the price was signed with another nonce, so that it could be paid for twice
- * - `fee-limit`, `day-limit`, `no-balance`: nothing was sent
- */
-export type SendResult =
-  | 'sent'
-  | 'replaced'
-  | 'pending'
-  | 'refused'
-  | 'signed'
-  | 'fee-limit'
-  | 'day-limit'
-  | 'no-balance'
+/** Why nothing was sent. `signed`: it was signed with another nonce, so that it could be paid for twice. */
+type NotSent = 'signed' | 'fee-limit' | 'day-limit' | 'no-balance'
+
+/** `pending`: it is in no block yet, and gets more time. `refused`: no server takes it, see {@link Account.refusal}. */
+export type SendResult = 'sent' | 'replaced' | 'pending' | 'refused' | NotSent
 
 /** A transaction that is pending no more. */
-export interface Settled {
-  readonly push: Push
-  /** `reverted`: it was paid for, and the feed did not take its price. `displaced`: the chain has another one with its nonce. */
+export interface Settled<Wanted> {
+  readonly push: Wanted
+  /** `reverted`: it was paid for, and the feed did not take it. `displaced`: the chain has another one with its nonce. */
   readonly outcome: 'taken' | 'reverted' | 'displaced'
+  readonly receipt?: Readonly<Record<string, unknown>>
 }
 
 /**
  * An account that pays for transactions. It sends one at a time, always with the next nonce of the chain, so that at most
  * one of several attempts is ever paid for, also after a restart and when other processes use the same key.
  */
-export class Account {
+export class Account<Wanted extends Push = Push> {
   readonly address: Address
   readonly #clock: Clock
   readonly #chain: Chain
   readonly #key: PrivateKey
   /** By feed. */
-  readonly #signed = new Map<Address, SignedPushes>()
-  #sent: Sent | undefined
+  readonly #signed = new Map<Hex, SignedPushes>()
+  #sent: Sent<Wanted> | undefined
   #broadcastMs = -Infinity
   /** Since when the chain has passed its nonce, or a transaction of another process is pending. */
   #unknownSinceMs: number | undefined
@@ -110,6 +100,8 @@ export class Account {
   #rollupFee = 0n
   /** Of all feeds for which it pays, if only the heartbeat makes them due. */
   pushesPerDay = 0
+  /** When it was last read, wei. */
+  balance: bigint | undefined
   /** The whole fee of the last transaction, wei. */
   lastFee: bigint | undefined
   /** Why the last transaction was not accepted; undefined when it was. */
@@ -123,12 +115,12 @@ export class Account {
   }
 
   /** What was sent with this nonce. */
-  pendingAt({ nonce }: AccountState): Push | undefined {
+  pendingAt({ nonce }: AccountState): Wanted | undefined {
     return this.#sent?.nonce === nonce ? this.#sent.push : undefined
   }
 
   /** What was signed for a feed. */
-  signedFor(feed: Address): SignedPushes {
+  signedFor(feed: Hex): SignedPushes {
     const signed = this.#signed.get(feed) ?? new SignedPushes()
     this.#signed.set(feed, signed)
     return signed
@@ -138,12 +130,19 @@ export class Account {
     return this.#sent !== undefined
   }
 
+  /** How long the balance lasts at the current fees, if nothing but the heartbeat makes pushes due. */
+  get balanceDays(): number | undefined {
+    const { balance, lastFee = 0n } = this
+    return balance === undefined || lastFee === 0n ? undefined : Number(balance / lastFee) / this.pushesPerDay
+  }
+
   /** @throws {ChainError} */
   async stateIn(block: Block): Promise<AccountState> {
     const [nonce, balance] = await Promise.all([
       this.#chain.number('eth_getTransactionCount', this.address, block.tag),
       this.#chain.number('eth_getBalance', this.address, block.tag),
     ])
+    this.balance = balance
     return { block, nonce, balance }
   }
 
@@ -153,7 +152,7 @@ export class Account {
    * @returns undefined while it is in no block
    * @throws {ChainError}
    */
-  async settle({ nonce }: AccountState): Promise<Settled | undefined> {
+  async settle({ nonce }: AccountState): Promise<Settled<Wanted> | undefined> {
     if (this.#sent === undefined || this.#sent.nonce >= nonce) return undefined
     const { push: last, nonce: used, attempts } = this.#sent
     const receipts = await Promise.all(attempts.map(({ hash }) => this.#chain.call('eth_getTransactionReceipt', hash)))
@@ -173,7 +172,7 @@ export class Account {
     ) as [bigint, bigint, bigint]
     this.#rollupFee = rollupFee
     this.lastFee = gas * price + rollupFee
-    return { push, outcome: receipt['status'] === '0x1' ? 'taken' : 'reverted' }
+    return { push, receipt, outcome: receipt['status'] === '0x1' ? 'taken' : 'reverted' }
   }
 
   /**
@@ -182,7 +181,7 @@ export class Account {
    *
    * @throws {ChainError} also when the contract would revert: then nothing is sent
    */
-  async send(push: Push, { block, nonce, balance }: AccountState): Promise<SendResult> {
+  async send(push: Wanted, { block, nonce, balance }: AccountState): Promise<SendResult> {
     const nowMs = this.#clock.now().monoMs
     const signed = this.signedFor(push.to)
     const sent = this.#sent?.nonce === nonce ? this.#sent : undefined
@@ -218,42 +217,26 @@ export class Account {
       return push.maxFee < balance ? 'fee-limit' : 'no-balance'
     }
     const fee = gas * fees.limit + this.#rollupFee
-    if (signed.feeOfDay(nowMs, nonce) + fee > permittedPerDay(push, fee)) return 'day-limit'
+    const reserve = smallest(push.reserved * fee, push.maxFeePerDay / 2n)
+    if (signed.feeOfDay(nowMs, nonce) + fee + reserve > push.maxFeePerDay) return 'day-limit'
 
     signed.add(push.order, { nonce, atMs: nowMs, fee })
     this.#unknownSinceMs = undefined
-    const { raw, hash } = this.#sign(push, { nonce, gas, fees })
-    const attempts = [...(sent?.attempts ?? []), { hash, push }]
+    const call = { chainId: this.#chain.id, nonce, to: push.to, value: 0n, data: push.data, gasLimit: gas }
+    const unsigned = Transaction.prepare({ ...call, maxFeePerGas: fees.limit, maxPriorityFeePerGas: fees.tip }, false)
+    const transaction = unsigned.signBy(this.#key.privateKey.reveal())
+    const raw = transaction.toHex()
+    const attempts = [...(sent?.attempts ?? []), { hash: transaction.hash.replace(/^(?:0x)?/, '0x'), push }]
     this.#sent = { ...fees, push, nonce, gas, atMs: nowMs, afterBlock: block.number, raw, attempts }
     return this.#broadcast(this.#sent, sent === undefined ? 'sent' : 'replaced')
   }
 
-  #sign(
-    { to, data }: Push,
-    { nonce, gas, fees }: { readonly nonce: bigint; readonly gas: bigint; readonly fees: Fees },
-  ): { readonly raw: string; readonly hash: Hex } {
-    const transaction = Transaction.prepare(
-      {
-        chainId: this.#chain.id,
-        nonce,
-        to,
-        value: 0n,
-        data,
-        gasLimit: gas,
-        maxFeePerGas: fees.limit,
-        maxPriorityFeePerGas: fees.tip,
-      },
-      false,
-    ).signBy(this.#key.privateKey.reveal())
-    return { raw: transaction.toHex(), hash: `0x${transaction.hash.replace(/^0x/, '')}` }
-  }
-
   /** Servers may lose a transaction, and the same one again costs nothing. */
-  #repeat(sent: Sent): Promise<SendResult> {
+  #repeat(sent: Sent<Wanted>): Promise<SendResult> {
     return this.#broadcast(sent, this.refusal === undefined ? 'pending' : 'sent')
   }
 
-  async #broadcast({ raw }: Sent, accepted: SendResult): Promise<SendResult> {
+  async #broadcast({ raw }: Sent<Wanted>, accepted: SendResult): Promise<SendResult> {
     this.#broadcastMs = this.#clock.now().monoMs
     const refusal = await this.#chain.broadcast(raw)
     // They also refuse what they have, and what is in a block already.
@@ -284,11 +267,6 @@ export class Account {
       return largest((await this.#chain.number('eth_gasPrice')) - baseFee, 0n)
     }
   }
-}
-
-/** Changes of the price leave as much as the heartbeat alone needs, but no less than half. */
-function permittedPerDay({ reason, maxFeePerDay, heartbeatsPerDay }: Push, fee: bigint): bigint {
-  return reason === 'deviation' ? largest(maxFeePerDay / 2n, maxFeePerDay - heartbeatsPerDay * fee) : maxFeePerDay
 }
 
 /** Nodes replace a transaction only when both fees rise by a tenth; some chains require an eighth. */

@@ -21,17 +21,12 @@ interface Server {
   readonly client: ChainClient
   chainId?: bigint
   block?: Block | undefined
-  /** Why it gave no block, and since when, on the monotonic clock. */
-  fault?: { readonly text: string; readonly sinceMs: number } | undefined
-  /** Whether it lacks a block that another one had a minute ago. */
-  isBehind?: boolean
+  /** Why it gave no block. */
+  error?: string | undefined
+  /** Since when it has had no block, or an old one, on the monotonic clock. */
+  faultSinceMs?: number | undefined
   /** When something could not be read from it, on the monotonic clock. */
   failedMs?: number
-}
-
-interface ReadBlock extends Block {
-  /** On the monotonic clock. */
-  readonly readMs: number
 }
 
 /** A chain, read from the server that has its newest block. Its methods throw {@link ChainError}. */
@@ -40,11 +35,13 @@ export class Chain {
   readonly #servers: readonly Server[]
   #chainId: bigint | undefined
   #reader: Server | undefined
-  #newest: ReadBlock | undefined
+  #newest: Block | undefined
   /** Since when servers have had lower ones only, on the monotonic clock. */
   #lowerSinceMs: number | undefined
-  /** The newest one of a minute ago or earlier. */
-  #earlier: ReadBlock | undefined
+  /** What was wrong with the newest block, so that a feed may be another one by now. */
+  fault: string | undefined
+  /** What is wrong with servers that are left out. */
+  warnings: readonly string[] = []
 
   /** @param chainId - undefined: that of the first server */
   constructor(clock: Clock, clients: readonly ChainClient[], chainId?: bigint) {
@@ -60,42 +57,32 @@ export class Chain {
   }
 
   get traits(): ChainTraits {
-    return traitsOf(this.id)
+    return TRAITS[`${this.id}`] ?? OTHER
   }
 
   /** Asks all servers. What is read next comes from the one that has this block. */
   async newestBlock(): Promise<Block> {
-    await this.#askAll(async (server) => {
-      server.block = undefined
-      try {
-        server.chainId ??= await server.client.number('eth_chainId')
-        server.block = await readBlock(server.client)
-        server.fault = undefined
-      } catch (error) {
-        const sinceMs = server.fault?.sinceMs ?? this.#clock.now().monoMs
-        server.fault = { text: (error as ChainError).message, sinceMs }
-        throw error
-      }
-    })
+    await this.#askAll(this.#servers, readServer)
     this.#chainId ??= this.#servers.find(({ chainId }) => chainId !== undefined)?.chainId
     const nowMs = this.#clock.now().monoMs
     const isRecent = (atMs = -Infinity): boolean => nowMs < atMs + TOLERANCE_MS
     const found = this.#usable.filter(({ block }) => block !== undefined)
     const working = found.filter(({ failedMs }) => !isRecent(failedMs))
     const [best] = (working.length > 0 ? working : found).toSorted((a, b) => numberOf(b) - numberOf(a))
-    if (best?.block === undefined) throw new ChainError(this.#servers.map((server) => this.#faultOf(server)).join('; '))
+    if (best?.block === undefined)
+      throw new ChainError(this.#servers.flatMap((server) => this.#faultOf(server) ?? []).join('; '))
     this.#reader = best
     // Another server may have answered that does not know the newest block yet.
     if (numberOf(best) >= (this.#newest?.number ?? 0)) this.#lowerSinceMs = undefined
     else this.#lowerSinceMs ??= nowMs
-    if (this.#lowerSinceMs === undefined || !isRecent(this.#lowerSinceMs)) {
-      this.#newest = { ...best.block, readMs: nowMs }
-    }
-    if (!isRecent(this.#earlier?.readMs)) {
-      for (const server of found) server.isBehind = numberOf(server) < (this.#earlier?.number ?? 0)
-      this.#earlier = this.#newest
-    }
-    return this.#newest ?? best.block
+    if (this.#newest === undefined || !isRecent(this.#lowerSinceMs)) this.#newest = best.block
+    this.fault = this.#faultOfTime(this.#newest.timeMs)
+    this.warnings = this.#servers.flatMap((server) => {
+      const fault = this.#faultOf(server)
+      server.faultSinceMs = fault === undefined ? undefined : (server.faultSinceMs ?? nowMs)
+      return fault === undefined || isRecent(server.faultSinceMs) ? [] : fault
+    })
+    return this.#newest
   }
 
   /** Something could not be read: for a minute, another server is preferred. */
@@ -114,25 +101,15 @@ export class Chain {
 
   /** Sends a transaction to all servers. @returns why none accepted it, or undefined */
   async broadcast(raw: string): Promise<string | undefined> {
-    const refusals = await this.#askAll(({ client }) => client.call('eth_sendRawTransaction', raw), this.#usable)
+    const refusals = await this.#askAll(this.#usable, ({ client }) => client.call('eth_sendRawTransaction', raw))
     return refusals.includes(undefined) ? undefined : refusals[0]
   }
 
-  /** What is wrong with the newest block, so that the feed may be another one by now. */
-  faultOf({ timeMs }: Block): string | undefined {
+  #faultOfTime(timeMs: number): string | undefined {
     const aheadMs = timeMs - this.#clock.now().wallMs
     if (aheadMs > TOLERANCE_MS) return `the newest block is of ${utcText(timeMs)}: the clock of this machine is slow`
     if (aheadMs >= -TOLERANCE_MS || !this.traits.isSteady) return undefined
     return `the newest block is of ${utcText(timeMs)}: the server is behind, the chain has halted, or the clock of this machine is fast`
-  }
-
-  /** What is wrong with servers that are left out. */
-  get warnings(): readonly string[] {
-    return this.#servers.flatMap((server) => {
-      const { fault, chainId, isBehind = false } = server
-      const isDown = fault !== undefined && this.#clock.now().monoMs >= fault.sinceMs + TOLERANCE_MS
-      return isDown || isBehind || (chainId !== undefined && chainId !== this.#chainId) ? [this.#faultOf(server)] : []
-    })
   }
 
   get #client(): ChainClient {
@@ -144,18 +121,19 @@ export class Chain {
     return this.#servers.filter(({ chainId }) => chainId === this.#chainId)
   }
 
-  #faultOf({ client: { host }, chainId, block, fault }: Server): string {
+  #faultOf({ client: { host }, chainId, block, error }: Server): string | undefined {
     if (chainId !== undefined && chainId !== this.#chainId) {
       return `${host} is a server of chain ${chainId}, not of ${this.#chainId}: check --rpc and --chain-id`
     }
-    return fault?.text ?? `${host} has no block after ${utcText(block?.timeMs ?? 0)}`
+    const isBehind = block !== undefined && block.timeMs < (this.#newest?.timeMs ?? 0) - TOLERANCE_MS
+    return isBehind ? `${host} has no block after ${utcText(block.timeMs)}` : error
   }
 
   /** Asks servers at once, and waits a little longer than for the first success. @returns the errors, in their order */
   async #askAll(
+    servers: readonly Server[],
     ask: (server: Server) => Promise<unknown>,
-    servers = this.#servers,
-  ): Promise<readonly (string | undefined)[]> {
+  ): Promise<(string | undefined)[]> {
     const errors: (string | undefined)[] = servers.map(({ client }) => `${client.host} does not answer in time`)
     const asked = servers.map(async (server, index) => {
       try {
@@ -179,13 +157,21 @@ function numberOf({ block }: Server): number {
   return block?.number ?? -1
 }
 
+async function readServer(server: Server): Promise<void> {
+  server.block = undefined
+  try {
+    server.chainId ??= await server.client.number('eth_chainId')
+    server.block = await readBlock(server.client)
+    server.error = undefined
+  } catch (error) {
+    server.error = (error as ChainError).message
+    throw error
+  }
+}
+
 async function readBlock(client: ChainClient): Promise<Block> {
-  const block = (await client.call('eth_getBlockByNumber', 'latest', false)) as {
-    readonly number?: unknown
-    readonly timestamp?: unknown
-    readonly baseFeePerGas?: unknown
-  } | null
-  const { number: tag, baseFeePerGas, timestamp } = block ?? {}
+  const block = await client.call('eth_getBlockByNumber', 'latest', false)
+  const { number: tag, baseFeePerGas, timestamp } = (block ?? {}) as Readonly<Record<string, unknown>>
   if (!isQuantity(tag) || !isQuantity(timestamp)) {
     throw new ChainError(`${client.host} has no newest block: is it still starting?`)
   }
@@ -225,8 +211,4 @@ const TRAITS: Readonly<Record<string, ChainTraits>> = {
   8_453: ROLLUP,
   /** Arbitrum One, which always has transactions. */
   42_161: ROLLUP,
-}
-
-function traitsOf(chainId: bigint): ChainTraits {
-  return TRAITS[`${chainId}`] ?? OTHER
 }

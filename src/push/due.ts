@@ -11,7 +11,7 @@ export interface PushRules {
   readonly deviation: bigint
 }
 
-export type DueReason = 'first price' | 'heartbeat' | 'deviation' | 'other signers'
+export type DueReason = 'first price' | 'heartbeat' | 'deviation'
 
 /** Why a feed needs a price now; undefined while it does not, or when the price is not newer than that of the feed. */
 export function whyDue(

@@ -1,4 +1,5 @@
-import { createContract, decodeError, parseAbi } from 'micro-eth-signer/abi.js'
+import { createContract, decodeError, deployContract, type parseAbi } from 'micro-eth-signer/abi.js'
+import compiled from '../../contracts/GossipPriceFeed.json' with { type: 'json' }
 import { type Address, isAddress } from '../protocol/address.ts'
 import { hashText } from '../protocol/eip712.ts'
 import { type Hex, fromHex, toHex } from '../protocol/hex.ts'
@@ -7,27 +8,10 @@ import type { Round } from '../protocol/statement.ts'
 import type { Chain } from './chain.ts'
 import { ChainError } from '../chain/chain-client.ts'
 
-/** What `contracts/GossipPriceFeed.sol` has for everybody. */
-const ABI = parseAbi([
-  'function network() view returns (string)',
-  'function description() view returns (string)',
-  'function source() view returns (string)',
-  'function interval() view returns (uint256)',
-  'function maxAge() view returns (uint256)',
-  'function signers() view returns (address[])',
-  'function minimum() view returns (uint256)',
-  'function owner() view returns (address)',
-  'function setSigners(address[] newSigners, uint8 newMinimum)',
-  'function latestRoundData() view returns (uint80, int256, uint256, uint256, uint80)',
-  'error InvalidPrice()',
-  'error InFuture(uint256 observedAt)',
-  'error TooOld(uint256 observedAt)',
-  'error NotNewer(uint256 round, uint256 latestRound)',
-  'error TooFewSigners(uint256 missing)',
-  'error NoData()',
-  'error InvalidSigners()',
-])
+/** Feeds of earlier versions have the same functions. */
+const ABI = compiled.abi as unknown as ReturnType<typeof parseAbi>
 const FUNCTIONS = createContract(ABI)
+type Method = NonNullable<(typeof FUNCTIONS)[string]>
 /** The selector of the function that verifies a price of any time, and takes what `submit` takes. */
 const VERIFY = toHex(hashText('verify(uint256,uint256,address,(bytes32,bytes32)[])').subarray(0, 4))
 /** What `submit` needs in addition, to store the first price. */
@@ -48,6 +32,11 @@ export interface FeedConstants {
 export interface FeedSigners {
   readonly signers: readonly Address[]
   readonly minimum: number
+}
+
+export interface OwnedSigners extends FeedSigners {
+  /** Who can change them. */
+  readonly owner: string
 }
 
 export interface FeedPrice {
@@ -79,8 +68,7 @@ export class FeedContract {
     return { network, pair, source, intervalMs: Number(interval), maxAgeMs: Number(maxAge) }
   }
 
-  /** Whose signatures it accepts, and who can change that. */
-  async signers(block: Hex | 'latest'): Promise<FeedSigners & { readonly owner: string }> {
+  async signers(block: Hex | 'latest'): Promise<OwnedSigners> {
     const [signers, minimum, owner] = await Promise.all([
       this.#read<readonly string[]>('signers', block),
       this.#read<bigint>('minimum', block),
@@ -93,10 +81,7 @@ export class FeedContract {
   /** @returns undefined until somebody has submitted a price */
   async latest(block: Hex | 'latest'): Promise<FeedPrice | undefined> {
     try {
-      const [round, price, , updatedAt] = await this.#read<readonly [bigint, Price, bigint, bigint]>(
-        'latestRoundData',
-        block,
-      )
+      const [round, price, , updatedAt] = await this.#read<[bigint, Price, bigint, bigint]>('latestRoundData', block)
       return { price, round: Number(round) as Round, timeMs: Number(updatedAt) * 1_000 }
     } catch (error) {
       if (revertOf(error) === 'NoData()') return undefined
@@ -126,7 +111,7 @@ export class FeedContract {
   }
 
   async #read<Result>(name: string, block: Hex | 'latest' = 'latest'): Promise<Result> {
-    const method = functionOf(name)
+    const method = FUNCTIONS[name] as Method
     const call = { to: this.address, data: toHex(method.encodeInput(undefined)) }
     const result = await this.#chain.call('eth_call', call, block).catch((error: unknown) => {
       const { message, data } = error as ChainError
@@ -143,21 +128,28 @@ export class FeedContract {
 
 /** The call of the owner that replaces the signers. */
 export function signersCalldata({ signers, minimum }: FeedSigners): Hex {
-  return toHex(functionOf('setSigners').encodeInput({ newSigners: signers, newMinimum: BigInt(minimum) }))
+  const method = FUNCTIONS['setSigners'] as Method
+  return toHex(method.encodeInput({ newSigners: signers, newMinimum: BigInt(minimum) }))
 }
 
-function functionOf(name: string): NonNullable<(typeof FUNCTIONS)[string]> {
-  const method = FUNCTIONS[name]
-  if (method === undefined) throw new RangeError(`${name} is not in the ABI`)
-  return method
+/** The data of the transaction that creates a feed. */
+export function deploymentData(feed: FeedConstants & FeedSigners): Hex {
+  return deployContract(ABI, compiled.bytecode, {
+    network_: feed.network,
+    pair: feed.pair,
+    source_: feed.source,
+    intervalSeconds: BigInt(feed.intervalMs / 1_000),
+    maxAgeSeconds: BigInt(feed.maxAgeMs / 1_000),
+    signers_: feed.signers,
+    minimum_: BigInt(feed.minimum),
+  }) as Hex
 }
 
 /** The error with which a feed reverted, such as `NoData()`; undefined when that is not known. */
 export function revertOf(error: unknown): string | undefined {
-  const { data } = error instanceof ChainError ? error : {}
-  if (data === undefined) return undefined
+  if (!(error instanceof ChainError) || error.data === undefined) return undefined
   try {
-    return decodeError(data, ABI)?.message
+    return decodeError(error.data, ABI)?.message
   } catch {
     return undefined
   }

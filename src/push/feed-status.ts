@@ -1,24 +1,23 @@
-import type { Clock, Instant } from '../lib/clock.ts'
-import type { Logger } from '../lib/logger.ts'
+import type { Instant } from '../lib/clock.ts'
 import { utcText } from '../lib/text.ts'
-import type { Account, Push, SendResult, Settled } from './account.ts'
+import { type Price, formatPrice } from '../protocol/price.ts'
+import type { SendResult, Settled } from './account.ts'
+import type { DueReason } from './due.ts'
+import { signersCalldata } from './feed-contract.ts'
+import type { FeedPusher } from './feed-pusher.ts'
+import type { FeedComponents, FeedState } from './feed-state.ts'
 
 /** After this time, a fault or a push that is due is reported, milliseconds. */
 export const LATE_MS = 60_000
 
-/** What a feed needs, as far as it matters to operators. */
-interface FeedNeeds {
-  /** Why nothing more happens with the feed. */
-  readonly endedBy: Error | undefined
-  /** Whether there was a price of the network yet. */
-  readonly hasPrice: boolean
-  /** Since when the feed needs a price that the network has, apart from the time that other programs have. */
-  readonly dueSince: Instant | undefined
-  /** For how long it has been older than the heartbeat, milliseconds. */
-  readonly overdueMs: number
-  /** What else is wrong. */
-  readonly problems: readonly string[]
-  readonly warnings: readonly string[]
+/** A transaction for operators. */
+export interface PushText {
+  /** What it has, as `the price of round 5`. */
+  readonly name: string
+  /** What the feed has after it, as `ETH-USD 3021.455`. */
+  readonly content: string
+  readonly round: number
+  readonly reason: DueReason | 'other signers'
 }
 
 /** `reverts`: the feed would not take it; `fails`: the servers do not say whether it would. Nothing was sent. */
@@ -26,55 +25,30 @@ type Attempt = SendResult | 'reverts' | 'fails'
 
 /** What happens with a feed, in sentences for operators: in the log and in `/readyz`. */
 export class FeedStatus {
-  readonly #clock: Clock
-  readonly #logger: Logger
-  readonly #account: Account
-  /** What does not work, and since when, on the monotonic clock. */
-  readonly #faults = new Map<'chain' | 'nodes' | 'versions', { readonly text: string; readonly sinceMs: number }>()
-  /** What happened with the price that is due. */
+  readonly #components: FeedComponents
+  readonly #state: FeedState
+  /** What happened with the transaction that is due. */
   #attempt: { readonly result: Attempt; readonly text: string } | undefined
   /** Transactions by what happened with them. */
   readonly transactions = { sent: 0, replaced: 0, refused: 0, taken: 0, reverted: 0, displaced: 0 }
+  /** Those that the feed has taken, without lists of signers. */
+  prices = 0
+  #hasStarted = false
   #hasWarned = false
   /** Why the feed may not be up to date. */
   problems: readonly string[] = ['the feed has not been read yet']
   /** What can become a problem. */
   warnings: readonly string[] = []
 
-  constructor(components: { readonly clock: Clock; readonly logger: Logger; readonly account: Account }) {
-    this.#clock = components.clock
-    this.#logger = components.logger
-    this.#account = components.account
+  constructor(components: FeedComponents, state: FeedState) {
+    this.#components = components
+    this.#state = state
   }
 
   /** The warnings, and what happens with a transaction while there is no problem. */
   get notes(): readonly string[] {
-    return this.problems.length > 0 || this.#attempt === undefined
-      ? this.warnings
-      : [...this.warnings, this.#attempt.text]
-  }
-
-  /** Notes that something does not work, or that it does. */
-  noteFault(source: 'chain' | 'nodes' | 'versions', text?: string): void {
-    const sinceMs = this.#faults.get(source)?.sinceMs ?? this.#clock.now().monoMs
-    if (text === undefined) this.#faults.delete(source)
-    else this.#faults.set(source, { text, sinceMs })
-  }
-
-  /** Notes that the feed needs no other price. */
-  noteUpToDate(): void {
-    if (this.#hasObstacle) this.#attempt = undefined
-  }
-
-  /** Notes what happened with a transaction. @param failure - why it reverts or fails */
-  noteResult(result: Attempt, push: Push, failure?: string): void {
-    const { round, content, reason } = push
-    const text = this.#explain(result, push, failure)
-    if (result === 'sent') this.#logger.info(`sent ${content}: ${reason}`, { round })
-    if (result === 'replaced') this.#logger.info(`sent ${content} in the place of what was pending`, { round })
-    if (result === 'refused' && text !== this.#attempt?.text) this.#logger.warn(text, { round })
-    if (result === 'sent' || result === 'replaced' || result === 'refused') this.transactions[result]++
-    this.#attempt = { result, text }
+    if (this.problems.length > 0 || this.#attempt === undefined) return this.warnings
+    return [...this.warnings, this.#attempt.text]
   }
 
   get isFeeLimited(): boolean {
@@ -91,71 +65,122 @@ export class FeedStatus {
     return ['fee-limit', 'day-limit', 'no-balance', 'reverts'].includes(this.#attempt?.result ?? '')
   }
 
-  #explain(result: Attempt, { name, reason }: Push, failure = ''): string {
-    const { address, refusal, isPending } = this.#account
-    const texts: Readonly<Record<Attempt, string>> = {
-      sent: `${name} was sent, and is in no block yet`,
-      replaced: `${name} was sent in the place of what was pending, and is in no block yet`,
-      pending: isPending
-        ? `${name} is in no block yet`
-        : `a transaction of ${address} is pending that this process has not sent`,
-      refused: `the transaction is refused: ${refusal}`,
-      signed: `${name} was sent before, without effect: the next one will be sent`,
-      'fee-limit': 'the fees of the chain are higher than --max-fee permits',
-      'day-limit':
-        reason === 'deviation'
-          ? 'the fees of 24 hours are near --max-fee-per-day, which leaves the rest for the heartbeat'
-          : 'the fees of 24 hours have reached --max-fee-per-day',
-      'no-balance': `the balance of ${address} is too low for a transaction`,
-      reverts: `the feed would not take ${name}: ${failure}`,
-      fails: `${name} could not be sent: ${failure}`,
-    }
-    return texts[result]
+  /** Notes that the feed needs no other price. */
+  noteUpToDate(): void {
+    if (this.#hasObstacle) this.#attempt = undefined
   }
 
-  /** Notes what became of a transaction. @param facts - for the log */
-  noteOutcome({ outcome, push }: Settled, facts: Readonly<Record<string, unknown>>): void {
-    const { round, content } = push
+  /** Notes what happened with a transaction. @param failure - why it reverts or fails */
+  noteResult(result: Attempt, push: PushText, failure = ''): void {
+    const { logger, account } = this.#components
+    const { round, name, content, reason } = push
+    const text = explain(result, push, { account, failure })
+    if (result === 'sent') logger.info(`sent ${content}: ${reason}`, { round })
+    if (result === 'replaced') logger.info(`sent ${content} in the place of what was pending`, { round })
+    if (result === 'refused' && text !== this.#attempt?.text) logger.warn(text, { round })
+    if (result === 'sent' || result === 'replaced' || result === 'refused') this.transactions[result]++
+    this.#attempt = { result, text }
+    // The cause stays known while prices of the remaining signers are sent.
+    if (reason === 'other signers' && result !== 'signed') {
+      this.#state.noteFault('signers', `the feed still lacks ${name}: ${text}`)
+    }
+  }
+
+  /** Notes what became of a transaction. */
+  noteOutcome({ outcome, push: { round, name, content, reason } }: Settled<PushText>): void {
+    const { logger, account } = this.#components
     this.#attempt = undefined
     this.transactions[outcome]++
     if (outcome === 'reverted') {
-      this.#logger.warn('a transaction was paid for, but the feed did not take its price', { round })
+      logger.warn(`a transaction was paid for, but the feed did not take ${name}`, { round })
     } else if (outcome === 'displaced') {
-      this.#logger.warn('another program has sent a transaction with this key: give each its own', { round })
+      logger.warn('another program has sent a transaction with this key: give each its own', { round })
     } else {
-      this.#logger.info(`the feed has ${content}`, { round, ...facts })
+      if (reason !== 'other signers') this.prices++
+      const [fee, balance] = [account.lastFee, account.balance].map((wei = 0n) => formatPrice(wei as Price))
+      logger.info(`the feed has ${content}`, { round, fee, balance, balanceDays: Math.floor(account.balanceDays ?? 0) })
     }
   }
 
   /** Updates {@link problems} and {@link warnings}, and logs new ones. */
-  update(needs: FeedNeeds): void {
-    const problems = needs.endedBy === undefined ? this.#problemsOf(needs) : [needs.endedBy.message]
-    this.#warnOf(problems, this.problems)
-    if (problems.length === 0 && this.#hasWarned) this.#logger.info('there are no problems any more')
-    this.#hasWarned = problems.length > 0
+  update({ due, dailyFeeRatio }: Pick<FeedPusher, 'due' | 'dailyFeeRatio'>): void {
+    const { logger } = this.#components
+    const { endedBy, price } = this.#state
+    this.#hasStarted ||= price !== undefined
+    const problems = endedBy === undefined ? this.#problemsOf(due?.since) : [endedBy.message]
+    const warnings = this.#warningsOf(dailyFeeRatio)
+    const known = new Set([...this.problems, ...this.warnings])
+    for (const sentence of [...problems, ...warnings]) if (!known.has(sentence)) logger.warn(sentence)
+    if (problems.length === 0 && this.#hasWarned) logger.info('there are no problems any more')
+    this.#hasWarned = problems.some((sentence) => this.#hasWarned || !known.has(sentence))
     this.problems = problems
-    this.#warnOf(needs.warnings, this.warnings)
-    this.warnings = needs.warnings
+    this.warnings = warnings
   }
 
-  #problemsOf({ hasPrice, dueSince, overdueMs, problems: others }: FeedNeeds): readonly string[] {
-    const { monoMs } = this.#clock.now()
+  #problemsOf(dueSince: Instant | undefined): readonly string[] {
+    const { monoMs } = this.#components.clock.now()
+    const { faults, ageMs = 0, options } = this.#state
     // Servers and nodes fail for a moment now and then.
-    const faults = Array.from(this.#faults.values()).filter(({ sinceMs }) => !hasPrice || monoMs >= sinceMs + LATE_MS)
-    const problems = [...faults.map(({ text }) => text), ...others]
+    const lasting = Array.from(faults.values()).filter(
+      ({ sinceMs }) => !this.#hasStarted || monoMs >= sinceMs + LATE_MS,
+    )
+    const problems = lasting.map(({ text }) => text).concat(this.#components.chain.fault ?? [])
     if (dueSince === undefined) {
-      if (!hasPrice && problems.length === 0) return this.problems
-      if (overdueMs > LATE_MS && problems.length === 0) problems.push('the network has no newer price')
+      if (problems.length > 0) return problems
+      if (!this.#hasStarted) return this.problems
+      if (ageMs > options.heartbeatMs + LATE_MS) problems.push('the network has no newer price')
     } else if (this.#attempt !== undefined && this.#hasObstacle) {
       problems.push(this.#attempt.text)
-    } else if (monoMs >= dueSince.monoMs + LATE_MS) {
+    } else if (monoMs >= dueSince.monoMs + options.delayMs + LATE_MS) {
       const { text = 'other feeds of its account are first' } = this.#attempt ?? {}
       problems.push(`the feed has needed a price since ${utcText(dueSince.wallMs)}: ${text}`)
     }
     return problems
   }
 
-  #warnOf(sentences: readonly string[], earlier: readonly string[]): void {
-    for (const sentence of sentences) if (!earlier.includes(sentence)) this.#logger.warn(sentence)
+  #warningsOf(dailyFeeRatio: number): readonly string[] {
+    const { price, unlisted, constants, network, signers, missedSigners: missed, needsSigners, faults } = this.#state
+    const warnings = (price?.problems ?? []).map(({ node, message }) => `${node}: ${message}`)
+    if (unlisted.length > 0) {
+      warnings.push(`the feed does not know these signers of the network, call setSigners: ${unlisted.join(', ')}`)
+    }
+    const isLate = this.#components.clock.now().monoMs >= (faults.get('signers')?.sinceMs ?? Infinity) + LATE_MS
+    if (missed !== undefined && signers !== undefined && (!needsSigners || isLate)) {
+      const since = `the feed has had other signers than its network since ${utcText(missed.sinceMs)}`
+      const remedy = missed.fault ?? `its owner ${signers.owner} has to send it this data: ${signersCalldata(missed)}`
+      const removed = signers.signers.filter((signer) => !missed.signers.includes(signer)).join(', ')
+      warnings.push(
+        `${since}: ${remedy}${removed && `. Until then, former members can still sign prices for it: ${removed}`}`,
+      )
+    }
+    if (dailyFeeRatio >= 0.5) warnings.push('transactions of 24 hours can cost half of --max-fee-per-day, or more')
+    return warnings.concat((constants && network?.warningsFor(constants)) ?? [], this.#components.chain.warnings)
   }
+}
+
+/** What happened with a transaction. @param failure - why it reverts or fails */
+export function explain(
+  result: Attempt,
+  { name, reason }: Pick<PushText, 'name'> & Partial<PushText>,
+  { account, failure }: Pick<FeedComponents, 'account'> & { readonly failure?: string },
+): string {
+  const { address, refusal, isPending } = account
+  const texts: Readonly<Record<Attempt, string>> = {
+    sent: `${name} was sent, and is in no block yet`,
+    replaced: `${name} was sent in the place of what was pending, and is in no block yet`,
+    pending: isPending
+      ? `${name} is in no block yet`
+      : `a transaction of ${address} is pending that this process has not sent`,
+    refused: `the transaction is refused: ${refusal}`,
+    signed: `${name} was sent before, without effect: the next one will be sent`,
+    'fee-limit': 'the fees of the chain are higher than --max-fee permits',
+    'day-limit':
+      reason === 'deviation'
+        ? 'the fees of 24 hours are near --max-fee-per-day, which leaves the rest for the heartbeat'
+        : 'the fees of 24 hours have reached --max-fee-per-day',
+    'no-balance': `the balance of ${address} is too low for a transaction`,
+    reverts: `the feed would not take ${name}: ${failure}`,
+    fails: `${name} could not be sent: ${failure}`,
+  }
+  return texts[result]
 }

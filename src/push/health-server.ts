@@ -18,11 +18,9 @@ export async function startHealthServer(
     if (request.method !== 'GET') answer(response, 405, 'only GET is supported')
     else if (path === '/livez') answer(response, 200, 'live')
     else if (path === '/readyz') {
-      const problems = linesOf(pushers, ({ status }) => status.problems)
-      const lines = [
-        ...(problems.length === 0 ? ['ready'] : problems),
-        ...linesOf(pushers, ({ status }) => status.notes),
-      ]
+      const problems = linesOf(pushers, 'problems')
+      const notes = linesOf(pushers, 'notes')
+      const lines = (problems.length === 0 ? ['ready'] : problems).concat(notes)
       answer(response, problems.length === 0 ? 200 : 503, lines.join('\n'))
     } else if (path === '/metrics') {
       void registry.metrics().then((text) => answer(response, 200, text, registry.contentType))
@@ -31,9 +29,9 @@ export async function startHealthServer(
   return serveAt(server, 'health and metrics (--listen)', address)
 }
 
-function linesOf(pushers: readonly FeedPusher[], sentencesOf: (pusher: FeedPusher) => readonly string[]): string[] {
-  return pushers.flatMap((pusher) =>
-    sentencesOf(pusher).map((sentence) => `${pusher.pair ?? 'feed'} ${pusher.options.feed}: ${sentence}`),
+function linesOf(pushers: readonly FeedPusher[], kind: 'problems' | 'notes'): string[] {
+  return pushers.flatMap(({ state: { constants, options }, status }) =>
+    status[kind].map((sentence) => `${constants?.pair ?? 'feed'} ${options.feed}: ${sentence}`),
   )
 }
 
@@ -46,18 +44,18 @@ type Reading = (pusher: FeedPusher) => number | undefined | Readonly<Record<stri
 
 const METRICS: Readonly<Record<string, readonly [help: string, read: Reading]>> = {
   gp_push_ready: ['1 while /readyz has no problem of the feed', ({ status }) => Number(status.problems.length === 0)],
-  gp_push_feed_age_seconds: ['Age of the price in the feed', ({ ageMs }) => ageMs && ageMs / 1_000],
+  gp_push_feed_age_seconds: ['Age of the price in the feed', ({ state: { ageMs } }) => ageMs && ageMs / 1_000],
   gp_push_due_seconds: [
     'For how long the feed has needed another price; 0 if it does not',
     ({ dueMs }) => dueMs / 1_000,
   ],
   gp_push_balance_ether: [
     'Balance of the account that pays',
-    ({ balance }) => (balance === undefined ? undefined : Number(balance) / 1e18),
+    ({ account: { balance } }) => (balance === undefined ? undefined : Number(balance) / 1e18),
   ],
   gp_push_balance_days: [
     'Days that the balance lasts at current fees, if only the heartbeat makes pushes due',
-    ({ balanceDays }) => balanceDays,
+    ({ account: { balanceDays } }) => balanceDays,
   ],
   gp_push_fee_limited: [
     '1 while the fees of the chain are higher than permitted',
@@ -70,13 +68,13 @@ const METRICS: Readonly<Record<string, readonly [help: string, read: Reading]>> 
   ],
   gp_push_unlisted_signers: [
     'Signers of the newest price that the feed does not know',
-    ({ unlisted }) => unlisted.length,
+    ({ state: { unlisted } }) => unlisted.length,
   ],
   gp_push_outdated_signers_seconds: [
     'For how long the feed has had other signers than its network, which --pin names; 0 if it has the same',
-    ({ outdatedMs }) => outdatedMs && outdatedMs / 1_000,
+    ({ state: { outdatedMs } }) => outdatedMs && outdatedMs / 1_000,
   ],
-  gp_push_total: ['Prices of this program that the feed has taken', ({ status }) => status.transactions.taken],
+  gp_push_total: ['Prices of this program that the feed has taken', ({ status }) => status.prices],
   gp_push_transactions_total: [
     'Transactions by what happened: sent, replaced with higher fees, refused by servers, taken by the feed, reverted (paid for without effect), displaced by one of another program',
     ({ status }) => status.transactions,
@@ -96,7 +94,7 @@ export function createRegistry(pushers: readonly FeedPusher[]): Registry {
       collect() {
         metric.reset()
         for (const pusher of pushers) {
-          const labels = { feed: pusher.options.feed, pair: pusher.pair ?? '' }
+          const labels = { feed: pusher.state.options.feed, pair: pusher.state.constants?.pair ?? '' }
           const found = read(pusher)
           if (typeof found === 'number') metric.inc(labels, found)
           else for (const [event, count] of Object.entries(found ?? {})) metric.inc({ ...labels, event }, count)

@@ -1,64 +1,90 @@
-import type { VerifiedPrice } from '../client/client.d.ts'
 import type { Clock } from '../lib/clock.ts'
 import { utcText } from '../lib/text.ts'
 import type { Address } from '../protocol/address.ts'
 import type { Hex } from '../protocol/hex.ts'
-import { recoverAddress } from '../protocol/recover-address.ts'
-import { type VersionId, constantsOf } from '../protocol/members/network-version.ts'
+import { type NetworkVersion, type VersionId, constantsOf } from '../protocol/members/network-version.ts'
 import { pinnedChain } from '../protocol/members/pinned-chain.ts'
 import type { VersionChain } from '../protocol/members/version-chain.ts'
 import { readSignature } from '../protocol/members/version-json.ts'
-import { type FeedSigners, signersCalldata } from './feed-contract.ts'
+import type { NetworkConstants } from '../protocol/network.ts'
+import { recoverAddress } from '../protocol/recover-address.ts'
+import { rememberSigners } from '../protocol/remember-signers.ts'
+import type { Round } from '../protocol/statement.ts'
+import type { FeedConstants, FeedSigners } from './feed-contract.ts'
 
 const TIMEOUT_MS = 10_000
-/** How often the versions of a network are read, milliseconds. */
-const VERSIONS_MS = 60_000
-const CURVE = { recover: recoverAddress }
+const CURVE = rememberSigners({ recover: recoverAddress })
 
 /** Asks all nodes at once. */
-function ask(nodes: readonly string[], path: string): readonly Promise<unknown>[] {
+export function ask(nodes: readonly string[], path: string): readonly Promise<unknown>[] {
   return nodes.map(async (node) => {
-    const url = `${node.replace(/\/*$/, '')}${path}`
+    const { origin, pathname } = new URL(node)
+    const url = `${origin}${pathname.replace(/\/*$/, '')}${path}`
     const response = await fetch(url, { signal: AbortSignal.timeout(TIMEOUT_MS) })
     if (!response.ok) throw new Error(`status ${response.status}`)
     return response.json()
   })
 }
 
-/**
- * Who signed a price without being among the signers of the feed: new members of the network, if the nodes are honest.
- *
- * @returns none when no node responds
- */
-export async function unlistedSigners(
-  nodes: readonly string[],
-  { id }: Pick<VerifiedPrice, 'id'>,
-  signers: readonly Address[],
-): Promise<readonly Address[]> {
-  const proof = (await Promise.any(ask(nodes, `/v1/prices/${id}`)).catch(() => undefined)) as
+/** Who has signed a price, as far as the first node that responds knows. */
+export async function signersOfPrice(nodes: readonly string[], id: string): Promise<readonly Address[]> {
+  const price = (await Promise.any(ask(nodes, `/v1/prices/${id}`)).catch(() => undefined)) as
     | { readonly proof?: { readonly signatures?: unknown }; readonly signatures?: unknown }
     | undefined
-  const listed = proof?.proof?.signatures ?? proof?.signatures
-  const signatures = Array.isArray(listed) ? listed : []
-  return signatures.flatMap((each) => {
+  const listed = price?.proof?.signatures ?? price?.signatures
+  return (Array.isArray(listed) ? listed : []).flatMap((each) => {
     const signed = readSignature(CURVE, id as Hex, each)
-    return 'fault' in signed || signers.includes(signed.signer) ? [] : [signed.signer]
+    return 'fault' in signed ? [] : [signed.signer]
   })
 }
 
-/** The versions that nodes have, in any order: one that withholds some has no effect beside others. */
-export async function versionsOf(nodes: readonly string[]): Promise<readonly unknown[]> {
+/** The signed versions that each node has, as JSON; none if it does not respond. */
+export async function versionsOf(nodes: readonly string[]): Promise<readonly (readonly unknown[])[]> {
   const answers = await Promise.allSettled(ask(nodes, '/v1/network/versions'))
-  return answers.flatMap((answer) => (answer.status === 'fulfilled' && Array.isArray(answer.value) ? answer.value : []))
+  return answers.map((answer) => (answer.status === 'fulfilled' && Array.isArray(answer.value) ? answer.value : []))
 }
 
-/** Who signs prices from some time on, and how many of them a feed needs. */
+export type NetworkRules = Omit<NetworkConstants, 'quietPeriodMs' | 'maxDeviation'>
+
+/** What a feed needs to take the prices of a network. */
 export interface NetworkSigners extends FeedSigners {
-  readonly network: string
-  /** Of the network. */
-  readonly version: number
-  /** Milliseconds since the Unix epoch. */
+  /** In what it differs from the network. */
+  readonly warning?: string
+  /** Why it would never get a price. */
+  readonly fault?: string
+}
+
+/** A feed needs more than half of its signers, also where the network needs fewer. */
+export function feedSignersOf(network: NetworkRules, round: Round): NetworkSigners {
+  const { minimumSigners: minimum, maximumSigners: maximum } = network
+  const signers = network.signers.signersAt(round).toSorted()
+  const majority = Math.floor(signers.length / 2) + 1
+  if (minimum >= majority) return { signers, minimum }
+  const needs = `a feed needs signatures of ${majority} of the ${signers.length} signers, more than half`
+  return majority > maximum
+    ? { signers, minimum: majority, fault: `${needs}, and prices of the network have at most ${maximum}` }
+    : {
+        signers,
+        minimum: majority,
+        warning: `${needs}, so it gets no price that has only the ${minimum} of the network`,
+      }
+}
+
+/** A version of the network, and the signers that a feed has with it. */
+interface VersionSigners extends NetworkSigners {
+  readonly version: NetworkVersion
+  /** When they begin, milliseconds since the Unix epoch. */
   readonly sinceMs: number
+}
+
+function signersIn(version: NetworkVersion, round: Round): VersionSigners {
+  return { ...feedSignersOf(constantsOf(version), round), version, sinceMs: round * version.interval }
+}
+
+/** The rounds of a version with other signers: those that variables named at first can begin and end within it. */
+function changesIn({ firstRound, members }: NetworkVersion, endRound = Infinity): readonly Round[] {
+  const rounds = members.flatMap(({ fromRound, toRound }) => [fromRound, (toRound + 1) as Round])
+  return [firstRound, ...rounds.filter((round) => round > firstRound && round < endRound).toSorted((a, b) => a - b)]
 }
 
 /** The signers of a network by its signed versions, which lead to one that is pinned. */
@@ -66,11 +92,11 @@ export class PinnedNetwork {
   readonly #clock: Clock
   readonly #versionsOf: typeof versionsOf
   readonly #pin: VersionId
-  #versions: VersionChain = []
-  #items = ''
-  #readMs = -Infinity
-  /** All lists that are known, in ascending order. */
-  signers: readonly NetworkSigners[] = []
+  #chain: VersionChain = []
+  /** Whether each node had versions when they were last asked. */
+  #haveAllAnswered = false
+  /** In ascending order; empty until nodes have had them. */
+  versions: readonly VersionSigners[] = []
 
   constructor(components: { readonly clock: Clock; readonly versionsOf: typeof versionsOf }, pin: VersionId) {
     this.#clock = components.clock
@@ -80,47 +106,53 @@ export class PinnedNetwork {
 
   /** Reads new versions, which are signed some rounds before they begin. @returns why none of the nodes' counts */
   async read(nodes: readonly string[]): Promise<string | undefined> {
-    const { monoMs } = this.#clock.now()
-    if (monoMs < this.#readMs + VERSIONS_MS) return undefined
-    const items = await this.#versionsOf(nodes)
-    this.#readMs = monoMs
-    // Each signature takes milliseconds.
-    const text = JSON.stringify(items)
-    if (text === this.#items) return undefined
-    const chain = pinnedChain(CURVE, items, this.#pin, this.#versions)
+    const lists = await this.#versionsOf(nodes)
+    const chain = pinnedChain(CURVE, lists.flat(), this.#pin, this.#chain)
     if ('fault' in chain) {
-      this.#readMs = -Infinity
-      return `the nodes have no versions that lead to --pin ${this.#pin}: ${chain.fault}`
+      const cause = lists.flat().length === 0 ? 'none responds, or their network has no versions' : chain.fault
+      return `the nodes have no versions that lead to --pin ${this.#pin}: ${cause}`
     }
-    this.#versions = chain
-    this.#items = text
-    this.signers = chain.map(({ version }) => {
-      const { network, number, firstRound, interval } = version
-      const signers = constantsOf(version).signers.signersAt(firstRound).toSorted()
-      // Feeds refuse less than half, where a network can permit it.
-      const minimum = Math.max(version.minimum, Math.floor(signers.length / 2) + 1)
-      return { network, version: number, sinceMs: firstRound * interval, signers, minimum }
-    })
+    this.#haveAllAnswered = lists.every(({ length }) => length > 0)
+    this.#chain = chain
+    this.versions = chain.flatMap(({ version }, index) =>
+      changesIn(version, chain[index + 1]?.version.firstRound).map((round) => signersIn(version, round)),
+    )
     return undefined
   }
 
-  /** The present signers, if a feed has others. */
-  missedBy(feed: FeedSigners): NetworkSigners | undefined {
-    const present = this.signers.findLast(({ sinceMs }) => sinceMs <= this.#clock.now().wallMs)
-    return present === undefined || signersCalldata(present) === signersCalldata(feed) ? undefined : present
+  get present(): VersionSigners | undefined {
+    return this.versions.findLast(({ sinceMs }) => sinceMs <= this.#clock.now().wallMs)
+  }
+
+  /** The present signers, and since when a feed has had others; undefined if it has them. */
+  missedBy(feed: FeedSigners): VersionSigners | undefined {
+    const { present, versions } = this
+    if (present === undefined || areSame(present, feed)) return undefined
+    const had = versions.findLastIndex((each) => each.sinceMs < present.sinceMs && areSame(each, feed))
+    if (had >= 0) return { ...present, sinceMs: (versions[had + 1] ?? present).sinceMs }
+    // Otherwise a node that is behind, or of a former member, could bring back former signers after a restart.
+    const fault = 'it may have those of a version that only a node has which does not respond: check each --node'
+    return this.#haveAllAnswered ? present : { ...present, fault }
   }
 
   /** Until other signers begin, milliseconds; Infinity if that is not planned. */
   get untilChangeMs(): number {
-    const { wallMs } = this.#clock.now()
-    return (this.signers.find(({ sinceMs }) => sinceMs > wallMs)?.sinceMs ?? Infinity) - wallMs
+    const { present } = this
+    const next = present && this.versions.find((each) => each.sinceMs > present.sinceMs && !areSame(each, present))
+    return (next?.sinceMs ?? Infinity) - this.#clock.now().wallMs
+  }
+
+  /** What the owner of a feed has to know of the versions, apart from their signers. */
+  warningsFor({ pair, source }: FeedConstants): readonly string[] {
+    const last = this.versions.findLastIndex(({ version }) => version.source === source && version.pairs.includes(pair))
+    const end = last < 0 ? undefined : this.versions[last + 1]
+    const ending =
+      end && `from ${utcText(end.sinceMs)} on, the network signs no ${pair} from ${source}: replace the feed`
+    return [ending, this.present?.warning].filter((text) => text !== undefined)
   }
 }
 
-/** What the owner of a feed has to know while it has other signers than its network. */
-export function outdatedText(missed: NetworkSigners, feed: FeedSigners & { readonly owner: string }): string {
-  const removed = feed.signers.filter((signer) => !missed.signers.includes(signer)).join(', ')
-  const danger = removed && `. Until then, former members can still sign prices for it: ${removed}`
-  const since = `the feed has had other signers than its network since ${utcText(missed.sinceMs)}`
-  return `${since}: its owner ${feed.owner} has to send it this data: ${signersCalldata(missed)}${danger}`
+/** Both lists are in ascending order. */
+export function areSame(a: FeedSigners, b: FeedSigners): boolean {
+  return a.minimum === b.minimum && a.signers.join() === b.signers.join()
 }

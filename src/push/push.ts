@@ -1,24 +1,20 @@
 import { latestPrice } from '../client/index.ts'
-import type { PrivateKey } from '../keys/keystore.ts'
 import type { Clock } from '../lib/clock.ts'
 import type { Logger } from '../lib/logger.ts'
 import type { SecretValue } from '../lib/secret-value.ts'
-import { Account } from './account.ts'
-import { AccountFeeds } from './account-feeds.ts'
+import { Account, type Payer } from './account.ts'
+import { runFeeds } from './account-feeds.ts'
 import { Chain } from './chain.ts'
 import { ChainClient } from '../chain/chain-client.ts'
-import { type FeedOptions, FeedOptionsError, FeedPusher } from './feed-pusher.ts'
+import { type FeedPush, FeedPusher } from './feed-pusher.ts'
+import type { FeedOptions } from './feed-state.ts'
 import { startHealthServer } from './health-server.ts'
 import { versionsOf } from './network-members.ts'
 
+export { deployFeed } from './deploy-feed.ts'
+
 export interface PushOptions {
-  readonly feeds: readonly (FeedOptions & {
-    /** Servers of the chain. */
-    readonly rpc: readonly SecretValue<string>[]
-    /** Undefined: that of the first server. */
-    readonly chainId: bigint | undefined
-    readonly key: PrivateKey
-  })[]
+  readonly feeds: readonly (FeedOptions & Payer)[]
   /** Where health and metrics are; undefined for nowhere. */
   readonly address: { readonly host: string; readonly port: number } | undefined
 }
@@ -40,33 +36,23 @@ export async function startPush(
     clients.set(url.reveal(), client)
     return client
   }
-  const nameOf = ({ rpc, chainId, key }: PushOptions['feeds'][number]): string =>
-    [key.address, chainId, ...rpc.map((url) => url.reveal())].join(' ')
-  const accounts = Array.from(Map.groupBy(feeds, nameOf).values(), (group) => {
-    const [{ rpc, chainId, key }] = group as [PushOptions['feeds'][number]]
+  const accounts = Array.from(Map.groupBy(feeds, accountName).values(), (group) => {
+    const [{ rpc, chainId, key }] = group as [FeedOptions & Payer]
     const chain = new Chain(clock, rpc.map(clientOf), chainId)
-    const account = new Account({ clock, chain }, key)
+    const account = new Account<FeedPush>({ clock, chain }, key)
     const shared = { clock, chain, account, latestPrice, versionsOf }
     const pushers = group.map((options) => new FeedPusher({ ...shared, logger: logger.child(options.feed) }, options))
-    return new AccountFeeds({ clock, chain, account }, pushers)
+    return { shared, pushers }
   })
-  const pushers = accounts.flatMap((account) => account.feeds)
+  const pushers = accounts.flatMap((account) => account.pushers)
   const server = address && (await startHealthServer(pushers, address))
 
   const stopping = new AbortController()
-  const run = async (account: AccountFeeds): Promise<void> => {
-    while (!stopping.signal.aborted) {
-      const pauseMs = await account.step()
-      await clock.sleep(pauseMs, stopping.signal).catch(() => undefined)
-    }
-  }
-  const running = accounts.map((account) =>
-    run(account).catch((error: unknown) => {
-      if (!(error instanceof FeedOptionsError) || pushers.every(({ endedBy }) => endedBy !== undefined)) {
-        onFatal(error as Error)
-      }
-    }),
-  )
+  const running = accounts.map(async ({ shared, pushers: own }) => {
+    await runFeeds(shared, own, stopping.signal).catch(onFatal)
+    const [error, ...others] = pushers.map(({ state }) => state.endedBy)
+    if (error !== undefined && !others.includes(undefined)) onFatal(error)
+  })
   return {
     url: server?.url,
     async stop() {
@@ -74,4 +60,8 @@ export async function startPush(
       await Promise.all([...running, server?.close()])
     },
   }
+}
+
+function accountName({ rpc, chainId, key }: Payer): string {
+  return [key.address, chainId, ...rpc.map((url) => url.reveal())].join(' ')
 }

@@ -14,11 +14,12 @@ import { DEVIATION_SCALE } from '../../src/protocol/network.ts'
 import { type Price, formatPrice } from '../../src/protocol/price.ts'
 import { type Attestation, listSignatures } from '../../src/protocol/statement.ts'
 import { Account } from '../../src/push/account.ts'
-import { AccountFeeds } from '../../src/push/account-feeds.ts'
+import { runFeeds } from '../../src/push/account-feeds.ts'
 import { Chain } from '../../src/push/chain.ts'
 import { ChainClient } from '../../src/chain/chain-client.ts'
 import { FeedContract, type FeedPrice } from '../../src/push/feed-contract.ts'
-import { type FeedOptions, FeedOptionsError, FeedPusher } from '../../src/push/feed-pusher.ts'
+import { type FeedPush, FeedPusher } from '../../src/push/feed-pusher.ts'
+import type { FeedOptions } from '../../src/push/feed-state.ts'
 import { compiledContract } from './compiled-contract.ts'
 import { defer } from './defer.ts'
 import type { DevChain } from './dev-chain.ts'
@@ -100,6 +101,8 @@ export class PushWorld {
   signersOf: (round: number) => readonly TestSigner[] = () => [alice, bob, carol]
   /** The signed versions that nodes have. */
   versions: readonly SignedVersion[] = []
+  /** Those of a second node, if it has others; none while it does not respond. */
+  otherVersions: readonly SignedVersion[] | undefined
   /** Whether nodes can be reached. */
   hasNodes = true
   readonly #test: TestContext
@@ -145,9 +148,10 @@ export class PushWorld {
     const logger: Logger = { debug: ignore, info: ignore, warn, error: warn, child: () => logger }
     const clients = servers.map(({ url }) => new ChainClient(new SecretValue(url), clock))
     const chain = new Chain(clock, clients, chainId)
-    const account = new Account({ clock, chain }, key)
+    const account = new Account<FeedPush>({ clock, chain }, key)
     const latestPrice = async (_: string, trust: PriceOptions): Promise<VerifiedPrice> => this.#newestPrice(trust)
-    const versionsOf = async (): Promise<readonly unknown[]> => this.versions.map(signedVersionJson)
+    const versionsOf = async (): Promise<readonly (readonly unknown[])[]> =>
+      [this.versions, this.otherVersions ?? this.versions].map((versions) => versions.map(signedVersionJson))
     const rules = { heartbeatMs: HEARTBEAT_MS, deviation: DEVIATION_SCALE / 200n, delayMs: 0 }
     const limits = { maxFee: undefined, maxFeePerDay: undefined, pin: undefined }
     const pushers = [feeds].flat().map((given) => {
@@ -159,16 +163,7 @@ export class PushWorld {
     const stopping = new AbortController()
     const stop = (): void => stopping.abort()
     defer(this.#test, stop)
-    const running = new AccountFeeds({ clock, chain, account }, pushers)
-    void (async () => {
-      while (!stopping.signal.aborted) {
-        const pauseMs = await running.step().catch((error: unknown) => {
-          if (!(error instanceof FeedOptionsError)) throw error
-          return Infinity
-        })
-        await clock.sleep(pauseMs, stopping.signal).catch(() => undefined)
-      }
-    })()
+    void runFeeds({ clock, chain, account }, pushers, stopping.signal)
     return { key, feeds: pushers, pusher, account, alarms, stop }
   }
 

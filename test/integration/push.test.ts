@@ -1,20 +1,30 @@
 import assert from 'node:assert/strict'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { describe, it } from 'node:test'
+import { type TestContext, describe, it } from 'node:test'
 import { sealKeystore } from '../../src/keys/keystore.ts'
 import { SecretValue } from '../../src/lib/secret-value.ts'
 import type { Address } from '../../src/protocol/address.ts'
 import type { Price } from '../../src/protocol/price.ts'
 import { roundAt } from '../../src/protocol/statement.ts'
-import { FeedContract } from '../../src/push/feed-contract.ts'
-import { unlistedSigners } from '../../src/push/network-members.ts'
+import { FeedContract, type FeedSigners } from '../../src/push/feed-contract.ts'
+import { signersOfPrice } from '../../src/push/network-members.ts'
 import { startCommand } from '../helpers/child-process.ts'
 import { startDevChain } from '../helpers/dev-chain.ts'
-import { nodeWith, proposal, stoppedServer } from '../helpers/price-nodes.ts'
+import { SIGNERS, nodeWith, proposal, stoppedServer } from '../helpers/price-nodes.ts'
 import { ETHER, HEARTBEAT_MS, PushWorld, deployFeed, setSigners } from '../helpers/push-world.ts'
+import { runProcess } from '../helpers/run-cli.ts'
 import { seededRandom } from '../helpers/seeded-random.ts'
-import { INTERVAL_MS, OBSERVED_AT, alice, bob, carol, dave, testSigner } from '../helpers/statements.ts'
+import {
+  INTERVAL_MS,
+  OBSERVED_AT,
+  type TestSigner,
+  alice,
+  bob,
+  carol,
+  dave,
+  testSigner,
+} from '../helpers/statements.ts'
 import { firstVersion, nextVersion, signVersion } from '../helpers/version-chains.ts'
 import { temporaryDirectory } from '../helpers/temporary-directory.ts'
 
@@ -156,11 +166,20 @@ describe('gossip-price push', () => {
     const signer = await world.addPusher(feed, { key: alice })
     const hasty = await world.addPusher(feed, { heartbeatMs: 10 * MINUTE_MS })
     await world.run(MINUTE_MS)
-    assert.match(signer.pusher.endedBy?.message ?? '', / is a signer /)
-    assert.match(hasty.pusher.endedBy?.message ?? '', /must be 660 s or more/)
+    assert.match(signer.pusher.state.endedBy?.message ?? '', / is a signer /)
+    assert.match(hasty.pusher.state.endedBy?.message ?? '', /must be 660 s or more/)
     assert.deepEqual(world.chain.payments, [])
   })
 })
+
+function listOf(signers: readonly TestSigner[], minimum: number): FeedSigners {
+  return { signers: signers.map(({ address }) => address).toSorted(), minimum }
+}
+
+async function signersOf({ chain }: PushWorld, feed: Address): Promise<FeedSigners> {
+  const { signers, minimum } = await new FeedContract(chain.dev, feed).signers('latest')
+  return { signers, minimum }
+}
 
 describe('gossip-price push --pin', () => {
   const [eve, frank] = [testSigner(5), testSigner(6)]
@@ -200,8 +219,7 @@ describe('gossip-price push --pin', () => {
       )
       const { reverted, displaced, refused } = sender.pusher.status.transactions
       assert.deepEqual([reverted, displaced, refused, sender.alarms], [0, 0, 0, []])
-      const { signers, minimum } = await new FeedContract(world.chain.dev, feed).signers('latest')
-      assert.deepEqual([signers, minimum], [after.map(({ address }) => address).toSorted(), 4])
+      assert.deepEqual(await signersOf(world, feed), listOf(after, 4))
     }
   })
 
@@ -211,9 +229,10 @@ describe('gossip-price push --pin', () => {
     world.versions = [first, second]
     world.signersOf = () => [alice, bob, carol, eve, frank]
     const { pusher, alarms } = await world.addPusher(feed, { pin: first.id })
-    await world.run(3 * INTERVAL_MS + 30 * SECOND_MS)
-    assert.deepEqual([pusher.status.warnings, pusher.outdatedMs], [[], 61_000])
-    await world.run(MINUTE_MS)
+    await world.run(3 * INTERVAL_MS - 32 * SECOND_MS)
+    assert.deepEqual([pusher.status.warnings.length, pusher.state.outdatedMs], [0, 0])
+    await world.run(6 * SECOND_MS)
+    assert.equal(pusher.state.outdatedMs, 5_000)
     const [warning = ''] = pusher.status.warnings
     assert.match(warning, new RegExp(`since 2025-01-01T00:30:00Z.* owner 0x.* former members .*${carol.address}`))
     assert.deepEqual([alarms.length, pusher.status.problems], [1, []])
@@ -222,7 +241,75 @@ describe('gossip-price push --pin', () => {
     const [data] = /0x[0-9a-f]{100,}/.exec(warning) ?? []
     await world.chain.dev.call('eth_sendTransaction', { from: owner, to: feed, data, gas: '0xf4240' })
     await world.run(6 * MINUTE_MS)
-    assert.deepEqual([pusher.status.warnings, pusher.outdatedMs], [[], 0])
+    assert.deepEqual([pusher.status.warnings, pusher.state.outdatedMs], [[], 0])
+  })
+
+  it('brings back no former signers while a node does not respond that may have a newer version', async (t) => {
+    const world = await PushWorld.start(t)
+    const owner = testSigner(20)
+    const feed = await deployFeed(world.chain.dev, owner)
+    const earlier = firstVersion([alice, bob, carol, eve].map((signer) => [signer, '']))
+    world.versions = [earlier]
+    world.otherVersions = []
+    const { pusher } = await world.addPusher(feed, { key: owner, pin: earlier.id })
+    await world.run(2 * MINUTE_MS)
+    assert.deepEqual(await signersOf(world, feed), listOf(before, 3))
+    assert.match(pusher.status.warnings.join(), /check each --node/)
+    world.otherVersions = [earlier]
+    await world.run(2 * MINUTE_MS)
+    assert.deepEqual(await signersOf(world, feed), listOf([alice, bob, carol, eve], 3))
+    assert.deepEqual([pusher.status.warnings, pusher.status.problems], [[], []])
+  })
+
+  it('goes on with prices of the remaining signers while the list cannot be replaced, and says why', async (t) => {
+    const fees = { gwei: 10 }
+    const world = await PushWorld.start(t, { baseFee: () => fees.gwei })
+    const owner = testSigner(20)
+    const feed = await deployFeed(world.chain.dev, owner)
+    world.versions = [first, second]
+    world.signersOf = () => [alice, bob, carol, eve, frank]
+    // Enough for a price.
+    const { pusher } = await world.addPusher(feed, { key: owner, pin: first.id, maxFee: ETHER / 1_000n })
+    await world.run(6 * INTERVAL_MS)
+    assert.ok((pusher.state.ageMs ?? Infinity) <= HEARTBEAT_MS)
+    assert.match(pusher.status.problems.join(), /still lacks the list of signers .* --max-fee/)
+    assert.match(pusher.status.warnings.join(), /former members/)
+    fees.gwei = 1
+    await world.run(2 * MINUTE_MS)
+    assert.deepEqual(await signersOf(world, feed), listOf(after, 4))
+    assert.deepEqual([pusher.status.warnings, pusher.status.problems], [[], []])
+    assert.equal(pusher.status.prices, pusher.status.transactions.taken - 1)
+  })
+
+  it('needs more than half of the signers where the network needs fewer, unless no price has so many', async (t) => {
+    const six = [...before, eve, frank]
+    for (const [maximum, expected] of [
+      [16, listOf(six, 4)],
+      [3, listOf(before, 3)],
+    ] as const) {
+      const world = await PushWorld.start(t)
+      const owner = testSigner(20)
+      const feed = await deployFeed(world.chain.dev, owner)
+      const version = firstVersion(
+        six.map((signer) => [signer, '']),
+        { minimum: 3, maximum },
+      )
+      world.versions = [version]
+      world.signersOf = () => six.slice(0, maximum)
+      const { pusher } = await world.addPusher(feed, { key: owner, pin: version.id })
+      await world.run(2 * MINUTE_MS)
+      assert.deepEqual(await signersOf(world, feed), expected)
+      assert.deepEqual([pusher.status.prices, pusher.status.problems], [1, []])
+      assert.match(pusher.status.warnings.join(), /needs signatures of 4 of the 6/)
+    }
+  })
+
+  it('says in advance when the network changes its source', async (t) => {
+    const world = await PushWorld.start(t)
+    world.versions = [first, nextVersion(first, { firstRound: firstRound + 3, source: 'kraken' }, [alice, bob, carol])]
+    const { pusher } = await world.addPusher(await deployFeed(world.chain.dev), { pin: first.id })
+    await world.run(MINUTE_MS)
+    assert.match(pusher.status.warnings.join(), /^from 2025-01-01T00:30:00Z on, .* no ETH-USD from coinbase/)
   })
 
   it('takes signers from versions alone that the members have signed, and of the network of the feed', async (t) => {
@@ -237,9 +324,9 @@ describe('gossip-price push --pin', () => {
     world.versions = [...world.versions, other]
     const foreign = await world.addPusher(feed, { pin: other.id })
     await world.run(2 * MINUTE_MS)
-    assert.deepEqual([pusher.outdatedMs, world.chain.payments.length], [0, 1])
+    assert.deepEqual([pusher.state.outdatedMs, world.chain.payments.length], [0, 1])
     assert.match(unknown.pusher.status.problems.join(), /no versions that lead to --pin/)
-    assert.match(foreign.pusher.endedBy?.message ?? '', /network other-network, .* test-network/)
+    assert.match(foreign.pusher.state.endedBy?.message ?? '', /network other-network, .* test-network/)
   })
 })
 
@@ -430,28 +517,91 @@ describe('the servers of gossip-price push', () => {
     )
     assert.equal(world.server.refusals, 0)
     // One balance pays for all.
-    const [{ balance = 0n, balanceDays }] = sender.feeds as [(typeof sender.feeds)[number]]
+    const { balance = 0n, balanceDays } = sender.account
     const transactions = Number(balance / (sender.account.lastFee ?? 1n))
     assert.equal(balanceDays, transactions / ((4 * 24 * HOUR_MS) / HEARTBEAT_MS))
   })
 })
 
+const LISTEN = ['--listen', '127.0.0.1:0']
+
+/** A chain, a node with a price, and a directory with a key that has ether. */
+async function prepareCommand(t: TestContext) {
+  const directory = await temporaryDirectory(t)
+  const chain = await startDevChain(t)
+  const node = await nodeWith(t, proposal('3021.455'))
+  const { address, privateKey } = testSigner(10)
+  const password = new SecretValue('of the test')
+  await writeFile(join(directory, 'key.json'), await sealKeystore(privateKey, { password, cost: 'light' }))
+  await writeFile(join(directory, 'password'), password.reveal())
+  await chain.call('anvil_setBalance', address, '0xde0b6b3a7640000')
+  return { directory, chain, node, address, key: ['--key-file', 'key.json', '--password-file', 'password'] }
+}
+
+describe('the command gossip-price deploy', { concurrency: true }, () => {
+  it('deploys a feed of the signers that the user names, and prints a command that gives it a price', async (t) => {
+    const { directory, chain, node, key } = await prepareCommand(t)
+    const args = ['deploy', '--rpc', chain.url, '--node', await stoppedServer(), '--node', node.server.url, ...key]
+    const untrusted = await runProcess(args, { directory })
+    const [advice = ''] = /--signers \S+/.exec(untrusted.stderr) ?? []
+    assert.deepEqual([untrusted.exitCode, advice], [1, `--signers ${SIGNERS.join()}`])
+
+    const { stdout, stderr, exitCode } = await runProcess([...args, ...advice.split(' ')], { directory })
+    assert.equal(exitCode, 0, stderr)
+    assert.match(stdout, /latestPrice\(4200\)/)
+    const [, line = ''] = /^ {2}gossip-price (push .*)$/m.exec(stdout) ?? []
+    const command = startCommand(t, [...line.split(' '), ...LISTEN], { directory, env: { GP_LOGFORMAT: 'text' } })
+    // Nothing is sent that the feed would refuse.
+    await command.printed(/sent ETH-USD 3021\.455/)
+  })
+
+  it('takes the arguments from the signed versions, and prints no secret', async (t) => {
+    const { directory, chain, node, address, key } = await prepareCommand(t)
+    const first = firstVersion(
+      [alice, bob, carol, dave].map((signer) => [signer, '']),
+      { minimum: 2 },
+    )
+    const planned = nextVersion(first, { firstRound: 2 ** 30, source: 'kraken' }, [alice, bob, carol])
+    node.node.chain = [first, planned]
+    const rpc = chain.url.replace('//', '//user-of-rpc:password-of-rpc@')
+    const args = ['deploy', '--rpc', rpc, '--node', node.server.url, '--pin', first.id, '--json', ...key]
+    const { stdout, stderr, exitCode } = await runProcess(args, { directory })
+    assert.equal(exitCode, 0, stderr)
+    assert.doesNotMatch(stdout + stderr, /-of-rpc/)
+    assert.match(stderr, /Warning: .* 3 of the 4 [^]*Warning: .* from coinbase/)
+    const { feed, command } = JSON.parse(stdout) as { readonly feed: Address; readonly command: string }
+    assert.match(command, new RegExp(`push --feed ${feed} .* --pin ${first.id}`))
+    const contract = new FeedContract(chain, feed)
+    const constants = { network: 'test-network', pair: 'ETH-USD', source: 'kraken', intervalMs: INTERVAL_MS }
+    assert.deepEqual(await contract.constants(), { ...constants, maxAgeMs: HOUR_MS })
+    assert.deepEqual(await contract.signers('latest'), { signers: SIGNERS.toSorted(), minimum: 3, owner: address })
+  })
+
+  it('pays nothing for a feed that would get no price, or above --max-fee', async (t) => {
+    const { directory, chain, node, address, key } = await prepareCommand(t)
+    const strangers = [5, 6, 7].map((number) => testSigner(number).address)
+    for (const [more, expected] of [
+      [['--signers', strangers.join()], /would get no price/],
+      [['--signers', SIGNERS.join(), '--pair', 'BTC-USD'], /--pair must be ETH-USD/],
+      [['--signers', SIGNERS.join(), '--max-fee', '0.00001'], /higher than --max-fee/],
+    ] as const) {
+      const args = ['deploy', '--rpc', chain.url, '--node', node.server.url, ...key, ...more]
+      const { stderr, exitCode } = await runProcess(args, { directory })
+      assert.match(stderr, expected)
+      assert.equal(exitCode, 1)
+    }
+    assert.equal(await chain.number('eth_getTransactionCount', address, 'pending'), 0n)
+  })
+})
+
 describe('the command gossip-price push', () => {
   it('pays with a key of its own for the newest price of a node', async (t) => {
-    const directory = await temporaryDirectory(t)
-    const chain = await startDevChain(t)
+    const { directory, chain, node, key } = await prepareCommand(t)
     const feed = await deployFeed(chain)
-    const node = await nodeWith(t, proposal('3021.455'))
-    const { address, privateKey } = testSigner(10)
-    const password = new SecretValue('of the test')
-    await writeFile(join(directory, 'key.json'), await sealKeystore(privateKey, { password, cost: 'light' }))
-    await writeFile(join(directory, 'password'), password.reveal())
-    await chain.call('anvil_setBalance', address, '0xde0b6b3a7640000')
-    const key = ['--key-file', 'key.json', '--password-file', 'password', '--listen', '127.0.0.1:0']
     const down = await stoppedServer()
     const urls = `${down},${chain.url}`.replaceAll('//', '//user-of-rpc:password-of-rpc@')
     const servers = ['--rpc', urls, '--chain-id', '31337']
-    const args = ['push', '--feed', feed, ...servers, '--node', node.server.url, '--node', down, ...key]
+    const args = ['push', '--feed', feed, ...servers, '--node', node.server.url, '--node', down, ...key, ...LISTEN]
     const command = startCommand(t, args, { directory, env: { GP_LOGFORMAT: 'text' } })
 
     const [[, health = ''] = []] = await command.printed(/health at (\S+)\/readyz/)
@@ -469,11 +619,11 @@ describe('the command gossip-price push', () => {
   })
 })
 
-describe('unlistedSigners', () => {
-  it('finds who signed a price without being a signer of the feed', async (t) => {
+describe('signersOfPrice', () => {
+  it('finds who has signed a price, also when a node is down', async (t) => {
     const row = proposal('3021.455')
     const node = await nodeWith(t, row)
-    const others = await unlistedSigners([await stoppedServer(), node.server.url], row.attestation, [alice.address])
-    assert.deepEqual(others.toSorted(), [bob.address, carol.address].toSorted())
+    const signers = await signersOfPrice([await stoppedServer(), node.server.url], row.attestation.id)
+    assert.deepEqual(signers.toSorted(), [alice.address, bob.address, carol.address].toSorted())
   })
 })

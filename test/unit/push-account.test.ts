@@ -2,7 +2,6 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { Transaction } from 'micro-eth-signer'
 import type { Hex } from '../../src/protocol/hex.ts'
-import type { Round } from '../../src/protocol/statement.ts'
 import { Account, type AccountState, type Push } from '../../src/push/account.ts'
 import { Chain } from '../../src/push/chain.ts'
 import { SignedPushes } from '../../src/push/signed-pushes.ts'
@@ -75,11 +74,11 @@ describe('Account', () => {
   it('leaves what the heartbeat needs when the fees of a day are near their limit', async () => {
     const { account } = start()
     // A transaction can cost 200,000 gwei.
-    const limits = { maxFeePerDay: 2_100_000n * GWEI, heartbeatsPerDay: 3n }
+    const maxFeePerDay = 2_100_000n * GWEI
     const results: string[] = []
     for (let round = 1; round <= 12; round++) {
-      const reason = round > 8 ? 'heartbeat' : 'deviation'
-      results.push(await account.send({ ...pushOf(round), ...limits, reason }, stateWith(GWEI, BigInt(round))))
+      const reserved = round > 8 ? 0n : 3n
+      results.push(await account.send({ ...pushOf(round), maxFeePerDay, reserved }, stateWith(GWEI, BigInt(round))))
     }
     assert.deepEqual(results.slice(0, 8), [...Array.from({ length: 7 }, () => 'sent'), 'day-limit'])
     assert.deepEqual(results.slice(8), ['sent', 'sent', 'sent', 'day-limit'])
@@ -131,18 +130,12 @@ function start(): { readonly clock: ManualClock; readonly chain: PricedChain; re
 function pushOf(round: number): Push {
   return {
     to: bob.address,
-    name: `the price of round ${round}`,
-    content: 'ETH-USD 1',
-    round: round as Round,
     order: round,
-    reason: 'heartbeat',
-    sinceMs: 0,
     data: `0x0${round % 10}`,
     estimateGas: async () => 80_000n,
-    isUseful: () => true,
     maxFee: 10n ** 18n,
     maxFeePerDay: 10n ** 20n,
-    heartbeatsPerDay: 24n,
+    reserved: 0n,
   }
 }
 

@@ -1,0 +1,76 @@
+import { type Command, Option } from 'commander'
+import { parseOption } from '../config/read-variables.ts'
+import { VARIABLES } from '../config/variables.ts'
+import { signedSource } from '../exchanges/exchanges.ts'
+import { systemClock } from '../lib/clock.ts'
+import { quoteForShell } from '../lib/files.ts'
+import { redactUrls } from '../lib/secret-value.ts'
+import { printable } from '../lib/text.ts'
+import { helpText, parsePair } from './flags.ts'
+import { OptionReader, addOptions, loadPush } from './push-options.ts'
+import { createCommandLogger } from './run.ts'
+
+const HELP = `
+Deploys a GossipPriceFeed with the signers and settings of a network, and prints the command that keeps it up to date. The
+account of the key pays about 1,500,000 gas, and owns the feed. See docs/contracts.md.`
+
+/** The options that `push` has, too. */
+const SHARED = ['rpc', 'chain-id', 'key-file', 'password-file', 'node', 'pin', 'heartbeat'] as const
+/** How much older than the heartbeat contracts should let a price be, milliseconds. */
+const MARGIN_MS = 600_000
+/** How users run this program, by what npm says of its start. */
+const PROGRAMS: Record<string, string> = { npx: 'npx --no gossip-price', 'gossip-price': 'npm run gossip-price --' }
+
+interface Flags {
+  readonly signers?: string
+  readonly pair?: string
+  readonly source?: string
+  readonly json?: boolean
+}
+
+/** `gossip-price deploy`: creates a feed contract. */
+export function register(command: Command): void {
+  addOptions(command, SHARED)
+    .addOption(new Option('--signers <signers>', 'of a network without versions, as in GP_SIGNERS').conflicts('pin'))
+    .option('--pair <pair>', 'as ETH-USD (default: the only one of the network)', parsePair)
+    .option('--source <exchanges>', 'as in GP_SOURCE, if the network is about to change it')
+    .option('--max-fee <ether>', 'the largest fee of the deployment (default: 10 times that of a push)')
+    .option('--json', 'one JSON object: the feed, its chain, the command for push, and the age for latestPrice')
+    .addHelpText('after', helpText(HELP))
+    .action(runDeploy)
+}
+
+async function runDeploy(flags: Flags): Promise<void> {
+  const options = new OptionReader(flags)
+  const { pair, source, signers, json = false } = flags
+  const heartbeatMs = options.required('heartbeat')
+  const { deployFeed } = await loadPush()
+  const [feed, chainId] = await deployFeed(
+    { clock: systemClock, print: (line) => process.stderr.write(`${printable(line)}\n`) },
+    {
+      nodes: options.required('node'),
+      pin: options.optional('pin'),
+      signers: signers === undefined ? undefined : parseOption('--signers', signers, VARIABLES.signers),
+      pair,
+      source: source && signedSource(parseOption('--source', source, VARIABLES.source)),
+      heartbeatMs,
+      maxFee: options.optional('max-fee'),
+      ...(await options.payer(createCommandLogger())),
+    },
+  )
+  const given = SHARED.flatMap((name) => {
+    const texts = name === 'chain-id' ? [`${chainId}`] : options.texts(name)
+    // All but the host of a server can be secret.
+    const isSecret = (text: string): boolean => name === 'rpc' && !/^(?:@[^,]*|https?:\/\/[^/?@,]*\/?)$/.test(text)
+    return texts.map((text) => `--${name} ${isSecret(text) ? 'YOUR_RPC_URL' : quoteForShell(redactUrls(text))}`)
+  })
+  const program = PROGRAMS[process.env['npm_lifecycle_event'] ?? ''] ?? 'gossip-price'
+  const command = `${program} push --feed ${feed} ${given.join(' ')}`
+  const maxAgeSeconds = (heartbeatMs + MARGIN_MS) / 1_000
+  const text = `The feed is ${feed}. Keep it up to date with:
+
+  ${command}
+
+Contracts read it with latestPrice(${maxAgeSeconds}): the heartbeat and 10 minutes.`
+  process.stdout.write(`${json ? JSON.stringify({ feed, chainId: Number(chainId), command, maxAgeSeconds }) : text}\n`)
+}
