@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs'
 import { isIPv6 } from 'node:net'
 import { parseJson, printable } from '../lib/text.ts'
 import { CommandError } from './failure.ts'
@@ -9,8 +10,15 @@ import { readSettings } from './run.ts'
 const TIMEOUT_MS = 15_000
 /** Health checks of containers give up after five seconds. */
 const HEALTH_TIMEOUT_MS = 4_000
-/** Codes of errors that only a node which does not run, or a wrong URL, can cause. */
-const NOTHING_THERE: ReadonlySet<string | undefined> = new Set(['ECONNREFUSED', 'ENOTFOUND', 'EAI_AGAIN'])
+/** By the code of the error. Only a node which does not run, or a wrong URL, can cause the first ones. */
+const ADVICE: readonly (readonly [code: RegExp, advice: string])[] = [
+  [/ECONNREFUSED|ENOTFOUND|EAI_AGAIN/, 'start the node, or name another with --url URL'],
+  [
+    /EPROTO|CERT|SIGNATURE/,
+    'write http:// if it has no TLS, or name the authority of its certificate in NODE_EXTRA_CA_CERTS',
+  ],
+  [/^/, 'the node may be running and too busy to answer in time: try again, or look into its log'],
+]
 /** The largest answer is a signed day: 40 MB where rounds last a second and four signers propose. */
 const LARGEST_BYTES = 200_000_000
 
@@ -52,9 +60,7 @@ export class NodeApi {
       return { status, text: data.toString(), bytes: data }
     } catch (cause) {
       const code = cause instanceof AxiosError ? cause.code : undefined
-      const advice = NOTHING_THERE.has(code)
-        ? 'start the node, or name another with --url URL'
-        : 'the node may be running and too busy to answer in time: try again, or look into its log'
+      const [, advice] = ADVICE.find(([pattern]) => pattern.test(code ?? '')) ?? []
       throw new CommandError(`no answer from ${href}${code === undefined ? '' : ` (${code})`}: ${advice}`, { cause })
     }
   }
@@ -73,25 +79,12 @@ export class NodeApi {
  * @throws {CommandError}
  */
 export async function findNode(flags: NodeFlags): Promise<NodeApi> {
-  const nodes = (await findUrls(flags)).map((url) => new NodeApi(url))
-  const errors: unknown[] = []
-  for (const node of nodes) {
-    try {
-      if (nodes.length > 1) await node.text('/livez')
-      return node
-    } catch (error) {
-      errors.push(error)
-    }
-  }
-  throw errors[0]
-}
-
-/** Possible URLs of the node, the most likely first; at least one. */
-async function findUrls({ url, dataDir }: NodeFlags): Promise<readonly string[]> {
-  if (url !== undefined) return [url]
+  const { url, dataDir } = flags
+  if (url !== undefined) return new NodeApi(url)
+  const directories = directoriesOf(flags)
+  const found = await findHttpAddresses(directories)
   if (dataDir !== undefined) {
-    const found = await findHttpAddresses([dataDir])
-    if (found.length > 0) return found
+    if (found.length > 0) return firstAnswering(found)
     throw new CommandError(`no node of ${dataDir} serves HTTP: start it, or name a node with --url URL`)
   }
   const { httpAddress } = readSettings('httpAddress')
@@ -100,9 +93,28 @@ async function findUrls({ url, dataDir }: NodeFlags): Promise<readonly string[]>
   }
   const { host, port } = httpAddress
   const reachable = host === '0.0.0.0' || host === '::' ? '127.0.0.1' : host
-  const configuredUrl = `http://${isIPv6(reachable) ? `[${reachable}]` : reachable}:${port}`
-  if (httpAddress.kind === 'exact') return [configuredUrl]
-  return [...new Set([...(await findHttpAddresses(directoriesOf({}))), configuredUrl])]
+  const configured = new NodeApi(`http://${isIPv6(reachable) ? `[${reachable}]` : reachable}:${port}`)
+  const own = directories.find((directory) => existsSync(directory))
+  if (httpAddress.kind === 'exact' || own === undefined) return configured
+  const node = await firstAnswering([...new Set([...found, configured.url])])
+  if (!found.some((each) => new NodeApi(each).url === node.url)) {
+    process.stderr.write(`no node of ${own} seems to run: asking ${node.url}, which may be another one\n`)
+  }
+  return node
+}
+
+/** @throws {CommandError} that of the first one, if none answers */
+async function firstAnswering(urls: readonly string[]): Promise<NodeApi> {
+  const errors: unknown[] = []
+  for (const node of urls.map((url) => new NodeApi(url))) {
+    try {
+      if (urls.length > 1) await node.text('/livez')
+      return node
+    } catch (error) {
+      errors.push(error)
+    }
+  }
+  throw errors[0]
 }
 
 /** The text of a problem document with its errors for each parameter; undefined when it is something else. */

@@ -70,6 +70,16 @@ describe('a command whose node does not answer', () => {
   })
 })
 
+describe('a command with https:// for a node without TLS', () => {
+  it('says so', async (t) => {
+    const server = createHttpServer()
+    defer(t, () => server.close())
+    await once(server.listen(0, '127.0.0.1'), 'listening')
+    const node = await findNode({ url: `https://127.0.0.1:${(server.address() as AddressInfo).port}` })
+    await assert.rejects(node.get('/v1/network'), /write http:\/\//)
+  })
+})
+
 describe('a command whose request is rejected', () => {
   it('prints the fault of each parameter once', async (t) => {
     const detail = 'The request has parameters that are wrong: round.'
