@@ -3,19 +3,23 @@ import type { ApiJson } from '../api/schemas.ts'
 import type { PriceOptions } from '../client/client.d.ts'
 import { systemClock } from '../lib/clock.ts'
 import { codeOf } from '../lib/error-code.ts'
+import type { ChainPrices } from '../payments/day-prices.ts'
 import { QuestionError, optionName, quoted } from '../payments/questions.ts'
 import { type NamedBytes, requireSize } from '../payments/table-file.ts'
 import { TableError } from '../payments/table.ts'
 import type { ValueRequest } from '../payments/value-files.ts'
 import { VERSIONS } from '../protocol/days/day-files.ts'
 import { formatSigner } from '../protocol/signer-set.ts'
+import { UNISWAP } from '../protocol/uniswap-v3.ts'
+import { computePrices } from './computed-prices.ts'
 import { CommandError } from './failure.ts'
 import { findNode } from './node-api.ts'
+import { readSettings } from './run.ts'
 import type { ValueFlags } from './value.ts'
 import { type TrustFlags, readTrusted, thresholdOf } from './trust-flags.ts'
 
 /** What the network signs, where its prices are, and its signed versions, if it has any. */
-type ValueSource = Pick<ValueRequest, 'pairs' | 'client'> & { readonly versions: readonly unknown[] }
+type ValueSource = Pick<ValueRequest, 'pairs' | 'client' | 'chain'> & { readonly versions: readonly unknown[] }
 
 /**
  * Reads some files, finds out where their prices are, and passes both on. Questions end with the command that answers them.
@@ -30,7 +34,7 @@ export async function withPaymentFiles(
   try {
     const named = await Promise.all(names.map(readNamed))
     const rates = flags.rates === undefined ? undefined : await readNamed(flags.rates)
-    await use(named, { ...(await findSource(flags)), answers: flags, rates, nowMs: systemClock.now().wallMs })
+    await use(named, { ...(await withChain(flags)), answers: flags, rates, nowMs: systemClock.now().wallMs })
   } catch (cause) {
     if (!(cause instanceof TableError)) throw cause
     throw new CommandError(cause instanceof QuestionError ? describeQuestions(cause) : cause.message, { cause })
@@ -43,7 +47,11 @@ function describeQuestions({ questions, message }: QuestionError): string {
   const given = process.argv
     .slice(2)
     .filter((word, index, all) => !open.includes(word) && !open.includes(all[index - 1] ?? ''))
-  const command = ['gossip-price', ...given.map(quoted), ...open.map((option) => `${option} ANSWER`)].join(' ')
+  // All of such a URL is secret.
+  const shown = given.map((word, index) =>
+    word.replace(given[index - 1] === '--rpc' ? /^[^@].*/ : /(?<=^--rpc=)[^@].*/, 'URL'),
+  )
+  const command = ['gossip-price', ...shown.map(quoted), ...open.map((option) => `${option} ANSWER`)].join(' ')
   const lines = message.split('\n').map((line) => `  - ${line}`)
   return [
     'nothing was valued yet, since something is not known.',
@@ -60,6 +68,22 @@ async function readNamed(name: string): Promise<NamedBytes> {
   } catch (cause) {
     throw cause instanceof TableError ? cause : new CommandError(`${name} cannot be read (${codeOf(cause)})`, { cause })
   }
+}
+
+/** With `--rpc`, no node has to run. */
+async function withChain({ rpc, ...flags }: ValueFlags): Promise<ValueSource> {
+  if (rpc === undefined) return findSource(flags)
+  const source = await findSource(flags).catch((error: unknown): ValueSource => {
+    if (flags.url !== undefined || !(error instanceof CommandError)) throw error
+    process.stderr.write(`${error.message}\nSo all prices are computed, and none is signed.\n`)
+    return { pairs: [UNISWAP.pair], client: { nodes: [], signers: [] }, versions: [] }
+  })
+  const compute: ChainPrices['compute'] = async (starts) => {
+    const { prices, fault } = await computePrices(rpc, starts)
+    if (fault !== undefined) throw new CommandError(fault)
+    return prices
+  }
+  return { ...source, chain: { intervalMs: readSettings('intervalMs').intervalMs, compute } }
 }
 
 /**

@@ -8,13 +8,14 @@ import { byReason } from '../payments/summary.ts'
 import type { NamedBytes } from '../payments/table-file.ts'
 import { type ValueRequest, type ValuedFiles, valueFiles } from '../payments/value-files.ts'
 import { checkFile } from './check-file.ts'
+import { type RpcFlags, rpcOption } from './computed-prices.ts'
 import { helpText, parseNodeUrl, parsePair, parseTimeZone } from './flags.ts'
 import { withPaymentFiles } from './payment-file.ts'
 import { jsonLine } from './terminal.ts'
 import { type TrustFlags, withTrustFlags } from './trust-flags.ts'
 import { writeBeside } from './write-files.ts'
 
-export interface ValueFlags extends TrustFlags, Answers {
+export interface ValueFlags extends TrustFlags, RpcFlags, Answers {
   readonly pair?: string
   readonly url?: readonly string[]
   readonly json?: boolean
@@ -63,6 +64,7 @@ export function register(command: Command): void {
       .option('--pair <pair>', 'what is paid, and the currency of its value (default: that of the network)', parsePair)
       .addOption(new Option('--url <url...>', 'URLs of nodes or archives').argParser(parseUrls))
       .option('--network <name>', 'the network that it must be')
+      .addOption(rpcOption('compute prices that the network lacks, in USDC').conflicts('check'))
       .option('--currency <currency>', 'the currency of your books; it needs --rates unless the network signs it')
       .option('--rates <file>', 'official daily rates, as eurofxref-hist.zip of the European Central Bank')
       .addOption(new Option('--own-prices <ignore>', 'values in the file may differ').choices(['ignore']))
@@ -111,7 +113,7 @@ interface Written {
 }
 
 function printJson({ files, valued, pair, summary }: ValuedFiles, { tables, proof }: Written): void {
-  const { count: payments, amount, total, converted, proven } = valued
+  const { count: payments, amount, total, converted, proven, computed } = valued
   const [table] = files.flatMap((file) => file.tables)
   const { time, clock, amounts = [] } = table?.columns ?? {}
   const asset = amounts.find((each) => each.asset !== undefined)?.asset?.name
@@ -139,7 +141,7 @@ function printJson({ files, valued, pair, summary }: ValuedFiles, { tables, proo
       }
     }),
   )
-  const json = { pair, payments, amount, total, converted, proven, rule, timeZone, columns, missing, others }
+  const json = { pair, payments, amount, total, converted, proven, computed, rule, timeZone, columns, missing, others }
   process.stdout.write(jsonLine({ ...json, notes: summary.source, file: tables[0], files: tables, proof }))
 }
 

@@ -1,5 +1,6 @@
+import type { ComputedPrice } from '../chain/pool-reader.ts'
 import type { PriceOptions, PricesOfDay, VerifiedPrice } from '../client/client.d.ts'
-import { pricesWithProof } from '../client/index.ts'
+import { PriceError, pricesWithProof } from '../client/index.ts'
 import type { Fault } from '../lib/fault.ts'
 import { DAY_MS } from '../lib/moment.ts'
 import { utcText } from '../lib/text.ts'
@@ -13,10 +14,26 @@ export interface FoundPrice {
   readonly value: bigint
   /** Exact decimal text. */
   readonly price: string
-  /** Undefined for a mean. */
+  /** Undefined for a mean, and if it is computed. */
   readonly single: VerifiedPrice | undefined
   /** The rounds that show that no other price counts. */
   readonly rounds: MomentRounds
+  /** Of its last round, if nobody has signed it. */
+  readonly computed?: ComputedPrice
+}
+
+/** Computes prices of rounds from a chain. */
+export interface ChainPrices {
+  /** The length of rounds where no network says it, milliseconds. */
+  readonly intervalMs: number
+  compute(starts: readonly number[]): Promise<ReadonlyMap<number, ComputedPrice>>
+}
+
+/** `isLacking`: the network has no price, as far as the nodes know. */
+type NoPrice = Fault & { readonly isLacking?: boolean }
+
+function isLacking(error: unknown): boolean {
+  return error instanceof PriceError && (error.code === 'no-price' || error.code === 'too-old')
 }
 
 /** What counts for a payment. */
@@ -29,26 +46,56 @@ export class DayPrices {
   readonly days: readonly PricesOfDay[]
   readonly #timeZone: string
   readonly #prices: ReadonlyMap<number, VerifiedPrice>
+  readonly #intervalMs: number
+  #computed: ReadonlyMap<number, ComputedPrice> = new Map()
 
-  private constructor(days: readonly PricesOfDay[], timeZone: string) {
+  private constructor(days: readonly PricesOfDay[], timeZone: string, intervalMs = DAY_MS) {
+    this.#intervalMs = days[0]?.intervalMs ?? intervalMs
     this.days = days
     this.#timeZone = timeZone
     this.#prices = new Map(days.flatMap(({ prices }) => prices.map((price) => [price.round, price])))
   }
 
-  /** @throws {PriceError} when no node or archive has prices */
+  /** @param chain - for those that the network lacks @throws {PriceError} when no node or archive has prices */
   static async read(
     pair: string,
     rules: readonly MomentRule[],
     options: PriceOptions & { readonly timeZone: string },
+    chain?: ChainPrices,
   ): Promise<DayPrices> {
     const moments = rules.map((rule) => (rule.rule === undefined ? new Date(rule.at) : rule.day))
-    return new DayPrices(await pricesWithProof(pair, moments, options), options.timeZone)
+    const asked = options.nodes.length === 0 ? Promise.resolve([]) : pricesWithProof(pair, moments, options)
+    const days = await asked.catch((error: unknown) => {
+      if (chain === undefined || !isLacking(error)) throw error
+      return []
+    })
+    const history = new DayPrices(days, options.timeZone, chain?.intervalMs)
+    if (chain === undefined) return history
+    const lacking = rules.filter((rule) => (history.#findSigned(rule) as NoPrice).isLacking === true)
+    history.#computed = await chain.compute(lacking.flatMap((rule) => history.#startsOf(rule)))
+    return history
   }
 
   /** The price that counts, or why there is none. */
   find(rule: MomentRule): FoundPrice | Fault {
-    const intervalMs = this.days[0]?.intervalMs ?? DAY_MS
+    const signed = this.#findSigned(rule)
+    if (!('fault' in signed) || signed.isLacking !== true || this.#computed.size === 0) return signed
+    const rounds = this.#startsOf(rule).map((startMs) => this.#computed.get(startMs))
+    const prices = rounds.flatMap((round) => round?.price ?? [])
+    const [value, computed] = [meanPrice(prices), rounds.at(-1)]
+    if (value === undefined || computed === undefined || prices.length < rounds.length) return signed
+    return { value, price: formatPrice(value), single: undefined, rounds: { first: 0, last: -1 }, computed }
+  }
+
+  /** Of the rounds that a computed price needs. */
+  #startsOf(rule: MomentRule): readonly number[] {
+    const { first, last } = roundsOf(rule, { intervalMs: this.#intervalMs, timeZone: this.#timeZone })
+    const length = rule.rule === 'mean' ? last + 1 - first : 1
+    return Array.from({ length }, (_, index) => (last + 1 - length + index) * this.#intervalMs)
+  }
+
+  #findSigned(rule: MomentRule): FoundPrice | NoPrice {
+    const intervalMs = this.#intervalMs
     const range = roundsOf(rule, { intervalMs, timeZone: this.#timeZone })
     const isAtMoment = rule.rule === undefined
     // Until then, later proposals can change the price of the last round, and next year the value would be another one.
@@ -59,7 +106,7 @@ export class DayPrices {
     }
     const [start, end] = [range.first, range.last + 1].map((round) => new Date(round * intervalMs)) as [Date, Date]
     const { error } = this.days.find((day) => day.until < day.end && day.until < end && day.end > start) ?? {}
-    if (error !== undefined) return { fault: error.message }
+    if (error !== undefined) return { fault: error.message, isLacking: isLacking(error) }
 
     const prices: VerifiedPrice[] = []
     for (let round = range.first; round <= range.last; round++) {
@@ -71,6 +118,7 @@ export class DayPrices {
     if (last === undefined || last.time.getTime() < oldestMs) {
       return {
         fault: isAtMoment ? `no price from ${utcText(oldestMs)} to ${utcText(rule.at)}` : 'the day has no price',
+        isLacking: true,
       }
     }
     if (rule.rule !== 'mean') {

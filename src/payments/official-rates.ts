@@ -11,6 +11,9 @@ const MOST_DAYS = 7
 const END_OF_ZIP = 0x06_05_4b_50
 const UNIT = 10n ** 18n
 
+export const NO_DOLLARS =
+  'prices in USDC are not converted with rates of the dollar: on 11 March 2023, a USDC was worth 0.88 dollars'
+
 export interface OfficialRate {
   /** What 1 of the new currency costs in that of the prices: exact decimal text. */
   readonly rate: string
@@ -41,6 +44,7 @@ export async function readOfficialRates(
   const [table] = readTextTable(bytes[0] === 0x50 && bytes[1] === 0x4b ? await unzip({ name, bytes }) : bytes).tables
   const [headings = [], ...rows] = (table?.rows ?? []).map((row) => row.map(textOf))
   const places = [from, to].map((currency) => (currency === 'EUR' ? 0 : headings.indexOf(currency)))
+  if (from === 'USDC' && !headings.includes(from)) throw new TableError(NO_DOLLARS)
   const example = 'take eurofxref-hist.zip of the European Central Bank, as it was downloaded'
   // Other tables may have what a dollar costs, or another currency than the euro.
   if (headings[0] !== 'Date' || headings.includes('EUR') || places.includes(-1)) {

@@ -1,5 +1,6 @@
 import { DAY_MS } from '../lib/moment.ts'
 import { counted, enumerated } from '../lib/text.ts'
+import { UNISWAP } from '../protocol/uniswap-v3.ts'
 import { unitIn } from './assets.ts'
 import { groupedText, sumOf } from './money.ts'
 import type { OtherLine } from './payments.ts'
@@ -25,12 +26,13 @@ export interface PaymentSummary {
 }
 
 export function summarize(
-  { count, amount, total, converted, proven, unprovenMs, others, notes }: ValuedPayments,
+  { count, amount, total, converted, proven, computed, unprovenMs, others, notes }: ValuedPayments,
   { files, pair, nowMs }: { readonly files: readonly PaymentFile[]; readonly pair: string; readonly nowMs: number },
 ): PaymentSummary {
   const [asset = '', currency = ''] = pair.split('-')
   const isOfToday = unprovenMs !== undefined && unprovenMs >= nowMs - (nowMs % DAY_MS)
-  const later = `, ${count - proven} ${isOfToday ? 'from tomorrow on' : 'when their day is signed'}`
+  const later = `, ${count - proven - computed} ${isOfToday ? 'from tomorrow on' : 'when their day is signed'}`
+  const unsigned = computed === 0 ? '' : `, ${computed} ${UNISWAP.computed}`
   const other = converted === undefined ? '' : `, ${groupedText(converted.total)} ${converted.currency}`
   const ofKind = (kind: OtherLine['kind']): readonly UnvaluedLine[] => others.filter((line) => line.kind === kind)
   const [assets, none, empty, faults] = [
@@ -49,7 +51,7 @@ export function summarize(
   return {
     source: [...files.flatMap((file) => describeFile(file, pair)), ...notes],
     value: `${counted(count, 'payment')}, ${groupedText(amount)} ${asset}: ${groupedText(total)} ${currency}${other}`,
-    proof: `${counted(proven, 'price')} ${proven === 1 ? 'is' : 'are'} proven${unprovenMs === undefined ? '' : later}`,
+    proof: `${counted(proven, 'price')} ${proven === 1 ? 'is' : 'are'} proven${unprovenMs === undefined ? '' : later}${unsigned}`,
     lines: `${counted(count + others.length, 'line')}: ${parts.filter((part) => part !== false).join(', ')}`,
     others: [...reasonsOf(none), ...reasonsOf(empty)],
     faults: reasonsOf(faults),

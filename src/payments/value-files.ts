@@ -1,5 +1,7 @@
 import type { PriceOptions } from '../client/client.d.ts'
-import { readOfficialRates } from './official-rates.ts'
+import { UNISWAP } from '../protocol/uniswap-v3.ts'
+import type { ChainPrices } from './day-prices.ts'
+import { NO_DOLLARS, readOfficialRates } from './official-rates.ts'
 import type { Answers } from './questions.ts'
 import { type PaymentFile, readPaymentFiles } from './read-files.ts'
 import { type PaymentSummary, describeFile, summarize } from './summary.ts'
@@ -14,7 +16,9 @@ export interface ValueRequest {
   readonly rates?: NamedBytes | undefined
   /** All that the network signs; none if that is not known. */
   readonly pairs: readonly string[]
+  /** Without nodes if only the chain has prices. */
   readonly client: PriceOptions
+  readonly chain?: ChainPrices | undefined
   readonly nowMs: number
 }
 
@@ -73,6 +77,8 @@ function choosePair({ answers: { pair: chosen, currency }, rates, pairs }: Value
     (pair) => !isSigned || pair.endsWith(`-${currency.toUpperCase()}`),
   )
   const [pair, another] = new Set(possible)
+  if (pair === undefined && all.every((each) => each.endsWith('-USDC')) && all.length > 0)
+    throw new TableError(NO_DOLLARS)
   if (pair === undefined)
     throw new TableError(`${has}values in another currency need its official rates, as ${RATES_EXAMPLE}`)
   if (another !== undefined) throw new TableError(`${has}choose one, as --pair ${pair}`)
@@ -85,17 +91,20 @@ function choosePair({ answers: { pair: chosen, currency }, rates, pairs }: Value
  * @throws {TableError} as {@link openPayments}, and when the network lacks the pair
  */
 export async function valueFiles(named: readonly NamedBytes[], request: ValueRequest): Promise<ValuedFiles> {
-  const { answers, pairs, client, nowMs } = request
+  const { answers, pairs, client, chain, nowMs } = request
   const { pair, files } = await openPayments(named, request)
+  if (chain !== undefined && pair !== UNISWAP.pair) {
+    throw new TableError(`--rpc computes ${UNISWAP.pair}, and not ${pair}: for that, use --pair ${UNISWAP.pair}`)
+  }
   const [, from = ''] = pair.split('-')
   const rates =
     request.rates && (await readOfficialRates(request.rates, { from, to: answers.currency?.toUpperCase() ?? '' }))
   // A pair that the network does not sign any more has prices of the past.
   const lacking = new TableError(
-    `the network has prices of ${pairs.join(', ')}, and not of ${pair}: convert them with ${RATES_EXAMPLE}`,
+    `the network has prices of ${pairs.join(', ')}, and not of ${pair}: ${pairs.join() === UNISWAP.pair ? NO_DOLLARS : `convert them with ${RATES_EXAMPLE}`}`,
   )
-  const isLacking = pairs.length > 0 && !pairs.includes(pair)
-  const valued = await valuePayments(files, { pair, client, ownPrices: answers.ownPrices, rates }).catch(
+  const isLacking = chain === undefined && pairs.length > 0 && !pairs.includes(pair)
+  const valued = await valuePayments(files, { pair, client, chain, ownPrices: answers.ownPrices, rates }).catch(
     (error: unknown) => {
       throw isLacking && !(error instanceof TableError) ? lacking : error
     },

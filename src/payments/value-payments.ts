@@ -2,8 +2,9 @@ import type { PriceOptions } from '../client/client.d.ts'
 import { localText } from '../lib/moment.ts'
 import { shortId } from '../lib/text.ts'
 import type { MomentRule, MomentsProof } from '../protocol/proofs/verify-moments.ts'
+import { UNISWAP } from '../protocol/uniswap-v3.ts'
 import { type BoundRow, type BoundTable, CODE_HEADING, MEAN_ID, PROVEN_COLUMNS, bindTables } from './bound-tables.ts'
-import { DayPrices, type FoundPrice, momentRule } from './day-prices.ts'
+import { type ChainPrices, DayPrices, type FoundPrice, momentRule } from './day-prices.ts'
 import { decimalText, placesOf, sumOf, valueOf } from './money.ts'
 import type { OfficialRate, OfficialRates } from './official-rates.ts'
 import { compareOwnPrices } from './own-prices.ts'
@@ -33,6 +34,8 @@ export interface ValuedPayments {
   readonly notes: readonly string[]
   /** How many payments have a price that signed days prove. */
   readonly proven: number
+  /** How many have a price that nobody has signed. */
+  readonly computed: number
   /** The time of the oldest other one, milliseconds since the Unix epoch; undefined if all are proven. */
   readonly unprovenMs: number | undefined
   /** Undefined without a price that can be proven. */
@@ -42,6 +45,7 @@ export interface ValuedPayments {
 interface ValueOptions {
   readonly pair: string
   readonly client: PriceOptions
+  readonly chain?: ChainPrices | undefined
   /** Whether prices in the files may differ from ours. */
   readonly ownPrices?: 'ignore' | undefined
   /** Those of a currency that the network does not sign. */
@@ -72,7 +76,7 @@ function keyOf(moment: MomentRule): string | number {
  */
 export async function valuePayments(
   files: readonly PaymentFile[],
-  { pair, client, ownPrices, rates }: ValueOptions,
+  { pair, client, chain, ownPrices, rates }: ValueOptions,
 ): Promise<ValuedPayments> {
   const tables = files.flatMap((file) => file.tables)
   const timeZone = tables[0]?.list.timeZone ?? 'UTC'
@@ -86,6 +90,7 @@ export async function valuePayments(
     pair,
     needed.map(({ rule }) => rule),
     prices,
+    chain,
   )
   const valued: ValuedPayment[] = []
   const others = tables.flatMap((table) => table.list.others.map((line): UnvaluedLine => ({ ...line, table })))
@@ -104,7 +109,8 @@ export async function valuePayments(
   const notes =
     ownPrices === 'ignore' ? [] : await compareOwnPrices(valued, { pair, prices, converted: rates?.currency })
   const columns = addedColumns({ currency, timeZone, rates })
-  const { proof, ...proven } = proofOf(valued, { pair, timeZone, days: history.days })
+  const signed = valued.filter(({ found }) => found.computed === undefined)
+  const { proof, ...proven } = proofOf(signed, { pair, timeZone, days: history.days })
   const cells = valued.map((each) => columns.map(({ cellOf }) => cellOf(each)))
   const moments = new Map(proof?.moments.map((moment, index) => [keyOf(moment), index]))
   const bound = new Map(tables.map((table) => [table, boundTable(table, columns)]))
@@ -142,6 +148,7 @@ export async function valuePayments(
     others: others.toSorted((a, b) => tables.indexOf(a.table) - tables.indexOf(b.table) || a.row - b.row),
     notes,
     ...proven,
+    computed: valued.length - signed.length,
     proof: proof && { ...proof, payments: sealed },
   }
 }
@@ -164,13 +171,17 @@ function addedColumns(
     { heading: `Value (${currency})`, cellOf: ({ value }) => ({ decimal: decimalText(value, places) }) },
     {
       heading: `Price time (${timeZone})`,
-      cellOf: ({ payment, found: { single } }) => ({
-        time: single === undefined ? payment.day : localText(single.time.getTime(), timeZone),
-      }),
+      cellOf({ payment, rule, found: { single, computed } }) {
+        const timeMs = single?.time.getTime() ?? computed?.startMs ?? 0
+        return { time: rule.rule === 'mean' ? payment.day : localText(timeMs, timeZone) }
+      },
     },
     {
       heading: ID_HEADING,
-      cellOf: ({ found: { single } }) => ({ text: single === undefined ? MEAN_ID : shortId(single.id) }),
+      cellOf({ found: { single, computed } }) {
+        if (computed !== undefined) return { text: `${UNISWAP.computed}: block ${computed.block}` }
+        return { text: single === undefined ? MEAN_ID : shortId(single.id) }
+      },
     },
   ]
   if (rates === undefined) return columns

@@ -34,10 +34,17 @@ const ABI: CompiledContract['abi'] = parseAbi([
 /** Where 1 ETH costs about 3,000 USDC. */
 export const USUAL_TICK = 196_256
 
+/** Each takes a tenth of a second. */
+const exactPrices = new Map<number, Price>()
+
 /** floor(10^30 / 1.0001^tick) by exact fractions. */
 export function exactPrice(tick: number): Price {
+  const known = exactPrices.get(tick)
+  if (known !== undefined) return known
   const [greater, smaller] = [10_001n ** BigInt(Math.abs(tick)), 10_000n ** BigInt(Math.abs(tick))]
-  return (tick > 0 ? (10n ** 30n * smaller) / greater : (10n ** 30n * greater) / smaller) as Price
+  const price = (tick > 0 ? (10n ** 30n * smaller) / greater : (10n ** 30n * greater) / smaller) as Price
+  exactPrices.set(tick, price)
+  return price
 }
 
 /** A local chain with the id of Ethereum, and Uniswap's own contracts. Times are whole seconds in milliseconds. */

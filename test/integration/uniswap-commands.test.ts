@@ -1,24 +1,26 @@
 import assert from 'node:assert/strict'
-import { readdir, writeFile } from 'node:fs/promises'
+import { readFile, readdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { type TestContext, describe, it } from 'node:test'
-import { type Price, formatPrice } from '../../src/protocol/price.ts'
+import { type Price, formatPrice, meanPrice } from '../../src/protocol/price.ts'
 import { createTestDatabase } from '../helpers/postgres.ts'
 import { priceRow } from '../helpers/price-rows.ts'
 import { tableOf } from '../helpers/price-tables.ts'
-import { type CliResult, runCli } from '../helpers/run-cli.ts'
+import { type CliResult, runCli, runProcess } from '../helpers/run-cli.ts'
 import { INTERVAL_MS } from '../helpers/statements.ts'
 import { temporaryDirectory } from '../helpers/temporary-directory.ts'
-import { KEY, Provider, USUAL_TICK, UniswapChain } from '../helpers/uniswap-chain.ts'
+import { KEY, Provider, UniswapChain } from '../helpers/uniswap-chain.ts'
 
 const HOUR = 3_600_000
 const START = Date.UTC(2025, 2, 1)
+/** Exact prices of small ticks are quick to compute. */
+const TICK = 500
 const COMPUTED = 'computed, not signed'
 
 /** A chain of three days with a swap every four hours, and a database with rows for the rounds at these hours. */
 async function prepare(t: TestContext, hours: readonly number[] = [], wrong: readonly number[] = []) {
-  const chain = await UniswapChain.start(t, { timeMs: START - HOUR })
-  for (let hour = 0; hour <= 72; hour += 4) await chain.swap(START + hour * HOUR - 700_000, USUAL_TICK + 1 + hour)
+  const chain = await UniswapChain.start(t, { timeMs: START - HOUR, tick: TICK })
+  for (let hour = 0; hour <= 72; hour += 4) await chain.swap(START + hour * HOUR - 700_000, TICK + 1 + hour)
   await chain.mine(START + 73 * HOUR)
   const provider = await Provider.start(t, chain)
   const directory = await temporaryDirectory(t)
@@ -29,7 +31,7 @@ async function prepare(t: TestContext, hours: readonly number[] = [], wrong: rea
   const database = hours.length === 0 ? undefined : await createTestDatabase(t)
   if (database !== undefined) await tableOf(database).write(rows)
   const run = async (...args: readonly string[]): Promise<CliResult> => {
-    const env = database === undefined ? {} : { GP_DATABASEURL: database.url }
+    const env = { GP_HTTPADDR: '', GP_DATABASEURL: database?.url ?? '' }
     const result = await runCli(args.includes('--rpc') ? args : [...args, '--rpc', provider.url], { directory, env })
     assert.doesNotMatch(result.stdout + result.stderr, new RegExp(KEY))
     return result
@@ -135,5 +137,44 @@ describe('gossip-price prices --rpc', () => {
     assert.deepEqual(linesOf(await run(...command), 'price').flat(), [priceAt(72), priceAt(24)])
     assert.equal(provider.requests.filter((method) => method === 'eth_call').length, 1)
     assert.deepEqual(await readdir(join(directory, '.cache/gossip-price')), [])
+  })
+})
+
+describe('gossip-price value --rpc', () => {
+  it('values payments without a node, marks the prices, and writes no proof', async (t) => {
+    const { run, priceAt, directory, chain } = await prepare(t)
+    await writeFile(join(directory, 'a.csv'), 'time,ETH\n2025-03-02T04:05:00Z,2\n')
+    const { exitCode, stdout, stderr } = await run('value', 'a.csv')
+    assert.equal(exitCode, 0, stderr)
+    assert.match(stdout, /^0 prices are proven, 1 computed, not signed$/m)
+    const valued = await readFile(join(directory, 'a-valued.csv'), 'utf8')
+    assert.match(valued, new RegExp(`,${priceAt(28)},[\\d.]+,2025-03-02 04:00:00,"${COMPUTED}: block \\d+"`))
+    assert.deepEqual(
+      (await readdir(directory)).filter((name) => name.includes('proof')),
+      [],
+    )
+
+    await writeFile(join(directory, 'b.csv'), 'date,ETH\n2025-03-02,1\n')
+    assert.match((await run('value', 'b.csv', '--rule', 'mean', '--timezone', 'UTC')).stdout, /1 computed/)
+    const mean = meanPrice(
+      Array.from({ length: 144 }, (_, round) => chain.priceAt(START + 24 * HOUR + round * INTERVAL_MS)),
+    )
+    assert.ok((await readFile(join(directory, 'b-valued.csv'), 'utf8')).includes(`,${formatPrice(mean as Price)},`))
+  })
+
+  it('does not convert USDC with rates of the dollar, and shows no URL in the command that it suggests', async (t) => {
+    const { run, directory, provider } = await prepare(t)
+    await writeFile(join(directory, 'a.csv'), 'date,ETH\n2025-03-02,1\n')
+    await writeFile(join(directory, 'rates.csv'), 'Date,USD,CHF\n2025-02-28,1.04,0.93\n')
+    const close = ['value', 'a.csv', '--rule', 'close', '--timezone', 'UTC', '--currency']
+    for (const args of [['EUR', '--rates', 'rates.csv'], ['USD', '--rates', 'rates.csv'], ['USD']]) {
+      const { exitCode, stderr } = await run(...close, ...args)
+      assert.deepEqual([exitCode, /a USDC was worth 0\.88 dollars/.test(stderr)], [1, true], stderr)
+    }
+    const { stderr } = await runProcess(['value', 'a.csv', '--rpc', provider.url], {
+      directory,
+      env: { GP_HTTPADDR: '' },
+    })
+    assert.match(stderr, /gossip-price value a\.csv --rpc URL --/)
   })
 })

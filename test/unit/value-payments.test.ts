@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { type TestContext, describe, it } from 'node:test'
 import type { PriceOptions } from '../../src/client/client.d.ts'
 import { checkPrices } from '../../src/payments/check-prices.ts'
+import type { ChainPrices } from '../../src/payments/day-prices.ts'
 import type { Rule } from '../../src/payments/payments.ts'
 import { readPaymentFiles } from '../../src/payments/read-files.ts'
 import { type ValuedPayments, valuePayments } from '../../src/payments/value-payments.ts'
@@ -38,7 +39,12 @@ const rows = [4, 3, 2, 1, 0].map((round) =>
 async function value(
   t: TestContext,
   lines: readonly string[],
-  { rule, timeZone = 'UTC', archive }: { rule?: Rule; timeZone?: string; archive?: ReadonlyMap<string, string> } = {},
+  {
+    rule,
+    timeZone = 'UTC',
+    archive,
+    chain,
+  }: { rule?: Rule; timeZone?: string; archive?: ReadonlyMap<string, string>; chain?: ChainPrices } = {},
 ): Promise<ValuedPayments> {
   const nodes = { node: archive === undefined ? { rows, files } : { files: archive } }
   const run = simulateNodes(t, nodes, NOW)
@@ -46,7 +52,7 @@ async function value(
   const read = await readPaymentFiles([named], { base: 'ETH', nowMs: NOW, answers: { rule, timezone: timeZone } })
   const signers = SIGNERS.map(({ address }) => address)
   const client = { nodes: ['http://node'], signers, network: 'test-network' } as PriceOptions
-  return run(valuePayments(read, { pair: 'ETH-USD', client }))
+  return run(valuePayments(read, { pair: 'ETH-USD', client, chain }))
 }
 
 /** What is added to a row after the code of the proof, as text. */
@@ -64,6 +70,25 @@ const trust = (...signers: readonly TestSigner[]) => {
 }
 
 describe('the value of payments', () => {
+  for (const archive of [undefined, files]) {
+    it(`is computed only where ${archive ? 'an archive' : 'a node'} has no price, and then in no proof`, async (t) => {
+      const asked: number[] = []
+      const compute: ChainPrices['compute'] = async (starts) => {
+        asked.push(...starts)
+        return new Map(starts.map((startMs) => [startMs, { startMs, price: price('9'), block: 77 }]))
+      }
+      const chain = { intervalMs: 1, compute }
+      const valued = await value(t, ['2024-06-01 10:05,2', '2025-04-01 10:05,1'], {
+        chain,
+        ...(archive && { archive }),
+      })
+      assert.deepEqual(asked, [Date.parse('2024-06-01T10:00Z')])
+      assert.deepEqual(rowOf(valued, 1), ['9', '18.00', '2024-06-01 10:00:00', 'computed, not signed: block 77'])
+      assert.deepEqual([valued.count, valued.proven, valued.computed, valued.unprovenMs], [2, 1, 1, undefined])
+      assert.deepEqual(valued.proof?.moments, [{ at: Date.parse('2025-04-01T10:05Z') }])
+    })
+  }
+
   it('is that of the last price before each, rounded in each line, and their sum', async (t) => {
     const valued = await value(t, ['2025-04-01 10:05,1000', '2025-04-02 10:00:00.001,-1.5', '2025-04-02 10:00,1.5'])
     // The price of the round at 10:00 is of one millisecond later.
