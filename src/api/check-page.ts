@@ -13,7 +13,12 @@ import { dataElement, hashOf, newestVersion } from './receipt-page.ts'
 import type { ApiJson } from './schemas.ts'
 
 /** What the page knows: members of `/v1/network`, and `/v1/network/versions`. */
-export type CheckedNetwork = Pick<ApiJson<'Network'>, 'network' | 'client'> & { readonly versions: readonly unknown[] }
+export type CheckedNetwork = Pick<ApiJson<'Network'>, 'network' | 'client'> & {
+  /** Nodes of commit d2fea960 name none. */
+  readonly stampRoots?: readonly string[]
+
+  readonly versions: readonly unknown[]
+}
 
 export interface CheckPageData extends CheckedNetwork {
   /** See `FileReader`. */
@@ -79,9 +84,9 @@ export function checkPageRoute(view: NodeView): Route {
     content: { type: 'text/html' },
     cost: EXPENSIVE,
     async handle() {
-      const { network, client } = view.describe()
+      const { network, client, stampRoots } = view.describe()
       const versions = view.versions().map(signedVersionJson)
-      const { text, policy } = await createCheckPage({ network, client, versions })
+      const { text, policy } = await createCheckPage({ network, client, stampRoots, versions })
       const headers = { 'content-security-policy': `${policy}; frame-ancestors 'none'` }
       return { type: 'text/html; charset=utf-8', body: text, headers }
     },

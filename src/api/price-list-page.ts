@@ -108,7 +108,7 @@ function createListPage(list: PriceList, { what, range, about, nowMs, ...page }:
     warnings: isSimulated ? ['These prices are simulated. They are worth nothing.'] : [],
     proves: [
       ...rules,
-      'Nobody has added or changed a price later.',
+      'No single signer can have added or changed a price later.',
       ...(prices.some((each) => each.prices.length === 0) ? ['Days without a price had none.'] : []),
     ],
     provesNot: [

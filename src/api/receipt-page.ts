@@ -82,6 +82,7 @@ export function createReceiptPage(page: ReceiptPage): string {
                 this text remains there, the file is incomplete: ask for it again.
               </p>
             </div>
+            <p id="stamps"></p>
             <p class="step">
               Check this file on the web site of an organisation that you know. Type its address yourself: do not take
               it from this file, or from whoever sent it.

@@ -62,7 +62,7 @@ export async function createReceipt(
     proves: [
       signedDay === undefined || isProposal
         ? 'The signers have signed exactly this price, source and time.'
-        : 'This was the price of the network at this time. Nobody has added or changed it later.',
+        : 'This was the price of the network at this time. No single signer can have changed it later.',
     ],
     provesNot: [
       'That this was the market price.',

@@ -18,10 +18,10 @@ export function register(command: Command): void {
     .addHelpText('after', helpText(HELP))
     .action(async (file: string, flags: NodeFlags) => {
       const node = await findNode(flags)
-      const { network, client } = await node.get<ApiJson<'Network'>>('/v1/network')
+      const { network, client, stampRoots } = await node.get<ApiJson<'Network'>>('/v1/network')
       if (client === undefined) throw new CommandError(`${node.url} does not say who signs its prices: update it`)
       const versions = await node.get<readonly unknown[]>(`/${VERSIONS}`)
-      const { text } = await createCheckPage({ network, client, versions })
+      const { text } = await createCheckPage({ network, client, stampRoots, versions })
       process.stdout.write(`${await writeHere(file, text)}\n`)
     })
 }

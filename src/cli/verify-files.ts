@@ -23,6 +23,7 @@ import { CommandError, describeFailure } from './failure.ts'
 import { pinnedVersionsOfFiles } from './pinned-versions.ts'
 import { thresholdOf } from './trust-flags.ts'
 import type { VerifyFlags } from './verify.ts'
+import { type PastComparison, stampJson, stampNotes } from './verify-stamps.ts'
 import { describeTables, verifyTables } from './verify-tables.ts'
 
 /** What a file proves, as text and as members of JSON, and what it shows without proof; or why it proves nothing. */
@@ -44,11 +45,12 @@ interface ProvenFile {
 export async function verifyFiles(
   files: readonly string[],
   { json, ...flags }: VerifyFlags,
-  trusted: ValidationData,
+  { trusted, past }: { readonly trusted: ValidationData; readonly past: PastComparison },
 ): Promise<void> {
   const versionsOf = flags.pin && pinnedVersionsOfFiles(flags.pin, flags)
   const reader: FileReader = {
     pageCode: codeHashes(await readReceiptAssets()),
+    stampTrust: past.trust,
     async expectedWith(known) {
       const versions = await versionsOf?.(known)
       const rules = { ...trusted, minimumSigners: thresholdOf(trusted), versions }
@@ -63,6 +65,7 @@ export async function verifyFiles(
       const file = texts.length === 1 ? whole : `${whole}:${index + 1}`
       const result = await attempt(file, async () => {
         const verdict = await judgeFile(text, reader)
+        if (verdict.fault === undefined) await past.add(file, verdict.dated, verdict.dayRules)
         const compared = flags.table && (await verifyTables(flags.table, verdict))
         return describe(verdict, compared)
       })
@@ -119,7 +122,10 @@ function print(line: string | object): void {
 
 function describe(verdict: FileVerdict, tables: ComparedTables | undefined): FileResult {
   if (verdict.fault !== undefined) return verdict
-  const proven = verdict.kind === 'price' ? describePrice(verdict) : describeList(verdict)
+  const signed = verdict.kind === 'price' ? describePrice(verdict) : describeList(verdict)
+  const { dated, dayRules } = verdict
+  const stamps = dated.map((each) => stampJson(each, dayRules.network))
+  const proven = { ...signed, text: [signed.text, ...stampNotes(dated)].join('; '), json: { ...signed.json, stamps } }
   const compared = tables && {
     text: [proven.text, ...describeTables(tables)].join('\n'),
     json: { ...proven.json, tables },

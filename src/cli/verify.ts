@@ -104,7 +104,7 @@ export function register(command: Command): void {
           if (flags.url !== undefined && flags.pin === undefined) {
             throw new CommandError('--url names the node that has the versions for --pin: add --pin')
           }
-          await verifyFiles(files, { ...flags, json }, options)
+          await verifyFiles(files, { ...flags, json }, { trusted: options, past })
           past.report()
           return
         }

@@ -1,10 +1,11 @@
 import type { PricesOfDay } from '../client/client.d.ts'
 import { DAY_MS, offsetsOf } from '../lib/moment.ts'
-import type { SignedRecord } from '../protocol/days/day-proof.ts'
-import { type DayRecord, roundPath } from '../protocol/days/day-record.ts'
+import type { PriceDayProof, SignedRecord, StampProof } from '../protocol/days/day-proof.ts'
+import { type DayNumber, type DayRecord, roundPath } from '../protocol/days/day-record.ts'
 import type { ListedDay } from '../protocol/days/verify-day.ts'
 import { toHex } from '../protocol/hex.ts'
 import type { MomentProof, MomentRule, MomentsProof, ProvenRounds } from '../protocol/proofs/verify-moments.ts'
+import { listStamps } from '../protocol/stamps/day-stamps.ts'
 import type { FoundPrice } from './day-prices.ts'
 
 /** A price that counts, and for what. */
@@ -44,8 +45,10 @@ export function proveMoments(
   })
   /** By their text, in the order of their places. */
   const signed = new Map<string, SignedRecord>()
+  const stamps = new Map<DayNumber, StampProof>()
   const proven = Array.from(needed, ([{ proof = '' }, rounds]) => {
-    const { signed: by, ...listed } = JSON.parse(proof) as ListedDay & { readonly signed: SignedRecord }
+    const { signed: by, stamp, ...listed } = JSON.parse(proof) as ListedDay & Pick<PriceDayProof, 'signed' | 'stamp'>
+    if (stamp !== undefined) stamps.set(listed.record.day, stamp)
     const record = plainRecord(by.record)
     const key = JSON.stringify(record)
     if (!signed.has(key)) signed.set(key, { record, signatures: by.signatures })
@@ -55,7 +58,16 @@ export function proveMoments(
   const network = priced[0]?.prices[0]?.network ?? ''
   const [starts, ends] = [priced.map(({ start }) => start.getTime()), priced.map(({ end }) => end.getTime())]
   const offsets = offsetsOf(timeZone, Math.min(...starts) - DAY_MS, Math.max(...ends) + DAY_MS)
-  return { network, pair, timeZone, offsets, signed: [...signed.values()], days: proven, moments: proofs }
+  return {
+    network,
+    pair,
+    timeZone,
+    offsets,
+    signed: [...signed.values()],
+    days: proven,
+    moments: proofs,
+    ...listStamps(stamps),
+  }
 }
 
 function proveRounds(

@@ -38,9 +38,12 @@ async function openSaver(t: TestContext): Promise<(html: string) => Promise<read
   return async (html) => {
     await writeFile(file, html)
     await page.goto(pathToFileURL(file).href)
+    const dated = page.locator('#stamps:not(:empty)')
+    await dated.waitFor()
     const opened = await page.content()
     const isPinned = (await page.locator('#minimum').count()) === 0
     await trustSigners(page, isPinned ? VERSION.id : SIGNERS)
+    await dated.waitFor()
     // Chromium names the address, and writes the encoding in its own way.
     const saved = (await page.content())
       .replace('<!DOCTYPE html>', '$&\n<!-- saved from url=(0014)about:internet -->')

@@ -117,6 +117,13 @@ export async function priceFiles(): Promise<ReadonlyMap<string, string>> {
       'price with a later record',
       await createReceipt(single, { disputed: false, signedDay: proveByDay(single, later) }),
     ],
+    [
+      'price with a damaged time-stamp',
+      await createReceipt(single, {
+        disputed: false,
+        signedDay: { ...proveByDay(single), stamp: { text: '', token: '', historyPath: [] } },
+      }),
+    ],
     ['proposal', await createReceipt(single, { disputed: false, signedDay: proveByDay(single, { others }) })],
     [
       'price of several exchanges',

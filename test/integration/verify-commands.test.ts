@@ -250,9 +250,10 @@ describe('gossip-price verify FILE', () => {
     }
     const verify = (...args: string[]) => runCli(['verify', ...args], { directory })
     const valid = await verify(receipt, 'proof.json', '--signers', SIGNERS)
-    const result = 'valid: ETH-USD 3021.455 at 2025-01-01T00:00:00.000Z in test-network, signed by 3 of your signers'
+    const result =
+      'valid: ETH-USD 3021.455 at 2025-01-01T00:00:00.000Z in test-network, signed by 3 of your signers; without a time-stamp, all signers together could have written it later'
     assert.deepEqual([valid.exitCode, valid.stdout], [0, `${receipt}: ${result}\nproof.json: ${result}\n`])
-    assert.match((await verify(receipt)).stdout, /signed by 3 signers: .*--signers or --pin$/m)
+    assert.match((await verify(receipt)).stdout, /signed by 3 signers: .*--signers or --pin;/)
 
     const invalid: readonly (readonly [reason: RegExp, ...args: string[]])[] = [
       [/^edited\.html: INVALID: its price, time or other data is not what was signed/m, 'edited.html'],
@@ -338,7 +339,7 @@ describe('gossip-price verify FILE', () => {
     const verify = (pin: string) => runCli(['verify', receipt, '--pin', pin], { directory })
     const { exitCode, stdout, stderr } = await verify(TEST_CHAIN[0]?.id ?? '')
     assert.deepEqual([exitCode, stderr], [0, ''])
-    assert.match(stdout, /: valid: ETH-USD .* signed by 3 of your signers$/m)
+    assert.match(stdout, /: valid: ETH-USD .* signed by 3 of your signers; without a time-stamp/)
     const other = await verify(`0x${'1'.repeat(64)}`)
     assert.equal(other.exitCode, 1)
     assert.match(other.stdout, /: INVALID: its network has another fingerprint/)

@@ -7,6 +7,7 @@ import { NoPriceError, readDocuments } from '../../src/protocol/proofs/other-fil
 import { priceFiles } from '../helpers/price-files.ts'
 
 const READER: FileReader = {
+  stampTrust: { subtle: crypto.subtle, roots: [] },
   pageCode: codeHashes({ script: '', css: '' }),
   expectedWith: () => ({ expected: () => ({}), network: undefined }),
 }

@@ -1,9 +1,13 @@
 import { parseJson } from '../../lib/text.ts'
+import type { DayRules } from '../days/day-record.ts'
 import { hashText } from '../eip712.ts'
 import { toHex } from '../hex.ts'
 import { SIMULATED_SUFFIX } from '../network.ts'
 import type { PriceFault, PriceRules, RulesOfRound } from '../price-rules.ts'
+import type { StampTrust } from '../stamps/time-stamp.ts'
+import type { DatedRecord } from '../stamps/verify-stamps.ts'
 import { type PriceTypedData, typedMembers } from '../typed-data.ts'
+import { datePrices, stampSentences } from './date-prices.ts'
 import { type HtmlList, type HtmlPrices, readHtmlFile } from './html-file.ts'
 import { foreignPart } from './page-parts.ts'
 import { type ListVerdict, judgeList } from './price-list.ts'
@@ -15,6 +19,7 @@ import {
   type ReaderRules,
   type SignedPrice,
   type SignedPriceText,
+  dayRules,
   judgePrice,
   readSignedPrice,
 } from './verify-price.ts'
@@ -27,6 +32,7 @@ export interface FileReader {
   readonly expectedWith: (versions: readonly unknown[]) => Expected | Promise<Expected>
   /** Of the pages that the present version writes: see `codeHashes`. */
   readonly pageCode: readonly string[]
+  readonly stampTrust: StampTrust
 }
 
 /** What a reader expects of prices. */
@@ -51,6 +57,9 @@ export type ValidFile = {
   /** The part of its page that can show other prices, since no known version writes it; undefined for an honest page. */
   readonly foreign?: string | undefined
   readonly rules: PriceRules
+  readonly dayRules: DayRules
+  /** The records of its days, and since when they are certain. */
+  readonly dated: readonly DatedRecord[]
 } & (
   | { readonly kind: 'price'; readonly price: SignedPrice; readonly verdict: PriceVerdict }
   | (HtmlList & { readonly verdict: ListVerdict })
@@ -61,19 +70,25 @@ export type ValidFile = {
  *
  * @throws {NoPriceError} when it has none
  */
-export async function judgeFile(text: string, { expectedWith, pageCode }: FileReader): Promise<FileVerdict> {
+export async function judgeFile(
+  text: string,
+  { expectedWith, pageCode, stampTrust }: FileReader,
+): Promise<FileVerdict> {
   try {
     if (text.trimStart().startsWith('<')) {
       const read = readHtmlFile(text)
       if (read !== undefined) {
         const { expected } = await expectedWith(read.versions)
-        const verdict = judge(read, expected)
-        return verdict.fault === undefined ? { ...verdict, foreign: foreignPart(text, read.signed, pageCode) } : verdict
+        const verdict = await judge(read, expected, stampTrust)
+        if (verdict.fault !== undefined) return verdict
+        // A copy that a browser has saved may say of stamps what is verified here.
+        const page = text.replace(`id="stamps">${stampSentences(verdict.dated)}<`, 'id="stamps"><')
+        return { ...verdict, foreign: foreignPart(page, read.signed, pageCode) }
       }
     } else {
       const { expected, network } = await expectedWith([])
       const prices = readJson(text, network)
-      if (prices !== undefined) return judge(prices, expected)
+      if (prices !== undefined) return await judge(prices, expected, stampTrust)
     }
   } catch (error) {
     if (!(error instanceof RangeError)) throw error
@@ -84,7 +99,7 @@ export async function judgeFile(text: string, { expectedWith, pageCode }: FileRe
 }
 
 /** Whether prices with valid signatures count for a reader. */
-function judge(prices: HtmlPrices, expected: RulesOfRound): FileVerdict {
+async function judge(prices: HtmlPrices, expected: RulesOfRound, stampTrust: StampTrust): Promise<FileVerdict> {
   const [any] = prices.kind === 'price' ? [prices.price] : prices.list.prices.flatMap((each) => each.prices)
   if (any === undefined) return { fault: { message: 'it has no price' } }
   const { network } = any.statement
@@ -92,12 +107,14 @@ function judge(prices: HtmlPrices, expected: RulesOfRound): FileVerdict {
   if (rules === undefined)
     return { fault: { code: 'other-network', message: `it is from the network ${network}` }, prices }
   const rulesAt: ReaderRules = (round) => expected({ network, round }) ?? rules
+  const days = dayRules(any.statement, rulesAt)
+  const valid = async () => ({ rules, dayRules: days, dated: await datePrices(prices, days, stampTrust) })
   if (prices.kind === 'price') {
     const verdict = judgePrice(prices.price, rulesAt)
-    return verdict.fault === undefined ? { ...prices, verdict, rules } : { fault: verdict.fault, prices }
+    return verdict.fault === undefined ? { ...prices, verdict, ...(await valid()) } : { fault: verdict.fault, prices }
   }
   const verdict = judgeList(prices.list, rulesAt)
-  if (verdict.fault === undefined) return { ...prices, verdict, rules }
+  if (verdict.fault === undefined) return { ...prices, verdict, ...(await valid()) }
   return { fault: { code: 'below-threshold', message: verdict.fault }, prices }
 }
 

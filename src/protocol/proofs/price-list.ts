@@ -2,12 +2,13 @@ import { memoize } from '../../lib/memoize.ts'
 import type { Address } from '../address.ts'
 import {
   type ListedDayProof,
+  type ListedStamp,
   type SignedRecord,
   readSignedRecord,
   signersFault,
   verifyRecordIn,
 } from '../days/day-proof.ts'
-import type { DayRecord } from '../days/day-record.ts'
+import { type DayRecord, recordId } from '../days/day-record.ts'
 import { parsePrice } from '../price.ts'
 import { readStatement } from '../price-rules.ts'
 import { recoverAddress } from '../recover-address.ts'
@@ -22,6 +23,7 @@ export interface ListProof {
   readonly pair: string
   /** The records that prove those of all days, each once. */
   readonly signed: readonly SignedRecord[]
+  readonly stamps?: readonly ListedStamp[]
 }
 
 /** The members of a statement, with the price as decimal text. */
@@ -71,14 +73,20 @@ export interface ReadRecord {
  * @returns what reads those that they prove
  * @throws {RangeError} when the file was changed or damaged
  */
-export function readRecords({ network, pair, signed }: ListProof): (proof: ListedDayProof) => ReadRecord {
+export function readRecords({ network, pair, signed, stamps }: ListProof): (proof: ListedDayProof) => ReadRecord {
   if (!isName(network) || !isPair(pair) || !Array.isArray(signed)) throw new RangeError('it is incomplete')
   const records = signed.map((each) => readSignedRecord({ recover: recoverAddress }, each, network))
+  const stampOfDay = new Map<unknown, object>()
+  // A price is valid whatever its stamp is.
+  for (const stamp of [stamps ?? []].flat()) {
+    for (const each of [stamp?.days ?? []].flat()) stampOfDay.set(each?.day, { ...stamp, ...each })
+  }
   return (proof) => {
     const by = records[proof.signedBy]
     if (by === undefined) throw new RangeError('a signed record is missing')
     const record = verifyRecordIn(by.record, proof)
-    return { record, by: { role: 'price', day: record.day, signedDay: by.record.day, signers: by.signers } }
+    const own = { day: record.day, id: recordId(record), stamp: stampOfDay.get(record.day) }
+    return { record, by: { ...own, role: 'price', signedDay: by.record.day, signers: by.signers } }
   }
 }
 

@@ -1,10 +1,12 @@
 import type { Address } from '../address.ts'
+import { readRecord } from '../days/day-json.ts'
 import { type PriceDayProof, readSignedRecord, signersFault, verifyPriceDay } from '../days/day-proof.ts'
-import { type DayNumber, type DayRules, LAST_ROUND, signersOf } from '../days/day-record.ts'
+import { type DayNumber, type DayRules, LAST_ROUND, recordId, signersOf } from '../days/day-record.ts'
 import { type PriceFault, type PriceRules, type StatementMembers, priceFaults, readStatement } from '../price-rules.ts'
 import { recoverAddress } from '../recover-address.ts'
 import { validSignatures } from '../members/version-json.ts'
 import { createSignerSet } from '../signer-set.ts'
+import type { RecordToDate } from '../stamps/verify-stamps.ts'
 import { type PriceStatement, type Round, type StatementId, possibleSeconds } from '../statement.ts'
 import { statementId } from '../typed-data.ts'
 
@@ -26,10 +28,8 @@ export const ROLE_TEXTS: Readonly<Record<PriceRole, string>> = {
 }
 
 /** A record that contains a price, with valid signatures of anybody. */
-export interface RecordOfPrice {
+export interface RecordOfPrice extends RecordToDate {
   readonly role: PriceRole
-  /** The day of the price. */
-  readonly day: DayNumber
   /** The day of the record that proves it, which is the same or a later one. */
   readonly signedDay: DayNumber
   readonly signers: ReadonlySet<Address>
@@ -92,10 +92,11 @@ export function readRecordOfPrice(
 ): RecordOfPrice | undefined {
   if (signedDay === undefined || signedDay === null || signedDay === '') return undefined
   if (typeof signedDay === 'string') return readRecordOfPrice(price, parseJson(signedDay))
-  const { record, signed: json } = signedDay as PriceDayProof
+  const { record, signed: json, stamp } = signedDay as PriceDayProof
   const { record: signed, signers } = readSignedRecord({ recover: recoverAddress }, json, price.statement.network)
   const role = verifyPriceDay(signed, price, signedDay)
-  return { role, day: record.day, signedDay: signed.day, signers }
+  const id = recordId(readRecord(record, signed.network))
+  return { role, day: record.day, id, stamp, signedDay: signed.day, signers }
 }
 
 /** @throws {RangeError} */

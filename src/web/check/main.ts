@@ -2,8 +2,11 @@ import '../page/early.js'
 import type { CheckPageData } from '../../api/check-page.ts'
 import { newestVersion } from '../../api/receipt-page.ts'
 import { asSentence, counted, enumerated } from '../../lib/text.ts'
-import { type FileReader, type FileVerdict, judgeFile } from '../../protocol/proofs/judge-file.ts'
+import { type FileReader, type FileVerdict, type ValidFile, judgeFile } from '../../protocol/proofs/judge-file.ts'
 import { NoPriceError, readDocuments } from '../../protocol/proofs/other-files.ts'
+import { readableTime } from '../../protocol/proofs/readable-text.ts'
+import { stampRoots } from '../../protocol/stamps/authorities.ts'
+import { describeStamps } from '../../protocol/stamps/verify-stamps.ts'
 import type { Round } from '../../protocol/statement.ts'
 import { byId, el, setText } from '../dashboard/dom.ts'
 import { readTrust } from '../receipt/trust.ts'
@@ -12,7 +15,13 @@ import { tableComparison } from './table-comparison.ts'
 
 /** The script of the page that checks files. The signers are those of the page, and never those of a file. */
 
-const { network, client, versions, pageCode } = JSON.parse(byId('network', HTMLElement).textContent) as CheckPageData
+const {
+  network,
+  client,
+  versions,
+  pageCode,
+  stampRoots: roots,
+} = JSON.parse(byId('network', HTMLElement).textContent) as CheckPageData
 const known = { network, members: newestVersion(versions)?.members ?? [], isOpen: client === null }
 
 /** @param added - versions that a file has: those that members of the page's have signed count, so that the page stays valid */
@@ -23,6 +32,7 @@ function trustWith(added: readonly unknown[]): ReturnType<typeof readTrust> {
 
 const reader: FileReader = {
   pageCode,
+  stampTrust: { subtle: crypto.subtle, roots: stampRoots(roots) },
   expectedWith(added) {
     // Versions that contradict each other are left out.
     const trust = [trustWith(added), trustWith([])].find((each) => 'rulesAt' in each)
@@ -68,9 +78,15 @@ function showFile([name, { state, title, price, text, rows = [] }, verdict]: Che
     rows.length === 0 ? [] : showRows(rows),
     isSigned ? el('p', { class: 'question' }, 'Does your document show the same? If not, do not rely on it.') : [],
     el('p', {}, text),
+    verdict === undefined || verdict.fault !== undefined ? [] : showStamps(verdict),
     verdict?.fault === undefined && verdict?.kind === 'moments' ? tableComparison(verdict.list) : [],
   ]
   return el('article', { class: state }, ...parts.flat())
+}
+
+function showStamps({ dated }: ValidFile): HTMLElement {
+  const { texts, faults } = describeStamps(dated, readableTime)
+  return el('p', { class: 'soft' }, [...texts, ...faults].map(asSentence).join(' '))
 }
 
 function showRows(rows: readonly (readonly string[])[]): HTMLElement {

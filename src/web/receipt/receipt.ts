@@ -1,5 +1,8 @@
-import { type SignedTexts, readHtmlFile } from '../../protocol/proofs/html-file.ts'
+import { datePrices, stampSentences } from '../../protocol/proofs/date-prices.ts'
+import { type HtmlPrices, type SignedTexts, readHtmlFile } from '../../protocol/proofs/html-file.ts'
 import { readableNumber, readableTime } from '../../protocol/proofs/readable-text.ts'
+import { type ReaderRules, dayRules } from '../../protocol/proofs/verify-price.ts'
+import { stampRoots } from '../../protocol/stamps/authorities.ts'
 import { byId, setText } from '../dashboard/dom.ts'
 import { compareList } from './price-list-receipt.ts'
 import { type Verdict, comparePrice } from './receipt-verdict.ts'
@@ -39,6 +42,20 @@ function show({ state, title, text }: Verdict): void {
   setText(byId('verdict-time', HTMLElement), time)
 }
 
+/** The signers that the reader has named last. */
+let latestRules: ReaderRules | undefined
+
+/** Shows since when the prices are certain. For a year, this takes some seconds. */
+async function showStamps(file: HtmlPrices, rulesAt: ReaderRules): Promise<void> {
+  const [any] = file.kind === 'price' ? [file.price] : file.list.prices.flatMap(({ prices }) => prices)
+  if (any === undefined || rulesAt === latestRules) return
+  latestRules = rulesAt
+  const line = byId('stamps', HTMLElement)
+  setText(line, '')
+  const dated = await datePrices(file, dayRules(any.statement, rulesAt), { subtle: crypto.subtle, roots: stampRoots() })
+  if (rulesAt === latestRules) setText(line, stampSentences(dated))
+}
+
 const trust = byId('trust', HTMLElement)
 // Browsers print only what is open.
 addEventListener('beforeprint', () => document.querySelector('.expert')?.setAttribute('open', ''))
@@ -55,6 +72,7 @@ try {
     const known = 'mistake' in read ? NOBODY : read
     const verdict = file.kind === 'price' ? comparePrice(file.price, known) : compareList(file.list, known)
     show('mistake' in read ? read.mistake : verdict)
+    void showStamps(file, known.rulesAt)
     // Only a fingerprint confirms names.
     byId('claim', HTMLElement).hidden = verdict.state === 'good' && known.listed === 'member'
   }
