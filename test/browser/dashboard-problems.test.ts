@@ -19,10 +19,11 @@ describe('the dashboard when something is wrong', { skip: WITHOUT_BROWSER }, () 
   it('says once why there is no price, and keeps the chart large', async (t) => {
     const world = new SampleNetwork({ nodes: 4, rounds: 60 })
     const problem = 'coinbase (api.coinbase.com) answered HTTP 503 "Something went wrong": the fault is on its side'
+    world.signVersion(['lagos', 'oslo', 'pune', 'lima'])
     world.stop([], { rounds: 6 })
     world.failure = `no signer proposed a price; this node: ${problem}`
     const [source] = world.describe().sources
-    world.described = { sources: [{ ...(source ?? assert.fail()), problem }] }
+    world.described = { ...world.described, sources: [{ ...(source ?? assert.fail()), problem }] }
     const { page } = await openDashboard(t, { browser, world, context: { viewport: LAPTOP } })
     await page.locator('#notice').getByText(problem).waitFor()
     const newest = page.locator('#rounds tbody tr').first()

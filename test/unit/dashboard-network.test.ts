@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { SeenNode } from '../../src/web/dashboard/api-types.ts'
-import { type Bootstraps, labelledNodes, networkLayout } from '../../src/web/dashboard/network-layout.ts'
+import { RADIUS, SIZE, labelledNodes, networkLayout } from '../../src/web/dashboard/network-layout.ts'
 import {
   type PeerDetails,
   bootstrapFacts,
+  conditionOf,
   networkSummary,
   nodeCells,
   nodeFacts,
@@ -13,32 +14,32 @@ import {
 } from '../../src/web/dashboard/node-text.ts'
 import { SampleNetwork } from '../helpers/sample-network.ts'
 
-const SIZE = [400, 150] as const
+type Bootstraps = PeerDetails['bootstraps']
+
 const NONE: Bootstraps = new Map()
 const nodes = ['c', 'a', 'b'].map((signer) => nodeOf(signer))
 
 function summaryOf(seen: readonly SeenNode[], signers: readonly string[]): string {
-  const online = seen.filter(({ state, connection }) => state !== 'gone' && connection !== 'none')
-  const absent = signers.filter((signer) => !online.some((node) => node.signer === signer))
-  return networkSummary(seen, { signers, absent })
+  const known = new Map(seen.map((node) => [node.signer, conditionOf(node)]))
+  return networkSummary(seen, new Map(signers.map((signer) => [signer, known.get(signer) ?? 'unknown'])))
 }
 
 describe('the network diagram', () => {
   it('places this node at the top, and the others around in the order of their signers', () => {
-    const layout = networkLayout({ nodes, links: [], bootstraps: NONE, selfPeerId: 'peer-b', self: 'b' }, ...SIZE)
+    const layout = networkLayout({ nodes, links: [], bootstraps: NONE, selfPeerId: 'peer-b', self: 'b' })
     assert.deepEqual(
       layout.nodes.map(({ key }) => key),
       ['a', 'b', 'c'],
     )
     const self = layout.nodes.find(({ isSelf }) => isSelf)
     assert.equal(self?.key, 'b')
-    assert.deepEqual([Math.round(self?.x ?? 0), Math.round(self?.y ?? 0)], [200, 50])
+    assert.deepEqual([Math.round(self?.x ?? 0), Math.round(self?.y ?? 0)], [SIZE / 2, SIZE / 2 - RADIUS])
   })
 
   it('does not depend on the order of the nodes', () => {
-    const one = networkLayout({ nodes, links: [], bootstraps: NONE, selfPeerId: null, self: null }, ...SIZE)
+    const one = networkLayout({ nodes, links: [], bootstraps: NONE, selfPeerId: null, self: null })
     assert.deepEqual(
-      networkLayout({ nodes: nodes.toReversed(), links: [], bootstraps: NONE, selfPeerId: null, self: null }, ...SIZE),
+      networkLayout({ nodes: nodes.toReversed(), links: [], bootstraps: NONE, selfPeerId: null, self: null }),
       one,
     )
   })
@@ -49,10 +50,7 @@ describe('the network diagram', () => {
       { from: 'peer-b', to: 'peer-a' },
       { from: 'peer-a', to: 'peer-a' },
     ]
-    assert.equal(
-      networkLayout({ nodes, links, bootstraps: NONE, selfPeerId: null, self: null }, ...SIZE).links.length,
-      1,
-    )
+    assert.equal(networkLayout({ nodes, links, bootstraps: NONE, selfPeerId: null, self: null }).links.length, 1)
   })
 
   it('marks the relayed connections of this node', () => {
@@ -63,7 +61,7 @@ describe('the network diagram', () => {
       { from: 'peer-c', to: 'peer-b' },
     ]
     const reported = [a, { ...b, connection: 'relayed' as const }, { ...c, connection: 'direct' as const }]
-    const layout = networkLayout({ nodes: reported, links, bootstraps: NONE, selfPeerId: 'peer-a', self: 'a' }, ...SIZE)
+    const layout = networkLayout({ nodes: reported, links, bootstraps: NONE, selfPeerId: 'peer-a', self: 'a' })
     assert.deepEqual(
       layout.links.map(({ from, to, isRelayed }) => [from.key, to.key, isRelayed]),
       [
@@ -75,10 +73,13 @@ describe('the network diagram', () => {
   })
 
   it('shows peers that send no status, including this node', () => {
-    const layout = networkLayout(
-      { nodes, links: [{ from: 'peer-a', to: 'silent' }], bootstraps: NONE, selfPeerId: 'bootstrap', self: null },
-      ...SIZE,
-    )
+    const layout = networkLayout({
+      nodes,
+      links: [{ from: 'peer-a', to: 'silent' }],
+      bootstraps: NONE,
+      selfPeerId: 'bootstrap',
+      self: null,
+    })
     assert.deepEqual(
       layout.nodes.filter(({ node }) => node === undefined).map(({ key }) => key),
       ['bootstrap', 'silent'],
@@ -93,7 +94,7 @@ describe('the network diagram', () => {
       ['peer-b', 'connected'],
     ])
     const links = [{ from: 'peer-a', to: 'one' }]
-    const layout = networkLayout({ nodes, links, bootstraps, selfPeerId: 'peer-a', self: 'a' }, ...SIZE)
+    const layout = networkLayout({ nodes, links, bootstraps, selfPeerId: 'peer-a', self: 'a' })
     assert.deepEqual(
       layout.nodes.map(({ key, bootstrap }) => [key, bootstrap]),
       [
@@ -111,7 +112,7 @@ describe('the network diagram', () => {
     const dishonest = { ...nodeOf('z'), peerId: 'peer-b' }
     const links = [{ from: 'peer-b', to: 'peer-a' }]
     const reported = { nodes: [dishonest, ...nodes], links, bootstraps: NONE, selfPeerId: 'peer-b', self: 'b' }
-    const layout = networkLayout(reported, ...SIZE)
+    const layout = networkLayout(reported)
     assert.deepEqual(
       layout.nodes.map(({ key, isSelf }) => [key, isSelf]),
       [
@@ -122,7 +123,7 @@ describe('the network diagram', () => {
       ],
     )
     const early = { ...nodeOf('0'), peerId: 'peer-b' }
-    for (const { links: placed } of [layout, networkLayout({ ...reported, nodes: [early, ...nodes] }, ...SIZE)]) {
+    for (const { links: placed } of [layout, networkLayout({ ...reported, nodes: [early, ...nodes] })]) {
       assert.deepEqual(
         placed.map(({ from, to }) => [from.key, to.key]),
         [['a', 'b']],
@@ -139,10 +140,7 @@ describe('the network diagram', () => {
       { from: 'peer-c', to: 'other' },
       { from: 'peer-a', to: 'other' },
     ]
-    const { nodes: placed } = networkLayout(
-      { nodes, links, bootstraps: NONE, selfPeerId: 'peer-b', self: 'b' },
-      ...SIZE,
-    )
+    const { nodes: placed } = networkLayout({ nodes, links, bootstraps: NONE, selfPeerId: 'peer-b', self: 'b' })
     const silent = placed.filter(({ node }) => node === undefined).map(({ key }) => key)
     assert.equal(silent.length, 8)
     assert.ok(silent.includes('bootstrap') && silent.includes('other'))
@@ -150,12 +148,10 @@ describe('the network diagram', () => {
 
   it('keeps every node and label within the drawing area', () => {
     const many = Array.from({ length: 40 }, (_, at) => nodeOf(String(at).padStart(2, '0')))
-    for (const { x, y } of networkLayout(
-      { nodes: many, links: [], bootstraps: NONE, selfPeerId: null, self: null },
-      ...SIZE,
-    ).nodes)
-      assert.ok(x >= 49 && x <= 351 && y >= 49 && y <= 351)
-    assert.deepEqual(networkLayout({ nodes: [], links: [], bootstraps: NONE, selfPeerId: null, self: null }, ...SIZE), {
+    for (const { x, y } of networkLayout({ nodes: many, links: [], bootstraps: NONE, selfPeerId: null, self: null })
+      .nodes)
+      assert.ok([x, y].every((each) => Math.abs(each - SIZE / 2) < RADIUS + 1))
+    assert.deepEqual(networkLayout({ nodes: [], links: [], bootstraps: NONE, selfPeerId: null, self: null }), {
       nodes: [],
       links: [],
     })
@@ -164,7 +160,7 @@ describe('the network diagram', () => {
   it('labels the node with a problem among many, and nothing that would cover its label', () => {
     const many = Array.from({ length: 30 }, (_, at) => nodeOf(String(at).padStart(2, '0'), at === 1 ? 'gone' : 'here'))
     const graph = { nodes: many, links: [], bootstraps: NONE, selfPeerId: 'peer-00', self: '00' }
-    const labelled = labelledNodes(networkLayout(graph, ...SIZE).nodes).map(({ node }) => node?.signer)
+    const labelled = labelledNodes(networkLayout(graph).nodes).map(({ node }) => node?.signer)
     assert.deepEqual(labelled, ['01'])
   })
 

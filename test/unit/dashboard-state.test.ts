@@ -24,7 +24,7 @@ import { changeText, currentnessOf, proofText, spreadText } from '../../src/web/
 import { listedEntries, spreadsheetUrl } from '../../src/web/dashboard/price-tables.ts'
 import type { RowCheck } from '../../src/web/dashboard/row-checker.ts'
 import { historyText, signerHistory } from '../../src/web/dashboard/signer-history.ts'
-import { absenceText, faultsOf } from '../../src/web/dashboard/signers.ts'
+import { absenceText, attendanceOf, faultsOf } from '../../src/web/dashboard/signers.ts'
 import { UnstoredRounds, outageText } from '../../src/web/dashboard/unstored-rounds.ts'
 import { verifyRow } from '../../src/web/dashboard/verify-row.ts'
 import type { Address } from '../../src/protocol/address.ts'
@@ -211,7 +211,8 @@ describe('a network without enough signers', () => {
     const signed = early.propose(one)
     for (const member of [two, three, four]) early.sign(signed, member)
     const state = { ...known(early), statements: early.statements() }
-    assert.equal(summaryOf(state, Date.now()).text, '4 of 4 signers online')
+    assert.deepEqual(summaryOf(state, Date.now()), { text: '4 of 4 signers online', isWell: true })
+    assert.deepEqual([...attendanceOf(state, Date.now()).conditions.values()], ['here', 'here', 'here', 'here'])
     assert.equal(summaryOf(state, Date.now() + 15_000).text, '1 of 4 signers online')
   })
 
@@ -327,7 +328,7 @@ describe('the newest price', () => {
     const signers = row.signers as readonly Address[]
     const check = (fault?: string): RowCheck => ({ kind: 'checked', row, result: { fault, signers } })
     assert.match(proofText(check(), 4), new RegExp(`^✓ signed by ${signers.length} of 4`))
-    assert.match(proofText(check(), 4, { currentness: 'old' }), /^signed by/, 'a tick would say that it can be used')
+    assert.match(proofText(check(), 4, 'old'), /^signed by/, 'a tick would say that it can be used')
     assert.match(proofText(check('It was changed.'), 4), /not valid/)
     assert.doesNotMatch(proofText({ kind: 'waiting' }, 4), /signed|✓/)
   })

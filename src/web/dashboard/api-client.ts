@@ -8,7 +8,7 @@ const TIMEOUT_MS = 15_000
  *
  * @param path - from `/v1/` on; relative to the page, which may be served below a path
  * @param attempts - 1 for callers that show why it failed, and try again themselves
- * @throws {Error} with the detail of the problem, and the problem as its cause; or as `fetch` does
+ * @throws {Error} with the detail of the problem, and the problem as its cause; or when there is no answer
  */
 export async function fetchJson<T>(path: string, attempts = ATTEMPTS): Promise<T> {
   for (let attempt = 1; ; attempt++) {
@@ -17,6 +17,8 @@ export async function fetchJson<T>(path: string, attempts = ATTEMPTS): Promise<T
       // The node permits others to keep some responses for a minute.
       cache: 'no-cache',
       signal: AbortSignal.timeout(TIMEOUT_MS),
+    }).catch((cause: unknown) => {
+      throw new Error('the node does not answer', { cause })
     })
     if (response.ok) return (await response.json()) as T
     if (attempt >= attempts || (response.status !== 429 && response.status !== 503)) {
@@ -27,6 +29,12 @@ export async function fetchJson<T>(path: string, attempts = ATTEMPTS): Promise<T
     const seconds = Number(response.headers.get('retry-after') ?? 1) || 0
     await new Promise((resolve) => setTimeout(resolve, Math.min(Math.max(seconds, 0.5), 30) * 1_000))
   }
+}
+
+/** A path with those members of a query that are defined. */
+export function pathOf(path: string, query: Readonly<Record<string, string | number | undefined>>): string {
+  const members = Object.entries(query).flatMap(([name, value]) => (value === undefined ? [] : [[name, `${value}`]]))
+  return `${path}?${new URLSearchParams(members)}`
 }
 
 /** The message of an error, to follow a colon; those of the API are whole sentences. */

@@ -145,7 +145,7 @@ export function createChartView(reasons: FailureReasons, { onRange, onZoom, onOp
     const { zoom, isLoaded, tableError } = state
     const range = zoom === null ? '' : `${formatWindow(zoom.window)}: `
     if (!isLoaded || missingBefore(state, networkNow()) !== undefined) {
-      return `${range}${tableError === null ? 'loading…' : 'not available'}`
+      return `${range}${tableError === null ? 'loading…' : 'low and high are not known'}`
     }
     if (extent === undefined) return `${range}no prices`
     const [low, high] = [extent.low, extent.high].map(priceText)
@@ -225,7 +225,8 @@ function renderFew(state: PageState, nowMs: number): void {
   for (const id of ['chart', 'chart-tools']) byId(id, HTMLElement).hidden = isFew
   if (!isFew) return
   const missing = (network?.constants?.minimumSigners ?? 0) - dots.filter((dot) => dot === 'signed').length
-  const text = leftMs === null ? `needs ${counted(missing, 'more signature')}` : `is expected in ${duration(leftMs)}`
+  const text =
+    leftMs === null ? `needs ${counted(missing, 'more signature')}` : `is expected in ${duration(leftMs + 999)}`
   const absence = phase === 'blocked' ? absenceText(state, nowMs) : ''
   setText(byId('few-next', HTMLElement), absence || `The next price ${text}.`)
   // No advice to beginners while something is wrong.

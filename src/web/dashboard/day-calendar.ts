@@ -1,6 +1,6 @@
 import type { ApiJson } from '../../api/schemas.ts'
 import { counted } from '../../lib/text.ts'
-import { errorText, fetchJson } from './api-client.ts'
+import { errorText, fetchJson, pathOf } from './api-client.ts'
 import type { TimeWindow } from './chart-data.ts'
 import { factList, receiptLink } from './dialog.ts'
 import { el, setText } from './dom.ts'
@@ -68,8 +68,8 @@ export async function dayCalendar(
     start.setMonth(start.getMonth() - (oldest === undefined ? MONTHS - 1 : MONTHS), 1)
     const from = start.toLocaleDateString('sv')
     const timezone = Intl.DateTimeFormat().resolvedOptions().timeZone
-    const query = new URLSearchParams({ pair, timezone, from, ...(oldest !== undefined && { to: oldest }) })
-    const { days: found } = await fetchJson<ApiJson<'Days'>>(`/v1/prices/daily?${query}`)
+    const path = pathOf('/v1/prices/daily', { pair, timezone, from, to: oldest })
+    const { days: found } = await fetchJson<ApiJson<'Days'>>(path)
     const first = found.at(-1)
     // There may be earlier ones if the range is full.
     earlier.hidden = first?.day !== from
@@ -138,23 +138,16 @@ function dayParts(day: Day, state: PageState, onShow: (window: TimeWindow) => vo
   const { open, high, low, close, rounds, missing, closeId } = day
   const prices = [open, high, low, close].filter((price) => price !== null)
   const decimals = decimalsOf(prices)
-  const [first, highest, lowest, last] = prices.map((price) => displayPrice(price, decimals))
+  const facts = prices.map(
+    (price, at) => [['Open', 'High', 'Low', 'Close'][at] ?? '', displayPrice(price, decimals)] as const,
+  )
   const show = el('button', { type: 'button' }, 'Show in the chart')
   show.addEventListener('click', () => onShow(window))
   const receipt = closeId === null ? [] : [receiptLink(closeId, 'Receipt of the close')]
   const count = `${counted(rounds, 'price')}${missing === 0 ? '' : `, ${missing.toLocaleString('en')} missing`}`
   return [
     el('h3', {}, `${formatWindow(window)}: ${STATES[stateOfDay(day, state)]}, ${count}`),
-    ...(first === undefined
-      ? []
-      : [
-          factList([
-            ['Open', first],
-            ['High', highest ?? ''],
-            ['Low', lowest ?? ''],
-            ['Close', last ?? ''],
-          ]),
-        ]),
+    factList(facts),
     el('p', { class: 'actions' }, show, ...receipt),
   ]
 }

@@ -9,7 +9,7 @@ type Attributes = Readonly<Record<string, string | number | boolean | undefined>
 export function el<Tag extends keyof HTMLElementTagNameMap>(
   tag: Tag,
   attributes: Attributes = {},
-  ...children: readonly (Node | string)[]
+  ...children: readonly Content[]
 ): HTMLElementTagNameMap[Tag] {
   const element = document.createElement(tag)
   setAttributes(element, attributes)
@@ -21,12 +21,21 @@ export function el<Tag extends keyof HTMLElementTagNameMap>(
 export function svg<Tag extends keyof SVGElementTagNameMap>(
   tag: Tag,
   attributes: Attributes = {},
-  ...children: readonly (Node | string)[]
+  ...children: readonly Content[]
 ): SVGElementTagNameMap[Tag] {
   const element = document.createElementNS(SVG, tag)
   setAttributes(element, attributes)
   element.append(...children)
   return element
+}
+
+export type Content = Node | string
+
+/** A table that does not change. */
+export function table(headings: readonly string[], rows: readonly (readonly Content[])[]): HTMLTableElement {
+  const head = el('tr', {}, ...headings.map((text) => el('th', { scope: 'col' }, text)))
+  const lines = rows.map((cells) => el('tr', {}, ...cells.map((cell) => el('td', {}, cell))))
+  return el('table', {}, el('thead', {}, head), el('tbody', {}, ...lines))
 }
 
 export function setAttributes(element: Element, attributes: Attributes): void {
@@ -39,6 +48,14 @@ export function setAttributes(element: Element, attributes: Attributes): void {
 /** Changes a text only when it differs: screen readers announce every change. */
 export function setText(element: Element, text: string): void {
   if (element.textContent !== text) element.textContent = text
+}
+
+/** Shows a text in an element of the page, which is hidden without one. */
+export function showText(id: string, text: string): HTMLElement {
+  const element = byId(id, HTMLElement)
+  element.hidden = text === ''
+  setText(element, text)
+  return element
 }
 
 /** @throws {Error} when index.html has no such element */

@@ -26,11 +26,9 @@ export function shortPeerId(text: string): string {
   return text.length > 8 ? `…${text.slice(-6)}` : text
 }
 
-const WORD_JOINER = '\u2060'
-
-/** Prevents line breaks within shortened addresses. */
+/** Prevents line breaks within shortened addresses, by word joiners. */
 export function unbroken(text: string): string {
-  return text.replaceAll('…', `${WORD_JOINER}…${WORD_JOINER}`)
+  return text.replaceAll('…', '\u2060…\u2060')
 }
 
 /** A sentence of the node with names in place of addresses, which are shortened where there is none, and local times. */
@@ -112,9 +110,11 @@ export function formatClock(timeMs: number): string {
   return `${time.endsWith(':00') ? time.slice(0, -3) : time} ${zoneOf(timeMs)}`
 }
 
-/** `20 Dec 2026, 12:40:00 UTC+1` */
+const LONG_DATE = new Intl.DateTimeFormat('en-GB', { dateStyle: 'long' })
+
+/** As in receipts: `20 December 2026 at 12:40:00 UTC+1`. */
 export function formatDate(timeMs: number): string {
-  return `${DATE_WITH_YEAR.format(timeMs)}, ${TIME.format(timeMs)} ${zoneOf(timeMs)}`
+  return `${LONG_DATE.format(timeMs)} at ${TIME.format(timeMs)} ${zoneOf(timeMs)}`
 }
 
 const DATE_AND_TIME = new Intl.DateTimeFormat('en-GB', { dateStyle: 'medium', timeStyle: 'short' })

@@ -1,8 +1,7 @@
-import { byId, setAttributes, setText } from './dom.ts'
+import { byId, setAttributes, setText, showText } from './dom.ts'
 import { zoneOf } from './format.ts'
-import { conditionOf } from './node-text.ts'
 import type { PageState } from './page-state.ts'
-import { attendanceOf, faultsOf } from './signers.ts'
+import { attendanceOf, faultsOf, isStarting } from './signers.ts'
 
 /** Names the time zone in the heads of columns with times. */
 export function showZone(nowMs: number): void {
@@ -12,27 +11,27 @@ export function showZone(nowMs: number): void {
 /** Shows the state of the connection and of the signers, with a link to the view for operators. */
 export function renderHeader(state: PageState, nowMs: number): void {
   showZone(nowMs)
-  byId('simulated', HTMLElement).hidden = state.network?.simulated !== true
-  const summary = byId('summary', HTMLElement)
+  showSimulated(state.network?.simulated === true)
   const { text, isWell } = summaryOf(state, nowMs)
-  Object.assign(summary.dataset, { connection: state.connection, well: isWell })
-  setText(summary, text)
+  Object.assign(showText('summary', text).dataset, { connection: state.connection, well: isWell })
+}
+
+/** Other pages do not have the text, since previews of saved ones show hidden texts, too. */
+export function showSimulated(isSimulated: boolean): void {
+  showText('simulated', isSimulated ? 'simulated: worth nothing' : '')
 }
 
 /** The connection, this node and the signers in a few words. */
 export function summaryOf(state: PageState, nowMs: number): { readonly text: string; readonly isWell: boolean } {
-  const { network, connection, nodes } = state
+  const { network, connection } = state
   if (connection === 'lost') return { text: 'no connection', isWell: false }
   if (network === null) return { text: state.networkError ?? 'connecting…', isWell: state.networkError === null }
   if (faultsOf(state).own.length > 0) return { text: 'this node has problems', isWell: false }
-  const { signers, absent } = attendanceOf(state, nowMs)
-  const isWell = signers.every((signer) => {
-    const held = nodes.get(signer)
-    return held !== undefined && conditionOf(held.node) === 'here'
-  })
+  const { signers, absent, conditions } = attendanceOf(state, nowMs)
+  const isReady = network.health.ready || isStarting(state, nowMs)
   return {
     text: `${signers.length - absent.length} of ${signers.length} signers online`,
-    isWell: isWell && network.health.ready,
+    isWell: isReady && [...conditions.values()].every((condition) => condition === 'here'),
   }
 }
 

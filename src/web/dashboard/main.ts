@@ -226,10 +226,7 @@ function openStatement(id: string): void {
 }
 
 async function explain(path: string): Promise<readonly HTMLElement[]> {
-  return explanationParts(await fetchJson<Explanation>(path))
-}
-
-function explanationParts(explanation: Explanation): readonly HTMLElement[] {
+  const explanation = await fetchJson<Explanation>(path)
   const { sentences, failures = [], statements = [], wouldPass = null } = explanation
   // A signer is missing for each statement of a round, usually for the same reason.
   const absences = explanation.missing ?? statements.flatMap((statement) => statement.missing ?? [])

@@ -2,7 +2,7 @@ import { fetchJson } from './api-client.ts'
 import type { Explanation, RoundJson } from './api-types.ts'
 import type { Gap } from './chart-data.ts'
 import { type PageState, hasFewPrices } from './page-state.ts'
-import { byId, setText } from './dom.ts'
+import { showText } from './dom.ts'
 import { formatMinute, localText } from './format.ts'
 import { clockText } from './network-time.ts'
 import { endedRound, nextPrice } from './next-price.ts'
@@ -89,10 +89,8 @@ export class FailureReasons {
 
 /** Says why there is no new price, or what else is wrong, above the chart. @returns the text */
 export function renderNotice(state: PageState, nowMs: number, reasons: FailureReasons): string {
-  const notice = byId('notice', HTMLElement)
   const text = state.connection === 'lost' ? '' : `${clockText()} ${noticeText(state, nowMs, reasons)}`.trim()
-  notice.hidden = text === ''
-  setText(notice, text)
+  showText('notice', text)
   return text
 }
 

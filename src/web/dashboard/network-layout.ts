@@ -1,10 +1,9 @@
 import type { Link, SeenNode } from './api-types.ts'
 import { type PeerDetails, conditionOf } from './node-text.ts'
 
-export type BootstrapConnection = 'connected' | 'gone'
-
-/** By peer id. */
-export type Bootstraps = ReadonlyMap<string, BootstrapConnection>
+/** The side of the square in which nodes are placed, and the radius of their circle. */
+export const SIZE = 370
+export const RADIUS = 128
 
 /** The position of a node in the diagram, in units of its view box. */
 export interface PlacedNode {
@@ -13,13 +12,13 @@ export interface PlacedNode {
   /** Undefined for a peer that sends no status. */
   readonly node: SeenNode | undefined
   /** Undefined unless it is a bootstrap node. */
-  readonly bootstrap: BootstrapConnection | undefined
+  readonly bootstrap: 'connected' | 'gone' | undefined
   readonly isSelf: boolean
   readonly x: number
   readonly y: number
-  readonly labelX: number
-  readonly labelY: number
-  readonly anchor: 'start' | 'middle' | 'end'
+  /** Its direction from the centre. */
+  readonly cos: number
+  readonly sin: number
 }
 
 export interface PlacedLink {
@@ -42,51 +41,26 @@ interface NetworkGraph extends Pick<PeerDetails, 'nodes' | 'links' | 'bootstraps
 
 /** Peers without a status: those that most nodes report. Limited, since a node can report any. */
 const SILENT_LIMIT = 8
-/** Between the centre of a node and its label. */
-const LABEL_GAP = 20
-/** The least horizontal distance. */
-const MINIMUM_GAP = 14
-/** Near the top and bottom of the circle, labels are above or below their nodes. */
-const STEEP = 0.85
 
 /**
  * Arranges the nodes in a circle by signer, with this node on top: the same network always has the same layout. A link that
  * both ends report is drawn once.
- *
- * @param size - side of the square
  */
-export function networkLayout(
-  { nodes, links, bootstraps, selfPeerId, self }: NetworkGraph,
-  size: number,
-  radius: number,
-): NetworkLayout {
+export function networkLayout(graph: NetworkGraph): NetworkLayout {
+  const { nodes, links, bootstraps, selfPeerId, self } = graph
   const bySigner = nodes.toSorted((a, b) => (a.signer < b.signer ? -1 : 1))
-  const known = new Set(nodes.map(({ peerId }) => peerId))
   const drawn = [
     ...bySigner.map((node) => ({ key: node.signer, node })),
-    ...silentPeers({ links, bootstraps, selfPeerId }, known).map((key) => ({ key, node: undefined })),
+    ...silentPeers(graph).map((key) => ({ key, node: undefined })),
   ]
   const ownKey = self ?? selfPeerId
-  const top = Math.max(
-    0,
-    drawn.findIndex(({ key }) => key === ownKey),
-  )
+  const top = drawn.findIndex(({ key }) => key === ownKey)
   const placed = drawn.map(({ key, node }, at): PlacedNode => {
-    const angle = (2 * Math.PI * (at - top)) / drawn.length - Math.PI / 2
+    const angle = (2 * Math.PI * (at - Math.max(0, top))) / drawn.length - Math.PI / 2
     const [cos, sin] = [Math.cos(angle), Math.sin(angle)]
-    const [x, y] = [size / 2 + radius * cos, size / 2 + radius * sin]
-    const { labelX, labelY, anchor } = labelPlace([x, y], [cos, sin])
-    return {
-      key,
-      node,
-      bootstrap: node === undefined ? bootstraps.get(key) : undefined,
-      isSelf: key === ownKey,
-      x,
-      y,
-      labelX,
-      labelY,
-      anchor,
-    }
+    const bootstrap = node === undefined ? bootstraps.get(key) : undefined
+    const [x, y] = [SIZE / 2 + RADIUS * cos, SIZE / 2 + RADIUS * sin]
+    return { key, node, bootstrap, isSelf: key === ownKey, x, y, cos, sin }
   })
   // Another signer may claim the peer id of this node, whose links are its own.
   const claims = placed.toSorted((a, b) => Number(a.isSelf) - Number(b.isSelf))
@@ -97,34 +71,20 @@ export function networkLayout(
 }
 
 /** Peers that send no status: those that nodes report, bootstrap nodes, and maybe this one. */
-function silentPeers(
-  { links, bootstraps, selfPeerId }: Pick<NetworkGraph, 'links' | 'bootstraps' | 'selfPeerId'>,
-  known: ReadonlySet<string>,
-): readonly string[] {
+function silentPeers({ nodes, links, bootstraps, selfPeerId }: NetworkGraph): readonly string[] {
+  const known = new Set(nodes.map(({ peerId }) => peerId))
+  const certain = new Set([...bootstraps.keys(), ...(selfPeerId === null ? [] : [selfPeerId])])
   const reports = new Map<string, number>()
-  for (const peerId of links.flatMap(({ from, to }) => [from, to])) {
-    if (!known.has(peerId) && !bootstraps.has(peerId) && peerId !== selfPeerId)
-      reports.set(peerId, (reports.get(peerId) ?? 0) + 1)
+  for (const { from, to } of links) {
+    // What this node reports counts more than all others.
+    const weight = from === selfPeerId ? links.length : 1
+    for (const peerId of [from, to]) reports.set(peerId, (reports.get(peerId) ?? 0) + weight)
   }
-  const own = new Set(links.flatMap(({ from, to }) => (from === selfPeerId ? [to] : [])))
-  const rank = ([peerId, count]: readonly [string, number]): number => count + (own.has(peerId) ? reports.size : 0)
-  const reported = [...reports].toSorted((a, b) => rank(b) - rank(a) || (a[0] < b[0] ? -1 : 1)).slice(0, SILENT_LIMIT)
-  const isSilent = selfPeerId !== null && !known.has(selfPeerId)
-  const seen = [...bootstraps.keys()].filter((peerId) => !known.has(peerId) && peerId !== selfPeerId)
-  return [...reported.map(([peerId]) => peerId), ...seen, ...(isSilent ? [selfPeerId] : [])].toSorted()
-}
-
-function labelPlace(
-  [x, y]: readonly [number, number],
-  [cos, sin]: readonly [number, number],
-): Pick<PlacedNode, 'labelX' | 'labelY' | 'anchor'> {
-  if (Math.abs(cos) < 0.12) return { labelX: x, labelY: y + (sin < 0 ? -32 : 29), anchor: 'middle' }
-  const anchor = cos > 0 ? 'start' : 'end'
-  if (Math.abs(sin) < STEEP) {
-    const beside = Math.max(MINIMUM_GAP, LABEL_GAP * Math.abs(cos))
-    return { labelX: x + beside * Math.sign(cos), labelY: y + LABEL_GAP * sin, anchor }
-  }
-  return { labelX: x - 6 * Math.sign(cos), labelY: y + (sin < 0 ? -18 : 23), anchor }
+  const reported = [...reports]
+    .filter(([peerId]) => !known.has(peerId) && !certain.has(peerId))
+    .toSorted((a, b) => b[1] - a[1] || (a[0] < b[0] ? -1 : 1))
+    .slice(0, SILENT_LIMIT)
+  return [...reported.map(([peerId]) => peerId), ...certain].filter((peerId) => !known.has(peerId)).toSorted()
 }
 
 function placedLinks(links: readonly Link[], places: ReadonlyMap<string, PlacedNode>): readonly PlacedLink[] {
@@ -150,21 +110,16 @@ const LABEL_HEIGHT = 32
 export function labelledNodes(nodes: NetworkLayout['nodes']): NetworkLayout['nodes'] {
   if (nodes.length <= LABELLED) return nodes
   const hasProblem = ({ node }: PlacedNode): boolean => node !== undefined && conditionOf(node) !== 'here'
-  const others = nodes.filter((node) => !hasProblem(node))
   const ranked = [
     ...nodes.filter(hasProblem),
-    ...others.filter(({ isSelf }) => isSelf),
-    ...others.filter(({ isSelf, bootstrap }) => !isSelf && bootstrap !== undefined),
+    ...nodes.filter(({ isSelf }) => isSelf),
+    ...nodes.filter(({ bootstrap }) => bootstrap),
   ]
-  const leftOf = ({ labelX, anchor }: PlacedNode): number =>
-    labelX - { start: 0, middle: LABEL_WIDTH / 2, end: LABEL_WIDTH }[anchor]
   const labelled: PlacedNode[] = []
   for (const node of ranked) {
-    const isCovered = labelled.some(
-      (other) =>
-        Math.abs(leftOf(node) - leftOf(other)) < LABEL_WIDTH && Math.abs(node.labelY - other.labelY) < LABEL_HEIGHT,
-    )
-    if (!isCovered) labelled.push(node)
+    const covers = ({ x, y }: PlacedNode): boolean =>
+      Math.abs(node.x - x) < LABEL_WIDTH && Math.abs(node.y - y) < LABEL_HEIGHT
+    if (!labelled.some(covers)) labelled.push(node)
   }
   return labelled
 }

@@ -2,9 +2,9 @@ import { sourceText } from '../../exchanges/exchanges.ts'
 import type { Link, Network } from './api-types.ts'
 import { copyButton, list, paragraph } from './dialog.ts'
 import { byId, setText } from './dom.ts'
-import { duration, shortHex, shortPeerId, signerText, unbroken } from './format.ts'
+import { duration, localText, shortHex, shortPeerId, unbroken } from './format.ts'
 import { networkLayout } from './network-layout.ts'
-import { RADIUS, SIZE, highlight, keyOf, networkPicture } from './network-picture.ts'
+import { highlight, keyOf, networkPicture } from './network-picture.ts'
 import {
   CONDITION_TEXTS,
   networkSummary,
@@ -56,7 +56,7 @@ export function createNetworkPage(onOpen: (key: string) => void) {
     const held = [...state.nodes.values()].toSorted((a, b) => (a.node.signer < b.node.signer ? -1 : 1))
     known = peerDetailsOf(state)
     const { nodes, bootstraps } = known
-    const summary = networkSummary(nodes, attendanceOf(state, nowMs))
+    const summary = networkSummary(nodes, attendanceOf(state, nowMs).conditions)
     setText(byId('network-name', HTMLElement), network.network)
     setText(byId('network-summary', HTMLElement), summary)
     setText(byId('constants', HTMLElement), constantsText(network, selfPeerId))
@@ -71,7 +71,7 @@ export function createNetworkPage(onOpen: (key: string) => void) {
     const key = JSON.stringify([shown, links, [...bootstraps], selfPeerId, names])
     if (key === drawn) return
     drawn = key
-    const layout = networkLayout({ nodes, links, bootstraps, selfPeerId, self }, SIZE, RADIUS)
+    const layout = networkLayout({ nodes, links, bootstraps, selfPeerId, self })
     picture.replaceChildren(networkPicture(layout, summary, names))
     point(pointed)
   }
@@ -80,11 +80,14 @@ export function createNetworkPage(onOpen: (key: string) => void) {
 function renderHealth(state: PageState, { requests, role }: Network, nowMs: number): void {
   const isLost = state.connection === 'lost'
   const { own, others } = faultsOf(state)
-  const problems = isLost ? ['It does not respond: this page may be outdated.'] : own
+  const problems = isLost
+    ? ['It does not respond: this page may be outdated.']
+    : own.map((each) => localText(each, nowMs))
   const works = role === 'observer' ? 'This node works, and signs no prices.' : 'This node works.'
   const text = problems.length === 0 ? works : 'This node has problems.'
-  const waiting = isLost ? '' : waitText(state, nowMs) || others.join(' ')
+  const waiting = isLost ? '' : waitText(state, nowMs) || localText(others.join(' '), nowMs)
   const health = byId('health', HTMLElement)
+  health.classList.toggle('verdict', problems.length > 0)
   health.dataset['ready'] = problems.length > 0 ? 'false' : role === 'observer' ? '' : 'true'
   if (health.textContent !== [text, ...problems, waiting, ...requests].join('')) {
     health.replaceChildren(paragraph(text), list(problems), paragraph(waiting, 'waiting'), list(requests))
@@ -106,20 +109,14 @@ function renderPin({ version }: Network): void {
 
 function nodeLine(held: HeldNode, { self, names }: Network, nowMs: number): Line {
   const { node } = held
-  const name = signerText(node.signer, names)
+  const name = signerCell(node.signer, names)
   const condition = conditionOf(node)
   const role = node.signer === self ? 'this node' : node.listed ? 'signer' : 'observer'
-  const connection = node.connection ?? ''
+  const connection = condition === 'unconnected' ? '' : (node.connection ?? '')
   return {
     key: node.signer,
-    cells: [
-      signerCell(node.signer, names),
-      role,
-      CONDITION_TEXTS[condition],
-      condition === 'unconnected' ? '' : connection,
-      ...nodeCells(held, self, nowMs),
-    ],
-    label: `${name}, ${conditionText(node)}. Details`,
+    cells: [name, role, CONDITION_TEXTS[condition], connection, ...nodeCells(held, self, nowMs)],
+    label: `${name.textContent}, ${conditionText(node)}. Details`,
     state: condition,
   }
 }

@@ -1,13 +1,13 @@
 import { svg } from './dom.ts'
 import { type SignerNames, shortHex, shortPeerId } from './format.ts'
-import { type NetworkLayout, type PlacedNode, labelledNodes } from './network-layout.ts'
+import { type NetworkLayout, type PlacedNode, RADIUS, SIZE, labelledNodes } from './network-layout.ts'
 import { CONDITION_TEXTS, conditionOf } from './node-text.ts'
 
 const WIDTH = 480
-export const SIZE = 370
-export const RADIUS = 128
 const DENSE = 30
 const TEXT_HEIGHT = 15
+/** Between the centre of a node and its label. */
+const LABEL_GAP = 18
 /** Of a node; less when there are many, so that they do not touch. */
 const MAXIMUM_RADIUS = 9
 const CLEARANCE = 0.34
@@ -75,12 +75,9 @@ function nodeElement(placed: PlacedNode, size: number): SVGElement {
   const group = svg('g', { class: `node ${kind}${indirect}${isSelf ? ' self' : ''}`, 'data-key': key })
   group.append(svg('circle', { class: 'reach', cx: x, cy: y, r: 2 * size }))
   if (isSelf) group.append(svg('circle', { class: 'halo', cx: x, cy: y, r: size + 4.5 }))
-  if (bootstrap === undefined)
-    group.append(svg('circle', { class: 'body', cx: x, cy: y, r: node === undefined ? 0.55 * size : size }))
-  else
-    group.append(
-      svg('path', { class: 'body', d: `M${x} ${y - size}l${size} ${size}l${-size} ${size}l${-size} ${-size}z` }),
-    )
+  const circle = { class: 'body', cx: x, cy: y, r: node === undefined ? 0.55 * size : size }
+  const diamond = { class: 'body', d: `M${x} ${y - size}l${size} ${size}l${-size} ${size}l${-size} ${-size}z` }
+  group.append(bootstrap === undefined ? svg('circle', circle) : svg('path', diamond))
   if (condition === 'behind')
     group.append(svg('path', { class: 'half', d: `M${x} ${y - size}a${size} ${size} 0 0 1 0 ${2 * size}z` }))
   if (condition === 'gone') {
@@ -95,20 +92,24 @@ function nodeElement(placed: PlacedNode, size: number): SVGElement {
 const NAME_LENGTH = 15
 
 function label(placed: PlacedNode, names: SignerNames): SVGElement {
-  const { node, key, y, labelX, labelY, anchor } = placed
+  const { node, key, x, y, cos, sin } = placed
   const known = names[node?.signer ?? '']
   const characters = Array.from(new Intl.Segmenter().segment(known ?? ''), ({ segment }) => segment)
   const short = characters.length > NAME_LENGTH ? `${characters.slice(0, NAME_LENGTH - 1).join('')}…` : known
   const name = short ?? (node === undefined ? shortPeerId(key) : shortHex(node.signer))
   const second = secondLine(placed)
-  // Leaves room for the second line.
-  const isBelow = labelY - y > TEXT_HEIGHT
-  const lift = isBelow ? 4 : (anchor === 'middle' ? 0 : Math.min(0, (y - SIZE / 2) / RADIUS) * 12) - 2
+  // Away from the centre: beside its node, or near the top and the bottom above or below it.
+  const half = (second === '' ? 0.5 : 1) * TEXT_HEIGHT
+  const [labelX, top] = [x + LABEL_GAP * cos, y + (LABEL_GAP + half * Math.abs(sin)) * sin - half]
   return svg(
     'text',
-    { x: labelX, y: labelY + (second === '' ? 4 : lift), 'text-anchor': anchor },
+    {
+      x: labelX,
+      y: top + 0.8 * TEXT_HEIGHT,
+      'text-anchor': Math.abs(cos) < 0.12 ? 'middle' : cos > 0 ? 'start' : 'end',
+    },
     svg('tspan', { class: known === undefined ? 'hex' : undefined }, name),
-    ...(second === '' ? [] : [svg('tspan', { class: 'second', x: labelX, dy: 15 }, second)]),
+    ...(second === '' ? [] : [svg('tspan', { class: 'second', x: labelX, dy: TEXT_HEIGHT }, second)]),
   )
 }
 

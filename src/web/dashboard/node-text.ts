@@ -1,15 +1,14 @@
 import { clockError, counted, enumerated } from '../../lib/text.ts'
 import type { Link, NodeState, SeenNode } from './api-types.ts'
 import { type DialogContent, type FactList, factList } from './dialog.ts'
-import { el } from './dom.ts'
+import { el, table } from './dom.ts'
 import { type SignerNames, ago, duration, formatTime, shortPeerId, signerText, timeCell } from './format.ts'
-import type { BootstrapConnection } from './network-layout.ts'
 import { networkNow } from './network-time.ts'
 import type { BootstrapNode, HeldNode, PageState } from './page-state.ts'
-import { signerParts } from './table-view.ts'
+import { signerCell } from './table-view.ts'
 
 /** The condition of a node as seen by this page's node. */
-export type NodeCondition = NodeState | 'unconnected'
+export type NodeCondition = NodeState | 'unconnected' | 'unknown'
 
 export function conditionOf({ state, connection }: Pick<SeenNode, 'state' | 'connection'>): NodeCondition {
   return connection === 'none' && state !== 'gone' ? 'unconnected' : state
@@ -20,54 +19,37 @@ export const CONDITION_TEXTS: Readonly<Record<NodeCondition, string>> = {
   behind: 'behind',
   gone: 'offline',
   unconnected: 'not connected',
-}
-
-/** Whose nodes should be online: the signers of the round, and observers that are. */
-export function expectedNodes(nodes: readonly SeenNode[], signers: readonly string[]): readonly string[] {
-  const online = nodes.filter((node) => conditionOf(node) === 'here').map(({ signer }) => signer)
-  return [...new Set([...signers, ...(signers.length === 0 ? nodes.map(({ signer }) => signer) : online)])]
+  unknown: 'not seen yet',
 }
 
 /**
- * How many nodes are online, and what is wrong with the others.
+ * How many nodes are online, and what is wrong with the others. Observers count while they are online.
  *
- * @param attendance - of the signers: the head of the page has the same numbers
+ * @param signers - their conditions: the head of the page has the same numbers
  */
-export function networkSummary(
-  nodes: readonly SeenNode[],
-  { signers, absent }: { readonly signers: readonly string[]; readonly absent: readonly string[] },
-): string {
-  const expected = expectedNodes(nodes, signers)
-  if (expected.length === 0) return 'No nodes yet'
-  const known = new Map(nodes.map((node) => [node.signer, conditionOf(node)]))
-  const isOnline = (signer: string): boolean => !absent.includes(signer)
-  const count = (those: readonly string[], condition: NodeCondition | undefined): number =>
-    those.filter((signer) => known.get(signer) === condition).length
-  const others = ([undefined, 'unconnected', 'gone'] as const).flatMap((condition) => {
-    const missing = count(absent, condition)
-    return missing === 0 ? [] : [`${missing} ${condition === undefined ? 'not seen yet' : CONDITION_TEXTS[condition]}`]
-  })
-  const online = expected.filter(isOnline)
-  const behind = count(online, 'behind')
-  return [
-    `${online.length} of ${counted(expected.length, 'node')} online`,
-    ...(behind === 0 ? [] : [`${behind} of them behind`]),
-    ...others,
-  ].join(', ')
+export function networkSummary(nodes: readonly SeenNode[], signers: ReadonlyMap<string, NodeCondition>): string {
+  const observers = nodes.filter((node) => !signers.has(node.signer) && conditionOf(node) === 'here')
+  const all = [...signers.values(), ...observers.map(conditionOf)]
+  if (all.length === 0) return 'No nodes yet'
+  const count = (condition: NodeCondition): number => all.filter((each) => each === condition).length
+  const others = (['behind', 'unknown', 'unconnected', 'gone'] as const)
+    .filter((each) => count(each) > 0)
+    .map((each) => `${count(each)} ${each === 'behind' ? 'of them ' : ''}${CONDITION_TEXTS[each]}`)
+  return [`${count('here') + count('behind')} of ${counted(all.length, 'node')} online`, ...others].join(', ')
 }
 
 /** What is known about the peers of a network. */
 export interface PeerDetails {
   readonly nodes: readonly SeenNode[]
   /** By peer id. */
-  readonly bootstraps: ReadonlyMap<string, BootstrapConnection>
+  readonly bootstraps: ReadonlyMap<string, 'connected' | 'gone'>
   readonly links: readonly Link[]
   readonly names?: SignerNames | undefined
 }
 
 /** @returns bootstrap nodes that are or were connected, and this page's node if it is one, among the others */
 export function peerDetailsOf({ network, nodes, bootstraps, selfPeerId }: PageState): PeerDetails {
-  const states = new Map<string, BootstrapConnection>()
+  const states = new Map<string, 'connected' | 'gone'>()
   for (const [peerId, { isConnected }] of bootstraps) states.set(peerId, isConnected ? 'connected' : 'gone')
   if (network?.role === 'bootstrap' && selfPeerId !== null) states.set(selfPeerId, 'connected')
   const { links = [], names } = network ?? {}
@@ -186,21 +168,8 @@ function receivedParts({ received }: SeenNode, names: SignerNames | undefined): 
   if (received === null || received.length === 0) return []
   const rows = received
     .toSorted((a, b) => (a.signer < b.signer ? -1 : 1))
-    .map(({ signer, statements, signatures }) =>
-      el(
-        'tr',
-        {},
-        el('th', { scope: 'row' }, ...signerParts(signer, names)),
-        el('td', { class: 'number' }, statements.toLocaleString('en')),
-        el('td', { class: 'number' }, signatures.toLocaleString('en')),
-      ),
-    )
-  const head = el(
-    'tr',
-    {},
-    el('th', { scope: 'col' }, 'Signer'),
-    el('th', { scope: 'col', class: 'number' }, 'Statements'),
-    el('th', { scope: 'col', class: 'number' }, 'Signatures'),
-  )
-  return [el('h3', {}, 'Received messages'), el('table', {}, el('thead', {}, head), el('tbody', {}, ...rows))]
+    .map(({ signer, statements, signatures }) => {
+      return [signerCell(signer, names), statements.toLocaleString('en'), signatures.toLocaleString('en')]
+    })
+  return [el('h3', {}, 'Received messages'), table(['Signer', 'Statements', 'Signatures'], rows)]
 }

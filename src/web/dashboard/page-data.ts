@@ -1,6 +1,6 @@
 import { dayOf, startOfDay } from '../../protocol/days/day-record.ts'
 import { roundAt } from '../../protocol/statement.ts'
-import { errorText, fetchJson } from './api-client.ts'
+import { errorText, fetchJson, pathOf } from './api-client.ts'
 import type { Network, Peers, PendingStatement, PriceJson, RoundPage, SignedDaysJson } from './api-types.ts'
 import { ROUNDS_PER_PAGE, type RangeId, type TimeWindow } from './chart-data.ts'
 import { compareClocks, networkNow } from './network-time.ts'
@@ -80,24 +80,17 @@ export function createLoader(store: PageStore, onReload: () => void, onLoaded: (
   /** @param limit - how many of the newest rounds */
   async function loadTable(pair: string, limit = ROUNDS_PER_PAGE): Promise<void> {
     try {
-      await Promise.all([loadPrices(), loadRounds(pair, limit)])
-      store.update({ isLoaded: true, tableError: null })
+      const [{ prices }, page] = await Promise.all([
+        fetchJson<{ readonly prices: PriceJson[] }>(pathOf('/v1/prices', { limit: PRICES_LIMIT }), 1),
+        fetchJson<RoundPage>(pathOf('/v1/rounds', { pair, limit }), 1),
+      ])
+      const { state } = store
+      if (state.pair === pair)
+        store.update({ ...withNewestRounds(state, page), prices, isLoaded: true, tableError: null })
     } catch (error) {
       store.update({ tableError: errorText(error) })
       throw error
     }
-  }
-
-  async function loadPrices(): Promise<void> {
-    const path = pathOf('/v1/prices', { limit: PRICES_LIMIT })
-    const { prices } = await fetchJson<{ readonly prices: PriceJson[] }>(path, 1)
-    store.update({ prices })
-  }
-
-  async function loadRounds(pair: string, limit: number): Promise<void> {
-    const page = await fetchJson<RoundPage>(pathOf('/v1/rounds', { pair, limit }), 1)
-    const { state } = store
-    if (state.pair === pair) store.update(withNewestRounds(state, page))
   }
 
   /** The last days, when another one may be signed. */
@@ -137,10 +130,6 @@ export function createLoader(store: PageStore, onReload: () => void, onLoaded: (
   }
 }
 
-function pathOf(path: string, query: Readonly<Record<string, string | number>>): string {
-  return `${path}?${new URLSearchParams(Object.entries(query).map(([name, value]) => [name, String(value)]))}`
-}
-
 /**
  * Loads something after a delay, for all calls until then; calls during the request lead to another one.
  *
@@ -167,8 +156,6 @@ function onceForSeveral(delayMs: number, load: () => Promise<void>, retryMs?: nu
 }
 
 async function succeeds(work: Promise<unknown>): Promise<boolean> {
-  return work.then(
-    () => true,
-    () => false,
-  )
+  const [{ status }] = await Promise.allSettled([work])
+  return status === 'fulfilled'
 }

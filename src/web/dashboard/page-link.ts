@@ -1,6 +1,6 @@
 import { MOMENT_TEXT, readMoment } from '../../lib/moment.ts'
 import type { TimeWindow } from './chart-data.ts'
-import { byId, setText } from './dom.ts'
+import { showText } from './dom.ts'
 import { linkedHash } from './linked-hash.ts'
 
 /** `at` is a moment whose price is shown; `from` and `to` are the range that the chart is zoomed to. */
@@ -77,7 +77,5 @@ export function linkFault(search: string, pairs: readonly string[]): string | un
 }
 
 export function showLinkFault(pairs: readonly string[]): void {
-  const fault = linkFault(location.search, pairs)
-  byId('link-fault', HTMLElement).hidden = fault === undefined
-  setText(byId('link-fault', HTMLElement), fault ?? '')
+  showText('link-fault', linkFault(location.search, pairs) ?? '')
 }

@@ -1,7 +1,8 @@
+import { pathOf } from './api-client.ts'
 import type { Network, PendingStatement, PriceJson, RoundJson } from './api-types.ts'
 import { type Gap, type RangeId, type TimeWindow, rangeOf } from './chart-data.ts'
-import { byId, setAttributes, setText } from './dom.ts'
-import { type SignerNames, duration, signerText, timeCell, zoneOf } from './format.ts'
+import { byId, setAttributes, showText } from './dom.ts'
+import { MINUTE, duration, signerText, timeCell, zoneOf } from './format.ts'
 import { failedRound, gapText, lastShownRound, withGaps } from './missing-rounds.ts'
 import { linkedTime } from './page-link.ts'
 import { type PageState, shownRounds } from './page-state.ts'
@@ -38,11 +39,10 @@ export function createRoundsView(checker: RowChecker, onOpen: (round: number) =>
       }),
     )
     byId('older', HTMLElement).hidden = entries.length <= lines
-    const spreadsheet = byId('spreadsheet', HTMLAnchorElement)
-    spreadsheet.hidden = rounds.length === 0
     // Spreadsheets know no time zones.
     const zone = zoneOf(nowMs) === 'UTC' ? '' : ' (times in UTC)'
-    setText(spreadsheet, `Spreadsheet of ${zoom === null ? rangeOf(range).name : 'this range'}${zone}`)
+    const text = `Spreadsheet of ${zoom === null ? rangeOf(range).name : 'this range'}${zone}`
+    const spreadsheet = showText('spreadsheet', state.isLoaded && rounds.length > 0 ? text : '')
     setAttributes(spreadsheet, { href: spreadsheetUrl(pair, zoom?.window ?? range, nowMs) })
   }
 }
@@ -68,16 +68,13 @@ export function timeText(ms: number, intervalMs: number, nowMs: number): string 
 
 /** All prices that the chart shows. */
 export function spreadsheetUrl(pair: string, shown: RangeId | TimeWindow, nowMs: number): string {
-  const query = new URLSearchParams({ format: 'xlsx', pair })
-  if (typeof shown === 'object') {
-    query.set('from', linkedTime(shown.fromMs))
-    query.set('to', linkedTime(shown.toMs))
-  } else {
-    const { spanMs } = rangeOf(shown)
-    // To the minute, so that the link seldom changes.
-    if (spanMs !== null) query.set('from', `${new Date(nowMs - spanMs).toISOString().slice(0, 16)}Z`)
-  }
-  return `./v1/rounds?${query.toString()}`
+  const query = { format: 'xlsx', pair }
+  const path = './v1/rounds'
+  if (typeof shown === 'object')
+    return pathOf(path, { ...query, from: linkedTime(shown.fromMs), to: linkedTime(shown.toMs) })
+  const { spanMs } = rangeOf(shown)
+  // To the minute, so that the link seldom changes.
+  return pathOf(path, { ...query, from: spanMs === null ? undefined : linkedTime(nowMs - spanMs - (nowMs % MINUTE)) })
 }
 
 function gapLine({ first }: Gap, cells: readonly string[]): Line {
@@ -122,38 +119,25 @@ export function createStatementsView(checker: RowChecker, onOpen: (id: string) =
   const showLines = findTable('statements', { onOpen })
   return ({ statements, statementsAtMs, prices, network }: PageState, nowMs: number): void => {
     const names = network?.names
+    const lineOf = (statement: PendingStatement | PriceJson, state: string, text: string): Line => {
+      const { id, pair, price, round, observedTime, proposer, signers } = statement
+      const [shown, time] = [displayPrice(price), timeCell(Date.parse(observedTime), nowMs)]
+      return {
+        key: id,
+        state,
+        cells: [time, pair, shown, text, String(signers.length), signerCell(proposer, names), String(round)],
+        label: `${time}, ${pair} ${shown} by ${signerText(proposer, names)}, ${text}: details`,
+      }
+    }
     const committed = new Set(prices.map(({ id }) => id))
+    const pending = statements.filter(({ id }) => !committed.has(id))
     showLines([
-      ...statements
-        .filter(({ id }) => !committed.has(id))
-        .map((pending) => {
-          const state = phaseText(pending, nowMs - statementsAtMs)
-          const line = lineOf(pending, state, names, nowMs)
-          return Object.assign(line, { state: pending.phase })
-        }),
-      ...prices.map((price) => priceLine(price, checker.check(rowOfPrice(price)), names, nowMs)),
+      ...pending.map((each) => lineOf(each, each.phase, phaseText(each, nowMs - statementsAtMs))),
+      ...prices.map((price) => {
+        const state = stateOf(checker.check(rowOfPrice(price)))
+        return lineOf(price, state, `${CHECK_TEXTS[state] ?? ''}${price.disputed ? ', disputed' : ''}`)
+      }),
     ])
-  }
-}
-
-function priceLine(price: PriceJson, check: RowCheck, names: SignerNames | undefined, nowMs: number): Line {
-  const state = stateOf(check)
-  const text = `${CHECK_TEXTS[state] ?? ''}${price.disputed ? ', disputed' : ''}`
-  return { ...lineOf(price, text, names, nowMs), state }
-}
-
-function lineOf(
-  { id, pair, price, round, observedTime, proposer, signers }: PendingStatement | PriceJson,
-  state: string,
-  names: SignerNames | undefined,
-  nowMs: number,
-): Line {
-  const [shown, by] = [displayPrice(price), signerText(proposer, names)]
-  const time = timeCell(Date.parse(observedTime), nowMs)
-  return {
-    key: id,
-    cells: [time, pair, shown, state, String(signers.length), signerCell(proposer, names), String(round)],
-    label: `${time}, ${pair} ${shown} by ${by}, ${state}: details`,
   }
 }
 

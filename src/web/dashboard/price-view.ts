@@ -20,7 +20,7 @@ export function renderPrice(state: PageState, nowMs: number, check: RowCheck | u
     state: check?.kind === 'checked' && check.result.fault !== undefined ? 'invalid' : currentness,
     currency,
     amount,
-    proof: proofText(check, signers?.length, { currentness, isStored: newest?.unstored === undefined }),
+    proof: proofText(check, signers?.length, currentness, newest?.unstored === undefined),
     age: newest === undefined ? '' : ageText(newest, currentness, nowMs),
   })
   setText(byId('change', HTMLElement), currentness === 'lost' ? '' : changeText(state))
@@ -45,10 +45,8 @@ export function showPairs(pairs: readonly string[], selected: string): void {
 }
 
 /** The texts of the newest price, by the ids of their elements. @param state - for the style sheet */
-export function showPrice({
-  state,
-  ...texts
-}: Readonly<Record<'state' | 'currency' | 'amount' | 'proof' | 'age', string>>): void {
+export function showPrice(shown: Readonly<Record<'state' | 'currency' | 'amount' | 'proof' | 'age', string>>): void {
+  const { state, ...texts } = shown
   const view = byId('newest', HTMLElement)
   view.dataset['state'] = state
   // The style sheet makes long prices smaller.
@@ -86,10 +84,8 @@ function ageText({ time }: RoundJson, currentness: Currentness, nowMs: number): 
 export function proofText(
   check: RowCheck | undefined,
   signers: number | undefined,
-  {
-    currentness = 'current',
-    isStored = true,
-  }: { readonly currentness?: Currentness; readonly isStored?: boolean } = {},
+  currentness: Currentness = 'current',
+  isStored = true,
 ): string {
   if (check?.kind === 'failed') return 'proof not available'
   if (check?.kind !== 'checked') return 'verifying signatures…'

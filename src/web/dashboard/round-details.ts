@@ -1,16 +1,17 @@
 import type { ApiJson } from '../../api/schemas.ts'
 import { asSentence, counted, utcText } from '../../lib/text.ts'
 import { sourceText } from '../../exchanges/exchanges.ts'
-import { errorText, fetchJson } from './api-client.ts'
+import { errorText, fetchJson, pathOf } from './api-client.ts'
 import type { PriceJson, RoundJson } from './api-types.ts'
 import { copyBlock, copyButton, factList, paragraph, receiptLink } from './dialog.ts'
 import { el } from './dom.ts'
 import { type SignerNames, formatDate, localText } from './format.ts'
+import { linkedTime } from './page-link.ts'
 import type { PageState } from './page-state.ts'
 import { decimalsOf, displayPrice } from './price-text.ts'
 import { type RowCheck, type RowChecker, rowOf, rowOfPrice } from './row-checker.ts'
 import { finalityText } from './signed-days.ts'
-import { signerParts } from './table-view.ts'
+import { signerCell } from './table-view.ts'
 
 /** Of a request whose result somebody waits for. */
 const ATTEMPTS = 2
@@ -30,69 +31,48 @@ export async function roundDetails(
   { checker, state, link }: { readonly checker: RowChecker; readonly state: PageState; readonly link: string },
 ): Promise<readonly HTMLElement[]> {
   const { pair, unstored } = round
-  const { intervalMs = 0 } = state.network?.constants ?? {}
-  const [from, to] = [round.round, round.round + 1].map((each) => utcText(each * intervalMs)) as [string, string]
-  const query = new URLSearchParams({ pair, from, to, limit: String(PROPOSALS_LIMIT) })
+  const { names, constants } = state.network ?? {}
+  const [from, to] = [round.round, round.round + 1].map((each) => utcText(each * (constants?.intervalMs ?? 0)))
+  const path = pathOf('/v1/prices', { pair, from, to, limit: PROPOSALS_LIMIT })
   const [own, prices] = await Promise.all([
     checker.checkNow(rowOf(round)),
-    unstored ?? fetchJson<{ readonly prices: PriceJson[] }>(`/v1/prices?${query}`).then((answer) => answer.prices),
+    unstored ?? fetchJson<{ readonly prices: PriceJson[] }>(path).then((answer) => answer.prices),
   ])
   const rows = prices
     .filter((price) => price.round === round.round)
     .toSorted((a, b) => Number(a.price) - Number(b.price))
   const decimals = decimalsOf(rows.map(({ price }) => price))
-  const checks = await Promise.all(rows.map(async (price) => checker.checkNow(rowOfPrice(price))))
+  const proposal = async (price: PriceJson): Promise<HTMLElement> => {
+    const check = await checker.checkNow(rowOfPrice(price))
+    const result = check.kind === 'checked' ? check.result : undefined
+    const [isValid, isChosen] = [result !== undefined && result.fault === undefined, price.id === round.id]
+    const signers = result && isValid ? `✓ ${counted(result.signers.length, 'signature')}` : '✕ not verified'
+    const summary = el(
+      'summary',
+      {},
+      el('strong', {}, displayPrice(price.price, decimals)),
+      signerCell(price.proposer, names),
+      el('span', { class: isValid ? 'good' : 'bad' }, signers),
+      el('span', { class: 'soft' }, price.disputed ? 'disputed' : isChosen ? 'price of the round' : ''),
+    )
+    // The fault and the receipt of the price itself are above all proposals.
+    const faults = isChosen || result?.fault === undefined ? [] : [paragraph(result.fault)]
+    const saved = isValid && !isChosen && isStored(price) ? [receiptLink(price.id)] : []
+    return el('details', { open: isChosen }, summary, ...faults, ...priceDetails(check, names), ...saved)
+  }
   const chosen = rows.length > 1 ? 'the middle one' : 'that one'
   const isFalse = own.kind === 'checked' && own.result.fault !== undefined
+  const receipt = isFalse || unstored !== undefined ? [] : [receiptLink(round.id)]
   const address = el('span', { class: 'visually-hidden' }, link)
   return [
-    el(
-      'p',
-      { class: 'actions' },
-      ...(isFalse || unstored !== undefined ? [] : [receiptLink(round.id)]),
-      copyButton(address, 'Copy link'),
-      address,
-    ),
+    el('p', { class: 'actions' }, ...receipt, copyButton(address, 'Copy link'), address),
     ...resultParts(own, checker, state),
     paragraph(
       `Enough signers agreed to ${counted(rows.length, 'proposal')} of this round. The price of the round is ${chosen}${round.final ? '' : '; it can still change while others are signed'}.`,
     ),
     ...(unstored === undefined ? [] : [paragraph('It is not in the database yet. There is a receipt once it is.')]),
-    ...rows.map((price, index) =>
-      proposal(price, checks[index] ?? { kind: 'waiting' }, {
-        isChosen: price.id === round.id,
-        decimals,
-        names: state.network?.names,
-      }),
-    ),
+    ...(await Promise.all(rows.map(proposal))),
   ]
-}
-
-function proposal(
-  price: PriceJson,
-  check: RowCheck,
-  {
-    isChosen,
-    decimals,
-    names,
-  }: { readonly isChosen: boolean; readonly decimals: number; readonly names: SignerNames | undefined },
-): HTMLElement {
-  const result = check.kind === 'checked' ? check.result : undefined
-  const isValid = result !== undefined && result.fault === undefined
-  // That of the price itself is shown above all proposals.
-  const faults = isChosen || result?.fault === undefined ? [] : [paragraph(result.fault)]
-  const signers = isValid ? `✓ ${counted(result.signers.length, 'signature')}` : '✕ not verified'
-  const summary = el(
-    'summary',
-    {},
-    el('strong', {}, displayPrice(price.price, decimals)),
-    el('span', {}, ...signerParts(price.proposer, names)),
-    el('span', { class: isValid ? 'good' : 'bad' }, signers),
-    el('span', { class: 'soft' }, price.disputed ? 'disputed' : isChosen ? 'price of the round' : ''),
-  )
-  // That of the price itself is above all proposals.
-  const receipt = isValid && !isChosen && isStored(price) ? [receiptLink(price.id)] : []
-  return el('details', { open: isChosen }, summary, ...faults, ...priceDetails(check, names), ...receipt)
 }
 
 /** Receipts are made from the database. */
@@ -156,9 +136,8 @@ export async function findPrice(
   { pair, ms }: { readonly pair: string; readonly ms: number },
   onAsk: (ms: number) => void,
 ): Promise<ApiJson<'PriceAt'> | readonly HTMLElement[]> {
-  const query = new URLSearchParams({ pair, time: new Date(ms).toISOString() })
   try {
-    return await fetchJson<ApiJson<'PriceAt'>>(`/v1/prices/at?${query}`, ATTEMPTS)
+    return await fetchJson<ApiJson<'PriceAt'>>(pathOf('/v1/prices/at', { pair, time: linkedTime(ms) }), ATTEMPTS)
   } catch (error) {
     const { before = null, after = null } = ((error as Error).cause ?? {}) as Partial<ApiJson<'Problem'>>
     const buttons = [before, after].flatMap((time, index) => {

@@ -5,7 +5,7 @@ import type { OverdueDayJson, RoundJson, SignedDayJson } from './api-types.ts'
 import type { TimeWindow } from './chart-data.ts'
 import { dayCalendar } from './day-calendar.ts'
 import { type DialogContent, paragraph } from './dialog.ts'
-import { byId, setText } from './dom.ts'
+import { byId, showText } from './dom.ts'
 import { MINUTE, formatClock, localText } from './format.ts'
 import { networkNow } from './network-time.ts'
 import type { PageState } from './page-state.ts'
@@ -35,9 +35,8 @@ export function createSignedDaysView(checker: RowChecker, onOpen: (falsePrice: R
       overdue === undefined
         ? signedText(newest, check)
         : `prices since ${clockText(overdue.startTime)} can still change`
-    button.hidden = text === ''
     button.dataset['well'] = String(overdue === undefined && falsePrice === undefined && text !== '')
-    setText(button, text)
+    showText('signed-days', text)
   }
 }
 
@@ -48,9 +47,7 @@ function signedText(newest: SignedDayJson | undefined, check: RowCheck | undefin
   return check.result.role === 'price' ? `✓ prices before ${clockText(newest.endTime)} cannot change` : ''
 }
 
-type Period = Pick<SignedDayJson, 'startTime' | 'endTime'>
-
-function isWithin(ms: number, { startTime, endTime }: Period): boolean {
+function isWithin(ms: number, { startTime, endTime }: SignedDayJson): boolean {
   return ms >= Date.parse(startTime) && ms < Date.parse(endTime)
 }
 
@@ -99,17 +96,11 @@ export function daysContent(state: PageState, onShow: (window: TimeWindow) => vo
   const overdue = overdueOf(state)
   const period = state.network?.simulated === true ? 'every 60 rounds' : 'each day (UTC)'
   const rule = `After ${period}, the signers sign all prices of that time together. From then on, nobody can add, remove or change one.`
+  const fault =
+    overdue && `The prices since ${clockText(overdue.startTime)} are not signed yet: ${localText(overdue.reason)}`
   return {
     title: `${state.pair ?? ''} by day`,
-    parts:
-      overdue === undefined
-        ? []
-        : [
-            paragraph(
-              `The prices since ${clockText(overdue.startTime)} are not signed yet: ${localText(overdue.reason)}`,
-              'bad',
-            ),
-          ],
+    parts: fault === undefined ? [] : [paragraph(fault, 'bad')],
     async load() {
       const calendar = await dayCalendar(state, onShow)
       return state.network?.signers === null ? calendar : [...calendar, paragraph(rule, 'soft')]

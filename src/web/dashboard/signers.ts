@@ -4,7 +4,7 @@ import { reportedSignerSet } from '../../protocol/signer-set.ts'
 import { roundAt } from '../../protocol/statement.ts'
 import type { Network } from './api-types.ts'
 import { formatMinute, signerText } from './format.ts'
-import { conditionOf } from './node-text.ts'
+import { type NodeCondition, conditionOf } from './node-text.ts'
 import type { PageState } from './page-state.ts'
 
 const signerSetOf = memoize(({ signers }: Network) => reportedSignerSet(signers))
@@ -21,6 +21,8 @@ export interface Attendance {
   readonly signers: readonly string[]
   /** Those that this page's node cannot reach. */
   readonly absent: readonly string[]
+  /** Of each. */
+  readonly conditions: ReadonlyMap<string, NodeCondition>
 }
 
 /** Who has signed is online, though its next status may take that long, milliseconds. */
@@ -33,19 +35,21 @@ export function attendanceOf({ network, nodes, prices, statements }: PageState, 
     ...prices.flatMap((price) => (isRecent(price.lastSignedTime) ? price.signers : [])),
     ...statements.flatMap((pending) => pending.signers.flatMap(({ signer, time }) => (isRecent(time) ? signer : []))),
   ])
-  const absent = signers.filter((signer) => {
-    if (signed.has(signer)) return false
+  const conditions = new Map<string, NodeCondition>()
+  for (const signer of signers) {
     const node = nodes.get(signer)?.node
-    return node === undefined || ['gone', 'unconnected'].includes(conditionOf(node))
-  })
-  return { signers, absent }
+    const reported = node === undefined ? 'unknown' : conditionOf(node)
+    conditions.set(signer, signed.has(signer) && reported !== 'behind' ? 'here' : reported)
+  }
+  const absent = signers.filter((signer) => !['here', 'behind'].includes(conditions.get(signer) ?? ''))
+  return { signers, absent, conditions }
 }
 
 /** After a start, nodes take this long to find each other, milliseconds. */
 const STARTING_MS = 60_000
 
 /** Whether this page's node was started so recently that others may still be missing. */
-function isStarting({ network, nodes }: PageState, nowMs: number): boolean {
+export function isStarting({ network, nodes }: PageState, nowMs: number): boolean {
   const self = nodes.get(network?.self ?? '')
   return self !== undefined && (self.node.uptimeMs ?? Infinity) + nowMs - self.receivedAtMs < STARTING_MS
 }

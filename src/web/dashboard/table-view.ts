@@ -1,24 +1,16 @@
-import { byId, el, setAttributes, setText } from './dom.ts'
+import { type Content, byId, el, setAttributes, setText } from './dom.ts'
 import { type SignerNames, shortHex } from './format.ts'
 
-/** Text; or elements, which are made again when `text` is another one. */
-export type CellContent = string | { readonly text: string; readonly parts: () => readonly (Node | string)[] }
-
 /** The name of a signer, and its address in small type. */
-export function signerCell(signer: string, names: SignerNames = {}): CellContent {
-  return { text: `${signer} ${names[signer]}`, parts: () => signerParts(signer, names) }
-}
-
-export function signerParts(signer: string, names: SignerNames = {}): readonly (Node | string)[] {
-  const name = names[signer]
-  const address = el('span', { class: 'address' }, shortHex(signer))
-  return name === undefined ? [address] : [el('bdi', {}, name), ' ', address]
+export function signerCell(signer: string, names: SignerNames = {}): HTMLElement {
+  const name = names[signer] === undefined ? [] : [el('bdi', {}, names[signer]), ' ']
+  return el('span', {}, ...name, el('span', { class: 'address' }, shortHex(signer)))
 }
 
 export interface Line {
   readonly key: string
   /** One for each column of the table head; if there are fewer, the last one takes the space of the others. */
-  readonly cells: readonly CellContent[]
+  readonly cells: readonly Content[]
   /** For the style sheet. */
   readonly state?: string
   /** What the button of the line is called. */
@@ -92,19 +84,14 @@ export function findTable(id: string, { onOpen, onPoint }: TableListeners = {}):
   }
 }
 
-function showCell(element: HTMLElement, content: CellContent): void {
-  const isText = typeof content === 'string'
-  if (isText) setText(element, content)
-  else if (element.dataset['text'] !== content.text) element.replaceChildren(...content.parts())
-  setAttributes(element, { 'data-text': isText ? undefined : content.text })
-}
-
 function showLine(row: HTMLTableRowElement, { cells, state = '', label, signed }: Line): void {
   row.dataset['state'] = state
   Array.from(row.cells).forEach((cell, index) => {
     cell.hidden = index >= cells.length
     cell.colSpan = index === cells.length - 1 ? row.cells.length - index : 1
-    showCell(cell.querySelector('button') ?? cell, cells[index] ?? '')
+    const [element, content] = [cell.querySelector('button') ?? cell, cells[index] ?? '']
+    if (typeof content === 'string') setText(element, content)
+    else if (!content.isEqualNode(element.firstChild)) element.replaceChildren(content)
   })
   const button = row.querySelector('button')
   if (button !== null) setAttributes(button, { 'aria-label': label })

@@ -1,7 +1,6 @@
-import { counted } from '../../lib/text.ts'
+import { asSentence, counted } from '../../lib/text.ts'
 import { medianStatement } from '../../protocol/median-statement.ts'
 import { type Price, isPriceTextFault, parsePrice } from '../../protocol/price.ts'
-import type { PriceStatement } from '../../protocol/statement.ts'
 import type { ProvedPrice, RoundJson } from './api-types.ts'
 import { mergedRounds } from './chart-data.ts'
 import { formatMinute } from './format.ts'
@@ -11,7 +10,7 @@ import type { PageState } from './page-state.ts'
 export function outageText({ network, tableError, isLoaded }: PageState, nowMs: number): string {
   const outage = network?.outage ?? null
   const older = isLoaded || tableError === null ? '' : ' Older prices cannot be read now.'
-  if (outage === null) return tableError === null ? '' : `${tableError}.${older}`
+  if (outage === null) return tableError === null ? '' : `${asSentence(tableError)}${older}`
   const { since, waitingRows } = outage
   const waiting = `${counted(waitingRows, 'signed price')} ${waitingRows === 1 ? 'waits' : 'wait'} for it`
   return `The database has taken no prices since ${formatMinute(Date.parse(since), nowMs)}. Nothing is lost: ${waiting} on the disk of this node.${older}`
@@ -30,7 +29,8 @@ export class UnstoredRounds {
     const { rounds: from, network } = state
     const key = prices.map(({ id, signerCount }) => id + String(signerCount)).join()
     if (this.#last?.key !== key || this.#last.from !== from) {
-      const rounds = unstoredRounds(prices, network?.constants?.intervalMs ?? 1)
+      const byRound = [...Map.groupBy(prices, ({ round }) => round).values()]
+      const rounds = byRound.flatMap((each) => unstoredRound(each, network?.constants?.intervalMs ?? 1))
       this.#last = { key, from, rounds: mergedRounds(from, rounds) }
     }
     return { ...state, rounds: this.#last.rounds }
@@ -52,33 +52,16 @@ function unstoredPrices(state: PageState, nowMs: number): readonly ProvedPrice[]
   })
 }
 
-function unstoredRounds(all: readonly ProvedPrice[], intervalMs: number): readonly RoundJson[] {
-  return [...Map.groupBy(all, ({ round }) => round)].flatMap(([round, unstored]) => {
-    const statements = unstored.map((each) => ({ each, id: each.id, statement: statementOf(each) }))
-    const median = medianStatement(statements)?.each
-    if (median === undefined) return []
-    const { pair, price, id, observedTime: time, signers } = median
-    const [startTime = '', endTime = ''] = [round, round + 1].map((each) => new Date(each * intervalMs).toISOString())
-    const prices = unstored.map((each) => each.price)
-    const proposers = unstored.map(({ proposer }) => proposer)
-    return {
-      pair,
-      round,
-      startTime,
-      endTime,
-      price,
-      id,
-      time,
-      final: false,
-      median: price,
-      prices,
-      proposers,
-      signers,
-      unstored,
-    }
+/** @param unstored - all prices of a round */
+function unstoredRound(unstored: readonly ProvedPrice[], intervalMs: number): RoundJson | readonly [] {
+  const statements = unstored.map((each) => {
+    return { each, id: each.id, statement: { price: parsePrice(each.price) as Price, source: each.source } }
   })
-}
-
-const statementOf = ({ price, source }: ProvedPrice): Pick<PriceStatement, 'price' | 'source'> => {
-  return { price: parsePrice(price) as Price, source }
+  const median = medianStatement(statements)?.each
+  if (median === undefined) return []
+  const { pair, round, price, id, observedTime: time, signers } = median
+  const [startTime = '', endTime = ''] = [round, round + 1].map((each) => new Date(each * intervalMs).toISOString())
+  const prices = unstored.map((each) => each.price)
+  const proposals = { median: price, prices, proposers: unstored.map((each) => each.proposer) }
+  return { pair, round, startTime, endTime, price, id, time, final: false, signers, unstored, ...proposals }
 }

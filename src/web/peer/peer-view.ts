@@ -7,7 +7,7 @@ import { greatestAgeMs } from '../../protocol/price-rules.ts'
 import { type Round, roundAt } from '../../protocol/statement.ts'
 import { announce, byId, el, setText } from '../dashboard/dom.ts'
 import { ago, shortPeerId, timeCell } from '../dashboard/format.ts'
-import { showZone } from '../dashboard/header-view.ts'
+import { showSimulated, showZone } from '../dashboard/header-view.ts'
 import { currencySign, decimalsOf, displayPrice } from '../dashboard/price-text.ts'
 import { linkChoice, linkedPair, showLinkFault } from '../dashboard/page-link.ts'
 import { showPairs, showPrice } from '../dashboard/price-view.ts'
@@ -35,7 +35,7 @@ export function createPeerView() {
   return (state: PeerState, nowMs: number): void => {
     const { trust, constants, store, peers } = state
     const now = roundAt(nowMs, constants.intervalMs)
-    byId('simulated', HTMLElement).hidden = !isSimulatedNetwork(constants.network)
+    showSimulated(isSimulatedNetwork(constants.network))
     showZone(nowMs)
     const named = defaultPairFirst(constants.at(now).pairs, trust.versions[0]?.version)
     showLinkFault(named)
