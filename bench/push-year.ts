@@ -3,7 +3,8 @@ import { DEVIATION_SCALE } from '../src/protocol/network.ts'
 import type { Price } from '../src/protocol/price.ts'
 import type { Round } from '../src/protocol/statement.ts'
 import type { FeedPrice } from '../src/push/feed-contract.ts'
-import { type PushRules, whyDue } from '../src/push/due.ts'
+import { whyDue } from '../src/push/feed-pusher.ts'
+import type { FeedOptions } from '../src/push/feed-state.ts'
 import { seededRandom } from '../test/helpers/seeded-random.ts'
 
 /**
@@ -32,7 +33,7 @@ function normal(): number {
   return Math.sqrt(-2 * Math.log(a / 2 ** 32)) * Math.cos((2 * Math.PI * b) / 2 ** 32)
 }
 
-function pushesWith(rules: PushRules): number {
+function pushesWith(rules: Pick<FeedOptions, 'heartbeatMs' | 'deviation'>): number {
   let stored: FeedPrice | undefined
   let pushes = 0
   for (const [index, value] of prices.entries()) {

@@ -4,14 +4,14 @@ import type { Instant } from '../lib/clock.ts'
 import { DAY_MS } from '../lib/moment.ts'
 import type { Address } from '../protocol/address.ts'
 import { type Hex, fromHex } from '../protocol/hex.ts'
+import { DEVIATION_SCALE } from '../protocol/network.ts'
 import type { Price } from '../protocol/price.ts'
 import { priceCalldata } from '../protocol/proofs/price-calldata.ts'
 import { type Round, roundAt } from '../protocol/statement.ts'
 import type { Account, AccountState, Push } from './account.ts'
-import { type DueReason, whyDue } from './due.ts'
 import { type FeedConstants, type FeedPrice, type FeedSigners, revertOf, signersCalldata } from './feed-contract.ts'
 import { type FeedComponents, type FeedOptions, FeedState } from './feed-state.ts'
-import { FeedStatus, LATE_MS, type PushText } from './feed-status.ts'
+import { type DueReason, FeedStatus, LATE_MS, type PushText } from './feed-status.ts'
 
 /** A transaction that a feed needs. */
 export interface FeedPush extends Push, PushText {
@@ -187,6 +187,19 @@ export class FeedPusher {
       return !isRevert && push.reason === 'other signers'
     }
   }
+}
+
+/** Why a feed needs a price now; undefined while it does not, or when the price is not newer than that of the feed. */
+export function whyDue(
+  stored: FeedPrice | undefined,
+  next: { readonly price: Price; readonly round: Round },
+  { nowMs, heartbeatMs, deviation }: Pick<FeedOptions, 'heartbeatMs' | 'deviation'> & { readonly nowMs: number },
+): DueReason | undefined {
+  if (stored === undefined) return 'first price'
+  if (next.round <= stored.round) return undefined
+  if (nowMs - stored.timeMs >= heartbeatMs) return 'heartbeat'
+  const difference = next.price > stored.price ? next.price - stored.price : stored.price - next.price
+  return difference * DEVIATION_SCALE >= stored.price * deviation ? 'deviation' : undefined
 }
 
 function asStored({ value, round, time }: VerifiedPrice): FeedPrice {

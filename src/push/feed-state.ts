@@ -7,12 +7,15 @@ import type { Address } from '../protocol/address.ts'
 import type { VersionId } from '../protocol/members/network-version.ts'
 import type { Account } from './account.ts'
 import type { Block, Chain } from './chain.ts'
-import type { PushRules } from './due.ts'
 import { type FeedConstants, FeedContract, type FeedPrice, type OwnedSigners } from './feed-contract.ts'
 import { PinnedNetwork, areSame, signersOfPrice, type versionsOf } from './network-members.ts'
 
-export interface FeedOptions extends PushRules {
+export interface FeedOptions {
   readonly feed: Address
+  /** The greatest age of the price in the feed, milliseconds. */
+  readonly heartbeatMs: number
+  /** The least difference of a new price that is worth a transaction, in parts of DEVIATION_SCALE. */
+  readonly deviation: bigint
   /** Nodes of the network, see `latestPrice` of the client. */
   readonly nodes: readonly string[]
   /** The hash of a version of the network, whose signers the feed then follows. */

@@ -2,13 +2,14 @@ import type { Instant } from '../lib/clock.ts'
 import { utcText } from '../lib/text.ts'
 import { type Price, formatPrice } from '../protocol/price.ts'
 import type { SendResult, Settled } from './account.ts'
-import type { DueReason } from './due.ts'
 import { signersCalldata } from './feed-contract.ts'
 import type { FeedPusher } from './feed-pusher.ts'
 import type { FeedComponents, FeedState } from './feed-state.ts'
 
 /** After this time, a fault or a push that is due is reported, milliseconds. */
 export const LATE_MS = 60_000
+
+export type DueReason = 'first price' | 'heartbeat' | 'deviation'
 
 /** A transaction for operators. */
 export interface PushText {

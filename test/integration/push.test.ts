@@ -344,6 +344,20 @@ describe('gossip-price push, after a reason to wait has passed,', () => {
     assert.equal(sender.pusher.status.transactions.reverted, 0)
   })
 
+  it('sends a price with other signatures when the feed has refused it for those of a replaced signer', async (t) => {
+    const world = await PushWorld.start(t)
+    const feed = await deployFeed(world.chain.dev)
+    const signers = [alice, bob, carol, dave].toSorted((a, b) => (a.address < b.address ? -1 : 1))
+    world.signersOf = () => signers
+    const sender = await world.addPusher(feed)
+    // The signers were read a moment ago, and the heartbeat is about to end.
+    await world.run(HEARTBEAT_MS - 2 * MINUTE_MS)
+    await setSigners(world.chain, feed, { signers: [...signers.slice(1), testSigner(9)], minimum: 3 })
+    await world.run(100 * SECOND_MS)
+    assert.deepEqual([world.paidBy(sender), sender.pusher.status.problems], [2, []])
+    assert.match(sender.alarms.join(), /would not take .* TooFewSigners/)
+  })
+
   it('sends prices of other feeds when one cannot be kept up to date', async (t) => {
     const world = await PushWorld.start(t)
     const [first, second] = [await deployFeed(world.chain.dev), await deployFeed(world.chain.dev)]

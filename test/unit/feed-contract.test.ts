@@ -3,6 +3,7 @@ import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { describe, it } from 'node:test'
+import { setImmediate } from 'node:timers/promises'
 import { systemClock } from '../../src/lib/clock.ts'
 import { SecretValue } from '../../src/lib/secret-value.ts'
 import { ChainClient, ChainError } from '../../src/chain/chain-client.ts'
@@ -14,6 +15,24 @@ import { alice } from '../helpers/statements.ts'
 const NO_DATA = '0xbad1e8f8'
 
 describe('FeedContract', () => {
+  it('keeps the constants that it has read, when a server answers only one request at a time', async () => {
+    let isLimited = false
+    let answers = 0
+    const call = async (): Promise<string> => {
+      if (isLimited) throw new ChainError('limit exceeded')
+      isLimited = true
+      // An empty text, or the number 32.
+      return `0x${'20'.padStart(64, '0')}${'0'.repeat(64 * Number(++answers <= 3))}`
+    }
+    const feed = new FeedContract({ call, number: async () => 0n }, alice.address)
+    for (let attempt = 0; attempt < 4; attempt++) {
+      await assert.rejects(feed.constants(), /limit exceeded/)
+      await setImmediate()
+      isLimited = false
+    }
+    assert.equal((await feed.constants()).maxAgeMs, 32)
+  })
+
   it('says that the address may be of another contract when that reverts', async () => {
     class RevertingChain extends ChainClient {
       override call(): Promise<unknown> {
