@@ -58,7 +58,10 @@ describe('the examples', { timeout: 300_000 }, () => {
     const strangers = { SIGNERS: [alice, bob, carol].map(({ address }) => address).join(',') }
     await assert.rejects(run('sh', ['receipt.sh'], strangers), /not verified/)
     assert.deepEqual(await receipts(), [])
-    assert.match(await run('sh', ['receipt.sh']), /html: valid: ETH-USD 2500 at .* 3 of your signers$/m)
+    assert.match(
+      await run('sh', ['receipt.sh']),
+      /html: valid: ETH-USD 2500 at .* 3 of your signers; without a time-stamp/m,
+    )
     assert.equal((await receipts()).length, 1)
 
     const missing = missingPython('eth_account', 'pandas', 'openpyxl')
