@@ -58,9 +58,12 @@ export class PoolReader {
     let block = newest
     let reachMs = REACH_MS
     for (let next = 0; next < starts.length;) {
-      block = await this.#blockAfter(starts[next] as number, { from: block, withinMs: reachMs })
+      const newestMs = starts[next] as number
+      block = await this.#blockAfter(newestMs, { from: block, withinMs: reachMs })
+      // A time without blocks has no observations either.
+      const oldestMs = (block.timeMs > newestMs + reachMs ? newestMs : block.timeMs) - reachMs
       let end = next + 1
-      while ((starts[end] ?? -Infinity) >= block.timeMs - reachMs) end++
+      while ((starts[end] ?? -Infinity) >= oldestMs) end++
       const observed = await this.#observe(starts.slice(next, end), block)
       if (observed === 'forgotten' && reachMs > 0) {
         // The pool kept fewer observations in its first months.
