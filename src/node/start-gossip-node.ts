@@ -43,7 +43,7 @@ export async function startGossipNode(
   const { clock, gauges, logger } = common
 
   const { pool, fault: rpcFault } = await openPool(configured.rpc, clock)
-  if (rpcFault !== undefined) logger.warn(`${rpcFault}: check GP_RPC`)
+  if (rpcFault !== undefined) logger.warn(rpcFault)
   const curve = loadCurve(common)
   const disk = new NodeDisk(common, { directory: configured.dataDir })
   shutdown.add('disk', () => disk.close())
