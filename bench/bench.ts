@@ -4,6 +4,7 @@ import { measureCatchUp } from './catch-up.ts'
 import { measureFlood } from './flood.ts'
 import { withNetworks } from './network.ts'
 import { prepareVersion } from './node-process.ts'
+import { measurePayments } from './payments.ts'
 import { measurePrices } from './prices.ts'
 import { measureLargeTable } from './large-tables.ts'
 import { type Measurement, type SectionResult, describeMachine, formatHeader, formatSection } from './report.ts'
@@ -43,6 +44,7 @@ const SECTIONS: Readonly<Record<string, Section>> = {
     description: 'CPU time in which the JavaScript client reads a year, and in which a node returns a signed day',
     measure: measureYear,
   },
+  payments: { description: 'CPU time and memory in which gossip-price value values 10,000 payments', measure: measurePayments },
   cache: {
     description: 'requests to a node behind nginx as a cache; only with --only cache, needs nginx',
     optional: true,

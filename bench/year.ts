@@ -148,7 +148,7 @@ interface DaysServer {
 }
 
 /** A node with signed days until today, for clients of all versions. */
-async function serveDays(count: number): Promise<DaysServer> {
+export async function serveDays(count: number): Promise<DaysServer> {
   const files = archiveFiles(sampleUntilToday(count))
   const index = JSON.parse(files.get(DAY_INDEX) ?? '') as DayIndex
   const history = historyOf(index)

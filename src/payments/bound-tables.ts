@@ -1,5 +1,6 @@
 import { gcm } from '@noble/ciphers/aes.js'
-import { base32nopad, base64 } from '@scure/base'
+import { base32nopad } from '@scure/base'
+import { fromUnits, toBytes } from './encoding.ts'
 import { type Cell, textOf } from './table.ts'
 
 export type { ComparedTables } from './compare-tables.ts'
@@ -38,7 +39,7 @@ export function bindTables(tables: readonly BoundTable[]): {
   const key = crypto.getRandomValues(new Uint8Array(16))
   const text = new TextEncoder().encode(JSON.stringify(tables))
   const code = base32nopad.encode(key)
-  return { sealed: base64.encode(gcm(key, NONCE).encrypt(text)), codeOf: (row) => `${row + 1}-${code}` }
+  return { sealed: btoa(fromUnits(gcm(key, NONCE).encrypt(text))), codeOf: (row) => `${row + 1}-${code}` }
 }
 
 /** Undefined if a cell has no code. */
@@ -50,7 +51,7 @@ export function readCode(cell: Cell | undefined): { readonly row: number; readon
 /** Undefined if it is the key of another proof. */
 export function openTables(sealed: string, key: string): readonly BoundTable[] | undefined {
   try {
-    const text = gcm(base32nopad.decode(key), NONCE).decrypt(base64.decode(sealed))
+    const text = gcm(base32nopad.decode(key), NONCE).decrypt(toBytes(atob(sealed)))
     return JSON.parse(new TextDecoder().decode(text)) as readonly BoundTable[]
   } catch {
     return undefined

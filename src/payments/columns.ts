@@ -1,7 +1,7 @@
 import { isDate } from './dates.ts'
 import { AMOUNT_HEADING, ASSET_HEADING, TIME_HEADING, plainHeading } from './headings.ts'
 import { type Question, partsOf } from './questions.ts'
-import { type Cell, type PlacedCell, type Table, TableError, textOf } from './table.ts'
+import { type Cell, type PlacedCell, type Table, TableError, cleanText, textOf } from './table.ts'
 
 export interface Column {
   readonly place: number
@@ -62,7 +62,7 @@ function letterOf(place: number): string {
 /** The columns with a heading or letter. Of several names, the first one counts that there is. */
 export function namedColumns(columns: readonly Column[], names: string): readonly Column[] {
   const found = partsOf(names).flatMap((name) => [
-    columns.filter(({ plain }) => plain === plainHeading(name)),
+    columns.filter(({ plain }) => plain === plainHeading(cleanText(name))),
     columns.filter(({ place }) => letterOf(place) === name.toUpperCase().replace('COLUMN ', '')),
   ])
   return found.find(({ length }) => length > 0) ?? []

@@ -1,4 +1,3 @@
-import { readMoment } from '../lib/moment.ts'
 import type { Column } from './columns.ts'
 import type { Reading } from './questions.ts'
 import { type Cell, nameOf, textOf } from './table.ts'
@@ -57,8 +56,8 @@ const TIME =
  */
 export function readTime(cell: Cell | undefined, order: DateOrder, nowYear = 2_099): WrittenTime | undefined {
   if (cell instanceof Date) {
-    const text = new Date(Math.round(cell.getTime() / 1_000) * 1_000).toISOString()
-    return { day: text.slice(0, 10), time: text.slice(11, 19), offset: undefined }
+    const [day = '', time = '00:00:00'] = textOf(cell).split(' ')
+    return { day, time, offset: undefined }
   }
   // Days of the week add nothing.
   const text = textOf(cell).replace(/ ?\([月火水木金土日]\)|^\p{L}{2,4}\.?,? (?=\d+[-/.])/u, '')
@@ -132,7 +131,7 @@ function yearOf(text: string, nowYear: number): number {
 
 function dayOf(year?: string | number, month?: string | number, day?: string | number): string | undefined {
   const text = [String(year), String(month).padStart(2, '0'), String(day).padStart(2, '0')].join('-')
-  return /^(?:19|20)\d\d-\d\d-\d\d$/.test(text) && readMoment(text) !== undefined ? text : undefined
+  return /^(?:19|20)\d\d-\d\d-\d\d$/.test(text) && new Date(text).getUTCDate() === Number(day) ? text : undefined
 }
 
 /** The order of day and month in a whole column. It is asked for if it follows from none of its dates, or they contradict each other. */

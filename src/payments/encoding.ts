@@ -24,7 +24,7 @@ export function readEncoding(bytes: Uint8Array): Encoding {
   return {
     raw,
     decode: (part) => (/^[\0-\x7f]*$/.test(part) ? part : decoder.decode(toBytes(part))),
-    encode: (text) => (name === 'utf-8' ? fromUnits(new TextEncoder().encode(text)) : text.replace(/[^\0-\x7f]/g, '?')),
+    encode: (text) => text.replace(/[^\0-\x7f]+/g, (part) => (name === 'utf-8' ? fromUnits(new TextEncoder().encode(part)) : '?')),
     toBytes,
   }
 }
@@ -79,15 +79,16 @@ function legacyEncoding(raw: string, bytes: Uint8Array): string {
 /** As many arguments as every engine takes. */
 const PART = 8_192
 
-function fromUnits(units: Uint8Array | Uint16Array): string {
+/** A character for each number. */
+export function fromUnits(units: Uint8Array | Uint16Array): string {
   const parts: string[] = []
   for (let start = 0; start < units.length; start += PART) {
-    parts.push(String.fromCharCode(...units.subarray(start, start + PART)))
+    parts.push(Reflect.apply(String.fromCharCode, undefined, units.subarray(start, start + PART)) as string)
   }
   return parts.join('')
 }
 
-function toBytes(raw: string): Uint8Array<ArrayBuffer> {
+export function toBytes(raw: string): Uint8Array<ArrayBuffer> {
   const bytes = new Uint8Array(raw.length)
   for (let index = 0; index < raw.length; index++) bytes[index] = raw.charCodeAt(index)
   return bytes

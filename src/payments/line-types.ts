@@ -102,7 +102,7 @@ const isNegative = ({ amounts }: Line): boolean => amounts[0]?.text.startsWith('
 
 /** A type or address as questions and answers have it. */
 export function plainType(cell: Cell | undefined): string {
-  const text = textOf(cell)
+  const text = textOf(cell).trim()
   return (text.startsWith('0x') ? text.toLowerCase() : words.plainHeading(text)).replaceAll(',', '') || EMPTY
 }
 

@@ -1,5 +1,4 @@
 import type { Fault } from '../lib/fault.ts'
-import { dayOf } from '../lib/moment.ts'
 import type { Column } from './columns.ts'
 import { type WrittenTime, findDateOrder, hasClock, readClock, readTime } from './dates.ts'
 import { type PaymentColumns, withRole } from './payment-columns.ts'
@@ -7,7 +6,7 @@ import type { Rule } from './payments.ts'
 import type { Reading } from './questions.ts'
 import type { Line } from './read-lines.ts'
 import { type Cell, rowsText, textOf } from './table.ts'
-import { momentOf, readZone, zoneIn } from './zones.ts'
+import { clockText, momentOf, readZone, zoneIn } from './zones.ts'
 
 export interface PaymentTime {
   /** Milliseconds since the Unix epoch; the start of the day without a time. */
@@ -80,7 +79,7 @@ export function readTimes(
       }
       const zone = ofLine?.zone ?? answers.timezone
       const timeMs = momentOf({ ...written, zoneName: written.zoneName ?? ofLine?.zoneName }, zone)
-      if (typeof timeMs === 'number') return { timeMs, hasTime: true, day: dayOf(timeMs, timeZone) }
+      if (typeof timeMs === 'number') return { timeMs, hasTime: true, day: clockText(timeMs, timeZone).slice(0, 10) }
       if (zone === undefined && written.offset === undefined && !isZoneAsked) {
         const text = `"${time.name}" does not say its time zone. Exports are often in UTC, and what people write is in the time of their place`
         questions.push({ option: 'timezone', text, answers: ['UTC', 'Europe/Berlin'], kind: 'examples' })

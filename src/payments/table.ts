@@ -63,17 +63,20 @@ export class TableError extends Error {
   override readonly name: string = 'TableError'
 }
 
-/** The text of a cell without what people do not see. */
+/** Text without what people do not see, as cells have it. Full-width digits and letters become plain ones. */
+export function cleanText(text: string): string {
+  if (/^(?:[!-~]+(?: [!-~]+)*)?$/.test(text)) return text
+  return text.normalize('NFKC').replace(/\p{Cf}/gu, '').replace(/\s+/g, ' ').trim()
+}
+
+/** Dates are slow to print. */
+const dateTexts = new WeakMap<Date, string>()
+
 export function textOf(cell: Cell | undefined): string {
-  if (cell === null || cell === undefined) return ''
-  if (cell instanceof Date) return cell.toISOString().slice(0, 19).replace('T', ' ').replace(' 00:00:00', '')
-  if (typeof cell === 'string' && /^(?:[!-~]+(?: [!-~]+)*)?$/.test(cell)) return cell
-  // Full-width digits and letters become plain ones.
-  return String(cell)
-    .normalize('NFKC')
-    .replace(/\p{Cf}/gu, '')
-    .replace(/\s+/g, ' ')
-    .trim()
+  if (!(cell instanceof Date)) return String(cell ?? '')
+  const text = dateTexts.get(cell) ?? cell.toISOString().slice(0, 19).replace('T', ' ').replace(' 00:00:00', '')
+  dateTexts.set(cell, text)
+  return text
 }
 
 /** A cell in a message. */

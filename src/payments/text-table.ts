@@ -1,5 +1,5 @@
 import { type Encoding, readEncoding } from './encoding.ts'
-import { type AddedCell, type Table, TableError, type TableFile } from './table.ts'
+import { type AddedCell, type Table, TableError, type TableFile, cleanText } from './table.ts'
 
 const SEPARATORS = [',', ';', '\t', '|'] as const
 /** How many rows show which separator a file has. */
@@ -31,7 +31,7 @@ export function readTextTable(bytes: Uint8Array): TableFile {
   const rows = splitRows(text, separator)
   const table: Table = {
     sheet: undefined,
-    rows: rows.map(({ fields }) => fields.map((field) => encoding.decode(contentOf(field)))),
+    rows: rows.map(({ fields }) => fields.map((field) => cleanText(encoding.decode(contentOf(field))))),
     hidden: new Set(),
   }
   return {

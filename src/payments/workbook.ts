@@ -2,7 +2,7 @@ import { type Cell as StyledCell, type RoundtripWorkbook, openXlsx, saveXlsx } f
 import { isDate } from './dates.ts'
 import { anyDecimal } from './decimals.ts'
 import { computeFormula } from './formula.ts'
-import { type AddedCell, type Cell, Quantity, type Table, TableError, type TableFile } from './table.ts'
+import { type AddedCell, type Cell, Quantity, type Table, TableError, type TableFile, cleanText } from './table.ts'
 
 type Sheet = RoundtripWorkbook['sheets'][number]
 
@@ -62,7 +62,9 @@ function cellOf(value: Sheet['rows'][number][number], styled: StyledCell | undef
     const unit = parts.join('').replace(/[^\p{L}\p{Sc}]/gu, '')
     return unit === '' ? value : new Quantity(value, unit)
   }
-  return typeof value === 'boolean' ? String(value) : value
+  // Spreadsheets show whole seconds, and files have times that are a little earlier.
+  if (value instanceof Date) return new Date(Math.round(value.getTime() / 1_000) * 1_000)
+  return value === null ? null : cleanText(String(value))
 }
 
 function addColumns(sheet: Sheet, added: ReadonlyMap<number, readonly AddedCell[]>): void {

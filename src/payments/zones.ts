@@ -1,5 +1,5 @@
 import type { Fault } from '../lib/fault.ts'
-import { HOUR_MS, isTimeZone, localMoments, readMoment } from '../lib/moment.ts'
+import { DAY_MS, HOUR_MS, isTimeZone, localMoments, localText, offsetsOf, readMoment } from '../lib/moment.ts'
 
 /** What a file says of a time zone. */
 export interface WrittenZone {
@@ -74,6 +74,24 @@ export function zoneIn(heading: string): WrittenZone | undefined {
   return zoneName === undefined ? undefined : { zoneName }
 }
 
+const steadyOffsets = new Map<string, number | undefined>()
+
+/** The offset of a time zone, unless it changes around that day. `Intl` is too slow to ask it for each payment. */
+function steadyOffset(ms: number, zone: string): number | undefined {
+  const key = `${zone} ${Math.floor(ms / DAY_MS)}`
+  if (!steadyOffsets.has(key)) {
+    const [first, next] = offsetsOf(zone, ms - DAY_MS, ms + 2 * DAY_MS)
+    steadyOffsets.set(key, next === undefined ? first?.offset : undefined)
+  }
+  return steadyOffsets.get(key)
+}
+
+/** What clocks in a time zone show, as 2026-01-31 14:05:06. */
+export function clockText(ms: number, zone: string): string {
+  const offset = steadyOffset(ms, zone)
+  return offset === undefined ? localText(ms, zone) : new Date(ms + offset).toISOString().slice(0, 19).replace('T', ' ')
+}
+
 interface LocalTime extends Pick<WrittenZone, 'zoneName'> {
   readonly day: string
   readonly time: string | undefined
@@ -93,8 +111,13 @@ export function momentOf(
   const fixed = offset ?? (named.length === 0 && /^[+-]|^UTC$/.test(zone ?? '') ? zone?.replace('UTC', 'Z') : undefined)
   const shownMs = readMoment(`${day}T${time}${fixed ?? 'Z'}`)
   if (shownMs === undefined || fixed !== undefined) return shownMs ?? { fault: 'there is no such time' }
-  const momentsIn = (name: string): readonly number[] =>
-    localMoments(`${day} ${time.slice(0, 8)}`, name).map((ms) => ms + (shownMs % 1_000))
+  const momentsIn = (name: string): readonly number[] => {
+    // With an abbreviation, the time is in no other offset.
+    if (/^[+-]/.test(name)) return []
+    const steady = steadyOffset(shownMs, name)
+    if (steady !== undefined) return [shownMs - steady]
+    return localMoments(`${day} ${time.slice(0, 8)}`, name).map((ms) => ms + (shownMs % 1_000))
+  }
   const moments = zone === undefined ? [] : momentsIn(zone)
   for (const [hours, , ownZone] of named) {
     const ms = shownMs - hours * HOUR_MS
