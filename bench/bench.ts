@@ -44,7 +44,10 @@ const SECTIONS: Readonly<Record<string, Section>> = {
     description: 'CPU time in which the JavaScript client reads a year, and in which a node returns a signed day',
     measure: measureYear,
   },
-  payments: { description: 'CPU time and memory in which gossip-price value values 10,000 payments', measure: measurePayments },
+  payments: {
+    description: 'CPU time and memory in which gossip-price value values 10,000 payments',
+    measure: measurePayments,
+  },
   cache: {
     description: 'requests to a node behind nginx as a cache; only with --only cache, needs nginx',
     optional: true,

@@ -11,7 +11,7 @@ import { serveDays } from './year.ts'
 const PAYMENTS = 10_000
 const DAYS = 90
 /** The least of them counts. */
-const RUNS = 5
+const RUNS = 3
 
 interface Use {
   readonly cpuMs: number
@@ -24,7 +24,9 @@ export async function measurePayments(workbench: Workbench): Promise<Measurement
   mkdirSync(directory)
   const rows = sampleRows()
   const files = {
-    csv: rows.map((row) => row.map((cell) => (cell instanceof Date ? cell.toISOString().slice(0, 19) : cell)).join()).join('\n'),
+    csv: rows
+      .map((row) => row.map((cell) => (cell instanceof Date ? cell.toISOString().slice(0, 19) : cell)).join())
+      .join('\n'),
     xlsx: await writeXlsx({ sheets: [{ name: 'Payments', rows }] }),
   }
   const days = await serveDays(DAYS + 2)
@@ -36,7 +38,8 @@ export async function measurePayments(workbench: Workbench): Promise<Measurement
       const uses = workbench.versions.map((): Use[] => [])
       // In turn, so that other work on the machine concerns all of them.
       for (let run = 0; run < RUNS; run++) {
-        for (const [index, version] of workbench.versions.entries()) uses[index]?.push(await value(version, file, days.url))
+        for (const [index, version] of workbench.versions.entries())
+          uses[index]?.push(await value(version, file, days.url))
       }
       const least = (of: keyof Use): number[] => uses.map((runs) => Math.min(...runs.map((use) => use[of])))
       const note = `${PAYMENTS.toLocaleString('en')} payments on ${DAYS} days`
@@ -56,7 +59,14 @@ function sampleRows(): (string | number | Date)[][] {
   const startMs = (Math.floor(Date.now() / DAY_MS) - DAYS - 1) * DAY_MS
   const rows = Array.from({ length: PAYMENTS }, (_, index) => {
     const time = new Date(startMs + 1_000 * Math.floor((index * DAYS * 86_400) / PAYMENTS) + 1_000)
-    return [time, `Customer ${index % 700}`, `Invoice ${index}`, (1 + ((index * 7_919) % 2_000_000)) / 1e6, 'ETH', 'Completed']
+    return [
+      time,
+      `Customer ${index % 700}`,
+      `Invoice ${index}`,
+      (1 + ((index * 7_919) % 2_000_000)) / 1e6,
+      'ETH',
+      'Completed',
+    ]
   })
   return [['Date', 'Client', 'Note', 'Amount', 'Coin', 'Status'], ...rows]
 }
@@ -70,7 +80,9 @@ process.on('exit', () => writeFileSync(${JSON.stringify(memory)}, String(process
     `--import=data:text/javascript,${encodeURIComponent(onExit)}`,
     // Commands run without the flags of nodes.
     version.command.at(-1) ?? '',
-    ...`value --timezone Asia/Tokyo --url ${url} --network ${statement().network} --signers ${signers.join()}`.split(' '),
+    ...`value --timezone Asia/Tokyo --url ${url} --network ${statement().network} --signers ${signers.join()}`.split(
+      ' ',
+    ),
     file,
   ])
   return { cpuMs, megabytes: Number(readFileSync(memory, 'utf8')) / 1_024 }

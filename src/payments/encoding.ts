@@ -24,7 +24,8 @@ export function readEncoding(bytes: Uint8Array): Encoding {
   return {
     raw,
     decode: (part) => (/^[\0-\x7f]*$/.test(part) ? part : decoder.decode(toBytes(part))),
-    encode: (text) => text.replace(/[^\0-\x7f]+/g, (part) => (name === 'utf-8' ? fromUnits(new TextEncoder().encode(part)) : '?')),
+    encode: (text) =>
+      text.replace(/[^\0-\x7f]+/g, (part) => (name === 'utf-8' ? fromUnits(new TextEncoder().encode(part)) : '?')),
     toBytes,
   }
 }

@@ -84,7 +84,8 @@ function proveRounds(
     }))
     return { ...proof, rounds: all, others: pairs }
   }
-  if (needed.size === all.length) return { ...proof, rounds: all, pairPath }
+  // The path of a round is as long as a round.
+  if (2 * needed.size > all.length) return { ...proof, rounds: all, pairPath }
   const contents = all.map(({ round, ids }) => ({ pair, round, ids }))
   const rounds = all.flatMap((listed, index) => {
     const content = contents[index]

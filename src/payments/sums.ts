@@ -28,7 +28,9 @@ export function findSums(
     const [amount] = amounts
     if (amount === undefined) continue
     const number = Number(amount.text)
-    const labels = cells.flatMap((cell) => (typeof cell === 'string' && cell.length < 60 && /[^\d.,: -]{2}/.test(cell) ? plainHeading(cell) : []))
+    const labels = cells.flatMap((cell) =>
+      typeof cell === 'string' && cell.length < 60 && /[^\d.,: -]{2}/.test(cell) ? plainHeading(cell) : [],
+    )
     const named = labels.filter((label) => SUM_WORD.test(label))
     const isLabelled = named.some((label) => label.replace(SUM_WORD, '').replace(ADDITION, '') === '')
     const isFormula = columns.some(({ column }) => /^=(?:SUM|SUBTOTAL)\(/i.test(textOf(cells[column.place])))

@@ -66,7 +66,11 @@ export class TableError extends Error {
 /** Text without what people do not see, as cells have it. Full-width digits and letters become plain ones. */
 export function cleanText(text: string): string {
   if (/^(?:[!-~]+(?: [!-~]+)*)?$/.test(text)) return text
-  return text.normalize('NFKC').replace(/\p{Cf}/gu, '').replace(/\s+/g, ' ').trim()
+  return text
+    .normalize('NFKC')
+    .replace(/\p{Cf}/gu, '')
+    .replace(/\s+/g, ' ')
+    .trim()
 }
 
 /** Dates are slow to print. */

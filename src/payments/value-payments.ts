@@ -1,5 +1,4 @@
 import type { PriceOptions } from '../client/client.d.ts'
-import { localText } from '../lib/moment.ts'
 import { shortId } from '../lib/text.ts'
 import type { MomentRule, MomentsProof } from '../protocol/proofs/verify-moments.ts'
 import { UNISWAP } from '../protocol/uniswap-v3.ts'
@@ -12,6 +11,7 @@ import type { OtherLine, Payment } from './payments.ts'
 import { proveMoments } from './prove-moments.ts'
 import type { PaymentFile, PaymentTable } from './read-files.ts'
 import { type AddedCell, type AddedCells, type Table, textOf } from './table.ts'
+import { clockText } from './zones.ts'
 
 /** A line without a value. */
 export interface UnvaluedLine extends OtherLine {
@@ -173,7 +173,7 @@ function addedColumns(
       heading: `Price time (${timeZone})`,
       cellOf({ payment, rule, found: { single, computed } }) {
         const timeMs = single?.time.getTime() ?? computed?.startMs ?? 0
-        return { time: rule.rule === 'mean' ? payment.day : localText(timeMs, timeZone) }
+        return { time: rule.rule === 'mean' ? payment.day : clockText(timeMs, timeZone) }
       },
     },
     {
