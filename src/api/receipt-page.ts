@@ -98,7 +98,7 @@ export function createReceiptPage(page: ReceiptPage): string {
               <h3>If it is genuine, it proves</h3>
               <ul>
                 ${page.proves.map((text) => html`<li>${text}</li>`)}
-                <li>Each signer has agreed only to what was close to its own price: by default, within 1 %.</li>
+                <li>Each signer has agreed only to what was close to its own price: by default, within 1&nbsp;%.</li>
               </ul>
             </section>
             <section>

@@ -1,6 +1,8 @@
 import { readFile, stat } from 'node:fs/promises'
 import type { ApiJson } from '../api/schemas.ts'
-import type { PriceOptions } from '../client/client.d.ts'
+import type { NodeProblem, PriceOptions } from '../client/client.d.ts'
+import { isLoopback } from '../lib/loopback.ts'
+import { printable } from '../lib/text.ts'
 import { systemClock } from '../lib/clock.ts'
 import { codeOf } from '../lib/error-code.ts'
 import type { ChainPrices } from '../payments/day-prices.ts'
@@ -93,7 +95,7 @@ async function withChain({ rpc, ...flags }: ValueFlags): Promise<ValueSource> {
  */
 async function findSource({ url: urls, ...flags }: ValueFlags): Promise<ValueSource> {
   const isNamed = flags.signers !== undefined || flags.pin !== undefined
-  if (urls !== undefined && !isNamed && !urls.every(isLocal)) {
+  if (urls !== undefined && !isNamed && !urls.every((url) => isLoopback(new URL(url)))) {
     throw new CommandError(
       'whoever runs another node could return any price: say whom you trust with --signers @FILE or --pin HASH',
     )
@@ -111,13 +113,14 @@ async function findSource({ url: urls, ...flags }: ValueFlags): Promise<ValueSou
   }
   // Archives have the same file.
   const versions = await node.get<readonly unknown[]>(`/${VERSIONS}`).catch(() => [])
-  const client = { nodes, ...trust } as PriceOptions
+  const client = { nodes, ...trust, onProblem } as PriceOptions
   const pairs = answer?.constants?.pairs ?? []
   return { pairs, client, versions: Array.isArray(versions) ? versions : [] }
 }
 
-function isLocal(url: string): boolean {
-  return /^(?:localhost|127\.[\d.]+|\[::1\])$/.test(new URL(url).hostname)
+/** Others can have delivered the prices, but not their time-stamps. */
+function onProblem({ node, code, message }: NodeProblem): void {
+  if (code === 'unreachable') process.stderr.write(`${printable(`${node}: ${message}`)}\n`)
 }
 
 function trustOf({ pin, ...flags }: TrustFlags): Omit<PriceOptions, 'nodes'> {

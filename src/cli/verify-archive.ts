@@ -46,7 +46,6 @@ export async function verifyArchive(
     return
   }
   const { network, pairs, days } = found.index
-  const stamps = dated.map((each) => stampJson(each, network))
   const { text, gaps } = describeDays(found.index, found.unproven)
   process.stdout.write(
     json
@@ -57,7 +56,7 @@ export async function verifyArchive(
           pairs,
           days: Object.keys(days).length,
           notProven: gaps,
-          stamps,
+          stamps: dated.map(stampJson),
         })
       : `${printable(directory)}: valid: ${text}. It does not prove ${gaps.join('; ')}\n${printable(stampNotes(dated).map(asSentence).join(' '))}\n`,
   )

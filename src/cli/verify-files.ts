@@ -13,7 +13,7 @@ import {
   judgeFile,
 } from '../protocol/proofs/judge-file.ts'
 import type { ComparedTables } from '../payments/bound-tables.ts'
-import { NoPriceError, readDocuments } from '../protocol/proofs/other-files.ts'
+import { LARGEST_PROOF_MB, NoPriceError, readDocuments } from '../protocol/proofs/other-files.ts'
 import { codeHashes } from '../protocol/proofs/page-parts.ts'
 import type { ListedPrice, ListedResult } from '../protocol/proofs/price-list.ts'
 import { ROLE_TEXTS } from '../protocol/proofs/verify-price.ts'
@@ -110,7 +110,7 @@ ADDRESS@-ROUND.`
 
 async function readFile(name: string, file: string): Promise<Uint8Array> {
   try {
-    return name === '-' ? await readStream(process.stdin, file) : readBytes(file)
+    return name === '-' ? await readStream(process.stdin, file, LARGEST_PROOF_MB) : readBytes(file, LARGEST_PROOF_MB)
   } catch (cause) {
     throw new CommandError(`${file} cannot be read: ${readErrorReason(cause)}`, { cause })
   }
@@ -123,8 +123,8 @@ function print(line: string | object): void {
 function describe(verdict: FileVerdict, tables: ComparedTables | undefined): FileResult {
   if (verdict.fault !== undefined) return verdict
   const signed = verdict.kind === 'price' ? describePrice(verdict) : describeList(verdict)
-  const { dated, dayRules } = verdict
-  const stamps = dated.map((each) => stampJson(each, dayRules.network))
+  const { dated } = verdict
+  const stamps = dated.map(stampJson)
   const proven = { ...signed, text: [signed.text, ...stampNotes(dated)].join('; '), json: { ...signed.json, stamps } }
   const compared = tables && {
     text: [proven.text, ...describeTables(tables)].join('\n'),

@@ -72,9 +72,9 @@ export class PastComparison {
     if (conflicts.length > 0) process.exitCode = EXIT.failed
     const { json = false } = this.#flags
     for (const records of json ? conflicts : conflicts.slice(0, SHOWN_DAYS)) {
-      const [{ network, day }] = records
-      const fault = `the signers of ${network} have signed ${records.length} records of ${dayText(day, network)}`
-      const listed = records.map((each) => Object.assign({ file: each.place }, stampJson(each, network)))
+      const [{ network, name }] = records
+      const fault = `the signers of ${network} have signed ${records.length} records of ${name}`
+      const listed = records.map((each) => Object.assign({ file: each.place }, stampJson(each)))
       const lines = [`ANOTHER PAST: ${fault}`, ...records.map(describeRecord)].map((line) => `${printable(line)}\n`)
       process.stdout.write(
         json ? jsonLine({ kind: 'another-past', valid: false, fault, records: listed }) : lines.join(''),
@@ -150,7 +150,7 @@ export async function dateDays(
 
 /** Since when these records are certain, a phrase each. */
 export function stampNotes(records: readonly DatedRecord[]): readonly string[] {
-  const { texts, faults } = describeStamps(records, minuteText)
+  const { texts, faults } = describeStamps(records, { one: 'the record', several: 'the records', timeText: minuteText })
   const isUnknown = records.some(({ fault }) => fault instanceof UnknownAuthorityError)
   return [
     ...texts,
@@ -159,9 +159,9 @@ export function stampNotes(records: readonly DatedRecord[]): readonly string[] {
   ]
 }
 
-export function stampJson({ day, id, stamp, isLate = false, fault }: DatedRecord, network: string): object {
+export function stampJson({ name, id, stamp, isLate = false, fault }: DatedRecord): object {
   const found = stamp && { time: new Date(stamp.timeMs).toISOString(), authority: stamp.authority, late: isLate }
-  return { day: dayText(day, network), record: id, stamp: found ?? null, fault: fault?.message }
+  return { day: name, record: id, stamp: found ?? null, fault: fault?.message }
 }
 
 function describeRecord({ id, place, stamp }: FoundRecord): string {

@@ -63,6 +63,6 @@ function plainText(text: string): string {
 }
 
 /** @throws {TextError} when a file of this size, in bytes, is not read */
-export function checkSize(size: number, name: string): void {
-  if (size > LARGEST_MB * 2 ** 20) throw new TextError(name, `it is larger than ${LARGEST_MB} MB: name a text file`)
+export function checkSize(size: number, name: string, largestMb = LARGEST_MB): void {
+  if (size > largestMb * 2 ** 20) throw new TextError(name, `it is larger than ${largestMb} MB: name a text file`)
 }

@@ -77,19 +77,23 @@ export async function readTextStream(stream: AsyncIterable<Uint8Array>, name: st
 }
 
 /** @param name - of the stream in messages @throws {TextError} when it is too large */
-export async function readStream(stream: AsyncIterable<Uint8Array>, name: string): Promise<Uint8Array> {
+export async function readStream(
+  stream: AsyncIterable<Uint8Array>,
+  name: string,
+  largestMb?: number,
+): Promise<Uint8Array> {
   const chunks: Uint8Array[] = []
   let size = 0
   for await (const chunk of stream) {
     chunks.push(chunk)
     size += chunk.length
-    checkSize(size, name)
+    checkSize(size, name, largestMb)
   }
   return Buffer.concat(chunks)
 }
 
 /** Reads a file that may be decoded in several ways. @throws {TextError} when it is a device or too large */
-export function readBytes(file: string): Buffer {
+export function readBytes(file: string, largestMb?: number): Buffer {
   const descriptor = openSync(file, 'r')
   try {
     const stats = fstatSync(descriptor)
@@ -97,10 +101,10 @@ export function readBytes(file: string): Buffer {
     if ((stats.isCharacterDevice() || stats.isBlockDevice()) && file !== devNull) {
       throw new TextError(file, 'it is a device: name a text file')
     }
-    checkSize(stats.size, file)
+    checkSize(stats.size, file, largestMb)
     const bytes = readFileSync(descriptor)
     // The file system reports a size of 0 for pipes and files below /proc.
-    checkSize(bytes.length, file)
+    checkSize(bytes.length, file, largestMb)
     return bytes
   } finally {
     closeSync(descriptor)

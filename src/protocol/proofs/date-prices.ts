@@ -2,7 +2,7 @@ import { asSentence } from '../../lib/text.ts'
 import { signersFault } from '../days/day-proof.ts'
 import type { DayRules } from '../days/day-record.ts'
 import type { StampTrust } from '../stamps/time-stamp.ts'
-import { type DatedRecord, dateRecords, describeStamps } from '../stamps/verify-stamps.ts'
+import { type DatedRecord, type StampWords, dateRecords, describeStamps } from '../stamps/verify-stamps.ts'
 import type { HtmlPrices } from './html-file.ts'
 import { readableTime } from './readable-text.ts'
 
@@ -14,10 +14,11 @@ export function datePrices(file: HtmlPrices, rules: DayRules, trust: StampTrust)
   return dateRecords(counted, rules, trust)
 }
 
-/** What the page of a file says of its stamps. */
+export const READABLE_STAMPS: StampWords = { one: 'the prices', several: 'the prices', timeText: readableTime }
+
+/** What the page of a file says of its stamps. It has no text that the file could choose. */
 export function stampSentences(records: readonly DatedRecord[]): string {
-  const { texts, faults } = describeStamps(records, readableTime)
-  return [...texts, ...(faults.length === 0 ? [] : ['a time-stamp in this file cannot be confirmed here'])]
-    .map(asSentence)
-    .join(' ')
+  const { texts, faults } = describeStamps(records, READABLE_STAMPS)
+  const fault = faults.length === 0 ? [] : ['a time-stamp in this file cannot be confirmed here']
+  return [...fault, ...texts].map(asSentence).join(' ')
 }

@@ -6,6 +6,9 @@ export class NoPriceError extends Error {
   override readonly name = 'NoPriceError'
 }
 
+/** The size of the largest file that is read, in MB. The mean prices of a year with their time-stamps take about 26. */
+export const LARGEST_PROOF_MB = 200
+
 const ORIGINAL = 'Ask for the original file, whose name ends with .html'
 export const INCOMPLETE = 'it is incomplete: download or copy it again'
 const TABLE = 'a table has no signatures. Choose the file that proves its prices: its name ends with -proof.html'

@@ -5,6 +5,7 @@ import {
   type DayRecord,
   type DayRecordId,
   type DayRules,
+  dayText,
   hashOfRecord,
   recordId,
   signersOf,
@@ -26,6 +27,8 @@ export interface RecordToDate {
 /** A record, and since when it is certain. */
 export interface DatedRecord {
   readonly day: DayNumber
+  /** The day in words. */
+  readonly name: string
   readonly id: DayRecordId
   /** Undefined without one that counts. */
   readonly stamp?: TimeStamp | undefined
@@ -51,7 +54,8 @@ export async function dateRecords(
 ): Promise<readonly DatedRecord[]> {
   const read = new Map<string, Promise<StampedRecord>>()
   const date = async ({ day, id, stamp: json }: RecordToDate): Promise<DatedRecord> => {
-    if (json === undefined || json === null) return { day, id }
+    const own = { day, id, name: dayText(day, rules.network) }
+    if (json === undefined || json === null) return own
     const { text, token, historyPath } = json as StampProof
     let stamped: StampedRecord | undefined
     try {
@@ -64,10 +68,10 @@ export async function dateRecords(
       }
       const { stamp, fault } = stamped
       const isLate = stamp !== undefined && stamp.timeMs > startOfDay(day + 1 + LATE_DAYS, rules)
-      return { day, id, stamp, isLate, fault, stamped }
+      return { ...own, stamp, isLate, fault, stamped }
     } catch (error) {
       if (!(error instanceof RangeError)) throw error
-      return { day, id, fault: error, ...(stamped && { stamped }) }
+      return { ...own, fault: error, ...(stamped && { stamped }) }
     }
   }
   const dated: DatedRecord[] = []
@@ -94,7 +98,7 @@ export async function readStamp({ text, token }: DayStamp, rules: DayRules, trus
     if (signers.size === length) throw new RangeError(fault)
     throw new UnknownSignersError(`${fault}: its other signers are not known here, and can have left since`)
   }
-  const found = { day, id: recordId(record), history }
+  const found = { day, name: dayText(day, rules.network), id: recordId(record), history }
   try {
     const stamp = await readTimeStamp(fromBase64(token), encodeUtf8(text), trust)
     if (stamp.timeMs < startOfDay(day + 1, rules)) throw new RangeError('its time is before the end of its day')
@@ -118,23 +122,26 @@ export async function isIntactStamp({ text, token }: DayStamp, trust: StampTrust
   )
 }
 
-/** What people read of stamps. */
-export interface StampTexts {
-  /** Since when prices are certain, and which are not. They have no text of a file but times and names of known authorities. */
-  readonly texts: readonly string[]
-  /** Why stamps do not count. */
-  readonly faults: readonly string[]
+/** How a text speaks of days and times. */
+export interface StampWords {
+  /** What existed: "the record" for commands, "the prices" for people who do not know records. */
+  readonly one: string
+  readonly several: string
+  /** Writes a time in UTC. */
+  readonly timeText: (ms: number) => string
 }
 
 /**
+ * Says since when prices are certain, which are not, and why stamps do not count, a phrase each.
+ *
  * @param records - those of all prices; none if their days are not signed
- * @param timeText - writes a time in UTC
  */
-export function describeStamps(records: readonly DatedRecord[], timeText: (ms: number) => string): StampTexts {
+export function describeStamps(
+  records: readonly DatedRecord[],
+  { one, several, timeText }: StampWords,
+): { readonly texts: readonly string[]; readonly faults: readonly string[] } {
   const stamps = records.flatMap(({ stamp }) => stamp ?? [])
   const open = records.filter(({ stamp, isLate }) => stamp === undefined || isLate === true)
-  const which = (some: readonly unknown[]): string =>
-    records.length > 1 ? `the records of ${counted(some.length, 'day')}` : records.length === 1 ? 'the record' : 'it'
   const texts: string[] = []
   if (stamps.length > 0) {
     const time = timeText(Math.max(...stamps.map(({ timeMs }) => timeMs)))
@@ -142,13 +149,15 @@ export function describeStamps(records: readonly DatedRecord[], timeText: (ms: n
     const each = open.length === 0 ? ', each within ten days after its day' : ''
     texts.push(
       records.length === 1
-        ? `the record of the day existed on ${time}, by a time-stamp of ${authorities}`
-        : `${which(stamps)} existed on ${time} or earlier${each}, by time-stamps of ${authorities}`,
+        ? `${one} of the day existed on ${time}, by a time-stamp of ${authorities}`
+        : `${several} of ${counted(stamps.length, 'day')} existed on ${time} or earlier${each}, by time-stamps of ${authorities}`,
     )
   }
   if (open.length > 0 || records.length === 0) {
     const late = open.some(({ isLate }) => isLate === true) ? ' from the ten days after the day' : ''
-    texts.push(`without a time-stamp${late}, all signers together could have written ${which(open)} later`)
+    const what = ['it', one][records.length] ?? `${several} of ${counted(open.length, 'day')}`
+    const names = open.length < records.length ? `: ${enumerated(open.map(({ name }) => name))}` : ''
+    texts.push(`without a time-stamp${late}, all signers together could have written ${what} later${names}`)
   }
   const faults = new Set(records.flatMap(({ fault }) => fault?.message ?? []))
   return { texts, faults: Array.from(faults, (fault) => `a time-stamp does not count: ${fault}`) }

@@ -3,8 +3,8 @@ import type { CheckPageData } from '../../api/check-page.ts'
 import { newestVersion } from '../../api/receipt-page.ts'
 import { asSentence, counted, enumerated } from '../../lib/text.ts'
 import { type FileReader, type FileVerdict, type ValidFile, judgeFile } from '../../protocol/proofs/judge-file.ts'
-import { NoPriceError, readDocuments } from '../../protocol/proofs/other-files.ts'
-import { readableTime } from '../../protocol/proofs/readable-text.ts'
+import { LARGEST_PROOF_MB, NoPriceError, readDocuments } from '../../protocol/proofs/other-files.ts'
+import { READABLE_STAMPS } from '../../protocol/proofs/date-prices.ts'
 import { stampRoots } from '../../protocol/stamps/authorities.ts'
 import { describeStamps } from '../../protocol/stamps/verify-stamps.ts'
 import type { Round } from '../../protocol/statement.ts'
@@ -42,15 +42,12 @@ const reader: FileReader = {
   },
 }
 
-/** Files of many years are smaller. */
-const LARGEST_BYTES = 16 * 2 ** 20
-
 type Checked = readonly [name: string, FileDescription, FileVerdict?]
 
 /** What a file proves, or each of its lines. */
 async function check(file: File): Promise<readonly Checked[]> {
   try {
-    if (file.size > LARGEST_BYTES) throw new NoPriceError('it is larger than any file that proves prices')
+    if (file.size > LARGEST_PROOF_MB * 2 ** 20) throw new NoPriceError('it is larger than any file that proves prices')
     const texts = readDocuments(new Uint8Array(await file.arrayBuffer()))
     const verdicts = await Promise.all(texts.map((text) => judgeFile(text, reader)))
     return verdicts.map((verdict, index) => {
@@ -85,7 +82,7 @@ function showFile([name, { state, title, price, text, rows = [] }, verdict]: Che
 }
 
 function showStamps({ dated }: ValidFile): HTMLElement {
-  const { texts, faults } = describeStamps(dated, readableTime)
+  const { texts, faults } = describeStamps(dated, READABLE_STAMPS)
   return el('p', { class: 'soft' }, [...texts, ...faults].map(asSentence).join(' '))
 }
 
