@@ -1,6 +1,6 @@
 /** What else the asset of a pair is called. */
 const NAMES: Readonly<Record<string, readonly string[]>> = {
-  ETH: ['ETHER', 'ETHEREUM', 'XETH', 'Ξ', 'イーサリアム'],
+  ETH: ['ETHER', 'ETHEREUM', 'XETH', 'ETH2.S', 'Ξ', 'イーサリアム'],
   BTC: ['BITCOIN', 'XBT', 'XXBT', '₿', 'ビットコイン'],
 }
 
@@ -92,5 +92,10 @@ export function otherCurrencyIn(heading: string, asset: string): string | undefi
 
 /** `amountETH` has two, and `stETH` one. */
 function wordsOf(text: string): readonly string[] {
-  return text.replace(/([a-z]{4}|\beth|\busd)([A-Z])/g, '$1 $2').match(/\p{Sc}|\p{L}+/gu) ?? []
+  return (
+    text
+      .replace(/([a-z]{4}|\beth|\busd)([A-Z])/g, '$1 $2')
+      .replace(/(amount|value)(usd|eur)/, '$1 $2')
+      .match(/\p{Sc}|\p{L}+/gu) ?? []
+  )
 }

@@ -31,7 +31,11 @@ export function readDecimal(cell: Cell | undefined, mark: DecimalMark): Decimal 
     const { number, unit } = typeof cell === 'number' ? { number: cell, unit: '' } : cell
     return Number.isFinite(number) ? { text: plain(String(Number(number.toPrecision(15)))), unit } : undefined
   }
+  // Most numbers are written as they are returned.
+  if (mark === '.' && /^(?:-?[1-9]\d*|-?(?:0|[1-9]\d*)\.\d*[1-9])$/.test(cell ?? ''))
+    return { text: cell ?? '', unit: '' }
   const text = textOf(cell)
+    .replace(/^'|^="(.*)"$/, '$1')
     .replace(/[−‐–—▲△]/g, '-')
     .replace(/[’`´]/g, "'")
     .replace(ABOUT, '')

@@ -14,10 +14,10 @@ export const ASSET_HEADING =
   /asset|currency|\bcur\b|\bccy\b|coin|symbol|token|ticker|\bunit\b|einheit|wahrung|waehrung|devise|monnaie|crypto|krypto|moneda|commodity|\bpair\b|market|instrument|通貨|銘柄|コイン/
 /** Columns that say what became of a line. */
 export const STATE_HEADING =
-  /^(?!.*(?:fulfil|ship|billing|address)).*(?:status|\bstate\b|\bresult\b|\bstatut|\bestado|状態)/
+  /^(?!.*(?:fulfil|ship|billing|address)).*(?:status|\bstate\b|\bresult\b|\bstatut|\bestado|\bstato\b|状態|状态)/
 /** Columns that say what a line is. */
 export const TYPE_HEADING =
-  /^(?!.*(?:asset|coin|token|order type|account|customer|wallet|source)).*(?:\btype\b|typ\b|\bart\b|(?:buchungs|transaktions)art|\bkind\b|\bside\b|^operation$|\baction(?: desc\w*)?$|categor|kategorie|soort|direction|richtung|vorgang|\btipo|種別|区分)/
+  /^(?!.*(?:asset|coin|token|order type|account|customer|wallet|source)).*(?:\btype\b|typ\b|\bart\b|(?:buchungs|transaktions)art|\bkind\b|\bside\b|^operation$|\baction(?: desc\w*)?$|categor|kategorie|soort|direction|richtung|vorgang|\btipo|rodzaj|类型|種別|区分)/
 /** Columns with yes or no, or with a date, that say that a line has failed, or that it is paid. */
 export const FAILED_HEADING = /error|failed|cancel|refunded|void|storniert|deleted|ignored|spam/
 export const SUCCESS_HEADING = /paid|received|confirmed|success|settled|captured|completed|bezahlt|erhalten|paye/
@@ -41,7 +41,7 @@ export const OTHER_HEADING =
 
 /** In the labels of sums and balances. */
 export const SUM_WORD =
-  /\b(?:(?:sub-?)?totals?|sums?|\w*summe|gesamt\w*|balance|\w*saldo|\w*bestand|(?:konto)?stand|ubertrag|(?:carried|brought) (?:forward|over)|solde|somme|suma|totale)\b|合計|小計|残高/
+  /\b(?:(?:sub-?)?totals?|sums?|\w*summe|gesamt\w*|balance|\w*saldo|\w*vortrag|\w*bestand|(?:konto)?stand|ubertrag|(?:carried|brought) (?:forward|over)|solde|somme|suma|totale)\b|合計|小計|残高/
 
 /** A heading or type for comparisons: in lower case, without accents, `createdAt` in two words. */
 export function plainHeading(cell: Cell | undefined): string {

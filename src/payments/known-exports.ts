@@ -28,7 +28,7 @@ const EXPORTS: readonly KnownExport[] = [
   {
     program: 'Kraken',
     headings:
-      'txid=id,refid,time=utc,type=type,subtype=type,aclass,subclass?,asset=asset,wallet?,amount=signed,fee,balance,amountusd?',
+      'txid=id,refid,time=utc,type=type,subtype=type,aclass,subclass?,asset=asset,wallet?,amount=signed,fee,balance,amountusd?,feeusd?,balanceusd?,feecurrency?',
     internal: /^(?:spot|staking)(?:to|from)|allocat|migration/,
   },
   {

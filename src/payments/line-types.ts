@@ -1,6 +1,7 @@
 import { enumerated } from '../lib/text.ts'
 import { type Column, areMost } from './columns.ts'
 import { isDate } from './dates.ts'
+import { anyDecimal } from './decimals.ts'
 import * as words from './headings.ts'
 import { sumOf } from './money.ts'
 import { type PaymentColumns, withRole } from './payment-columns.ts'
@@ -10,10 +11,12 @@ import { type Cell, textOf } from './table.ts'
 
 /** Words of types and states, in lower case and without accents. */
 const FAILED =
-  /\b(?:fail(?:ed|ure|$)|error(?:\W*\d*\W*$|:)|rejected|declined|denied|expired|cancell?ed|void(?:ed)?|reversed|reverted|refunded|abandoned|unpaid|not (?:paid|received)|unsuccessful|draft|invalid|dropped|timed? ?out|fehlgeschlagen|fehler$|abgelehnt|abgebrochen|abgelaufen|storniert|erstattet|entwurf|unbezahlt|nicht bezahlt|echoue|annulee?|remboursee?|fallid[ao]|cancelad[ao]|rechazad[ao])(?![a-z])/
+  /\b(?:fail(?:ed|ure|$)|error(?:\W*\d*\W*$|:)|rejected|declined|denied|expired|cancell?ed|void(?:ed)?|reversed|reverted|refunded|abandoned|unpaid|not (?:paid|received)|unsuccessful|draft|invalid|dropped|timed? ?out|fehlgeschlagen|fehler$|abgelehnt|abgebrochen|abgelaufen|storniert|erstattet|entwurf|unbezahlt|nicht bezahlt|echoue|annulee?|remboursee?|fallid[ao]|annullat[ao]|fallit[ao]|cancelad[ao]|rechazad[ao])(?![a-z])/
 /** Such lines are often no payments, but not in all programs. */
 const DOUBTFUL =
   /\b(?:pending|unconfirmed|processing|a?waiting|on.hold|overdue|internal|duplicate|reversal|charge ?back|storno|ausstehend|en attente|pendiente|partial\w*|teilweise|not \w+|nicht \w+)\b|^(?:open|offen|new|due|self)$/
+const DOUBTFUL_REMARK =
+  /\b(?:pending|unconfirmed|duplicate|storno|testnet|sepolia|holesky|hoodi|goerli|(?:own|cold|my) (?:\w+ )?(?:wallet|storage)|(?:internal|own) transfer|umbuchung|eigene\w* wallet)\b|^(?:opening|closing)$/
 const OUT =
   /\b(?:withdraw\w*|send|sent|out$|outgoing|outbound|sell|spen[dt]|refund|payout|expense|fee|auszahlung|ausgang|ausgabe|ausgehend|gesendet|(?:ruck)?erstattung|gebuhr|envoi|envoye|retrait|retiro|enviado|verzonden)(?:s|e?n)?\b/
 const IN =
@@ -33,7 +36,7 @@ export function directionOf(type: string): 'in' | 'out' | undefined {
 
 /** Undefined if it depends on the program that wrote the file. */
 function meaningOf(type: string): 'doubtful' | 'failed' | 'in' | 'out' | 'paid' | 'side' | undefined {
-  if (type.startsWith('with ') || words.SUM_WORD.test(type)) return 'doubtful'
+  if (type.startsWith('with ') || DOUBTFUL_REMARK.test(type) || words.SUM_WORD.test(type)) return 'doubtful'
   if (FAILED.test(type) && !/partial|teilweise/.test(type)) return 'failed'
   if (SIDE.test(type)) return 'side'
   return DOUBTFUL.test(type) ? 'doubtful' : (directionOf(type) ?? (PAID.test(type) ? 'paid' : undefined))
@@ -41,8 +44,8 @@ function meaningOf(type: string): 'doubtful' | 'failed' | 'in' | 'out' | 'paid' 
 
 /** A column that says something of what lines are. */
 interface TypeColumn extends Pick<Column, 'name' | 'place'> {
-  /** What became of a line, what it is, free text, or who has sent it. */
-  readonly kind: 'state' | 'type' | 'remark' | 'sender'
+  /** What became of a line, what it is, free text, or a hint that it went out, as its sender. */
+  readonly kind: 'state' | 'type' | 'remark' | 'sign'
   /** The lines of each type. */
   readonly lines: ReadonlyMap<string, readonly Line[]>
 }
@@ -70,7 +73,7 @@ export function readTypes(lines: readonly Line[], columns: PaymentColumns, readi
   const found = columns.all.flatMap((column): TypeColumn | readonly [] => {
     const { kind, typeOf } = readerOf(column, columns, isJournal) ?? {}
     if (kind === undefined || typeOf === undefined) return []
-    const byType = Map.groupBy(lines, ({ cells }) => typeOf(cells[column.place]))
+    const byType = groupByType(lines, ({ cells }) => textOf(cells[column.place]), typeOf)
     return { name: column.name, place: column.place, kind, lines: byType }
   })
   const others = findOthers(found, columns, reading)
@@ -82,11 +85,11 @@ export function readTypes(lines: readonly Line[], columns: PaymentColumns, readi
       if (direction !== undefined) for (const line of same) directions.set(line, directions.get(line) ?? direction)
     }
   }
-  const titles = Map.groupBy(
-    lines.filter((line) => !others.has(line)),
-    ({ title }) => OUT.exec(directionOf(plainType(title)) === 'out' ? plainType(title) : '')?.[0] ?? OTHER,
+  const live = lines.filter((line) => !others.has(line))
+  payments.push(
+    { name: 'its title', place: -1, kind: 'remark', lines: groupByType(live, ({ title }) => title, titleType) },
+    ...signColumns(live, columns),
   )
-  payments.push({ name: 'its title', place: -1, kind: 'remark', lines: titles })
   const hasSigns =
     columns.amounts.length > 1 || columns.amounts[0]?.isOut === true || withRole(columns, 'signed').length > 0
   return {
@@ -96,6 +99,41 @@ export function readTypes(lines: readonly Line[], columns: PaymentColumns, readi
     sent: hasSigns ? new Set() : findSent(payments, { ...reading, directions, hasMinus: lines.some(isNegative) }),
     names: [...found, ...payments].flatMap((column) => Array.from(column.lines.keys())),
   }
+}
+
+/** Most texts are repeated, and are read once. */
+function groupByType(
+  lines: readonly Line[],
+  textIn: (line: Line) => string,
+  typeOf: (text: string) => string,
+): TypeColumn['lines'] {
+  const types = new Map(Array.from(new Set(lines.map(textIn)), (text) => [text, typeOf(text)]))
+  return Map.groupBy(lines, (line) => types.get(textIn(line)) ?? OTHER)
+}
+
+/** The word of a title that says that its lines went out. */
+function titleType(title: string): string {
+  const text = plainType(title)
+  return (directionOf(text) === 'out' && OUT.exec(text)?.[0]) || OTHER
+}
+
+/** Where amounts have no minus, their values can have one, or a balance can fall by them. */
+function signColumns(lines: readonly Line[], { all, amounts }: PaymentColumns): readonly TypeColumn[] {
+  return all.flatMap(({ name, place, plain }): TypeColumn | readonly [] => {
+    const isBalance = words.BALANCE_HEADING.test(plain)
+    const isValue = /value|wert|total|amount|betrag|usd|eur/.test(plain) && !words.FEE_HEADING.test(plain)
+    if ((!isBalance && !isValue) || amounts.some(({ column }) => column.place === place)) return []
+    const numbers = lines.map(({ cells }) => Number(anyDecimal(cells[place])?.text))
+    const byType = Map.groupBy(lines, ({ amounts: [amount] }, index) => {
+      const number = numbers[index] ?? 0
+      if (!isBalance) return number < 0 ? 'minus' : OTHER
+      // The newest line can be the first or the last.
+      const changes = [index - 1, index + 1].map((other) => (number - (numbers[other] ?? NaN)) / Number(amount?.text))
+      const [hasRisen, hasFallen] = [1, -1].map((by) => changes.some((change) => Math.abs(change - by) < 1e-6))
+      return hasFallen && !hasRisen ? 'falling' : OTHER
+    })
+    return { name, place, kind: 'sign', lines: byType }
+  })
 }
 
 const isNegative = ({ amounts }: Line): boolean => amounts[0]?.text.startsWith('-') === true
@@ -127,7 +165,11 @@ function readerOf(
     if (words.SUCCESS_HEADING.test(plain))
       return { kind: 'state', typeOf: (cell) => (isNo(cell) ? 'not paid' : 'paid') }
     if (areMost(column, isDate)) return undefined
+    if (directionOf(plain.replace(/^is |\?$/, '')) === 'out')
+      return { kind, typeOf: (cell) => (isNo(cell) ? 'in' : 'out') }
   }
+  if (plain === 'confirmations')
+    return { kind: 'state', typeOf: (cell) => (cell === '0' ? 'unconfirmed' : 'confirmed') }
   if (words.SENDER_HEADING.test(plain)) {
     const recipients = all.find((each) => words.RECIPIENT_HEADING.test(each.plain))?.cells ?? []
     const [from, to] = [cells, recipients].map((list) => new Set(list.map(({ cell }) => plainType(cell)))) as [
@@ -136,14 +178,20 @@ function readerOf(
     ]
     // The own address has also received something, or has sent everything.
     const isOwn = (sender: string): boolean => to.has(sender) || (from.size === 1 && to.size > 1)
-    return { kind: 'sender', typeOf: (cell) => (isOwn(plainType(cell)) ? plainType(cell) : OTHER) }
+    return { kind: 'sign', typeOf: (cell) => (isOwn(plainType(cell)) ? plainType(cell) : OTHER) }
   }
   const isType = (cell: Cell): boolean => {
     const type = plainType(cell)
     return type.split(' ').length < 3 && meaningOf(type) !== undefined && !words.SUM_WORD.test(type)
   }
   const isTitled = kind === 'state' || words.TYPE_HEADING.test(plain) || (isJournal && /account|konto/.test(plain))
-  if (isTitled || (areMost(column, isType) && cells.some(({ cell }) => !/^(?:payment|-)$/.test(plainType(cell)))))
+  // As arrows, or the first letters of two words.
+  const areMarks = /^.\/.$/.test(plain) || areMost(column, (cell) => /^\p{S}\p{M}?$/u.test(textOf(cell)))
+  if (
+    isTitled ||
+    areMarks ||
+    (areMost(column, isType) && cells.some(({ cell }) => !/^(?:payment|-)$/.test(plainType(cell))))
+  )
     return { kind, typeOf: plainType }
   return areMost(column, (cell) => /\p{L}{3}/u.test(textOf(cell))) ? { kind: 'remark', typeOf: remarkType } : undefined
 }
@@ -151,8 +199,7 @@ function readerOf(
 /** The word of free text that can mean that its line is no payment, or went out. */
 function remarkType(cell: Cell | undefined): string {
   const text = plainType(cell)
-  const [word] =
-    FAILED.exec(text) ?? words.SUM_WORD.exec(text) ?? /\b(?:pending|unconfirmed|duplicate|storno)\b/.exec(text) ?? []
+  const [word] = FAILED.exec(text) ?? words.SUM_WORD.exec(text) ?? DOUBTFUL_REMARK.exec(text) ?? []
   // In a sentence, the word can be about another payment.
   if (word !== undefined) return text === word ? text : `with ${word}`
   const [first = ''] = text.split(' ')
@@ -190,7 +237,7 @@ function findOthers(
   { known }: PaymentColumns,
   reading: Reading,
 ): ReadonlyMap<Line, string> {
-  const columns = all.filter(({ kind }) => kind !== 'sender')
+  const columns = all.filter(({ kind }) => kind !== 'sign')
   const chosen = new Set(partsOf(reading.answers.types ?? '').flatMap((type) => (type === '' ? [] : plainType(type))))
   const isAnswered = ({ lines }: TypeColumn): boolean => Array.from(lines.keys()).some((type) => chosen.has(type))
   const others = new Map<Line, string>()
@@ -202,7 +249,8 @@ function findOthers(
   for (const column of columns)
     leaveOut(column, (type, lines) => hasFailed(type, lines) || known?.internal?.test(type) === true)
   const isOpen = ({ kind, lines }: TypeColumn): boolean => {
-    const meanings = new Set(Array.from(lines.keys(), meaningOf))
+    const types = Array.from(lines.keys()).filter((type) => type !== EMPTY || kind === 'state' || lines.has('paid'))
+    const meanings = new Set(types.map(meaningOf))
     if (meanings.has('doubtful') || meanings.has('failed')) return true
     if (kind === 'remark' || known !== undefined || lines.size < 2) return false
     const hasFees = lines.has('fee') || lines.has('fees')
@@ -236,7 +284,7 @@ function findSent(
       // Where other amounts have a minus, a refund without one may have come in.
       if (hasMinus) return kind === 'type' && directionOf(type) === 'out' && !isNegative(line)
       if (directions.has(line) || line.amounts[0]?.isOut === true || kind === 'state') return false
-      if (kind !== 'type') return kind === 'sender' ? type !== OTHER : directionOf(type) === 'out'
+      if (kind !== 'type') return kind === 'sign' ? type !== OTHER : directionOf(type) === 'out'
       // Beside "received", "paid" is the other direction.
       return lines.size > 1 && (meaningOf(type) !== 'paid' || meanings.has('in'))
     }

@@ -237,7 +237,9 @@ function findAsset(
 ): Column | undefined {
   const { all, base } = context
   const hasOwn = ({ cells }: Column): boolean => cells.some(({ cell }) => isAsset(textOf(cell), base))
-  const possible = all.filter(({ place, plain }) => place !== amount.place && !words.FEE_HEADING.test(plain))
+  const possible = all.filter(
+    ({ place, plain }) => place !== amount.place && !words.FEE_HEADING.test(plain) && !/fiat|address/.test(plain),
+  )
   const titled = possible.filter(
     (column) => words.ASSET_HEADING.test(column.plain) && (hasNames(column) || hasOwn(column)),
   )

@@ -78,7 +78,7 @@ export function readPayments(table: Table, columns: PaymentColumns, reading: Rea
     if (sums.has(line))
       return {
         kind: 'fault',
-        reason: 'the sum of the lines above, or a payment: write "Total" in it, or fill its cells',
+        reason: 'it has the sum of other lines: write "Total" in it, or "received" or "sent" if it is a payment',
       }
     if (unchosen?.isOfAsset === true)
       return { ...none(`in "${leftOut?.column.name}", which was not chosen`), amount: unchosen }

@@ -196,6 +196,7 @@ function withoutCopies(files: readonly PaymentFile[], base: string): readonly Pa
   const textAt = ({ table }: PaymentTable, row: number): string => table.rows[row]?.map(textOf).join(' ').trim() ?? ''
   const without = (found: PaymentTable): PaymentTable => {
     const { list } = found
+    const hash = found.columns.all.find(({ plain }) => /hash|^tx ?id$|transaction id/.test(plain))
     const copies: OtherLine[] = []
     const similar: number[] = []
     const payments = list.payments.filter(({ row, timeMs, amount, hasTime }) => {
@@ -203,6 +204,14 @@ function withoutCopies(files: readonly PaymentFile[], base: string): readonly Pa
       const other = first.get(same) ?? found
       if (other !== found) {
         copies.push({ row, kind: 'no-payment', reason: `also in ${other.name}`, amount: { text: amount, unit: base } })
+        return false
+      }
+      if (first.has(same) && hash !== undefined && textOf(found.table.rows[row]?.[hash.place]) !== '') {
+        copies.push({
+          row,
+          kind: 'fault',
+          reason: `an earlier line is the same, with the same "${hash.name}": remove one, or change it`,
+        })
         return false
       }
       if (first.has(hasTime ? key : same)) similar.push(row)

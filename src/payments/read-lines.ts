@@ -37,7 +37,7 @@ export interface AmountOptions extends Reading {
 /** Reads the amounts of each line. What they are of is asked for if their size makes that doubtful. */
 export function readLines(
   { rows, sheet = '' }: Table,
-  { headingRow, amounts: columns }: PaymentColumns,
+  { headingRow, all, amounts: columns }: PaymentColumns,
   options: AmountOptions,
 ): readonly Line[] {
   const { base, fileName, isOneOfSeveral } = options
@@ -58,7 +58,7 @@ export function readLines(
     if (row <= headingRow || filled.length === 0) return []
     return { row, cells, title, amounts: amounts.toSorted((a, b) => Number(b.isOfAsset) - Number(a.isOfAsset)) }
   })
-  for (const column of columns) askUnit(column, lines, options)
+  for (const column of columns) askUnit(column, lines, { ...options, all })
   return lines
 }
 
@@ -108,7 +108,11 @@ export function amountReader(
 }
 
 /** Asks what amounts are of if they are too large, or look like money and nothing beside them says otherwise. */
-function askUnit({ column, asset }: AmountColumn, lines: readonly Line[], { base, answers, questions }: Reading): void {
+function askUnit(
+  { column, asset }: AmountColumn,
+  lines: readonly Line[],
+  { all, base, answers, questions }: Reading & Pick<PaymentColumns, 'all'>,
+): void {
   if (answers.unit !== undefined || questions.some(({ option }) => option === 'amount')) return
   const own = lines.flatMap(({ cells, amounts: [amount] }) => {
     const written = textOf(cells[column.place])
@@ -130,7 +134,9 @@ function askUnit({ column, asset }: AmountColumn, lines: readonly Line[], { base
     bare.every(({ written }) => /[.,]\d\d\D*$/.test(written)) && bare.some(({ size }) => size >= 10)
   // A column of assets can say how somebody paid a total in another currency.
   const isCertain = asset !== undefined && (!METHOD_HEADING.test(asset.plain) || METHOD_HEADING.test(column.plain))
-  if (!(isLarge && hasCents) && (isCertain || !looksLikeMoney)) return
+  const next = all.find(({ place }) => place === column.place + 1)
+  const isInCurrency = next !== undefined && next !== asset && isCurrency(textOf(next.cells[0]?.cell))
+  if (!(isLarge && hasCents) && ((isCertain && !isInCurrency) || !looksLikeMoney)) return
   const text = `"${column.name}" has numbers that look like money, as ${bare[0]?.written}. If so, choose another column with --amount. If they are ${base}`
   questions.push({ option: 'unit', text, answers: [base] })
 }

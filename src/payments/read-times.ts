@@ -66,7 +66,11 @@ export function readTimes(
       if (read === undefined) return { fault: textOf(cell) === '' ? 'no time' : `"${textOf(cell)}" is no time` }
       const day = cell instanceof Date ? exchange(read.day) : read.day
       if (typeof day !== 'string') return day
-      const written = { ...read, ...(clock && { time: undefined, ...readClock(cells[clock.place]) }), day }
+      // AM and PM can have a column of their own.
+      const half = clock && /^[AP]M$/i.exec(textOf(cells[clock.place + 1]))?.[0]
+      const ofClock =
+        clock && (half ? `${textOf(cells[clock.place]).replace(/^\d{4}\S+ /, '')} ${half}` : cells[clock.place])
+      const written = { ...read, ...(clock && { time: undefined, ...readClock(ofClock) }), day }
       // Spreadsheets have a date without a time as midnight.
       if (!hasTimes || written.time === undefined || (cell instanceof Date && !clock && !hasClock(cell))) {
         if (rule === 'moment') return { fault: 'a date without a time: add it, or choose --rule close or --rule mean' }
@@ -92,12 +96,16 @@ export function readTimes(
 
 /**
  * The date of each row. Where a table has dates without a time only once, each also counts for the lines below it. A few empty
- * cells are dates that somebody has forgotten.
+ * cells are dates that somebody has forgotten, and under "Paid on" they are open invoices.
  */
-function withDatesAbove({ cells }: Column, lines: readonly Line[], { notes }: Reading): ReadonlyMap<number, Cell> {
+function withDatesAbove(
+  { cells, plain }: Column,
+  lines: readonly Line[],
+  { notes }: Reading,
+): ReadonlyMap<number, Cell> {
   const dates = new Map(cells.map(({ row, cell }) => [row, cell]))
   const undated = lines.filter(({ row }) => !dates.has(row)).map(({ row }) => row)
-  if (undated.length < Math.max(2, lines.length / 5)) return dates
+  if (undated.length < Math.max(2, lines.length / 5) || /paid|bezahlt/.test(plain)) return dates
   if (cells.some(({ cell }, index) => hasClock(cell) || textOf(cell) === textOf(cells[index - 1]?.cell))) return dates
   for (const row of undated) {
     const above = cells.findLast((each) => each.row < row)

@@ -7,7 +7,7 @@ import { textOf } from './table.ts'
 
 /** What else the label of a sum or balance has: its period, or its account. */
 const ADDITION =
-  /\b(?:grand|sub|net|opening|closing|starting|beginning|ending|end|final|initial|current|new|previous|running|account|wallet|all|(?:dai|week|month|quarter|year)(?:ly)?|day|monat|jahr|neuer|alter|as|for|of|per|am|zum|bis|at|on|in|out|du|de|au|[bc]|f|d|q|kw|eth|btc|start|period|the|(?:jan|febr?)(?:uary?)?|mar(?:ch|z)?|apr(?:il)?|ma[iy]|ju[nl][eiy]?|aug(?:ust)?|(?:sept?|o[ck]t|nov|de[cz])(?:(?:em|o)ber)?)\b|[^\p{L}]/gu
+  /\b(?:grand|sub|net|opening|closing|starting|beginning|ending|end|initial|current|new|previous|running|account|wallet|all|(?:dai|week|month|quarter|year)(?:ly)?|day|monat|jahr|neuer|alter|as|for|of|per|am|zum|bis|at|on|in|out|du|de|au|[bc]|f|d|q|kw|eth|btc|received|sent|deposits|withdrawals|payments|income|expenses|einnahmen|ausgaben|start|period|the|(?:jan|febr?)(?:uary?)?|mar(?:ch|z)?|apr(?:il)?|ma[iy]|ju[nl][eiy]?|aug(?:ust)?|(?:sept?|o[ck]t|nov|de[cz])(?:(?:em|o)ber)?)\b|[^\p{L}]/gu
 
 /**
  * Finds the lines with a balance, or with the sum of lines above them. A label alone says so only if it has no other words, since
@@ -32,7 +32,11 @@ export function findSums(
       typeof cell === 'string' && cell.length < 60 && /[^\d.,: -]{2}/.test(cell) ? plainHeading(cell) : [],
     )
     const named = labels.filter((label) => SUM_WORD.test(label))
-    const isLabelled = named.some((label) => label.replace(SUM_WORD, '').replace(ADDITION, '') === '')
+    // After a deposit, a payment can be called "Balance".
+    const isLabel = (label: string): boolean =>
+      label.replace(SUM_WORD, '').replace(ADDITION, '') === '' &&
+      (all.size === 0 || !/^(?:balance|saldo|solde)$/.test(label))
+    const isLabelled = named.some((label) => isLabel(label) || label === plainHeading(cells[time.place]))
     const isFormula = columns.some(({ column }) => /^=(?:SUM|SUBTOTAL)\(/i.test(textOf(cells[column.place])))
     const isSum = [all, part].some((sums) => {
       const { sum = 0, count = 0 } = sums.get(amount.isOut) ?? {}
@@ -40,10 +44,11 @@ export function findSums(
     })
     const filled = cells.filter((cell) => textOf(cell) !== '').length
     const isUndated = (isSum || named.length > 0) && !isDate(cells[time.place] ?? null)
-    if (isLabelled || isFormula || (named.length > 0 && (isSum || isUndated))) found.set(line, true)
+    if (isLabelled || isFormula || (named.length > 0 && (isSum || (isUndated && filled < leastCells - 1))))
+      found.set(line, true)
     else if (isSum && isUndated) found.set(line, filled < leastCells - 1 || line === lines.at(-1))
     // Whoever sends all that came in has a payment of this sum.
-    else if (isSum && !labels.some((label) => directionOf(label) !== undefined)) {
+    else if (isSum && !hasDirection(line)) {
       if (filled < leastCells || (line === lines.at(-1) && /\.\d[1-9]/.test(amount.text))) found.set(line, false)
     }
     if (found.has(line)) {
@@ -58,7 +63,23 @@ export function findSums(
       }
     }
   }
+  // The sum can also be above its lines.
+  const first = lines.find((line) => line.amounts[0]?.isOfAsset === true && !found.has(line))
+  const { sum = 0, count = 0 } = all.get(false) ?? {}
+  const { text = '' } = first?.amounts[0] ?? {}
+  if (
+    first !== undefined &&
+    count > 2 &&
+    !hasDirection(first) &&
+    /\.\d[1-9]/.test(text) &&
+    Math.abs(sum - 2 * Number(text)) < 1e-9
+  )
+    found.set(first, false)
   return found
+}
+
+function hasDirection({ cells }: Line): boolean {
+  return cells.some((cell) => directionOf(plainHeading(cell)) !== undefined)
 }
 
 interface Sum {
