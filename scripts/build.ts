@@ -207,7 +207,8 @@ function packageArchive(): Buffer {
   // Files with prices have them, and those that others have written are compared with them.
   const page = ['dist/dashboard/receipt.js', 'dist/dashboard/receipt-style.css']
   const others = ['dist/solc-input.json', 'dist/licenses.txt', 'LICENSE']
-  const files = [...programs, ...page, ...others, ...filesIn('dist/client'), ...packagedSources()]
+  const checkPage = [...filesIn('dist/check'), 'dist/dashboard/favicon.svg']
+  const files = [...programs, ...page, ...checkPage, ...others, ...filesIn('dist/client'), ...packagedSources()]
   return archive([['package.json', manifest], ...files.map((file) => [file, readFileSync(join(ROOT, file))] as const)])
 }
 

@@ -4,6 +4,8 @@ import { join } from 'node:path'
 import { type TestContext, describe, it } from 'node:test'
 import { gunzipSync } from 'node:zlib'
 import type { Page } from 'playwright-core'
+import { createClosesPage } from '../../src/api/price-list-page.ts'
+import { readReceiptAssets } from '../../src/api/receipt-assets.ts'
 import { createReceipt } from '../../src/api/receipt.ts'
 import type { ApiJson } from '../../src/api/schemas.ts'
 import type { SignedVersion, VersionChain } from '../../src/protocol/members/version-chain.ts'
@@ -11,7 +13,7 @@ import { signedVersionJson } from '../../src/protocol/members/version-json.ts'
 import { WITHOUT_BROWSER, closeBrowser, openBrowser } from '../helpers/chromium.ts'
 import { PHONE, accessibilityProblems, overflowOf } from '../helpers/dashboard-browser.ts'
 import { defer } from '../helpers/defer.ts'
-import { VERSION, priceFiles } from '../helpers/price-files.ts'
+import { VERSION, closesOfYear, priceFiles } from '../helpers/price-files.ts'
 import { runCli } from '../helpers/run-cli.ts'
 import {
   type TestSigner,
@@ -152,6 +154,14 @@ describe('the page that checks files', { skip: WITHOUT_BROWSER }, () => {
     const html = (await priceFiles()).get('price with names')?.replace('3,021.455', '3,121.455') ?? ''
     const [text] = await resultsOf(page, new Map([['price.html', html]]))
     assert.match(text ?? '', /! Changed.* 3,121\.455 USD.*signed.*3,021\.455 USD/s)
+  })
+
+  it('does not call a file changed whose days had no price', async (t) => {
+    const { page } = await openPage(t, { client: { pin: VERSION.id }, chain: [VERSION] })
+    const year = closesOfYear(5)
+    const options = { nowMs: 0, versions: [], assets: await readReceiptAssets() }
+    const html = createClosesPage({ ...year, days: year.days.slice(0, 5) }, options)
+    assert.match((await resultsOf(page, new Map([['days.html', html]]))).join(), /\? No signed price/)
   })
 
   it('remains valid when members change, but knows no members that only a file names', async (t) => {

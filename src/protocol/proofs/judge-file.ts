@@ -46,7 +46,7 @@ export type FileVerdict = InvalidFile | ValidFile
 
 /** Nothing in it counts for the reader. */
 export interface InvalidFile {
-  readonly fault: { readonly code?: PriceFault['code'] | 'other-network'; readonly message: string }
+  readonly fault: { readonly code?: PriceFault['code'] | 'other-network' | 'no-price'; readonly message: string }
   /** What others have signed; undefined if it was changed or damaged. */
   readonly prices?: HtmlPrices
 }
@@ -101,7 +101,7 @@ export async function judgeFile(
 /** Whether prices with valid signatures count for a reader. */
 async function judge(prices: HtmlPrices, expected: RulesOfRound, stampTrust: StampTrust): Promise<FileVerdict> {
   const [any] = prices.kind === 'price' ? [prices.price] : prices.list.prices.flatMap((each) => each.prices)
-  if (any === undefined) return { fault: { message: 'it has no price' } }
+  if (any === undefined) return { fault: { code: 'no-price', message: 'it has no price' } }
   const { network } = any.statement
   const rules = expected(any.statement)
   if (rules === undefined)

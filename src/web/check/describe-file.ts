@@ -68,6 +68,7 @@ function describeInvalid(
 ): FileDescription {
   const price = prices?.kind === 'price' ? { price: priceSentence(prices.price.statement, 'Not confirmed: ') } : {}
   const reason = readableMoments(asSentence(message))
+  if (code === 'no-price') return { state: 'unknown', title: 'No signed price', text: 'None of its days has a price.' }
   if (code === 'other-network') {
     const text = `${reason} This page knows only who signs for ${network}. Check the file on the web site of a member of the other network.`
     return { state: 'unknown', title: 'Cannot be checked here', ...price, text }
@@ -109,13 +110,9 @@ function describeList(
   const { about, offsets, pair, prices } = list
   const { results, signers, unproven = [], notes } = verdict
   const who = readableSigners(signers, members)
+  const what = results.includes('signed') ? 'these prices' : `that these were the prices of the network ${network}`
   const zone = offsets === '' ? [] : `the file takes ${about[0]} as ${offsets}`
-  const text = [
-    `the signatures of ${who} prove that these were the prices of the network ${network}, but not that they were market prices`,
-    unproven,
-    zone,
-    notes,
-  ]
+  const text = [`the signatures of ${who} prove ${what}, but not that they were market prices`, unproven, zone, notes]
   const state = unproven.length === 0 ? GENUINE : ({ state: 'warn', title: 'Some prices are not proven' } as const)
   const [base = '', quote = ''] = pair.split('-')
   const [first, last] = [prices[0], prices.at(-1)].map((each) => readableMoments(each?.texts[0].slice(0, 10) ?? ''))
