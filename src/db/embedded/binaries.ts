@@ -3,20 +3,15 @@ import { basename, dirname, join, relative } from 'node:path'
 import process from 'node:process'
 import { CodedError, codeOf } from '../../lib/error-code.ts'
 
-/**
- * - `no-binaries`: no usable package with a Postgres for this platform is installed
- * - `cannot-run`: no user that Postgres can run as reaches its programs and its data
- * - `other-version`: the data are of another major version, whose program is not installed
- * - `port-in-use`: the port asked for is taken
- * - `password-lost`: the data directory is there, the password that fits it is not
- * - `start-failed`: Postgres was started and did not become ready
- * - `stop-failed`: Postgres was stopped and did not end
- */
-export type EmbeddedPostgresErrorCode =
+type EmbeddedPostgresErrorCode =
+  /** No usable package with a Postgres for this platform is installed. */
   | 'no-binaries'
+  /** No user that Postgres can run as reaches its programs and its data. */
   | 'cannot-run'
+  /** The data are of another major version, whose program is not installed. */
   | 'other-version'
   | 'port-in-use'
+  /** The data directory is there, the password that fits it is not. */
   | 'password-lost'
   | 'start-failed'
   | 'stop-failed'

@@ -1,38 +1,31 @@
-import { execFile } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
+import { existsSync } from 'node:fs'
 import { chmod, chown, mkdir, readFile, readdir, rename, rm, stat, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import process from 'node:process'
-import { promisify } from 'node:util'
 import { codeOf } from '../../lib/error-code.ts'
 import { quoteForShell, unlessMissing, writeWhole } from '../../lib/files.ts'
 import { type Binaries, EmbeddedPostgresError } from './binaries.ts'
-import { type ServerUser, failureOf } from './server-user.ts'
+import { type ServerUser, failureOf, run } from './server-user.ts'
 
 /** What the directory of an embedded Postgres holds. */
-export interface ServerPaths {
-  readonly directory: string
-  readonly data: string
-  readonly password: string
-  readonly log: string
-  readonly lease: string
-  /** Locked while a server is being started. */
-  readonly lock: string
-  /** Programs of Postgres, if they cannot run where they are installed. */
-  readonly programs: string
-}
-
-export function pathsIn(directory: string): ServerPaths {
+export function pathsIn(directory: string) {
   return {
     directory,
     data: join(directory, 'data'),
     password: join(directory, 'password'),
     log: join(directory, 'postgres.log'),
     lease: join(directory, 'users.pipe'),
+    /** Locked while a server is being started. */
     lock: join(directory, 'start.lock'),
+    /** Programs of Postgres, if they cannot run where they are installed. */
     programs: join(directory, 'programs'),
-  }
+    /** Rows of another major version, until they are imported. */
+    rows: join(directory, 'rows'),
+  } as const
 }
+
+export type ServerPaths = ReturnType<typeof pathsIn>
 
 export const SUPERUSER = 'postgres'
 
@@ -59,21 +52,19 @@ export async function ensureData(
   { directory, data, password }: ServerPaths,
   { binaries, user }: { readonly binaries: Binaries; readonly user: ServerUser },
 ): Promise<void> {
-  if ((await stat(data).catch(unlessMissing)) !== undefined) return
+  if (existsSync(data)) return
   const { owner } = user
   // A start that was killed leaves its draft behind.
   const draft = `${data}.making`
   for (const name of await readdir(directory)) {
     if (name.startsWith('data.making')) await rm(join(directory, name), { recursive: true })
   }
-  if ((await stat(password).catch(unlessMissing)) === undefined) {
-    await writeWhole(password, `${randomBytes(24).toString('hex')}\n`, { mode: 0o600 })
-  }
+  if (!existsSync(password)) await writeWhole(password, `${randomBytes(24).toString('hex')}\n`, { mode: 0o600 })
   await mkdir(draft, { mode: 0o700 })
   const passwordCopy = join(draft, 'password')
   await writeFile(passwordCopy, await readFile(password), { mode: 0o600 })
   if (owner !== undefined) for (const path of [draft, passwordCopy]) await chown(path, owner.uid, owner.gid)
-  const [file, args, options] = user.command(binaries.initdb, [
+  const initdb = user.command(binaries.initdb, [
     `--pgdata=${join(draft, 'data')}`,
     `--username=${SUPERUSER}`,
     `--pwfile=${passwordCopy}`,
@@ -83,7 +74,7 @@ export async function ensureData(
     '--no-instructions',
   ])
   try {
-    await promisify(execFile)(file, args, options)
+    await run(...initdb)
     await rename(join(draft, 'data'), data)
   } catch (cause) {
     throw failureOf(`Postgres could not initialise ${data}`, cause)
@@ -140,8 +131,6 @@ const REFUSED_MODE = 0o027
 export async function correctAccess({ data }: ServerPaths, { owner }: ServerUser): Promise<void> {
   const stats = await stat(data).catch(unlessMissing)
   if (stats === undefined) return
-  if (owner !== undefined && stats.uid !== owner.uid) {
-    await promisify(execFile)('chown', ['-R', `${owner.uid}:${owner.gid}`, data])
-  }
+  if (owner !== undefined && stats.uid !== owner.uid) await run('chown', ['-R', `${owner.uid}:${owner.gid}`, data])
   if ((stats.mode & REFUSED_MODE) !== 0) await chmod(data, 0o700)
 }

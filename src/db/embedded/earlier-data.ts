@@ -1,19 +1,16 @@
-import { execFile } from 'node:child_process'
-import { chown, mkdir, readFile, readdir, rename, rm, stat } from 'node:fs/promises'
+import { existsSync } from 'node:fs'
+import { chown, mkdir, readFile, readdir, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { promisify } from 'node:util'
 import { quoteForShell, syncToDisk, unlessMissing } from '../../lib/files.ts'
 import type { Logger } from '../../lib/logger.ts'
 import { connectDatabase } from '../connection/connection.ts'
 import { migrate } from '../connection/migrations.ts'
 import { type Binaries, EmbeddedPostgresError, findBinaries, platformPackage } from './binaries.ts'
 import type { ServerPaths } from './data-directory.ts'
-import { findServerUser, failureOf } from './server-user.ts'
+import { findServerUser, failureOf, run } from './server-user.ts'
 
 /** In an order that foreign keys allow. Triggers fill the table of excluded statements. */
 const TABLES = ['networks', 'network_versions', 'prices', 'equivocations', 'signed_days'] as const
-
-const rowsIn = ({ directory }: ServerPaths): string => join(directory, 'rows')
 
 /**
  * Writes the rows of data of another major version to files, and renames the data.
@@ -26,14 +23,14 @@ export async function exportEarlierRows(
   paths: ServerPaths,
   { postgres }: Binaries,
 ): Promise<void> {
-  const { directory, data } = paths
+  const { directory, data, rows } = paths
   const version = (await readFile(join(data, 'PG_VERSION'), 'utf8').catch(unlessMissing))?.trim()
-  const own = /\d+/.exec((await promisify(execFile)(postgres, ['--version'])).stdout)?.[0]
+  const own = /\d+/.exec((await run(postgres, ['--version'])).stdout)?.[0]
   if (version === undefined || version === own) return
   const earlier = join(directory, version)
   const module = platformPackage()
   const installed = join(earlier, 'node_modules', module, 'dist', 'index.js')
-  if ((await stat(installed).catch(unlessMissing)) === undefined) {
+  if (!existsSync(installed)) {
     // All versions of the package are pre-releases, and a range contains only those of its first version.
     const command = `npm install --prefix ${quoteForShell(earlier)} '${module}@~${version}.0.0-0'`
     throw new EmbeddedPostgresError(
@@ -42,14 +39,13 @@ export async function exportEarlierRows(
     )
   }
   const kept = `${data}-${version}`
-  if ((await stat(kept).catch(unlessMissing)) !== undefined) {
+  if (existsSync(kept)) {
     const message = `${kept} has the data of an earlier change of version: move or remove it, and start again.`
     throw new EmbeddedPostgresError('other-version', message)
   }
   logger.info(`copying the rows of Postgres ${version} to Postgres ${own}, which can take some minutes`)
   const binaries = await findBinaries(join(earlier, 'programs'), installed)
   const user = await findServerUser(binaries, paths)
-  const rows = rowsIn(paths)
   await rm(rows, { recursive: true, force: true })
   await mkdir(rows, { mode: 0o700 })
   if (user.owner !== undefined) await chown(rows, user.owner.uid, user.owner.gid)
@@ -57,16 +53,10 @@ export async function exportEarlierRows(
     const file = join(rows, table).replaceAll("'", "''")
     return `IF to_regclass('public.${table}') IS NOT NULL THEN COPY public.${table} TO '${file}'; END IF;`
   })
-  const [file, args, options] = user.command(binaries.postgres, [
-    '--single',
-    '-c',
-    'exit_on_error=on',
-    '-D',
-    data,
-    'prices',
-  ])
   try {
-    const copying = promisify(execFile)(file, args, options)
+    const copying = run(
+      ...user.command(binaries.postgres, ['--single', '-c', 'exit_on_error=on', '-D', data, 'prices']),
+    )
     copying.child.stdin?.end(`DO $$ BEGIN ${copies.join(' ')} END $$\n`)
     await copying
   } catch (cause) {
@@ -80,10 +70,9 @@ export async function exportEarlierRows(
 /** Adds the rows of {@link exportEarlierRows}, if there are any, to the database at `url`. */
 export async function importEarlierRows(
   { logger }: { readonly logger: Logger },
-  paths: ServerPaths,
+  { rows }: ServerPaths,
   url: string,
 ): Promise<void> {
-  const rows = rowsIn(paths)
   const tables = await readdir(rows).catch(unlessMissing)
   if (tables === undefined) return
   await migrate({ logger }, { url })

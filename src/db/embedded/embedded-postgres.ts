@@ -1,9 +1,12 @@
 import type { ChildProcess } from 'node:child_process'
-import { closeSync } from 'node:fs'
-import { mkdir, open, stat } from 'node:fs/promises'
+import { once } from 'node:events'
+import { closeSync, createReadStream } from 'node:fs'
+import { mkdir, stat } from 'node:fs/promises'
 import { resolve } from 'node:path'
 import process from 'node:process'
+import { text } from 'node:stream/consumers'
 import { waited } from '../../lib/back-off.ts'
+import type { Clock } from '../../lib/clock.ts'
 import type { Components } from '../../lib/components.ts'
 import { codeOf } from '../../lib/error-code.ts'
 import { freePort } from '../../lib/free-port.ts'
@@ -39,10 +42,9 @@ export interface EmbeddedPostgres {
   stop(): Promise<void>
 }
 
-type PostgresComponents = Pick<Components, 'clock' | 'logger'>
-
-interface Request {
+interface Context extends Pick<Components, 'clock' | 'logger'> {
   readonly paths: ServerPaths
+  /** Undefined: a free one. */
   readonly port: number | undefined
   readonly database: string
 }
@@ -65,7 +67,7 @@ const RESTART_MS = { first: 1_000, longest: 30_000 }
 // Between the end of the last lease and the first sign of the shutdown in postmaster.pid.
 const UNWATCHED_TIMEOUT_MS = 2_000
 const POLL_MS = 20
-const LOG_TAIL_BYTES = 2_000
+const LOG_TAIL_CHARACTERS = 2_000
 
 /**
  * Starts a Postgres on the data in `directory`, or joins the one that runs there already. The server lives as long as any
@@ -77,95 +79,79 @@ const LOG_TAIL_BYTES = 2_000
  * @throws {EmbeddedPostgresError}
  */
 export async function startEmbeddedPostgres(
-  components: PostgresComponents,
+  { clock, logger }: Pick<Components, 'clock' | 'logger'>,
   options: { readonly directory: string; readonly port?: number | undefined; readonly database: string },
 ): Promise<EmbeddedPostgres> {
-  const { logger } = components
   const paths = pathsIn(resolve(options.directory))
+  const context = { clock, logger, paths, port: options.port, database: options.database }
   await mkdir(paths.directory, { recursive: true })
   await requireOwner(paths)
-  let connection = await connect(components, { paths, port: options.port, database: options.database })
+  const connection = await connect(context)
   const { port } = connection.postmaster
   const facts = { port, data: paths.data }
   logger.info(connection.shell === undefined ? 'joined the Postgres that runs already' : 'Postgres is up', facts)
   if (connection.lease === undefined) {
     logger.warn('this Postgres was started by hand and does not end with this process: stop it with pg_ctl', { port })
   }
-
   const stopping = new AbortController()
-  let restarting: Promise<void> | undefined
-  const restart = async (): Promise<void> => {
-    connection.lease?.release()
-    const again = await reconnect(components, { paths, port, database: options.database }, stopping.signal)
-    if (again === undefined) return
-    connection = again
-    restartWhenEnded()
-  }
-  const restartWhenEnded = (): void => {
-    connection.shell?.once('exit', () => {
-      if (stopping.signal.aborted) return
-      logger.error('Postgres ended by itself: it is started again, and its log says why', { log: paths.log })
-      restarting = restart()
-    })
-  }
-  restartWhenEnded()
-
-  const stop = async (): Promise<void> => {
-    stopping.abort()
-    await restarting
-    await disconnect(components, paths, connection)
-  }
+  const last = keepRunning({ ...context, port }, connection, stopping.signal)
   let stopped: Promise<void> | undefined
-  const url = urlOf({ port, password: await readPassword(paths) }, options.database)
+  const stop = (): Promise<void> => {
+    stopping.abort()
+    return (stopped ??= last.then((each) => disconnect(context, each)))
+  }
   try {
-    await importEarlierRows(components, paths, url)
+    const url = await urlOf(paths, port, options.database)
+    await importEarlierRows({ logger }, paths, url)
+    return { url, port, stop }
   } catch (error) {
     await stop()
     throw error
   }
-  return { url, port, stop: () => (stopped ??= stop()) }
 }
 
 /** Joins the server or starts one, until that succeeds. */
-async function connect(components: PostgresComponents, request: Request): Promise<Connection> {
-  const { clock } = components
-  const { paths } = request
-  const deadlineMs = clock.now().monoMs + START_TIMEOUT_MS
+async function connect(context: Context): Promise<Connection> {
+  const { clock, paths } = context
   let unwatchedSinceMs: number | undefined
-  while (clock.now().monoMs < deadlineMs) {
-    const postmaster = await findPostmaster(paths.data)
-    let connection: Connection | undefined
-    if (postmaster === undefined) {
-      connection = await launch(components, request)
-    } else if (postmaster.isReady) {
-      const lease = Lease.join(paths.lease)
-      const nowMs = clock.now().monoMs
-      unwatchedSinceMs = lease === undefined ? (unwatchedSinceMs ?? nowMs) : undefined
-      const isByHand = unwatchedSinceMs !== undefined && nowMs - unwatchedSinceMs >= UNWATCHED_TIMEOUT_MS
-      if (lease !== undefined || isByHand) connection = { postmaster, lease }
-    }
-    if (connection !== undefined && (await isUsable(components, request, connection))) return connection
-    await clock.sleep(POLL_MS)
+  const join = (postmaster: Postmaster): Connection | undefined => {
+    if (!postmaster.isReady) return undefined
+    const lease = Lease.join(paths.lease)
+    const nowMs = clock.now().monoMs
+    unwatchedSinceMs = lease === undefined ? (unwatchedSinceMs ?? nowMs) : undefined
+    const isByHand = unwatchedSinceMs !== undefined && nowMs - unwatchedSinceMs >= UNWATCHED_TIMEOUT_MS
+    return lease !== undefined || isByHand ? { postmaster, lease } : undefined
   }
+  const usable = await poll(clock, START_TIMEOUT_MS, async () => {
+    const postmaster = await findPostmaster(paths.data)
+    const connection = postmaster === undefined ? await launch(context) : join(postmaster)
+    return connection !== undefined && (await isUsable(context, connection)) && connection
+  })
+  if (usable !== false) return usable
   throw new EmbeddedPostgresError(
     'start-failed',
     `The Postgres that runs on ${paths.data} takes no connections: look into ${paths.log}, end it, and start again.`,
   )
 }
 
-/** Tries until there is a server again; undefined when `signal` ended that. */
-async function reconnect(
-  components: PostgresComponents,
-  request: Request,
-  signal: AbortSignal,
-): Promise<Connection | undefined> {
-  const { logger } = components
+/**
+ * Starts the server again whenever one ends that this process has started, until `signal` aborts.
+ *
+ * @returns the last connection
+ */
+async function keepRunning(context: Context, connection: Connection, signal: AbortSignal): Promise<Connection> {
+  const { logger, paths, port } = context
+  if (connection.shell === undefined) return connection
+  await once(connection.shell, 'exit', { signal }).catch(() => undefined)
+  if (signal.aborted) return connection
+  logger.error('Postgres ended by itself: it is started again, and its log says why', { log: paths.log })
+  connection.lease?.release()
   for (let delayMs = RESTART_MS.first; ; delayMs = Math.min(2 * delayMs, RESTART_MS.longest)) {
-    if (!(await waited(components, { delayMs, signal }))) return undefined
+    if (!(await waited(context, { delayMs, signal }))) return connection
     try {
-      const connection = await connect(components, request)
-      logger.info('Postgres is up again', { port: request.port })
-      return connection
+      const again = await connect(context)
+      logger.info('Postgres is up again', { port })
+      return keepRunning(context, again, signal)
     } catch (error) {
       logger[delayMs === RESTART_MS.first ? 'warn' : 'debug']('Postgres does not start again yet', { error })
     }
@@ -178,11 +164,7 @@ async function reconnect(
  * @returns undefined when another process is starting one, or when the free port was taken meanwhile: try again
  * @throws {EmbeddedPostgresError} no-binaries, cannot-run, port-in-use, password-lost or start-failed
  */
-async function launch(
-  components: PostgresComponents,
-  { paths, port: wantedPort }: Request,
-): Promise<Connection | undefined> {
-  const { logger, clock } = components
+async function launch({ logger, clock, paths, port: wantedPort }: Context): Promise<Connection | undefined> {
   const unlock = lockFile(paths.lock)
   if (unlock === undefined) return undefined
   let lease: Lease | undefined
@@ -203,27 +185,23 @@ async function launch(
     await readPassword(paths)
     const created = await Lease.create(paths.lease)
     lease = created.lease
-    const { size: logStart } = await stat(paths.log).catch(() => ({ size: 0 }))
+    const { size: start } = await stat(paths.log).catch(() => ({ size: 0 }))
     const shell = spawnServer({ binaries, user }, paths, { port, readingEnd: created.readingEnd })
     closeSync(created.readingEnd)
     logger.debug('starting Postgres', { port, uid: user.owner?.uid, data: paths.data })
-    const hasEnded = (): boolean => shell.pid === undefined || shell.exitCode !== null || shell.signalCode !== null
-    const deadlineMs = clock.now().monoMs + READY_TIMEOUT_MS
-    while (!hasEnded() && clock.now().monoMs < deadlineMs) {
+    const outcome = await poll(clock, READY_TIMEOUT_MS, async () => {
+      if (shell.pid === undefined || shell.exitCode !== null || shell.signalCode !== null) return 'ended'
       const postmaster = await findPostmaster(paths.data)
-      if (postmaster?.isReady === true) return { postmaster, lease, shell }
-      await clock.sleep(POLL_MS)
-    }
+      return postmaster?.isReady === true && postmaster
+    })
+    if (typeof outcome === 'object') return { postmaster: outcome, lease, shell }
     lease.release()
-    if (!hasEnded() && shell.pid !== undefined) process.kill(-shell.pid, 'SIGKILL')
+    if (outcome === false && shell.pid !== undefined) process.kill(-shell.pid, 'SIGKILL')
     // It ends when somebody else started a server, or took its port, since that was checked.
-    if ((await findPostmaster(paths.data)) !== undefined) return undefined
-    if ((await freePort(port)) === undefined) return undefined
-    const log = await readEnd(paths.log, logStart)
-    throw new EmbeddedPostgresError(
-      'start-failed',
-      `Postgres did not start on ${paths.data}. The end of ${paths.log}:\n${log}`,
-    )
+    if ((await findPostmaster(paths.data)) !== undefined || (await freePort(port)) === undefined) return undefined
+    const log = (await text(createReadStream(paths.log, { start }))).slice(-LOG_TAIL_CHARACTERS).trimEnd()
+    const message = `Postgres did not start on ${paths.data}. The end of ${paths.log}:\n${log}`
+    throw new EmbeddedPostgresError('start-failed', message)
   } catch (error) {
     lease?.release()
     throw error
@@ -232,51 +210,33 @@ async function launch(
   }
 }
 
-/** What was written to a file since it was `start` bytes long; the end of it, when that is much. */
-async function readEnd(file: string, start: number): Promise<string> {
-  await using handle = await open(file, 'r')
-  const { size } = await handle.stat()
-  const from = Math.max(start, size - LOG_TAIL_BYTES)
-  const { buffer, bytesRead } = await handle.read(Buffer.alloc(size - from), 0, size - from, from)
-  return buffer.toString('utf8', 0, bytesRead).trimEnd()
-}
-
 /** Makes the database where it is missing; false, and the lease given back, when the server is ending. */
-async function isUsable(
-  components: PostgresComponents,
-  { paths, database }: Request,
-  { postmaster, lease }: Connection,
-): Promise<boolean> {
+async function isUsable(context: Context, { postmaster, lease }: Connection): Promise<boolean> {
   try {
-    await ensureDatabase(components, { port: postmaster.port, password: await readPassword(paths) }, database)
+    await ensureDatabase(context, postmaster.port)
     if (lease === undefined || lease.isWatched()) return true
     lease.release()
   } catch (error) {
     lease?.release()
     if (error instanceof EmbeddedPostgresError) throw error
-    components.logger.debug('Postgres does not answer yet', { error })
+    context.logger.debug('Postgres does not answer yet', { error })
   }
   return false
 }
 
-interface Address {
-  readonly port: number
-  readonly password: string
-}
-
 /** The password needs no escaping: it is hexadecimal. */
-function urlOf({ port, password }: Address, database: string): string {
-  return `postgres://${SUPERUSER}:${password}@127.0.0.1:${port}/${encodeURIComponent(database)}`
+async function urlOf(paths: ServerPaths, port: number, database: string): Promise<string> {
+  return `postgres://${SUPERUSER}:${await readPassword(paths)}@127.0.0.1:${port}/${encodeURIComponent(database)}`
 }
 
 const DUPLICATE_DATABASE = '42P04'
 /** What another process that makes the same database at the same moment is told. */
 const UNIQUE_VIOLATION = '23505'
 
-async function ensureDatabase(components: PostgresComponents, address: Address, database: string): Promise<void> {
+async function ensureDatabase({ logger, paths, database }: Context, port: number): Promise<void> {
   try {
-    const url = `${urlOf(address, 'postgres')}?sslmode=disable`
-    await using client = await connectDatabase(components, url, { timeoutMs: 5_000 })
+    const url = `${await urlOf(paths, port, 'postgres')}?sslmode=disable`
+    await using client = await connectDatabase({ logger }, url, { timeoutMs: 5_000 })
     const { rowCount } = await client.query('SELECT FROM pg_database WHERE datname = $1', [database])
     if (rowCount === 0) await client.query(`CREATE DATABASE ${client.escapeIdentifier(database)}`)
   } catch (error) {
@@ -284,33 +244,30 @@ async function ensureDatabase(components: PostgresComponents, address: Address, 
     if (codeOf(error) !== 'wrong-password') throw error
     throw new EmbeddedPostgresError(
       'password-lost',
-      `The Postgres on port ${address.port} does not take the password kept beside its data: put the right one back.`,
+      `The Postgres on port ${port} does not take the password kept beside its data: put the right one back.`,
       { cause: error },
     )
   }
 }
 
-async function disconnect(
-  { logger, clock }: PostgresComponents,
-  { data }: ServerPaths,
-  { postmaster: { pid, port }, lease }: Connection,
-): Promise<void> {
+async function disconnect({ logger, clock, paths }: Context, { postmaster, lease }: Connection): Promise<void> {
+  const { pid, port } = postmaster
   if (lease === undefined) return
-  if (lease.release()) {
-    logger.debug('Postgres goes on: others use it', { port })
-    return
-  }
-  const endsWithin = async (timeoutMs: number): Promise<boolean> => {
-    const deadlineMs = clock.now().monoMs + timeoutMs
-    while ((await findPostmaster(data))?.pid === pid) {
-      if (clock.now().monoMs >= deadlineMs) return false
-      await clock.sleep(POLL_MS)
-    }
-    return true
-  }
-  if (await endsWithin(STOP_TIMEOUT_MS)) return
+  if (lease.release()) return logger.debug('Postgres goes on: others use it', { port })
+  const hasEnded = async (): Promise<boolean> => (await findPostmaster(paths.data))?.pid !== pid
+  if (await poll(clock, STOP_TIMEOUT_MS, hasEnded)) return
   logger.warn('Postgres takes too long to end; ending it at once, it will replay its log at the next start', { port })
   process.kill(pid, 'SIGQUIT')
-  if (await endsWithin(ABORT_TIMEOUT_MS)) return
+  if (await poll(clock, ABORT_TIMEOUT_MS, hasEnded)) return
   throw new EmbeddedPostgresError('stop-failed', `Postgres (process ${pid}) does not end: kill it by hand.`)
+}
+
+/** Repeats `attempt` while its result is false, until the time is over. */
+async function poll<T>(clock: Clock, timeoutMs: number, attempt: () => Promise<T | false>): Promise<T | false> {
+  const deadlineMs = clock.now().monoMs + timeoutMs
+  for (;;) {
+    const result = await attempt()
+    if (result !== false || clock.now().monoMs >= deadlineMs) return result
+    await clock.sleep(POLL_MS)
+  }
 }

@@ -1,8 +1,7 @@
-import { execFile } from 'node:child_process'
 import { closeSync, constants, openSync, readSync } from 'node:fs'
 import { stat } from 'node:fs/promises'
-import { promisify } from 'node:util'
 import { codeOf } from '../../lib/error-code.ts'
+import { run } from './server-user.ts'
 
 const { O_NONBLOCK, O_RDONLY, O_RDWR, O_WRONLY } = constants
 
@@ -33,7 +32,7 @@ export class Lease {
    */
   static async create(path: string): Promise<{ readonly lease: Lease; readonly readingEnd: number }> {
     const stats = await stat(path).catch(() => undefined)
-    if (stats?.isFIFO() !== true) await promisify(execFile)('mkfifo', ['-m', '600', path])
+    if (stats?.isFIFO() !== true) await run('mkfifo', ['-m', '600', path])
     // Opening one end waits for the other, except while the pipe is open for both.
     const bothEnds = openSync(path, O_RDWR | O_NONBLOCK)
     try {

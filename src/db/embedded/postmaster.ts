@@ -1,14 +1,13 @@
-import { type ChildProcess, execFile, spawn } from 'node:child_process'
+import { type ChildProcess, spawn } from 'node:child_process'
 import { closeSync, openSync } from 'node:fs'
 import { readFile, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import process from 'node:process'
-import { promisify } from 'node:util'
 import { codeOf } from '../../lib/error-code.ts'
 import { unlessMissing } from '../../lib/files.ts'
 import type { Binaries } from './binaries.ts'
 import type { ServerPaths } from './data-directory.ts'
-import type { ServerUser } from './server-user.ts'
+import { type ServerUser, run } from './server-user.ts'
 
 /** The main process of a server, as its `postmaster.pid` describes it. */
 export interface Postmaster {
@@ -71,7 +70,7 @@ async function commandOf(pid: number): Promise<string | undefined> {
     return (await readFile(`/proc/${pid}/cmdline`, 'utf8')).replaceAll('\0', ' ')
   } catch {
     // macOS has no /proc.
-    const listed = promisify(execFile)('ps', ['-ww', '-o', 'command=', '-p', String(pid)])
+    const listed = run('ps', ['-ww', '-o', 'command=', '-p', String(pid)])
     return listed.then(({ stdout }) => stdout).catch(() => undefined)
   }
 }

@@ -5,7 +5,7 @@ import process from 'node:process'
 import { promisify } from 'node:util'
 import { type Binaries, EmbeddedPostgresError } from './binaries.ts'
 
-const run = promisify(execFile)
+export const run = promisify(execFile)
 
 interface Owner {
   readonly uid: number
@@ -45,14 +45,7 @@ export async function findServerUser(
   let reason: unknown
   for (const user of [plain, withCapability]) {
     try {
-      const [file, args, options] = user.command('/bin/sh', [
-        '-c',
-        'cd "$1" && "$2" --version',
-        'sh',
-        directory,
-        postgres,
-      ])
-      await run(file, args, options)
+      await run(...user.command('/bin/sh', ['-c', 'cd "$1" && "$2" --version', 'sh', directory, postgres]))
       return user
     } catch (error) {
       reason = error
