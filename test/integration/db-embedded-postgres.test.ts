@@ -212,6 +212,7 @@ describe('the embedded Postgres', () => {
     const table = tableOf({ url: first.url, defer: (release) => defer(t, release) })
     await table.write([row, other])
     await table.close()
+    await query(first.url, `INSERT INTO day_stamps VALUES ('test-network', 7, '{}', 'token', now())`)
     // As versions without signed days left the data.
     await query(first.url, 'DROP TABLE signed_days, excluded_statements CASCADE')
     await first.stop()
@@ -242,6 +243,7 @@ describe('the embedded Postgres', () => {
       'SELECT (SELECT count(*) FROM prices)::integer AS all, (SELECT count(*) FROM undisputed_prices)::integer AS undisputed',
     )
     assert.deepEqual(counts, [{ all: 1, undisputed: 0 }])
+    assert.deepEqual(await query(upgraded.url, 'SELECT day FROM day_stamps'), [{ day: 7 }])
     assert.ok((await readdir(directory)).includes('data-17'))
     assert.ok(!(await readdir(directory)).includes('rows'))
   })

@@ -203,7 +203,7 @@ const EXPLANATIONS: readonly (Explanation & { readonly when: (fault: Fault) => b
     code: 'no-permission',
     text:
       'The role of {database} lacks a right ({reason}): grant it SELECT and INSERT on prices, equivocations, ' +
-      'network_versions and signed_days, and SELECT, INSERT and UPDATE on networks.',
+      'network_versions, signed_days and day_stamps, and SELECT, INSERT and UPDATE on networks.',
   },
   { when: ({ state }) => ['42P01', '42703', '42883'].includes(state), ...NOT_MIGRATED },
   // The first table that migrations create: it is ours, or they would not have begun.

@@ -10,7 +10,7 @@ import type { ServerPaths } from './data-directory.ts'
 import { findServerUser, failureOf, run } from './server-user.ts'
 
 /** In an order that foreign keys allow. Triggers fill the table of excluded statements. */
-const TABLES = ['networks', 'network_versions', 'prices', 'equivocations', 'signed_days'] as const
+const TABLES = ['networks', 'network_versions', 'prices', 'equivocations', 'signed_days', 'day_stamps'] as const
 
 /**
  * Writes the rows of data of another major version to files, and renames the data.
