@@ -3,6 +3,7 @@ import { FATAL_CODES, TableUnavailableError } from '../core/consensus/price-rows
 import { EmbeddedPostgresError } from '../db/embedded/binaries.ts'
 import { KeyError } from '../keys/key-error.ts'
 import { TextError } from '../lib/decode-text.ts'
+import { messageOf } from '../lib/error-code.ts'
 import { redactUrls } from '../lib/secret-value.ts'
 import { EXIT } from '../node/process.ts'
 
@@ -44,11 +45,4 @@ export function exitCodeOf(error: unknown): number {
   if (error instanceof TableUnavailableError && FATAL_CODES.has(error.code)) return EXIT.configuration
   const isConfiguration = error instanceof ConfigError || error instanceof KeyError || error instanceof TextError
   return isConfiguration ? EXIT.configuration : EXIT.failed
-}
-
-function messageOf(error: unknown): string {
-  // Node joins the errors of several addresses of one host without a message.
-  if (error instanceof AggregateError && error.message === '') return error.errors.map(messageOf).join('; ')
-  if (!(error instanceof Error)) return String(error)
-  return error.message === '' ? error.name : error.message
 }

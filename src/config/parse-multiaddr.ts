@@ -1,6 +1,7 @@
 import { isIP } from 'node:net'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { type Component, multiaddr } from '@multiformats/multiaddr'
+import { messageOf } from '../lib/error-code.ts'
 import { isHostname } from './parse-url.ts'
 import { type Parse, type Parsed, fault, parseList, withSuggestion } from './parse.ts'
 
@@ -87,7 +88,7 @@ function readMultiaddr(text: string): readonly Component[] | string {
   try {
     return multiaddr(text).getComponents()
   } catch (error) {
-    return error instanceof Error ? error.message : String(error)
+    return messageOf(error)
   }
 }
 

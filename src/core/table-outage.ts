@@ -1,3 +1,4 @@
+import { messageOf } from '../lib/error-code.ts'
 import { FATAL_CODES, TableUnavailableError } from './consensus/price-rows.ts'
 import type { Components } from '../lib/components.ts'
 import { retryDelayMs } from '../lib/back-off.ts'
@@ -51,7 +52,7 @@ export class TableOutage {
       return Number.POSITIVE_INFINITY
     }
     counters.add('gp_table_failures_total', { code: error instanceof TableUnavailableError ? error.code : 'other' })
-    const reason = error instanceof Error ? error.message : String(error)
+    const reason = messageOf(error)
     const { count = 0, sinceMs = nowMs, warnedAtMs = nowMs } = this.#failures ?? {}
     const mustWarn = reason !== this.reason || nowMs - warnedAtMs >= REMINDER_MS
     this.#failures = { reason, sinceMs, warnedAtMs: mustWarn ? nowMs : warnedAtMs, count: count + 1 }

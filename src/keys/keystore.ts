@@ -1,4 +1,5 @@
 import { createCipheriv, createDecipheriv, pbkdf2, randomBytes, randomUUID, scrypt, timingSafeEqual } from 'node:crypto'
+import { messageOf } from '../lib/error-code.ts'
 import { SecretValue } from '../lib/secret-value.ts'
 import { type Address, parseAddress } from '../protocol/address.ts'
 import { keccak256 } from '../protocol/keccak.ts'
@@ -114,8 +115,7 @@ async function decrypt(keystore: Fields, password: SecretValue<string>, file: st
       return Uint8Array.from(Buffer.concat([decipher.update(encrypted), decipher.final()]))
     }
   } catch (cause) {
-    const reason = cause instanceof Error ? cause.message : String(cause)
-    throw new KeyError('damaged', `${file} is a damaged keystore: ${reason}`, { cause })
+    throw new KeyError('damaged', `${file} is a damaged keystore: ${messageOf(cause)}`, { cause })
   }
   throw new KeyError('wrong-password', `the password does not open ${file}, or the file is damaged`)
 }

@@ -1,4 +1,5 @@
 import { createRequire } from 'node:module'
+import { messageOf } from '../lib/error-code.ts'
 import { type Address, addressFromBytes, addressOfPublicKey } from '../protocol/address.ts'
 import { equalBytes, fromHex, toHex } from '../protocol/hex.ts'
 import { nobleSecp256k1 } from '../protocol/noble-secp256k1.ts'
@@ -86,7 +87,7 @@ function selfCheck(curve: Secp256k1): string | undefined {
 }
 
 function firstLine(error: unknown): string {
-  const [line = ''] = (error instanceof Error ? error.message : String(error)).split('\n', 1)
+  const [line = ''] = messageOf(error).split('\n', 1)
   return line
 }
 

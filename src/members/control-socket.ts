@@ -4,7 +4,7 @@ import { type Socket, createConnection, createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { text } from 'node:stream/consumers'
-import { codeOf } from '../lib/error-code.ts'
+import { codeOf, messageOf } from '../lib/error-code.ts'
 import type { Logger } from '../lib/logger.ts'
 import type { Address } from '../protocol/address.ts'
 import type { NetworkChange } from '../protocol/members/network-version.ts'
@@ -89,7 +89,7 @@ async function respond({ control, connection }: Omit<ControlOptions, 'directory'
     else await control.approve(request.change)
     return {}
   } catch (error) {
-    return { error: error instanceof Error ? error.message : String(error) }
+    return { error: messageOf(error) }
   }
 }
 

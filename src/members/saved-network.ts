@@ -1,4 +1,5 @@
 import { readFile, rm } from 'node:fs/promises'
+import { messageOf } from '../lib/error-code.ts'
 import type { Config } from '../config/config.ts'
 import { ConfigError, createProblem } from '../config/problem.ts'
 import { networkFileIn } from '../config/read-variables.ts'
@@ -57,7 +58,7 @@ export async function readNetwork(curve: Secp256k1, dataDir: string): Promise<Sa
     if ('fault' in chain) throw new Error(chain.fault)
     return { ...saved, chain, networkKey: networkKey === undefined ? undefined : fromHex(networkKey) }
   } catch (error) {
-    const place = `${file} is damaged (${error instanceof Error ? error.message : String(error)})`
+    const place = `${file} is damaged (${messageOf(error)})`
     const expected = 'no such file: remove it, and join the network again by an invitation'
     throw new ConfigError([createProblem({ variable: 'GP_DATADIR', place, expected })])
   }

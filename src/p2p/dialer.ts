@@ -3,7 +3,7 @@ import type { Connection } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
 import type { Random } from '../lib/clock.ts'
-import { codeOf } from '../lib/error-code.ts'
+import { codeOf, messageOf } from '../lib/error-code.ts'
 import { ADDRESSES_LIMIT, isRelayed, sortByReachability, withoutPeerId } from './addresses.ts'
 import { DIAL_TIMEOUT_MS, type GossipHost } from './host.ts'
 import type { PeerAddresses } from './known-peers.ts'
@@ -103,7 +103,7 @@ export function describeDialError(error: unknown): { readonly code: DialErrorCod
   // Several addresses of one peer were tried; the first is the one most likely to work.
   if (error instanceof AggregateError && error.errors.length > 0) return describeDialError(error.errors[0])
   const code = dialErrorCode(error)
-  const message = error instanceof Error ? error.message : String(error)
+  const message = messageOf(error)
   if (code === 'other' || error instanceof NoAddressError) return { code, reason: message }
   if (code !== 'wrong-peer') return { code, reason: REASONS[code] }
   // The noise protocol names the peer in its message only.

@@ -1,3 +1,4 @@
+import { messageOf } from '../lib/error-code.ts'
 import { RecentMap } from '../lib/recent-map.ts'
 import { readSignedDay, readStoredDay } from '../protocol/days/day-json.ts'
 import { signersFault } from '../protocol/days/day-proof.ts'
@@ -127,7 +128,7 @@ export class SignedRecords {
     try {
       return readStoredDay(this.#options.curve, json, this.network).rounds
     } catch (error) {
-      return textOf(error)
+      return messageOf(error)
     }
   }
 
@@ -161,7 +162,7 @@ export class SignedRecords {
       this.#records.set(day, signed)
       this.#places.set(day, place)
     } catch (error) {
-      this.#note('false-record', day, textOf(error))
+      this.#note('false-record', day, messageOf(error))
     }
   }
 
@@ -213,10 +214,6 @@ export class SignedRecords {
     const message = `its history is not that of the records in the table up to ${last}: one of them was replaced`
     this.#note('false-record', first.record.day, message)
   }
-}
-
-function textOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error)
 }
 
 /** @param listedMs - the length of a round, if the reader has not named one */

@@ -1,3 +1,4 @@
+import { messageOf } from '../lib/error-code.ts'
 import { TableUnavailableError } from '../core/consensus/price-rows.ts'
 import type { Components } from '../lib/components.ts'
 import { unlessAborted } from '../lib/async.ts'
@@ -130,7 +131,7 @@ export class TableAudit {
         const isAway = error instanceof TableUnavailableError && error.code === 'unreachable'
         if (!isAway && !this.#hasWarned) {
           this.#hasWarned = true
-          logger.warn(`the table is not audited: ${error instanceof Error ? error.message : String(error)}`)
+          logger.warn(`the table is not audited: ${messageOf(error)}`)
         }
         await this.#pause(retryDelayMs(random, { ...UNAVAILABLE, failures: this.#failures }))
         this.#failures += 1

@@ -1,5 +1,6 @@
 import { once } from 'node:events'
 import { Client, DatabaseError } from 'pg'
+import { messageOf } from '../../lib/error-code.ts'
 import { TableUnavailableError } from '../../core/consensus/price-rows.ts'
 import { type ConnectionSettings, ConnectionStringError } from '../../lib/connection-string.ts'
 import type { Logger } from '../../lib/logger.ts'
@@ -189,7 +190,7 @@ async function connectTo(
     } catch (cause) {
       // The server may go on waiting for a password.
       connection.stream.destroy()
-      const message = cause instanceof Error ? cause.message : String(cause)
+      const message = messageOf(cause)
       let error = cause
       if (isSecure === false && cause !== late) error = new TlsError('failed', message, { cause })
       else if (/SSL connection/.test(message)) error = new TlsError('not-offered', message, { cause })

@@ -1,5 +1,6 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import type { QueryResultRow } from 'pg'
+import { messageOf } from '../../lib/error-code.ts'
 import { TableUnavailableError } from '../../core/consensus/price-rows.ts'
 import { loadSecp256k1 } from '../../keys/native-secp256k1.ts'
 import { oneAtATime } from '../../lib/async.ts'
@@ -275,7 +276,7 @@ export class SignedDayReader {
     } catch (error) {
       if (error instanceof TableUnavailableError) throw error
       const name = dayText(day, this.#options.network)
-      const reason = error instanceof Error ? error.message : String(error)
+      const reason = messageOf(error)
       this.#options.onFault(
         `prices have no proof by the record of ${name}, since the tables are not what was signed (${reason}): run gossip-price verify`,
       )
