@@ -1,5 +1,5 @@
 import type { Command } from 'commander'
-import { requireVariables } from '../config/config.ts'
+import { requireVariables } from '../config/read-variables.ts'
 import { readEnvironment } from '../config/environment.ts'
 import type { Environment } from '../config/variables.ts'
 import { systemClock } from '../lib/clock.ts'

@@ -3,8 +3,7 @@ import type { SigningKeySource } from '../keys/signing-key.ts'
 import { signedSource } from '../exchanges/exchanges.ts'
 import { type NetworkConstants, SIMULATED_SOURCE, isSimulatedNetwork } from '../protocol/network.ts'
 import type { Files } from './parse.ts'
-import { ConfigError } from './problem.ts'
-import { readVariables } from './read-variables.ts'
+import { requireVariables } from './read-variables.ts'
 import { type Environment, VARIABLES, type Values, type VariableKey } from './variables.ts'
 
 /** The variables that say where the signing key is. */
@@ -39,22 +38,16 @@ export interface Config extends Omit<
  * @throws {ConfigError} with all of its problems
  */
 export function requireConfig(env: Environment, files?: Files): Config {
-  return configOf(requireVariables(env, Object.keys(VARIABLES) as VariableKey[], files))
-}
-
-/**
- * Reads only the variables `keys`: invalid values of others are ignored.
- *
- * @throws {ConfigError}
- */
-export function requireVariables<Key extends VariableKey>(
-  env: Environment,
-  keys: readonly Key[],
-  files?: Files,
-): Pick<Values, Key> {
-  const { values, problems } = readVariables(env, keys, files)
-  if (problems.length > 0) throw new ConfigError(problems)
-  return values as Pick<Values, Key>
+  const values = requireVariables(env, Object.keys(VARIABLES) as VariableKey[], files)
+  const { network, pairs, intervalMs, quietPeriodMs, minimumSigners, maximumSigners, maxDeviation, ...others } = values
+  const { signers, source: sources, dataDir, ...rest } = others
+  const signing = { minimumSigners, maximumSigners, maxDeviation, signers }
+  // A bootstrap node of a simulated network may leave it out.
+  const source = isSimulatedNetwork(network) ? SIMULATED_SOURCE : signedSource(sources)
+  const constants = { network, pairs, source, intervalMs, quietPeriodMs, ...signing }
+  // Only `keySource` says where the key is.
+  for (const key of KEY_VARIABLES) Reflect.deleteProperty(rest, key)
+  return { ...rest, dataDir, sources, constants, keySource: keySourceOf(values) }
 }
 
 /** @param values - without contradictions */
@@ -69,44 +62,4 @@ export function keySourceOf(values: Pick<Values, (typeof KEY_VARIABLES)[number]>
     return { kind: 'key-file', file: keyFile, passwordFile: keyPasswordFile }
   }
   return { kind: 'data-dir', directory: dataDir }
-}
-
-function configOf(values: Values): Config {
-  const {
-    network,
-    pairs,
-    source: sources,
-    intervalMs,
-    quietPeriodMs,
-    minimumSigners,
-    maximumSigners,
-    ...others
-  } = values
-  const { maxDeviation, signers, privateKey, keyFile, keyPasswordFile, ...unrelated } = others
-  const { remoteSigner, remoteSignerAddress, remoteSignerCertFile, ...rest } = unrelated
-  return {
-    ...rest,
-    sources,
-    keySource: keySourceOf({
-      privateKey,
-      keyFile,
-      keyPasswordFile,
-      remoteSigner,
-      remoteSignerAddress,
-      remoteSignerCertFile,
-      dataDir: rest.dataDir,
-    }),
-    constants: {
-      network,
-      pairs,
-      // A bootstrap node of a simulated network may leave it out.
-      source: isSimulatedNetwork(network) ? SIMULATED_SOURCE : signedSource(sources),
-      intervalMs,
-      quietPeriodMs,
-      minimumSigners,
-      maximumSigners,
-      maxDeviation,
-      signers,
-    },
-  }
 }

@@ -1,6 +1,6 @@
 import { parseEnv } from 'node:util'
 import { nearest } from '../lib/nearest.ts'
-import { type ConfigProblem, createProblem } from './problem.ts'
+import type { ConfigProblem } from './problem.ts'
 import { type Environment, VARIABLE_NAMES } from './variables.ts'
 
 /** The variables of a `.env` file, and what is wrong with its lines. Problems and warnings hold no secrets. */
@@ -45,9 +45,7 @@ export function parseEnvFile(text: string, isSet: (name: string) => boolean): En
     const name = assigned ?? nameOf(written)
     if (name === undefined || isSet(name)) continue
     const value = env[name]
-    const addProblem = (expected: string): void => {
-      problems.push(createProblem({ variable: name, place, expected }))
-    }
+    const addProblem = (expected: string): void => void problems.push({ variable: name, place, expected })
     if (assigned === undefined) addProblem(`${name}=VALUE; ${written} is written there in a way that sets nothing`)
     else if (value === undefined)
       addProblem(`the quotes above it to be closed: they make ${name} a part of the value before`)

@@ -7,7 +7,7 @@ export type Secrecy = 'whole' | 'url-password'
 const KEY = /[0-9a-fA-F]{64,}/g
 
 /** `text` without its secrets. */
-export function redact(text: string, secrecy: Secrecy | undefined): string {
+export function redact(text: string, secrecy?: Secrecy): string {
   if (secrecy === 'whole') return text === '' ? '' : REDACTED
   // Keys and URLs end up in the wrong variable, where they are no less secret.
   return (secrecy === undefined ? redactUrls(text) : redactWholeUrl(text)).replace(KEY, REDACTED)
@@ -26,7 +26,7 @@ function redactWholeUrl(text: string): string {
   return withoutUser.replace(/([?&](?:ssl)?(?:password|key|token|secret)=)[^&]*/gi, `$1${REDACTED}`)
 }
 
-/** One mistake in the configuration, without secrets. */
+/** One mistake in the configuration. */
 export interface ConfigProblem {
   readonly variable: string
   /** The place of the mistake, when that is not the value of the variable. */
@@ -37,17 +37,8 @@ export interface ConfigProblem {
   readonly expected: string
   /** What was probably meant. */
   readonly suggestion?: string | undefined
-}
-
-/** Redacts a problem: the value by its `secrecy`, and the other texts, which may quote it, wherever they look secret. */
-export function createProblem(problem: ConfigProblem, secrecy?: Secrecy): ConfigProblem {
-  const { value, expected, suggestion } = problem
-  return {
-    ...problem,
-    value: value === undefined ? undefined : redact(value, secrecy),
-    expected: redact(expected, undefined),
-    suggestion: suggestion === undefined ? undefined : redact(suggestion, undefined),
-  }
+  /** Of the value. Other texts, which may quote it, are redacted wherever they look secret. */
+  readonly secrecy?: Secrecy | undefined
 }
 
 /** In one line. */
@@ -78,14 +69,20 @@ function oneLine(text: string): string {
   return text.replace(/[\p{Cc}\p{Zl}\p{Zp}]+/gu, ' ')
 }
 
-/** The configuration cannot be used. The message has a line for each problem. */
+/** The configuration cannot be used. The message has a line for each problem. Neither has secrets. */
 export class ConfigError extends Error {
   override readonly name = 'ConfigError'
   readonly code = 'bad-configuration'
   readonly problems: readonly ConfigProblem[]
 
   constructor(problems: readonly ConfigProblem[]) {
-    super(formatProblems(problems).join('\n'))
-    this.problems = problems
+    const redacted = problems.map(({ value, expected, suggestion, secrecy, ...problem }) => ({
+      ...problem,
+      value: value && redact(value, secrecy),
+      expected: redact(expected),
+      suggestion: suggestion && redact(suggestion),
+    }))
+    super(formatProblems(redacted).join('\n'))
+    this.problems = redacted
   }
 }

@@ -5,8 +5,8 @@ import { nearest } from '../lib/nearest.ts'
 import { EXCHANGE_NAMES, isExchange, signedSource } from '../exchanges/exchanges.ts'
 import { SIMULATED_SOURCE, SIMULATED_SUFFIX, isSimulatedNetwork } from '../protocol/network.ts'
 import { largestSize } from '../protocol/signer-set.ts'
-import type { Files, Parsed } from './parse.ts'
-import { ConfigError, type ConfigProblem, createProblem } from './problem.ts'
+import type { Files, ParseFault, Parsed } from './parse.ts'
+import { ConfigError, type ConfigProblem } from './problem.ts'
 import {
   type Environment,
   VARIABLES,
@@ -17,34 +17,31 @@ import {
 } from './variables.ts'
 
 /**
- * Reads the variables `keys`, and finds all problems: invalid values, values that contradict each other, and unknown
- * variables.
+ * Reads only the variables `keys`: invalid values of others are ignored.
  *
- * @returns `values` without the variables that are invalid
+ * @throws {ConfigError} with all problems: invalid values, values that contradict each other, and unknown variables
  */
-export function readVariables<Key extends VariableKey>(
+export function requireVariables<Key extends VariableKey>(
   env: Environment,
   keys: readonly Key[],
   files?: Files,
-): { readonly values: Partial<Pick<Values, Key>>; readonly problems: readonly ConfigProblem[] } {
+): Pick<Values, Key> {
   const values: Partial<Record<VariableKey, unknown>> = {}
   const problems: ConfigProblem[] = []
+  const textOf = (key: VariableKey): string | undefined => env[VARIABLES[key].name]?.trim()
   for (const key of keys) {
-    const variable: Variable<unknown> = VARIABLES[key]
-    const text = env[variable.name]?.trim()
-    const parsed = readVariable(variable, text, files)
+    const parsed = readVariable<unknown>(VARIABLES[key], textOf(key), files)
     if ('value' in parsed) values[key] = parsed.value
-    else problems.push(...problemsOf(parsed, { ...variable, text, files }))
+    else problems.push(...parsed.faults.map((fault) => problemOf(VARIABLES[key], textOf(key), fault, files)))
   }
-  const isSet = (key: VariableKey): boolean => (env[VARIABLES[key].name]?.trim() ?? '') !== ''
-  for (const { key, ...fault } of findContradictions(values as Partial<Values>, isSet)) {
-    if (!keys.some((each) => each === key)) continue
-    const variable: Variable<unknown> = VARIABLES[key]
-    const byDefault = typeof variable.default === 'string' ? variable.default : undefined
-    const text = isSet(key) ? env[variable.name]?.trim() : byDefault
-    problems.push(...problemsOf({ faults: [fault] }, { ...variable, text, files }))
+  for (const { key, ...fault } of findContradictions(values as Partial<Values>, (each) => Boolean(textOf(each)))) {
+    const { default: byDefault } = VARIABLES[key]
+    const text = textOf(key) || (typeof byDefault === 'string' ? byDefault : undefined)
+    if (keys.includes(key as Key)) problems.push(problemOf(VARIABLES[key], text, fault, files))
   }
-  return { values: values as Partial<Pick<Values, Key>>, problems: [...problems, ...unknownVariables(env)] }
+  problems.push(...unknownVariables(env))
+  if (problems.length > 0) throw new ConfigError(problems)
+  return values as Pick<Values, Key>
 }
 
 /**
@@ -55,7 +52,7 @@ export function readVariables<Key extends VariableKey>(
 export function parseOption<T>(name: `--${string}`, text: string, variable: Variable<T>): T {
   const parsed = variable.parse(text.trim())
   if ('value' in parsed) return parsed.value
-  throw new ConfigError(problemsOf(parsed, { ...variable, name, text }))
+  throw new ConfigError(parsed.faults.map((fault) => problemOf({ ...variable, name }, text, fault)))
 }
 
 function readVariable<T>(variable: Variable<T>, text: string | undefined, files: Files | undefined): Parsed<T> {
@@ -64,25 +61,15 @@ function readVariable<T>(variable: Variable<T>, text: string | undefined, files:
   return typeof variable.default === 'string' ? variable.parse(variable.default, files) : variable.default
 }
 
-function problemsOf(
-  { faults }: Extract<Parsed<unknown>, { readonly faults: unknown }>,
-  {
-    name,
-    secrecy,
-    parse,
-    text,
-    files,
-  }: Pick<Variable<unknown>, 'secrecy' | 'parse'> & {
-    readonly name: string
-    readonly text: string | undefined
-    readonly files?: Files | undefined
-  },
-): readonly ConfigProblem[] {
-  return faults.map(({ item, expected, suggestion }) => {
-    const isValid = suggestion !== undefined && 'value' in parse(suggestion, files)
-    const problem = { variable: name, value: item ?? text, expected, suggestion: isValid ? suggestion : undefined }
-    return createProblem(problem, secrecy)
-  })
+/** Suggests only what is valid. */
+function problemOf(
+  { name, secrecy, parse }: Pick<Variable<unknown>, 'secrecy' | 'parse'> & { readonly name: string },
+  text: string | undefined,
+  { item, expected, suggestion }: ParseFault,
+  files?: Files,
+): ConfigProblem {
+  const isValid = suggestion !== undefined && 'value' in parse(suggestion, files)
+  return { variable: name, value: item ?? text, expected, suggestion: isValid ? suggestion : undefined, secrecy }
 }
 
 /** What a node has saved of a network that it was invited to, or founded. */
@@ -90,28 +77,14 @@ export function networkFileIn(dataDir: string): string {
   return join(dataDir, 'network.json')
 }
 
-interface Contradiction {
-  readonly key: VariableKey
-  readonly expected: string
-  readonly suggestion?: string | undefined
-}
+type Contradiction = ParseFault & { readonly key: VariableKey }
 
 /** Finds valid values that contradict each other. Variables that were not read contradict nothing. */
 function findContradictions(values: Partial<Values>, isSet: (key: VariableKey) => boolean): readonly Contradiction[] {
   const found: Contradiction[] = []
-  const add = (key: VariableKey, expected: string, suggestion?: string): void => {
-    found.push({ key, expected, suggestion })
-  }
-  const {
-    bootstrap,
-    network,
-    source: sources,
-    priceUrl,
-    signers,
-    minimumSigners = 0,
-    maximumSigners = Infinity,
-    dataDir,
-  } = values
+  const add = (key: VariableKey, expected: string, suggestion?: string) => found.push({ key, expected, suggestion })
+  const { bootstrap, network, source: sources, priceUrl, dataDir } = values
+  const { signers, minimumSigners = 0, maximumSigners = Infinity } = values
   if (minimumSigners > maximumSigners) {
     add('minimumSigners', `at most GP_MAXIMUMSIGNERCOUNT, which is ${maximumSigners}`)
   }
@@ -177,7 +150,7 @@ function unknownVariables(env: Environment): readonly ConfigProblem[] {
     .map(([name]) => {
       const expected = 'the name of a known variable (.env.example has them all)'
       // Without the value, which may be secret.
-      return createProblem({ variable: name, place: name, expected, suggestion: nearest(name, VARIABLE_NAMES) })
+      return { variable: name, place: name, expected, suggestion: nearest(name, VARIABLE_NAMES) }
     })
     .toSorted((a, b) => (a.variable < b.variable ? -1 : 1))
 }

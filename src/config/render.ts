@@ -62,10 +62,7 @@ export function renderConfig(env: Environment): string {
 
 /** The name, default and description of each variable. */
 export function describeVariables(): readonly Readonly<Record<'name' | 'default' | 'description', string>>[] {
-  return ALL.map((variable) => {
-    const { name, description } = variable
-    return { name, default: defaultText(variable), description }
-  })
+  return ALL.map((each) => ({ name: each.name, default: defaultText(each), description: each.description }))
 }
 
 /** A table of all variables, in Markdown. */

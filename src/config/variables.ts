@@ -59,9 +59,10 @@ const LOG_FORMATS = ['auto', 'text', 'json'] as const satisfies readonly LogForm
 
 const FIRST_FREE: HttpAddress = { kind: 'first-free', host: '127.0.0.1', port: 8080 }
 
-const none = { text: 'none', value: undefined } as const
 const define = <T>(variable: Variable<T>): Variable<T> => variable
-const optional = <T>(variable: Variable<T | undefined>): Variable<T | undefined> => variable
+/** A variable without a default value. @param unset - what applies then */
+const optional = <T>({ unset = 'none', ...variable }: Omit<Variable<T>, 'default'> & { readonly unset?: string }) =>
+  define<T | undefined>({ ...variable, default: { text: unset, value: undefined } })
 
 /** All variables, in the order of the documentation. `.env.example`, the README and the checks are made from them. */
 export const VARIABLES = {
@@ -74,7 +75,7 @@ export const VARIABLES = {
   }),
   databaseUrl: optional({
     name: 'GP_DATABASEURL',
-    default: { text: 'embedded', value: undefined },
+    unset: 'embedded',
     description:
       'URL of the Postgres database (15 or newer) for rows; without one, the node runs a Postgres of its own',
     parse: parseDatabaseUrl,
@@ -94,7 +95,6 @@ export const VARIABLES = {
   }),
   join: optional({
     name: 'GP_JOIN',
-    default: none,
     description:
       'invitation to a network, gp1… or @FILE, which replaces GP_BOOTSTRAPADDR, GP_NETWORKKEY and all settings of the network',
     parse: parseJoin,
@@ -139,7 +139,7 @@ export const VARIABLES = {
   }),
   priceUrl: optional({
     name: 'GP_PRICEURL',
-    default: { text: 'the exchange itself', value: undefined },
+    unset: 'the exchange itself',
     description:
       "URL of a price source that responds in the format of Coinbase's exchange rates; ?currency=BASE is added. With several exchanges, a base URL: the name and path of each are added",
     parse: parseHttpUrl,
@@ -147,7 +147,6 @@ export const VARIABLES = {
   }),
   rpc: optional({
     name: 'GP_RPC',
-    default: none,
     description:
       'URL of an Ethereum server, or @FILE with it, for the source uniswap-v3 in place of GP_PRICEURL; members should use different ones',
     parse: parseRpcUrl,
@@ -186,45 +185,39 @@ export const VARIABLES = {
   }),
   privateKey: optional({
     name: 'GP_PRIVATEKEY',
-    default: none,
     description: 'signing key, 0x and 64 hexadecimal digits; with no key configured, one is made in GP_DATADIR',
     parse: parsePrivateKey,
     secrecy: 'whole',
   }),
   keyFile: optional({
     name: 'GP_KEYFILE',
-    default: none,
     description: 'signing key in a keystore file, as geth and other wallets write it (Web3 Secret Storage, version 3)',
     parse: parseFile,
   }),
   keyPasswordFile: optional({
     name: 'GP_KEYPASSWORDFILE',
-    default: none,
     description: 'file with the password of GP_KEYFILE in its first line',
     parse: parseFile,
   }),
   remoteSigner: optional({
     name: 'GP_REMOTESIGNER',
-    default: none,
     description: 'URL of a Web3signer (eth1) that signs for this node: the key stays there',
     parse: parseSecretUrl,
     secrecy: 'url-password',
   }),
   remoteSignerAddress: optional({
     name: 'GP_REMOTESIGNERADDRESS',
-    default: { text: 'that of its only key', value: undefined },
+    unset: 'that of its only key',
     description: 'address of the key in GP_REMOTESIGNER; with it, the node starts while the signer is unavailable',
     parse: parseOneAddress,
   }),
   remoteSignerCertFile: optional({
     name: 'GP_REMOTESIGNERCERTFILE',
-    default: none,
     description: 'TLS client certificate for GP_REMOTESIGNER and its private key, in one PEM file',
     parse: parseFile,
   }),
   networkKey: optional({
     name: 'GP_NETWORKKEY',
-    default: none,
     description:
       'key of a private libp2p network, 64 hexadecimal digits, or @FILE (a swarm.key); others cannot connect',
     parse: parseNetworkKey,

@@ -1,7 +1,7 @@
 import { readFile, rm } from 'node:fs/promises'
 import { messageOf } from '../lib/error-code.ts'
 import type { Config } from '../config/config.ts'
-import { ConfigError, createProblem } from '../config/problem.ts'
+import { ConfigError } from '../config/problem.ts'
 import { networkFileIn } from '../config/read-variables.ts'
 import { unlessMissing, writeWhole } from '../lib/files.ts'
 import { type Address, checksumAddress } from '../protocol/address.ts'
@@ -60,7 +60,7 @@ export async function readNetwork(curve: Secp256k1, dataDir: string): Promise<Sa
   } catch (error) {
     const place = `${file} is damaged (${messageOf(error)})`
     const expected = 'no such file: remove it, and join the network again by an invitation'
-    throw new ConfigError([createProblem({ variable: 'GP_DATADIR', place, expected })])
+    throw new ConfigError([{ variable: 'GP_DATADIR', place, expected }])
   }
 }
 
@@ -155,7 +155,7 @@ export function otherNetworkError(dataDir: string, { network, root, chain }: Sav
         ? ''
         : `, whose first version is ${first.id}`
   const expected = `another directory, since this one belongs to a node of the network ${network}${origin}. To leave that network, let its members remove this node, and join the other one with a new directory`
-  return new ConfigError([createProblem({ variable: 'GP_DATADIR', value: dataDir, expected })])
+  return new ConfigError([{ variable: 'GP_DATADIR', value: dataDir, expected }])
 }
 
 function inviteAgain(saved: SavedNetwork, { addresses, networkKey }: Invitation, name: string): SavedNetwork {

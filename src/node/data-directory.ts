@@ -1,6 +1,6 @@
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
-import { ConfigError, createProblem } from '../config/problem.ts'
+import { ConfigError } from '../config/problem.ts'
 import { NodeDisk } from '../db/disk/node-disk.ts'
 import { NodeDiskError, lockFile } from '../db/disk/sqlite.ts'
 import { findSigningKey, loadSigningKey } from '../keys/signing-key.ts'
@@ -29,14 +29,9 @@ export function lockNodeDirectory({ logger }: { readonly logger: Logger }, direc
     return () => undefined
   }
   if (release !== undefined) return release
-  throw new ConfigError([
-    createProblem({
-      variable: 'GP_DATADIR',
-      value: directory,
-      expected:
-        'a directory of its own for each node, and another node is running on this one: stop that node, or set GP_DATADIR to another directory',
-    }),
-  ])
+  const expected =
+    'a directory of its own for each node, and another node is running on this one: stop that node, or set GP_DATADIR to another directory'
+  throw new ConfigError([{ variable: 'GP_DATADIR', value: directory, expected }])
 }
 
 type ProvisionComponents = Pick<Components, 'clock' | 'logger'>

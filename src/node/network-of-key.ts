@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs'
 import { lstat } from 'node:fs/promises'
-import { ConfigError, createProblem } from '../config/problem.ts'
+import { ConfigError } from '../config/problem.ts'
 import { networkFileIn } from '../config/read-variables.ts'
 import { readTextFile, writeWhole } from '../lib/files.ts'
 import type { Logger } from '../lib/logger.ts'
@@ -25,7 +25,7 @@ export function requireNoNetwork(keystore: string): void {
   const known = networkOfKey(keystore)
   if (known === undefined) return
   const expected = `an invitation to ${known.network}: the key in ${keystore} belongs to that network, which is described in network.json, and that file is missing. First stop every other node that has this key. Then run gossip-price network invite on the node of another member, and gossip-price join INVITATION here`
-  throw new ConfigError([createProblem({ variable: 'GP_JOIN', expected })])
+  throw new ConfigError([{ variable: 'GP_JOIN', expected }])
 }
 
 /** A restored key must not found a second network of the same name. @throws {ConfigError} */
@@ -74,7 +74,7 @@ function otherNetwork(keystore: string, { network, root }: KeyNetwork, dataDir: 
       ? network
       : `${network} ${root.kind === 'founder' ? `that ${checksumAddress(root.founder)} founded` : `with the version ${root.id}`}`
   const expected = `another directory, where the node gets a new key: that in ${keystore} belongs to the network ${which}. To return to that one, run gossip-price network invite on the node of another of its members, and gossip-price join INVITATION here`
-  return new ConfigError([createProblem({ variable: 'GP_DATADIR', value: dataDir, expected })])
+  return new ConfigError([{ variable: 'GP_DATADIR', value: dataDir, expected }])
 }
 
 /** The network that a key belongs to, which its backup tells, too. @returns undefined when that is not known */
