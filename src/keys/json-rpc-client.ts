@@ -14,13 +14,6 @@ const CONNECTIONS_LIMIT = 16
 /** Characters of an error message that are shown. */
 const MESSAGE_LIMIT = 200
 
-export interface JsonRpcOptions {
-  /** May contain a user and a password. */
-  readonly url: SecretValue<URL>
-  /** A TLS client certificate and its private key, as PEM. */
-  readonly certificate?: SecretValue<string> | undefined
-}
-
 /** Calls methods of a remote signer: JSON-RPC 2.0 over HTTP, never through a proxy. */
 export class JsonRpcClient {
   /** Host and port. */
@@ -29,7 +22,8 @@ export class JsonRpcClient {
   readonly #url: SecretValue<URL>
   readonly #http
 
-  constructor({ clock }: { readonly clock: Clock }, { url, certificate }: JsonRpcOptions) {
+  /** @param certificate - a TLS client certificate and its private key, as PEM */
+  constructor(clock: Clock, url: SecretValue<URL>, certificate: SecretValue<string> | undefined) {
     this.host = url.reveal().host
     this.#clock = clock
     this.#url = url

@@ -1,4 +1,5 @@
 import { randomBytes, randomUUID } from 'node:crypto'
+import { existsSync } from 'node:fs'
 import { link, mkdir, rename, stat, unlink, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { codeOf } from '../lib/error-code.ts'
@@ -25,10 +26,7 @@ export async function readKeyFiles({ file, passwordFile }: KeyFiles, logger: Log
   const keystore = await readPrivateFile(file, logger)
   if (keystore === undefined) return undefined
   const text = textOf(keystore, file)
-  const password = await readPrivateFile(passwordFile, logger)
-  if (password === undefined) {
-    throw new KeyError('no-password', `${passwordFile} does not exist: put the password of ${file} there`)
-  }
+  const password = await readPassword({ file, passwordFile }, logger)
   for (const candidate of possiblePasswords(password)) {
     try {
       return await openKeystore(text, new SecretValue(candidate), file)
@@ -52,32 +50,25 @@ export async function writeKeyFiles(
   { privateKey, cost }: { readonly privateKey: SecretValue<Uint8Array>; readonly cost: KeystoreCost },
   logger: Logger,
 ): Promise<void> {
-  if (await exists(file)) throw new KeyError('exists', `${file} exists already`)
-  const password = (await readPassword(passwordFile, logger)) ?? (await generatePassword(passwordFile, logger))
-  await createPrivateFile(file, await sealKeystore(privateKey, { password, cost }))
-}
-
-/** @throws {KeyError} `no-password` when it is empty, which is accepted for keystores of other programs only */
-async function readPassword(passwordFile: string, logger: Logger): Promise<SecretValue<string> | undefined> {
-  const bytes = await readPrivateFile(passwordFile, logger)
-  if (bytes === undefined) return undefined
-  const password = firstLine(textOf(bytes, passwordFile))
-  if (password !== '') return new SecretValue(password)
-  const message = `the first line of ${passwordFile} is empty: put a password there, or delete the file to have one generated`
-  throw new KeyError('no-password', message)
-}
-
-async function generatePassword(passwordFile: string, logger: Logger): Promise<SecretValue<string>> {
-  const generated = randomBytes(24).toString('hex')
-  try {
-    await createPrivateFile(passwordFile, `${generated}\n`)
-    return new SecretValue(generated)
-  } catch (error) {
-    // Another process may have written one at the same time.
-    const password = isExisting(error) ? await readPassword(passwordFile, logger) : undefined
-    if (password === undefined) throw error
-    return password
+  if (existsSync(file)) throw new KeyError('exists', `${file} exists already`)
+  // Another process may write one at the same time.
+  if (!existsSync(passwordFile)) {
+    await createPrivateFile(passwordFile, `${randomBytes(24).toString('hex')}\n`).catch(unlessExisting)
   }
+  const password = firstLine(textOf(await readPassword({ file, passwordFile }, logger), passwordFile))
+  // An empty one is accepted for keystores of other programs only.
+  if (password === '') {
+    const message = `the first line of ${passwordFile} is empty: put a password there, or delete the file to have one generated`
+    throw new KeyError('no-password', message)
+  }
+  await createPrivateFile(file, await sealKeystore(privateKey, { password: new SecretValue(password), cost }))
+}
+
+/** @throws {KeyError} `no-password`, `unreadable` */
+async function readPassword({ file, passwordFile }: KeyFiles, logger: Logger): Promise<Uint8Array> {
+  const password = await readPrivateFile(passwordFile, logger)
+  if (password !== undefined) return password
+  throw new KeyError('no-password', `${passwordFile} does not exist: put the password of ${file} there`)
 }
 
 /**
@@ -142,7 +133,7 @@ async function renameToNew(from: string, to: string): Promise<void> {
   try {
     await link(from, to)
   } catch (error) {
-    if (codeOf(error) === 'EEXIST' || (await exists(to))) throw error
+    if (codeOf(error) === 'EEXIST' || existsSync(to)) throw error
     await rename(from, to)
   }
 }
@@ -171,12 +162,12 @@ export async function readPrivateFile(file: string, logger: Logger): Promise<Uin
   }
 }
 
-async function exists(file: string): Promise<boolean> {
-  return (await stat(file).catch(unlessMissing)) !== undefined
-}
-
 export function isExisting(error: unknown): boolean {
   return error instanceof KeyError && error.code === 'exists'
+}
+
+function unlessExisting(error: unknown): void {
+  if (!isExisting(error)) throw error
 }
 
 /** Where the signing key of a data directory is. */

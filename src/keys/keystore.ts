@@ -1,6 +1,7 @@
 import { createCipheriv, createDecipheriv, pbkdf2, randomBytes, randomUUID, scrypt, timingSafeEqual } from 'node:crypto'
 import { messageOf } from '../lib/error-code.ts'
 import { SecretValue } from '../lib/secret-value.ts'
+import { parseJson } from '../lib/text.ts'
 import { type Address, parseAddress } from '../protocol/address.ts'
 import { keccak256 } from '../protocol/keccak.ts'
 import { KeyError } from './key-error.ts'
@@ -90,12 +91,8 @@ type Fields = Readonly<Record<string, unknown>>
 
 /** Checks the version only; other faults show when it is decrypted. */
 function parseKeystore(text: string, file: string): Fields {
-  let parsed: unknown
-  try {
-    parsed = JSON.parse(text)
-  } catch (cause) {
-    throw new KeyError('not-a-keystore', `${file} is not a keystore: it is not JSON`, { cause })
-  }
+  const parsed = parseJson(text)
+  if (parsed === undefined) throw new KeyError('not-a-keystore', `${file} is not a keystore: it is not JSON`)
   const keystore = fieldsOf(parsed)
   if (keystore['version'] === 3) return keystore
   throw new KeyError('not-a-keystore', `${file} is not a keystore in Web3 Secret Storage format, version 3`)

@@ -46,14 +46,7 @@ export class RemoteSigner implements TypedDataSigner {
   readonly #stopping = new AbortController()
   #fault: string | undefined
 
-  private constructor(
-    components: RemoteSignerComponents,
-    {
-      client,
-      curve,
-      address,
-    }: { readonly client: JsonRpcClient; readonly curve: Secp256k1; readonly address: Address },
-  ) {
+  private constructor(components: RemoteSignerComponents, client: JsonRpcClient, curve: Secp256k1, address: Address) {
     this.#components = components
     this.#client = client
     this.#curve = curve
@@ -73,9 +66,8 @@ export class RemoteSigner implements TypedDataSigner {
     { curve, retryForMs }: { readonly curve: Secp256k1; readonly retryForMs: number },
   ): Promise<RemoteSigner> {
     const certificate = certificateFile === undefined ? undefined : readCertificate(certificateFile)
-    const client = new JsonRpcClient(components, { url, certificate })
-    const found = address ?? (await findAddress(components, client, retryForMs))
-    return new RemoteSigner(components, { client, curve, address: found })
+    const client = new JsonRpcClient(components.clock, url, certificate)
+    return new RemoteSigner(components, client, curve, address ?? (await findAddress(components, client, retryForMs)))
   }
 
   async sign(data: DataToSign, { retryForMs = 0 }: { readonly retryForMs?: number } = {}): Promise<Signature> {
