@@ -59,10 +59,8 @@ export class ConnectionPool {
     const isLimited = Number.isFinite(statementTimeoutMs)
     this.#answerTimeoutMs = isLimited ? statementTimeoutMs * ANSWER_SHARE : undefined
     // Compiling a statement takes longer than running it.
-    const settings = ['jit = off', isLimited ? `statement_timeout = ${statementTimeoutMs}` : undefined, setting]
-    this.#begin = ['BEGIN ISOLATION LEVEL READ COMMITTED', ...settings.filter((each) => each !== undefined)].join(
-      '; SET LOCAL ',
-    )
+    const settings = ['jit = off', isLimited ? `statement_timeout = ${statementTimeoutMs}` : [], setting ?? []].flat()
+    this.#begin = ['BEGIN ISOLATION LEVEL READ COMMITTED', ...settings].join('; SET LOCAL ')
   }
 
   /** How many statements wait for a connection. */
@@ -124,19 +122,18 @@ export class ConnectionPool {
     const client = idle ?? (await this.#connect())
     this.#busy.add(client)
     if (this.#closing.signal.aborted) client.connection.stream.destroy()
-    const [begun, answer, committed] = await Promise.allSettled([
-      client.query(this.#begin),
-      client.query<R>(text, [...values]),
-      client.query('COMMIT'),
-    ])
+    const sent = [client.query(this.#begin), client.query<R>(text, [...values]), client.query('COMMIT')] as const
+    await Promise.allSettled(sent)
     this.#busy.delete(client)
-    const failed = [begun, answer, committed].find(({ status }) => status === 'rejected') as
-      | PromiseRejectedResult
-      | undefined
-    if (failed === undefined || isUsableAfter(failed.reason)) this.#keep(client)
-    else client.connection.stream.destroy()
-    if (failed !== undefined) throw failed.reason
-    return answer.status === 'fulfilled' ? answer.value.rows : []
+    try {
+      const [, { rows }] = await Promise.all(sent)
+      this.#keep(client)
+      return rows
+    } catch (error) {
+      if (isUsableAfter(error)) this.#keep(client)
+      else client.connection.stream.destroy()
+      throw error
+    }
   }
 
   async #connect(): Promise<Client> {

@@ -39,7 +39,7 @@ export async function connectDatabase(
 ): Promise<Client & AsyncDisposable> {
   options.signal?.throwIfAborted()
   try {
-    const client = await connectToAny(logger, readTarget(url), options)
+    const client = await connectToAny({ ...options, logger, target: readTarget(url) })
     return Object.assign(client, { [Symbol.asyncDispose]: () => closeClient(client) })
   } catch (error) {
     options.signal?.throwIfAborted()
@@ -55,22 +55,26 @@ export async function closeClient(client: Client): Promise<void> {
   clearTimeout(timeout)
 }
 
-async function connectToAny(logger: Logger, target: DatabaseTarget, options: DatabaseOptions): Promise<Client> {
+interface Request extends DatabaseOptions {
+  readonly logger: Logger
+  readonly target: DatabaseTarget
+}
+
+async function connectToAny(request: Request): Promise<Client> {
+  const { target, signal } = request
   const required = target.settings['target_session_attrs'] ?? 'any'
-  if (target.servers.length > 1 && /^(?:primary|read-write)$/.test(required)) {
-    return connectToNewest(logger, target, { ...options, required })
-  }
+  if (target.servers.length > 1 && /^(?:primary|read-write)$/.test(required)) return connectToNewest(request, required)
   let failure: unknown
   // Any server will do when no standby is there.
   for (const attributes of required === 'prefer-standby' ? ['standby', 'any'] : [required]) {
     for (const server of target.servers) {
       try {
-        const client = await connectTo(logger, target, server, options)
+        const client = await connectTo(request, server)
         if (attributes === 'any' || (await askState(client)).has[attributes] === true) return client
         await closeClient(client)
         failure = new TableUnavailableError('other', `No server there has target_session_attrs=${attributes}.`)
       } catch (error) {
-        options.signal?.throwIfAborted()
+        signal?.throwIfAborted()
         // The other servers would refuse this client, too: class 28, invalid authorization, and an unknown database.
         if (error instanceof DatabaseError && /^(?:28|3D)/.test(error.code ?? '')) throw error
         failure ??= error
@@ -89,18 +93,14 @@ const reported = new Set<string>()
  * Connects to all servers at once, and returns the connection to the primary. After a failover, a former primary can
  * accept writes again at its old address: the one that was promoted last counts, which has the newest timeline.
  */
-async function connectToNewest(
-  logger: Logger,
-  target: DatabaseTarget,
-  { required, ...options }: DatabaseOptions & { readonly required: string },
-): Promise<Client> {
+async function connectToNewest(request: Request, required: string): Promise<Client> {
   const found: { readonly client: Client; readonly address: string; startedAt: string; timeline: number }[] = []
   const failures: unknown[] = []
   const decided = new AbortController()
-  const signal = AbortSignal.any([decided.signal, ...(options.signal ? [options.signal] : [])])
-  const attempts = target.servers.map(async (server) => {
+  const signal = AbortSignal.any([decided.signal, ...(request.signal ? [request.signal] : [])])
+  const attempts = request.target.servers.map(async (server) => {
     try {
-      const client = await connectTo(logger, target, server, { ...options, signal })
+      const client = await connectTo({ ...request, signal }, server)
       const { startedAt, has } = await askState(client)
       const timeline = has[required] === true ? await askTimeline(client) : undefined
       if (timeline === undefined || signal.aborted) return await closeClient(client)
@@ -123,7 +123,7 @@ async function connectToNewest(
   const names = [...addresses.values()].toSorted().join(' and ')
   if (addresses.size > 1 && !reported.has(names)) {
     reported.add(names)
-    logger.error(
+    request.logger.error(
       `${names} both accept writes, as when a former primary server returns after a failover. ${newest.address} is ` +
         'used, which was promoted last: stop the other one, and let it follow as a standby',
     )
@@ -163,16 +163,11 @@ function encryptionsOf({ sslmode, sslrootcert }: ConnectionSettings, { host }: D
   return { disable: [false], allow: [false, true], prefer: [true, false] }[mode] ?? [true]
 }
 
-async function connectTo(
-  logger: Logger,
-  target: DatabaseTarget,
-  server: DatabaseServer,
-  options: DatabaseOptions,
-): Promise<Client> {
-  const { timeoutMs = connectTimeoutMs(target.settings), signal } = options
+async function connectTo(request: Request, server: DatabaseServer): Promise<Client> {
+  const { target, signal, timeoutMs = connectTimeoutMs(target.settings) } = request
   let failure: unknown
   for (const encrypt of encryptionsOf(target.settings, server)) {
-    const client = createClient(logger, { target, server, options, encrypt })
+    const client = createClient(request, server, encrypt)
     const { connection } = client
     // Undefined before the TLS handshake; true when it is done.
     let isSecure: boolean | undefined
@@ -223,14 +218,7 @@ function afterAwake(ms: number, callback: () => void): () => void {
   return () => clearInterval(timer)
 }
 
-interface ClientOptions {
-  readonly target: DatabaseTarget
-  readonly server: DatabaseServer
-  readonly options: DatabaseOptions
-  readonly encrypt: boolean
-}
-
-function createClient(logger: Logger, { target, server, options, encrypt }: ClientOptions): Client {
+function createClient({ logger, target, ...options }: Request, server: DatabaseServer, encrypt: boolean): Client {
   const { settings, user, database } = target
   const { host, port, address = host } = server
   const isBound = settings['channel_binding'] === 'require'
