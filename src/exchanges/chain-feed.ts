@@ -1,6 +1,6 @@
-import { once } from 'node:events'
 import { ChainError } from '../chain/chain-client.ts'
 import { type Block, type PoolReader, SLOT_MS } from '../chain/pool-reader.ts'
+import { unlessAborted } from '../lib/async.ts'
 import { UNISWAP } from '../protocol/uniswap-v3.ts'
 import { type PriceSource, type SourceAnswer, SourceError } from '../core/price-source.ts'
 import { roundAt } from '../protocol/statement.ts'
@@ -46,10 +46,7 @@ export function createChainFeed(
   async function ask(startMs: number, signal: AbortSignal): Promise<SourceAnswer> {
     signal.throwIfAborted()
     try {
-      return await Promise.race([
-        read(startMs),
-        once(signal, 'abort').then(() => Promise.reject(signal.reason as Error)),
-      ])
+      return await unlessAborted(read(startMs), signal)
     } catch (cause) {
       throw cause instanceof ChainError
         ? new SourceError('error-answer', `${source}: ${cause.message}`, { cause })

@@ -1,6 +1,12 @@
 import { parseJson, visibleJson } from '../lib/text.ts'
 import type { Exchange } from './exchanges.ts'
-import { type Observation, type PriceTextFault, isPriceTextFault, truncatePrice } from '../protocol/price.ts'
+import {
+  type Observation,
+  type Price,
+  type PriceTextFault,
+  isPriceTextFault,
+  truncatePrice,
+} from '../protocol/price.ts'
 import { type SourceAnswer, SourceError, baseOf } from '../core/price-source.ts'
 
 /** An exchange that repeats an older price does not work. */
@@ -44,7 +50,7 @@ export interface Asked {
  * @throws {SourceError} `not-json`, `error-answer` or `unexpected-shape`
  */
 export function readAnswer(body: string, asked: Asked): SourceAnswer {
-  const { of, pairs, exchange } = asked
+  const { of, pairs, exchange, observedAtMs } = asked
   const answer = parseJson(body)
   if (answer === undefined) {
     const what = body.trimStart().startsWith('<')
@@ -58,25 +64,23 @@ export function readAnswer(body: string, asked: Asked): SourceAnswer {
   if (named !== undefined && named !== base) {
     throw new SourceError('unexpected-shape', `${of} was asked for ${base} and answered for ${quoted(named)}`)
   }
-  const observations: Observation[] = []
-  const faults: { pair: string; reason: string }[] = []
-  for (const pair of pairs) {
-    const quote = pair.slice(baseOf(pair).length + 1)
-    const text = valueAt(answer, fillIn(exchange.price, pair, exchange))
-    const price = typeof text === 'string' ? truncatePrice(text) : undefined
-    const fault =
-      price === undefined
-        ? missingPrice(quote, text)
-        : isPriceTextFault(price)
-          ? `gave ${quote} as ${quoted(text)}, which ${FAULTS[price]}`
-          : staleness(answer, pair, asked)
-    if (price === undefined || isPriceTextFault(price) || fault !== undefined) {
-      faults.push({ pair, reason: `${of} ${fault}` })
-    } else {
-      observations.push({ pair, price, observedAtMs: asked.observedAtMs })
-    }
-  }
-  return { observations, faults }
+  const read = pairs.map((pair): Observation | SourceAnswer['faults'][number] => {
+    const price = priceIn(answer, pair, asked)
+    return typeof price === 'string' ? { pair, reason: `${of} ${price}` } : { pair, price, observedAtMs }
+  })
+  return { observations: read.filter((each) => 'price' in each), faults: read.filter((each) => 'reason' in each) }
+}
+
+/** The price of a pair, or what the exchange gave instead. */
+function priceIn(answer: unknown, pair: string, asked: Asked): Price | string {
+  const quote = pair.slice(baseOf(pair).length + 1)
+  const text = valueAt(answer, fillIn(asked.exchange.price, pair, asked.exchange))
+  if (text === undefined) return `gave no ${quote}: check GP_PAIRS if this goes on`
+  if (typeof text === 'number') return `gave ${quote} as a JSON number, whose digits are not exact; text is needed`
+  if (typeof text !== 'string') return `gave ${quote} as something other than text`
+  const price = truncatePrice(text)
+  if (isPriceTextFault(price)) return `gave ${quote} as ${quoted(text)}, which ${FAULTS[price]}`
+  return staleness(answer, pair, asked) ?? price
 }
 
 /** Where exchanges have the message of an error. */
@@ -104,12 +108,6 @@ function checkShape(body: string, answer: unknown, { exchange, of, pairs: [pair 
   const shown = visibleJson(JSON.stringify(answer)).slice(0, SHOWN_CHARACTERS)
   const hint = `check that it has ${pair} (GP_PAIRS), and that GP_PRICEURL, if it is set, answers in its format`
   throw new SourceError('unexpected-shape', `${of} answered ${shown} without ${exchange.price}: ${hint}`)
-}
-
-function missingPrice(quote: string, value: unknown): string {
-  if (value === undefined) return `gave no ${quote}: check GP_PAIRS if this goes on`
-  if (typeof value === 'number') return `gave ${quote} as a JSON number, whose digits are not exact; text is needed`
-  return `gave ${quote} as something other than text`
 }
 
 /** Complains about a price that is old by the time in the answer. */

@@ -1,3 +1,4 @@
+import { unlessAborted, withTimeout } from '../lib/async.ts'
 import type { Components } from '../lib/components.ts'
 import type { Counters, Histograms } from '../lib/measurements.ts'
 import type { Exchange } from './exchanges.ts'
@@ -23,13 +24,10 @@ export interface HttpFeedComponents extends Pick<Components, 'clock' | 'logger'>
  */
 export function createHttpFeed(
   components: HttpFeedComponents,
-  {
-    source,
-    exchange,
-    timeoutMs = TIMEOUT_MS,
-  }: { readonly source: string; readonly exchange: Exchange; readonly timeoutMs?: number },
+  options: { readonly source: string; readonly exchange: Exchange; readonly timeoutMs?: number },
 ): PriceSource {
   const { clock } = components
+  const { source, exchange, timeoutMs = TIMEOUT_MS } = options
   const { host } = new URL(exchange.url)
   let notBeforeMs = Number.NEGATIVE_INFINITY
 
@@ -39,7 +37,8 @@ export function createHttpFeed(
       const message = `${source} (${host}) asked us to wait, for another ${Math.ceil(leftMs / 1000)} s`
       throw new SourceError('rate-limited', message, { retryAfterMs: leftMs })
     }
-    const { response, server } = await sendRequest(url, { clock, source, timeoutMs, signal })
+    const send = (limit: AbortSignal) => sendRequest(url, { source, timeoutMs }, limit)
+    const { response, server } = await unlessAborted(withTimeout({ clock, ms: timeoutMs, signal }, send), signal)
     const { wallMs, monoMs } = clock.now()
     if (response.status >= 200 && response.status <= 299) {
       return readAnswer(response.data, { exchange, of: server.name, pairs, observedAtMs: wallMs })
@@ -77,13 +76,10 @@ export function createHttpFeed(
 /** Counts and logs what becomes of a request. */
 export async function measured(
   { clock, logger, counters, histograms }: HttpFeedComponents,
-  {
-    server,
-    pairs,
-    signal,
-  }: { readonly server: string; readonly pairs: readonly string[]; readonly signal: AbortSignal },
+  request: { readonly server: string; readonly pairs: readonly string[]; readonly signal: AbortSignal },
   ask: () => Promise<SourceAnswer>,
 ): Promise<SourceAnswer> {
+  const { server, pairs, signal } = request
   const [base = ''] = pairs.map(baseOf)
   const startMs = clock.now().monoMs
   let outcome = 'internal-error'

@@ -2,7 +2,6 @@ import { Agent as HttpAgent } from 'node:http'
 import { Agent as HttpsAgent } from 'node:https'
 import process from 'node:process'
 import { type AxiosError, type AxiosResponse, create as createAxios, isAxiosError } from 'axios'
-import type { Clock } from '../lib/clock.ts'
 import { SourceError } from '../core/price-source.ts'
 
 const http = createAxios({
@@ -37,31 +36,20 @@ interface Server {
 /**
  * Sends a GET request, with the proxy of the environment.
  *
- * @param options - `source`: the name of the server in messages; `timeoutMs`: for all, including redirects and the last
- *   byte of the body
+ * @param source - the name of the server in messages
+ * @param signal - aborts when `timeoutMs` are over. The timeout of axios would start again with every byte
  * @returns the response, whatever its status
- * @throws {SourceError} without a complete response, and the reason of the signal when that aborts
+ * @throws {SourceError} without a complete response
  */
 export async function sendRequest(
   url: string,
-  {
-    clock,
-    source,
-    timeoutMs,
-    signal,
-  }: { readonly clock: Clock; readonly source: string; readonly timeoutMs: number; readonly signal: AbortSignal },
+  { source, timeoutMs }: { readonly source: string; readonly timeoutMs: number },
+  signal: AbortSignal,
 ): Promise<{ readonly response: AxiosResponse<string>; readonly server: Server }> {
   const { host, hostname } = new URL(url)
   // A proxy of the environment cannot reach a server on this machine.
   const isLocal = hostname === 'localhost' || hostname === '[::1]' || /^127(?:\.\d{1,3}){3}$/.test(hostname)
-  signal.throwIfAborted()
-  // Not `AbortSignal.any`: Node.js would keep it for ever, with the whole request, since sockets go on listening to it.
-  const ended = new AbortController()
-  const end = (): void => ended.abort()
-  signal.addEventListener('abort', end)
-  // The timeout of axios starts again with every byte.
-  const cancelTimeout = clock.after(timeoutMs, end)
-  const { agents, proxyOf } = createAgents(ended.signal)
+  const { agents, proxyOf } = createAgents(signal)
   const describeServer = (): Server => {
     const proxy = isLocal ? undefined : proxyOf(new URL(url))
     const via = proxy === undefined ? '' : ` through the proxy ${proxy.address} of ${proxy.variable}`
@@ -72,7 +60,7 @@ export async function sendRequest(
     const response = await http.get<string>(url, {
       ...agents,
       ...(isLocal && { proxy: false }),
-      signal: ended.signal,
+      signal,
       beforeRedirect(to, _response, from) {
         if (from.url.startsWith('https:') && to['protocol'] !== 'https:') throw new Error('redirect without encryption')
         const target = new URL(String(to['href'])).host
@@ -81,7 +69,6 @@ export async function sendRequest(
     })
     return { response, server: describeServer() }
   } catch (error) {
-    signal.throwIfAborted()
     const server = describeServer()
     const { name, proxy } = server
     if (proxy?.isHttp === false) {
@@ -89,14 +76,11 @@ export async function sendRequest(
       // Without the cause, which may show the password in the variable.
       throw new SourceError('unreachable', `${name} cannot be asked: ${hint}`)
     }
-    if (ended.signal.aborted) {
+    if (signal.aborted) {
       const hint = 'check the connection of this machine if this goes on'
       throw new SourceError('timeout', `${name} gave no complete answer in ${timeoutMs / 1000} s: ${hint}`)
     }
     throw isAxiosError(error) ? requestError(error, server, redirectedTo) : error
-  } finally {
-    cancelTimeout()
-    signal.removeEventListener('abort', end)
   }
 }
 

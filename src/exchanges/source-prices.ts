@@ -24,12 +24,6 @@ export interface SourcePrice {
   readonly problem: string | undefined
 }
 
-interface Options {
-  readonly pairs: readonly string[]
-  /** How far a price may be from the median, in parts of DEVIATION_SCALE. */
-  readonly maxDeviation: bigint
-}
-
 /** What an exchange answered for one pair. */
 type Answer = Observation | { readonly reason: string }
 
@@ -50,7 +44,7 @@ export class SourcePrices implements PriceSource {
   /** @param components - `exchanges`, by name */
   constructor(
     { logger, exchanges }: { readonly logger: Logger; readonly exchanges: ReadonlyMap<string, PriceSource> },
-    { pairs, maxDeviation }: Options,
+    { pairs, maxDeviation }: Pick<NetworkConstants, 'pairs' | 'maxDeviation'>,
   ) {
     this.#logger = logger
     this.#exchanges = exchanges

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict'
+import { getEventListeners } from 'node:events'
 import { type TestContext, describe, it } from 'node:test'
 import { inspect } from 'node:util'
 import { ChainClient } from '../../src/chain/chain-client.ts'
@@ -157,6 +158,16 @@ describe('a node with the source uniswap-v3', () => {
     assert.equal(observed[1]?.price, chain.priceAt(START + ROUND))
     assert.deepEqual(provider.requests, ['eth_getBlockByNumber', 'eth_call'])
     assert.deepEqual([failures, logger.at('warn'), logger.at('info')], [[], [], []])
+  })
+
+  it('leaves no listener on the signal of a request', async (t) => {
+    const { chain, clock, source } = await startObserver(t)
+    await chain.mine(START + 47 * SECOND)
+    await clock.advance(51 * SECOND)
+    const { signal } = new AbortController()
+    const { observations } = await source.fetch(['ETH-USDC'], signal)
+    assert.equal(observations[0]?.price, chain.priceAt(START))
+    assert.deepEqual(getEventListeners(signal, 'abort'), [])
   })
 
   it('signs the price of the chain that remains after a reorganisation, also between its two requests', async (t) => {
