@@ -50,7 +50,7 @@ const CHANGES: Readonly<Record<string, readonly Change[]>> = {
     ['<th scope="col">USD</th>', '<th scope="col">ETH</th>'],
     ['January 2025', 'January 2026'],
     ['content: "ETH-USD 2025', 'content: "4000 2025'],
-    [/within\s+1\s+%/, 'within 50 %'],
+    ['within 1&nbsp;%', 'within 50&nbsp;%'],
     [/(<td class="shown">23:00:00<\/td>\s*)<td class="result"><\/td>\s*<\/tr><tr>/, '$1'],
     [/<th scope="row" class="shown">2025-01-05<\/th>/, '</tr><tr>$&</tr><tr>'],
     ['<header>', '<!--> 4000.00 --><header>'],
