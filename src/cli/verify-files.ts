@@ -12,7 +12,7 @@ import {
   type ValidFile,
   judgeFile,
 } from '../protocol/proofs/judge-file.ts'
-import type { ComparedTables } from '../payments/bound-tables.ts'
+import type { ComparedTables } from '../payments/compare-tables.ts'
 import { LARGEST_PROOF_MB, NoPriceError, readDocuments } from '../protocol/proofs/other-files.ts'
 import { codeHashes } from '../protocol/proofs/page-parts.ts'
 import type { ListedPrice, ListedResult } from '../protocol/proofs/price-list.ts'

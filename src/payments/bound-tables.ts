@@ -3,8 +3,6 @@ import { base32nopad } from '@scure/base'
 import { fromUnits, toBytes } from './encoding.ts'
 import { type Cell, textOf } from './table.ts'
 
-export type { ComparedTables } from './compare-tables.ts'
-
 /**
  * A proof has a list of the payments, encrypted with a key that only their tables have: each row has it in a code, after the number
  * of the row in the list. So whoever has both files sees what was changed, and nobody learns amounts from the proof alone.

@@ -44,7 +44,7 @@ interface ProvenRow {
  * Compares tables with the proof of their values, also after a spreadsheet has sorted or saved them.
  *
  * @param list - the prices of the proof, which are verified
- * @throws {TableError} when the proof or the tables do not have what is compared, or belong to others
+ * @throws {TableError} when a file is no table, or the proof is of a version that did not bind tables
  */
 export async function compareTables(files: readonly NamedBytes[], list: PriceList): Promise<ComparedTables> {
   const { payments: sealed } = list
@@ -53,22 +53,23 @@ export async function compareTables(files: readonly NamedBytes[], list: PriceLis
   const opened = await Promise.all(
     files.map(async (file) => ({ name: file.name, tables: (await openTableFile(file)).tables })),
   )
-  const sheets = opened.flatMap(({ name, tables }) => {
-    const coded = tables.flatMap(({ sheet, rows }) => {
-      const place = rows.find((cells) => cells.some(readCode))?.findIndex(readCode)
-      return place === undefined ? [] : { name: sheet === undefined ? name : `${name}, ${sheet}`, rows, place }
-    })
-    if (coded.length > 0) return coded
-    throw new TableError(
-      `${name} has no column "${CODE_HEADING}": choose the table that was made with this proof, whose name ends in -valued`,
-    )
-  })
+  const sheets = opened.flatMap(({ name, tables }) =>
+    tables.flatMap(({ sheet, rows }) => {
+      const place = rows.find((cells) => cells.some(isOfCodes))?.findIndex(isOfCodes)
+      return place === undefined
+        ? []
+        : { file: name, name: sheet === undefined ? name : `${name}, ${sheet}`, rows, place }
+    }),
+  )
+  const plain = files.find(({ name }) => !sheets.some(({ file }) => file === name))
+  if (plain !== undefined) {
+    return unrelated(`${plain.name} has no column "${CODE_HEADING}": choose the table whose name ends in -valued.`)
+  }
   const keys = [
     ...new Set(sheets.flatMap(({ rows, place }) => rows.flatMap((cells) => readCode(cells[place])?.key ?? []))),
   ]
   const key = keys.find((each) => openTables(sealed, each) !== undefined)
-  if (key === undefined)
-    throw new TableError('the table belongs to another proof: choose the one that was made with it')
+  if (key === undefined) return unrelated('The table belongs to another proof: choose the one that was made with it.')
   const proven = (openTables(sealed, key) ?? []).flatMap((table) =>
     table.rows.map((row) => provenRow(row, table, list)),
   )
@@ -128,6 +129,14 @@ export async function compareTables(files: readonly NamedBytes[], list: PriceLis
     isRight: rows.every(({ state }) => state === 'right'),
     sentence: `The proof has ${counted(proven.length, 'payment')} worth ${total}${unproven === 0 ? '' : `, ${unproven} without a proven price`}. Rows of the table: ${enumerated(counts)}.`,
   }
+}
+
+function isOfCodes(cell: Cell): boolean {
+  return cell === CODE_HEADING || readCode(cell) !== undefined
+}
+
+function unrelated(sentence: string): ComparedTables {
+  return { rows: [], isRight: false, sentence }
 }
 
 function provenRow(

@@ -33,6 +33,8 @@ export interface PaymentFile {
 
 type PaymentOptions = Pick<Reading, 'base' | 'nowMs'> & { readonly answers?: Answers | undefined }
 
+type SheetOptions = Omit<Reading, 'questions' | 'notes' | 'fileName'>
+
 /** A table that is to be read. */
 interface Sheet extends Pick<PaymentTable, 'name' | 'table'> {
   readonly fileName: string
@@ -52,19 +54,15 @@ export async function readPaymentFiles(
   const opened = await Promise.all(named.map(async (each) => openSheets(each, answers.sheet, named.length > 1)))
   const all = opened.flatMap(({ sheets }) => sheets)
   const known = { ...options, answers, isOneOfSeveral: all.length > 1 }
+  const bySheet = answersBySheet(all, known)
   const asked: { readonly name: string; readonly question: Question }[] = []
   const files = opened.map(({ name, file, sheets }) => {
     const failed: { readonly sheet: Sheet; readonly error: TableError }[] = []
     const tables = sheets.flatMap((sheet): PaymentTable | readonly [] => {
-      try {
-        const { found, questions } = readSheet(sheet, { ...known, answers: answersFor(sheet, all, known) })
-        asked.push(...questions.map((question) => ({ name: sheet.name, question })))
-        return found
-      } catch (error) {
-        if (!(error instanceof TableError)) throw error
-        failed.push({ sheet, error })
-        return []
-      }
+      const read = readSheet(sheet, { ...known, answers: bySheet.get(sheet) ?? {} })
+      if (read instanceof TableError) failed.push({ sheet, error: read })
+      else asked.push(...read.questions.map((question) => ({ name: sheet.name, question })))
+      return read instanceof TableError ? [] : read.found
     })
     // The largest sheet says what is wrong.
     const [fault] = failed
@@ -146,36 +144,44 @@ function mayHavePayments({ rows }: Table, base: string): boolean {
 
 function readSheet(
   { name, fileName, table, layout }: Sheet,
-  options: Omit<Reading, 'questions' | 'notes' | 'fileName'>,
-): { readonly found: PaymentTable; readonly questions: readonly Question[] } {
+  options: SheetOptions,
+): { readonly found: PaymentTable; readonly questions: readonly Question[] } | TableError {
   const reading: Reading = { ...options, fileName, questions: [], notes: [] }
-  const columns = findColumns(layout, reading)
-  const list = readPayments(table, columns, reading)
-  return { found: { name, table, columns, list }, questions: reading.questions }
+  try {
+    const columns = findColumns(layout, reading)
+    return {
+      found: { name, table, columns, list: readPayments(table, columns, reading) },
+      questions: reading.questions,
+    }
+  } catch (error) {
+    if (error instanceof TableError) return error
+    throw error
+  }
 }
 
-/** Of several tables, columns count for those that have them, unless none has; and formats for those that leave them open. */
-function answersFor(
-  sheet: Sheet,
-  all: readonly Sheet[],
-  options: Omit<Reading, 'questions' | 'notes' | 'fileName'>,
-): Answers {
-  if (all.length === 1) return options.answers
-  const { time, amount, out, asset, unit, dates, decimal, ...others } = options.answers
-  const has = ({ layout }: Sheet, name: string): boolean => namedColumns(layout.all, name).length > 0
-  const columns = Object.entries({ time, amount, out, asset }).filter(
-    ([, name]) =>
-      name !== undefined &&
-      ((sheet.layout.known === undefined && has(sheet, name)) ||
-        !all.some((other) => other !== sheet && has(other, name))),
-  )
-  const answers = { ...others, ...Object.fromEntries(columns) }
-  const formats = Object.entries({ unit, dates, decimal }).filter(([, answer]) => answer !== undefined)
-  const { questions = [] } = formats.length === 0 ? {} : readSheet(sheet, { ...options, answers })
-  return {
-    ...answers,
-    ...Object.fromEntries(formats.filter(([name]) => questions.some(({ option }) => option === name))),
+/**
+ * The answers for each table. Of several tables, a column counts for those that have it, and another answer for those that ask for
+ * it; if there are none, it counts for all.
+ */
+function answersBySheet(all: readonly Sheet[], options: SheetOptions): ReadonlyMap<Sheet, Answers> {
+  const { time, amount, out, asset, unit, dates, decimal, types, ...common } = options.answers
+  const found = new Map<Sheet, Answers>(all.map((sheet) => [sheet, common]))
+  const give = (answers: Answers, isFor: (sheet: Sheet, option: string, answer: string) => boolean): void => {
+    for (const [option, answer] of Object.entries(answers as Record<string, string | undefined>)) {
+      if (answer === undefined) continue
+      const own = all.length === 1 ? [] : all.filter((sheet) => isFor(sheet, option, answer))
+      for (const sheet of own.length > 0 ? own : all) found.set(sheet, { ...found.get(sheet), [option]: answer })
+    }
   }
+  give(
+    { time, amount, out, asset },
+    ({ layout }, _, name) => !layout.known && namedColumns(layout.all, name).length > 0,
+  )
+  give({ unit, dates, decimal, types }, (sheet, option) => {
+    const read = readSheet(sheet, { ...options, answers: found.get(sheet) ?? {} })
+    return !(read instanceof TableError) && read.questions.some((question) => question.option === option)
+  })
+  return found
 }
 
 /** A mistyped answer would leave out payments. @throws {TableError} */

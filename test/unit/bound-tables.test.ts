@@ -98,7 +98,8 @@ describe('a table and its proof', () => {
     t.mock.reset()
     t.mock.timers.reset()
     const { text } = await value(t)
-    await assert.rejects(compareTables([{ name: 'a.csv', bytes: Buffer.from(text) }], list), { name: 'TableError' })
+    const { isRight, sentence } = await compareTables([{ name: 'a.csv', bytes: Buffer.from(text) }], list)
+    assert.deepEqual([isRight, /another proof/.test(sentence)], [false, true])
   })
 
   it('keep amounts and names from those who have the proof only', async (t) => {

@@ -129,6 +129,13 @@ describe('several tables', () => {
     assert.equal(linesOf(await open(files, { unit: 'wei' })), BOTH)
   })
 
+  it('leave the types of a known export to it', async () => {
+    const kraken =
+      'txid,refid,time,type,subtype,aclass,asset,amount,fee,balance\nL,R,@A,deposit,,,ETH,0.85,0,1\nL,R,@B,trade,,,ETH,-0.3,0,1'
+    const own = 'Time,Type,ETH\n@A,deposit,2\n@B,promise,3'
+    assert.equal(linesOf(await open([kraken, own], { types: 'deposit' })), `${BOTH}, A 2, no-payment`)
+  })
+
   it('are told apart by the names of their sheets', async () => {
     const rows = [heading, [TIMES['B'] ?? '', 0.3]]
     const sheets = [november, ...['Withdrawals', 'BTC', 'Summary'].map((name) => ({ name, rows }))]
