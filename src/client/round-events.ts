@@ -43,6 +43,7 @@ export async function followRounds(node: string, options: RoundEventsOptions): P
       // Not every proxy forwards the stream: new rounds are found without it, only later.
       onRound(Infinity)
     }
+    close()
     clearTimeout(timer)
     signal.removeEventListener('abort', close)
     await pause(retryMs, signal)

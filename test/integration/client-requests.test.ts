@@ -1,10 +1,12 @@
 import assert from 'node:assert/strict'
+import { createServer } from 'node:http'
 import { describe, it } from 'node:test'
+import { serveAt } from '../../src/lib/http-server.ts'
 import { startForgetfulGateway } from '../helpers/forgetful-gateway.ts'
 import { OPTIONS, client, nodeWith, proposal } from '../helpers/price-nodes.ts'
 import { TEST_CHAIN } from '../helpers/version-chains.ts'
 
-const { dailyPrices, latestPrice, priceAt } = client
+const { dailyPrices, latestPrice, priceAt, watchPrices } = client
 const options = { ...OPTIONS, nodes: ['http://node.example'] }
 
 function errorOf(node: string): Promise<string> {
@@ -40,6 +42,21 @@ describe('requests of the client', () => {
       // Some runtimes refuse this option, and a polyfill adds a parameter to the URL.
       assert.ok(!('cache' in init))
     }
+  })
+
+  it('close a stream of events that cannot be read', async (t) => {
+    const closed = Promise.withResolvers<void>()
+    const server = createServer((request, response) => {
+      if (request.url?.startsWith('/v1/stream') !== true) return void response.writeHead(503).end()
+      response.on('close', closed.resolve).write('event: round\ndata: {\n\n')
+    })
+    const served = await serveAt(server, 'Events', { host: '127.0.0.1', port: 0 })
+    const end = new AbortController()
+    t.after(() => Promise.all([end.abort(), served.close()]))
+    const next = watchPrices('ETH-USD', { ...options, nodes: [served.url], signal: end.signal }).next()
+    await closed.promise
+    end.abort()
+    assert.equal((await next).done, true)
   })
 
   it('work in browsers of 2022, as on phones that get no newer one', async (t) => {
