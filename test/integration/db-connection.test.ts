@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { chmod, mkdir, writeFile } from 'node:fs/promises'
-import { connect, createServer } from 'node:net'
+import { type AddressInfo, connect, createServer } from 'node:net'
 import { join } from 'node:path'
 import { type TestContext, describe, it } from 'node:test'
 import { closeClient, connectDatabase } from '../../src/db/connection/connection.ts'
@@ -165,4 +165,19 @@ it('all commands work with a search_path that does not include public', async (t
   )
   assert.match((await runCli(['migrate', '--database', empty.url], { directory })).stdout, /^applied 0001_prices/)
   await tableOf(empty).write([priceRow()])
+})
+
+it('connecting is not tried again without TLS when it is aborted during the handshake', async (t) => {
+  const end = new AbortController()
+  let connections = 0
+  const server = createServer((socket) => {
+    if (++connections > 1) socket.destroy()
+    // It agrees to TLS, and then gets the first message of the handshake.
+    socket.on('error', () => undefined).once('data', () => socket.once('data', () => end.abort()).write('S'))
+  })
+  defer(t, () => server.close())
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  const url = `postgres://someone@127.0.0.1:${(server.address() as AddressInfo).port}/prices?sslmode=prefer`
+  await assert.rejects(connectDatabase({ logger }, url, { signal: end.signal }), { name: 'AbortError' })
+  assert.equal(connections, 1)
 })

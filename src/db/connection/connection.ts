@@ -167,6 +167,7 @@ async function connectTo(request: Request, server: DatabaseServer): Promise<Clie
   const { target, signal, timeoutMs = connectTimeoutMs(target.settings) } = request
   let failure: unknown
   for (const encrypt of encryptionsOf(target.settings, server)) {
+    signal?.throwIfAborted()
     const client = createClient(request, server, encrypt)
     const { connection } = client
     // Undefined before the TLS handshake; true when it is done.
