@@ -3,6 +3,7 @@ import { readPartialText } from '../lib/files.ts'
 import { withoutInvisible } from '../lib/text.ts'
 import { parseEnvFile } from './env-file.ts'
 import { expandHome } from './home-path.ts'
+import { parseCertificates } from './parse-keys.ts'
 import { parseFile, parsePath, readErrorReason } from './parse.ts'
 import { ConfigError } from './problem.ts'
 import { type Environment, VARIABLES, type Variable } from './variables.ts'
@@ -41,7 +42,7 @@ function readEnvFile(warn: Warn): Environment {
 
 const PATHS = new Set<string>(
   Object.values<Variable<unknown>>(VARIABLES)
-    .filter(({ parse }) => parse === parsePath || parse === parseFile)
+    .filter(({ parse }) => parse === parsePath || parse === parseFile || parse === parseCertificates)
     .map(({ name }) => name),
 )
 

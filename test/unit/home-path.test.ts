@@ -19,6 +19,12 @@ describe('path with a home directory variable', () => {
     })
   }
 
+  it('is resolved in all variables that name a file or directory', () => {
+    for (const name of ['GP_DATADIR', 'GP_KEYFILE', 'GP_TIMESTAMPROOTS']) {
+      assert.deepEqual(cleanValues({ [name]: '~/node1' }, assert.fail), { [name]: join(homedir(), 'node1') })
+    }
+  })
+
   it('is not changed when it does not start with such a variable', () => {
     for (const path of ['/data', 'C:\\data', './~/node1', '~somebody/x', '$HOMES/x', 'a~/b']) {
       assert.equal(resolved(path), path)
