@@ -4,7 +4,7 @@ import { slotOf } from '../protocol/statement.ts'
 import type { NodeAnswer } from './ask-nodes.ts'
 import type { NodeProblem, VerifiedPrice } from './client.d.ts'
 import type { Settings } from './settings.ts'
-import { type ListedStatement, validSignatures } from './verify-statement.ts'
+import { type ListedStatement, signaturesOf } from './verify-statement.ts'
 
 export interface RoundPrices {
   /** Of each round that has one, in ascending order. */
@@ -40,7 +40,7 @@ export function pricesOfRounds(answers: readonly NodeAnswer[], settings: Setting
   const settled = reached.toSorted((a, b) => b - a)[Math.floor((reached.length - 1) / 2)] ?? Infinity
   const rounds = answers.flatMap(({ statements }) => statements.map(({ statement }) => statement.round))
   return {
-    prices: pricesUntil(settled, answers, { problems, signaturesOf: validSignatures }),
+    prices: pricesUntil(settled, answers, { problems, signaturesOf }),
     settledRound: settled,
     unsettledRound: rounds.filter((round) => round > settled).toSorted((a, b) => a - b)[0],
     problems,
@@ -66,14 +66,8 @@ export function pricesUntil(
   answers: readonly NodeAnswer[],
   details: PricesDetails,
 ): readonly VerifiedPrice[] {
-  const rounds = new Map<number, ListedStatement[]>()
-  for (const each of answers.flatMap(({ statements }) => statements)) {
-    const { round } = each.statement
-    const known = rounds.get(round)
-    if (known === undefined) rounds.set(round, [each])
-    else known.push(each)
-  }
-  return [...rounds]
+  const all = answers.flatMap(({ statements }) => statements)
+  return [...groupBy(all, ({ statement }) => statement.round)]
     .filter(([round]) => round <= last)
     .toSorted(([a], [b]) => a - b)
     .flatMap(([, statements]) => priceOf(statements, details) ?? [])
@@ -81,14 +75,11 @@ export function pricesUntil(
 
 /** The undisputed statements of a round, each once. */
 function undisputedOf(statements: readonly ListedStatement[]): readonly ListedStatement[] {
-  const ids = new Map<string, Set<string>>()
-  for (const { id, statement } of statements) {
-    const slot = slotOf(statement)
-    ids.set(slot, (ids.get(slot) ?? new Set()).add(id))
-  }
   // No single node can exclude a statement: it would have to show another one of its slot.
-  const undisputed = statements
-    .filter(({ statement, disputed }) => !disputed && ids.get(slotOf(statement))?.size === 1)
+  const undisputed = [...groupBy(statements, ({ statement }) => slotOf(statement)).values()]
+    .filter((ofSlot) => ofSlot.every(({ id }) => id === ofSlot[0]?.id))
+    .flat()
+    .filter(({ disputed }) => !disputed)
     // What one node has written is no longer provisional.
     .toSorted((a, b) => Number(b.provisional) - Number(a.provisional))
   return [...new Map(undisputed.map((each) => [each.id, each])).values()]
@@ -99,19 +90,26 @@ export function statementOfRound(statements: readonly ListedStatement[]): Listed
   return medianStatement(undisputedOf(statements))
 }
 
-function priceOf(
-  statements: readonly ListedStatement[],
-  { problems, signaturesOf }: PricesDetails,
-): VerifiedPrice | undefined {
-  const median = statementOfRound(statements)
+function priceOf(statements: readonly ListedStatement[], details: PricesDetails): VerifiedPrice | undefined {
+  const undisputed = undisputedOf(statements)
+  const median = medianStatement(undisputed)
+  const provisional = undisputed.some((each) => each.provisional)
   return (
     median &&
-    verifiedPrice(median, {
-      provisional: undisputedOf(statements).some((each) => each.provisional),
-      signatures: signaturesOf(median),
-      problems,
-    })
+    verifiedPrice(median, { provisional, signatures: details.signaturesOf(median), problems: details.problems })
   )
+}
+
+/** Node.js 20 and iOS 16 have no `Map.groupBy`. */
+export function groupBy<T, Key>(items: readonly T[], keyOf: (item: T) => Key): ReadonlyMap<Key, readonly T[]> {
+  const groups = new Map<Key, T[]>()
+  for (const item of items) {
+    const key = keyOf(item)
+    const group = groups.get(key)
+    if (group === undefined) groups.set(key, [item])
+    else group.push(item)
+  }
+  return groups
 }
 
 export function verifiedPrice(

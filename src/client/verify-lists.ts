@@ -1,5 +1,5 @@
 import type { NodeList } from './ask-nodes.ts'
-import { statementOfRound } from './round-prices.ts'
+import { groupBy, statementOfRound } from './round-prices.ts'
 import { takeTurns } from './turns.ts'
 import { type ListedStatement, signatureFault } from './verify-statement.ts'
 
@@ -14,16 +14,8 @@ interface VerifyOptions {
  * leave them out.
  */
 export async function verifyLists(lists: readonly NodeList[], { signal, onVerified }: VerifyOptions): Promise<void> {
-  const rounds = new Map<number, (readonly [NodeList, ListedStatement])[]>()
-  for (const list of lists) {
-    for (const each of list.statements.values()) {
-      const { round } = each.statement
-      const known = rounds.get(round)
-      if (known === undefined) rounds.set(round, [[list, each]])
-      else known.push([list, each])
-    }
-  }
-
+  const all = lists.flatMap((list) => Array.from(list.statements.values(), (each) => [list, each] as const))
+  const rounds = groupBy(all, ([, { statement }]) => statement.round)
   /** Nodes whose newest round is verified: all of its statements count for which round is the newest. */
   const reached = new Set<NodeList>()
   const endTurn = takeTurns()

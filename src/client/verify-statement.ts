@@ -1,11 +1,17 @@
 import { memoize } from '../lib/memoize.ts'
 import { SIGNATURES_LIMIT } from '../protocol/network.ts'
 import { priceFaults, readStatement } from '../protocol/price-rules.ts'
-import { type ListedSignature, type PriceStatement, type StatementId, possibleSeconds } from '../protocol/statement.ts'
+import {
+  type ListedSignature,
+  type PriceStatement,
+  type StatementId,
+  listSignatures,
+  possibleSeconds,
+} from '../protocol/statement.ts'
 import { recoverAddress } from '../protocol/recover-address.ts'
 import { rememberSigners } from '../protocol/remember-signers.ts'
 import { type PriceTypedData, statementId, typedMembers } from '../protocol/typed-data.ts'
-import { readSignature } from '../protocol/members/version-json.ts'
+import { validSignatures } from '../protocol/members/version-json.ts'
 import { DataFault, OF_FUTURE } from './price-error.ts'
 import type { Settings } from './settings.ts'
 
@@ -112,31 +118,17 @@ export function signatureFault(listed: ListedStatement): DataFault | undefined {
   )
 }
 
-/** All valid signatures of trusted signers, in ascending order of signer. */
-export function validSignatures(listed: ListedStatement): readonly ListedSignature[] {
-  return validAmong(listed, Infinity)
-}
-
 /**
  * The signatures that make the quorum, in ascending order of signer. No others are verified: each takes a millisecond or two.
  */
 export const quorumOf: (listed: ListedStatement) => readonly ListedSignature[] = /* @__PURE__ */ memoize((listed) =>
-  validAmong(listed, listed.minimumSigners),
+  signaturesOf(listed, listed.minimumSigners),
 )
 
-/** Valid signatures, until so many signers have one. */
-function validAmong({ id, signatures }: ListedStatement, limit: number): readonly ListedSignature[] {
-  const found = new Map<string, ListedSignature>()
-  for (const each of signatures) {
-    const { signer, signature } = each
-    if (found.size < limit && !found.has(signer) && isValid(id, each)) found.set(signer, { signer, signature })
-  }
-  return [...found.values()].toSorted((a, b) => (a.signer < b.signer ? -1 : 1))
+/** Valid signatures of trusted signers in ascending order of signer, until `limit` signers have one. */
+export function signaturesOf({ id, signatures }: ListedStatement, limit = Infinity): readonly ListedSignature[] {
+  return listSignatures(validSignatures(curve, id, signatures, (signers) => Array.from(signers).length >= limit))
 }
 
 /** Nodes return the same signatures, again and again. */
 export const curve = /* @__PURE__ */ rememberSigners({ recover: recoverAddress })
-
-function isValid(id: StatementId, signed: ListedSignature): boolean {
-  return !('fault' in readSignature(curve, id, signed))
-}
