@@ -22,7 +22,7 @@ import { type MembersMessage, decodeMembers, encodeMembers } from './members-mes
 import { type Membership, type MembershipControl, describeMembership } from './membership.ts'
 import { type SigningTask, NetworkAgreement } from './network-agreement.ts'
 import { MembershipLog, type OpenDecisions, openDecisions } from './open-decisions.ts'
-import { type SavedNetwork, isInvitedElsewhere, withoutAddresses } from './saved-network.ts'
+import { type SavedNetwork, isInvitedElsewhere } from './saved-network.ts'
 
 /** While members decide, a failed attempt is repeated, milliseconds: at a random time, so that they do not all begin one. */
 const RETRY_MS = { from: 5_000, to: 15_000 }
@@ -61,6 +61,8 @@ export interface LedgerConnection {
  */
 export class NetworkLedger implements MembershipControl {
   readonly #components: LedgerComponents
+  /** Zeros on a bootstrap node. */
+  readonly #own: Address
   readonly #agreement: NetworkAgreement
   readonly #requests: JoinRequests
   readonly #log: MembershipLog
@@ -81,6 +83,7 @@ export class NetworkLedger implements MembershipControl {
 
   constructor(components: LedgerComponents, saved: SavedNetwork) {
     this.#components = components
+    this.#own = components.key?.address ?? (`0x${'00'.repeat(20)}` as Address)
     this.#saved = saved
     this.#log = new MembershipLog(components.logger)
     this.#deadAddresses = new DeadAddresses(components)
@@ -187,19 +190,13 @@ export class NetworkLedger implements MembershipControl {
   async dismiss(signers: readonly Address[]): Promise<void> {
     await this.#run(async () => {
       for (const signer of signers) this.#requests.dismiss(signer)
-      const saved = { ...this.#saved, dismissed: this.#requests.dismissed }
-      await this.#components.save(saved)
-      this.#saved = saved
+      await this.#write({ dismissed: this.#requests.dismissed })
     })
   }
 
   /** Signers whose nodes are connected with this one, as they say. */
   #connectedSigners(): readonly Address[] {
     return this.#exchange.peers().flatMap((peerId) => this.#signersOfPeers.get(peerId) ?? [])
-  }
-
-  get #own(): Address {
-    return this.#components.key?.address ?? (`0x${'00'.repeat(20)}` as Address)
   }
 
   /** The round now; 0 while its length is not known. */
@@ -209,15 +206,19 @@ export class NetworkLedger implements MembershipControl {
     return interval === undefined ? (0 as Round) : roundAt(this.#components.clock.now().wallMs, interval)
   }
 
+  /** A change counts once it is on the disk. */
+  async #write(change: Partial<SavedNetwork>): Promise<void> {
+    const saved = { ...this.#saved, ...change }
+    await this.#components.save(saved)
+    this.#saved = saved
+  }
+
   async #save(): Promise<void> {
     const { chain, decisions } = this.#agreement
     if (chain === this.#saved.chain && decisions === this.#saved.decisions) return
-    const before = this.#saved.chain
-    const saved = { ...this.#saved, chain, decisions }
-    await this.#components.save(saved)
-    this.#saved = saved
-    const [newest] = chain.slice(-1)
-    const { root } = saved
+    const { chain: before, root } = this.#saved
+    await this.#write({ chain, decisions })
+    const newest = chain.at(-1)
     if (newest !== undefined && chain !== before) {
       const last = before.at(-1)?.version ?? (root.kind === 'configured' ? root.version : undefined)
       this.#log.noteVersion(last, newest, this.#own)
@@ -312,13 +313,13 @@ export class NetworkLedger implements MembershipControl {
         ? 'the last one repeats a change that took effect long ago'
         : this.#agreement.takeChain(chain)
     if (fault === undefined) return
-    const { logger, invitation, save, onOtherNetwork } = this.#components
+    const { logger, invitation, onOtherNetwork } = this.#components
     if (invitation === undefined || !isInvitedElsewhere(invitation, { chain: this.chain, other: versions })) {
       logger.warn(`versions of the network that a peer sent are invalid: ${fault}`)
       return
     }
-    this.#saved = withoutAddresses(this.#saved, invitation)
-    await save(this.#saved)
+    // Undoes what was taken from the invitation.
+    await this.#write({ addresses: this.#saved.addresses.filter((address) => !invitation.addresses.includes(address)) })
     onOtherNetwork?.()
   }
 

@@ -167,11 +167,6 @@ function inviteAgain(saved: SavedNetwork, { addresses, networkKey }: Invitation,
   }
 }
 
-/** Undoes what {@link findNetwork} took from an invitation. */
-export function withoutAddresses(saved: SavedNetwork, { addresses }: Invitation): SavedNetwork {
-  return { ...saved, addresses: saved.addresses.filter((address) => !addresses.includes(address)) }
-}
-
 /** What a founder begins with. Signers in `constants` are ignored: members join by invitation. */
 export function foundNetwork(
   constants: NetworkConstants,
