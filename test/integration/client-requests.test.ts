@@ -52,7 +52,8 @@ describe('requests of the client', () => {
     })
     const served = await serveAt(server, 'Events', { host: '127.0.0.1', port: 0 })
     const end = new AbortController()
-    t.after(() => Promise.all([end.abort(), served.close()]))
+    t.after(() => end.abort())
+    t.after(() => served.close())
     const next = watchPrices('ETH-USD', { ...options, nodes: [served.url], signal: end.signal }).next()
     await closed.promise
     end.abort()
