@@ -11,7 +11,7 @@ export const dailyPrices: typeof Api.dailyPrices = async (pair, start, end, opti
   const [startMs, lastMs] = readPeriod(start, end, settings)
   const endMs = Math.min(Date.now(), lastMs)
   const rounds = await openRounds(settings, { fromMs: startMs, toMs: endMs })
-  const { intervalMs, newest, signedDays } = rounds
+  const { intervalMs, signedDays } = rounds
   /** The first round that begins on a day, or in its hours, and the one after the last. */
   const roundsOf = (day: string): readonly [number, number] => {
     const bounds =
@@ -21,18 +21,20 @@ export const dailyPrices: typeof Api.dailyPrices = async (pair, start, end, opti
   }
 
   const days: { readonly day: string; readonly first: number; readonly next: number }[] = []
-  let neededMs = 0
   for (let day = dayOf(startMs, timeZone); startOfDay(day, timeZone) < endMs; day = nextDay(day)) {
     const [first, next] = roundsOf(day)
-    days.push({ day, first, next: Math.min(next, newest + 1) })
-    // All of the last day counts, also if the period ends before it does.
-    neededMs = next * intervalMs
+    days.push({ day, first, next })
   }
-  requireUntil(rounds, Math.min(Date.now(), neededMs))
+  // All of the last day counts, also if the period ends before it does.
+  const [fromMs, toMs] = [days.at(0)?.first, days.at(-1)?.next].map((round = 0) => round * intervalMs) as [
+    number,
+    number,
+  ]
+  const known = await requireUntil(rounds, { fromMs, toMs: Math.min(Date.now(), toMs) })
   reportStart(rounds, startMs)
-  const range = { first: days.at(0)?.first ?? 0, last: (days.at(-1)?.next ?? 0) - 1 }
-  const found = await readRounds(rounds, range, onProgress)
-  return days.map(({ day, first, next }) => {
+  const found = await readRounds(rounds, { first: fromMs / intervalMs, last: toMs / intervalMs - 1 }, onProgress)
+  return days.map(({ day, first, next: after }) => {
+    const next = Math.min(after, known + 1)
     const prices = found.filter(({ round }) => round >= first && round < next)
     const signed = first < next && signedDays.gapsIn({ first, last: next - 1 }).length === 0
     return summaryOf(prices, { day, signed, rounds: Math.max(0, next - first) })

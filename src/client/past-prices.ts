@@ -17,7 +17,7 @@ export const prices: typeof Api.prices = async (pair, start, end, options) => {
   const settings = readSettings(pair, options)
   const [fromMs, toMs] = readPeriod(start, end, settings)
   const rounds = await openRounds(settings, { fromMs, toMs })
-  requireUntil(rounds, toMs)
+  await requireUntil(rounds, { fromMs, toMs })
   reportStart(rounds, fromMs)
   const range = { first: roundAt(fromMs, rounds.intervalMs), last: roundAt(toMs - 1, rounds.intervalMs) }
   const found = await readRounds(rounds, range, settings.onProgress)

@@ -42,7 +42,7 @@ export const pricesWithProof: typeof Api.pricesWithProof = async (pair, moments,
       if (missing !== undefined) throw missing
       prices = await readRounds(rounds, { first, last })
       until = known
-      requireUntil(rounds, Math.min(end.getTime(), Date.now()))
+      await requireUntil(rounds, { fromMs: start.getTime(), toMs: Math.min(end.getTime(), Date.now()) })
       until = end
     } catch (fault) {
       signal?.throwIfAborted()

@@ -168,6 +168,13 @@ export class ProvenDays {
     return undefined
   }
 
+  /** Whether signed days prove that some rounds have no price, as after the network has removed the pair. */
+  async haveNoPrice(rounds: Range): Promise<boolean> {
+    if (!this.#endedDaysOf(rounds).includes(this.#dayOf(rounds.last))) return false
+    await this.findConcealed(rounds, true)
+    return this.gapsIn(rounds).length === 0 && this.pricesOf(rounds).length === 0
+  }
+
   /** Reads all pairs of a day. */
   async #readPairs(day: number): Promise<void> {
     for (const source of this.#sources) {

@@ -1,6 +1,6 @@
 import { LAST_ROUND } from '../protocol/days/day-record.ts'
 import { greatestAgeMs } from '../protocol/price-rules.ts'
-import { type Round, possibleSeconds } from '../protocol/statement.ts'
+import { type Round, possibleSeconds, roundAt } from '../protocol/statement.ts'
 import { askNodes, completeSince } from './ask-nodes.ts'
 import type { NodeProblem, PriceOptions, VerifiedPrice } from './client.d.ts'
 import { PriceError, codeOf, errorOf, listProblems } from './price-error.ts'
@@ -112,12 +112,18 @@ export function reportStart(rounds: KnownRounds, fromMs: number): void {
   settings.onProblem?.(problem)
 }
 
-/** @throws {PriceError} when nodes are behind, so that the end of a period would be missing */
-export function requireUntil(rounds: KnownRounds, toMs: number): void {
-  const { settings, intervalMs, newestMs, archive } = rounds
+/**
+ * @returns the last round of which it is known whether it has a price
+ * @throws {PriceError} when nodes are behind, so that the end of a period would be missing
+ */
+export async function requireUntil(rounds: KnownRounds, { fromMs, toMs }: Period): Promise<number> {
+  const { settings, intervalMs, newest, newestMs, signedDays, archive } = rounds
   if (toMs > (archive?.endMs ?? Infinity)) throw outsideArchive(rounds, toMs)
+  const endMs = Math.min(toMs, Date.now())
   const maxAgeMs = Math.max(settings.maxAgeMs, greatestAgeMs({ intervalMs, quietPeriodMs: QUIET_MS }))
-  if (newestMs >= Math.min(toMs, Date.now()) - maxAgeMs) return
+  if (newestMs >= endMs - maxAgeMs) return newest
+  const rest = { first: Math.max(newest + 1, roundAt(fromMs, intervalMs)), last: roundAt(endMs - 1, intervalMs) }
+  if (await signedDays.haveNoPrice(rest)) return rest.last
   const time = new Date(newestMs).toISOString()
   throw new PriceError('too-old', `the newest price of ${settings.pair} is from ${time}, before the end of the period`)
 }

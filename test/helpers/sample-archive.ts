@@ -125,7 +125,7 @@ export async function serveFiles(t: TestContext, files: ReadonlyMap<string, stri
   const server = createServer(({ url = '' }, response) => {
     const path = url.replace(/^\/archive\//, '')
     requested.push(path)
-    const text = files.get(path)
+    const text = files.get(path.replace(/\?.*/, ''))
     response
       .writeHead(text === undefined ? 404 : 200, { 'content-type': 'text/html' })
       .end(text ?? '<h1>Not found</h1>')

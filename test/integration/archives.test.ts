@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { mkdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { type TestContext, describe, it } from 'node:test'
+import { provedPriceJson } from '../../src/api/price-json.ts'
 import type { NodeProblem } from '../../src/client/client.d.ts'
 import { DAY_MS } from '../../src/lib/moment.ts'
 import { DAY_INDEX, VERSIONS, dayFileText } from '../../src/protocol/days/day-files.ts'
@@ -15,7 +16,7 @@ import { missingPython, runPython } from '../helpers/python.ts'
 import { type CliResult, runCli } from '../helpers/run-cli.ts'
 import { archiveFiles, sampleDays, serveFiles } from '../helpers/sample-archive.ts'
 import { seededRandom } from '../helpers/seeded-random.ts'
-import { alice, bob, carol, dave, INTERVAL_MS, type TestSigner } from '../helpers/statements.ts'
+import { alice, attest, bob, carol, dave, INTERVAL_MS, statement, type TestSigner } from '../helpers/statements.ts'
 import { temporaryDirectory } from '../helpers/temporary-directory.ts'
 import { TEST_CHAIN } from '../helpers/version-chains.ts'
 
@@ -347,5 +348,32 @@ print(json.dumps({"found": ids, "told": [[problem.code, problem.message] for pro
       told: told.map(({ code, message }) => [code, message.replace('.000Z', '+00:00')]),
       codes: ['invalid', 'invalid'],
     })
+  })
+
+  it('has a removed pair for Python beside an old newest price, as a node does', { skip }, async (t) => {
+    const removedAt = (FIRST + 1.5) * DAY_MS
+    const hasPair = (pair: string, round: number): boolean => pair === 'ETH-USD' || round * INTERVAL_MS < removedAt
+    const attestation = attest(statement({ pair: 'ETH-EUR', observedAt: removedAt - INTERVAL_MS }), alice, bob, carol)
+    const row = provedPriceJson({ attestation, excluded: false, lastSignedAtMs: 0, createdAtMs: 0 })
+    const newest = ['v1/prices', JSON.stringify({ prices: [row], next: null })] as const
+    const nodes = [{ hasPair }, {}].map(
+      (options) => new Map([...sample(4, { unsigned: [], pairs: PAIRS, ...options }), newest]),
+    )
+    const urls = await Promise.all(nodes.map(async (each) => (await serveFiles(t, each)).url))
+    const period = [FIRST, FIRST + 4].map((day) => new Date(day * DAY_MS).toISOString())
+    const program = `
+import sys
+from gossip_price import PriceError, daily_prices, prices
+start, end, pin, removed, behind = sys.argv[1:]
+days = daily_prices("ETH-EUR", start, end, nodes=[removed], pin=pin, time_zone="UTC")
+print(len(prices("ETH-EUR", start, end, nodes=[removed], pin=pin)))
+print(*(days["missing"] if hasattr(days, "columns") else [day.missing for day in days]))
+try:
+    prices("ETH-EUR", start, end, nodes=[behind], pin=pin)
+except PriceError as error:
+    print(error.code)
+`
+    const output = await runPython(['-c', program, ...period, TEST_CHAIN[0]?.id ?? '', ...urls])
+    assert.equal(output, '216\n0 72 144 144\ntoo-old\n')
   })
 })

@@ -212,6 +212,44 @@ describe('a pair that the network did not have all the time', () => {
   })
 })
 
+describe('a pair that the network has removed', () => {
+  const removedAt = START + 2.5 * DAY_MS
+  const pairs = ['ETH-EUR', 'ETH-USD']
+  const hasPair = (pair: string, round: number): boolean => pair === 'ETH-USD' || round * INTERVAL_MS < removedAt
+  const removed = archiveFiles(sampleDays({ first: FIRST, count: COUNT, pairs, hasPair }))
+  const last = attest(statement({ pair: 'ETH-EUR', observedAt: removedAt - INTERVAL_MS }), alice, bob, carol)
+
+  it('has its prices at a node, also in a period that ends later', async (t) => {
+    const nodes = { node: { files: removed, rows: [last] } }
+    const run = simulateNodes(t, nodes, NOW)
+    const options = optionsFor(nodes)
+    assert.equal((await run(prices('ETH-EUR', at(START), at(END), options))).length, 2.5 * 144)
+    assert.deepEqual(await run(prices('ETH-EUR', at(END - DAY_MS), at(END), options)), [])
+    const days = await run(dailyPrices('ETH-EUR', at(START + 2 * DAY_MS), at(START + 4 * DAY_MS), options))
+    assert.deepEqual(
+      days.map(({ rounds, missing, signed }) => [rounds, missing, signed]),
+      [
+        [72, 72, true],
+        [0, 144, true],
+      ],
+    )
+    // Nothing proves that today has no price.
+    await assert.rejects(run(prices('ETH-EUR', at(START), at(NOW), options)), { code: 'too-old' })
+  })
+
+  it('is not what a node can pretend, whose days have later prices or lack them', async (t) => {
+    const kept = archiveFiles(sampleDays({ first: FIRST, count: COUNT, pairs }))
+    const hidden = new Map([...kept].filter(([path]) => !path.includes('ETH-EUR/2025-04')))
+    for (const served of [kept, hidden]) {
+      const nodes = { node: { files: served, rows: [last] } }
+      const run = simulateNodes(t, nodes, NOW)
+      await assert.rejects(run(prices('ETH-EUR', at(END - DAY_MS), at(END), optionsFor(nodes))), { code: 'too-old' })
+      t.mock.reset()
+      t.mock.timers.reset()
+    }
+  })
+})
+
 describe('an index that lacks a day', () => {
   it('is refused, since there could be prices on that day', async (t) => {
     const text = files.get(DAY_INDEX) ?? ''

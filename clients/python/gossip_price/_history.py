@@ -60,16 +60,24 @@ class Rounds:
             self.signed_days.problems.append(problem)
             self.settings.on_problem(problem)
 
-    def require_until(self, end_ms: int) -> None:
-        """Raises PriceError when nodes are behind, so that the end of a period would be missing."""
+    def require_until(self, start_ms: int, end_ms: int) -> int:
+        """Returns the last round of which it is known whether it has a price.
+
+        Raises PriceError when nodes are behind, so that the end of a period would be missing.
+        """
         outside = self.outside_archive(end_ms) if end_ms > self.end_ms else None
         if outside is not None:
             raise outside
         seconds = self.interval_ms / 1000
         max_age = max(self.settings.max_age, 1.5 * seconds, seconds + 2 * _QUIET_SECONDS)
-        if self.newest_time.timestamp() < min(end_ms / 1000, time.time()) - max_age:
-            text = f"the newest price of {self.settings.pair} is from {self.newest_time.isoformat()}"
-            raise PriceError("too-old", f"{text}, before the end of the period")
+        end_ms = min(end_ms, int(time.time() * 1000))
+        if self.newest_time.timestamp() >= end_ms / 1000 - max_age:
+            return self.newest
+        rest = range(max(self.newest + 1, start_ms // self.interval_ms), (end_ms - 1) // self.interval_ms + 1)
+        if self.signed_days.have_no_price(rest):
+            return rest[-1]
+        text = f"the newest price of {self.settings.pair} is from {self.newest_time.isoformat()}"
+        raise PriceError("too-old", f"{text}, before the end of the period")
 
     def rounds_before(self, time_ms: int, max_age_ms: int) -> range:
         """Those whose price can be the last one before or at a moment."""

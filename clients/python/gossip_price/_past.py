@@ -51,7 +51,7 @@ def prices(
     try:
         start_ms, end_ms = read_period(start, end, zone)
         history = open_rounds(settings, start_ms, end_ms)
-        history.require_until(end_ms)
+        history.require_until(start_ms, end_ms)
         history.report_start(start_ms)
     except PriceError as error:
         # Programs that use commit 5586858 regularly ask for what is new, and get an empty result when nothing is.
@@ -140,7 +140,7 @@ def daily_prices(
     start_ms, end_ms = read_period(start, end, zone)
     end_ms = min(end_ms, int(time.time() * 1000))
     history = open_rounds(settings, start_ms, end_ms)
-    history.require_until(end_ms)
+    known = history.require_until(read_moment(day_of(start_ms, zone), zone), end_ms)
     history.report_start(start_ms)
     days: list[tuple[date, range]] = []
     """Each with its rounds until now."""
@@ -151,7 +151,7 @@ def daily_prices(
         if settings.hours is not None:
             bounds = [time_on_day(day, text, zone) for text in settings.hours]
         first, next_ = (-(-each // history.interval_ms) for each in bounds)
-        days.append((day, range(first, min(next_, history.newest + 1))))
+        days.append((day, range(first, min(next_, known + 1))))
         day = following
     found = read_rounds(history, days[0][1].start, days[-1][1].stop - 1, settings.on_progress) if days else []
     numbers_of = [price.round for price in found]

@@ -137,6 +137,13 @@ class SignedDays:
                         return self._rules.name_of(day)
         return None
 
+    def have_no_price(self, rounds: range) -> bool:
+        """Whether signed days prove that some rounds have no price, as after the network has removed the pair."""
+        if not rounds or self._rules.day_of(rounds[-1]) not in self.days_of(rounds):
+            return False
+        self.find_concealed(rounds, True)
+        return not self.gaps_in(rounds) and not self.prices_of(rounds)
+
     def _read_pairs(self, day: int) -> None:
         """Reads all pairs of a day."""
         settings = self._rules.settings
