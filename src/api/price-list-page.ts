@@ -67,7 +67,8 @@ export function createMomentsPage(proof: MomentsProof, options: PageOptions): st
     kind: 'Prices at given times',
     range: [first, last],
     what: 'at given times',
-    about: html`All days and times are those of <span class="shown">${proof.timeZone}</span>.`,
+    about: html`All days and times are those of <span class="shown">${proof.timeZone}</span>. To compare a table of
+      payments with this file, drop both on the page /check of an organisation that you know.`,
     content: html`<section>${table(['Time', currencyOf(list), 'Time of the price', 'Id'], list.prices)}</section>`,
     data: { moments: proof },
     ...options,

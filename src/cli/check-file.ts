@@ -45,7 +45,8 @@ export async function checkFile(
   }
   const kind = checked.areValues ? 'values' : 'prices'
   const texts = [
-    ...describeFile(file, pair),
+    // All rules are compared.
+    ...describeFile({ ...file, tables: [{ ...found, list: { ...found.list, rule: 'moment' } }] }, pair),
     `${counted(checked.lines.length, 'line')} with ${kind} in "${column}"    ${name}`,
     ...tableOf(checked),
     ...describeOthers(checked, unexplained),

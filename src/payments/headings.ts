@@ -32,7 +32,8 @@ export const OUT_HEADING =
 /** How somebody paid, which need not be the currency of a total. */
 export const METHOD_HEADING = /\bpaid\b|\bpay\b|payment|method|bezahl|zahl/
 /** Columns with fees: neither a payment nor its asset. */
-export const FEE_HEADING = /(?<!cof|no |of |with |less |after |inc\. )fee|gebuhr|frais|commission|provision|\bgas\b|手数料/
+export const FEE_HEADING =
+  /(?<!cof|no |of |with |less |after |inc\. )fee|gebuhr|frais|commission|provision|\bgas\b|手数料/
 export const PRICE_HEADING = /price|kurs|preis|prix|\brate\b|cours\b|\bper\b|\bje\b|価格|単価|レート/
 export const BALANCE_HEADING = /balance|\bbal\b|saldo|solde|stand\b|holding|\bheld\b|running|[ck]umul|available|残高/
 /** Columns with other numbers that are no payments. */

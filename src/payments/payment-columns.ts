@@ -111,6 +111,9 @@ function findTime(context: Context): Column {
     const numbers = cells.filter(({ cell }) => /\d/.test(textOf(cell)))
     return areMost({ cells: numbers }, isDate) && !numbers.every(({ cell }) => readClock(cell) !== undefined)
   })
+  if (dated.length === 0 && context.all.some(({ cells }) => cells.length > 1)) {
+    throw new TableError('no column has dates with day, month and year, as 2026-11-05 14:05 or 5 Nov 2026')
+  }
   // Numbers of invoices can look like dates.
   const likely = dated.filter(
     (column) =>

@@ -71,7 +71,7 @@ export function amountReader(
   return (cells, titled) => {
     const written = textOf(cells[column.place])
     const number = readDecimal(cells[column.place], mark)
-    if (/^[-–—\s]*$/.test(written) || Number(number?.text) === 0) return undefined
+    if (/^[-–—\s]*$/.test(written) || (Number(number?.text) === 0 && !written.startsWith('#'))) return undefined
     // As in `refund 0.1 ETH`.
     const beside = number?.unit.match(/\S+/g) ?? []
     const ofCell = beside.filter((word) => directionOf(word.toLowerCase()) === undefined).join(' ')

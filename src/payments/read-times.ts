@@ -1,6 +1,6 @@
 import type { Fault } from '../lib/fault.ts'
 import type { Column } from './columns.ts'
-import { type WrittenTime, findDateOrder, hasClock, readClock, readTime } from './dates.ts'
+import { type WrittenTime, findDateOrder, hasClock, isDate, readClock, readTime } from './dates.ts'
 import { type PaymentColumns, withRole } from './payment-columns.ts'
 import type { Rule } from './payments.ts'
 import type { Reading } from './questions.ts'
@@ -35,7 +35,7 @@ export function readTimes(
   const order = findDateOrder(time, reading)
   const hasTimes = clock !== undefined || time.cells.some(({ cell }) => hasClock(cell))
   const { rule = 'moment' } = answers
-  if (!hasTimes && rule === 'moment') {
+  if (!hasTimes && rule === 'moment' && time.cells.some(({ cell }) => isDate(cell))) {
     const text = `"${time.name}" has dates without a time. Does the last price of the day count, or its mean`
     questions.push({ option: 'rule', text, answers: ['close', 'mean'] })
   }

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { type TestContext, describe, it } from 'node:test'
+import { deflateRawSync } from 'node:zlib'
 import { writeXlsx } from 'hucre/xlsx'
 import type { PriceOptions } from '../../src/client/client.d.ts'
 import { compareTables } from '../../src/payments/compare-tables.ts'
@@ -109,6 +110,23 @@ describe('a table and its proof', () => {
   })
 })
 
+describe('values that a table has itself', () => {
+  it('may differ by a few percent', async (t) => {
+    assert.match((await value(t, withValues('29.06', '29.90', '28.50'))).text, /,29\.06,2025-04-01/)
+  })
+
+  it('stop at one line that differs by more', async (t) => {
+    await assert.rejects(value(t, withValues('29.06', '40.00', '29.06')), {
+      name: 'QuestionError',
+      message: /in row 3/,
+    })
+  })
+
+  it('show that the amounts are in another unit', async (t) => {
+    await assert.rejects(value(t, withValues('10.01', '10.02').replaceAll(',10,', ',100,')), { message: /--unit/ })
+  })
+})
+
 describe('values in another currency', () => {
   it('take the last official rate before, and name it', async (t) => {
     const { text, list } = await value(t, TABLE, RATES)
@@ -123,8 +141,28 @@ describe('values in another currency', () => {
     assert.deepEqual(await faultsOf(text, list), [])
   })
 
+  it('are read from the archive as it is downloaded', async () => {
+    const content = deflateRawSync(RATES)
+    const [head, directory, end] = [Buffer.alloc(30), Buffer.alloc(46), Buffer.alloc(22)]
+    head.write('PK\x03\x04')
+    head.writeUInt16LE(8, 8)
+    directory.writeUInt32LE(content.length, 20)
+    end.write('PK\x05\x06')
+    end.writeUInt32LE(head.length + content.length, 16)
+    const bytes = Buffer.concat([head, content, directory, end])
+    const currencies = { from: 'USD', to: 'EUR' }
+    const rates = await readOfficialRates({ name: 'downloads/rates.zip', bytes }, currencies)
+    assert.deepEqual([rates.source, Reflect.get(rates.on('2025-04-06'), 'rate')], ['rates.zip', '1.1057'])
+    await assert.rejects(readOfficialRates({ name: 'rates.zip', bytes: bytes.subarray(0, 60) }, currencies), {
+      message: /incomplete/,
+    })
+  })
+
   it('are missing after the last rate of the file', async (t) => {
     const { text } = await value(t, TABLE, RATES.replace(/2025-04-0[47].*\n/g, ''))
     assert.match(text, /rates\.csv has no rate for 2025-04-05/)
   })
 })
+
+const withValues = (...values: readonly string[]): string =>
+  ['Time (UTC),ETH,Value (USD)', ...values.map((each, index) => `2025-04-0${index + 1} 10:05,10,${each}`)].join('\n')

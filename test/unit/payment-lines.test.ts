@@ -72,6 +72,7 @@ describe('a line that can mean two things', () => {
     'a mistyped asset': '@B,Ben,2,EHT',
     'ditto marks': '@B,Ben,2,""""',
     'a pair with prices in the asset': '@B,Ben,2,LINKETH',
+    'an error of a spreadsheet': '@B,Ben,#DIV/0!,ETH',
     'a word beside its amount': '@B,Ben,2 or so,',
     'a decimal comma between commas': '@B,Ben,1,5,ETH',
     'the asset in its text only': '2026-11-17T10:00Z,Converted to 2 ETH,5000,USDC',

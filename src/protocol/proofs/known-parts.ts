@@ -79,4 +79,5 @@ wKyD2jQ5Nit304VE wRNSE4pYa63lpbOA wS1prDRXf0FilFWX wTltYQkJIiShAUQg wUZUG1bkaNVv
 x/3FVmcpAM9GhP8t xEJikacxVxT4qkkk xFYw087+xOhYWipu xJYM1Ml3Y/7JpS2J xR+ehxVJy2eM7HVA xRykUAJaj/5dQjJ1 xbetJ4qsG5gnUypr
 xeV562oL8w/mxKTi xo9ctdqYXltsd8uY xpgo51LEe76jOdUt xuI6iKOMLDrLUcOc xwYlVr3xG20MkVPJ xyY+JCdA3A4Ohn9V yFQeIgeaDDOpX98b
 yO5deQwbUzd3a07x yd3XEXZPN0rwJrZq z566hgxwdCp1UBJO zABJz+qxGgeGl9mv zOaq8W9u183NIBuP zXHtzs8L36q4anPn
+QcMdRzoHMjd9x4rd
 `

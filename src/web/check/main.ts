@@ -11,7 +11,7 @@ import type { Round } from '../../protocol/statement.ts'
 import { byId, el, setText } from '../dashboard/dom.ts'
 import { readTrust } from '../receipt/trust.ts'
 import { type FileDescription, describeFile } from './describe-file.ts'
-import { tableComparison } from './table-comparison.ts'
+import { isTableFile, tableComparison } from './table-comparison.ts'
 
 /** The script of the page that checks files. The signers are those of the page, and never those of a file. */
 
@@ -66,7 +66,10 @@ function reasonOf(error: unknown): string {
 
 const SIGNS = { good: '✓', warn: '!', bad: '✕', unknown: '?' } as const
 
-function showFile([name, { state, title, price, text, rows = [] }, verdict]: Checked): HTMLElement {
+function showFile(
+  [name, { state, title, price, text, rows = [] }, verdict]: Checked,
+  tables: readonly File[],
+): HTMLElement {
   const isSigned = state === 'good' || state === 'warn'
   const parts = [
     el('p', { class: 'soft' }, name),
@@ -76,7 +79,7 @@ function showFile([name, { state, title, price, text, rows = [] }, verdict]: Che
     isSigned ? el('p', { class: 'question' }, 'Does your document show the same? If not, do not rely on it.') : [],
     el('p', {}, text),
     verdict === undefined || verdict.fault !== undefined ? [] : showStamps(verdict),
-    verdict?.fault === undefined && verdict?.kind === 'moments' ? tableComparison(verdict.list) : [],
+    verdict?.fault === undefined && verdict?.kind === 'moments' ? tableComparison(verdict.list, tables) : [],
   ]
   return el('article', { class: state }, ...parts.flat())
 }
@@ -99,8 +102,13 @@ const results = byId('results', HTMLElement)
 const summary = byId('summary', HTMLElement)
 let latest: readonly File[] = []
 
-async function checkAll(files: readonly File[]): Promise<void> {
-  if (files.length === 0) return
+async function checkAll(chosen: readonly File[]): Promise<void> {
+  if (chosen.length === 0) return
+  // Tables belong to the one proof of payments that comes with them, or that is shown.
+  const proofs = (chosen.every(isTableFile) ? latest : chosen).filter((file) => !isTableFile(file))
+  const [proof, another] = proofs
+  const isOfPayments = proof !== undefined && another === undefined && proof.name.includes('-proof')
+  const [files, tables] = isOfPayments ? [proofs, chosen.filter(isTableFile)] : [chosen, []]
   latest = files
   results.replaceChildren()
   const found: Checked[] = []
@@ -111,7 +119,7 @@ async function checkAll(files: readonly File[]): Promise<void> {
     const checked = await check(file)
     if (files !== latest) return
     found.push(...checked)
-    results.append(...checked.map(showFile))
+    results.append(...checked.map((each) => showFile(each, tables)))
   }
   const others = found.filter(([, { state }]) => state !== 'good').map(([name]) => name)
   const genuine = `${found.length - others.length} of ${found.length} are genuine.`

@@ -1,35 +1,47 @@
+import { asSentence } from '../../lib/text.ts'
 import { compareTables } from '../../payments/compare-tables.ts'
 import type { PriceList } from '../../protocol/proofs/price-list.ts'
 import { el } from '../dashboard/dom.ts'
 
 const SIGNS = { right: '✓', changed: '✕', missing: '✕', added: '✕' } as const
 
-/** Where a reader adds the tables whose values a file proves. Both stay in the browser. */
-export function tableComparison(list: PriceList): HTMLElement {
-  const input = el('input', { type: 'file', multiple: true, accept: '.csv,.txt,.tsv,.xlsx,.xlsm' })
+const EXTENSIONS = ['.csv', '.txt', '.tsv', '.xlsx', '.xlsm']
+
+export function isTableFile({ name }: File): boolean {
+  return EXTENSIONS.some((extension) => name.toLowerCase().endsWith(extension))
+}
+
+/**
+ * Where a reader adds the tables whose values a file proves. Both stay in the browser.
+ *
+ * @param given - tables that were chosen with the proof
+ */
+export function tableComparison(list: PriceList, given: readonly File[]): HTMLElement {
+  const input = el('input', { type: 'file', multiple: true, accept: EXTENSIONS.join() })
   const result = el('div', { role: 'status' })
-  const compare = async (): Promise<void> => {
-    const files = Array.from(input.files ?? [], async (file) => {
-      return { name: file.name, bytes: new Uint8Array(await file.arrayBuffer()) }
-    })
-    try {
-      const { rows, isRight, sentence } = await compareTables(await Promise.all(files), list)
-      // What is wrong comes first.
-      const sorted = rows.toSorted((a, b) => Number(a.state === 'right') - Number(b.state === 'right'))
-      const lines = sorted.map(({ state, place, text }) =>
-        el('tr', {}, ...[`${SIGNS[state]} ${state}`, place, text].map((cell) => el('td', {}, cell))),
-      )
-      const table = el(
-        'div',
-        { class: 'scroll', tabindex: 0, role: 'group', 'aria-label': 'Rows' },
-        el('table', {}, ...lines),
-      )
-      result.replaceChildren(el('strong', { class: isRight ? 'good' : 'bad' }, sentence), table)
-    } catch (error) {
-      result.replaceChildren(el('strong', { class: 'bad' }, (error as Error).message))
-    }
+  const compare = async (chosen: readonly File[]): Promise<void> => {
+    const files = chosen.map(async (file) => ({ name: file.name, bytes: new Uint8Array(await file.arrayBuffer()) }))
+    const { rows, isRight, sentence } = await Promise.all(files)
+      .then(async (read) => compareTables(read, list))
+      .catch((error: Error) => ({ rows: [], isRight: false, sentence: asSentence(error.message) }))
+    // What is wrong comes first.
+    const sorted = rows.toSorted((a, b) => Number(a.state === 'right') - Number(b.state === 'right'))
+    const lines = sorted.map(({ state, place, text }) =>
+      el('tr', {}, ...[`${SIGNS[state]}\u{a0}${state}`, place, text].map((cell) => el('td', {}, cell))),
+    )
+    const table = el(
+      'div',
+      { class: 'scroll', tabindex: 0, role: 'group', 'aria-label': 'Rows' },
+      el('table', {}, ...lines),
+    )
+    result.replaceChildren(el('strong', { class: isRight ? 'good' : 'bad' }, sentence), lines.length > 0 ? table : '')
+    // Genuine prices must not make a changed table look right.
+    result.closest('article')?.classList.toggle('bad', !isRight)
+    result.closest('article')?.classList.toggle('good', isRight && result.closest('.warn') === null)
+    result.scrollIntoView({ block: 'nearest' })
   }
-  input.addEventListener('change', () => void compare())
-  const text = 'Add the table that was made with this proof: each row is compared, and stays in your browser.'
+  input.addEventListener('change', () => void compare([...(input.files ?? [])]))
+  if (given.length > 0) void compare(given)
+  const text = 'Add the tables that were made with this proof: each row is compared, and stays in your browser.'
   return el('div', { class: 'tables' }, el('label', {}, text, input), result)
 }

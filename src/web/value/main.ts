@@ -1,7 +1,6 @@
 import { createMomentsPage } from '../../api/price-list-page.ts'
 import type { PinOptions, PriceOptions, SignerOptions } from '../../client/client.d.ts'
 import { isTimeZone } from '../../lib/moment.ts'
-import { asSentence } from '../../lib/text.ts'
 import { type Question, QuestionError } from '../../payments/questions.ts'
 import type { NamedBytes } from '../../payments/table-file.ts'
 import { type ValueRequest, valueFiles } from '../../payments/value-files.ts'
@@ -86,7 +85,17 @@ async function showValues(chosen: readonly File[]): Promise<void> {
   }
   const { source, value, proof, lines, others, faults } = summary
   const missing = faults.length === 0 ? [] : [el('strong', {}, 'Without a price:'), ...faults.map(withFields)]
-  show(faults.length === 0 ? 'good' : 'bad', value, ...missing, ...links, proof, lines, ...others, ...source)
+  show(
+    faults.length === 0 ? 'good' : 'bad',
+    el('strong', {}, value),
+    ...missing,
+    ...links,
+    proof,
+    lines,
+    ...others,
+    ...source,
+  )
+  result.scrollIntoView({ block: 'nearest' })
 }
 
 /** Messages name the options of the command, which are fields here. */
@@ -100,26 +109,14 @@ function withFields(message: string): string {
 /** Adds a group of choices for each option. Earlier answers stay, and none is chosen in advance. */
 function ask(asked: readonly Question[]): void {
   for (const [name, same] of Map.groupBy(asked, ({ option }) => option)) {
-    const answers = [
-      ...new Set([...same.flatMap((question) => question.answers), ...(name === 'sent' ? ['none'] : [])]),
-    ]
-    // Each table can have its own column.
+    const answers = new Set([...same.flatMap((question) => question.answers), ...(name === 'sent' ? ['none'] : [])])
+    // Each table can have its own column, and a single answer can be taken back.
     const areSeveral = same[0]?.kind === 'several' || (same.length > 1 && /^(?:time|amount|out|asset)$/.test(name))
-    const choice = (value: string): HTMLElement =>
-      el(
-        'label',
-        {},
-        el('input', { type: areSeveral ? 'checkbox' : 'radio', name, value, required: !areSeveral }),
-        ` ${value}`,
-      )
-    const zone = el('input', { name, list: 'zones', required: true, autocomplete: 'off', 'aria-label': 'Time zone' })
-    const text = same.map((question) => withFields(asSentence(question.text))).join(' ')
-    const group = el(
-      'fieldset',
-      { id: `${name}-question` },
-      el('legend', {}, text),
-      ...(name === 'timezone' ? [zone] : answers.map(choice)),
-    )
+    const type = areSeveral || answers.size === 1 ? 'checkbox' : 'radio'
+    const choices = Array.from(answers, (value) => el('label', {}, el('input', { type, name, value }), ` ${value}`))
+    const zone = el('input', { name, list: 'zones', autocomplete: 'off', 'aria-label': 'Time zone' })
+    const legend = el('legend', {}, same.map(({ text }) => `${withFields(text)}:`).join(' '))
+    const group = el('fieldset', { id: `${name}-question` }, legend, ...(name === 'timezone' ? [zone] : choices))
     document.getElementById(group.id)?.remove()
     questions.querySelector('div')?.append(group)
   }
