@@ -15,9 +15,10 @@ import type { NodeView } from './node-view.ts'
 import type { Route } from './openapi.ts'
 import { Problem } from './problem.ts'
 import { cached } from './static-files.ts'
-import { queryTable } from './table-queries.ts'
+import { requireTable } from './table-queries.ts'
 
 const MINUTE_SECONDS = 60
+const FILE_ROUTE = { problems: [404, 503], allowsOtherOrigins: true, hasEtag: true } as const
 
 /** Signed days as files, so that caches and archives can serve them. */
 export function dayFileRoutes(
@@ -26,84 +27,72 @@ export function dayFileRoutes(
 ): readonly Route[] {
   return [
     {
+      ...FILE_ROUTE,
       path: `/${DAY_INDEX}`,
       summary: 'All signed days, with the signed records that prove them',
       content: { schema: 'DayIndex' },
-      problems: [404, 503],
       cost: EXPENSIVE,
-      allowsOtherOrigins: true,
-      hasEtag: true,
-      async handle(request) {
+      async handle() {
         const { network, intervalMs } = view
         const days = view.signedDays()
-        const pairs = await queryTable(prices, (reader) => reader.signedPairs(days.map(({ record }) => record.day)))
+        const pairs = await requireTable(prices).signedPairs(days.map(({ record }) => record.day))
         const index = createDayIndex(days, { network, intervalMs, pairs })
         if (index === undefined) throw new Problem(404, { detail: 'No day is signed yet, or this node lacks some.' })
-        return cached(dayIndexText(index), request, MINUTE_SECONDS)
+        return cached(dayIndexText(index), MINUTE_SECONDS)
       },
     },
     {
+      ...FILE_ROUTE,
       path: '/v1/days/{pair}/{day}',
       summary: 'The price of each round of a signed day, which never changes. The index proves its record',
       content: { schema: 'DayFile' },
-      problems: [404, 503],
-      allowsOtherOrigins: true,
-      hasEtag: true,
       async handle(request) {
         const { pair = '', day: name = '' } = request.parameters
         const day = dayOfName(name.replace('.json', ''), view.network)
+        const roundsOf = (of: number) => ({ from: firstRoundOf(of, view), before: firstRoundOf(of + 1, view) })
         const page =
-          day === undefined
-            ? undefined
-            : await queryTable(prices, (reader) => {
-                const [from, before] = [firstRoundOf(day, view), firstRoundOf(day + 1, view)]
-                return reader.signedRounds({ pair, from, before, limit: 1 })
-              })
+          day === undefined ? undefined : await requireTable(prices).signedRounds({ pair, ...roundsOf(day), limit: 1 })
         const [found] = page?.days ?? []
-        if (found !== undefined) return cached(dayFileText(found), request, Infinity)
+        if (found !== undefined) return cached(dayFileText(found), Infinity)
         throw new Problem(404, { detail: `No signed record has prices of ${pair} for this day: see /${DAY_INDEX}.` })
       },
     },
     {
+      ...FILE_ROUTE,
       path: `/${STAMP_LIST}`,
       summary: 'The days whose record has a time-stamp, oldest first',
       content: { schema: 'StampedDays' },
-      problems: [404, 503],
-      allowsOtherOrigins: true,
-      hasEtag: true,
-      async handle(request) {
-        const days = await queryTable(prices, (reader) => reader.stamps.days())
-        return cached(stampListText(days, view.network), request, MINUTE_SECONDS)
+      async handle() {
+        const days = await requireTable(prices).stamps.days()
+        return cached(stampListText(days, view.network), MINUTE_SECONDS)
       },
     },
     {
+      ...FILE_ROUTE,
       path: `/${STAMPS}/{stamp}`,
       summary: 'The signed record of a day as it was stamped (.json), or its time-stamp (.tsr, RFC 3161)',
       content: { schema: 'SignedRecord' },
-      problems: [404, 503],
-      allowsOtherOrigins: true,
-      hasEtag: true,
       async handle(request) {
         const [name = '', kind] = request.parameters.stamp?.split('.') ?? []
         const day = dayOfName(name, view.network)
-        const stamp = day === undefined ? undefined : await queryTable(prices, (reader) => reader.stamps.read(day))
+        const stamp = day === undefined ? undefined : await requireTable(prices).stamps.read(day)
         if (stamp === undefined) throw new Problem(404, { detail: `This day has no time-stamp: see /${STAMP_LIST}.` })
         // Not kept for ever: behind one address, nodes can have other stamps of a day, whose files do not fit together.
-        if (kind === 'json') return cached(stamp.text, request, MINUTE_SECONDS)
-        return cached(Buffer.from(stamp.token, 'base64'), request, MINUTE_SECONDS, 'application/timestamp-reply')
+        if (kind === 'json') return cached(stamp.text, MINUTE_SECONDS)
+        return cached(Buffer.from(stamp.token, 'base64'), MINUTE_SECONDS, 'application/timestamp-reply')
       },
     },
     {
+      ...FILE_ROUTE,
       path: `/${VERSIONS}`,
       summary: 'All versions of the network with their signatures, oldest first; none if it is configured by variables',
       content: { schema: 'NetworkVersions' },
+      problems: [],
       cost: EXPENSIVE,
-      allowsOtherOrigins: true,
-      hasEtag: true,
-      handle(request) {
+      handle() {
         // A version begins at least two rounds after it is complete: until then, a copy must be replaced.
         const seconds = Math.min(MINUTE_SECONDS, view.intervalMs / 1_000)
-        return cached(JSON.stringify(view.versions().map(signedVersionJson)), request, seconds)
+        return cached(JSON.stringify(view.versions().map(signedVersionJson)), seconds)
       },
     },
   ]

@@ -79,14 +79,7 @@ async function answerText(route: Route, given: Values): Promise<string> {
 /** @throws what the route throws, or the reason of `late` */
 async function bodyOf(route: Route, given: Values, late = AbortSignal.timeout(TIMEOUT_MS)): Promise<string> {
   const parameters = readParameters(given, [...pathParameters(route.path), ...(route.query ?? [])])
-  const request: ApiRequest = {
-    parameters,
-    query: {},
-    headers: {},
-    ip: undefined,
-    ifNoneMatch: undefined,
-    acceptsGzip: false,
-  }
+  const request: ApiRequest = { parameters, query: {}, headers: {}, ip: undefined }
   const { body } = await unlessAborted(Promise.resolve(route.handle(request)), late)
   return typeof body === 'string' ? body : ''
 }

@@ -3,7 +3,7 @@ import type { IncomingMessage, Server as HttpServer, ServerResponse } from 'node
 import { type AddressInfo, type Server, type Socket, createServer } from 'node:net'
 import { Readable } from 'node:stream'
 import { promisify } from 'node:util'
-import { constants, gzip } from 'node:zlib'
+import { constants, gunzipSync, gzip } from 'node:zlib'
 import { type FastifyInstance, type FastifyReply, type FastifyRequest, fastify } from 'fastify'
 import type { Components } from '../lib/components.ts'
 import type { Logger } from '../lib/logger.ts'
@@ -137,17 +137,14 @@ function addRoute(app: FastifyInstance, route: Route): void {
         ...readParameters(params, inPath),
         ...readParameters(query, route.query ?? [], { ignoresOthers, required: route.required }),
       }
-      const acceptsGzip = headers['accept-encoding']?.includes('gzip') === true
-      const response = await route.handle({
-        parameters,
-        query: query as Readonly<Record<string, string>>,
-        ifNoneMatch: headers['if-none-match'],
-        acceptsGzip,
-        headers,
-        ip,
-      })
+      const response = await route.handle({ parameters, query: query as Readonly<Record<string, string>>, headers, ip })
       const { status = 200, type, body, headers: own = {} } = response
       reply.code(status).headers(own).type(type)
+      if (isKnown(own['etag'], headers['if-none-match'])) return reply.code(304).send('')
+      const acceptsGzip = headers['accept-encoding']?.includes('gzip') === true
+      if (!acceptsGzip && own['content-encoding'] !== undefined) {
+        return reply.removeHeader('content-encoding').send(gunzipSync(body as Buffer))
+      }
       if (acceptsGzip && typeof body === 'string' && body.length >= LONG_TEXT) {
         return reply.headers(GZIP_HEADERS).send(await compress(body, COMPRESSION))
       }
@@ -158,6 +155,11 @@ function addRoute(app: FastifyInstance, route: Route): void {
       return reply.send('')
     },
   })
+}
+
+/** Whether the client has a response. */
+function isKnown(etag: string | undefined, ifNoneMatch = ''): boolean {
+  return etag !== undefined && ifNoneMatch.split(',').some((tag) => [etag, `W/${etag}`, '*'].includes(tag.trim()))
 }
 
 /** Routes have no schemas. Fastify would load its compilers for them all the same, which takes memory. */

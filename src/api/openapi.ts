@@ -9,7 +9,7 @@ import { type Json, ref } from './json-schema.ts'
 import { PARAMETERS, type ParameterName, type Parameters, pathParameters } from './parameters.ts'
 import { PROBLEM_TYPE } from './problem.ts'
 import { EVENT_SCHEMAS, SCHEMAS, type SchemaName } from './schemas.ts'
-import { type StaticFile, fileResponse, staticFile } from './static-files.ts'
+import { type StaticFile, staticFile } from './static-files.ts'
 
 /** A route of the API: how it answers, and how the OpenAPI document describes it. */
 export interface Route {
@@ -40,8 +40,6 @@ export interface ApiRequest {
   readonly parameters: Parameters
   /** The query as it was sent. */
   readonly query: Readonly<Record<string, string>>
-  readonly ifNoneMatch: string | undefined
-  readonly acceptsGzip: boolean
   readonly headers: IncomingHttpHeaders
   /** Of the client, as a trusted proxy names it. */
   readonly ip: string | undefined
@@ -52,6 +50,7 @@ export interface ApiResponse {
   readonly type: string
   /** A function takes the connection over. */
   readonly body: string | Buffer | Readable | ((reply: FastifyReply) => Promise<void>)
+  /** With `etag`, clients that have it get a 304. */
   readonly headers?: Readonly<Record<string, string>>
 }
 
@@ -78,10 +77,7 @@ export function documentationRoutes(routes: readonly Route[]): readonly Route[] 
     content: { type: 'application/json' },
     allowsOtherOrigins: true,
     hasEtag: true,
-    handle(request) {
-      file ??= staticFile('application/json; charset=utf-8', JSON.stringify(describeApi()))
-      return fileResponse(file, request)
-    },
+    handle: () => (file ??= staticFile('application/json; charset=utf-8', JSON.stringify(describeApi()))),
   }
   let file: StaticFile | undefined
   const describeApi = (): ApiDocument => openApiDocument([...routes, openApi])

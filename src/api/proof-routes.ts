@@ -4,13 +4,13 @@ import { type ApiRequest, type Route, json, plainText } from './openapi.ts'
 import { missingPriceText, priceAtJson, provedPriceJson, timeText } from './price-json.ts'
 import { Problem } from './problem.ts'
 import { createReceipt, receiptName } from './receipt.ts'
-import { TABLE_ROUTE, findId, queryTable } from './table-queries.ts'
+import { TABLE_ROUTE, findId, requireTable } from './table-queries.ts'
 
 /** One price with its proof. */
 export function proofRoutes(prices: PriceReader | undefined): readonly Route[] {
   async function requestedPrice({ parameters }: ApiRequest): Promise<CommittedRow> {
     const id = await findId(prices, parameters)
-    const price = await queryTable(prices, (reader) => reader.price(id))
+    const price = await requireTable(prices).price(id)
     if (price === undefined) throw new Problem(404, { detail: 'The table has no price with this id.' })
     return price
   }
@@ -24,9 +24,9 @@ export function proofRoutes(prices: PriceReader | undefined): readonly Route[] {
       required: ['pair', 'time'],
       content: { schema: 'PriceAt' },
       async handle({ parameters: { pair = '', time = 0, maxAgeMs } }) {
-        const found = await queryTable(prices, (reader) => reader.priceAt({ pair, timeMs: time, maxAgeMs }))
+        const found = await requireTable(prices).priceAt({ pair, timeMs: time, maxAgeMs })
         const attestation = found.price?.price.attestation
-        const signedDay = attestation && (await queryTable(prices, (reader) => reader.dayProof(attestation)))
+        const signedDay = attestation && (await requireTable(prices).dayProof(attestation))
         const price = priceAtJson(found, signedDay)
         if (price !== undefined) return json(price)
         const [before = null, after = null] = [found.beforeMs, found.afterMs].map((ms) => ms && timeText(ms))
@@ -40,7 +40,7 @@ export function proofRoutes(prices: PriceReader | undefined): readonly Route[] {
       content: { schema: 'ProvedPrice' },
       async handle(request) {
         const price = await requestedPrice(request)
-        const signedDay = await queryTable(prices, (reader) => reader.dayProof(price.attestation))
+        const signedDay = await requireTable(prices).dayProof(price.attestation)
         return json(provedPriceJson(price, signedDay))
       },
     },
@@ -68,7 +68,7 @@ export function proofRoutes(prices: PriceReader | undefined): readonly Route[] {
       problems: [...TABLE_ROUTE.problems, 409],
       async handle(request) {
         const { attestation } = await requestedPrice(request)
-        const day = await queryTable(prices, (reader) => reader.dayProof(attestation))
+        const day = await requireTable(prices).dayProof(attestation)
         const data = pastPriceData(attestation, day)
         if (typeof data === 'object') throw new Problem(409, { detail: `There is no such proof: ${data.fault}.` })
         return plainText([data])
@@ -81,8 +81,8 @@ export function proofRoutes(prices: PriceReader | undefined): readonly Route[] {
       content: { type: 'text/html' },
       async handle(request) {
         const { attestation, excluded } = await requestedPrice(request)
-        const signedDay = await queryTable(prices, (reader) => reader.dayProof(attestation))
-        const versions = await queryTable(prices, (reader) => reader.versions())
+        const signedDay = await requireTable(prices).dayProof(attestation)
+        const versions = await requireTable(prices).versions()
         return {
           type: 'text/html; charset=utf-8',
           body: await createReceipt(attestation, { disputed: excluded, signedDay, versions }),

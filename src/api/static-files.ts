@@ -1,11 +1,9 @@
 import { createHash } from 'node:crypto'
-import { gunzipSync, gzipSync } from 'node:zlib'
-import type { ApiRequest, ApiResponse, Route } from './openapi.ts'
+import { gzipSync } from 'node:zlib'
+import type { ApiResponse, Route } from './openapi.ts'
 
 /** A file in memory. */
-export interface StaticFile {
-  /** Media type, with its charset. */
-  readonly type: string
+export interface StaticFile extends ApiResponse {
   /** Compressed if the headers say so. */
   readonly body: Buffer
   /** With a strong ETag. */
@@ -39,37 +37,18 @@ export function staticRoutes(files: StaticFiles): readonly Route[] {
     path,
     summary: 'A file of the dashboard',
     content: { type: 'text/html' },
-    handle: async (request: ApiRequest) => fileResponse(typeof file === 'function' ? await file() : file, request),
+    handle: typeof file === 'function' ? file : () => file,
   }))
 }
 
 /**
- * A response that browsers, proxies and CDNs may keep; or 304 when the client has it.
+ * A response that browsers, proxies and CDNs may keep.
  *
  * @param seconds - for how long; Infinity if it never changes
  */
-export function cached(
-  body: string | Buffer,
-  { ifNoneMatch }: Pick<ApiRequest, 'ifNoneMatch'>,
-  seconds: number,
-  type = 'application/json; charset=utf-8',
-): ApiResponse {
+export function cached(body: string | Buffer, seconds: number, type = 'application/json; charset=utf-8'): ApiResponse {
   const kept = seconds === Infinity ? `${YEAR_SECONDS}, immutable` : Math.floor(seconds)
-  const headers = { etag: etagOf(body), 'cache-control': `public, max-age=${kept}` }
-  return isKnown(headers.etag, ifNoneMatch) ? { status: 304, type, body: '', headers } : { type, body, headers }
+  return { type, body, headers: { etag: etagOf(body), 'cache-control': `public, max-age=${kept}` } }
 }
 
 const YEAR_SECONDS = 31_536_000
-
-function isKnown(etag: string | undefined, ifNoneMatch: string | undefined): boolean {
-  const known = ifNoneMatch?.split(',').map((tag) => tag.trim().replace(/^W\//, '')) ?? []
-  return known.includes(etag ?? '') || known.includes('*')
-}
-
-/** The file, or 304 when the client has it; not compressed for the few clients that cannot read this. */
-export function fileResponse({ type, headers, body }: StaticFile, request: ApiRequest): ApiResponse {
-  if (isKnown(headers['etag'], request.ifNoneMatch)) return { status: 304, type, body: '', headers }
-  if (headers['content-encoding'] === undefined || request.acceptsGzip) return { type, body, headers }
-  const { 'content-encoding': _encoding, ...others } = headers
-  return { type, body: gunzipSync(body), headers: others }
-}

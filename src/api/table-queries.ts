@@ -14,14 +14,6 @@ export function requireTable(prices: PriceReader | undefined): PriceReader {
   throw new Problem(404, { detail: 'A bootstrap node has no prices: send the request to a gossip node.' })
 }
 
-/** Queries the table. @throws {Problem} 404 where there is no table */
-export async function queryTable<T>(
-  prices: PriceReader | undefined,
-  query: (reader: PriceReader) => Promise<T>,
-): Promise<T> {
-  return query(requireTable(prices))
-}
-
 /** For `catch`, where an answer is possible without the database: the result is the error when that does not answer. */
 export function asUnavailable(error: unknown): TableUnavailableError {
   if (error instanceof TableUnavailableError) return error
