@@ -1,11 +1,10 @@
-import { loadSecp256k1 } from '../keys/native-secp256k1.ts'
 import { counted, enumerated, parseJson } from '../lib/text.ts'
-import type { DayIndex } from '../protocol/days/day-files.ts'
+import { type DayIndex, daysOf } from '../protocol/days/day-files.ts'
 import { type DayNumber, dayText } from '../protocol/days/day-record.ts'
 import type { VersionId } from '../protocol/members/network-version.ts'
-import { pinnedChain } from '../protocol/members/pinned-chain.ts'
 import type { ValidationData } from '../verify/validation-data.ts'
 import { CommandError } from './failure.ts'
+import { trustOf, versionsFrom } from './pinned-versions.ts'
 import { thresholdOf } from './trust-flags.ts'
 
 /** Whom a reader of an archive trusts: signers, or a version of the network that the archive has. */
@@ -28,18 +27,9 @@ export function trustIn(versions: string | undefined, { trusted, pin }: ArchiveT
       'name who signs the prices with --signers, as in GP_SIGNERS, or the fingerprint of the network with --pin',
     )
   }
-  const chain = pinnedChain(loadSecp256k1().curve, itemsIn(versions), pin)
+  const chain = versionsFrom(parseJson(versions ?? ''), pin)
   if ('fault' in chain) throw new RangeError(`they do not lead to ${pin}: ${chain.fault}`)
-  const found = chain[0]?.version.network
-  if (trusted.network === undefined || trusted.network === found) return { versions: chain }
-  throw new CommandError(
-    `${pin} is a fingerprint of the network ${found}, not of ${trusted.network}: correct --network or --pin`,
-  )
-}
-
-function itemsIn(versions = '[]'): readonly unknown[] {
-  const items = parseJson(versions)
-  return Array.isArray(items) ? items : []
+  return trustOf(chain, trusted.network, pin)
 }
 
 /**
@@ -50,11 +40,8 @@ function itemsIn(versions = '[]'): readonly unknown[] {
 export function describeDays(
   { network, pairs, days }: DayIndex,
   unproven: readonly DayNumber[],
-): {
-  readonly text: string
-  readonly gaps: readonly string[]
-} {
-  const numbers = Object.keys(days).map(Number) as DayNumber[]
+): { readonly text: string; readonly gaps: readonly string[] } {
+  const numbers = daysOf({ days })
   const [first = 0 as DayNumber, last = 0 as DayNumber] = [numbers.at(0), numbers.at(-1)]
   const unsigned = Array.from({ length: last - first }, (_, index) => (first + index) as DayNumber).filter(
     (day) => days[day] === undefined,

@@ -5,6 +5,7 @@ import { connectionFile } from '../db/connection/connection-file.ts'
 import { describeDatabase } from '../db/connection/database-target.ts'
 import { NetworkPrices } from '../db/read/network-prices.ts'
 import type { Attestation } from '../protocol/statement.ts'
+import { type RowReader, createRowReader } from '../verify/row-reader.ts'
 import { CommandError } from './failure.ts'
 import { type DatabaseFlags, type FeedFlags, onlyLatest } from './flags.ts'
 import { directoriesOf, findRunningNodes } from './local-nodes.ts'
@@ -81,6 +82,16 @@ export async function readPrices<T>(
     return await read(prices, network)
   } finally {
     await prices.close()
+  }
+}
+
+/** Reads rows of a database without trusting it, and ends the connection. */
+export async function readRows<T>(url: string, read: (reader: RowReader) => Promise<T>): Promise<T> {
+  const reader = createRowReader({ logger: createCommandLogger() }, { url })
+  try {
+    return await read(reader)
+  } finally {
+    await reader.close()
   }
 }
 

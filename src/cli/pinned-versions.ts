@@ -1,13 +1,12 @@
 import { loadSecp256k1 } from '../keys/native-secp256k1.ts'
 import type { VersionId } from '../protocol/members/network-version.ts'
 import { pinnedChain } from '../protocol/members/pinned-chain.ts'
-import type { VersionChain } from '../protocol/members/version-chain.ts'
-import { createRowReader } from '../verify/row-reader.ts'
-import { queryDatabase } from './database.ts'
+import type { SignedVersion, VersionChain } from '../protocol/members/version-chain.ts'
+import type { ValidationData } from '../verify/validation-data.ts'
+import { queryDatabase, readRows } from './database.ts'
 import { CommandError } from './failure.ts'
 import type { DatabaseFlags } from './flags.ts'
 import { findNode } from './node-api.ts'
-import { createCommandLogger } from './run.ts'
 
 interface PinFlags extends DatabaseFlags {
   /** The name that the network must have. */
@@ -21,22 +20,31 @@ interface PinFlags extends DatabaseFlags {
  *
  * @throws {CommandError} when the pinned version is not found, or is of another network, or later ones contradict each other
  */
-export async function readPinnedVersions(pin: VersionId, flags: PinFlags): Promise<VersionChain> {
+export async function readPinnedVersions(pin: VersionId, flags: PinFlags): Promise<ValidationData> {
   const { url, network } = flags
-  const items = url === undefined ? await versionsOfDatabase(pin, flags) : await versionsOfNode(url)
-  const chain = pinnedChain(loadSecp256k1().curve, items, pin)
+  const items =
+    url === undefined
+      ? await queryDatabase(flags, (database) => readRows(database, (reader) => reader.versions(pin)))
+      : await (await findNode({ url })).get<unknown>('/v1/network/versions')
+  const chain = versionsFrom(items, pin)
   if ('fault' in chain) {
     const place = url ?? 'the database'
     if (chain.rivals !== undefined) throw new CommandError(`in ${place}, ${chain.fault}`)
     const advice = url === undefined ? ', or name a node that has them with --url' : ''
     throw new CommandError(`the versions in ${place} do not lead to ${pin}: ${chain.fault}. Check the hash${advice}`)
   }
-  return ofNetwork(chain, network, pin)
+  return trustOf(chain, network, pin)
 }
 
-function ofNetwork(chain: VersionChain, network: string | undefined, pin: VersionId): VersionChain {
-  const found = chain[0]?.version.network
-  if (network === undefined || network === found) return chain
+/** @param json - a list of signed versions: nothing of it is trusted */
+export function versionsFrom(json: unknown, pin: VersionId): ReturnType<typeof pinnedChain> {
+  return pinnedChain(loadSecp256k1().curve, Array.isArray(json) ? json : [], pin)
+}
+
+/** What a reader trusts by pinned versions. @throws {CommandError} when they are not of the network that was named */
+export function trustOf(versions: VersionChain, network: string | undefined, pin: VersionId): ValidationData {
+  const { network: found, interval: intervalMs } = (versions[0] as SignedVersion).version
+  if (network === undefined || network === found) return { network: found, intervalMs, versions }
   throw new CommandError(
     `${pin} is a fingerprint of the network ${found}, not of ${network}: correct --network or --pin`,
   )
@@ -50,12 +58,12 @@ function ofNetwork(chain: VersionChain, network: string | undefined, pin: Versio
 export function pinnedVersionsOfFiles(
   pin: VersionId,
   flags: PinFlags,
-): (items: readonly unknown[]) => Promise<VersionChain> {
+): (items: readonly unknown[]) => Promise<ValidationData> {
   const isNamed = [flags.url, flags.database, flags.dataDir].some((flag) => flag !== undefined)
-  let elsewhere: Promise<VersionChain> | undefined
+  let elsewhere: Promise<ValidationData> | undefined
   return async (items) => {
-    const chain = isNamed ? undefined : pinnedChain(loadSecp256k1().curve, items, pin)
-    if (chain !== undefined && !('fault' in chain)) return ofNetwork(chain, flags.network, pin)
+    const chain = isNamed ? undefined : versionsFrom(items, pin)
+    if (chain !== undefined && !('fault' in chain)) return trustOf(chain, flags.network, pin)
     elsewhere ??= readPinnedVersions(pin, flags)
     return elsewhere.catch((error: unknown) => {
       if (isNamed || items.length === 0) throw error
@@ -64,22 +72,4 @@ export function pinnedVersionsOfFiles(
       )
     })
   }
-}
-
-async function versionsOfDatabase(pin: VersionId, flags: DatabaseFlags): Promise<readonly unknown[]> {
-  const logger = createCommandLogger()
-  return queryDatabase(flags, async (url) => {
-    const reader = createRowReader({ logger }, { url })
-    try {
-      return await reader.versions(pin)
-    } finally {
-      await reader.close()
-    }
-  })
-}
-
-async function versionsOfNode(url: string): Promise<readonly unknown[]> {
-  const node = await findNode({ url })
-  const items = await node.get<unknown>('/v1/network/versions')
-  return Array.isArray(items) ? items : []
 }

@@ -7,7 +7,6 @@ import { codeOf } from '../lib/error-code.ts'
 import { pastPriceData, priceCalldata } from '../protocol/proofs/price-calldata.ts'
 import { type Attestation, type StatementId, isStatementId } from '../protocol/statement.ts'
 import { createPriceProof } from '../verify/price-proof.ts'
-import { createRowReader } from '../verify/row-reader.ts'
 import type { RowTable } from '../verify/rows.ts'
 import { attestationOfRow, validateRow } from '../verify/validate-row.ts'
 import { CommandError } from './failure.ts'
@@ -20,8 +19,7 @@ import {
   withDatabaseFlags,
   withFeedFlags,
 } from './flags.ts'
-import { latestPrice, networkOf, queryDatabase, readPrices } from './database.ts'
-import { createCommandLogger } from './run.ts'
+import { latestPrice, networkOf, queryDatabase, readPrices, readRows } from './database.ts'
 import { writeHere } from './write-files.ts'
 
 const HELP = `
@@ -58,16 +56,11 @@ export function register(command: Command): void {
       .option('--json', 'no effect: the proof is JSON')
       .addHelpText('after', helpText(HELP)),
   ).action(async (name: string, flags: ProveFlags) => {
-    const logger = createCommandLogger()
     const [id, row, url] = await queryDatabase(flags, async (database) => {
       const network = name === 'latest' ? await networkOf(flags, database) : flags.network
       const found = isStatementId(name) ? name : await findId(database, name, { ...flags, network })
-      const reader = createRowReader({ logger }, { url: database })
-      try {
-        return [found, (await reader.byId(found)).at(0), database] as const
-      } finally {
-        await reader.close()
-      }
+      const rows = await readRows(database, (reader) => reader.byId(found))
+      return [found, rows.at(0), database] as const
     })
     if (row === undefined) throw new CommandError(`no row has the id ${id}: gossip-price prices --json lists ids`)
     const faults = validateRow(row, loadSecp256k1())

@@ -4,7 +4,7 @@ import { loadSecp256k1 } from '../keys/native-secp256k1.ts'
 import { systemClock } from '../lib/clock.ts'
 import { counted, printable } from '../lib/text.ts'
 import { EXIT } from '../node/process.ts'
-import { type DayFile, type DayIndex, DAY_INDEX, VERSIONS, dayFile } from '../protocol/days/day-files.ts'
+import { type DayFile, type DayIndex, DAY_INDEX, VERSIONS, dayFile, daysOf } from '../protocol/days/day-files.ts'
 import { readRecord } from '../protocol/days/day-json.ts'
 import { type DayNumber, type DayRecordId, dayText, recordId, startOfDay } from '../protocol/days/day-record.ts'
 import { isCompleteDay } from '../protocol/days/verify-day.ts'
@@ -65,7 +65,7 @@ async function publishArchive(directory: string, { url, pin, ...flags }: Publish
       const reason = 'no day is signed yet, or it is a bootstrap node or of an earlier version'
       throw new CommandError(`${node.url} has no ${DAY_INDEX}: ${reason}`)
     }
-    const index = readIndex(listed, trusted.versions?.[0]?.version.network ?? trusted.network)
+    const index = readIndex(listed, trusted.network)
     const verifier = new ArchiveVerifier(index.network, { curve, trusted })
     const { unproven } = verifier.indexText(index)
     await requireSameDays(archive, index)
@@ -99,9 +99,7 @@ async function requireSameDays(archive: ArchiveDirectory, { network, days }: Day
   if (own.network !== network) {
     throw new CommandError(`${place} has days of ${own.network}, not of ${network}: name another directory`)
   }
-  const other = (Object.keys(own.days).map(Number) as DayNumber[]).find(
-    (day) => (days[day] ?? own.days[day]) !== own.days[day],
-  )
+  const other = daysOf(own).find((day) => (days[day] ?? own.days[day]) !== own.days[day])
   if (other !== undefined) {
     const day = dayText(other, network)
     throw new CommandError(
@@ -114,7 +112,7 @@ async function requireSameDays(archive: ArchiveDirectory, { network, days }: Day
 }
 
 function newestOf(days: DayIndex['days']): DayNumber {
-  return Math.max(...Object.keys(days).map(Number)) as DayNumber
+  return Math.max(...daysOf({ days })) as DayNumber
 }
 
 interface Publication {
@@ -130,7 +128,7 @@ interface Publication {
 async function writeDays({ archive, node, verifier, index, faults }: Publication): Promise<number> {
   const { network, pairs, days } = index
   const own = new Set((await archive.days(network)).days.map(({ path }) => path))
-  const numbers = Object.keys(days).map(Number) as DayNumber[]
+  const numbers = daysOf(index)
   const bar = createProgressBar(process.stderr)
   let written = 0
   for (const [done, day] of numbers.entries()) {

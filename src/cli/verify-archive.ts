@@ -1,7 +1,7 @@
 import { loadSecp256k1 } from '../keys/native-secp256k1.ts'
 import { asSentence, parseJson, printable } from '../lib/text.ts'
 import { EXIT } from '../node/process.ts'
-import { type DayIndex, DAY_INDEX, VERSIONS, dayFile } from '../protocol/days/day-files.ts'
+import { type DayIndex, DAY_INDEX, VERSIONS, dayFile, daysOf } from '../protocol/days/day-files.ts'
 import { type DayNumber, type DayRecordId, type DayRules, dayText } from '../protocol/days/day-record.ts'
 import { isCompleteDay } from '../protocol/days/verify-day.ts'
 import { STAMPS, STAMP_LIST, stampFiles, stampListText } from '../protocol/stamps/day-stamps.ts'
@@ -133,8 +133,8 @@ async function findFaults(
   else if (!faults.has(VERSIONS)) {
     await attempt(VERSIONS, () => compare(VERSIONS, versions, versionsText(versions.toString(), { curve, trusted })))
   }
-  const index = await attempt(DAY_INDEX, () => readIndex(indexBytes.toString(), networkOf(trusted)))
-  const network = networkOf(trusted) ?? index?.network
+  const index = await attempt(DAY_INDEX, () => readIndex(indexBytes.toString(), trusted.network))
+  const network = trusted.network ?? index?.network
   if (network === undefined) return undefined
 
   const verifier = new ArchiveVerifier(network, { curve, trusted })
@@ -172,10 +172,6 @@ async function findFaults(
   return { index: proven, unproven: made?.unproven ?? [], rules: verifier.rules(proven) }
 }
 
-function networkOf({ versions, network }: ValidationData): string | undefined {
-  return versions?.[0]?.version.network ?? network
-}
-
 function compareRecords(ids: ReadonlyMap<ArchivedDay, DayRecordId>, { days }: DayIndex, faults: Faults): void {
   for (const [{ path, day }, id] of ids) {
     const signed: DayRecordId | undefined = days[day]
@@ -195,7 +191,7 @@ function findMissing(
 ): void {
   const known = new Set(days.map(({ day }) => day))
   const paths = new Set(days.map(({ path }) => path))
-  for (const day of Object.keys(index.days).map(Number) as DayNumber[]) {
+  for (const day of daysOf(index)) {
     const files = incomplete.get(day) ?? []
     if (files.length === 0 && known.has(day)) continue
     const missing = index.pairs.map((pair) => dayFile(pair, day, index.network)).filter((path) => !paths.has(path))

@@ -47,14 +47,14 @@ export async function verifyDatabase(
 
 async function verifyAt(
   url: string,
-  { from, to, network, rpc, json = false }: VerifyFlags,
+  { from, to, rpc, json = false }: VerifyFlags,
   {
     expected,
     node,
     past,
   }: Pick<Verified, 'expected'> & Pick<Verified['days'], 'node'> & { readonly past: PastComparison },
 ): Promise<Verified> {
-  const range = { fromMs: from, toMs: to, network: expected.versions?.[0]?.version.network ?? network }
+  const range = { fromMs: from, toMs: to, network: expected.network }
   const startMs = systemClock.now().monoMs
   const source = createRowReader({ logger: createCommandLogger() }, { url })
   const bar = createProgressBar(process.stderr)

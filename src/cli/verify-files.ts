@@ -47,14 +47,13 @@ export async function verifyFiles(
   { json, ...flags }: VerifyFlags,
   { trusted, past }: { readonly trusted: ValidationData; readonly past: PastComparison },
 ): Promise<void> {
-  const versionsOf = flags.pin && pinnedVersionsOfFiles(flags.pin, flags)
+  const pinnedBy = flags.pin && pinnedVersionsOfFiles(flags.pin, flags)
   const reader: FileReader = {
     pageCode: codeHashes(await readReceiptAssets()),
     stampTrust: past.trust,
     async expectedWith(known) {
-      const versions = await versionsOf?.(known)
-      const rules = { ...trusted, minimumSigners: thresholdOf(trusted), versions }
-      return { expected: expectedOf(rules), network: trusted.network ?? versions?.[0]?.version.network }
+      const rules = (await pinnedBy?.(known)) ?? { ...trusted, minimumSigners: thresholdOf(trusted) }
+      return { expected: expectedOf(rules), network: rules.network }
     },
   }
   let isOfOthers = false

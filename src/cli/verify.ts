@@ -2,7 +2,6 @@ import { statSync } from 'node:fs'
 import { type Command, Option } from 'commander'
 import { ConfigError } from '../config/problem.ts'
 import { EXIT } from '../node/process.ts'
-import type { ValidationData } from '../verify/validation-data.ts'
 import { type RpcFlags, rpcOption } from './computed-prices.ts'
 import { CommandError, NotVerifiedError } from './failure.ts'
 import {
@@ -108,8 +107,7 @@ export function register(command: Command): void {
           past.report()
           return
         }
-        const versions = flags.pin && (await readPinnedVersions(flags.pin, flags))
-        const trusted: ValidationData = { ...options, versions }
+        const trusted = flags.pin === undefined ? options : await readPinnedVersions(flags.pin, flags)
         if (!(await verifyDatabase(flags, trusted, past))) process.exitCode = EXIT.failed
       } catch (error) {
         throw error instanceof ConfigError ? error : new NotVerifiedError(error)

@@ -50,10 +50,9 @@ export class ArchiveVerifier {
   #intervalMs: number | undefined
 
   constructor(network: string, options: ArchiveOptions) {
-    const { versions, intervalMs } = options.trusted
     this.#network = network
     this.#options = options
-    this.#intervalMs = versions?.[0]?.version.interval ?? intervalMs
+    this.#intervalMs = options.trusted.intervalMs
   }
 
   /** Whose signatures count. */
@@ -97,15 +96,11 @@ export class ArchiveVerifier {
     const [first] = prices
     if (first !== undefined) {
       const { round, observedAt } = first.statement
-      const [shortest, longest] = possibleSeconds(round, observedAt).map((seconds) => 1_000 * seconds) as [
-        number,
-        number,
-      ]
-      if (shortest === longest) this.#intervalMs ??= shortest
-      const { intervalMs = shortest } = { intervalMs: this.#intervalMs }
-      if (intervalMs < shortest || intervalMs > longest) {
-        throw new RangeError(`its rounds last ${shortest / 1_000} s, not ${intervalMs / 1_000} s`)
-      }
+      const [shortest, longest] = possibleSeconds(round, observedAt)
+      if (shortest === longest) this.#intervalMs ??= 1_000 * shortest
+      const seconds = this.#intervalMs === undefined ? shortest : this.#intervalMs / 1_000
+      if (seconds < shortest || seconds > longest)
+        throw new RangeError(`its rounds last ${shortest} s, not ${seconds} s`)
     }
     const priceOf = new Map(prices.map(({ statement }) => [statement.round, statement]))
     const made = rounds.map(({ round, ids }) => {

@@ -12,17 +12,13 @@ export interface ValidationData {
   readonly minimumSigners?: number | undefined
   /** The length of a round, milliseconds. @default any whole number of seconds that fits */
   readonly intervalMs?: number | undefined
-  /** In place of all others: at least one. */
+  /** In place of signers and quorum: at least one, of this network and with this interval. */
   readonly versions?: VersionChain | undefined
 }
 
 export function expectedOf({ network, signers, minimumSigners, intervalMs, versions }: ValidationData): RulesOfRound {
-  if (versions !== undefined) {
-    const rulesOf = rulesByRound(versions)
-    return (statement) => {
-      return statement.network === versions[0]?.version.network ? rulesOf(statement.round) : undefined
-    }
-  }
   const rules = { signers: signers && createSignerSet(signers), minimumSigners, intervalMs }
-  return (statement) => ((network ?? statement.network) === statement.network ? rules : undefined)
+  const rulesAt = versions === undefined ? () => rules : rulesByRound(versions)
+  const only = versions?.[0]?.version.network ?? network
+  return (statement) => ((only ?? statement.network) === statement.network ? rulesAt(statement.round) : undefined)
 }

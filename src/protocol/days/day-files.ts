@@ -74,6 +74,11 @@ export function createDayIndex(
   return newestFirst[0]?.record.history === recordsRoot(historyOf(index)) ? index : undefined
 }
 
+/** The signed days, in ascending order. */
+export function daysOf({ days }: Pick<DayIndex, 'days'>): readonly DayNumber[] {
+  return Object.keys(days).map(Number) as DayNumber[]
+}
+
 /** The ids of the records that the newest one contains. */
 export function historyOf(index: Pick<DayIndex, 'signed' | 'days'>): readonly DayRecordId[] {
   return Object.values(historyByDay(index))

@@ -93,16 +93,6 @@ export function signerLines(constants: ConstantsByRound, round: Round): readonly
 /** @returns undefined for a bootstrap node that knows none */
 function constantsOf({ network, constants, signers }: Network): NetworkConstants | undefined {
   if (constants === null) return undefined
-  const { pairs, source, intervalMs, quietPeriodMs, minimumSigners, maximumSigners, maxDeviationPercent } = constants
-  return {
-    network,
-    pairs,
-    source,
-    intervalMs,
-    quietPeriodMs,
-    minimumSigners,
-    maximumSigners,
-    maxDeviation: BigInt(Math.round(Number(maxDeviationPercent) * 10 ** 7)),
-    signers: reportedSignerSet(signers),
-  }
+  const maxDeviation = BigInt(Math.round(Number(constants.maxDeviationPercent) * 10 ** 7))
+  return { ...constants, network, maxDeviation, signers: reportedSignerSet(signers) }
 }
