@@ -1,6 +1,7 @@
 import { unlessAborted } from '../lib/async.ts'
 import { DAY_INDEX, dayName } from '../protocol/days/day-files.ts'
 import type { DayNumber } from '../protocol/days/day-record.ts'
+import { STAMP_LIST } from '../protocol/stamps/day-stamps.ts'
 import type { ApiRequest, Route } from './openapi.ts'
 import { type ParameterName, pathParameters, readParameters } from './parameters.ts'
 import { asProblem } from './problem.ts'
@@ -20,7 +21,7 @@ const TIMEOUT_MS = 2_000
 /** Answers in plain text that are short. */
 const SHORT_TEXTS = /\/(?:calldata|past|livez|readyz)$/
 
-type Values = Readonly<Partial<Record<ParameterName, string>>>
+type Values = Readonly<Partial<Record<ParameterName, string | undefined>>>
 
 /** Examples by path. Routes with a parameter that has no value here are left out, as those of a price where there is none. */
 export async function findExamples(routes: readonly Route[]): Promise<ReadonlyMap<string, Example>> {
@@ -50,9 +51,10 @@ async function exampleValues(routes: readonly Route[]): Promise<Values> {
   const { days = {}, network = '' } = await read<ApiJson<'DayIndex'>>(`/${DAY_INDEX}`)
   const signedDay = Object.keys(days).at(-1)
   const day = signedDay && `${dayName(Number(signedDay) as DayNumber, network)}.json`
+  const stamped = Object.values(await read<ApiJson<'StampedDays'>>(`/${STAMP_LIST}`)).at(-1)
   const { id, pair, round, time } = price
   const from = new Date(Date.parse(time) - 86_400_000).toISOString().slice(0, 10)
-  return { id, pair, round: String(round), time, from, limit: '1', ...(day !== undefined && { day }) }
+  return { id, pair, round: String(round), time, from, limit: '1', day, stamp: stamped && `${stamped}.json` }
 }
 
 function queryOf({ query = [], required = [] }: Route, values: Values): Record<string, string> {

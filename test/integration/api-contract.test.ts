@@ -29,13 +29,14 @@ async function startWithContract(
   return { ...api, contract: new Contract((await api.ask('/openapi.json')).json()) }
 }
 
-/** Signs the day of a price. */
+/** Signs and stamps the day of a price. */
 function showSignedDay(node: TestApi['node'], table: TestApi['table']): void {
   const { attestation } = committed()
   const { pair, round } = attestation.statement
   const day = signDay(dayOf(round, node), [{ pair, round, ids: [id] }])
   node.days = [day]
   table.signedDays = listSignedDays([day], { all: [day], rows: [attestation] }) as typeof table.signedDays
+  table.dayStamps.set(day.record.day, { text: JSON.stringify(table.signedDays.signed[0]), token: '' })
 }
 
 /** A request target for every path of the document except the stream. */
@@ -68,6 +69,8 @@ const SAMPLES: readonly (readonly [path: string, target: string])[] = [
   ['/v1/rounds/signed', '/v1/rounds/signed?pair=ETH-USD&from=2025-01-01&to=2026-01-01&limit=2'],
   ['/v1/days/index.json', '/v1/days/index.json'],
   ['/v1/days/{pair}/{day}', '/v1/days/ETH-USD/2025-01-01.json'],
+  ['/v1/stamps.json', '/v1/stamps.json'],
+  ['/v1/stamps/{stamp}', '/v1/stamps/2025-01-01.json'],
   ['/v1/statements', '/v1/statements'],
   ['/v1/statements/{id}/why', `/v1/statements/${pending().id}/why`],
   ['/v1/statements/{id}/why', `/v1/statements/${id}/why`],
@@ -137,8 +140,8 @@ describe('the OpenAPI document', () => {
   it('describes the 304 responses of what has not changed', async (t) => {
     const { ask, contract, node, table } = await startWithContract(t)
     showSignedDay(node, table)
-    const targets = SAMPLES.filter(([path]) => /openapi|days\/|versions/.test(path))
-    assert.equal(targets.length, 4)
+    const targets = SAMPLES.filter(([path]) => /openapi|days\/|stamps|versions/.test(path))
+    assert.equal(targets.length, 6)
     for (const [path, target] of targets) {
       const { etag = '' } = (await ask(target)).headers
       const answer = await ask(target, { headers: { 'if-none-match': etag } })
@@ -153,7 +156,7 @@ describe('the OpenAPI document', () => {
     for (const [path, target] of SAMPLES.filter(([, each]) => each.startsWith('/v1/'))) {
       const answer = await ask(target)
       contract.check(path, answer)
-      const isOfTable = /^\/v1\/(?:prices|rounds|days)/.test(path)
+      const isOfTable = /^\/v1\/(?:prices|rounds|days|stamps)/.test(path)
       assert.equal(answer.status, isOfTable ? 404 : 200, target)
       if (isOfTable) assert.match(answer.body, /has no (?:prices|rounds)/)
     }
