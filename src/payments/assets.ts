@@ -39,10 +39,12 @@ export function matchAsset(text: string, asset: string): AssetMatch {
   const exponent = UNITS[asset]?.[plain]
   if (exponent !== undefined) return exponent
   if (/CLASSIC|CASH|GOLD|\bSV\b|\bLP\b|POOL|PERP|SWAP/.test(plain)) return 'other'
+  // As `Wrapped Ether (WETH)`, and `Ethereum (USDC)` for the network of a token.
+  if (isCurrency(inner) && !names.includes(inner)) return names.includes(outer) ? 'unclear' : 'other'
   if (names.some((name) => outer === name || isMisspelt(outer, name) || isPairOf(outer, name))) return 0
   if (/^[A-Z\d]{2,6}$/.test(outer) && names.includes(inner)) return 'other'
   const resembles = (word: string): boolean =>
-    names.some((name) => lettersOf(word) === lettersOf(name) || isPairIn(word, name)) ||
+    names.some((name) => word === name || lettersOf(plain) === lettersOf(name) || isPairIn(word, name)) ||
     names.some((name) => name.length > 6 && word.startsWith(name.slice(0, 5)))
   const isNoName =
     /^[^\p{L}\p{Sc}]*$|^(?:N\/?A|DIT+O|DTO|SAME|NULL|UNKNOWN|CRYPTO)$|[\p{sc=Cyrillic}\p{sc=Greek}]/u.test(plain)
@@ -57,7 +59,8 @@ function isMisspelt(text: string, name: string): boolean {
 /** Whether a text is the name and what exchanges append: a currency, which Kraken begins with X or Z, or a network. */
 function isPairOf(text: string, name: string): boolean {
   const rest = text.startsWith(name) ? text.slice(name.length) : ''
-  return /^[/._-][A-Z]\w*$/.test(rest) || isCurrency(rest) || isCurrency(rest.replace(/^[XZ]/, ''))
+  const isNetwork = /^\.[A-Z]$|^[._-](?:CHAIN|ERC20|MAINNET|ETH|BASE|ARB\w*|OP\w*)$/.test(rest)
+  return isNetwork || isCurrency(rest) || isCurrency(rest.replace(/^[/XZ-]/, ''))
 }
 
 /** Whether a word can be a pair whose prices are in the asset, as `LINKETH`. The other prefixes are those of tokens. */

@@ -16,15 +16,16 @@ const FAILED =
 const DOUBTFUL =
   /\b(?:pending|unconfirmed|processing|a?waiting|on.hold|overdue|internal|duplicate|reversal|charge ?back|storno|ausstehend|en attente|pendiente|partial\w*|teilweise|not \w+|nicht \w+)\b|^(?:open|offen|new|due|self)$/
 const DOUBTFUL_REMARK =
-  /\b(?:pending|unconfirmed|duplicate|storno|testnet|sepolia|holesky|hoodi|goerli|(?:own|cold|my) (?:\w+ )?(?:wallet|storage)|(?:internal|own) transfer|umbuchung|eigene\w* wallet)\b|^(?:opening|closing)$/
+  /\b(?:pending|unconfirmed|duplicate|storno|outstanding|expected|planned|forecast|testnet|sepolia|holesky|hoodi|goerli|(?:own|cold|my) (?:\w+ )?(?:wallet|storage)|(?:internal|own) transfer|umbuchung|eigene\w* wallet)\b|^(?:opening|closing)$/
 const OUT =
   /\b(?:withdraw\w*|send|sent|out$|outgoing|outbound|sell|spen[dt]|refund|payout|expense|fee|auszahlung|ausgang|ausgabe|ausgehend|gesendet|(?:ruck)?erstattung|gebuhr|envoi|envoye|retrait|retiro|enviado|verzonden)(?:s|e?n)?\b/
 const IN =
   /\b(?:deposit\w*|received?|recv|in$|incoming|inbound|buy|income|reward|interest|airdrop|einzahlung|eingang|einnahme|eingehend|empfangen|erhalten|recu|depot|recibido|ontvangen)(?:s|e?n)?\b/
 const PAID =
-  /^(?:completed?|confirmed|success(?:ful)?|succeeded|paid|payment|settled|done|ok|executed|filled|captured|processed|finished|finalized|abgeschlossen|bezahlt|zahlung|gebucht|erfolgreich|termine|paye|paiement|pagado|pago)$/
-/** Which of these is the side of what went out depends on whose books they are. */
-const SIDE = /^(?:[-+shcd]|soll|haben|[cd]r|credit|debit|af|bij)$/
+  /^(?:completed?|confirmed|success(?:ful)?|succeeded|paid|payment|settled|done|ok|executed|filled|captured|processed|finished|finalized|abgeschlossen|bezahlt|zahlung|gebucht|erfolgreich|termine|payee?|completa[dt]o|approved|paiement|pagado|pago)$/
+/** Which of these went out depends on whose books they are, and on what was sold. */
+const SIDE =
+  /^(?:[-+shcd]|soll|haben|[cd]r|credit|debit|af|bij|bought|sold|sale|purchase|kauf|verkauf|achat|vente|compra|venta)$/
 
 /** How questions and answers name an empty cell, and all remarks that say nothing of their line. */
 const [EMPTY, OTHER] = ['empty', 'other']
@@ -190,6 +191,8 @@ function readerOf(
   if (
     isTitled ||
     areMarks ||
+    (cells.some(({ cell }) => /^(?:un)?paid$|^bezahlt$/i.test(textOf(cell))) &&
+      areMost(column, (cell) => !textOf(cell).includes(' '))) ||
     (areMost(column, isType) && cells.some(({ cell }) => !/^(?:payment|-)$/.test(plainType(cell))))
   )
     return { kind, typeOf: plainType }
@@ -202,8 +205,8 @@ function remarkType(cell: Cell | undefined): string {
   const [word] = FAILED.exec(text) ?? words.SUM_WORD.exec(text) ?? DOUBTFUL_REMARK.exec(text) ?? []
   // In a sentence, the word can be about another payment.
   if (word !== undefined) return text === word ? text : `with ${word}`
-  const [first = ''] = text.split(' ')
-  return OUT.test(first) && !/fee|gebuhr/.test(first) ? first : OTHER
+  const [out = OTHER] = OUT.exec(text) ?? /^(?:sold|verkauf|(?:paid|payment|zahlung)(?= (?:to|an) ))/.exec(text) ?? []
+  return /fee|gebuhr/.test(out) ? OTHER : out
 }
 
 /** A column without some of its lines. */
@@ -248,16 +251,18 @@ function findOthers(
   }
   for (const column of columns)
     leaveOut(column, (type, lines) => hasFailed(type, lines) || known?.internal?.test(type) === true)
-  const isOpen = ({ kind, lines }: TypeColumn): boolean => {
+  const isOpen = ({ kind, lines }: TypeColumn, hasOthers: boolean): boolean => {
     const types = Array.from(lines.keys()).filter((type) => type !== EMPTY || kind === 'state' || lines.has('paid'))
     const meanings = new Set(types.map(meaningOf))
     if (meanings.has('doubtful') || meanings.has('failed')) return true
-    if (kind === 'remark' || known !== undefined || lines.size < 2) return false
+    if (kind === 'remark' || known !== undefined) return false
+    // All lines of a table are of one type, but one state beside failures can be another failure.
+    if (lines.size < 2) return kind === 'state' && hasOthers && meanings.has(undefined) && !lines.has(EMPTY)
     const hasFees = lines.has('fee') || lines.has('fees')
     // An invoice that was sent is not paid yet.
     return meanings.has(undefined) || hasFees || (kind === 'state' && meanings.has('out') && !meanings.has('in'))
   }
-  const open = columns.filter((column) => isOpen(without(column, others)))
+  const open = columns.filter((column) => isOpen(without(column, others), column.lines.size > 1))
   if (!open.every(isAnswered)) {
     askTypes(
       'types',
@@ -284,7 +289,7 @@ function findSent(
       // Where other amounts have a minus, a refund without one may have come in.
       if (hasMinus) return kind === 'type' && directionOf(type) === 'out' && !isNegative(line)
       if (directions.has(line) || line.amounts[0]?.isOut === true || kind === 'state') return false
-      if (kind !== 'type') return kind === 'sign' ? type !== OTHER : directionOf(type) === 'out'
+      if (kind !== 'type') return type !== OTHER && (kind === 'sign' || !/doubtful|failed/.test(meaningOf(type) ?? ''))
       // Beside "received", "paid" is the other direction.
       return lines.size > 1 && (meaningOf(type) !== 'paid' || meanings.has('in'))
     }

@@ -84,6 +84,15 @@ export function findColumns(layout: Layout, reading: Reading): PaymentColumns {
   }
 }
 
+/** Whether a column has fees or their currency, also as in `Amount, Currency, Fee, Currency`. */
+export function isOfFee({ place, plain }: Column, all: readonly Column[]): boolean {
+  const isRepeated = all.filter((other) => other.plain === plain).length > 1
+  return all.some(
+    (other) =>
+      (other.place === place || (isRepeated && other.place === place - 1)) && words.FEE_HEADING.test(other.plain),
+  )
+}
+
 /** The columns of a known export that have one of some roles. */
 export function withRole({ all, known }: Layout, ...roles: readonly ColumnRole[]): readonly Column[] {
   return all.filter(({ place }) => roles.some((role) => known?.roles[place] === role))
@@ -241,7 +250,7 @@ function findAsset(
   const { all, base } = context
   const hasOwn = ({ cells }: Column): boolean => cells.some(({ cell }) => isAsset(textOf(cell), base))
   const possible = all.filter(
-    ({ place, plain }) => place !== amount.place && !words.FEE_HEADING.test(plain) && !/fiat|address/.test(plain),
+    (column) => column !== amount && !isOfFee(column, all) && !/fiat|address|native/.test(column.plain),
   )
   const titled = possible.filter(
     (column) => words.ASSET_HEADING.test(column.plain) && (hasNames(column) || hasOwn(column)),

@@ -3,7 +3,7 @@ import { type DecimalMark, findDecimalMark } from './decimals.ts'
 import { ASSET_HEADING, BALANCE_HEADING, FEE_HEADING, PRICE_HEADING } from './headings.ts'
 import { type LineTypes, readTypes } from './line-types.ts'
 import { medianOf } from './money.ts'
-import { type PaymentColumns, complementsOf, withRole } from './payment-columns.ts'
+import { type PaymentColumns, complementsOf, isOfFee, withRole } from './payment-columns.ts'
 import type { Reading } from './questions.ts'
 import { type Line, type LineAmount, amountReader, readLines } from './read-lines.ts'
 import { type PaymentTime, readTimes } from './read-times.ts'
@@ -73,6 +73,7 @@ export function readPayments(table: Table, columns: PaymentColumns, reading: Rea
     const [amount, second] = amounts
     const none = (reason: string): Omit<OtherLine, 'row'> => ({ kind: 'no-payment', reason, amount })
     const unchosen = amount?.isOfAsset === true ? undefined : readLeftOut?.(cells)
+    if (row < columns.headingRow) return { kind: 'fault', reason: 'it is above the headings' }
     if (sums.get(line) === true) return none('a sum or balance')
     if (amount !== undefined && table.hidden.has(row)) return none('hidden')
     if (sums.has(line))
@@ -159,7 +160,9 @@ function unreadAssets(own: readonly Line[], columns: PaymentColumns, base: strin
   const used = new Set([...read, leftOut].flatMap((each) => [each?.column, each?.asset]))
   const others = all.filter(
     (column) =>
-      !used.has(column) && ![FEE_HEADING, PRICE_HEADING, BALANCE_HEADING].some((heading) => heading.test(column.plain)),
+      !used.has(column) &&
+      !isOfFee(column, all) &&
+      ![PRICE_HEADING, BALANCE_HEADING].some((heading) => heading.test(column.plain)),
   )
   const complements = read.flatMap(({ column }) => complementsOf(column, others, base))
   const amountInText = new RegExp(`\\d ?${base}\\b`, 'i')

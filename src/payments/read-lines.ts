@@ -1,4 +1,5 @@
 import { isAsset, isCurrency, matchAsset, unitIn } from './assets.ts'
+import { isDate } from './dates.ts'
 import { type DecimalMark, readDecimal, shiftDecimal } from './decimals.ts'
 import { METHOD_HEADING } from './headings.ts'
 import { directionOf } from './line-types.ts'
@@ -37,7 +38,7 @@ export interface AmountOptions extends Reading {
 /** Reads the amounts of each line. What they are of is asked for if their size makes that doubtful. */
 export function readLines(
   { rows, sheet = '' }: Table,
-  { headingRow, all, amounts: columns }: PaymentColumns,
+  { headingRow, all, time, amounts: columns }: PaymentColumns,
   options: AmountOptions,
 ): readonly Line[] {
   const { base, fileName, isOneOfSeveral } = options
@@ -49,13 +50,14 @@ export function readLines(
     const texts = cells.map(textOf)
     const filled = texts.filter((text) => text !== '')
     // Headings are repeated on each page of some reports.
-    const isData = row > headingRow && texts.join() !== headings
+    const isData = row > headingRow ? texts.join() !== headings : isDate(cells[time.place] ?? null)
     const amounts = isData ? readers.flatMap((read) => read(cells, titled) ?? []) : []
     if (amounts.length === 0 && filled.length === 1) {
       title = row < headingRow ? `${title} ${filled.join()}` : filled.join()
-      titled = unitIn(filled.join(), base) ?? titled
+      // A sentence can name any currency.
+      if (filled.join().split(' ').length < 5) titled = unitIn(filled.join(), base) ?? titled
     }
-    if (row <= headingRow || filled.length === 0) return []
+    if (filled.length === 0 || (row <= headingRow && !amounts[0]?.text)) return []
     return { row, cells, title, amounts: amounts.toSorted((a, b) => Number(b.isOfAsset) - Number(a.isOfAsset)) }
   })
   for (const column of columns) askUnit(column, lines, { ...options, all })
@@ -126,17 +128,17 @@ function askUnit(
   }
   const bare = own.filter(({ written }) => !/[\p{L}₿]/u.test(written))
   if (bare.length === 0 || isAsset(unitIn(column.name, base), base)) return
-  const isLarge = medianOf(bare.map(({ size }) => size)) >= 100
   const hasCents = bare.every(
     ({ written }) => !/[.,]\d{3,}\D*$/.test(written) || /^\D*\d{1,3}[.,]\d{3}\D*$/.test(written),
   )
-  const looksLikeMoney =
-    bare.every(({ written }) => /[.,]\d\d\D*$/.test(written)) && bare.some(({ size }) => size >= 10)
-  // A column of assets can say how somebody paid a total in another currency.
-  const isCertain = asset !== undefined && (!METHOD_HEADING.test(asset.plain) || METHOD_HEADING.test(column.plain))
   const next = all.find(({ place }) => place === column.place + 1)
-  const isInCurrency = next !== undefined && next !== asset && isCurrency(textOf(next.cells[0]?.cell))
-  if (!(isLarge && hasCents) && ((isCertain && !isInCurrency) || !looksLikeMoney)) return
+  // A column of assets can say how somebody paid a total in another currency, or what was traded for it.
+  const isCertain =
+    asset !== undefined &&
+    (!METHOD_HEADING.test(asset.plain) || METHOD_HEADING.test(column.plain)) &&
+    !(/pair|market/.test(asset.plain) && /total|value|cost|funds/.test(column.plain)) &&
+    (next === asset || !isCurrency(textOf(next?.cells[0]?.cell)))
+  if (!hasCents || medianOf(bare.map(({ size }) => size)) < (isCertain ? 100 : 15)) return
   const text = `"${column.name}" has numbers that look like money, as ${bare[0]?.written}. If so, choose another column with --amount. If they are ${base}`
   questions.push({ option: 'unit', text, answers: [base] })
 }

@@ -33,7 +33,11 @@ export function readTimes(
   const { nowMs, answers, questions, notes } = reading
   const nowYear = new Date(nowMs).getUTCFullYear()
   const order = findDateOrder(time, reading)
-  const hasTimes = clock !== undefined || time.cells.some(({ cell }) => hasClock(cell))
+  // Programs write dates as midnight, too.
+  const isMidnight = (cell: Cell): boolean =>
+    answers.rule !== 'moment' && /[ T]0?0:00(?::00[.0]*Z)?$/.test(textOf(cell))
+  const areDates = time.cells.length > 1 && time.cells.every(({ cell }) => isMidnight(cell))
+  const hasTimes = clock !== undefined || (!areDates && time.cells.some(({ cell }) => hasClock(cell)))
   const { rule = 'moment' } = answers
   if (!hasTimes && rule === 'moment' && time.cells.some(({ cell }) => isDate(cell))) {
     const text = `"${time.name}" has dates without a time. Does the last price of the day count, or its mean`
@@ -72,8 +76,15 @@ export function readTimes(
         clock && (half ? `${textOf(cells[clock.place]).replace(/^\d{4}\S+ /, '')} ${half}` : cells[clock.place])
       const written = { ...read, ...(clock && { time: undefined, ...readClock(ofClock) }), day }
       // Spreadsheets have a date without a time as midnight.
-      if (!hasTimes || written.time === undefined || (cell instanceof Date && !clock && !hasClock(cell))) {
-        if (rule === 'moment') return { fault: 'a date without a time: add it, or choose --rule close or --rule mean' }
+      if (
+        !hasTimes ||
+        written.time === undefined ||
+        (!clock && !hasClock(cell) && (isMidnight(cell) || (cell instanceof Date && answers.rule !== 'moment')))
+      ) {
+        if (rule === 'moment')
+          return {
+            fault: `a date without a time: add it, or choose --rule close or --rule mean${hasTimes && written.time ? ', or --rule moment for midnight' : ''}`,
+          }
         return { day, timeMs: Date.parse(day), hasTime: false }
       }
       const zoneText = zones === undefined || ofHeading !== undefined ? '' : textOf(cells[zones.place])

@@ -27,9 +27,10 @@ const ZONE_NAMES: readonly (readonly [hours: number, names: string, zone?: strin
   [0, 'WET', 'Europe/Lisbon'],
   [1, 'WEST BST IST'],
   [1, 'CET MEZ', 'Europe/Berlin'],
-  [2, 'CEST MESZ IST'],
+  [2, 'CEST MESZ IST SAST'],
   [2, 'EET', 'Europe/Athens'],
   [3, 'EEST MSK'],
+  [4, 'GST'],
   [5.5, 'IST'],
   [6, 'BST'],
   [8, 'CST HKT SGT AWST'],
@@ -55,12 +56,16 @@ export function offsetOf(text: string): string {
 /** What a cell says of the time zone of its line. */
 export function readZone(text: string): WrittenZone | undefined {
   if (/^(?:[+-]\d\d?(?::?\d\d)?|0)$/.test(text)) return { zone: offsetOf(text) }
-  // As `Berlin` and `Eastern Time`.
-  const zone =
-    /^[A-Z][a-z]/.test(text) &&
-    CITIES.find((name) => name.endsWith(`/${text.replace(/ time$/i, '').replaceAll(' ', '_')}`))
-  if (zone) return { zone }
-  return /^(?:\(?(?:UTC|GMT)(?:$| ?[+-]\d)|[A-Z]{2,4}$|[A-Z][a-z]+\/[\w/+-]+$)/.test(text) ? zoneIn(text) : undefined
+  return /^(?:\(?(?:UTC|GMT)(?:$| ?[+-]\d)|[A-Z]{2,4}$|[A-Z][a-z]+\/[\w/+-]+$)/.test(text)
+    ? zoneIn(text)
+    : zoneOfCity(text)
+}
+
+/** As `Berlin` and `Eastern Time`. */
+function zoneOfCity(text: string): WrittenZone | undefined {
+  const end = `/${text.replace(/ (?:time|zeit)$/i, '').replaceAll(' ', '_')}`
+  const zone = text === '' ? undefined : CITIES.find((name) => name.endsWith(end))
+  return zone === undefined ? undefined : { zone }
 }
 
 /** The time zone that a heading names, as `Date (UTC)`. */
@@ -71,7 +76,8 @@ export function zoneIn(heading: string): WrittenZone | undefined {
   if (utc !== undefined) return { zone: offsetOf(offset) }
   const words = heading.replace(/_[a-z]{3,4}$/, (end) => end.toUpperCase()).split(/[\W_]+/)
   const zoneName = words.find((word) => zonesCalled(word).length > 0)
-  return zoneName === undefined ? undefined : { zoneName }
+  const [, city = ''] = /\(([A-Z][a-z][\w ]+)\)/.exec(heading) ?? []
+  return zoneName === undefined ? zoneOfCity(city) : { zoneName }
 }
 
 const steadyOffsets = new Map<string, number | undefined>()

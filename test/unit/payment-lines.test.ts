@@ -55,6 +55,11 @@ describe('a table that says all', () => {
     ],
     'a column for each asset': ['Time,stETH,ETH\n@A,,0.85\n@B,2,', 'A 0.85, no-amount'],
     'assets under any heading': ['Time,Amount,What\n@A,0.85,Ether\n@B,10,Cardano', 'A 0.85, other-asset'],
+    'a currency for its fees': ['Time,Amount,Currency,Fee,Currency\n@A,12,USDC,0.001,ETH', 'other-asset'],
+    'a note between its lines': [
+      'Time,Amount\n@A,0.85\nThe values in USD follow later\n@B,-0.3',
+      'A 0.85, no-amount, B -0.3',
+    ],
     'a time zone in its title': ['All times are in UTC+8\nDate,ETH\n2026-11-05 22:05,0.85', 'A 0.85'],
     'time zones in a column': ['Date,Time zone,ETH\n2026-11-05 06:05,PST,0.85\n2026-11-16 10:30,Berlin,-0.3', BOTH],
     'dated balances and sums': [
@@ -72,6 +77,7 @@ describe('a line that can mean two things', () => {
     'a mistyped asset': '@B,Ben,2,EHT',
     'ditto marks': '@B,Ben,2,""""',
     'a pair with prices in the asset': '@B,Ben,2,LINKETH',
+    'midnight for a time': '2026-11-17 00:00,Ben,2,ETH',
     'an error of a spreadsheet': '@B,Ben,#DIV/0!,ETH',
     'a word beside its amount': '@B,Ben,2 or so,',
     'a decimal comma between commas': '@B,Ben,1,5,ETH',
@@ -98,6 +104,8 @@ describe('a table that leaves something open', () => {
       'A 0.85, no-payment',
     ],
     '"paid" beside "received"': ['Time,ETH,Type\n@A,0.85,received\n@B,0.3,paid', { sent: 'paid' }, BOTH],
+    'what was bought and sold': ['Time,What,ETH\n@A,Bought,0.85\n@B,Sold,0.3', { sent: 'sold' }, BOTH],
+    'a balance that falls': ['Time,ETH,Balance\n@A,0.85,0.85\n@B,0.3,0.55', { sent: 'falling' }, BOTH],
     'marks for debit and credit': ['Time,ETH,S/H\n@A,0.85,S\n@B,0.3,H', { sent: 'H' }, BOTH],
     'addresses only': ['Time,From,To,ETH\n@A,0xa,0xB,0.85\n@B,0xb,0xc,0.3', { sent: '0xB' }, BOTH],
     'a refund in a remark': ['Time,ETH,Note\n@A,0.85,\n@B,0.3,Refund to Ben Oak', { sent: 'refund' }, BOTH],
