@@ -22,7 +22,6 @@ export type Network = ApiJson<'Network'>
 export type SeenNode = ApiJson<'Node'>
 export type NodeState = SeenNode['state']
 export type Link = Network['links'][number]
-export type Source = Network['sources'][number]
 export type Peers = ApiJson<'Peers'>
 export type Peer = Peers['peers'][number]
 export type LiveEvent = ApiEvent
