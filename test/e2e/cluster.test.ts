@@ -3,6 +3,7 @@ import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import process from 'node:process'
 import { describe, it } from 'node:test'
+import { DEFAULT_DATA_DIR } from '../../src/cli/cluster/cluster-plan.ts'
 import { connectionFile } from '../../src/db/connection/connection-file.ts'
 import { type Command, CAN_LIST_PROCESSES, waitForExit, startCommand } from '../helpers/child-process.ts'
 import { freePorts } from '../helpers/ports.ts'
@@ -19,7 +20,7 @@ const PORTS = NODES + 2
 /** Also Postgres with its background processes. */
 const FEWEST_PROCESSES = NODES + 3
 
-const PSQL = /^ *database +psql (postgres:\/\/\S+)$/
+const PSQL = /^ *database +.* psql$/
 const COMMITTED = /\bcommitted ETH-USD \S+ by 0x/
 
 async function portBase(): Promise<string> {
@@ -30,9 +31,10 @@ async function portBase(): Promise<string> {
 const FLAGS = ['--nodes', `${NODES}`, '--interval', '5', '--quiet-period', '1']
 
 /** The database URL that the cluster prints. */
-async function databaseOf(cluster: Command): Promise<string> {
-  const [[, url = ''] = []] = await cluster.printed(PSQL)
-  return url
+async function databaseOf(cluster: Command, directory: string): Promise<string> {
+  await cluster.printed(PSQL)
+  const [found] = await connectionFile.find([join(directory, DEFAULT_DATA_DIR)])
+  return found?.url ?? assert.fail('the cluster names its database in a file')
 }
 
 /** The signer address of each node, by node name. */
@@ -53,7 +55,7 @@ describe('gossip-price cluster', OPTIONS, () => {
       env,
     })
     const signers = await signersOf(cluster)
-    const url = await databaseOf(cluster)
+    const url = await databaseOf(cluster, directory)
     await cluster.printed(COMMITTED)
     await until(async () => (await tableRows(url)).length >= NODES, 'every signer has a row')
     const rows = await tableRows(url)

@@ -13,6 +13,7 @@ import { type PriceStatement, roundAt } from '../../src/protocol/statement.ts'
 import { createTestDatabase } from './postgres.ts'
 import { type RawPeer, type RawPeerOptions, startRawPeer } from './raw-peer.ts'
 import { RecordingLogger } from './recorders.ts'
+import { tableRows } from './row-proof.ts'
 import { type ObservedNode, NodeNetwork } from './running-node.ts'
 import { noticeSigner, report } from './signed-notices.ts'
 import { type TestSigner, statement } from './statements.ts'
@@ -69,7 +70,9 @@ export async function openHostileNetwork(
       return Object.assign(node, { signer, dataDir })
     }),
   )
-  await network.committed(nodes, nodes.length)
+  // A node that connects late does not see what the others have written by then.
+  await network.committed(nodes, 1)
+  await network.until(async () => (await tableRows(database.url)).length >= nodes.length, 'each node has a row')
   const addresses = nodes.map(({ address }) => address)
   return {
     network,

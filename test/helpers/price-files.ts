@@ -21,7 +21,6 @@ const FIRST = (Date.UTC(2025, 0) / DAY_MS) as DayNumber
 export const VERSION = firstVersion(
   [alice, bob, carol, dave].map((signer, at) => [signer, ['oslo', 'Nord AG'][at] ?? '']),
 )
-const NOW = { nowMs: Date.UTC(2026, 0, 5), assets: await readReceiptAssets() }
 
 function textOf({ statement: signed }: Attestation): PriceText {
   const { price: value, round, observedAt, source, proposer } = signed
@@ -97,6 +96,8 @@ export function paymentsOfDay(timeZone = 'Europe/Berlin'): MomentsProof {
 
 /** Files of all kinds that this version writes, by name. */
 export async function priceFiles(): Promise<ReadonlyMap<string, string>> {
+  // Not at the top: test files that wait for the same module would be declared in the suite of the first.
+  const now = { nowMs: Date.UTC(2026, 0, 5), assets: await readReceiptAssets() }
   const versions = [signedVersionJson(VERSION)]
   const single = attest(statement(), ...SIGNERS)
   const simulated = attest(statement({ network: 'test-simulated' }), ...SIGNERS)
@@ -132,13 +133,13 @@ export async function priceFiles(): Promise<ReadonlyMap<string, string>> {
     ['simulated price', await createReceipt(simulated, { disputed: false })],
     ['disputed price', await createReceipt(single, { disputed: true })],
     ['disputed and simulated price', await createReceipt(simulated, { disputed: true })],
-    ['year', createClosesPage(year, { ...NOW, versions: [] })],
-    ['month with names', createClosesPage({ ...year, days: days.slice(0, 31) }, { ...NOW, versions })],
-    ['year with a new pair', createClosesPage(closesOfYear(40), { ...NOW, versions: [] })],
-    ['days with a new pair', createClosesPage({ ...gaps, days: gaps.days.slice(0, 3) }, { ...NOW, versions })],
-    ['simulated day', createClosesPage({ network, pair, signed: [], days: [shortDay] }, { ...NOW, versions: [] })],
-    ['payments', createMomentsPage(paymentsOfDay(), { ...NOW, versions: [] })],
-    ['payments in UTC', createMomentsPage(payments, { ...NOW, versions })],
-    ['payments by day', createMomentsPage({ ...payments, moments: ofDays }, { ...NOW, versions })],
+    ['year', createClosesPage(year, { ...now, versions: [] })],
+    ['month with names', createClosesPage({ ...year, days: days.slice(0, 31) }, { ...now, versions })],
+    ['year with a new pair', createClosesPage(closesOfYear(40), { ...now, versions: [] })],
+    ['days with a new pair', createClosesPage({ ...gaps, days: gaps.days.slice(0, 3) }, { ...now, versions })],
+    ['simulated day', createClosesPage({ network, pair, signed: [], days: [shortDay] }, { ...now, versions: [] })],
+    ['payments', createMomentsPage(paymentsOfDay(), { ...now, versions: [] })],
+    ['payments in UTC', createMomentsPage(payments, { ...now, versions })],
+    ['payments by day', createMomentsPage({ ...payments, moments: ofDays }, { ...now, versions })],
   ])
 }

@@ -51,7 +51,7 @@ describe('the verification of a row in the browser', () => {
   }
   for (const [field, change] of Object.entries(changes))
     it(`rejects a row whose ${field} was changed`, () => {
-      assertInvalid(verify({ ...validRow, ...change }, constants), /^It was changed: /)
+      assertInvalid(verify({ ...validRow, ...change }, constants), /not what was signed/)
     })
 
   it('does not count invalid signatures', () => {

@@ -157,7 +157,9 @@ export function describeStamps(
     const late = open.some(({ isLate }) => isLate === true) ? ' from the ten days after the day' : ''
     const what = ['it', one][records.length] ?? `${several} of ${counted(open.length, 'day')}`
     const names = open.length < records.length ? `: ${enumerated(open.map(({ name }) => name))}` : ''
-    texts.push(`without a time-stamp${late}, all signers together could have written ${what} later${names}`)
+    texts.push(
+      `without an independent time-stamp${late}, all signers together could have written ${what} later${names}`,
+    )
   }
   const faults = new Set(records.flatMap(({ fault }) => fault?.message ?? []))
   return { texts, faults: Array.from(faults, (fault) => `a time-stamp does not count: ${fault}`) }
