@@ -9,9 +9,9 @@ import type { Workbench } from './workbench.ts'
 import { serveDays } from './year.ts'
 
 const PAYMENTS = 10_000
-const DAYS = 90
+const DAYS = 360
 /** The least of them counts. */
-const RUNS = 3
+const RUNS = 4
 
 interface Use {
   readonly cpuMs: number

@@ -44,6 +44,7 @@ export function momentRule({ timeMs, day }: Payment, rule: Rule): MomentRule {
 /** The prices of the days that some moments need. */
 export class DayPrices {
   readonly days: readonly PricesOfDay[]
+  readonly #incomplete: readonly PricesOfDay[]
   readonly #timeZone: string
   readonly #prices: ReadonlyMap<number, VerifiedPrice>
   readonly #intervalMs: number
@@ -52,6 +53,7 @@ export class DayPrices {
   private constructor(days: readonly PricesOfDay[], timeZone: string, intervalMs = DAY_MS) {
     this.#intervalMs = days[0]?.intervalMs ?? intervalMs
     this.days = days
+    this.#incomplete = days.filter(({ until, end }) => until < end)
     this.#timeZone = timeZone
     this.#prices = new Map(days.flatMap(({ prices }) => prices.map((price) => [price.round, price])))
   }
@@ -105,7 +107,7 @@ export class DayPrices {
       return { fault: `${reason}: try again after ${utcText(finalMs)}` }
     }
     const [start, end] = [range.first, range.last + 1].map((round) => new Date(round * intervalMs)) as [Date, Date]
-    const { error } = this.days.find((day) => day.until < day.end && day.until < end && day.end > start) ?? {}
+    const { error } = this.#incomplete.find((day) => day.until < end && day.end > start) ?? {}
     if (error !== undefined) return { fault: error.message, isLacking: isLacking(error) }
 
     const prices: VerifiedPrice[] = []

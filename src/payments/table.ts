@@ -73,14 +73,14 @@ export function cleanText(text: string): string {
     .trim()
 }
 
-/** Dates are slow to print. */
-const dateTexts = new WeakMap<Date, string>()
+const two = (number: number): string => (number < 10 ? `0${number}` : String(number))
 
 export function textOf(cell: Cell | undefined): string {
   if (!(cell instanceof Date)) return String(cell ?? '')
-  const text = dateTexts.get(cell) ?? cell.toISOString().slice(0, 19).replace('T', ' ').replace(' 00:00:00', '')
-  dateTexts.set(cell, text)
-  return text
+  // `toISOString` is several times slower.
+  const day = `${cell.getUTCFullYear()}-${two(cell.getUTCMonth() + 1)}-${two(cell.getUTCDate())}`
+  const time = `${two(cell.getUTCHours())}:${two(cell.getUTCMinutes())}:${two(cell.getUTCSeconds())}`
+  return time === '00:00:00' ? day : `${day} ${time}`
 }
 
 /** A cell in a message. */

@@ -119,7 +119,7 @@ export async function valuePayments(
     const moment = moments.get(keyOf(rule)) ?? -1
     const own = read.map(({ place }) => textOf(table.table.rows[payment.row]?.[place]))
     const added = cells[index]?.slice(moment === -1 ? 0 : PROVEN_COLUMNS) ?? []
-    rows.push([moment, payment.amount, own, added.flatMap((cell) => Object.values(cell ?? {}))])
+    rows.push([moment, payment.amount, own, added.map((cell) => Object.values(cell ?? {}).join(''))])
   }
   const { sealed, codeOf } = bindTables([...bound.values()])
   const headings = [CODE_HEADING, ...columns.map(({ heading }) => heading)].map((text) => ({ text }))
