@@ -257,7 +257,8 @@ function findOthers(
     if (meanings.has('doubtful') || meanings.has('failed')) return true
     if (kind === 'remark' || known !== undefined) return false
     // All lines of a table are of one type, but one state beside failures can be another failure.
-    if (lines.size < 2) return kind === 'state' && hasOthers && meanings.has(undefined) && !lines.has(EMPTY) && !lines.has('1')
+    if (lines.size < 2)
+      return kind === 'state' && hasOthers && meanings.has(undefined) && !lines.has(EMPTY) && !lines.has('1')
     const hasFees = lines.has('fee') || lines.has('fees')
     // An invoice that was sent is not paid yet.
     return meanings.has(undefined) || hasFees || (kind === 'state' && meanings.has('out') && !meanings.has('in'))
