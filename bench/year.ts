@@ -17,7 +17,7 @@ import { type DayNumber, firstRoundOf, recordsPath } from '../src/protocol/days/
 import { toHex } from '../src/protocol/hex.ts'
 import { archiveFiles, sampleDays } from '../test/helpers/sample-archive.ts'
 import { INTERVAL_MS, attestBy, statement, testSigners } from '../test/helpers/statements.ts'
-import { NodeProcess, type Version, runNode } from './node-process.ts'
+import { NodeProcess, type Version } from './node-process.ts'
 import type { Measurement } from './report.ts'
 import { type Workbench, logger } from './workbench.ts'
 
@@ -30,8 +30,8 @@ const attest = attestBy(loadSecp256k1().curve)
 const NODE_DAYS = 3
 /** Over all days of a node. The first ones do not count: the node compiles its code. */
 const PASSES = { first: 100, counted: 200 }
-/** The fastest of them counts. */
-const READERS = 4
+/** Of each version. */
+const READERS = 8
 
 type Sample = ReturnType<typeof sampleDays>
 
@@ -54,13 +54,12 @@ export async function measureYear(workbench: Workbench): Promise<Measurement[]> 
 /** @returns the CPU time in which the client of each version reads a year, in milliseconds */
 async function measureClients(versions: readonly Version[]): Promise<readonly number[]> {
   const year = await serveDays(365)
-  const clientMs = versions.map(() => Infinity)
+  const clientMs = versions.map(() => 0)
   try {
-    // In turn, so that other work on the machine concerns all of them. It only adds to the time.
     for (let reader = 0; reader < READERS; reader++) {
-      for (const [index, version] of versions.entries()) {
-        clientMs[index] = Math.min(clientMs[index] as number, await readYear(version, year.url))
-      }
+      // At the same time: with other work on the machine, the same reader takes a fifth more or less a moment later.
+      const times = await Promise.all(versions.map((version) => readYear(version, year.url)))
+      times.forEach((ms, index) => (clientMs[index] = (clientMs[index] as number) + ms / READERS))
     }
   } finally {
     await year.close()
@@ -128,7 +127,7 @@ http {
 }
 
 /** Reads all days at an address with the client of a version. @returns its CPU time in milliseconds */
-async function readYear({ directory, ...version }: Version, url: string): Promise<number> {
+async function readYear({ directory }: Version, url: string): Promise<number> {
   const client = pathToFileURL(join(directory, 'dist/client/index.js')).href
   const options = { nodes: [url], network: CONSTANTS.network, signers: SIGNERS.map(({ address }) => address) }
   const program = `
@@ -137,8 +136,11 @@ const end = Math.floor(Date.now() / ${DAY_MS}) * ${DAY_MS}
 const { days } = await (await fetch('${url}/${DAY_INDEX}')).json()
 const start = Number(Object.keys(days)[0]) * ${DAY_MS}
 const found = await prices('${PAIR}', new Date(start), new Date(end), ${JSON.stringify(options)})
-if (found.length !== (end - start) / ${INTERVAL_MS}) throw new Error(found.length + ' prices')`
-  return runNode({ directory, ...version }, ['--input-type=module', '--eval', program])
+if (found.length !== (end - start) / ${INTERVAL_MS}) throw new Error(found.length + ' prices')
+const { user, system } = process.cpuUsage()
+console.log((user + system) / 1_000)`
+  const { stdout } = await promisify(execFile)(process.execPath, ['--input-type=module', '--eval', program])
+  return Number.parseFloat(stdout)
 }
 
 interface DaysServer {
