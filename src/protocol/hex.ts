@@ -4,12 +4,23 @@ export type Hex = `0x${string}`
 /** What stands for no hash. */
 export const ZERO_HASH: Hex = `0x${'00'.repeat(32)}`
 
-const DIGITS = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, '0'))
+const DIGITS = '0123456789abcdef'
+const DIGIT_CODES = Uint8Array.from(DIGITS, (digit) => digit.charCodeAt(0))
+/** Engines limit the number of arguments of a call. */
+const BYTES_AT_ONCE = 4_096
 
+/** The text is made at once: one that is joined from many parts takes twice as long until it is compared. */
 export function toHex(bytes: Uint8Array): Hex {
-  let text: Hex = '0x'
-  for (const byte of bytes) text += DIGITS[byte]
-  return text
+  if (bytes.length > BYTES_AT_ONCE) {
+    const half = bytes.length >> 1
+    return `${toHex(bytes.subarray(0, half))}${toHex(bytes.subarray(half)).slice(2)}`
+  }
+  const codes = [0x30, 0x78]
+  for (let index = 0; index < bytes.length; index++) {
+    const byte = bytes[index] as number
+    codes.push(DIGIT_CODES[byte >> 4] as number, DIGIT_CODES[byte & 15] as number)
+  }
+  return String.fromCharCode(...codes) as Hex
 }
 
 /**
@@ -33,7 +44,8 @@ export function writeHex(text: string, target: Uint8Array, start = 0, length = t
   const count = isComplete ? length : 0
   let [codes, bytes] = [0, 0]
   for (let index = 0; index < count; index++) {
-    const [high, low] = [text.charCodeAt(2 * index + 2), text.charCodeAt(2 * index + 3)]
+    const high = text.charCodeAt(2 * index + 2)
+    const low = text.charCodeAt(2 * index + 3)
     const byte = (digitOf(high) << 4) | digitOf(low)
     target[start + index] = byte
     codes |= high | low
@@ -45,7 +57,7 @@ export function writeHex(text: string, target: Uint8Array, start = 0, length = t
 }
 
 /** The digits by their ASCII codes; -1 for all others. A table, since processors cannot predict which of them are letters. */
-const DIGIT_VALUES = Int8Array.from({ length: 128 }, (_, code) => '0123456789abcdef'.indexOf(String.fromCharCode(code)))
+const DIGIT_VALUES = Int8Array.from({ length: 128 }, (_, code) => DIGITS.indexOf(String.fromCharCode(code)))
 
 /** Only for codes up to 127: callers check these all at once. */
 function digitOf(code: number): number {

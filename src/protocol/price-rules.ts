@@ -7,20 +7,18 @@ import { type PriceStatement, isCount, isName, isPair, possibleSeconds, roundAt 
 /** A statement that was not validated: each member may be missing, or anything. */
 export type StatementMembers = Readonly<Record<keyof PriceStatement, unknown>>
 
-/** The one form in which nodes sign each member. */
-const IS_VALID: Readonly<Record<keyof PriceStatement, (value: unknown) => boolean>> = {
-  price: (value) => typeof value === 'bigint' && !isPriceTextFault(priceFromInteger(value)),
-  proposer: isAddress,
-  network: isName,
-  pair: isPair,
-  round: isCount,
-  source: isName,
-  observedAt: isCount,
-}
-
-/** The members that no statement can have. */
+/** The members that no statement can have: nodes sign each in one form only. */
 export function invalidMembers(members: StatementMembers): readonly (keyof PriceStatement)[] {
-  return (Object.keys(IS_VALID) as (keyof PriceStatement)[]).filter((name) => !IS_VALID[name](members[name]))
+  const { price, proposer, network, pair, round, source, observedAt } = members
+  const invalid: (keyof PriceStatement)[] = []
+  if (typeof price !== 'bigint' || isPriceTextFault(priceFromInteger(price))) invalid.push('price')
+  if (!isAddress(proposer)) invalid.push('proposer')
+  if (!isName(network)) invalid.push('network')
+  if (!isPair(pair)) invalid.push('pair')
+  if (!isCount(round)) invalid.push('round')
+  if (!isName(source)) invalid.push('source')
+  if (!isCount(observedAt)) invalid.push('observedAt')
+  return invalid
 }
 
 /** @throws {RangeError} when a member is invalid */

@@ -84,9 +84,9 @@ export function typedMembers(
   network: unknown,
   message: Readonly<Record<keyof PriceTypedData['message'], unknown>>,
 ): StatementMembers {
-  const { round, observedAt } = message
+  const { pair, round, observedAt, source, proposer } = message
   const price = /^\d+$/.test(String(message.price)) ? BigInt(String(message.price)) : undefined
-  return { ...message, network, price, round: Number(round), observedAt: Number(observedAt) }
+  return { network, pair, price, round: Number(round), observedAt: Number(observedAt), source, proposer }
 }
 
 /** All that `eth_signTypedData_v4` would have signed. */

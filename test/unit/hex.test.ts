@@ -14,7 +14,7 @@ describe('hex encoding', () => {
   })
 
   it('encodes arrays of any length', () => {
-    for (const length of [300, 129, 128, 127, 65, 1]) {
+    for (const length of [500_001, 300, 129, 128, 127, 65, 1]) {
       const bytes = Uint8Array.from({ length }, (_, index) => length + index)
       assert.equal(toHex(bytes), `0x${Buffer.from(bytes).toString('hex')}`)
     }

@@ -264,9 +264,10 @@ export class SignedDayReader {
     const { observedAt, source, proposer } = row
     const price = parsePrice(row.price)
     const { network } = this.#options
-    const signed = { network, pair, round, observedAt: Number(observedAt), source, proposer }
-    if (isPriceTextFault(price) || statementId({ ...signed, price }) !== id)
-      throw new Error(`the row ${id} was changed`)
+    const isSigned =
+      !isPriceTextFault(price) &&
+      statementId({ network, pair, price, round, observedAt: Number(observedAt), source, proposer }) === id
+    if (!isSigned) throw new Error(`the row ${id} was changed`)
     return { round, ids, price: { price: `${price}`, observedAt, source, proposer } }
   }
 

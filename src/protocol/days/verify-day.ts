@@ -29,8 +29,8 @@ export interface ProvenPrice {
   readonly statement: PriceStatement
 }
 
-/** They take less than a millisecond. */
-const ROUNDS_OF_TURN = 16
+/** They take a few milliseconds in a browser. */
+const ROUNDS_OF_TURN = 48
 
 interface VerifyDayOptions {
   readonly pair: string
