@@ -1,8 +1,10 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { writeXlsx } from 'hucre/xlsx'
+import type { PriceOptions } from '../../src/client/client.d.ts'
 import { type Answers, QuestionError } from '../../src/payments/questions.ts'
 import { type PaymentFile, readPaymentFiles } from '../../src/payments/read-files.ts'
+import { openPayments } from '../../src/payments/value-files.ts'
 
 const NOW = Date.parse('2026-12-21T12:00:00Z')
 /** In the tables below, these letters stand for two times. */
@@ -183,5 +185,16 @@ describe('cells of a workbook', () => {
       [midnight, 2],
     ]
     assert.equal(linesOf(await open([await writeXlsx({ sheets: [{ name: 'Sales', rows, cells }] })])), 'A 0.85, fault')
+  })
+})
+
+describe('the currency of the books', () => {
+  it('chooses a pair that the network signs, and needs rates otherwise', async () => {
+    const named = [{ name: 'a.csv', bytes: Buffer.from(`Time,ETH\n${TIMES['A']},1`) }]
+    const request = { pairs: ['ETH-USD', 'ETH-EUR'], client: {} as PriceOptions, nowMs: NOW }
+    assert.equal((await openPayments(named, { ...request, answers: { currency: 'eur' } })).pair, 'ETH-EUR')
+    await assert.rejects(openPayments(named, { ...request, answers: { currency: 'GBP' } }), {
+      message: /ETH-USD, ETH-EUR.*--rates/,
+    })
   })
 })
