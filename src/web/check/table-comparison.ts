@@ -19,6 +19,7 @@ export function isTableFile({ name }: File): boolean {
 export function tableComparison(list: PriceList, given: readonly File[]): HTMLElement {
   const input = el('input', { type: 'file', multiple: true, accept: EXTENSIONS.join() })
   const result = el('div', { role: 'status' })
+  const warning = el('p', {}, el('strong', { class: 'bad' }, '✕ But the table differs from it: see below.'))
   const compare = async (chosen: readonly File[]): Promise<void> => {
     const files = chosen.map(async (file) => ({ name: file.name, bytes: new Uint8Array(await file.arrayBuffer()) }))
     const { rows, isRight, sentence } = await Promise.all(files)
@@ -36,8 +37,9 @@ export function tableComparison(list: PriceList, given: readonly File[]): HTMLEl
     )
     result.replaceChildren(el('strong', { class: isRight ? 'good' : 'bad' }, sentence), lines.length > 0 ? table : '')
     // Genuine prices must not make a changed table look right.
-    result.closest('article')?.classList.toggle('bad', !isRight)
-    result.closest('article')?.classList.toggle('good', isRight && result.closest('.warn') === null)
+    const article = result.closest('article')
+    if (isRight) warning.remove()
+    else article?.querySelector('h2')?.after(warning)
     result.scrollIntoView({ block: 'nearest' })
   }
   input.addEventListener('change', () => void compare([...(input.files ?? [])]))
