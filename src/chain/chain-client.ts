@@ -29,6 +29,12 @@ const MISSING_CODES = new Set<unknown>([-32_001, -32_002])
 /** Parts of a URL that are at least as long can be secrets, unlike `v3`. */
 const SECRET_LENGTH = 4
 
+/** What a client needs of `fetch`. */
+export type Fetch = (
+  url: string,
+  options: { method: 'POST'; headers: Readonly<Record<string, string>>; body: string; signal: AbortSignal },
+) => Promise<Pick<Response, 'status' | 'text'> & { readonly headers: Pick<Headers, 'get'> }>
+
 /** The chain gave no result. */
 export class ChainError extends Error {
   override readonly name = 'ChainError'
@@ -54,6 +60,7 @@ export class ChainClient {
   readonly #headers: SecretValue<Readonly<Record<string, string>>>
   readonly #secrets: SecretValue<readonly string[]>
   readonly #clock: Clock
+  readonly #send: Fetch | undefined
   readonly #credits: TokenBucket
   #requests = 0
   /** How much more than usual a request costs. */
@@ -62,8 +69,9 @@ export class ChainClient {
   #refusedMs = -Infinity
   #resumeMs = -Infinity
 
-  /** @param name - what errors call the server, where its host is secret, too */
-  constructor(url: SecretValue<string>, clock: Clock, name?: string) {
+  /** @param options - `name`: what errors call the server, where its host is secret, too */
+  constructor(url: SecretValue<string>, clock: Clock, { name, send }: { name?: string; send?: Fetch } = {}) {
+    this.#send = send
     const { host, hostname, username, password, pathname, search, href } = new URL(url.reveal())
     this.host = name ?? host
     const credentials = Buffer.from(`${decodePart(username)}:${decodePart(password)}`).toString('base64')
@@ -132,8 +140,8 @@ export class ChainClient {
     this.#resumeMs = Math.max(this.#resumeMs, monoMs + pauseMs)
   }
 
-  async #post(body: string): Promise<{ readonly response: Response; readonly text: string }> {
-    const response = await fetch(this.#url.reveal(), {
+  async #post(body: string): Promise<{ readonly response: Awaited<ReturnType<Fetch>>; readonly text: string }> {
+    const response = await (this.#send ?? fetch)(this.#url.reveal(), {
       method: 'POST',
       headers: this.#headers.reveal(),
       body,

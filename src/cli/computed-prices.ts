@@ -47,7 +47,7 @@ export async function computePrices(
   const file = join(process.env['XDG_CACHE_HOME'] || join(homedir(), '.cache'), 'gossip-price', name)
   const prices = await readProgress(file)
   const bar = createProgressBar(process.stderr, { lines: true })
-  const pool = new PoolReader(new ChainClient(rpc, systemClock, 'the server of --rpc'))
+  const pool = new PoolReader(new ChainClient(rpc, systemClock, { name: 'the server of --rpc' }))
   let unsaved: string | undefined
   try {
     const newest = await pool.newestBlock()

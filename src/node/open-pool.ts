@@ -1,4 +1,5 @@
 import { ChainClient } from '../chain/chain-client.ts'
+import { lightFetch } from '../chain/light-fetch.ts'
 import { OtherChainError, PoolReader } from '../chain/pool-reader.ts'
 import type { Config } from '../config/config.ts'
 import { ConfigError } from '../config/problem.ts'
@@ -17,7 +18,7 @@ export async function openPool(
   clock: Clock,
 ): Promise<{ readonly pool?: PoolReader; readonly fault?: string }> {
   if (rpc === undefined) return {}
-  const pool = new PoolReader(new ChainClient(rpc, clock, 'the server of GP_RPC'))
+  const pool = new PoolReader(new ChainClient(rpc, clock, { name: 'the server of GP_RPC', send: lightFetch }))
   try {
     await pool.newestBlock()
     return { pool }

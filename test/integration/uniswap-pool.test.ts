@@ -3,6 +3,7 @@ import { getEventListeners } from 'node:events'
 import { type TestContext, describe, it } from 'node:test'
 import { inspect } from 'node:util'
 import { ChainClient } from '../../src/chain/chain-client.ts'
+import { lightFetch } from '../../src/chain/light-fetch.ts'
 import { type ComputedPrice, OtherChainError, PoolReader } from '../../src/chain/pool-reader.ts'
 import { requireConfig } from '../../src/config/config.ts'
 import { OwnPrices } from '../../src/core/own-prices.ts'
@@ -28,7 +29,7 @@ const START = Date.UTC(2025, 2, 1, 12)
 const HURRIED: Clock = { ...systemClock, sleep: () => Promise.resolve() }
 
 function readerOf({ url }: Provider): PoolReader {
-  return new PoolReader(new ChainClient(new SecretValue(url), HURRIED, 'the server'))
+  return new PoolReader(new ChainClient(new SecretValue(url), HURRIED, { name: 'the server', send: lightFetch }))
 }
 
 async function read(provider: Provider, starts: readonly number[]): Promise<readonly ComputedPrice['price'][]> {
