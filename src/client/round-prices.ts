@@ -1,3 +1,4 @@
+import { groupBy } from '../lib/group-by.ts'
 import { medianStatement } from '../protocol/median-statement.ts'
 import { formatPrice } from '../protocol/price.ts'
 import { slotOf } from '../protocol/statement.ts'
@@ -98,18 +99,6 @@ function priceOf(statements: readonly ListedStatement[], details: PricesDetails)
     median &&
     verifiedPrice(median, { provisional, signatures: details.signaturesOf(median), problems: details.problems })
   )
-}
-
-/** Node.js 20 and iOS 16 have no `Map.groupBy`. */
-export function groupBy<T, Key>(items: readonly T[], keyOf: (item: T) => Key): ReadonlyMap<Key, readonly T[]> {
-  const groups = new Map<Key, T[]>()
-  for (const item of items) {
-    const key = keyOf(item)
-    const group = groups.get(key)
-    if (group === undefined) groups.set(key, [item])
-    else group.push(item)
-  }
-  return groups
 }
 
 export function verifiedPrice(

@@ -1,5 +1,6 @@
+import { groupBy } from '../lib/group-by.ts'
 import type { NodeList } from './ask-nodes.ts'
-import { groupBy, statementOfRound } from './round-prices.ts'
+import { statementOfRound } from './round-prices.ts'
 import { takeTurns } from './turns.ts'
 import { type ListedStatement, signatureFault } from './verify-statement.ts'
 

@@ -1,3 +1,4 @@
+import { groupBy } from '../lib/group-by.ts'
 import type { PriceStatement } from './statement.ts'
 
 interface Identified {
@@ -10,11 +11,7 @@ interface Identified {
  * lower one of two. Of several sources, the one with the most statements counts.
  */
 export function medianStatement<T extends Identified>(statements: readonly T[]): T | undefined {
-  const sources = new Map<string, T[]>()
-  for (const each of statements) {
-    const { source } = each.statement
-    sources.set(source, [...(sources.get(source) ?? []), each])
-  }
+  const sources = groupBy(statements, ({ statement }) => statement.source)
   const [largest] = [...sources].toSorted(([a, first], [b, second]) => second.length - first.length || (a < b ? -1 : 1))
   const ordered = (largest?.[1] ?? []).toSorted(
     (a, b) => Number(a.statement.price - b.statement.price) || (a.id < b.id ? -1 : 1),

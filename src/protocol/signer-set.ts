@@ -1,3 +1,4 @@
+import { groupBy } from '../lib/group-by.ts'
 import { type Address, parseAddress } from './address.ts'
 import type { Round } from './statement.ts'
 
@@ -25,13 +26,7 @@ export interface SignerSet {
 /** The set of `entries`; an open one when there are none. */
 export function createSignerSet(entries: readonly SignerEntry[]): SignerSet {
   const open = entries.length === 0
-  // Map.groupBy is not in Node.js 20, where the client runs.
-  const byAddress = new Map<Address, SignerEntry[]>()
-  for (const entry of entries) {
-    const own = byAddress.get(entry.address)
-    if (own === undefined) byAddress.set(entry.address, [entry])
-    else own.push(entry)
-  }
+  const byAddress = groupBy(entries, ({ address }) => address)
   let latest: { readonly round: Round; readonly signers: readonly Address[] } | undefined
   const signersAt = (round: Round): readonly Address[] => {
     if (latest?.round === round) return latest.signers

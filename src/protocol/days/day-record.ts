@@ -1,3 +1,4 @@
+import { groupBy } from '../../lib/group-by.ts'
 import { memoize } from '../../lib/memoize.ts'
 import { DAY_MS } from '../../lib/moment.ts'
 import { utcText } from '../../lib/text.ts'
@@ -237,14 +238,7 @@ export function pairPath(contents: readonly RoundContent[], pair: string): reado
 
 /** The roots over all rounds of each pair, of which `prices` is the root. */
 export const rootsOfPairs = /* @__PURE__ */ memoize((contents: readonly RoundContent[]): readonly Uint8Array[] => {
-  // Map.groupBy is not in Node.js 20, where the client runs.
-  const pairs = new Map<string, RoundContent[]>()
-  for (const content of contents) {
-    const known = pairs.get(content.pair)
-    if (known === undefined) pairs.set(content.pair, [content])
-    else known.push(content)
-  }
-  return Array.from(pairs.values(), pairRoot)
+  return Array.from(groupBy(contents, ({ pair }) => pair).values(), pairRoot)
 })
 
 const hashesOfRounds = /* @__PURE__ */ memoize((contents: readonly RoundContent[]) => contents.map(hashOfRound))
