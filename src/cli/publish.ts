@@ -10,7 +10,7 @@ import { type DayNumber, type DayRecordId, dayText, recordId, startOfDay } from 
 import { isCompleteDay } from '../protocol/days/verify-day.ts'
 import { fromBase64 } from '../protocol/hex.ts'
 import { STAMP_LIST, stampFiles, stampListText, stampsInFiles } from '../protocol/stamps/day-stamps.ts'
-import { dateRecords, isDamaged, isIntactStamp } from '../protocol/stamps/verify-stamps.ts'
+import { asFault, dateRecord, isDamaged } from '../protocol/stamps/verify-stamps.ts'
 import { ArchiveVerifier, type VerifiedFile, readIndex, versionsText } from '../verify/archive.ts'
 import { ArchiveDirectory } from './archive-directory.ts'
 import { describeDays, trustIn } from './archive-trust.ts'
@@ -150,8 +150,7 @@ async function writeDays({ archive, node, verifier, index, faults }: Publication
         written++
         return undefined
       } catch (error) {
-        if (error instanceof RangeError) return error.message
-        throw error
+        return asFault(error).message
       }
     }
     const lacking: typeof files = []
@@ -182,18 +181,17 @@ async function writeDays({ archive, node, verifier, index, faults }: Publication
 async function writeStamps({ archive, node, verifier, index, faults }: Publication): Promise<number> {
   const { network, days } = index
   const [own, source] = [archive.stamps(network), stampsInFiles((path) => read(node, path), index)]
-  const trust = { subtle: crypto.subtle, roots: [] }
+  const [rules, reader] = [verifier.rules(index), { subtle: crypto.subtle, roots: [], curve: loadSecp256k1().curve }]
   let written = 0
   for (const day of await source.days()) {
-    const [id, kept] = [days[day], await own.read(day)]
-    if (id === undefined || (kept !== undefined && (await isIntactStamp(kept, trust)))) continue
+    const id = days[day]
+    if (id === undefined) continue
+    const kept = await dateRecord({ day, id, stamp: { ...(await own.read(day)), historyPath: [] } }, rules, reader)
+    // That of another record stays, too: it is evidence.
+    if (!isDamaged((kept.stamped ?? kept).fault)) continue
     const [textFile, tokenFile] = stampFiles(day, network)
     const stamp = await source.read(day)
-    const [{ fault } = {}] = await dateRecords(
-      [{ day, id, stamp: { ...stamp, historyPath: [] } }],
-      verifier.rules(index),
-      trust,
-    )
+    const { fault } = await dateRecord({ day, id, stamp: { ...stamp, historyPath: [] } }, rules, reader)
     if (stamp === undefined || isDamaged(fault)) {
       faults.push(`${node.url}/${tokenFile} is no time-stamp of the record: ${fault?.message}`)
       continue

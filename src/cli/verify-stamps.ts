@@ -1,14 +1,22 @@
 import { join } from 'node:path'
 import { parseOption } from '../config/read-variables.ts'
 import { VARIABLES } from '../config/variables.ts'
-import { counted, printable, utcText } from '../lib/text.ts'
+import { loadSecp256k1 } from '../keys/native-secp256k1.ts'
+import { counted, enumerated, printable, utcText } from '../lib/text.ts'
 import { EXIT } from '../node/process.ts'
 import { DAY_INDEX } from '../protocol/days/day-files.ts'
 import { type DayNumber, type DayRules, dayText } from '../protocol/days/day-record.ts'
 import { stampRoots } from '../protocol/stamps/authorities.ts'
 import { STAMPS, type StampSource, findStamps } from '../protocol/stamps/day-stamps.ts'
-import { type StampTrust, UnknownAuthorityError } from '../protocol/stamps/time-stamp.ts'
-import { type DatedRecord, dateRecords, describeStamps, readStamp } from '../protocol/stamps/verify-stamps.ts'
+import { UnknownAuthorityError } from '../protocol/stamps/time-stamp.ts'
+import {
+  type DatedRecord,
+  type StampReader,
+  asFault,
+  dateRecords,
+  describeStamps,
+  readStamp,
+} from '../protocol/stamps/verify-stamps.ts'
 import { ArchiveDirectory } from './archive-directory.ts'
 import { CommandError } from './failure.ts'
 import { jsonLine } from './terminal.ts'
@@ -31,7 +39,7 @@ const SHOWN_DAYS = 3
 
 /** Notices another past: two records of one day, among all that a command verifies, and the stamps that somebody has kept. */
 export class PastComparison {
-  readonly trust: StampTrust
+  readonly trust: StampReader
   readonly #flags: StampFlags
   readonly #found: FoundRecord[] = []
   /** The days that kept stamps prove, by network. */
@@ -42,7 +50,7 @@ export class PastComparison {
     const { stampRoots: file } = flags
     this.#flags = flags
     const others = file === undefined ? [] : parseOption('--stamp-roots', file, VARIABLES.stampRoots)
-    this.trust = { subtle: crypto.subtle, roots: stampRoots(others) }
+    this.trust = { subtle: crypto.subtle, roots: stampRoots(others), curve: loadSecp256k1().curve }
   }
 
   /** Takes records that count for the reader. */
@@ -61,10 +69,8 @@ export class PastComparison {
 
   /** Prints the days that have several records, and sets the exit code. @returns how many there are */
   report(): number {
-    const days = Map.groupBy(
-      this.#found.toSorted((a, b) => a.day - b.day),
-      ({ network, day }) => `${network} ${day}`,
-    )
+    const ascending = this.#found.toSorted((a, b) => a.day - b.day)
+    const days = Map.groupBy(ascending, ({ network, day }) => `${network} ${day}`)
     const conflicts = Array.from(days.values(), (found) =>
       // Of each record, the earliest time.
       Array.from(Map.groupBy(found, ({ id }) => id).values(), (same) => same.reduce(earlier)),
@@ -105,24 +111,25 @@ export class PastComparison {
       )
     }
     const own: DatedRecord[] = []
+    const faults: { readonly day: DayNumber; readonly fault: RangeError }[] = []
     for (const day of days) {
-      try {
-        const found = await readStamp((await source.read(day)) ?? { text: '', token: '' }, rules, this.trust)
-        own.push(found)
-        if (found.fault !== undefined) throw found.fault
-      } catch (error) {
-        if (!(error instanceof RangeError)) throw error
-        process.exitCode ??= EXIT.notVerified
-        warn(`${directory}: the time-stamp of ${dayText(day, network)} does not count: ${error.message}`)
-      }
+      const stamp = (await source.read(day)) ?? { text: '', token: '' }
+      const found = await readStamp(stamp, rules, this.trust).catch(asFault)
+      if ('isSigned' in found && found.isSigned) own.push(found)
+      const fault = found instanceof RangeError ? found : found.fault
+      if (fault !== undefined) faults.push({ day, fault })
+    }
+    for (const [reason, same] of Map.groupBy(faults, ({ fault }) => fault.message)) {
+      const names = same.map(({ day }) => dayText(day, network))
+      process.exitCode ??= EXIT.notVerified
+      warn(`${directory}: the time-stamp of ${enumerated(names)} does not count: ${reason}`)
     }
     // Nobody has signed the index: its ids count as far as a stamp contains them.
     const others = Object.entries(await source.history()).flatMap(([day, id]) =>
       days.includes(+day as DayNumber) ? [] : { day: +day as DayNumber, id },
     )
-    const covered = (await dateDays(others, source, { rules, trust: this.trust })).filter(
-      ({ stamp }) => stamp !== undefined,
-    )
+    const dated = await dateDays(others, source, { rules, trust: this.trust })
+    const covered = dated.filter(({ stamp }) => stamp !== undefined)
     this.#note(directory, own, network)
     this.#note(join(directory, DAY_INDEX), covered, network)
     const kept = new Set([...own, ...covered].map(({ day }) => day))
@@ -135,28 +142,19 @@ export class PastComparison {
 export async function dateDays(
   records: readonly Pick<DatedRecord, 'day' | 'id'>[],
   source: StampSource,
-  { rules, trust }: { readonly rules: DayRules; readonly trust: StampTrust },
+  { rules, trust }: { readonly rules: DayRules; readonly trust: StampReader },
 ): Promise<readonly DatedRecord[]> {
-  const stamps = await findStamps(
-    records.map(({ day }) => day),
-    source,
-  )
-  return dateRecords(
-    records.map(({ day, id }) => ({ day, id, stamp: stamps.get(day) })),
-    rules,
-    trust,
-  )
+  const days = records.map(({ day }) => day)
+  const stamps = await findStamps(days, source)
+  const withStamps = records.map(({ day, id }) => ({ day, id, stamp: stamps.get(day) }))
+  return dateRecords(withStamps, rules, trust)
 }
 
 /** Since when these records are certain, a phrase each. */
 export function stampNotes(records: readonly DatedRecord[]): readonly string[] {
   const { texts, faults } = describeStamps(records, { one: 'the record', several: 'the records', timeText: minuteText })
-  const isUnknown = records.some(({ fault }) => fault instanceof UnknownAuthorityError)
-  return [
-    ...texts,
-    ...faults,
-    ...(isUnknown ? ['if you trust this authority, name its certificate with --stamp-roots FILE'] : []),
-  ]
+  if (!records.some(({ fault }) => fault instanceof UnknownAuthorityError)) return [...texts, ...faults]
+  return [...texts, ...faults, 'if you trust this authority, name its certificate with --stamp-roots FILE']
 }
 
 export function stampJson({ name, id, stamp, isLate = false, fault }: DatedRecord): object {

@@ -1,6 +1,7 @@
 import { memoize } from '../lib/memoize.ts'
+import { parseJson } from '../lib/text.ts'
 import { type DayFile, type DayIndex, DAY_INDEX, dayFile, historyOf, readDayIndex } from '../protocol/days/day-files.ts'
-import type { StampProof } from '../protocol/days/day-proof.ts'
+import type { SignedRecord, StampProof } from '../protocol/days/day-proof.ts'
 import { type DayNumber, recordsPath, recordsRoot, startOfDay } from '../protocol/days/day-record.ts'
 import { type ListedDays, isWholeDay } from '../protocol/days/verify-day.ts'
 import { toHex } from '../protocol/hex.ts'
@@ -108,7 +109,7 @@ export async function openDayFiles(
   })
 }
 
-/** The time-stamps of those of these days for which a node or archive has one. They are not verified. */
+/** The earliest time-stamps of these days that any node or archive has. They are not verified. */
 export async function askForStamps(
   settings: Settings,
   days: readonly DayNumber[],
@@ -123,8 +124,11 @@ export async function askForStamps(
   })
   for (const { node, files } of opened) {
     try {
-      for (const [day, stamp] of (await files?.stampsOf(days.filter((each) => !stamps.has(each)))) ?? [])
-        stamps.set(day, stamp)
+      // A node that began late, or whose database was restored, has later stamps than others.
+      const open = days.filter((day) => stampedDay(stamps.get(day)) !== day)
+      for (const [day, stamp] of (await files?.stampsOf(open)) ?? []) {
+        if (stampedDay(stamp) < stampedDay(stamps.get(day))) stamps.set(day, stamp)
+      }
     } catch (error) {
       const message = `its time-stamps cannot be read: ${faultOf(error).message}`
       settings.signal?.throwIfAborted()
@@ -132,6 +136,10 @@ export async function askForStamps(
     }
   }
   return stamps
+}
+
+function stampedDay(stamp: StampProof | undefined): number {
+  return (parseJson(stamp?.text ?? '') as Partial<SignedRecord> | null | undefined)?.record?.day ?? Infinity
 }
 
 async function requestIndex(

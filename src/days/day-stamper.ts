@@ -1,5 +1,6 @@
 import { createHash, randomBytes } from 'node:crypto'
 import axios, { isAxiosError } from 'axios'
+import { withTimeout } from '../lib/async.ts'
 import type { Clock, Random } from '../lib/clock.ts'
 import type { Logger } from '../lib/logger.ts'
 import { isLoopback } from '../lib/loopback.ts'
@@ -58,7 +59,6 @@ export class DayStamper {
   readonly #stopped = new AbortController()
   /** Of the records that were there at the last attempt, and when all are compared with the table again. */
   #attempted = { days: '', untilMs: 0 }
-  #request: AbortController | undefined
   #nextRequestMs = 0
   /** The time of the newest stamp; undefined while none is known. */
   #lastMs: number | undefined
@@ -73,7 +73,6 @@ export class DayStamper {
 
   stop(): void {
     this.#stopped.abort()
-    this.#request?.abort()
     this.#checking.cancel()
   }
 
@@ -110,25 +109,18 @@ export class DayStamper {
 
   async #stampMissing(days: readonly SignedDay[]): Promise<void> {
     const { table, logger } = this.#options
-    let stamped = await this.#readTable()
     for (const { record, signatures } of days) {
-      if (stamped.has(record.day)) continue
       await this.#pause()
-      // Another node may be stamping them, too.
-      stamped = await this.#readTable()
-      if (stamped.has(record.day)) continue
+      // Only now, since another node may be stamping them, too.
+      const stamps = await table.stampedDays()
+      if (stamps.length > 0) this.#lastMs = Math.max(...stamps.map(({ timeMs }) => timeMs))
+      if (stamps.some(({ day }) => day === record.day)) continue
       const text = JSON.stringify({ record, signatures: listSignatures(signatures) })
       const { authority, ...stamp } = await this.#askInTurn(encodeUtf8(text))
       await table.saveStamp({ ...stamp, day: record.day, text })
       logger.info(`${authority} has stamped the record of ${dayText(record.day, record.network)}`)
       this.#lastMs = stamp.timeMs
     }
-  }
-
-  async #readTable(): Promise<ReadonlySet<DayNumber>> {
-    const stamps = await this.#options.table.stampedDays()
-    if (stamps.length > 0) this.#lastMs = Math.max(...stamps.map(({ timeMs }) => timeMs))
-    return new Set(stamps.map(({ day }) => day))
   }
 
   async #pause(): Promise<void> {
@@ -159,20 +151,17 @@ export class DayStamper {
     const { clock, roots } = this.#options
     const nonce = toHex(Buffer.concat([Buffer.of(1), randomBytes(7)]))
     const request = timeStampRequest(toHex(createHash('sha256').update(data).digest()), nonce)
-    this.#stopped.signal.throwIfAborted()
-    this.#request = new AbortController()
     // The timeout of axios starts again with every byte.
-    const cancel = clock.after(TIMEOUT_MS, () => this.#request?.abort())
-    const { data: answer } = await axios
-      .post<Buffer>(url.href, Buffer.from(request), {
+    const { data: answer } = await withTimeout({ clock, ms: TIMEOUT_MS, signal: this.#stopped.signal }, (signal) =>
+      axios.post<Buffer>(url.href, Buffer.from(request), {
         headers: { 'Content-Type': 'application/timestamp-query', 'User-Agent': 'gossip-price' },
         responseType: 'arraybuffer',
         maxContentLength: LARGEST_BYTES,
         maxRedirects: 0,
-        signal: this.#request.signal,
+        signal,
         ...(isLoopback(url) && { proxy: false }),
-      })
-      .finally(cancel)
+      }),
+    )
     const stamp = await readTimeStamp(answer, data, { subtle: crypto.subtle, roots: stampRoots(roots), nonce })
     const { wallMs } = clock.now()
     if (Math.abs(stamp.timeMs - wallMs) <= CLOCK_TOLERANCE_MS) return { ...stamp, token: toBase64(answer) }

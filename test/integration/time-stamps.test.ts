@@ -119,7 +119,7 @@ describe('time-stamps', { skip: WITHOUT_OPENSSL }, () => {
   it('do not count with too few signatures, with unknown signers, or for another record', async (t) => {
     const authority = await createTestAuthority(t)
     for (const [stampedSigners, reason] of [
-      [[alice], /1 of the signers had signed the stamped record, not 3$/],
+      [[alice], /1 of the signers had signed the stamped record, not 3: the others can have joined since$/],
       [[alice, bob, dave], /2 of the signers .* can have left/],
     ] as const) {
       const { prove, verify } = await startPast(t, authority, { stamped: [13], stampedSigners })
@@ -187,6 +187,44 @@ describe('time-stamps', { skip: WITHOUT_OPENSSL }, () => {
       assert.equal((await publish()).exitCode, 0)
       assert.deepEqual(await readFile(token), original)
     }
+  })
+
+  it('of other signers than those of the reader are no damage, unless they are of another record', async (t) => {
+    const authority = await createTestAuthority(t)
+    const few = await startPast(t, authority, { stampedSigners: [alice, bob] })
+    assert.equal((await few.publish()).exitCode, 0)
+    const { exitCode: code, stdout } = await few.verify('archive')
+    assert.deepEqual([code, /: valid: /.test(stdout), /can have joined/.test(stdout)], [0, true, true])
+    const { stderr } = await few.verify(await few.prove(13), '--stamps', 'archive')
+    assert.match(
+      stderr,
+      /^archive: the time-stamp of .* and 4 more does not count: 2 of the signers.*\n.*NOT compared.*\n$/,
+    )
+
+    const { table, publish, archive } = await startPast(t, authority, { stamped: [12] })
+    const day = (FIRST + 13) as DayNumber
+    const { record, signatures } = signDay(day, [{ pair: 'ETH-USD', round: 1 as Round, ids: [] }], { signers: [dave] })
+    const foreign = authority.stampText(JSON.stringify({ record, signatures: listSignatures(signatures) }))
+    await table.saveStamp({ ...foreign, day, timeMs: Date.now() })
+    const published = await publish()
+    assert.deepEqual([published.exitCode, /it is of another record/.test(published.stderr)], [1, true])
+    assert.deepEqual(await readdir(join(archive, 'v1/stamps')), [`${nameOf(12)}.json`, `${nameOf(12)}.tsr`])
+  })
+
+  it('of payments are the earliest that any node has', async (t) => {
+    const authority = await createTestAuthority(t)
+    const [late, early] = [
+      await startPast(t, authority, { stamped: [13] }),
+      await startPast(t, authority, { stamped: [9] }),
+    ]
+    await writeFile(join(late.cwd, 'paid.csv'), `Time,Amount\n${nameOf(1)}T23:55:00Z,1 ETH\n`)
+    const urls = [late, early].map(({ api }) => api.server.url)
+    const valued = await late.run('value', 'paid.csv', '--url', ...urls, '--network', CONSTANTS.network, ...SIGNERS)
+    assert.equal(valued.exitCode, 0, valued.stderr)
+    const html = await readFile(join(late.cwd, 'paid-proof.html'), 'utf8')
+    const has = async ({ database }: typeof late, index: number): Promise<boolean> =>
+      html.includes((await readerOf(database).stamps.read((FIRST + index) as DayNumber))?.token ?? '-')
+    assert.deepEqual([await has(late, 13), await has(early, 9)], [false, true])
   })
 
   it('that somebody has kept show another past', async (t) => {

@@ -4,8 +4,7 @@ import { hashText } from '../eip712.ts'
 import { toHex } from '../hex.ts'
 import { SIMULATED_SUFFIX } from '../network.ts'
 import type { PriceFault, PriceRules, RulesOfRound } from '../price-rules.ts'
-import type { StampTrust } from '../stamps/time-stamp.ts'
-import type { DatedRecord } from '../stamps/verify-stamps.ts'
+import type { DatedRecord, StampReader } from '../stamps/verify-stamps.ts'
 import { type PriceTypedData, typedMembers } from '../typed-data.ts'
 import { datePrices, stampSentences } from './date-prices.ts'
 import { type HtmlList, type HtmlPrices, readHtmlFile } from './html-file.ts'
@@ -32,7 +31,7 @@ export interface FileReader {
   readonly expectedWith: (versions: readonly unknown[]) => Expected | Promise<Expected>
   /** Of the pages that the present version writes: see `codeHashes`. */
   readonly pageCode: readonly string[]
-  readonly stampTrust: StampTrust
+  readonly stampTrust: StampReader
 }
 
 /** What a reader expects of prices. */
@@ -99,7 +98,7 @@ export async function judgeFile(
 }
 
 /** Whether prices with valid signatures count for a reader. */
-async function judge(prices: HtmlPrices, expected: RulesOfRound, stampTrust: StampTrust): Promise<FileVerdict> {
+async function judge(prices: HtmlPrices, expected: RulesOfRound, stampTrust: StampReader): Promise<FileVerdict> {
   const [any] = prices.kind === 'price' ? [prices.price] : prices.list.prices.flatMap((each) => each.prices)
   if (any === undefined) return { fault: { code: 'no-price', message: 'it has no price' } }
   const { network } = any.statement

@@ -1,4 +1,5 @@
 import { inParallel } from '../../lib/async.ts'
+import { groupBy } from '../../lib/group-by.ts'
 import { parseJson } from '../../lib/text.ts'
 import { type DayIndex, dayName, dayOfName, historyByDay } from '../days/day-files.ts'
 import type { DayStamp, ListedStamp, StampProof } from '../days/day-proof.ts'
@@ -23,15 +24,11 @@ export async function findStamps(
 ): Promise<ReadonlyMap<DayNumber, StampProof>> {
   const stamped = days.length === 0 ? [] : await source.days()
   const found = new Map<DayNumber, StampProof>()
-  const daysByStamp = new Map<DayNumber, DayNumber[]>()
-  for (const day of new Set(days)) {
-    const by = stamped.find((each) => each === day || each >= day + HISTORY_DELAY)
-    if (by !== undefined) daysByStamp.set(by, [...(daysByStamp.get(by) ?? []), day])
-  }
-  const history = days.every((day) => stamped.includes(day)) || daysByStamp.size === 0 ? {} : await source.history()
+  const daysByStamp = groupBy(days, (day) => stamped.find((by) => by === day || by >= day + HISTORY_DELAY))
+  const history = stamped.length === 0 || days.every((day) => stamped.includes(day)) ? {} : await source.history()
   await inParallel([...daysByStamp], async ([by, covered]) => {
-    const stamp = await source.read(by)
-    if (stamp === undefined) return
+    const stamp = by === undefined ? undefined : await source.read(by)
+    if (by === undefined || stamp === undefined) return
     let contained: readonly DayRecordId[] | undefined
     for (const day of covered) {
       const id = history[day]
@@ -48,14 +45,12 @@ export async function findStamps(
 /** The member `stamps` of a file with several days; none without a stamp. */
 export function listStamps(proofs: ReadonlyMap<DayNumber, StampProof>): { readonly stamps?: readonly ListedStamp[] } {
   const ascending = [...proofs].toSorted(([a], [b]) => a - b)
-  const stamps = Array.from(
-    Map.groupBy(ascending, ([, { token }]) => token),
-    ([token, days]) => ({
-      text: days[0]?.[1].text ?? '',
-      token,
-      days: days.map(([day, { historyPath }]) => ({ day, historyPath })),
-    }),
-  )
+  const byToken = groupBy(ascending, ([, { token }]) => token)
+  const stamps = Array.from(byToken, ([token, days]) => ({
+    text: days[0]?.[1].text ?? '',
+    token,
+    days: days.map(([day, { historyPath }]) => ({ day, historyPath })),
+  }))
   return stamps.length === 0 ? {} : { stamps }
 }
 

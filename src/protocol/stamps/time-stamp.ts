@@ -129,26 +129,23 @@ export async function readTimeStamp(
   const timeMs = readTime(time)
   for (const signer of possible) {
     if (!(await isSignedWith(subtle, signer.key, signed))) continue
-    if (await leadsToRoot(signer, certificates, { subtle, roots, timeMs })) {
-      return { timeMs, authority: signer.organisation }
-    }
     if (!wasValid(signer, timeMs)) throw new RangeError('its certificate had expired, or was not valid yet')
+    const valid = certificates.filter((each) => wasValid(each, timeMs))
+    if (await leadsToRoot(signer, valid, { subtle, roots })) return { timeMs, authority: signer.organisation }
     throw new UnknownAuthorityError(`${printable(signer.organisation)} is no authority that is known here`)
   }
   throw new RangeError('its signature is not valid')
 }
 
-/** Whether certificates that were valid at a time lead from one to a root. */
+/** Whether these certificates lead from one to a root. */
 async function leadsToRoot(
   signer: Certificate,
   certificates: readonly Certificate[],
-  { subtle, roots, timeMs }: StampTrust & Pick<TimeStamp, 'timeMs'> & { readonly subtle: SubtleCrypto },
+  { subtle, roots }: StampTrust & { readonly subtle: SubtleCrypto },
 ): Promise<boolean> {
   const chain = new Set([signer])
   // It grows meanwhile, and has each once.
-  for (const certificate of chain) {
-    const { raw, issuer, signed } = certificate
-    if (!wasValid(certificate, timeMs)) continue
+  for (const { raw, issuer, signed } of chain) {
     if (roots.some((root) => equalBytes(root, raw))) return true
     for (const other of certificates) {
       const isIssuer = other.subject === issuer && isAuthority(other) && !chain.has(other)

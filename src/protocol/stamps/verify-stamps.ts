@@ -1,5 +1,6 @@
+import { memoize } from '../../lib/memoize.ts'
 import { counted, encodeUtf8, enumerated, parseJson } from '../../lib/text.ts'
-import { type DayStamp, type StampProof, pathRoot, readSignedRecord } from '../days/day-proof.ts'
+import { type DayStamp, type RecordOfSigners, type StampProof, pathRoot, readSignedRecord } from '../days/day-proof.ts'
 import {
   type DayNumber,
   type DayRecord,
@@ -13,6 +14,7 @@ import {
 } from '../days/day-record.ts'
 import { fromBase64 } from '../hex.ts'
 import { recoverAddress } from '../recover-address.ts'
+import type { Secp256k1 } from '../signature.ts'
 import { type StampTrust, type TimeStamp, UnknownAuthorityError, readTimeStamp } from './time-stamp.ts'
 
 /** Commands and pages judge time-stamps by this code. A price is valid whatever its stamp is. */
@@ -37,93 +39,116 @@ export interface DatedRecord {
   /** Why its stamp does not count; undefined if it does, or there is none. */
   readonly fault?: RangeError | undefined
   /** The record that was stamped, if enough signers have signed it: the same, a later one, or that of another past. */
-  readonly stamped?: DatedRecord
+  readonly stamped?: DatedRecord | undefined
 }
 
-/** Others have signed a stamped record than those whom the reader knows. */
-class UnknownSignersError extends RangeError {}
+/** Too few of the reader's signers have signed a stamped record. Its day can have had other ones. */
+class OtherSignersError extends RangeError {}
 
 /** A day without a stamp of its own is covered by that of the eighth day after it. */
 const LATE_DAYS = 10
 
-/** Verifies the stamps of some records, each of them once. */
+/** It verifies the signatures of each stamp once, whichever files have it, and whichever signers are trusted. */
+export interface StampReader extends StampTrust {
+  /** @default that of pages, which takes seconds for a year */
+  readonly curve?: Pick<Secp256k1, 'recover'>
+  /** Lets a page respond between two stamps. */
+  readonly takeTurn?: () => Promise<void>
+}
+
+/** Verifies the stamps of some records. @returns each record once, in ascending order */
 export async function dateRecords(
   records: Iterable<RecordToDate>,
   rules: DayRules,
-  trust: StampTrust,
+  reader: StampReader,
 ): Promise<readonly DatedRecord[]> {
-  const read = new Map<string, Promise<StampedRecord>>()
-  const date = async ({ day, id, stamp: json }: RecordToDate): Promise<DatedRecord> => {
-    const own = { day, id, name: dayText(day, rules.network) }
-    if (json === undefined || json === null) return own
-    const { text, token, historyPath } = json as StampProof
-    let stamped: StampedRecord | undefined
-    try {
-      if (typeof text !== 'string' || typeof token !== 'string') throw new RangeError('it is malformed')
-      const reading = read.get(token + text) ?? readStamp({ text, token }, rules, trust)
-      read.set(token + text, reading)
-      stamped = await reading
-      if (id !== stamped.id && pathRoot(hashOfRecord(id), historyPath) !== stamped.history) {
-        throw new RangeError('it is of another record')
-      }
-      const { stamp, fault } = stamped
-      const isLate = stamp !== undefined && stamp.timeMs > startOfDay(day + 1 + LATE_DAYS, rules)
-      return { ...own, stamp, isLate, fault, stamped }
-    } catch (error) {
-      if (!(error instanceof RangeError)) throw error
-      return { ...own, fault: error, ...(stamped && { stamped }) }
-    }
-  }
   const dated: DatedRecord[] = []
-  // One at a time, so that pages stay usable.
-  for (const record of new Map(Array.from(records, (each) => [each.id, each])).values()) dated.push(await date(record))
+  for (const record of new Map(Array.from(records, (each) => [each.id, each])).values()) {
+    await reader.takeTurn?.()
+    dated.push(await dateRecord(record, rules, reader))
+  }
   return dated.toSorted((a, b) => a.day - b.day)
 }
 
-type StampedRecord = DatedRecord & Pick<DayRecord, 'history'>
+export async function dateRecord(
+  { day, id, stamp: json }: RecordToDate,
+  rules: DayRules,
+  reader: StampReader,
+): Promise<DatedRecord> {
+  const own = { day, id, name: dayText(day, rules.network) }
+  if (json === undefined || json === null) return own
+  let stamped: DatedRecord | undefined
+  try {
+    const found = await readStamp(json as DayStamp, rules, reader)
+    if (found.isSigned) stamped = found
+    if (id !== found.id && pathRoot(hashOfRecord(id), (json as StampProof).historyPath) !== found.history) {
+      throw new RangeError('it is of another record')
+    }
+    const { stamp, fault } = found
+    const isLate = stamp !== undefined && stamp.timeMs > startOfDay(day + 1 + LATE_DAYS, rules)
+    return { ...own, stamp, isLate, fault, stamped }
+  } catch (error) {
+    return { ...own, fault: asFault(error), stamped }
+  }
+}
 
 /**
  * Reads the record in a stamp. Its signatures must have been stamped with it: otherwise one signer could have records stamped
  * now, which the others sign later.
  *
- * @throws {RangeError} when it does not have them
+ * @throws {RangeError} when it has no record
  */
-export async function readStamp({ text, token }: DayStamp, rules: DayRules, trust: StampTrust): Promise<StampedRecord> {
-  const { record, signers } = readSignedRecord({ recover: recoverAddress }, parseJson(text), rules.network)
+export async function readStamp(
+  dayStamp: DayStamp,
+  rules: DayRules,
+  reader: StampReader,
+): Promise<DatedRecord & Pick<DayRecord, 'history'> & { readonly isSigned: boolean }> {
+  const [key, opened] = [JSON.stringify([rules.network, dayStamp.text, dayStamp.token]), openedBy(reader)]
+  const opening = opened.get(key) ?? openStamp(dayStamp, rules.network, reader)
+  opened.set(key, opening)
+  const { record, signers, stamp } = await opening
   const { day, history } = record
   const { has, needed } = signersOf(day, rules)
   const { length } = [...signers].filter(has)
-  if (length < needed) {
-    const fault = `${length} of the signers had signed the stamped record, not ${needed}`
-    if (signers.size === length) throw new RangeError(fault)
-    throw new UnknownSignersError(`${fault}: its other signers are not known here, and can have left since`)
+  const found = { day, name: dayText(day, rules.network), id: recordId(record), history, isSigned: length >= needed }
+  if (!found.isSigned && !(stamp instanceof RangeError && isDamaged(stamp))) {
+    const others =
+      signers.size === length
+        ? 'the others can have joined since'
+        : 'its other signers are not known here, and can have left since'
+    const fault = `${length} of the signers had signed the stamped record, not ${needed}: ${others}`
+    return { ...found, fault: new OtherSignersError(fault) }
   }
-  const found = { day, name: dayText(day, rules.network), id: recordId(record), history }
-  try {
-    const stamp = await readTimeStamp(fromBase64(token), encodeUtf8(text), trust)
-    if (stamp.timeMs < startOfDay(day + 1, rules)) throw new RangeError('its time is before the end of its day')
-    return { ...found, stamp }
-  } catch (error) {
-    if (error instanceof RangeError) return { ...found, fault: error }
-    throw error
-  }
+  if (stamp instanceof RangeError) return { ...found, fault: stamp }
+  if (stamp.timeMs >= startOfDay(day + 1, rules)) return { ...found, stamp }
+  return { ...found, fault: new RangeError('its time is before the end of its day') }
+}
+
+const openedBy = /* @__PURE__ */ memoize((_reader: StampReader) => new Map<string, ReturnType<typeof openStamp>>())
+
+async function openStamp(
+  { text, token }: DayStamp,
+  network: string,
+  { curve = { recover: recoverAddress }, ...trust }: StampReader,
+): Promise<RecordOfSigners & { readonly stamp: TimeStamp | RangeError }> {
+  if (typeof text !== 'string' || typeof token !== 'string') throw new RangeError('it is malformed')
+  const signed = readSignedRecord(curve, parseJson(text), network)
+  return { ...signed, stamp: await readTimeStamp(fromBase64(token), encodeUtf8(text), trust).catch(asFault) }
+}
+
+/** @throws an error that is not about what was read */
+export function asFault(error: unknown): RangeError {
+  if (error instanceof RangeError) return error
+  throw error
 }
 
 /** Whether a stamp counts for nobody, whichever signers and authorities they know. */
 export function isDamaged(fault: RangeError | undefined): boolean {
-  return fault !== undefined && !(fault instanceof UnknownAuthorityError || fault instanceof UnknownSignersError)
-}
-
-/** Whether the token of a stamp is of its text. */
-export async function isIntactStamp({ text, token }: DayStamp, trust: StampTrust): Promise<boolean> {
-  return readTimeStamp(fromBase64(token), encodeUtf8(text), trust).then(
-    () => true,
-    (error: RangeError) => !isDamaged(error),
-  )
+  return fault !== undefined && !(fault instanceof UnknownAuthorityError || fault instanceof OtherSignersError)
 }
 
 /** How a text speaks of days and times. */
-export interface StampWords {
+interface StampWords {
   /** What existed: "the record" for commands, "the prices" for people who do not know records. */
   readonly one: string
   readonly several: string

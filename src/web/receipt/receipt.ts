@@ -1,3 +1,4 @@
+import { takeTurns } from '../../client/turns.ts'
 import { datePrices, stampSentences } from '../../protocol/proofs/date-prices.ts'
 import { type HtmlPrices, type SignedTexts, readHtmlFile } from '../../protocol/proofs/html-file.ts'
 import { readableNumber, readableTime } from '../../protocol/proofs/readable-text.ts'
@@ -44,6 +45,7 @@ function show({ state, title, text }: Verdict): void {
 
 /** The signers that the reader has named last. */
 let latestRules: ReaderRules | undefined
+const stampReader = { subtle: crypto.subtle, roots: stampRoots(), takeTurn: takeTurns() }
 
 /** Shows since when the prices are certain. For a year, this takes some seconds. */
 async function showStamps(file: HtmlPrices, rulesAt: ReaderRules): Promise<void> {
@@ -52,7 +54,7 @@ async function showStamps(file: HtmlPrices, rulesAt: ReaderRules): Promise<void>
   latestRules = rulesAt
   const line = byId('stamps', HTMLElement)
   setText(line, '')
-  const dated = await datePrices(file, dayRules(any.statement, rulesAt), { subtle: crypto.subtle, roots: stampRoots() })
+  const dated = await datePrices(file, dayRules(any.statement, rulesAt), stampReader)
   if (rulesAt === latestRules) setText(line, stampSentences(dated))
 }
 
