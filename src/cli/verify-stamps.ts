@@ -122,7 +122,7 @@ export class PastComparison {
     for (const [reason, same] of Map.groupBy(faults, ({ fault }) => fault.message)) {
       const names = same.map(({ day }) => dayText(day, network))
       process.exitCode ??= EXIT.notVerified
-      warn(`${directory}: the time-stamp of ${enumerated(names)} does not count: ${reason}`)
+      warn(`${directory}: no time-stamp of ${enumerated(names)} counts: ${reason}`)
     }
     // Nobody has signed the index: its ids count as far as a stamp contains them.
     const others = Object.entries(await source.history()).flatMap(([day, id]) =>

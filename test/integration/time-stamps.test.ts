@@ -196,10 +196,7 @@ describe('time-stamps', { skip: WITHOUT_OPENSSL }, () => {
     const { exitCode: code, stdout } = await few.verify('archive')
     assert.deepEqual([code, /: valid: /.test(stdout), /can have joined/.test(stdout)], [0, true, true])
     const { stderr } = await few.verify(await few.prove(13), '--stamps', 'archive')
-    assert.match(
-      stderr,
-      /^archive: the time-stamp of .* and 4 more does not count: 2 of the signers.*\n.*NOT compared.*\n$/,
-    )
+    assert.match(stderr, /^archive: no time-stamp of .* and 4 more counts: 2 of the signers.*\n.*NOT compared.*\n$/)
 
     const { table, publish, archive } = await startPast(t, authority, { stamped: [12] })
     const day = (FIRST + 13) as DayNumber

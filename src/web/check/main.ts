@@ -1,6 +1,7 @@
 import '../page/early.js'
 import type { CheckPageData } from '../../api/check-page.ts'
 import { newestVersion } from '../../api/receipt-page.ts'
+import { takeTurns } from '../../client/turns.ts'
 import { asSentence, counted, enumerated } from '../../lib/text.ts'
 import { type FileReader, type FileVerdict, type ValidFile, judgeFile } from '../../protocol/proofs/judge-file.ts'
 import { LARGEST_PROOF_MB, NoPriceError, readDocuments } from '../../protocol/proofs/other-files.ts'
@@ -32,7 +33,7 @@ function trustWith(added: readonly unknown[]): ReturnType<typeof readTrust> {
 
 const reader: FileReader = {
   pageCode,
-  stampTrust: { subtle: crypto.subtle, roots: stampRoots(roots) },
+  stampTrust: { subtle: crypto.subtle, roots: stampRoots(roots), takeTurn: takeTurns() },
   expectedWith(added) {
     // Versions that contradict each other are left out.
     const trust = [trustWith(added), trustWith([])].find((each) => 'rulesAt' in each)
