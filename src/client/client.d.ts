@@ -216,6 +216,8 @@ export interface PricesOfDay {
    * then each price has their `signatures`.
    */
   readonly proof: string | undefined
+  /** The leaf of each round of `proof` in the Merkle tree of the day, 32 bytes each: paths to single rounds follow from them. */
+  readonly leaves?: Uint8Array | undefined
   /** Why prices are missing. */
   readonly error: PriceError | undefined
 }

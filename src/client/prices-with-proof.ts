@@ -12,8 +12,14 @@ import { readSettings } from './settings.ts'
 export const pricesWithProof: typeof Api.pricesWithProof = async (pair, moments, options) => {
   /** By day. As text, since a year has millions of small values. */
   const proofs = new Map<number, string>()
+  const leaves = new Map<number, Uint8Array>()
   const settings = readSettings(pair, options)
-  settings.onSignedDay = (day, signed) => proofs.set(day.record.day, JSON.stringify({ ...day, signed }))
+  settings.onSignedDay = (day, signed, ofRounds) => {
+    proofs.set(day.record.day, JSON.stringify({ ...day, signed }))
+    const joined = new Uint8Array(32 * ofRounds.length)
+    ofRounds.forEach((leaf, index) => joined.set(leaf, 32 * index))
+    leaves.set(day.record.day, joined)
+  }
   const { timeZone, signal, onProgress } = settings
   const times = moments.map((moment) => readMoment(moment, settings))
   const newestMs = times.reduce((newest, timeMs) => Math.max(newest, timeMs), 0)
@@ -51,7 +57,7 @@ export const pricesWithProof: typeof Api.pricesWithProof = async (pair, moments,
       // Requests for other days would take as long.
       if (fault.code === 'unreachable') lost = fault
     }
-    found[index] = { start, end, until, intervalMs, prices, proof: proofs.get(day), error }
+    found[index] = { start, end, until, intervalMs, prices, proof: proofs.get(day), leaves: leaves.get(day), error }
   })
   return found
 }

@@ -298,7 +298,8 @@ export class ProvenDays {
     if (this.#prices.has(record.day)) return record.day
     const { pair, onSignedDay } = this.#settings
     const { rounds, others = [] } = listed
-    const found = rounds.length === 0 ? [] : await verifyDay(record, listed, { pair, endTurn: this.#endTurn })
+    const leaves: Uint8Array[] = []
+    const found = rounds.length === 0 ? [] : await verifyDay(record, listed, { pair, endTurn: this.#endTurn, leaves })
     const { intervalMs } = this.#rules
     if (found.some(({ statement }) => roundAt(statement.observedAt, intervalMs) !== statement.round)) {
       throw new RangeError(`its rounds do not last ${intervalMs / 1_000} s`)
@@ -311,7 +312,7 @@ export class ProvenDays {
       record.day,
       found.map((price) => verifiedPrice(price, details)),
     )
-    onSignedDay?.(listed, signed)
+    onSignedDay?.(listed, signed, leaves)
     return record.day
   }
 

@@ -46,8 +46,8 @@ export interface Settings extends Pick<NodeOptions, 'signal' | 'onProblem' | 'on
   /** The hash of a version of the network, from which `trust` follows; undefined if the options have it. */
   readonly pin: VersionId | undefined
   trust: Trust
-  /** Is told of each signed day whose prices are valid, with a record that proves it. */
-  onSignedDay?: (day: ListedDay, signed: SignedRecord) => void
+  /** Is told of each signed day whose prices are valid, with a record that proves it, and the leaves of its rounds. */
+  onSignedDay?: (day: ListedDay, signed: SignedRecord, leaves: readonly Uint8Array[]) => void
 }
 
 /** Whose signatures count, and how many make a quorum. */

@@ -1,7 +1,9 @@
 import type { PricesOfDay } from '../client/client.d.ts'
+import { memoize } from '../lib/memoize.ts'
 import { DAY_MS, offsetsOf } from '../lib/moment.ts'
 import type { PriceDayProof, SignedRecord, StampProof } from '../protocol/days/day-proof.ts'
-import { type DayNumber, type DayRecord, roundPath } from '../protocol/days/day-record.ts'
+import type { DayNumber, DayRecord } from '../protocol/days/day-record.ts'
+import { merklePath } from '../protocol/days/merkle-tree.ts'
 import type { ListedDay } from '../protocol/days/verify-day.ts'
 import { toHex } from '../protocol/hex.ts'
 import type { MomentProof, MomentRule, MomentsProof, ProvenRounds } from '../protocol/proofs/verify-moments.ts'
@@ -9,7 +11,7 @@ import { listStamps } from '../protocol/stamps/day-stamps.ts'
 import type { FoundPrice } from './day-prices.ts'
 
 /** A price that counts, and for what. */
-export interface FoundMoment {
+interface FoundMoment {
   readonly rule: MomentRule
   readonly found: FoundPrice
 }
@@ -46,52 +48,43 @@ export function proveMoments(
   /** By their text, in the order of their places. */
   const signed = new Map<string, SignedRecord>()
   const stamps = new Map<DayNumber, StampProof>()
-  const proven = Array.from(needed, ([{ proof = '' }, rounds]) => {
+  const proven = Array.from(needed, ([{ proof = '', leaves = new Uint8Array() }, rounds]) => {
     const { signed: by, stamp, ...listed } = JSON.parse(proof) as ListedDay & Pick<PriceDayProof, 'signed' | 'stamp'>
     if (stamp !== undefined) stamps.set(listed.record.day, stamp)
     const record = plainRecord(by.record)
     const key = JSON.stringify(record)
     if (!signed.has(key)) signed.set(key, { record, signatures: by.signatures })
-    return proveRounds(listed, rounds, { pair, signedBy: [...signed.keys()].indexOf(key) })
+    return proveRounds(listed, rounds, { leaves, signedBy: [...signed.keys()].indexOf(key) })
   })
   const priced = days.filter(({ prices }) => prices.length > 0)
   const network = priced[0]?.prices[0]?.network ?? ''
   const [starts, ends] = [priced.map(({ start }) => start.getTime()), priced.map(({ end }) => end.getTime())]
   const offsets = offsetsOf(timeZone, Math.min(...starts) - DAY_MS, Math.max(...ends) + DAY_MS)
-  return {
-    network,
-    pair,
-    timeZone,
-    offsets,
-    signed: [...signed.values()],
-    days: proven,
-    moments: proofs,
-    ...listStamps(stamps),
-  }
+  const records = [...signed.values()]
+  return { network, pair, timeZone, offsets, signed: records, days: proven, moments: proofs, ...listStamps(stamps) }
 }
 
 function proveRounds(
   { record, historyPath, pairPath, rounds: all, others = [] }: ListedDay,
   needed: ReadonlySet<number>,
-  { pair, signedBy }: { readonly pair: string; readonly signedBy: number },
+  { leaves, signedBy }: { readonly leaves: Uint8Array; readonly signedBy: number },
 ): ProvenRounds {
   const proof = { record: plainRecord(record), historyPath, signedBy }
   const known = new Set<number>(all.map(({ round }) => round))
   if (Array.from(needed).some((round) => !known.has(round))) {
-    const pairs = others.map((other) => ({
-      pair: other.pair,
-      rounds: other.rounds.map(({ round, ids }) => ({ round, ids })),
-    }))
+    const pairs = others.map(({ pair, rounds }) => ({ pair, rounds: rounds.map(({ round, ids }) => ({ round, ids })) }))
     return { ...proof, rounds: all, others: pairs }
   }
   // The path of a round is as long as a round.
   if (2 * needed.size > all.length) return { ...proof, rounds: all, pairPath }
-  const contents = all.map(({ round, ids }) => ({ pair, round, ids }))
-  const rounds = all.flatMap((listed, index) => {
-    const content = contents[index]
-    if (content === undefined || !needed.has(listed.round)) return []
-    return { ...listed, path: [...roundPath(contents, content).map(toHex), ...pairPath] }
-  })
+  const hashes = all.map((_, index) => leaves.subarray(32 * index, 32 * (index + 1)))
+  // Paths have most of their hashes in common.
+  const hexOf = memoize(toHex)
+  const rounds = all.flatMap((listed, index) =>
+    needed.has(listed.round)
+      ? { ...listed, path: [...merklePath(hashes, hashes[index] as Uint8Array).map(hexOf), ...pairPath] }
+      : [],
+  )
   return { ...proof, rounds }
 }
 

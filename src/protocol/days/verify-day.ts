@@ -36,6 +36,8 @@ interface VerifyDayOptions {
   readonly pair: string
   /** Called after some rounds, so that long calculations can be interrupted. */
   readonly endTurn?: () => Promise<void>
+  /** An empty list, which gets the leaf of each round. */
+  readonly leaves?: Uint8Array[]
 }
 
 /**
@@ -47,10 +49,9 @@ interface VerifyDayOptions {
 export async function verifyDay(
   { network, prices }: Pick<DayRecord, 'network' | 'prices'>,
   { rounds, pairPath }: Pick<ListedDay, 'rounds' | 'pairPath'>,
-  { pair, endTurn }: VerifyDayOptions,
+  { pair, endTurn, leaves = [] }: VerifyDayOptions,
 ): Promise<readonly ProvenPrice[]> {
   const found: ProvenPrice[] = []
-  const leaves: Uint8Array[] = []
   for (const listed of rounds) {
     const { leaf, price } = readRound(listed, { network, pair })
     leaves.push(leaf)
