@@ -117,30 +117,15 @@ function printJson({ files, valued, pair, summary }: ValuedFiles, { tables, proo
   const [table] = files.flatMap((file) => file.tables)
   const { time, clock, amounts = [] } = table?.columns ?? {}
   const asset = amounts.find((each) => each.asset !== undefined)?.asset?.name
-  const columns = {
-    time: time?.name,
-    clock: clock?.name,
-    amount: amounts.map(({ column }) => column.name).join(', '),
-    asset,
-  }
+  const amountNames = amounts.map(({ column }) => column.name).join(', ')
+  const columns = { time: time?.name, clock: clock?.name, amount: amountNames, asset }
   const { rule, timeZone } = table?.list ?? {}
-  const [missing, others] = [true, false].map((isFault) =>
-    byReason(valued.others.filter(({ kind }) => (kind === 'fault') === isFault)).map((lines) => {
-      const [
-        {
-          table: { name },
-          kind,
-          reason,
-        },
-      ] = lines
-      return {
-        table: name || undefined,
-        kind: isFault ? undefined : kind,
-        reason,
-        rows: lines.map(({ row }) => row + 1),
-      }
-    }),
-  )
+  const reasons = byReason(valued.others).map((lines) => {
+    const [{ table: of, kind, reason }] = lines
+    const rows = lines.map(({ row }) => row + 1)
+    return { table: of.name || undefined, kind: kind === 'fault' ? undefined : kind, reason, rows }
+  })
+  const { missing = [], others = [] } = Object.groupBy(reasons, ({ kind }) => (kind ? 'others' : 'missing'))
   const json = { pair, payments, amount, total, converted, proven, computed, rule, timeZone, columns, missing, others }
   process.stdout.write(jsonLine({ ...json, notes: summary.source, file: tables[0], files: tables, proof }))
 }

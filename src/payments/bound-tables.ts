@@ -12,7 +12,7 @@ export interface BoundTable {
   readonly read: readonly { readonly name: string; readonly place: number }[]
   /** Headings of those that were added after the code. */
   readonly added: readonly string[]
-  readonly rows: readonly BoundRow[]
+  readonly rows: BoundRow[]
 }
 
 /**
@@ -29,15 +29,14 @@ export const PROVEN_COLUMNS = 4
 /** Each key encrypts one list. */
 const NONCE = new Uint8Array(12)
 
-/** @returns what the proof has, and the code of each row by its number in the list */
-export function bindTables(tables: readonly BoundTable[]): {
-  readonly sealed: string
-  readonly codeOf: (row: number) => string
-} {
+/** With a new key. `codeOf` gives the code of a row by its number in the list, and `seal`, once, what the proof has. */
+export function createBinding(): { codeOf(row: number): string; seal(tables: readonly BoundTable[]): string } {
   const key = crypto.getRandomValues(new Uint8Array(16))
-  const text = new TextEncoder().encode(JSON.stringify(tables))
   const code = base32nopad.encode(key)
-  return { sealed: btoa(fromUnits(gcm(key, NONCE).encrypt(text))), codeOf: (row) => `${row + 1}-${code}` }
+  return {
+    codeOf: (row) => `${row + 1}-${code}`,
+    seal: (tables) => btoa(fromUnits(gcm(key, NONCE).encrypt(new TextEncoder().encode(JSON.stringify(tables))))),
+  }
 }
 
 /** Undefined if a cell has no code. */

@@ -1,7 +1,7 @@
 import { isDate } from './dates.ts'
 import { AMOUNT_HEADING, ASSET_HEADING, TIME_HEADING, plainHeading } from './headings.ts'
 import { type Question, partsOf } from './questions.ts'
-import { type Cell, type PlacedCell, type Table, TableError, cleanText, textOf } from './table.ts'
+import { type Cell, type PlacedCell, type Table, TableError, cleanText, isFilled, textOf } from './table.ts'
 
 export interface Column {
   readonly place: number
@@ -18,12 +18,12 @@ const MOST_TITLES = 100
 
 /** The row with the headings; -1 without one. */
 export function findHeadings(rows: Table['rows']): number {
-  const filled = rows.flatMap((row, index) => (row.some((cell) => textOf(cell) !== '') ? index : []))
+  const filled = rows.flatMap((row, index) => (row.some(isFilled) ? index : []))
   let best = { index: -1, known: 0, cells: 1 }
   /** Whether no line with data follows the best one yet. */
   let isLast = false
   for (const [place, index] of filled.slice(0, MOST_TITLES).entries()) {
-    const cells = (rows[index] ?? []).filter((cell) => textOf(cell) !== '')
+    const cells = (rows[index] ?? []).filter(isFilled)
     // The name of an account can follow.
     const next = filled.slice(place + 1, place + 4)
     // A payment whose date is missing is no heading.
@@ -47,10 +47,10 @@ export function columnsOf(rows: Table['rows'], headingRow: number): readonly Col
   return Array.from({ length: width }, (_, place) => {
     const name = textOf(headings[place]) || `column ${letterOf(place)}`
     const cells = rows.flatMap(({ [place]: cell = null }, row) =>
-      row <= headingRow || textOf(cell) === '' ? [] : { row, cell },
+      row > headingRow && isFilled(cell) ? { row, cell } : [],
     )
     return { place, name, plain: plainHeading(name), cells }
-  }).filter(({ place, cells }) => cells.length > 0 || textOf(headings[place]) !== '')
+  }).filter(({ place, cells }) => cells.length > 0 || isFilled(headings[place]))
 }
 
 /** As spreadsheets name columns. */

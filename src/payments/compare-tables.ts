@@ -153,13 +153,8 @@ function provenRow(
       ? others
       : [price, decimalText(valueOf(amount, parsePrice(price) as Price, places), places), ...origin, ...others]
   const text = `${amount} ${base} at ${when}, worth ${groupedText(added[1] ?? '')} ${currency}`
-  return {
-    table,
-    read,
-    added,
-    isProven: price !== undefined,
-    text: price === undefined ? `${text}, whose price is not proven` : text,
-  }
+  const isProven = price !== undefined
+  return { table, read, added, isProven, text: isProven ? text : `${text}, whose price is not proven` }
 }
 
 /** Whether a cell means the same as a text. Spreadsheets save what they show: fewer digits, and times without seconds. */
@@ -172,9 +167,8 @@ function isSame(cell: Cell | undefined, right: string): boolean {
   const isRounded = numbers?.some((found) =>
     expected?.some(({ text: exact, unit }) => {
       const difference = Math.abs(Number(found.text) - Number(exact))
-      const most = /\dE[+-]\d/i.test(text)
-        ? 5e-6 * Math.abs(Number(exact))
-        : Math.max(5e-10, 5e-10 * Math.abs(Number(exact)))
+      const size = Math.abs(Number(exact))
+      const most = /\dE[+-]\d/i.test(text) ? 5e-6 * size : 5e-10 * Math.max(1, size)
       return difference <= most && (unit === found.unit || unit === '' || found.unit === '')
     }),
   )

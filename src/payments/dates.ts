@@ -21,12 +21,11 @@ export interface WrittenTime {
 
 /** Names of months in these languages, without accents. */
 const LANGUAGES = ['en', 'de', 'fr', 'es', 'it', 'nl', 'pt', 'sv', 'pl']
+const MONTH_FORMATS = LANGUAGES.flatMap((language) =>
+  (['long', 'short'] as const).map((month) => new Intl.DateTimeFormat(language, { month, timeZone: 'UTC' })),
+)
 const MONTHS: readonly (readonly string[])[] = Array.from({ length: 12 }, (_, month) =>
-  LANGUAGES.flatMap((language) =>
-    (['long', 'short'] as const).map((style) =>
-      plainWord(new Intl.DateTimeFormat(language, { month: style, timeZone: 'UTC' }).format(Date.UTC(2026, month))),
-    ),
-  ),
+  MONTH_FORMATS.map((format) => plainWord(format.format(Date.UTC(2026, month)))),
 )
 
 function plainWord(text: string): string {

@@ -89,22 +89,16 @@ export function findDecimalMark(
   { answers, questions }: Pick<Reading, 'answers' | 'questions'>,
 ): DecimalMark | undefined {
   if (answers.decimal !== undefined) return answers.decimal === 'point' ? '.' : ','
-  const name = columns[0]?.name ?? ''
   const texts = columns
     .flatMap(({ cells }) => cells.filter(({ cell }) => typeof cell === 'string'))
     .map((each) => ({ each, point: readDecimal(each.cell, '.')?.text, comma: readDecimal(each.cell, ',')?.text }))
   const pointed = texts.find((text) => text.comma === undefined && text.point !== undefined)?.each
   const comma = texts.find((text) => text.point === undefined && text.comma !== undefined)?.each
   const open = texts.find((text) => text.point !== text.comma)?.each
-  const mark = pointed !== undefined ? '.' : comma !== undefined ? ',' : undefined
-  const question = { option: 'decimal', answers: ['point', 'comma'] } as const
-  if (pointed !== undefined && comma !== undefined) {
-    const text = `"${name}" has numbers with a decimal point (${nameOf(pointed)}) and with a comma (${nameOf(comma)})`
-    questions.push({ ...question, text })
+  const ask = (text: string): void => {
+    questions.push({ option: 'decimal', text: `"${columns[0]?.name}" ${text}`, answers: ['point', 'comma'] })
   }
-  if (pointed === undefined && comma === undefined && open !== undefined) {
-    const text = `"${name}" can have decimals or thousands, as ${nameOf(open)}`
-    questions.push({ ...question, text })
-  }
-  return mark
+  if (pointed && comma) ask(`has numbers with a decimal point (${nameOf(pointed)}) and with a comma (${nameOf(comma)})`)
+  if (!pointed && !comma && open) ask(`can have decimals or thousands, as ${nameOf(open)}`)
+  return pointed ? '.' : comma ? ',' : undefined
 }

@@ -15,23 +15,10 @@ export function computeFormula(formula: string, { rows }: Sheet): number | undef
     const value = rows[Number(row) - 1]?.[place]
     return typeof value === 'number' ? value : Number.NaN
   }
-  // Numbers and operators in turn: * and / first.
-  const product = (text: string): number =>
-    text
-      .split(/(?=[*/])/)
-      .reduce(
-        (result, part, index) =>
-          index === 0
-            ? valueOf(part)
-            : part.startsWith('*')
-              ? result * valueOf(part.slice(1))
-              : result / valueOf(part.slice(1)),
-        1,
-      )
-  const terms = formula.split(/(?=[+-])/)
-  const result = terms.reduce(
-    (sum, term) => sum + (term.startsWith('-') ? -1 : 1) * product(term.replace(/^[+-]/, '')),
-    0,
-  )
+  const factorOf = (result: number, part: string): number =>
+    part.startsWith('/') ? result / valueOf(part.slice(1)) : result * valueOf(part.replace(/^[+*]/, ''))
+  // Terms and factors begin with their operators. A minus is a factor, too.
+  const terms = formula.split(/(?=[+-])/).map((term) => term.replace(/^-/, '-1*').split(/(?=[*/])/))
+  const result = terms.reduce((sum, factors) => sum + factors.reduce(factorOf, 1), 0)
   return Number.isFinite(result) ? result : undefined
 }

@@ -14,7 +14,7 @@ export const ASSET_HEADING =
   /asset|currency|\bcur\b|\bccy\b|coin|symbol|token|ticker|\bunit\b|einheit|wahrung|waehrung|devise|monnaie|crypto|krypto|moneda|commodity|\bpair\b|market|instrument|通貨|銘柄|コイン/
 /** Columns that say what became of a line. */
 export const STATE_HEADING =
-  /^(?!.*(?:fulfil|ship|billing|address)).*(?:status|\bstate\b|\bresult\b|\bstatut|\bestado|\bstato\b|状態|状态)/
+  /^(?!.*(?:fulfil|ship|billing|address)).*(?:status|\bstate\b|\bresult\b|\bstatut|\bestado|\bstato\b|situacao|状態|状态)/
 /** Columns that say what a line is. */
 export const TYPE_HEADING =
   /^(?!.*(?:asset|coin|token|order type|account|customer|wallet|source)).*(?:\btype\b|typ\b|\bart\b|(?:buchungs|transaktions)art|\bkind\b|\bside\b|^operation$|\baction(?: desc\w*)?$|categor|kategorie|soort|direction|richtung|vorgang|\btipo|rodzaj|类型|種別|区分)/
@@ -26,9 +26,9 @@ export const SENDER_HEADING = /^(?:from|sender|von|absender)(?: address)?$/
 export const RECIPIENT_HEADING = /^(?:to|recipient|receiver|an|empfanger)(?: address)?$/
 /** Columns for what came in and went out. */
 export const IN_HEADING =
-  /\bin\b(?! (?:eth|btc))|^in(?:amount|flow)|received?|incoming|income|\bbuy\b|bought|deposit|^to |\bto$|destination|eingang|einnahme|einzahlung|zugang|erhalten|\brecu|entree|entrada|入金/
+  /\bin\b(?! (?:eth|btc))|^in(?:amount|flow)|received?|incoming|income|\bbuy\b|bought|deposit|^to |\bto$|destination|eingang|einnahme|einzahlung|zugang|erhalten|\brecu|entree|entra[dt][ae]|ingreso|recette|inkomst|入金/
 export const OUT_HEADING =
-  /\bout\b|^out(?:amount|flow)|\bsent\b|spen[dt]|outgoing|expense|\bsell\b|\bsold\b|withdraw|^from |\bfrom$|origin\b|ausgang|ausgabe|auszahlung|abgang|gesendet|envoye|sortie|salida|出金/
+  /\bout\b|^out(?:amount|flow)|\bsent\b|spen[dt]|outgoing|expense|\bsell\b|\bsold\b|withdraw|^from |\bfrom$|origin\b|ausgang|ausgabe|auszahlung|abgang|gesendet|envoye|sortie|sal?ida|gasto|egreso|uscit|depense|uitgave|出金/
 /** How somebody paid, which need not be the currency of a total. */
 export const METHOD_HEADING = /\bpaid\b|\bpay\b|payment|method|bezahl|zahl/
 /** Columns with fees: neither a payment nor its asset. */
@@ -42,7 +42,7 @@ export const OTHER_HEADING =
 
 /** In the labels of sums and balances. */
 export const SUM_WORD =
-  /\b(?:(?:sub-?)?totals?|sums?|\w*summe|gesamt\w*|balance|\w*saldo|\w*vortrag|\w*bestand|(?:konto)?stand|ubertrag|(?:carried|brought) (?:forward|over)|solde|somme|suma|totale)\b|合計|小計|残高/
+  /\b(?:(?:sub-?)?totals?|sums?|\w*summe|gesamt\w*|balance|\w*saldo|\w*vortrag|\w*bestand|(?:konto)?stand|ubertrag|(?:carried|brought) (?:forward|over)|solde|somme|suma|soma|razem|totale|totaal)\b|合計|小計|残高/
 
 /** A heading or type for comparisons: in lower case, without accents, `createdAt` in two words. */
 export function plainHeading(cell: Cell | undefined): string {

@@ -11,7 +11,7 @@ import { type Cell, textOf } from './table.ts'
 
 /** Words of types and states, in lower case and without accents. */
 const FAILED =
-  /\b(?:fail(?:ed|ure|$)|error(?:\W*\d*\W*$|:)|rejected|declined|denied|expired|cancell?ed|void(?:ed)?|reversed|reverted|refunded|abandoned|unpaid|not (?:paid|received)|unsuccessful|draft|invalid|dropped|timed? ?out|fehlgeschlagen|fehler$|abgelehnt|abgebrochen|abgelaufen|storniert|erstattet|entwurf|unbezahlt|nicht bezahlt|echoue|annulee?|remboursee?|fallid[ao]|annullat[ao]|fallit[ao]|cancelad[ao]|rechazad[ao])(?![a-z])/
+  /\b(?:fail(?:ed|ure|$)|error(?:\W*\d*\W*$|:)|rejected|declined|denied|expired|cancell?ed|void(?:ed)?|reversed|reverted|refunded|abandoned|unpaid|not (?:paid|received)|unsuccessful|draft|invalid|dropped|timed? ?out|fehlgeschlagen|fehler$|abgelehnt|abgebrochen|abgelaufen|storniert|erstattet|entwurf|unbezahlt|nicht bezahlt|echoue|(?:ge)?ann?ull?(?:ee?|[ao][dt][ao]|eerd|owan[aeoy])|estornad[ao]|reembolsad[ao]|remboursee?|fallid[ao]|fallit[ao]|cancelad[ao]|rechazad[ao])(?![a-z])|取消|キャンセル|失[敗败]/
 /** Such lines are often no payments, but not in all programs. */
 const DOUBTFUL =
   /\b(?:pending|unconfirmed|processing|a?waiting|on.hold|overdue|internal|duplicate|reversal|charge ?back|storno|ausstehend|en attente|pendiente|partial\w*|teilweise|not \w+|nicht \w+)\b|^(?:open|offen|new|due|self)$/
@@ -146,6 +146,9 @@ export function plainType(cell: Cell | undefined): string {
 }
 
 const isNo = (cell: Cell | undefined): boolean => /^(?:|0|no?|false|nein|falsch|non|-)$/i.test(textOf(cell))
+const isYes = (cell: Cell): boolean => /^(?:1|x|y|yes|true|ja|wahr|oui|✓)$/i.test(textOf(cell))
+const isPaid = (cell: Cell): boolean =>
+  /^(?:(?:un)?paid|bezahlt|payée?|paga[dt][ao]|pag[ao]|betaald|opłacon[aeoy])$/i.test(textOf(cell))
 
 /** How the cells of a column say what lines are; undefined if they do not. */
 function readerOf(
@@ -159,9 +162,7 @@ function readerOf(
   if (known !== undefined) return known.roles[column.place] === 'type' ? { kind, typeOf: plainType } : undefined
   if (cells.length === 0 || column === time || amounts.some((each) => [each.column, each.asset].includes(column)))
     return undefined
-  if (
-    areMost(column, (cell) => isNo(cell) || isDate(cell) || /^(?:1|x|y|yes|true|ja|wahr|oui|✓)$/i.test(textOf(cell)))
-  ) {
+  if (areMost(column, (cell) => isNo(cell) || isYes(cell) || isDate(cell))) {
     if (words.FAILED_HEADING.test(plain)) return { kind: 'state', typeOf: (cell) => (isNo(cell) ? 'ok' : 'failed') }
     if (words.SUCCESS_HEADING.test(plain))
       return { kind: 'state', typeOf: (cell) => (isNo(cell) ? 'not paid' : 'paid') }
@@ -173,10 +174,8 @@ function readerOf(
     return { kind: 'state', typeOf: (cell) => (cell === '0' ? 'unconfirmed' : 'confirmed') }
   if (words.SENDER_HEADING.test(plain)) {
     const recipients = all.find((each) => words.RECIPIENT_HEADING.test(each.plain))?.cells ?? []
-    const [from, to] = [cells, recipients].map((list) => new Set(list.map(({ cell }) => plainType(cell)))) as [
-      Set<string>,
-      Set<string>,
-    ]
+    const from = new Set(cells.map(({ cell }) => plainType(cell)))
+    const to = new Set(recipients.map(({ cell }) => plainType(cell)))
     // The own address has also received something, or has sent everything.
     const isOwn = (sender: string): boolean => to.has(sender) || (from.size === 1 && to.size > 1)
     return { kind: 'sign', typeOf: (cell) => (isOwn(plainType(cell)) ? plainType(cell) : OTHER) }
@@ -188,14 +187,9 @@ function readerOf(
   const isTitled = kind === 'state' || words.TYPE_HEADING.test(plain) || (isJournal && /account|konto/.test(plain))
   // As arrows, or the first letters of two words.
   const areMarks = /^.\/.$/.test(plain) || areMost(column, (cell) => /^\p{S}\p{M}?$/u.test(textOf(cell)))
-  if (
-    isTitled ||
-    areMarks ||
-    (cells.some(({ cell }) => /^(?:un)?paid$|^bezahlt$/i.test(textOf(cell))) &&
-      areMost(column, (cell) => !textOf(cell).includes(' '))) ||
-    (areMost(column, isType) && cells.some(({ cell }) => !/^(?:payment|-)$/.test(plainType(cell))))
-  )
-    return { kind, typeOf: plainType }
+  const areStates = cells.some(({ cell }) => isPaid(cell)) && areMost(column, (cell) => !textOf(cell).includes(' '))
+  const areTypes = areMost(column, isType) && cells.some(({ cell }) => !/^(?:payment|-)$/.test(plainType(cell)))
+  if (isTitled || areMarks || areStates || areTypes) return { kind, typeOf: plainType }
   return areMost(column, (cell) => /\p{L}{3}/u.test(textOf(cell))) ? { kind: 'remark', typeOf: remarkType } : undefined
 }
 
@@ -264,14 +258,8 @@ function findOthers(
     return meanings.has(undefined) || hasFees || (kind === 'state' && meanings.has('out') && !meanings.has('in'))
   }
   const open = columns.filter((column) => isOpen(without(column, others), column.lines.size > 1))
-  if (!open.every(isAnswered)) {
-    askTypes(
-      'types',
-      'Which of these are payments',
-      open.map((column) => without(column, others)),
-      reading,
-    )
-  }
+  const left = open.map((column) => without(column, others))
+  if (!open.every(isAnswered)) askTypes('types', 'Which of these are payments', left, reading)
   // Answers for a column of remarks say nothing of other such columns.
   const answered = columns.filter((column) => isAnswered(column) && (column.kind !== 'remark' || open.includes(column)))
   for (const column of answered) leaveOut(column, () => true)
@@ -303,8 +291,6 @@ function findSent(
   }
   const chosen = partsOf(answers.sent ?? 'none').map(plainType)
   const sent = columns.flatMap(({ lines }) => chosen.flatMap((type) => lines.get(type) ?? []))
-  const byType = hasMinus
-    ? []
-    : Array.from(directions).flatMap(([line, direction]) => (direction === 'out' ? line : []))
+  const byType = hasMinus ? [] : Array.from(directions.keys()).filter((line) => directions.get(line) === 'out')
   return new Set([...sent, ...byType].filter((line) => !isNegative(line)))
 }

@@ -65,12 +65,9 @@ export function findColumns(layout: Layout, reading: Reading): PaymentColumns {
   const found = chosen.length > 0 ? chosen : pair.length > 0 ? pair : findAmounts(numbers, context)
   const withAsset = ({ column, isOut }: Omit<AmountColumn, 'asset'>, own: Context): AmountColumn => {
     const same = ofExport.find((each) => each.column === column)
-    return {
-      column,
-      isOut,
-      asset:
-        named(answers.asset) ?? same?.asset ?? findAsset({ column, isOut }, pair.length > 1 || chosen.length > 1, own),
-    }
+    const isOneOfTwo = pair.length > 1 || chosen.length > 1
+    const asset = named(answers.asset) ?? same?.asset ?? findAsset({ column, isOut }, isOneOfTwo, own)
+    return { column, isOut, asset }
   }
   const rest = pair.filter(({ column }) => column !== into && column !== out)
   const leftOut = chosen.length === 1 && pair.length === 2 && rest.length === 1 ? rest[0] : undefined
@@ -152,7 +149,7 @@ function canBeAmount({ name, plain }: Column, base: string): boolean {
   return otherCurrencyIn(name, base) === undefined && !others.some((heading) => heading.test(plain))
 }
 
-function isFilled({ cells }: Column): boolean {
+function hasAmounts({ cells }: Column): boolean {
   return cells.some(({ cell }) => /[1-9]/.test(textOf(cell)))
 }
 
@@ -161,10 +158,10 @@ function findPair(all: readonly Column[], numbers: readonly Column[], base: stri
   const possible = all.filter(
     (column) => canBeAmount(column, base) && (numbers.includes(column) || column.cells.length === 0),
   )
-  const likely = likeliest(possible.filter(isFilled), base)
+  const likely = likeliest(possible.filter(hasAmounts), base)
   const [into, out] = [words.IN_HEADING, words.OUT_HEADING].map((heading) => {
     const titled = possible.filter(({ plain }) => heading.test(plain))
-    const filled = titled.filter(isFilled)
+    const filled = titled.filter(hasAmounts)
     return filled.length > 0 ? likeliest(filled, base) : titled.slice(0, 1)
   })
   const pair = [...new Set([...(into ?? []), ...(out ?? [])])]
@@ -205,7 +202,7 @@ const isSmall = (cell: Cell): boolean => anyDecimal(cell)?.unit === '' && Number
 
 function findAmounts(numbers: readonly Column[], context: Context): readonly Omit<AmountColumn, 'asset'>[] {
   const { base, questions } = context
-  const possible = numbers.filter((column) => canBeAmount(column, base) && isFilled(column))
+  const possible = numbers.filter((column) => canBeAmount(column, base) && hasAmounts(column))
   const likely = likeliest(possible, base)
   const [first = onlyOne(likely, 'amount', context)] = likely
   const both = [first, ...complementsOf(first, possible, base)]

@@ -1,14 +1,14 @@
 import { isAsset } from './assets.ts'
+import { isDate } from './dates.ts'
 import { type DecimalMark, findDecimalMark } from './decimals.ts'
 import { ASSET_HEADING, BALANCE_HEADING, FEE_HEADING, PRICE_HEADING } from './headings.ts'
 import { type LineTypes, readTypes } from './line-types.ts'
-import { medianOf } from './money.ts'
 import { type PaymentColumns, complementsOf, isOfFee, withRole } from './payment-columns.ts'
 import type { Reading } from './questions.ts'
 import { type Line, type LineAmount, amountReader, readLines } from './read-lines.ts'
 import { type PaymentTime, readTimes } from './read-times.ts'
 import { findSums } from './sums.ts'
-import { type Table, rowsText, textOf } from './table.ts'
+import { type Table, isFilled, rowsText, textOf } from './table.ts'
 
 /** How the price of a payment follows from its time. */
 export const RULES = ['moment', 'close', 'mean'] as const
@@ -43,6 +43,11 @@ export interface PaymentList {
   readonly notes: readonly string[]
 }
 
+type Reason = Omit<OtherLine, 'row'>
+
+const NO_AMOUNT: Reason = { kind: 'no-amount', reason: 'no amount' }
+const fault = (reason: string): Reason => ({ kind: 'fault', reason })
+
 /** Reads all lines of a table. What they leave open is asked for. */
 export function readPayments(table: Table, columns: PaymentColumns, reading: Reading): PaymentList {
   const { base, nowMs, notes } = reading
@@ -55,9 +60,9 @@ export function readPayments(table: Table, columns: PaymentColumns, reading: Rea
   const options = { ...reading, mark: decimalMark ?? '.' }
   const lines = readLines(table, columns, options)
   const sums = findSums(lines, columns)
-  const own = lines.filter(
-    (line) => line.amounts[0]?.isOfAsset === true && !sums.has(line) && !table.hidden.has(line.row),
-  )
+  const removalOf = ({ row, cells }: Line): string | undefined =>
+    table.removalOf?.(row, columns.amounts.find(({ column }) => isFilled(cells[column.place]))?.column.place ?? 0)
+  const own = lines.filter((line) => line.amounts[0]?.isOfAsset === true && !sums.has(line) && !removalOf(line))
   const types = readTypes(own, columns, reading)
   const { rule, timeZone, timeOf } = readTimes(own, columns, {
     ...reading,
@@ -66,39 +71,37 @@ export function readPayments(table: Table, columns: PaymentColumns, reading: Rea
   const [id] = withRole(columns, 'id')
   const readLeftOut = leftOut && amountReader(leftOut, options)
   const unreadOf = unreadAssets(own, columns, base)
+  const lacksAmount = forgottenAmounts(own, columns, types)
 
   /** Why a line has no price, whatever its time is. */
-  function otherOf(line: Line): Omit<OtherLine, 'row'> | undefined {
+  function otherOf(line: Line): Reason | undefined {
     const { row, cells, amounts } = line
     const [amount, second] = amounts
-    const none = (reason: string): Omit<OtherLine, 'row'> => ({ kind: 'no-payment', reason, amount })
-    const unchosen = amount?.isOfAsset === true ? undefined : readLeftOut?.(cells)
-    if (row < columns.headingRow) return { kind: 'fault', reason: 'it is above the headings' }
+    const none = (reason: string): Reason => ({ kind: 'no-payment', reason, amount })
+    if (row < columns.headingRow) return fault('it is above the headings')
     if (sums.get(line) === true) return none('a sum or balance')
-    if (amount !== undefined && table.hidden.has(row)) return none('hidden')
+    const removal = removalOf(line)
+    if (removal !== undefined) return amount === undefined ? NO_AMOUNT : none(removal)
     if (sums.has(line))
-      return {
-        kind: 'fault',
-        reason: 'it has the sum of other lines: write "Total" in it, or "received" or "sent" if it is a payment',
-      }
+      return fault('it has the sum of other lines: write "Total" in it, or "received" or "sent" if it is a payment')
+    const unchosen = amount?.isOfAsset === true ? undefined : readLeftOut?.(cells)
     if (unchosen?.isOfAsset === true)
       return { ...none(`in "${leftOut?.column.name}", which was not chosen`), amount: unchosen }
-    const fault = isCutAtComma(line, table, columns)
-      ? 'a comma divides its amount: write a decimal point'
-      : unreadOf(line)
-    if (fault !== undefined) return { kind: 'fault', reason: fault }
-    if (amount === undefined) return { kind: 'no-amount', reason: 'no amount' }
+    if (isCutAtComma(line, table, columns)) return fault('a comma divides its amount: write a decimal point')
+    const unread = unreadOf(line)
+    if (unread !== undefined) return fault(unread)
+    if (amount === undefined) return lacksAmount(line) ? fault('its amount is empty: add it, or write 0') : NO_AMOUNT
     if (types.others.has(line)) return none(types.others.get(line) ?? '')
     const unclear = amounts.find((each) => each.fault !== undefined)?.fault
-    if (unclear !== undefined) return { kind: 'fault', reason: unclear }
+    if (unclear !== undefined) return fault(unclear)
     if (!amount.isOfAsset) return { kind: 'other-asset', reason: `${amount.unit}, not ${base}`, amount }
-    if (id !== undefined && textOf(cells[id.place]) === '') return none('preliminary')
+    if (id !== undefined && !isFilled(cells[id.place])) return none('preliminary')
     if (second?.isOfAsset !== true || types.directions.has(line)) return undefined
     const isTransfer =
       Number(amount.text) === Math.abs(Number(second.text)) || cells.some((cell) => /^transfer$/i.test(textOf(cell)))
     return isTransfer
       ? none('a transfer: it came in and went out')
-      : { kind: 'fault', reason: `${base} came in and went out: write a line for each` }
+      : fault(`${base} came in and went out: write a line for each`)
   }
 
   const outs = own.flatMap(({ amounts }) => amounts.filter(({ isOfAsset, isOut }) => isOfAsset && isOut))
@@ -124,10 +127,6 @@ export function readPayments(table: Table, columns: PaymentColumns, reading: Rea
   }
   if (types.sent.size > 0)
     notes.push(`went out, and got a minus: ${rowsText(Array.from(types.sent, ({ row }) => row))}`)
-  const typical = medianOf(payments.map(({ amount }) => -Math.abs(Number(amount))))
-  const large = payments.filter(({ amount }) => Math.abs(Number(amount)) > Math.max(100, -500 * typical))
-  if (large.length > 0)
-    notes.push(`much larger than the others, and taken as ${base}: ${rowsText(large.map(({ row }) => row))}`)
   const fees = columns.all.find(
     ({ plain, cells }) => FEE_HEADING.test(plain) && cells.some(({ cell }) => /[1-9]/.test(textOf(cell))),
   )
@@ -139,13 +138,27 @@ export function readPayments(table: Table, columns: PaymentColumns, reading: Rea
 function isCutAtComma({ cells }: Line, { rows, sheet }: Table, { headingRow, amounts }: PaymentColumns): boolean {
   if (sheet !== undefined || cells.length <= (rows[headingRow]?.length ?? Infinity)) return false
   return amounts.some(({ column: { place } }) =>
-    /^-?\d+,\d/.test(
-      cells
-        .slice(place, place + 2)
-        .map(textOf)
-        .join(),
-    ),
+    /^-?\d+,\d/.test(`${textOf(cells[place])},${textOf(cells[place + 1])}`),
   )
+}
+
+/** @returns whether a line has a date and no amount, and is like a payment otherwise: it has the same cells filled, asset and types */
+function forgottenAmounts(
+  own: readonly Line[],
+  { all, time, amounts }: PaymentColumns,
+  types: LineTypes,
+): (line: Line) => boolean {
+  const others = all.filter((each) => !amounts.some(({ column }) => column === each))
+  const compared = new Set([...types.columns, ...amounts.flatMap(({ asset }) => asset ?? [])].map(({ place }) => place))
+  const shapeOf = ({ cells }: Line): string =>
+    others.map(({ place }) => (compared.has(place) ? textOf(cells[place]) : isFilled(cells[place]))).join()
+  let shapes: ReadonlySet<string> | undefined
+  return (line) => {
+    if (amounts.some(({ column }) => isFilled(line.cells[column.place])) || !isDate(line.cells[time.place] ?? null))
+      return false
+    shapes ??= new Set(own.filter((each) => !types.others.has(each)).map(shapeOf))
+    return others.length > 1 && shapes.has(shapeOf(line))
+  }
 }
 
 /**
@@ -167,8 +180,9 @@ function unreadAssets(own: readonly Line[], columns: PaymentColumns, base: strin
   const complements = read.flatMap(({ column }) => complementsOf(column, others, base))
   const amountInText = new RegExp(`\\d ?${base}\\b`, 'i')
   return ({ cells, amounts: [amount] }) => {
+    if (amount?.isOfAsset === true || amount?.fault !== undefined) return undefined
     const when = textOf(cells[time.place])
-    if (amount?.isOfAsset === true || amount?.fault !== undefined || !/\d/.test(when)) return undefined
+    if (!/\d/.test(when)) return undefined
     const other = amount === undefined && complements.find(({ place }) => /[1-9]/.test(textOf(cells[place])))
     if (other) return `its amount is in "${other.name}": name that column with --amount or --out`
     if (times.has(when)) return undefined

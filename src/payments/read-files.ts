@@ -8,7 +8,7 @@ import { type Layout, type PaymentColumns, findColumns } from './payment-columns
 import { type OtherLine, type PaymentList, readPayments } from './payments.ts'
 import { type Answers, type Question, QuestionError, type Reading, partsOf } from './questions.ts'
 import { type NamedBytes, openTableFile } from './table-file.ts'
-import { type Table, TableError, type TableFile, rowsText, textOf } from './table.ts'
+import { type Table, TableError, type TableFile, isFilled, rowsText, textOf } from './table.ts'
 
 /** Names of sheets that have the sums of others. */
 const SUMMARY = /summary|overview|total|pivot|balance|ubersicht|summe|zusammenfassung|auswertung|bestand|resume/
@@ -80,13 +80,9 @@ export async function readPaymentFiles(
     return { name, file, tables, unread: unread.map(({ sheet }) => sheet ?? '') }
   })
   const tables = files.flatMap((file) => file.tables)
-  if (new Set(tables.map(({ list }) => list.timeZone)).size > 1) {
-    const zones = [...new Set(tables.map(({ list }) => list.timeZone))]
-    asked.push({
-      name: '',
-      question: { option: 'timezone', text: 'which time zone shall the result have', answers: zones },
-    })
-  }
+  const zones = [...new Set(tables.map(({ list }) => list.timeZone))]
+  const ofZone: Question = { option: 'timezone', text: 'which time zone shall the result have', answers: zones }
+  if (zones.length > 1) asked.push({ name: '', question: ofZone })
   const same = Map.groupBy(asked, ({ question }) => JSON.stringify(question)).values()
   const questions = Array.from(same, (group) => {
     const { question } = group[0] as (typeof asked)[number]
@@ -95,7 +91,7 @@ export async function readPaymentFiles(
   })
   if (questions.length > 0) throw new QuestionError(questions)
   requireTypes(tables, answers)
-  return withoutCopies(files, options.base)
+  return withoutRepeatedLines(files, options.base)
 }
 
 /** Opens a file, and chooses its sheets: those that the user names, or all visible ones but those with sums. */
@@ -119,18 +115,13 @@ async function openSheets(
     const headingRow = known?.headingRow ?? findHeadings(table.rows)
     const place = [isOneOfSeveral ? name : undefined, tables.length > 1 ? table.sheet : undefined]
     const layout = { known, headingRow, all: columnsOf(table.rows, headingRow) }
-    return {
-      name: place.filter((part) => part !== undefined).join(', '),
-      fileName: name.replace(/.*[/\\]/, ''),
-      table,
-      layout,
-    }
+    return { name: place.filter(isFilled).join(', '), fileName: name.replace(/.*[/\\]/, ''), table, layout }
   })
   return { name, file, sheets }
 }
 
 function isEmpty({ rows }: Table): boolean {
-  return rows.every((row) => row.every((cell) => textOf(cell) === ''))
+  return !rows.some((row) => row.some(isFilled))
 }
 
 /** Whether a sheet has numbers, and a heading for amounts. */
@@ -149,10 +140,8 @@ function readSheet(
   const reading: Reading = { ...options, fileName, questions: [], notes: [] }
   try {
     const columns = findColumns(layout, reading)
-    return {
-      found: { name, table, columns, list: readPayments(table, columns, reading) },
-      questions: reading.questions,
-    }
+    const list = readPayments(table, columns, reading)
+    return { found: { name, table, columns, list }, questions: reading.questions }
   } catch (error) {
     if (error instanceof TableError) return error
     throw error
@@ -197,41 +186,36 @@ function requireTypes(tables: readonly PaymentTable[], answers: Answers): void {
 }
 
 /** Exports can overlap, and a sheet can have the lines of others. Lines that only resemble each other are named. */
-function withoutCopies(files: readonly PaymentFile[], base: string): readonly PaymentFile[] {
+function withoutRepeatedLines(files: readonly PaymentFile[], base: string): readonly PaymentFile[] {
   const first = new Map<string, PaymentTable>()
   const textAt = ({ table }: PaymentTable, row: number): string => table.rows[row]?.map(textOf).join(' ').trim() ?? ''
+  const all = files.flatMap(({ tables }) => tables.flatMap(({ list }) => list.payments))
+  const byTime = Map.groupBy(all, ({ timeMs }) => timeMs)
   const without = (found: PaymentTable): PaymentTable => {
     const { list } = found
     const hash = found.columns.all.find(({ plain }) => /hash|^tx ?id$|transaction id/.test(plain))
     const copies: OtherLine[] = []
     const similar: number[] = []
     const payments = list.payments.filter(({ row, timeMs, amount, hasTime }) => {
+      if (byTime.get(timeMs)?.length === 1) return true
       const [key, same] = [`${timeMs} ${amount}`, `${timeMs} ${amount} ${textAt(found, row)}`]
       const other = first.get(same) ?? found
       if (other !== found) {
         copies.push({ row, kind: 'no-payment', reason: `also in ${other.name}`, amount: { text: amount, unit: base } })
         return false
       }
-      if (first.has(same) && hash !== undefined && textOf(found.table.rows[row]?.[hash.place]) !== '') {
-        copies.push({
-          row,
-          kind: 'fault',
-          reason: `an earlier line is the same, with the same "${hash.name}": remove one, or change it`,
-        })
+      if (first.has(same) && hash !== undefined && isFilled(found.table.rows[row]?.[hash.place])) {
+        const reason = `an earlier line is the same, with the same "${hash.name}": remove one, or change it`
+        copies.push({ row, kind: 'fault', reason })
         return false
       }
       if (first.has(hasTime ? key : same)) similar.push(row)
       first.set(key, found).set(same, found)
       return true
     })
-    const notes =
-      similar.length === 0
-        ? []
-        : [`counted, although an earlier line has the same time and amount: ${rowsText(similar)}`]
-    return {
-      ...found,
-      list: { ...list, payments, others: [...list.others, ...copies], notes: [...list.notes, ...notes] },
-    }
+    const note = `counted, although an earlier line has the same time and amount: ${rowsText(similar)}`
+    const notes = similar.length === 0 ? list.notes : [...list.notes, note]
+    return { ...found, list: { ...list, payments, others: [...list.others, ...copies], notes } }
   }
   return files.map((file) => ({ ...file, tables: file.tables.map(without) }))
 }

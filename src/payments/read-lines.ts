@@ -1,4 +1,5 @@
 import { isAsset, isCurrency, matchAsset, unitIn } from './assets.ts'
+import { areMost } from './columns.ts'
 import { isDate } from './dates.ts'
 import { type DecimalMark, readDecimal, shiftDecimal } from './decimals.ts'
 import { METHOD_HEADING } from './headings.ts'
@@ -6,7 +7,7 @@ import { directionOf } from './line-types.ts'
 import { medianOf } from './money.ts'
 import type { AmountColumn, PaymentColumns } from './payment-columns.ts'
 import type { Reading } from './questions.ts'
-import { type Cell, type Table, textOf } from './table.ts'
+import { type Cell, type Table, isFilled, rowsText, textOf } from './table.ts'
 
 /** An amount of a line. */
 export interface LineAmount {
@@ -15,6 +16,8 @@ export interface LineAmount {
   /** That of the asset, or another one as the file has it. */
   readonly unit: string
   readonly isOfAsset: boolean
+  /** Whether nothing in the file says what it is of. */
+  readonly isAssumed: boolean
   /** Whether its column, or a word beside the number, says that it went out. */
   readonly isOut: boolean
   /** Why it cannot be used. */
@@ -38,29 +41,30 @@ export interface AmountOptions extends Reading {
 /** Reads the amounts of each line. What they are of is asked for if their size makes that doubtful. */
 export function readLines(
   { rows, sheet = '' }: Table,
-  { headingRow, all, time, amounts: columns }: PaymentColumns,
+  { headingRow, all, known, time, amounts: columns }: PaymentColumns,
   options: AmountOptions,
 ): readonly Line[] {
   const { base, fileName, isOneOfSeveral } = options
-  const headings = rows[headingRow]?.map(textOf).join()
+  const headings = rows[headingRow] ?? []
   const readers = columns.map((column) => amountReader(column, options))
   let titled = unitIn(sheet, base) ?? unitIn(fileName, base)
   let title = isOneOfSeveral ? `${fileName} ${sheet} ${columns[0]?.column.name}` : ''
   const lines = rows.flatMap((cells, row): Line | readonly [] => {
-    const texts = cells.map(textOf)
-    const filled = texts.filter((text) => text !== '')
+    const filled = cells.filter(isFilled)
     // Headings are repeated on each page of some reports.
-    const isData = row > headingRow ? texts.join() !== headings : isDate(cells[time.place] ?? null)
+    const isRepeated = cells.length === headings.length && cells.every((cell, place) => cell === headings[place])
+    const isData = row > headingRow ? !isRepeated : isDate(cells[time.place] ?? null)
     const amounts = isData ? readers.flatMap((read) => read(cells, titled) ?? []) : []
     if (amounts.length === 0 && filled.length === 1) {
-      title = row < headingRow ? `${title} ${filled.join()}` : filled.join()
+      const text = textOf(filled[0])
+      title = row < headingRow ? `${title} ${text}` : text
       // A sentence can name any currency.
-      if (filled.join().split(' ').length < 5) titled = unitIn(filled.join(), base) ?? titled
+      if (text.split(' ').length < 5) titled = unitIn(text, base) ?? titled
     }
     if (filled.length === 0 || (row <= headingRow && !amounts[0]?.text)) return []
     return { row, cells, title, amounts: amounts.toSorted((a, b) => Number(b.isOfAsset) - Number(a.isOfAsset)) }
   })
-  for (const column of columns) askUnit(column, lines, { ...options, all })
+  if (known === undefined) for (const column of columns) askUnit(column, lines, { ...options, all })
   return lines
 }
 
@@ -79,11 +83,8 @@ export function amountReader(
     const ofCell = beside.filter((word) => directionOf(word.toLowerCase()) === undefined).join(' ')
     const asset = assets && textOf(cells[assets.place])
     // A heading can name a smaller unit than the column of assets.
-    const ofLine = isAsset(asset, base)
-      ? isAsset(ofColumn, base) && matchAsset(asset ?? '', base) === 0
-        ? ofColumn
-        : asset
-      : (asset ?? ofColumn)
+    const isByHeading = asset === undefined || (matchAsset(asset, base) === 0 && isAsset(ofColumn, base))
+    const ofLine = isByHeading ? ofColumn : asset
     const unit = ofCell || (ofLine ?? titled ?? base)
     const match = matchAsset(unit, base)
     const faultOf = (): string | undefined => {
@@ -103,42 +104,67 @@ export function amountReader(
       text: number === undefined ? '' : shiftDecimal(number.text, isOfAsset ? match : 0),
       unit: isOfAsset ? base : unit,
       isOfAsset,
+      isAssumed: ofCell === '' && (ofLine ?? titled) === undefined,
       isOut: isOut || beside.some((word) => directionOf(word.toLowerCase()) === 'out'),
       fault: faultOf(),
     }
   }
 }
 
-/** Asks what amounts are of if they are too large, or look like money and nothing beside them says otherwise. */
+/**
+ * From which median on amounts without a fraction of a cent look like money: if nothing names their unit and most have two decimals,
+ * in other tables, and beside a column that states their asset.
+ */
+const MONEY_SIZE = { unnamed: 2, other: 15, stated: 100 }
+
+const hasCents = (written: string): boolean => /[.,]\d\d\D*$/.test(written)
+
+/** Asks what amounts are of if they are too large, or if all or some of them look like money. */
 function askUnit(
   { column, asset }: AmountColumn,
   lines: readonly Line[],
-  { all, base, answers, questions }: Reading & Pick<PaymentColumns, 'all'>,
+  { all, base, answers, questions, notes }: Reading & Pick<PaymentColumns, 'all'>,
 ): void {
   if (answers.unit !== undefined || questions.some(({ option }) => option === 'amount')) return
-  const own = lines.flatMap(({ cells, amounts: [amount] }) => {
+  const ask = (text: string, units: readonly string[] = []): void => {
+    questions.push({ option: 'unit', text: `"${column.name}" has ${text}`, answers: [...units, base] })
+  }
+  const own = lines.flatMap(({ row, cells, amounts: [amount] }) => {
     const written = textOf(cells[column.place])
-    return amount?.isOfAsset === true && /[1-9]/.test(written) ? { written, size: Math.abs(Number(amount.text)) } : []
+    if (amount?.isOfAsset !== true || !/[1-9]/.test(written)) return []
+    return { row, written, size: Math.abs(Number(amount.text)), isAssumed: amount.isAssumed }
   })
   const large = own.find(({ size }) => size >= 1e6)
   if (large !== undefined) {
-    const text = `"${column.name}" has numbers that are too large for ${base}, as ${large.written}. What are they of`
-    questions.push({ option: 'unit', text, answers: [...(base === 'BTC' ? ['satoshi'] : ['wei', 'gwei']), base] })
-    return
+    const units = base === 'BTC' ? ['satoshi'] : ['wei', 'gwei']
+    return ask(`numbers that are too large for ${base}, as ${large.written}. What are they of`, units)
   }
   const bare = own.filter(({ written }) => !/[\p{L}₿]/u.test(written))
-  if (bare.length === 0 || isAsset(unitIn(column.name, base), base)) return
-  const hasCents = bare.every(
+  const money = bare.filter(
     ({ written }) => !/[.,]\d{3,}\D*$/.test(written) || /^\D*\d{1,3}[.,]\d{3}\D*$/.test(written),
   )
   const next = all.find(({ place }) => place === column.place + 1)
   // A column of assets can say how somebody paid a total in another currency, or what was traded for it.
-  const isCertain =
+  const isStated =
     asset !== undefined &&
     (!METHOD_HEADING.test(asset.plain) || METHOD_HEADING.test(column.plain)) &&
     !(/pair|market/.test(asset.plain) && /total|value|cost|funds/.test(column.plain)) &&
     (next === asset || !isCurrency(textOf(next?.cells[0]?.cell)))
-  if (!hasCents || medianOf(bare.map(({ size }) => size)) < (isCertain ? 100 : 15)) return
-  const text = `"${column.name}" has numbers that look like money, as ${bare[0]?.written}. If so, choose another column with --amount. If they are ${base}`
-  questions.push({ option: 'unit', text, answers: [base] })
+  const isUnnamed = areMost(column, (cell) => hasCents(textOf(cell))) && bare.every(({ isAssumed }) => isAssumed)
+  const least = MONEY_SIZE[isStated ? 'stated' : isUnnamed ? 'unnamed' : 'other']
+  const isInHeading = isAsset(unitIn(column.name, base), base)
+  if (!isInHeading && money.length === bare.length && medianOf(bare.map(({ size }) => size)) >= least) {
+    return ask(
+      `numbers that look like money, as ${bare[0]?.written}. If so, choose another column with --amount. If they are ${base}`,
+    )
+  }
+  // Of two amounts, the smaller one is the usual one.
+  const usual = -medianOf(own.map(({ size }) => -size))
+  const outliers = money.filter(({ size }) => size >= 50 && size > usual * (isStated || isInHeading ? 500 : 50))
+  if (outliers.length === 0) return
+  const rows = rowsText(outliers.map(({ row }) => row))
+  const doubtful = outliers.find(({ written }) => !isInHeading || hasCents(written))
+  if (doubtful === undefined) notes.push(`much larger than the others, and taken as ${base}: ${rows}`)
+  else
+    ask(`far more in ${rows}, as ${doubtful.written}. If that is money, write its currency beside it. If it is ${base}`)
 }

@@ -43,15 +43,15 @@ export function readTimes(
     const text = `"${time.name}" has dates without a time. Does the last price of the day count, or its mean`
     questions.push({ option: 'rule', text, answers: ['close', 'mean'] })
   }
+  // Others write them as noon, which is the same day in most time zones.
+  if (answers.rule === undefined && time.cells.length > 2 && time.cells.every(({ cell }) => isNoon(cell))) {
+    const text = `"${time.name}" has 12:00 in each line. Is that the time of the payments, or does the last price of the day count, or its mean`
+    questions.push({ option: 'rule', text, answers: ['moment', 'close', 'mean'] })
+  }
   const isInUtc = withRole(columns, 'utc').includes(time)
   // A title with a date says when the file was made.
-  const ofTitle = zones
-    ? undefined
-    : titles
-        .map(textOf)
-        .filter((title) => !/\d{4}|\d:\d\d:/.test(title))
-        .map(zoneIn)
-        .find((found) => found?.zone)
+  const undated = titles.map(textOf).filter((title) => !/\d{4}|\d:\d\d:/.test(title))
+  const ofTitle = zones ? undefined : undated.map(zoneIn).find((found) => found?.zone)
   const ofHeading = zoneIn(time.name) ?? (clock && zoneIn(clock.name)) ?? (isInUtc ? { zone: '+00:00' } : ofTitle)
   const ownZone = ofHeading?.zone
   const timeZone = answers.timezone ?? (ownZone === undefined || /^[+-]/.test(ownZone) ? 'UTC' : ownZone)
@@ -76,16 +76,11 @@ export function readTimes(
         clock && (half ? `${textOf(cells[clock.place]).replace(/^\d{4}\S+ /, '')} ${half}` : cells[clock.place])
       const written = { ...read, ...(clock && { time: undefined, ...readClock(ofClock) }), day }
       // Spreadsheets have a date without a time as midnight.
-      if (
-        !hasTimes ||
-        written.time === undefined ||
-        (!clock && !hasClock(cell) && (isMidnight(cell) || (cell instanceof Date && answers.rule !== 'moment')))
-      ) {
-        if (rule === 'moment')
-          return {
-            fault: `a date without a time: add it, or choose --rule close or --rule mean${hasTimes && written.time ? ', or --rule moment for midnight' : ''}`,
-          }
-        return { day, timeMs: Date.parse(day), hasTime: false }
+      const canBeDate = cell instanceof Date ? answers.rule !== 'moment' : isMidnight(cell)
+      if (!hasTimes || written.time === undefined || (!clock && canBeDate && !hasClock(cell))) {
+        if (rule !== 'moment') return { day, timeMs: Date.parse(day), hasTime: false }
+        const midnight = hasTimes && written.time ? ', or --rule moment for midnight' : ''
+        return { fault: `a date without a time: add it, or choose --rule close or --rule mean${midnight}` }
       }
       const zoneText = zones === undefined || ofHeading !== undefined ? '' : textOf(cells[zones.place])
       const ofLine = ofHeading ?? readZone(zoneText)
@@ -125,6 +120,8 @@ function withDatesAbove(
   notes.push(`the date above also counts for ${rowsText(undated)}`)
   return dates
 }
+
+const isNoon = (cell: Cell): boolean => /[ T]12:00(?::00[.0]*Z?)?(?: PM)?$/.test(textOf(cell))
 
 const isLeftOver = (cell: Cell): boolean => {
   const [, first, second] = /^(\d\d?)[-/.](\d\d?)[-/.]\d/.exec(textOf(cell)) ?? []

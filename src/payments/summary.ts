@@ -34,13 +34,8 @@ export function summarize(
   const later = `, ${count - proven - computed} ${isOfToday ? 'from tomorrow on' : 'when their day is signed'}`
   const unsigned = computed === 0 ? '' : `, ${computed} ${UNISWAP.computed}`
   const other = converted === undefined ? '' : `, ${groupedText(converted.total)} ${converted.currency}`
-  const ofKind = (kind: OtherLine['kind']): readonly UnvaluedLine[] => others.filter((line) => line.kind === kind)
-  const [assets, none, empty, faults] = [
-    ofKind('other-asset'),
-    ofKind('no-payment'),
-    ofKind('no-amount'),
-    ofKind('fault'),
-  ]
+  const byKind = Object.groupBy(others, ({ kind }) => kind)
+  const { 'other-asset': assets = [], 'no-payment': none = [], 'no-amount': empty = [], fault: faults = [] } = byKind
   const parts = [
     counted(count, 'payment'),
     assets.length > 0 && `${assets.length} of other assets (${sumsOf(assets)})`,
@@ -88,10 +83,8 @@ function sumsOf(lines: readonly OtherLine[]): string {
 /** Which sheets and columns of a file were read, what they mean, and what was assumed. */
 export function describeFile({ name, tables, unread }: PaymentFile, pair: string): readonly string[] {
   const sheets = unread.map((sheet) => `"${sheet}"`)
-  const others =
-    unread.length === 0
-      ? []
-      : [`${name}: not read: ${unread.length === 1 ? 'sheet' : 'sheets'} ${enumerated(sheets, 20)}`]
+  const note = `${name}: not read: ${unread.length === 1 ? 'sheet' : 'sheets'} ${enumerated(sheets, 20)}`
+  const others = unread.length === 0 ? [] : [note]
   return [...tables.map((table) => `${table.name && `${table.name}: `}${describeTable(table, pair)}`), ...others]
 }
 

@@ -1,3 +1,4 @@
+import { memoize } from '../lib/memoize.ts'
 import { enumerated } from '../lib/text.ts'
 
 /**
@@ -38,8 +39,8 @@ export interface Table {
   readonly sheet: string | undefined
   /** By their place in the file. */
   readonly rows: readonly (readonly Cell[])[]
-  /** Rows that a filter, or somebody, has hidden. */
-  readonly hidden: ReadonlySet<number>
+  /** How a filter, or somebody, has taken a cell of a workbook out without deleting it. */
+  readonly removalOf?: (row: number, place: number) => 'hidden' | 'struck out' | undefined
   /** Whether its sheet is hidden. */
   readonly isHidden?: boolean
 }
@@ -73,14 +74,17 @@ export function cleanText(text: string): string {
     .trim()
 }
 
-const two = (number: number): string => (number < 10 ? `0${number}` : String(number))
-
 export function textOf(cell: Cell | undefined): string {
-  if (!(cell instanceof Date)) return String(cell ?? '')
-  // `toISOString` is several times slower.
-  const day = `${cell.getUTCFullYear()}-${two(cell.getUTCMonth() + 1)}-${two(cell.getUTCDate())}`
-  const time = `${two(cell.getUTCHours())}:${two(cell.getUTCMinutes())}:${two(cell.getUTCSeconds())}`
-  return time === '00:00:00' ? day : `${day} ${time}`
+  return cell instanceof Date ? dateText(cell) : String(cell ?? '')
+}
+
+/** Each date is read many times. */
+const dateText = memoize((date: Date): string =>
+  (date.toJSON() ?? 'no date').slice(0, 19).replace('T00:00:00', '').replace('T', ' '),
+)
+
+export function isFilled(cell: Cell | undefined): boolean {
+  return (cell ?? '') !== ''
 }
 
 /** A cell in a message. */

@@ -1,4 +1,4 @@
-import { type Encoding, readEncoding } from './encoding.ts'
+import { readEncoding } from './encoding.ts'
 import { type AddedCell, type Table, TableError, type TableFile, cleanText } from './table.ts'
 
 const SEPARATORS = [',', ';', '\t', '|'] as const
@@ -7,14 +7,9 @@ const SAMPLE_ROWS = 200
 
 /** A row, as parts of the raw text of its file. */
 interface RawRow {
-  readonly fields: readonly RawField[]
+  readonly fields: readonly string[]
   /** What ends its line. */
   readonly end: string
-}
-
-interface RawField {
-  readonly text: string
-  readonly isQuoted: boolean
 }
 
 /**
@@ -24,15 +19,13 @@ interface RawField {
  */
 export function readTextTable(bytes: Uint8Array): TableFile {
   const encoding = readEncoding(bytes)
-  const { raw } = encoding
-  const [mark = ''] = /^(?:\u{feff}|\xef\xbb\xbf)/u.exec(raw) ?? []
-  const text = raw.slice(mark.length)
+  const [mark = ''] = /^(?:\u{feff}|\xef\xbb\xbf)/u.exec(encoding.raw) ?? []
+  const text = encoding.raw.slice(mark.length)
   const separator = findSeparator(text)
   const rows = splitRows(text, separator)
   const table: Table = {
     sheet: undefined,
     rows: rows.map(({ fields }) => fields.map((field) => cleanText(encoding.decode(contentOf(field))))),
-    hidden: new Set(),
   }
   return {
     tables: [table],
@@ -40,10 +33,10 @@ export function readTextTable(bytes: Uint8Array): TableFile {
       const added = all.get(table) ?? new Map<number, readonly AddedCell[]>()
       const width = Math.max(0, ...Array.from(added.keys(), (index) => rows[index]?.fields.length ?? 0))
       const lineEnd = rows.find(({ end }) => end !== '')?.end ?? '\r\n'
-      const write = (cell: AddedCell): string => encoding.encode(fieldOf(cell, { separator, decimalMark }))
+      const write = (cell: AddedCell): string => encoding.encode(fieldOf(cell, separator, decimalMark))
       const lines = rows.map((row, index) => {
         const cells = added.get(index)
-        const own = withoutFormulas(row, { encoding, separator })
+        const own = row.fields.map((field) => withoutFormula(field, separator)).join(separator)
         if (cells === undefined) return own + row.end
         const fill = separator.repeat(width - row.fields.length)
         const isLast = index === rows.length - 1 && row.end === ''
@@ -62,7 +55,7 @@ function findSeparator(text: string): string {
     const counts = new Map<number, number>()
     let total = 0
     for (const { fields } of rowsOf(text, separator)) {
-      if (fields.length === 1 && fields[0]?.text.trim() === '') continue
+      if (fields.length === 1 && fields[0]?.trim() === '') continue
       counts.set(fields.length, (counts.get(fields.length) ?? 0) + 1)
       if (++total === SAMPLE_ROWS) break
     }
@@ -77,8 +70,7 @@ function findSeparator(text: string): string {
 /** @throws {TableError} when a quotation mark swallows the rest of the file */
 function splitRows(text: string, separator: string): readonly RawRow[] {
   const rows = [...rowsOf(text, separator)]
-  const last = rows.at(-1)?.fields.at(-1)
-  if (last?.isQuoted === true && !/^ *"[^"]*(?:""[^"]*)*"(?!")/.test(last.text)) {
+  if (/^ *"[^"]*(?:""[^"]*)*$/.test(rows.at(-1)?.fields.at(-1) ?? '')) {
     throw new TableError(`row ${rows.length} has a quotation mark " that nothing closes: add or remove one`)
   }
   return rows
@@ -88,13 +80,12 @@ function* rowsOf(text: string, separator: string): Generator<RawRow> {
   const ends = new RegExp(`[${separator === '\t' ? '\\t' : `\\${separator}`}\\r\\n]|$`, 'g')
   const quoted = / *"[^"]*(?:""[^"]*)*(?:"|$)/y
   let place = 0
-  let fields: RawField[] = []
+  let fields: string[] = []
   while (place < text.length || fields.length > 0) {
     quoted.lastIndex = place
-    const isQuoted = quoted.test(text)
-    ends.lastIndex = isQuoted ? quoted.lastIndex : place
+    ends.lastIndex = quoted.test(text) ? quoted.lastIndex : place
     const end = ends.exec(text)?.index ?? text.length
-    fields.push({ text: text.slice(place, end), isQuoted })
+    fields.push(text.slice(place, end))
     if (text.startsWith(separator, end)) {
       place = end + 1
       continue
@@ -105,11 +96,10 @@ function* rowsOf(text: string, separator: string): Generator<RawRow> {
   }
 }
 
-function contentOf({ text, isQuoted }: RawField): string {
-  if (!isQuoted) return text
+function contentOf(field: string): string {
   // What follows the closing quotation mark belongs to the text, as spreadsheets read it.
-  const [, quoted = '', rest = ''] = /^ *"([^"]*(?:""[^"]*)*)"?([^]*)$/.exec(text) ?? []
-  return quoted.replaceAll('""', '"') + rest.trimEnd()
+  const [, quoted, rest = ''] = /^ *"([^"]*(?:""[^"]*)*)"?([^]*)$/.exec(field) ?? []
+  return quoted === undefined ? field : quoted.replaceAll('""', '"') + rest.trimEnd()
 }
 
 /**
@@ -120,24 +110,12 @@ function isDangerous(text: string): boolean {
   return /^[=+@\t\r-]/.test(text) && /[|!]|[\p{L}\d._]\s*\(/u.test(text)
 }
 
-function withoutFormulas(
-  { fields }: RawRow,
-  { encoding, separator }: { readonly encoding: Encoding; readonly separator: string },
-): string {
-  return fields
-    .map((field) => {
-      const content = contentOf(field)
-      return isDangerous(content) ? quote(encoding.encode("'") + content, separator) : field.text
-    })
-    .join(separator)
+function withoutFormula(field: string, separator: string): string {
+  const content = contentOf(field)
+  return isDangerous(content) ? quote(`'${content}`, separator) : field
 }
 
-interface Format {
-  readonly separator: string
-  readonly decimalMark: '.' | ','
-}
-
-function fieldOf(cell: AddedCell, { separator, decimalMark }: Format): string {
+function fieldOf(cell: AddedCell, separator: string, decimalMark: string): string {
   if (cell === undefined) return ''
   if ('decimal' in cell) return quote(cell.decimal.replace('.', decimalMark), separator)
   if ('time' in cell) return cell.time

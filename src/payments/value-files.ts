@@ -67,12 +67,8 @@ function choosePair({ answers: { pair: chosen, currency }, rates, pairs }: Value
     throw new TableError('--rates needs the --currency of your books, as EUR')
   const isSigned = currency !== undefined && rates === undefined
   const [base = ''] = chosen?.split('-') ?? []
-  const all =
-    chosen === undefined
-      ? pairs
-      : isSigned
-        ? [chosen, ...pairs.filter((pair) => pair.startsWith(`${base}-`))]
-        : [chosen]
+  const ofBase = isSigned ? pairs.filter((pair) => pair.startsWith(`${base}-`)) : []
+  const all = chosen === undefined ? pairs : [chosen, ...ofBase]
   const possible = (all.length === 0 ? ['ETH-USD'] : all).filter(
     (pair) => !isSigned || pair.endsWith(`-${currency.toUpperCase()}`),
   )

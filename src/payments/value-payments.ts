@@ -2,7 +2,7 @@ import type { PriceOptions } from '../client/client.d.ts'
 import { shortId } from '../lib/text.ts'
 import type { MomentRule, MomentsProof } from '../protocol/proofs/verify-moments.ts'
 import { UNISWAP } from '../protocol/uniswap-v3.ts'
-import { type BoundRow, type BoundTable, CODE_HEADING, MEAN_ID, PROVEN_COLUMNS, bindTables } from './bound-tables.ts'
+import { type BoundTable, CODE_HEADING, MEAN_ID, PROVEN_COLUMNS, createBinding } from './bound-tables.ts'
 import { type ChainPrices, DayPrices, type FoundPrice, momentRule } from './day-prices.ts'
 import { decimalText, placesOf, sumOf, valueOf } from './money.ts'
 import type { OfficialRate, OfficialRates } from './official-rates.ts'
@@ -108,35 +108,22 @@ export async function valuePayments(
   }
   const notes =
     ownPrices === 'ignore' ? [] : await compareOwnPrices(valued, { pair, prices, converted: rates?.currency })
-  const columns = addedColumns({ currency, timeZone, rates })
+  const headings = addedHeadings(currency, timeZone, rates)
   const signed = valued.filter(({ found }) => found.computed === undefined)
   const { proof, ...proven } = proofOf(signed, { pair, timeZone, days: history.days })
-  const cells = valued.map((each) => columns.map(({ cellOf }) => cellOf(each)))
   const moments = new Map(proof?.moments.map((moment, index) => [keyOf(moment), index]))
-  const bound = new Map(tables.map((table) => [table, boundTable(table, columns)]))
-  for (const [index, { table, payment, rule }] of valued.entries()) {
-    const { read, rows } = bound.get(table) as BoundTable & { readonly rows: BoundRow[] }
+  const binding = createBinding()
+  const added = new Map(tables.map((table) => [table.table, unvaluedCells(table, others, headings)]))
+  const bound = new Map(tables.map((table) => [table, boundTable(table, headings)]))
+  for (const [index, each] of valued.entries()) {
+    const { table, payment, rule } = each
+    const cells = valuedCells(each, { timeZone, rates, places, otherPlaces })
+    added.get(table.table)?.set(payment.row, [{ text: binding.codeOf(index) }, ...cells])
+    const { read, rows } = bound.get(table) as BoundTable
     const moment = moments.get(keyOf(rule)) ?? -1
     const own = read.map(({ place }) => textOf(table.table.rows[payment.row]?.[place]))
-    const added = cells[index]?.slice(moment === -1 ? 0 : PROVEN_COLUMNS) ?? []
-    rows.push([moment, payment.amount, own, added.map((cell) => Object.values(cell ?? {}).join(''))])
-  }
-  const { sealed, codeOf } = bindTables([...bound.values()])
-  const headings = [CODE_HEADING, ...columns.map(({ heading }) => heading)].map((text) => ({ text }))
-  const added = new Map<Table, Map<number, readonly AddedCell[]>>(
-    tables.map(({ table, columns: { headingRow } }) => [
-      table,
-      new Map(headingRow < 0 ? [] : [[headingRow, headings]]),
-    ]),
-  )
-  for (const { table, row, reason } of others) {
-    added.get(table.table)?.set(
-      row,
-      headings.map(({ text }) => (text === ID_HEADING ? { text: reason } : undefined)),
-    )
-  }
-  for (const [index, { table, payment }] of valued.entries()) {
-    added.get(table.table)?.set(payment.row, [{ text: codeOf(index) }, ...(cells[index] ?? [])])
+    const unproven = cells.slice(moment === -1 ? 0 : PROVEN_COLUMNS)
+    rows.push([moment, payment.amount, own, unproven.map((cell) => Object.values(cell ?? {}).join(''))])
   }
   const sum = (of: 'value' | 'converted'): bigint => valued.reduce((total, each) => total + each[of], 0n)
   return {
@@ -149,63 +136,60 @@ export async function valuePayments(
     notes,
     ...proven,
     computed: valued.length - signed.length,
-    proof: proof && { ...proof, payments: sealed },
+    proof: proof && { ...proof, payments: binding.seal([...bound.values()]) },
   }
-}
-
-interface AddedColumn {
-  readonly heading: string
-  readonly cellOf: (valued: ValuedPayment) => AddedCell
 }
 
 /** Of the column with the id of a price, or why there is none. */
 const ID_HEADING = 'Price id'
 
-function addedColumns(
-  options: Pick<ValueOptions, 'rates'> & { readonly currency: string; readonly timeZone: string },
-): readonly AddedColumn[] {
-  const { currency, timeZone, rates } = options
-  const [places, otherPlaces] = [placesOf(currency), placesOf(rates?.currency ?? currency)]
-  const columns: readonly AddedColumn[] = [
-    { heading: `Price (${currency})`, cellOf: ({ found }) => ({ decimal: found.price }) },
-    { heading: `Value (${currency})`, cellOf: ({ value }) => ({ decimal: decimalText(value, places) }) },
-    {
-      heading: `Price time (${timeZone})`,
-      cellOf({ payment, rule, found: { single, computed } }) {
-        const timeMs = single?.time.getTime() ?? computed?.startMs ?? 0
-        return { time: rule.rule === 'mean' ? payment.day : clockText(timeMs, timeZone) }
-      },
-    },
-    {
-      heading: ID_HEADING,
-      cellOf({ found: { single, computed } }) {
-        if (computed !== undefined) return { text: `${UNISWAP.computed}: block ${computed.block}` }
-        return { text: single === undefined ? MEAN_ID : shortId(single.id) }
-      },
-    },
-  ]
-  if (rates === undefined) return columns
-  return [
-    ...columns,
-    {
-      heading: `Value (${rates.currency})`,
-      cellOf: ({ converted }) => ({ decimal: decimalText(converted, otherPlaces) }),
-    },
-    { heading: `${currency} per ${rates.currency}`, cellOf: ({ rate }) => rate && { decimal: rate.rate } },
-    { heading: 'Rate date', cellOf: ({ rate }) => rate && { time: rate.day } },
-    { heading: 'Rate source', cellOf: () => ({ text: rates.source }) },
-  ]
+/** Those of {@link valuedCells}. */
+function addedHeadings(currency: string, timeZone: string, rates: OfficialRates | undefined): readonly string[] {
+  const ofRate = rates && [`Value (${rates.currency})`, `${currency} per ${rates.currency}`, 'Rate date', 'Rate source']
+  return [`Price (${currency})`, `Value (${currency})`, `Price time (${timeZone})`, ID_HEADING, ...(ofRate ?? [])]
+}
+
+function valuedCells(
+  { payment, rule, found: { price, single, computed }, value, converted, rate }: ValuedPayment,
+  { timeZone, rates, places, otherPlaces }: CellFormat,
+): readonly AddedCell[] {
+  const timeMs = single?.time.getTime() ?? computed?.startMs ?? 0
+  const time = rule.rule === 'mean' ? payment.day : clockText(timeMs, timeZone)
+  const id = computed ? `${UNISWAP.computed}: block ${computed.block}` : single ? shortId(single.id) : MEAN_ID
+  const cells = [{ decimal: price }, { decimal: decimalText(value, places) }, { time }, { text: id }]
+  if (rates === undefined || rate === undefined) return cells
+  const otherValue = decimalText(converted, otherPlaces)
+  return [...cells, { decimal: otherValue }, { decimal: rate.rate }, { time: rate.day }, { text: rates.source }]
+}
+
+interface CellFormat extends Pick<ValueOptions, 'rates'> {
+  readonly timeZone: string
+  /** Decimals of the currency of the pair, and of that of the rates. */
+  readonly places: number
+  readonly otherPlaces: number
+}
+
+/** What is added to the headings of a table, and to its lines without a value. */
+function unvaluedCells(
+  table: PaymentTable,
+  others: readonly UnvaluedLine[],
+  added: readonly string[],
+): Map<number, readonly AddedCell[]> {
+  const headings = [CODE_HEADING, ...added].map((text) => ({ text }))
+  const cells = new Map<number, readonly AddedCell[]>()
+  if (table.columns.headingRow >= 0) cells.set(table.columns.headingRow, headings)
+  for (const { row, reason } of others.filter((line) => line.table === table)) {
+    const texts = headings.map(({ text }) => (text === ID_HEADING ? { text: reason } : undefined))
+    cells.set(row, texts)
+  }
+  return cells
 }
 
 /** The columns of a table that its proof has, without rows. */
-function boundTable({ columns, list }: PaymentTable, added: readonly AddedColumn[]): BoundTable {
+function boundTable({ columns, list }: PaymentTable, added: readonly string[]): BoundTable {
   const { time, clock, zone, amounts } = columns
   const read = [time, clock, zone, ...amounts.flatMap(({ column, asset }) => [column, asset]), ...list.types.columns]
-  return {
-    read: read.flatMap((column) => (column === undefined ? [] : { name: column.name, place: column.place })),
-    added: added.map(({ heading }) => heading),
-    rows: [],
-  }
+  return { read: read.flatMap((each) => (each ? { name: each.name, place: each.place } : [])), added, rows: [] }
 }
 
 function proofOf(

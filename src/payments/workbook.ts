@@ -2,7 +2,16 @@ import { type Cell as StyledCell, type RoundtripWorkbook, openXlsx, saveXlsx } f
 import { isDate } from './dates.ts'
 import { anyDecimal } from './decimals.ts'
 import { computeFormula } from './formula.ts'
-import { type AddedCell, type Cell, Quantity, type Table, TableError, type TableFile, cleanText } from './table.ts'
+import {
+  type AddedCell,
+  type AddedCells,
+  type Cell,
+  Quantity,
+  type Table,
+  TableError,
+  type TableFile,
+  cleanText,
+} from './table.ts'
 
 type Sheet = RoundtripWorkbook['sheets'][number]
 
@@ -13,31 +22,21 @@ type Sheet = RoundtripWorkbook['sheets'][number]
  * @throws {TableError}
  */
 export async function readWorkbook(bytes: Uint8Array, maxRows: number): Promise<TableFile> {
-  const workbook = await open(bytes, maxRows)
+  const workbook = await openXlsx(bytes, { readStyles: true, maxRows }).catch((cause: Error) => {
+    throw new TableError(`it cannot be read as a workbook: ${cause.message}. Save it as .xlsx or CSV`, { cause })
+  })
   const tables = new Map<Table, Sheet>(workbook.sheets.map((sheet) => [tableOf(sheet), sheet]))
   return {
     tables: [...tables.keys()],
     async write(added) {
-      for (const [table, cells] of added) {
-        const sheet = tables.get(table)
-        if (sheet !== undefined) addColumns(sheet, cells)
-      }
+      for (const [table, sheet] of tables) addColumns(sheet, added.get(table) ?? new Map())
       return saveXlsx(workbook)
     },
   }
 }
 
-async function open(bytes: Uint8Array, maxRows: number): Promise<RoundtripWorkbook> {
-  try {
-    return await openXlsx(bytes, { readStyles: true, maxRows })
-  } catch (cause) {
-    const { message } = cause as Error
-    throw new TableError(`it cannot be read as a workbook: ${message}. Save it as .xlsx or CSV`, { cause })
-  }
-}
-
 function tableOf(sheet: Sheet): Table {
-  const { rows: values, merges = [], rowDefs = new Map<number, { readonly hidden?: boolean }>() } = sheet
+  const { rows: values, merges = [], rowDefs } = sheet
   const rows = values.map((row, index) =>
     row.map((value, place) => cellOf(value, sheet.cells?.get(`${index},${place}`), sheet)),
   )
@@ -47,14 +46,22 @@ function tableOf(sheet: Sheet): Table {
     if (anyDecimal(cell) !== undefined && !isDate(cell)) continue
     for (const row of rows.slice(startRow + 1, endRow + 1)) row[startCol] = cell
   }
-  const hidden = new Set(Array.from(rowDefs, ([row, def]) => (def.hidden === true ? [row] : [])).flat())
-  return { sheet: sheet.name, rows, hidden, isHidden: sheet.hidden === true || sheet.veryHidden === true }
+  return {
+    sheet: sheet.name,
+    rows,
+    isHidden: sheet.hidden === true || sheet.veryHidden === true,
+    removalOf(row, place) {
+      if (rowDefs?.get(row)?.hidden === true) return 'hidden'
+      return sheet.cells?.get(`${row},${place}`)?.style?.font?.strikethrough === true ? 'struck out' : undefined
+    },
+  }
 }
 
 function cellOf(value: Sheet['rows'][number][number], styled: StyledCell | undefined, sheet: Sheet): Cell {
   const format = styled?.style?.numFmt ?? ''
   if (value === null && styled?.formula !== undefined)
     return computeFormula(styled.formula, sheet) ?? `=${styled.formula}`
+  if (typeof value === 'number' && format === '') return value
   if (typeof value === 'number') {
     // As in [$€-407] #,##0.00, 0.00 "ETH", "$"#,##0 or 0\ \U\S\D. Later sections are those of negative numbers and zero.
     const [section = ''] = format.replace(/[_*]./g, '').split(';')
@@ -67,32 +74,28 @@ function cellOf(value: Sheet['rows'][number][number], styled: StyledCell | undef
   return value === null ? null : cleanText(String(value))
 }
 
-function addColumns(sheet: Sheet, added: ReadonlyMap<number, readonly AddedCell[]>): void {
+function addColumns(sheet: Sheet, added: AddedCells): void {
   const width = Math.max(0, ...sheet.rows.map((row) => row.findLastIndex((cell) => cell !== null) + 1))
-  sheet.cells ??= new Map()
   for (const [index, cells] of added) {
     const row = sheet.rows[index] ?? []
     for (const [place, cell] of cells.entries()) {
+      if (cell === undefined) continue
       const styled = styledCell(cell)
-      if (styled === undefined) continue
       while (row.length < width + place) row.push(null)
       row[width + place] = styled.value
-      sheet.cells.set(`${index},${width + place}`, styled)
+      // Texts need no format, and a cell with one takes several times as long to write.
+      if ('text' in cell) sheet.cells?.delete(`${index},${width + place}`)
+      else (sheet.cells ??= new Map()).set(`${index},${width + place}`, styled)
     }
   }
 }
 
-function styledCell(cell: AddedCell): StyledCell | undefined {
-  if (cell === undefined) return undefined
+function styledCell(cell: NonNullable<AddedCell>): StyledCell {
   if ('text' in cell) return { value: cell.text, type: 'string' }
   if ('time' in cell) {
     const value = new Date(`${cell.time.replace(' ', 'T')}${cell.time.includes(' ') ? 'Z' : ''}`)
     return { value, type: 'date', style: { numFmt: cell.time.includes(' ') ? 'yyyy-mm-dd hh:mm:ss' : 'yyyy-mm-dd' } }
   }
-  const places = cell.decimal.split('.')[1]?.length ?? 0
-  return {
-    value: Number(cell.decimal),
-    type: 'number',
-    style: { numFmt: places === 0 ? '0' : `0.${'0'.repeat(places)}` },
-  }
+  const numFmt = cell.decimal.replace(/^-?\d+/, '0').replace(/\d/g, '0')
+  return { value: Number(cell.decimal), type: 'number', style: { numFmt } }
 }

@@ -1,5 +1,5 @@
 import type { Fault } from '../lib/fault.ts'
-import { DAY_MS, HOUR_MS, isTimeZone, localMoments, localText, offsetsOf, readMoment } from '../lib/moment.ts'
+import { DAY_MS, HOUR_MS, isTimeZone, localMoments, localText, offsetsOf } from '../lib/moment.ts'
 
 /** What a file says of a time zone. */
 export interface WrittenZone {
@@ -115,8 +115,9 @@ export function momentOf(
 ): number | Fault {
   const named = offset === undefined ? zonesCalled(zoneName) : []
   const fixed = offset ?? (named.length === 0 && /^[+-]|^UTC$/.test(zone ?? '') ? zone?.replace('UTC', 'Z') : undefined)
-  const shownMs = readMoment(`${day}T${time}${fixed ?? 'Z'}`)
-  if (shownMs === undefined || fixed !== undefined) return shownMs ?? { fault: 'there is no such time' }
+  const shownMs = Date.parse(`${day}T${time}${fixed ?? 'Z'}`)
+  if (Number.isNaN(shownMs)) return { fault: 'there is no such time' }
+  if (fixed !== undefined) return shownMs
   const momentsIn = (name: string): readonly number[] => {
     // With an abbreviation, the time is in no other offset.
     if (/^[+-]/.test(name)) return []

@@ -57,6 +57,10 @@ describe('a table that says all', () => {
     ],
     'a column for each asset': ['Time,stETH,ETH\n@A,,0.85\n@B,2,', 'A 0.85, no-amount'],
     'assets under any heading': ['Time,Amount,What\n@A,0.85,Ether\n@B,10,Cardano', 'A 0.85, other-asset'],
+    'small amounts that nothing names': ['Time,Amount\n@A,0.85\n@B,1.25', 'A 0.85, B 1.25'],
+    'Spanish columns for both directions': ['Fecha,Ingresos (ETH),Gastos (ETH)\n@A,0.85,\n@B,,0.3', BOTH],
+    'a cancellation in Polish': ['Data,ETH,Uwagi\n@A,0.85,\n@B,2,anulowano', 'A 0.85, no-payment'],
+    'no amount in an open order': ['Time,ETH,Status\n@A,0.85,Paid\n@B,,Open', 'A 0.85, no-amount'],
     'a currency for its fees': ['Time,Amount,Currency,Fee,Currency\n@A,12,USDC,0.001,ETH', 'other-asset'],
     'a note between its lines': [
       'Time,Amount\n@A,0.85\nThe values in USD follow later\n@B,-0.3',
@@ -77,6 +81,7 @@ describe('a table that says all', () => {
 describe('a line that can mean two things', () => {
   const lines: Readonly<Record<string, string>> = {
     'a mistyped asset': '@B,Ben,2,EHT',
+    'a forgotten amount': '@B,Ben,,ETH',
     'ditto marks': '@B,Ben,2,""""',
     'a pair with prices in the asset': '@B,Ben,2,LINKETH',
     'midnight for a time': '2026-11-17 00:00,Ben,2,ETH',
@@ -116,6 +121,13 @@ describe('a table that leaves something open', () => {
     'a running total': ['Time,Change,ETH\n@A,0.85,0.85\n@B,-0.3,0.55', { amount: 'Change' }, BOTH],
     'gwei beside the name of the asset': ['Time,Token,Value\n@A,ETH,850000000', { unit: 'gwei' }, 'A 0.85'],
     'whole numbers that can be dollars': ['Time,Amount\n@A,2240', { unit: 'ETH' }, 'A 2240'],
+    'small amounts that can be dollars': ['Time,Amount\n@A,4.75\n@B,9.99', { unit: 'ETH' }, 'A 4.75, B 9.99'],
+    'one amount that can be dollars': ['Time,Amount\n@A,0.85\n@B,450.00', { unit: 'ETH' }, 'A 0.85, B 450'],
+    'states under any heading': [
+      'Time,ETH,Fase\n@A,0.85,Pago\n@B,2,Aberto',
+      { types: 'pago', sent: 'none' },
+      'A 0.85, no-payment',
+    ],
     'two dates': ['Date,Arrived,ETH\n@B,@A,0.85', { time: 'Arrived' }, 'A 0.85'],
   }
   for (const [name, [text, answers, lines]] of Object.entries(cases)) {
@@ -124,6 +136,11 @@ describe('a table that leaves something open', () => {
       assert.equal(linesOf(await open([text], answers)), lines)
     })
   }
+
+  it('is asked about with noon in each line', async () => {
+    const lines = ['05', '06', '07'].map((day) => `2026-11-${day} 12:00,0.85`)
+    assert.deepEqual(await askedOf([['Date (UTC),ETH', ...lines].join('\n')]), ['rule'])
+  })
 
   it('is refused with an answer that no line has', async () => {
     const text = 'Time,ETH,Status\n@A,0.85,Paid\n@B,2,Pending'
@@ -171,6 +188,21 @@ describe('cells of a workbook', () => {
       ['16/11/2026 09:30', -0.3],
     ]
     assert.equal(linesOf(await open([await writeXlsx({ sheets: [{ name: 'Sales', rows }] })])), BOTH)
+  })
+
+  it('are no payments if their amount is struck out', async () => {
+    const style = { font: { strikethrough: true } }
+    const cells = new Map([
+      ['1,1', { value: 'Ada', type: 'string', style }],
+      ['2,2', { value: 2, type: 'number', style }],
+    ] as const)
+    const rows = [
+      ['Time', 'Name', 'ETH'],
+      [TIMES['A'] ?? '', 'Ada', 0.85],
+      [TIMES['B'] ?? '', 'Ben', 2],
+    ]
+    const bytes = await writeXlsx({ sheets: [{ name: 'Sales', rows, cells }] })
+    assert.equal(linesOf(await open([bytes])), 'A 0.85, no-payment')
   })
 
   it('have no time at midnight, and no unit in the format for accounts', async () => {
