@@ -47,7 +47,7 @@ export function matchAsset(text: string, asset: string): AssetMatch {
     names.some((name) => word === name || lettersOf(plain) === lettersOf(name) || isPairIn(word, name)) ||
     names.some((name) => name.length > 6 && word.startsWith(name.slice(0, 5)))
   const isNoName =
-    /^[^\p{L}\p{Sc}]*$|^(?:N\/?A|DIT+O|DTO|SAME|NULL|UNKNOWN|CRYPTO)$|[\p{sc=Cyrillic}\p{sc=Greek}]/u.test(plain)
+    /^[^\p{L}\p{Sc}]*$|^(?:N\/?A|DIT+O|DTO|SAME|NULL|UNKNOWN|CRYPTO)$|[\p{sc=Cyrillic}\p{sc=Greek}\p{Cc}]/u.test(plain)
   return isNoName || plain.split(/[^\p{L}]+/u).some(resembles) ? 'unclear' : 'other'
 }
 
@@ -95,10 +95,6 @@ export function otherCurrencyIn(heading: string, asset: string): string | undefi
 
 /** `amountETH` has two, and `stETH` one. */
 function wordsOf(text: string): readonly string[] {
-  return (
-    text
-      .replace(/([a-z]{4}|\beth|\busd)([A-Z])/g, '$1 $2')
-      .replace(/(amount|value)(usd|eur)/, '$1 $2')
-      .match(/\p{Sc}|\p{L}+/gu) ?? []
-  )
+  const spaced = text.replace(/([a-z]{4}|\beth|\busd)([A-Z])/g, '$1 $2').replace(/(amount|value)(usd|eur)/, '$1 $2')
+  return spaced.match(/\p{Sc}|\p{L}+/gu) ?? []
 }

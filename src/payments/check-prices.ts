@@ -52,13 +52,11 @@ interface CheckOptions {
   readonly answers?: Answers
 }
 
-interface LedgerLine {
-  readonly row: number
+interface LedgerLine extends Pick<CheckedLine, 'row' | 'prices'> {
   readonly amount: number
   readonly number: number
   /** Half of the last digit of the number, which was rounded. */
   readonly rounding: number
-  readonly prices: Readonly<Partial<Record<Rule, string>>>
 }
 
 /**
@@ -89,26 +87,22 @@ export async function checkPrices(
     const [number, size] = [Math.abs(Number(text)), Math.abs(Number(amount))]
     return { row, amount: size, number, rounding, prices: Object.fromEntries(prices) }
   })
-  const [asPrices, asValues] = [false, true].map((areValues) => ledger.map((line) => checkLine(line, areValues)))
-  const areValues = medianOf((asValues ?? []).map(closest)) < medianOf((asPrices ?? []).map(closest))
-  const lines = (areValues ? asValues : asPrices) ?? []
+  const asPrices = ledger.map((line) => checkLine(line, false))
+  const asValues = ledger.map((line) => checkLine(line, true))
+  const areValues = medianOf(asValues.map(closest)) < medianOf(asPrices.map(closest))
+  const lines = areValues ? asValues : asPrices
   const currency = pair.split('-')[1] ?? ''
-  const headings = [...RULES.map((rule) => `${TITLES[rule]} (${currency})`), 'Explained by']
-  return {
-    areValues,
-    lines,
-    rules: RULES.map((rule) => checkRule(lines, rule)).toSorted(
-      (a, b) => b.explained - a.explained || a.median - b.median,
-    ),
-    added: new Map<number, readonly AddedCell[]>([
-      ...(columns.headingRow < 0 ? [] : [[columns.headingRow, headings.map((text) => ({ text }))] as const]),
-      ...lines.map(({ row, prices, explainedBy }) => {
-        const found = RULES.map((rule) => (prices[rule] === undefined ? undefined : { decimal: prices[rule] }))
-        return [row, [...found, { text: explainedBy.join(', ') || 'none' }]] as const
-      }),
-    ]),
-    decimalMark: mark,
-  }
+  const headings = [...RULES.map((rule) => `${TITLES[rule]} (${currency})`), 'Explained by'].map((text) => ({ text }))
+  const added = new Map<number, readonly AddedCell[]>(lines.map((line) => [line.row, cellsOf(line)]))
+  if (columns.headingRow >= 0) added.set(columns.headingRow, headings)
+  const rules = RULES.map((rule) => checkRule(lines, rule))
+  rules.sort((a, b) => b.explained - a.explained || a.median - b.median)
+  return { areValues, lines, rules, added, decimalMark: mark }
+}
+
+function cellsOf({ prices, explainedBy }: CheckedLine): readonly AddedCell[] {
+  const found = RULES.map((rule) => (prices[rule] === undefined ? undefined : { decimal: prices[rule] }))
+  return [...found, { text: explainedBy.join(', ') || 'none' }]
 }
 
 /** Dates without a time have no moment. */
@@ -142,11 +136,7 @@ function closest(line: CheckedLine): number {
 
 function checkRule(lines: readonly CheckedLine[], rule: Rule): RuleCheck {
   const differences = lines.map((line) => differenceOf(line, rule)).filter(Number.isFinite)
-  return {
-    rule,
-    compared: differences.length,
-    explained: lines.filter(({ explainedBy }) => explainedBy.includes(rule)).length,
-    median: medianOf(differences),
-    greatest: Math.max(0, ...differences),
-  }
+  const explained = lines.filter(({ explainedBy }) => explainedBy.includes(rule)).length
+  const [median, greatest] = [medianOf(differences), Math.max(0, ...differences)]
+  return { rule, compared: differences.length, explained, median, greatest }
 }

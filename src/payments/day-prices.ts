@@ -118,10 +118,8 @@ export class DayPrices {
     const last = prices.at(-1)
     const oldestMs = isAtMoment ? rule.at - MOST_ROUNDS * intervalMs : 0
     if (last === undefined || last.time.getTime() < oldestMs) {
-      return {
-        fault: isAtMoment ? `no price from ${utcText(oldestMs)} to ${utcText(rule.at)}` : 'the day has no price',
-        isLacking: true,
-      }
+      const fault = isAtMoment ? `no price from ${utcText(oldestMs)} to ${utcText(rule.at)}` : 'the day has no price'
+      return { fault, isLacking: true }
     }
     if (rule.rule !== 'mean') {
       const { value, price } = last

@@ -2,7 +2,7 @@ import { type Cell, textOf } from './table.ts'
 
 /** What people and programs call columns, in English, German, French, Japanese, Spanish and Italian. */
 export const TIME_HEADING =
-  /date|time|datum|zeit|tag\b|valuta|wertstellung|heure|horodat|jour|fecha|hora|\bdata\b|created|completed|日|時/
+  /date|time|datum|zeit|tag\b|valuta|wertstellung|heure|horodat|jour|fecha|hora|\bdata\b|created|completed|^when|^day\b|日|時/
 /** Dates that are not those of payments. */
 export const DUE_HEADING = /\bdue\b|fallig|expir|valid|deadline|birth|echeance/
 export const ZONE_HEADING = /time ?zone|zeitzone|^zone$|\btz\b|offset|fuseau/

@@ -4,8 +4,8 @@ import { isDate } from './dates.ts'
 import { anyDecimal } from './decimals.ts'
 import * as words from './headings.ts'
 import { sumOf } from './money.ts'
-import { type PaymentColumns, withRole } from './payment-columns.ts'
-import { type Reading, partsOf } from './questions.ts'
+import { type Layout, type PaymentColumns, withRole } from './payment-columns.ts'
+import { type Question, type Reading, partsOf } from './questions.ts'
 import type { Line } from './read-lines.ts'
 import { type Cell, textOf } from './table.ts'
 
@@ -51,9 +51,12 @@ interface TypeColumn extends Pick<Column, 'name' | 'place'> {
   readonly lines: ReadonlyMap<string, readonly Line[]>
 }
 
+type TypeOf = (text: string) => string
+type TypeReader = Pick<TypeColumn, 'kind'> & { readonly typeOf: TypeOf }
+
 export interface LineTypes {
   /** The columns that have types or states. */
-  readonly columns: readonly Pick<Column, 'name' | 'place'>[]
+  readonly columns: readonly Pick<TypeColumn, 'name' | 'place' | 'kind'>[]
   /** The type by which a line is no payment. */
   readonly others: ReadonlyMap<Line, string>
   readonly directions: ReadonlyMap<Line, 'in' | 'out'>
@@ -103,11 +106,7 @@ export function readTypes(lines: readonly Line[], columns: PaymentColumns, readi
 }
 
 /** Most texts are repeated, and are read once. */
-function groupByType(
-  lines: readonly Line[],
-  textIn: (line: Line) => string,
-  typeOf: (text: string) => string,
-): TypeColumn['lines'] {
+function groupByType(lines: readonly Line[], textIn: (line: Line) => string, typeOf: TypeOf): TypeColumn['lines'] {
   const types = new Map(Array.from(new Set(lines.map(textIn)), (text) => [text, typeOf(text)]))
   return Map.groupBy(lines, (line) => types.get(textIn(line)) ?? OTHER)
 }
@@ -151,11 +150,7 @@ const isPaid = (cell: Cell): boolean =>
   /^(?:(?:un)?paid|bezahlt|payée?|paga[dt][ao]|pag[ao]|betaald|opłacon[aeoy])$/i.test(textOf(cell))
 
 /** How the cells of a column say what lines are; undefined if they do not. */
-function readerOf(
-  column: Column,
-  columns: PaymentColumns,
-  isJournal: boolean,
-): { readonly kind: TypeColumn['kind']; readonly typeOf: (cell: Cell | undefined) => string } | undefined {
+function readerOf(column: Column, columns: PaymentColumns, isJournal: boolean): TypeReader | undefined {
   const { plain, cells } = column
   const { all, known, time, amounts } = columns
   const kind = words.STATE_HEADING.test(plain) ? 'state' : 'type'
@@ -190,7 +185,19 @@ function readerOf(
   const areStates = cells.some(({ cell }) => isPaid(cell)) && areMost(column, (cell) => !textOf(cell).includes(' '))
   const areTypes = areMost(column, isType) && cells.some(({ cell }) => !/^(?:payment|-)$/.test(plainType(cell)))
   if (isTitled || areMarks || areStates || areTypes) return { kind, typeOf: plainType }
+  if (isInOtherLanguage(columns) && hasFewWords(column)) return { kind, typeOf: plainType }
   return areMost(column, (cell) => /\p{L}{3}/u.test(textOf(cell))) ? { kind: 'remark', typeOf: remarkType } : undefined
+}
+
+/** Then neither a heading nor a word shows which column has types. */
+function isInOtherLanguage({ headingRow, time, amounts }: PaymentColumns): boolean {
+  const isKnown = amounts.some(({ column }) => words.AMOUNT_HEADING.test(column.plain))
+  return headingRow >= 0 && !isKnown && !words.TIME_HEADING.test(time.plain)
+}
+
+function hasFewWords({ cells }: Column): boolean {
+  const texts = new Set(cells.map(({ cell }) => textOf(cell)))
+  return texts.size < Math.min(6, cells.length) && Array.from(texts).every((text) => /^[\p{L} ]+$/u.test(text))
 }
 
 /** The word of free text that can mean that its line is no payment, or went out. */
@@ -210,18 +217,13 @@ function without(column: TypeColumn, others: ReadonlyMap<Line, unknown>): TypeCo
 }
 
 /** Asks to choose among the types of some columns. */
-function askTypes(
-  option: 'types' | 'sent',
-  question: string,
-  columns: readonly TypeColumn[],
-  { questions }: Reading,
-): void {
+function typeQuestion(option: 'types' | 'sent', question: string, columns: readonly TypeColumn[]): Question {
   const texts = columns.map(({ name, place, lines }) => {
     const counts = Array.from(lines, ([type, { length }]) => `${type} (${length})`)
     return `${place === -1 ? name : `"${name}"`} has ${enumerated(counts, 40)}`
   })
   const answers = [...new Set(columns.flatMap(({ lines }) => [...lines.keys()]))]
-  questions.push({ option, text: `${texts.join('; ')}. ${question}`, answers, kind: 'several' })
+  return { option, text: `${texts.join('; ')}. ${question}`, answers, kind: 'several' }
 }
 
 /** A refund with a minus is a payment of its own in some programs. */
@@ -229,11 +231,7 @@ const hasFailed = (type: string, lines: readonly Line[]): boolean =>
   meaningOf(type) === 'failed' && !(/refund|erstatt|revers|storn/.test(type) && lines.some(isNegative))
 
 /** The lines that are no payments, with the type that says so. */
-function findOthers(
-  all: readonly TypeColumn[],
-  { known }: PaymentColumns,
-  reading: Reading,
-): ReadonlyMap<Line, string> {
+function findOthers(all: readonly TypeColumn[], { known }: Layout, reading: Reading): ReadonlyMap<Line, string> {
   const columns = all.filter(({ kind }) => kind !== 'sign')
   const chosen = new Set(partsOf(reading.answers.types ?? '').flatMap((type) => (type === '' ? [] : plainType(type))))
   const isAnswered = ({ lines }: TypeColumn): boolean => Array.from(lines.keys()).some((type) => chosen.has(type))
@@ -259,7 +257,7 @@ function findOthers(
   }
   const open = columns.filter((column) => isOpen(without(column, others), column.lines.size > 1))
   const left = open.map((column) => without(column, others))
-  if (!open.every(isAnswered)) askTypes('types', 'Which of these are payments', left, reading)
+  if (!open.every(isAnswered)) reading.questions.push(typeQuestion('types', 'Which of these are payments', left))
   // Answers for a column of remarks say nothing of other such columns.
   const answered = columns.filter((column) => isAnswered(column) && (column.kind !== 'remark' || open.includes(column)))
   for (const column of answered) leaveOut(column, () => true)
@@ -269,9 +267,13 @@ function findOthers(
 /** The payments without a minus that went out. */
 function findSent(
   columns: readonly TypeColumn[],
-  { directions, hasMinus, ...reading }: Reading & Pick<LineTypes, 'directions'> & { readonly hasMinus: boolean },
+  {
+    directions,
+    hasMinus,
+    answers,
+    questions,
+  }: Reading & Pick<LineTypes, 'directions'> & { readonly hasMinus: boolean },
 ): ReadonlySet<Line> {
-  const { answers } = reading
   const open = columns.flatMap(({ name, place, kind, lines }): TypeColumn | readonly [] => {
     const meanings = new Set(Array.from(lines.keys(), meaningOf))
     const isOpen = (type: string, line: Line): boolean => {
@@ -287,7 +289,7 @@ function findSent(
     return left.length === 0 ? [] : { name, place, kind, lines: new Map(left) }
   })
   if (open.length > 0 && answers.sent === undefined) {
-    askTypes('sent', 'They have no minus. Which of these went out (or none)', open, reading)
+    questions.push(typeQuestion('sent', 'They have no minus. Which of these went out (or none)', open))
   }
   const chosen = partsOf(answers.sent ?? 'none').map(plainType)
   const sent = columns.flatMap(({ lines }) => chosen.flatMap((type) => lines.get(type) ?? []))

@@ -46,10 +46,9 @@ export async function readOfficialRates(
   const places = [from, to].map((currency) => (currency === 'EUR' ? 0 : headings.indexOf(currency)))
   if (from === 'USDC' && !headings.includes(from)) throw new TableError(NO_DOLLARS)
   const example = 'take eurofxref-hist.zip of the European Central Bank, as it was downloaded'
+  const noRates = `${name} has no daily rates of ${from} and ${to}: ${example}`
   // Other tables may have what a dollar costs, or another currency than the euro.
-  if (headings[0] !== 'Date' || headings.includes('EUR') || places.includes(-1)) {
-    throw new TableError(`${name} has no daily rates of ${from} and ${to}: ${example}`)
-  }
+  if (headings[0] !== 'Date' || headings.includes('EUR') || places.includes(-1)) throw new TableError(noRates)
   const byDay = new Map(
     rows.flatMap((row) => {
       const [date = ''] = row
@@ -62,7 +61,7 @@ export async function readOfficialRates(
     }),
   )
   const newest = [...byDay.keys()].reduce((last, day) => (day > last ? day : last), '')
-  if (newest === '') throw new TableError(`${name} has no daily rates of ${from} and ${to}: ${example}`)
+  if (newest === '') throw new TableError(noRates)
   return {
     currency: to,
     source: name.replace(/.*[/\\]/, ''),

@@ -1,5 +1,6 @@
 import type { PriceOptions } from '../client/client.d.ts'
 import { HOUR_MS } from '../lib/moment.ts'
+import type { MomentRule } from '../protocol/proofs/verify-moments.ts'
 import { otherCurrencyIn } from './assets.ts'
 import type { Column } from './columns.ts'
 import { DayPrices } from './day-prices.ts'
@@ -120,9 +121,8 @@ function ownPrices(
   )
   const distanceOf = (own: readonly OwnPrice[]): number =>
     medianOf(own.map(({ price, ours }) => Math.abs(Math.log(price / ours))))
-  return distanceOf(prices) < distanceOf(values) && !/value|total|amount|wert|betrag/.test(column.plain)
-    ? prices
-    : values
+  const isOfValues = /value|total|amount|wert|betrag/.test(column.plain)
+  return !isOfValues && distanceOf(prices) < distanceOf(values) ? prices : values
 }
 
 /**
@@ -148,21 +148,15 @@ async function findCause(
     ['Day and month are probably exchanged: see --dates', withMonthAsDay],
   ]
   const moments = readings.map(([, read]) => timed.map(({ valued: { payment } }) => ({ at: read(payment.timeMs) })))
-  const history = await DayPrices.read(
-    pair,
-    moments.flat().filter(({ at }) => at < Date.now()),
-    prices,
-  )
-  const differences = moments.map((list) =>
-    medianOf(
-      timed.map(({ price, ours, valued }, index) => {
-        const found = history.find(list[index] ?? valued.rule)
-        return 'fault' in found
-          ? Infinity
-          : Math.abs(price / ours / (Number(found.price) / Number(valued.found.price)) - 1)
-      }),
-    ),
-  )
+  const past = moments.flat().filter(({ at }) => at < Date.now())
+  const history = await DayPrices.read(pair, past, prices)
+  const differenceAt = ({ price, ours, valued }: OwnPrice, moment: MomentRule = valued.rule): number => {
+    const found = history.find(moment)
+    if ('fault' in found) return Infinity
+    const change = Number(found.price) / Number(valued.found.price)
+    return Math.abs(price / (ours * change) - 1)
+  }
+  const differences = moments.map((list) => medianOf(timed.map((line, index) => differenceAt(line, list[index]))))
   const least = Math.min(...differences)
   const isClear = least < SAME && least < medianOf(timed.map(({ difference }) => difference)) / 4
   return isClear ? readings[differences.indexOf(least)]?.[0] : undefined

@@ -84,10 +84,8 @@ export function findColumns(layout: Layout, reading: Reading): PaymentColumns {
 /** Whether a column has fees or their currency, also as in `Amount, Currency, Fee, Currency`. */
 export function isOfFee({ place, plain }: Column, all: readonly Column[]): boolean {
   const isRepeated = all.filter((other) => other.plain === plain).length > 1
-  return all.some(
-    (other) =>
-      (other.place === place || (isRepeated && other.place === place - 1)) && words.FEE_HEADING.test(other.plain),
-  )
+  const before = isRepeated ? all.find((other) => other.place === place - 1) : undefined
+  return words.FEE_HEADING.test(plain) || words.FEE_HEADING.test(before?.plain ?? '')
 }
 
 /** The columns of a known export that have one of some roles. */
@@ -102,11 +100,8 @@ export function withRole({ all, known }: Layout, ...roles: readonly ColumnRole[]
  */
 function onlyOne(found: readonly Column[], option: 'time' | 'amount' | 'asset', { all, questions }: Context): Column {
   const [column, another] = found
-  if (column === undefined) {
-    throw new TableError(
-      `no column has the ${option}s: name it with --${option}. There are ${listOf(all) || 'no columns'}`,
-    )
-  }
+  const lacking = `no column has the ${option}s: name it with --${option}`
+  if (column === undefined) throw new TableError(`${lacking}. There are ${listOf(all) || 'no columns'}`)
   if (another !== undefined) questions.push(columnQuestion(option, `several columns can have the ${option}s`, found))
   return column
 }

@@ -142,14 +142,15 @@ function isCutAtComma({ cells }: Line, { rows, sheet }: Table, { headingRow, amo
   )
 }
 
-/** @returns whether a line has a date and no amount, and is like a payment otherwise: it has the same cells filled, asset and types */
+/** @returns whether a line has a date and no amount, and is like a payment otherwise: it has the same cells filled, asset and state */
 function forgottenAmounts(
   own: readonly Line[],
   { all, time, amounts }: PaymentColumns,
   types: LineTypes,
 ): (line: Line) => boolean {
   const others = all.filter((each) => !amounts.some(({ column }) => column === each))
-  const compared = new Set([...types.columns, ...amounts.flatMap(({ asset }) => asset ?? [])].map(({ place }) => place))
+  const states = types.columns.filter(({ kind }) => kind === 'state')
+  const compared = new Set([...states, ...amounts.flatMap(({ asset }) => asset ?? [])].map(({ place }) => place))
   const shapeOf = ({ cells }: Line): string =>
     others.map(({ place }) => (compared.has(place) ? textOf(cells[place]) : isFilled(cells[place]))).join()
   let shapes: ReadonlySet<string> | undefined

@@ -162,10 +162,8 @@ function answersBySheet(all: readonly Sheet[], options: SheetOptions): ReadonlyM
       for (const sheet of own.length > 0 ? own : all) found.set(sheet, { ...found.get(sheet), [option]: answer })
     }
   }
-  give(
-    { time, amount, out, asset },
-    ({ layout }, _, name) => !layout.known && namedColumns(layout.all, name).length > 0,
-  )
+  const hasColumn = ({ layout }: Sheet, name: string) => !layout.known && namedColumns(layout.all, name).length > 0
+  give({ time, amount, out, asset }, (sheet, _, name) => hasColumn(sheet, name))
   give({ unit, dates, decimal, types }, (sheet, option) => {
     const read = readSheet(sheet, { ...options, answers: found.get(sheet) ?? {} })
     return !(read instanceof TableError) && read.questions.some((question) => question.option === option)
@@ -178,10 +176,9 @@ function requireTypes(tables: readonly PaymentTable[], answers: Answers): void {
   const names = [...new Set(tables.flatMap(({ list }) => list.types.names))]
   for (const option of ['types', 'sent'] as const) {
     const unknown = answers[option]?.split(',').find((type) => ![...names, 'none'].includes(plainType(type)))
-    if (unknown !== undefined)
-      throw new TableError(
-        `no line is "${unknown}", as --${option} says: there are ${enumerated(names, 40) || 'no types'}`,
-      )
+    if (unknown === undefined) continue
+    const known = enumerated(names, 40) || 'no types'
+    throw new TableError(`no line is "${unknown}", as --${option} says: there are ${known}`)
   }
 }
 

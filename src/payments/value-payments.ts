@@ -86,12 +86,8 @@ export async function valuePayments(
     table.list.payments.map((payment) => ({ table, payment, rule: momentRule(payment, table.list.rule) })),
   )
   const prices = { ...client, timeZone }
-  const history = await DayPrices.read(
-    pair,
-    needed.map(({ rule }) => rule),
-    prices,
-    chain,
-  )
+  const rules = needed.map(({ rule }) => rule)
+  const history = await DayPrices.read(pair, rules, prices, chain)
   const valued: ValuedPayment[] = []
   const others = tables.flatMap((table) => table.list.others.map((line): UnvaluedLine => ({ ...line, table })))
   const otherPlaces = placesOf(rates?.currency ?? currency)

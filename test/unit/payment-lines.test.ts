@@ -82,6 +82,7 @@ describe('a line that can mean two things', () => {
   const lines: Readonly<Record<string, string>> = {
     'a mistyped asset': '@B,Ben,2,EHT',
     'a forgotten amount': '@B,Ben,,ETH',
+    'control characters in the asset': '@B,Ben,2,\x1b[31mETH\x1b[0m',
     'ditto marks': '@B,Ben,2,""""',
     'a pair with prices in the asset': '@B,Ben,2,LINKETH',
     'midnight for a time': '2026-11-17 00:00,Ben,2,ETH',
@@ -127,6 +128,11 @@ describe('a table that leaves something open', () => {
       'Time,ETH,Fase\n@A,0.85,Pago\n@B,2,Aberto',
       { types: 'pago', sent: 'none' },
       'A 0.85, no-payment',
+    ],
+    'types in another language': [
+      'Tarih,ETH,İşlem\n@A,0.85,Yatırma\n@B,0.3,Çekme\n@B,1,Yatırma',
+      { types: 'yatırma,çekme', sent: 'çekme' },
+      `${BOTH}, B 1`,
     ],
     'two dates': ['Date,Arrived,ETH\n@B,@A,0.85', { time: 'Arrived' }, 'A 0.85'],
   }
