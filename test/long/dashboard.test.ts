@@ -111,7 +111,7 @@ describe('the dashboard of a mocked network', { skip: WITHOUT_BROWSER }, () => {
       .waitFor()
     await page.getByText('2 of 4 signers online').waitFor()
     await page.locator('#next').getByText('waits for signers').waitFor()
-    await page.locator('#rounds').getByText('too few signatures').nth(1).waitFor()
+    await page.locator('#rounds').getByText('no price since').waitFor()
     assert.equal(await page.locator('#few-slow').isVisible(), false)
     assert.deepEqual(await accessibilityProblems(page), [])
     await page.locator('#rounds tbody button').first().click()
@@ -174,12 +174,12 @@ describe('the dashboard of a mocked network', { skip: WITHOUT_BROWSER }, () => {
     const { page } = await open(t, world)
     await page
       .locator('#signed-days')
-      .getByText(/^✓ final until .*\d\d:\d\d$/)
+      .getByText(/^✓ prices before .*\d\d:\d\d cannot change$/)
       .waitFor()
     await page.locator('#signed-days').click()
     const dialog = page.locator('dialog[open]')
     await dialog
-      .getByRole('button', { name: /^\d+ \w+ \d{4}: final/ })
+      .getByRole('button', { name: /^\d+ \w+ \d{4}: signed/ })
       .first()
       .waitFor()
     assert.deepEqual(await accessibilityProblems(page), [])
@@ -342,7 +342,7 @@ describe('the dashboard of a mocked network', { skip: WITHOUT_BROWSER }, () => {
     await page.locator('#statements').getByText(HOSTILE).first().waitFor()
     await page.locator('#statements tr[data-state=false] button').click()
     await page.locator('dialog[open] .verification.bad').waitFor()
-    assert.equal(await page.locator('img').count(), 0)
+    assert.equal(await page.locator('img:not(.brand > img)').count(), 0)
     assert.notEqual(await page.title(), 'taken')
   })
 
@@ -363,7 +363,7 @@ describe('the dashboard of a mocked network', { skip: WITHOUT_BROWSER }, () => {
     )
     await page.locator('#proof').click()
     await page.locator('dialog[open]').getByText('that you pinned').waitFor()
-    assert.equal(await page.locator('img').count(), 0)
+    assert.equal(await page.locator('img:not(.brand > img)').count(), 0)
 
     await page.goto(`${new URL('/', page.url()).href}?pin=0x${'12'.repeat(32)}`)
     await page.locator('#newest[data-state=invalid]').waitFor()
@@ -424,7 +424,7 @@ describe('the dashboard of a mocked network', { skip: WITHOUT_BROWSER }, () => {
     })`)
     await page.pdf()
     const { text, width, right } = await page.evaluate<{ text: string; width: number; right: number }>('window.printed')
-    assert.match(text, /^\d+ \w+ \d{4}, \d\d:\d\d:\d\d UTC/)
+    assert.match(text, /^\d+ \w+ \d{4} at \d\d:\d\d:\d\d UTC/)
     assert.ok(right <= width && width < 720, `${right} of ${width} px`)
   })
 
