@@ -24,7 +24,7 @@ import { type FirstDays, type Period, listDays } from './request-days.ts'
 import { TOO_MANY_REQUESTS, pause } from './request.ts'
 import { verifiedPrice } from './round-prices.ts'
 import type { Settings } from './settings.ts'
-import { takeTurns } from './turns.ts'
+import { takeTurns } from '../lib/turns.ts'
 import { curve } from './verify-statement.ts'
 import { type ListedDay, type ListedDays, isCompleteDay, isWholeDay, verifyDay } from '../protocol/days/verify-day.ts'
 

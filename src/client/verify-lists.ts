@@ -1,7 +1,7 @@
 import { groupBy } from '../lib/group-by.ts'
 import type { NodeList } from './ask-nodes.ts'
 import { statementOfRound } from './round-prices.ts'
-import { takeTurns } from './turns.ts'
+import { takeTurns } from '../lib/turns.ts'
 import { type ListedStatement, signatureFault } from './verify-statement.ts'
 
 interface VerifyOptions {

@@ -1,4 +1,4 @@
-import { takeTurns } from '../../client/turns.ts'
+import { takeTurns } from '../../lib/turns.ts'
 import { datePrices, stampSentences } from '../../protocol/proofs/date-prices.ts'
 import { type HtmlPrices, type SignedTexts, readHtmlFile } from '../../protocol/proofs/html-file.ts'
 import { readableNumber, readableTime } from '../../protocol/proofs/readable-text.ts'

@@ -1,5 +1,5 @@
-import { createTimeSlice } from '../lib/async.ts'
-import { systemClock } from '../lib/clock.ts'
+import { createTimeSlice } from './async.ts'
+import { systemClock } from './clock.ts'
 
 /** Browsers wait some milliseconds between two turns. */
 const TURN_MS = 50
