@@ -3,6 +3,7 @@ import { Agent as HttpsAgent } from 'node:https'
 import process from 'node:process'
 import { type AxiosError, type AxiosResponse, create as createAxios, isAxiosError } from 'axios'
 import { SourceError } from '../core/price-source.ts'
+import { isLoopback } from '../lib/loopback.ts'
 
 const http = createAxios({
   headers: { 'User-Agent': 'gossip-price', Accept: 'application/json' },
@@ -46,9 +47,8 @@ export async function sendRequest(
   { source, timeoutMs }: { readonly source: string; readonly timeoutMs: number },
   signal: AbortSignal,
 ): Promise<{ readonly response: AxiosResponse<string>; readonly server: Server }> {
-  const { host, hostname } = new URL(url)
-  // A proxy of the environment cannot reach a server on this machine.
-  const isLocal = hostname === 'localhost' || hostname === '[::1]' || /^127(?:\.\d{1,3}){3}$/.test(hostname)
+  const { host } = new URL(url)
+  const isLocal = isLoopback(new URL(url))
   const { agents, proxyOf } = createAgents(signal)
   const describeServer = (): Server => {
     const proxy = isLocal ? undefined : proxyOf(new URL(url))
