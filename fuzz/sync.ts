@@ -1,8 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import { encodeAttestations } from '../src/core/gossip/price-message.ts'
-import { versionOfMessage } from '../src/core/gossip/header.ts'
 import {
-  SYNC_VERSION,
   type SyncAnswer,
   type SyncQuestion,
   decodeAnswer,
@@ -13,7 +11,6 @@ import {
 import type { UtcDay, HistoryRange } from '../src/protocol/history.ts'
 import type { StatementId } from '../src/protocol/statement.ts'
 import { attest, statement, testSigners } from '../test/helpers/statements.ts'
-import { readOrRefuse } from './encodings.ts'
 import { type Target, rule } from './target.ts'
 
 const NETWORK = { network: statement().network }
@@ -38,11 +35,11 @@ export const syncQuestion: Target = {
       ] satisfies readonly SyncQuestion[]
     ).map((question) => encodeQuestion(question, NETWORK)),
   open: () => (input) => {
-    const wire = readOrRefuse(() => (versionOfMessage(input) === SYNC_VERSION ? decodeQuestion(input) : undefined))
-    if (wire?.question === undefined) return wire === undefined ? 'malformed' : 'unknown'
-    const again = decodeQuestion(encodeQuestion(wire.question, wire))
-    rule(isDeepStrictEqual(again, wire), 'decoding the encoded request returns the same')
-    return wire.question.kind
+    const question = decodeQuestion(input, NETWORK)
+    if (typeof question === 'string') return question
+    const again = decodeQuestion(encodeQuestion(question, NETWORK), NETWORK)
+    rule(isDeepStrictEqual(again, question), 'decoding the encoded request returns the same')
+    return question.kind
   },
 }
 
@@ -56,13 +53,14 @@ export const syncAnswer: Target = {
     return (
       [
         { kind: 'refused', code: 'flood' },
-        { kind: 'summary', pending: IDS[0] ?? MARK, shared: true, mark: MARK, history: undefined },
+        { kind: 'summary', pending: IDS[0] ?? MARK, shared: true, mark: MARK, range: undefined, root: undefined },
         {
           kind: 'summary',
           pending: IDS[1] ?? MARK,
           shared: false,
           mark: undefined,
-          history: { range: RANGE, root: IDS[2] ?? MARK },
+          range: RANGE,
+          root: IDS[2] ?? MARK,
         },
         {
           kind: 'pending',
@@ -79,10 +77,10 @@ export const syncAnswer: Target = {
     ).map((answer) => encodeAnswer(answer, NETWORK))
   },
   open: () => (input) => {
-    const wire = readOrRefuse(() => (versionOfMessage(input) === SYNC_VERSION ? decodeAnswer(input) : undefined))
-    if (wire?.answer === undefined) return wire === undefined ? 'malformed' : 'unknown'
-    const again = decodeAnswer(encodeAnswer(wire.answer, wire))
-    rule(isDeepStrictEqual(again, wire), 'decoding the encoded response returns the same')
-    return wire.answer.kind
+    const answer = decodeAnswer(input, NETWORK)
+    if (typeof answer === 'string') return answer
+    const again = decodeAnswer(encodeAnswer(answer, NETWORK), NETWORK)
+    rule(isDeepStrictEqual(again, answer), 'decoding the encoded response returns the same')
+    return answer.kind
   },
 }

@@ -31,8 +31,8 @@ export function answerDishonestly(
     switch (question.kind) {
       case 'summary': {
         const { range } = question
-        const history = range === undefined ? undefined : { range, root: anyHash() }
-        return { kind: 'summary', pending: anyHash(), shared: false, mark: undefined, history }
+        const root = range && anyHash()
+        return { kind: 'summary', pending: anyHash(), shared: false, mark: undefined, range, root }
       }
       case 'pending':
         return { kind: 'pending', entries: [], more: false }
@@ -63,9 +63,12 @@ export function answerDishonestly(
   }
 
   return async (bytes) => {
-    const { question } = decodeQuestion(bytes)
-    return encodeAnswer(question === undefined ? { kind: 'refused', code: 'unknown-question' } : answer(question), {
-      network,
-    })
+    const question = decodeQuestion(bytes, { network })
+    return encodeAnswer(
+      typeof question === 'string' ? { kind: 'refused', code: 'unknown-question' } : answer(question),
+      {
+        network,
+      },
+    )
   }
 }

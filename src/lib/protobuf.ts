@@ -161,22 +161,30 @@ export const string: Type<string> = {
   write: (output, value) => output.string(value),
 }
 
-/** Bytes that stand for something else. */
-export function bytesAs<T>(absent: T, read: (bytes: Uint8Array) => T, write: (value: T) => Uint8Array): Type<T> {
-  return {
-    wireType: WireType.LengthDelimited,
-    absent,
-    read: (input) => read(input.content()),
-    write: (output, value) => output.bytes(write(value)),
-  }
+export const bytes: Type<Uint8Array> = {
+  wireType: WireType.LengthDelimited,
+  absent: new Uint8Array(0),
+  // `slice` of a Buffer, which is what sockets give, would not copy.
+  read: (input) => new Uint8Array(input.content()),
+  write: (output, value) => output.bytes(value),
 }
 
-// `slice` of a Buffer, which is what sockets give, would not copy.
-export const bytes: Type<Uint8Array> = bytesAs<Uint8Array>(
-  new Uint8Array(0),
-  (content) => new Uint8Array(content),
-  (value) => value,
-)
+/** Values that stand for something else. When `read` throws, the message is malformed. */
+export function converted<Wire, T>(
+  type: Type<Wire>,
+  {
+    absent,
+    read,
+    write,
+  }: { readonly absent: NoInfer<T>; read(this: void, value: Wire): T; write(this: void, value: NoInfer<T>): Wire },
+): Type<T> {
+  return {
+    wireType: type.wireType,
+    absent,
+    read: (input) => read(type.read(input, type.absent)),
+    write: (output, value) => type.write(output, write(value)),
+  }
+}
 
 /** A field that is always written. */
 export function field<T>(number: number, type: Type<T>): Field<T> {

@@ -9,9 +9,8 @@ import { forPart } from '../lib/components.ts'
 import { CodedError } from '../lib/error-code.ts'
 import { readLastSettings } from '../members/network-settings.ts'
 import { SignatureVerifier } from '../core/gossip/signature-verifier.ts'
-import { SyncClient } from '../p2p/sync/client.ts'
-import type { HistoryProgress } from '../p2p/sync/history-session.ts'
-import { HistorySync, type HistorySyncResult, historyRange } from '../p2p/sync/history-sync.ts'
+import { type HistoryProgress, HistorySync, type HistorySyncResult, historyRange } from '../p2p/sync/history-sync.ts'
+import { SyncPeer } from '../p2p/sync/sync-peer.ts'
 import type { Round } from '../protocol/statement.ts'
 import { openLibp2pNetwork } from './libp2p-network.ts'
 import type { NodeComponents } from './components.ts'
@@ -101,14 +100,11 @@ export async function resync(
       liars.add(peerId)
       network.hangUp(peerId)
     }
-    const client = new SyncClient({ ...common, streams, blame }, constants)
     const verifier = new SignatureVerifier({ curve, yieldToEventLoop: createTimeSlice(clock, nextTurn) })
-    const historySync = new HistorySync(
-      { ...common, client, history, table: writer, verifier, budget: undefined },
-      { constants, historyMs },
-    )
+    const parts = { ...common, constants, streams, blame, history, table: writer, verifier, budget: undefined }
+    const historySync = new HistorySync(parts, historyMs)
     const sync = async (peerId: string): Promise<PeerResult> => {
-      const result = await historySync.sync({ peerId, signal, onProgress })
+      const result = await historySync.sync(new SyncPeer(parts, peerId, signal), { onProgress })
       signal.throwIfAborted()
       if (result.reason === 'table') await checkTable()
       return liars.has(peerId) ? { ...result, outcome: 'lied' } : result

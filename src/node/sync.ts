@@ -2,13 +2,11 @@ import type { PoolView } from '../core/consensus/statement-pool.ts'
 import type { TableWriter } from '../core/table-writer.ts'
 import { type BudgetShare, type SignatureVerifier, TimeBudget } from '../core/gossip/signature-verifier.ts'
 import { forPart } from '../lib/components.ts'
-import { SyncClient } from '../p2p/sync/client.ts'
-import { DatabaseCopies } from '../p2p/sync/database-copies.ts'
+import { watchDatabaseCopies } from '../p2p/sync/database-copies.ts'
 import { HistorySync } from '../p2p/sync/history-sync.ts'
 import { PeerSync } from '../p2p/sync/peer-sync.ts'
 import { SyncServer } from '../p2p/sync/server.ts'
 import type { RequestStreams } from '../p2p/sync/request-streams.ts'
-import type { SyncFault } from '../p2p/sync/sync-error.ts'
 import type { ValidationResult } from '../core/gossip/validation-result.ts'
 import { type ConstantsByRound, signerText } from '../protocol/network.ts'
 import type { NodeComponents, TableBackend } from './components.ts'
@@ -41,14 +39,14 @@ interface SyncDependencies {
 export function createSync(components: NodeComponents, parts: SyncDependencies): PeerSync {
   const { network, streams, pool, table, verifier, constants, options } = parts
   const { directory, scores, incompatiblePeers } = network
-  const common = { ...forPart(components, 'sync'), table, pending: pool }
+  const common = { ...forPart(components, 'sync'), constants, table, pending: pool }
   // In an open network anybody could make up a history.
   const historyMs = constants.signers.open ? 0 : options.historyMs
   const history = historyMs === 0 ? undefined : parts.backend.history
   if (constants.signers.open && Number.isFinite(options.historyMs) && options.historyMs > 0) {
     common.logger.info('GP_HISTORY has no effect: an open network has no history to synchronise')
   }
-  const penalize = (peerId: string, fault: SyncFault): void => {
+  const penalize: typeof scores.penalize = (peerId, fault) => {
     incompatiblePeers.faulty(peerId, { source: 'sync', code: fault.code })
     scores.penalize(peerId, fault)
   }
@@ -63,7 +61,7 @@ export function createSync(components: NodeComponents, parts: SyncDependencies):
         penalize,
       },
     },
-    { constants, historyMs },
+    historyMs,
   )
   streams.serve((request, peerId) => server.respond(request, peerId))
 
@@ -71,18 +69,15 @@ export function createSync(components: NodeComponents, parts: SyncDependencies):
     const [signer] = directory.signersOf(peerId)
     return signer === undefined ? `peer ${peerId}` : signerText(constants, signer)
   }
-  const client = new SyncClient({ ...common, streams, blame: penalize }, constants)
   const budget = new TimeBudget(common, HISTORY_TIME)
-  const historySync =
-    history && new HistorySync({ ...common, client, history, verifier, budget }, { constants, historyMs })
   return new PeerSync(
     {
       ...common,
       streams,
-      client,
+      blame: penalize,
       receive: parts.receive,
-      history: historySync,
-      copies: new DatabaseCopies({ ...common, database: parts.backend.name, nameOf }),
+      history: history && new HistorySync({ ...common, history, verifier, budget }, historyMs),
+      onServer: watchDatabaseCopies({ ...common, database: parts.backend.name, nameOf }),
       isBanned: (peerId) => scores.isBanned(peerId),
     },
     { intervalMs: options.syncIntervalMs },

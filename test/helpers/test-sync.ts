@@ -1,5 +1,6 @@
+import assert from 'node:assert/strict'
 import { SignatureVerifier } from '../../src/core/gossip/signature-verifier.ts'
-import { SyncClient, type SyncClientComponents } from '../../src/p2p/sync/client.ts'
+import { SyncPeer, type SyncPeerComponents } from '../../src/p2p/sync/sync-peer.ts'
 import type { HistorySyncComponents } from '../../src/p2p/sync/history-session.ts'
 import { HistorySync } from '../../src/p2p/sync/history-sync.ts'
 import type { PendingSyncComponents } from '../../src/p2p/sync/pending-sync.ts'
@@ -7,9 +8,10 @@ import { SyncServer, type SyncServerComponents } from '../../src/p2p/sync/server
 import type { RequestStreams } from '../../src/p2p/sync/request-streams.ts'
 import { SyncError } from '../../src/p2p/sync/sync-error.ts'
 import {
-  ANSWER_BYTES_LIMIT,
+  SYNC_PROTOCOL,
   type SyncAnswer,
   type SyncQuestion,
+  decodeAnswer,
   decodeQuestion,
   encodeAnswer,
 } from '../../src/p2p/sync/sync-messages.ts'
@@ -40,6 +42,12 @@ export function committed(roundsAgo: number, { signers = 3 }: { readonly signers
   return attestFake(statement({ observedAt: OBSERVED_AT - roundsAgo * INTERVAL_MS }), ...ALLOWED.slice(0, signers))
 }
 
+/** Decodes a response, which must be valid. */
+export function answerIn(bytes: Uint8Array): SyncAnswer {
+  const answer = decodeAnswer(bytes, CONSTANTS)
+  return typeof answer === 'string' ? assert.fail(answer) : answer
+}
+
 /** Mocked streams to peers, by name. They record all requests. */
 export class FakeStreams implements RequestStreams {
   readonly asked: { readonly peerId: string; readonly question: SyncQuestion }[] = []
@@ -60,8 +68,8 @@ export class FakeStreams implements RequestStreams {
   /** Connects a peer with arbitrary answers. */
   connectLiar(peerId: string, answerTo: (question: SyncQuestion) => SyncAnswer | Uint8Array | undefined): void {
     this.connect(peerId, async (bytes) => {
-      const { question } = decodeQuestion(bytes)
-      const answer = question && answerTo(question)
+      const question = decodeQuestion(bytes, CONSTANTS)
+      const answer = typeof question === 'string' ? undefined : answerTo(question)
       return answer === undefined || answer instanceof Uint8Array ? answer : encodeAnswer(answer, CONSTANTS)
     })
   }
@@ -76,11 +84,11 @@ export class FakeStreams implements RequestStreams {
   }
 
   async request(peerId: string, bytes: Uint8Array): Promise<Uint8Array> {
-    const { question } = decodeQuestion(bytes)
-    if (question !== undefined) this.asked.push({ peerId, question })
+    const question = decodeQuestion(bytes, CONSTANTS)
+    if (typeof question !== 'string') this.asked.push({ peerId, question })
     const response = await this.#peers.get(peerId)?.(bytes)
     if (response === undefined) throw new SyncError('broken', 'there is no response')
-    if (response.length > ANSWER_BYTES_LIMIT) throw new SyncError('too-long')
+    if (response.length > SYNC_PROTOCOL.responseLimit) throw new SyncError('too-long')
     return response
   }
 
@@ -91,17 +99,17 @@ export interface TestSync extends TestInbox {
   readonly streams: FakeStreams
   readonly table: HistoryInMemory
   /** The components that are needed to synchronise pending statements. */
-  readonly pending: PendingSyncComponents
+  readonly pending: PendingSyncComponents & SyncPeerComponents
+  /** Begins a session with a peer. */
+  peer(peerId: string, signal?: AbortSignal): SyncPeer
   readonly history: HistorySync
   /** Creates another one with some components replaced. */
-  openHistory(components: Partial<HistorySyncComponents>, options?: Partial<HistorySyncOptions>): HistorySync
+  openHistory(components: Partial<HistorySyncComponents>, historyMs?: number): HistorySync
   /** The reported peers with the reasons. */
   readonly blamed: { readonly peerId: string; readonly code: string }[]
   /** Answers a request as this node. */
   respond(request: Uint8Array, peerId?: string): Promise<Uint8Array | undefined>
 }
-
-type HistorySyncOptions = ConstructorParameters<typeof HistorySync>[1]
 
 export interface TestSyncOptions {
   readonly historyMs?: number
@@ -117,13 +125,15 @@ export function createTestSync({ historyMs = Infinity, server: name, serving }: 
   const streams = new FakeStreams()
   const table = Object.assign(new HistoryInMemory(), { server: name })
   const blamed: { readonly peerId: string; readonly code: string }[] = []
-  const blame: SyncClientComponents['blame'] = (peerId, fault) => {
+  const blame: SyncPeerComponents['blame'] = (peerId, fault) => {
     blamed.push({ peerId, code: fault.code })
     scores.penalize(peerId, fault)
   }
-  const client = new SyncClient({ streams, clock, counters, blame }, CONSTANTS)
+  const constants = fixedConstants(CONSTANTS)
+  const client = { streams, clock, counters, blame, constants }
   const server = new SyncServer(
     {
+      constants,
       pending: engine.pool,
       history: historyMs === 0 ? undefined : table,
       table,
@@ -134,12 +144,12 @@ export function createTestSync({ historyMs = Infinity, server: name, serving }: 
       logger,
       ...serving,
     },
-    { constants: fixedConstants(CONSTANTS), historyMs },
+    historyMs,
   )
-  const openHistory: TestSync['openHistory'] = (components, options) =>
+  const openHistory: TestSync['openHistory'] = (components, ownHistoryMs = Infinity) =>
     new HistorySync(
       {
-        client,
+        constants,
         history: table,
         table,
         verifier: new SignatureVerifier({
@@ -152,13 +162,14 @@ export function createTestSync({ historyMs = Infinity, server: name, serving }: 
         logger,
         ...components,
       },
-      { constants: fixedConstants(CONSTANTS), historyMs: Infinity, ...options },
+      ownHistoryMs,
     )
   return {
     ...work,
     streams,
     table,
-    pending: { client, pending: engine.pool, receive: (data, peerId) => work.inbox.receive(data, peerId) },
+    peer: (peerId, signal = new AbortController().signal) => new SyncPeer(client, peerId, signal),
+    pending: { ...client, pending: engine.pool, receive: (data, peerId) => work.inbox.receive(data, peerId) },
     history: openHistory({}),
     openHistory,
     blamed,

@@ -63,7 +63,7 @@ async function sendMalformedRequests(connection: Connection): Promise<void> {
     // Requests that fail immediately must not starve the nodes, which run in the same process.
     await nextTurn()
     try {
-      const stream = await connection.newStream(SYNC_PROTOCOL)
+      const stream = await connection.newStream(SYNC_PROTOCOL.name)
       await messageStream(stream, 0).write(Buffer.from('GET / HTTP/1.1'))
       await stream.close()
       for await (const chunk of stream) if (chunk.byteLength === 0) break

@@ -8,7 +8,7 @@ import {
   type RequestStreams,
   createSyncStreams,
 } from '../../src/p2p/sync/request-streams.ts'
-import { ANSWER_BYTES_LIMIT, QUESTION_BYTES_LIMIT, SYNC_PROTOCOL } from '../../src/p2p/sync/sync-messages.ts'
+import { SYNC_PROTOCOL } from '../../src/p2p/sync/sync-messages.ts'
 import { Libp2pNetwork, type TestNode } from '../helpers/libp2p-network.ts'
 import { ManualClock } from '../helpers/manual-clock.ts'
 import { RecordingCounters, RecordingLogger } from '../helpers/recorders.ts'
@@ -28,7 +28,7 @@ interface SyncNode {
 const rawStream = async ({ node }: SyncNode, to: SyncNode) => {
   const [connection] = node.host.getConnections(to.node.host.peerId)
   assert.ok(connection)
-  return connection.newStream(SYNC_PROTOCOL)
+  return connection.newStream(SYNC_PROTOCOL.name)
 }
 
 describe('sync requests over libp2p', { timeout: 300_000 }, () => {
@@ -54,7 +54,7 @@ describe('sync requests over libp2p', { timeout: 300_000 }, () => {
   }
 
   it('return responses up to the maximum size, and leave no stream open', async () => {
-    const answer = new Uint8Array(ANSWER_BYTES_LIMIT).fill(7)
+    const answer = new Uint8Array(SYNC_PROTOCOL.responseLimit).fill(7)
     const [asking, asked] = await pair(async (question, peerId) => {
       assert.deepEqual([question, peerId], [QUESTION, asking.node.peerId])
       return answer
@@ -70,7 +70,7 @@ describe('sync requests over libp2p', { timeout: 300_000 }, () => {
       [asking, asked].flatMap(({ node }) =>
         node.host
           .getConnections()
-          .flatMap(({ streams }) => streams.filter(({ protocol }) => protocol === SYNC_PROTOCOL)),
+          .flatMap(({ streams }) => streams.filter(({ protocol }) => protocol === SYNC_PROTOCOL.name)),
       )
     await until(() => open().length === 0, 'all streams are closed')
     assert.deepEqual([asking.clock.pending, asked.clock.pending], [0, 0])
@@ -90,9 +90,9 @@ describe('sync requests over libp2p', { timeout: 300_000 }, () => {
   })
 
   it('are rejected by their length prefix when too long, and so are responses', async () => {
-    const [asking, asked] = await pair(async () => new Uint8Array(ANSWER_BYTES_LIMIT + 1))
+    const [asking, asked] = await pair(async () => new Uint8Array(SYNC_PROTOCOL.responseLimit + 1))
     await assert.rejects(asking.streams.request(asked.node.peerId, QUESTION, NO_ABORT), { code: 'too-long' })
-    const tooLong = new Uint8Array(QUESTION_BYTES_LIMIT + 1)
+    const tooLong = new Uint8Array(SYNC_PROTOCOL.requestLimit + 1)
     await assert.rejects(asking.streams.request(asked.node.peerId, tooLong, NO_ABORT), { code: 'broken' })
     assert.equal(asked.counters.count('gp_sync_streams_failed_total', { code: 'too-long' }), 1)
   })
@@ -142,7 +142,7 @@ describe('sync requests over libp2p', { timeout: 300_000 }, () => {
       () =>
         asked.node.host
           .getConnections()
-          .some(({ streams }) => streams.some(({ protocol }) => protocol === SYNC_PROTOCOL)),
+          .some(({ streams }) => streams.some(({ protocol }) => protocol === SYNC_PROTOCOL.name)),
       'the request is received',
     )
     controller.abort(reason)

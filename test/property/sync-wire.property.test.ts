@@ -2,14 +2,12 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { versionOfMessage } from '../../src/core/gossip/header.ts'
 import { SIGNATURES_LIMIT } from '../../src/protocol/network.ts'
-import { MalformedMessageError } from '../../src/lib/protobuf.ts'
 import {
-  ANSWER_BYTES_LIMIT,
   DAYS_LIMIT,
   IDS_LIMIT,
   LEAVES_LIMIT,
   PENDING_LIMIT,
-  QUESTION_BYTES_LIMIT,
+  SYNC_PROTOCOL,
   type SyncAnswer,
   type SyncQuestion,
   decodeAnswer,
@@ -49,16 +47,12 @@ const anyQuestion: fc.Arbitrary<SyncQuestion> = fc.oneof(
 )
 const anyAnswer: fc.Arbitrary<SyncAnswer> = fc.oneof(
   fc.record({ kind: kind('refused'), code: fc.string({ maxLength: 20 }) }, plain),
-  fc.record(
-    {
-      kind: kind('summary'),
-      pending: hex(32),
-      shared: fc.boolean(),
-      mark: optional(hex(16)),
-      history: optional(fc.record({ range, root: hex(32) }, plain)),
-    },
-    plain,
-  ),
+  fc
+    .tuple(
+      fc.record({ kind: kind('summary'), pending: hex(32), shared: fc.boolean(), mark: optional(hex(16)) }, plain),
+      optional(fc.record({ range, root: hex(32) }, plain)),
+    )
+    .map(([summary, history]) => Object.assign(summary, { range: history?.range, root: history?.root })),
   fc.record(
     {
       kind: kind('pending'),
@@ -92,18 +86,20 @@ const anyAnswer: fc.Arbitrary<SyncAnswer> = fc.oneof(
 )
 
 const NETWORK = { network: 'test-network' }
+const readQuestion = (bytes: Uint8Array): unknown => decodeQuestion(bytes, NETWORK)
+const readAnswer = (bytes: Uint8Array): unknown => decodeAnswer(bytes, NETWORK)
 const codecs = [
   {
     name: 'a question',
     type: 'SyncQuestion',
     bytes: anyQuestion.map((question) => encodeQuestion(question, NETWORK)),
-    decode: decodeQuestion,
+    decode: readQuestion,
   },
   {
     name: 'an answer',
     type: 'SyncAnswer',
     bytes: anyAnswer.map((answer) => encodeAnswer(answer, NETWORK)),
-    decode: decodeAnswer,
+    decode: readAnswer,
   },
 ]
 
@@ -116,7 +112,7 @@ describe('sync messages', () => {
   it('are unchanged by encoding and decoding: requests', () => {
     fc.assert(
       fc.property(anyQuestion, (question) => {
-        assert.deepEqual(decodeQuestion(encodeQuestion(question, NETWORK)), { ...NETWORK, question })
+        assert.deepEqual(readQuestion(encodeQuestion(question, NETWORK)), question)
       }),
     )
   })
@@ -124,7 +120,7 @@ describe('sync messages', () => {
   it('are unchanged by encoding and decoding: responses', () => {
     fc.assert(
       fc.property(anyAnswer, (answer) => {
-        assert.deepEqual(decodeAnswer(encodeAnswer(answer, NETWORK)), { ...NETWORK, answer })
+        assert.deepEqual(readAnswer(encodeAnswer(answer, NETWORK)), answer)
       }),
     )
   })
@@ -156,18 +152,18 @@ describe('sync messages', () => {
     it(`are decoded or rejected as malformed when truncated at any position: ${name}`, () => {
       fc.assert(
         fc.property(bytes, fc.nat(), (written, cut) => {
-          assertDecodedOrMalformed(() => decode(written.subarray(0, cut % written.length)))
+          assert.doesNotThrow(() => decode(written.subarray(0, cut % written.length)))
         }),
       )
     })
 
     it(`are decoded or rejected as malformed for arbitrary bytes: ${name}`, () => {
-      fc.assert(fc.property(fc.uint8Array({ maxLength: 200 }), (any) => assertDecodedOrMalformed(() => decode(any))))
+      fc.assert(fc.property(fc.uint8Array({ maxLength: 200 }), (any) => assert.doesNotThrow(() => decode(any))))
       fc.assert(
         fc.property(bytes, fc.nat(), fc.nat({ max: 255 }), (written, place, byte) => {
           const modified = new Uint8Array(written)
           modified[place % modified.length] = byte
-          assertDecodedOrMalformed(() => decode(modified))
+          assert.doesNotThrow(() => decode(modified))
         }),
       )
     })
@@ -178,9 +174,9 @@ describe('sync messages', () => {
   }
 
   it('are decoded without a request or response when their type is unknown', () => {
-    const unknown = Uint8Array.of(8, 1, 0x7a, 0)
-    assert.equal(decodeQuestion(unknown).question, undefined)
-    assert.equal(decodeAnswer(unknown).answer, undefined)
+    const unknown = Buffer.concat([Uint8Array.of(8, 1, 0x12, 12), Buffer.from(NETWORK.network), Uint8Array.of(0x7a, 0)])
+    assert.equal(readQuestion(unknown), 'unknown-kind')
+    assert.equal(readAnswer(unknown), 'unknown-kind')
   })
 
   const signers = Array.from({ length: SIGNATURES_LIMIT }, (_, index) => {
@@ -212,23 +208,15 @@ describe('sync messages', () => {
 
     it(`fit into a response at the maximum number of items, and are rejected above it: ${name}`, () => {
       const bytes = encodeAnswer(answer(limit), NETWORK)
-      assert.ok(bytes.length <= ANSWER_BYTES_LIMIT, `${bytes.length} bytes`)
-      decodeAnswer(bytes)
-      assert.throws(() => decodeAnswer(encodeAnswer(answer(limit + 1), NETWORK)), MalformedMessageError)
+      assert.ok(bytes.length <= SYNC_PROTOCOL.responseLimit, `${bytes.length} bytes`)
+      assert.deepEqual(readAnswer(bytes), answer(limit))
+      assert.equal(readAnswer(encodeAnswer(answer(limit + 1), NETWORK)), 'malformed')
     })
   }
 
   it('fit into a request at the maximum number of ids, and are rejected above it', () => {
-    assert.ok(questionFor(IDS_LIMIT).length <= QUESTION_BYTES_LIMIT)
-    decodeQuestion(questionFor(IDS_LIMIT))
-    assert.throws(() => decodeQuestion(questionFor(IDS_LIMIT + 1)), MalformedMessageError)
+    assert.ok(questionFor(IDS_LIMIT).length <= SYNC_PROTOCOL.requestLimit)
+    assert.deepEqual(readQuestion(questionFor(IDS_LIMIT)), { kind: 'attestations', ids: ids(IDS_LIMIT) })
+    assert.equal(readQuestion(questionFor(IDS_LIMIT + 1)), 'malformed')
   })
 })
-
-function assertDecodedOrMalformed(read: () => unknown): void {
-  try {
-    read()
-  } catch (error) {
-    assert.ok(error instanceof MalformedMessageError, String(error))
-  }
-}

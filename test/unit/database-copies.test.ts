@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { beforeEach, describe, it } from 'node:test'
-import { DatabaseCopies, FAILOVER_MS } from '../../src/p2p/sync/database-copies.ts'
+import { FAILOVER_MS, watchDatabaseCopies } from '../../src/p2p/sync/database-copies.ts'
 import type { Hex } from '../../src/protocol/hex.ts'
 import { ManualClock } from '../helpers/manual-clock.ts'
 import { RecordingLogger } from '../helpers/recorders.ts'
@@ -12,13 +12,13 @@ describe('two copies of a database that nodes write to', () => {
   let clock: ManualClock
   let logger: RecordingLogger
   let table: { server: Hex | undefined }
-  let copies: DatabaseCopies
+  let note: ReturnType<typeof watchDatabaseCopies>
 
   beforeEach(() => {
     clock = new ManualClock()
     logger = new RecordingLogger()
     table = { server: OWN }
-    copies = new DatabaseCopies({
+    note = watchDatabaseCopies({
       clock,
       logger,
       table,
@@ -29,9 +29,9 @@ describe('two copies of a database that nodes write to', () => {
 
   /** What the peer names at first, and when a failover would be over. */
   const hear = async (first: Hex | undefined, then = first): Promise<readonly string[]> => {
-    copies.note('peer', first)
+    note('peer', first)
     await clock.advance(FAILOVER_MS)
-    copies.note('peer', then)
+    note('peer', then)
     return logger.at('error')
   }
 

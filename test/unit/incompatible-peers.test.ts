@@ -60,7 +60,7 @@ describe('a peer with invalid or unsupported messages', () => {
       warned.map((verdict) => 'code' in verdict && verdict.code),
       ['version', 'encoding', ...REJECT_CODES],
     )
-    for (const code of Object.keys(SYNC_FAULTS)) {
+    for (const code of ['oversize', 'malformed', ...Object.keys(SYNC_FAULTS)]) {
       const { logger, watch } = createWatch()
       watch.faulty('peer', { source: 'sync', code })
       assert.match(logger.at('warn').join(), /^peer peer sends questions .*: /)

@@ -17,8 +17,8 @@ function createPeerSync(
 ): PeerSync {
   return new PeerSync(
     {
-      streams: here.streams,
       ...here.pending,
+      streams: here.streams,
       history: here.history,
       isBanned: (peerId) => here.scores.isBanned(peerId),
       clock: here.clock,

@@ -1,16 +1,10 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { encodeAttestations } from '../../src/core/gossip/price-message.ts'
-import { type HistoryProgress, REQUESTS_AT_FIRST } from '../../src/p2p/sync/history-session.ts'
-import type { HistorySync } from '../../src/p2p/sync/history-sync.ts'
+import { REQUESTS_AT_FIRST } from '../../src/p2p/sync/history-session.ts'
+import type { HistoryProgress, HistorySync } from '../../src/p2p/sync/history-sync.ts'
 import { SyncError } from '../../src/p2p/sync/sync-error.ts'
-import {
-  type SyncAnswer,
-  type SyncQuestion,
-  decodeAnswer,
-  encodeAnswer,
-  encodeQuestion,
-} from '../../src/p2p/sync/sync-messages.ts'
+import { type SyncAnswer, type SyncQuestion, encodeAnswer, encodeQuestion } from '../../src/p2p/sync/sync-messages.ts'
 import { type Hex, fromHex } from '../../src/protocol/hex.ts'
 import type { UtcDay } from '../../src/protocol/history.ts'
 import { type NetworkConstants, fixedConstants } from '../../src/protocol/network.ts'
@@ -24,6 +18,7 @@ import {
   CONSTANTS,
   type TestSync,
   type TestSyncOptions,
+  answerIn,
   committed,
   createTestSync,
   advanceUntilSettled,
@@ -55,7 +50,7 @@ function syncWith(
     signal = new AbortController().signal,
   }: { history?: HistorySync; signal?: AbortSignal } = {},
 ) {
-  return advanceUntilSettled(history.sync({ peerId: 'there', signal }), here)
+  return advanceUntilSettled(history.sync(here.peer('there', signal)), here)
 }
 
 const rounds = (count: number, from = 10): Attestation[] =>
@@ -120,7 +115,7 @@ describe('HistorySync', () => {
     }
     const { signal } = new AbortController()
     const results = await advanceUntilSettled(
-      Promise.all(peers.map((peerId) => here.history.sync({ peerId, signal }))),
+      Promise.all(peers.map((peerId) => here.history.sync(here.peer(peerId, signal)))),
       here,
     )
     assert.deepEqual(here.table.ids, there.table.ids)
@@ -203,7 +198,7 @@ describe('HistorySync', () => {
     ] as const) {
       const { here, there } = twoNodes({ there: { historyMs: remote } })
       await write(there, committed(10), old)
-      await syncWith(here, { history: here.openHistory({}, { historyMs: own }) })
+      await syncWith(here, { history: here.openHistory({}, own) })
       assert.deepEqual(here.table.ids, [committed(10).id])
     }
   })
@@ -271,7 +266,7 @@ describe('HistorySync', () => {
     const reports: HistoryProgress[] = []
     const { signal } = new AbortController()
     await advanceUntilSettled(
-      here.history.sync({ peerId: 'there', signal, onProgress: (report) => reports.push(report) }),
+      here.history.sync(here.peer('there', signal), { onProgress: (report) => reports.push(report) }),
       here,
     )
     const last = reports.at(-1)
@@ -294,7 +289,7 @@ async function offered(attestation: Attestation, constants: Partial<NetworkConst
   const there = createTestSync()
   await write(there, attestation)
   here.streams.connect('there', (question) => there.respond(question))
-  const history = here.openHistory({}, { constants: fixedConstants({ ...CONSTANTS, ...constants }) })
+  const history = here.openHistory({ constants: fixedConstants({ ...CONSTANTS, ...constants }) })
   const result = await syncWith(here, { history })
   return { here, result, codes: here.blamed.map(({ code }) => code) }
 }
@@ -358,7 +353,8 @@ describe('HistorySync: a peer with invalid responses', () => {
     pending: hash('00'),
     shared: false,
     mark: undefined,
-    history: { range: { fromDay: day, untilMs: OBSERVED_AT - 3 * INTERVAL_MS }, root: hash('11') },
+    range: { fromDay: day, untilMs: OBSERVED_AT - 3 * INTERVAL_MS },
+    root: hash('11'),
     ...overrides,
   })
   const validAnswers: { readonly [Kind in SyncQuestion['kind']]: SyncAnswer } = {
@@ -441,7 +437,7 @@ describe('HistorySync: a peer with invalid responses', () => {
   it('is penalized for a range that was not requested', async () => {
     const untilMs = OBSERVED_AT
     for (const history of [{ range: { fromDay: day, untilMs }, root: hash('11') }]) {
-      assert.deepEqual((await syncWithFaultyPeer({ summary: summary({ history }) })).codes, ['bad-range'])
+      assert.deepEqual((await syncWithFaultyPeer({ summary: summary(history) })).codes, ['bad-range'])
     }
     const outside: SyncAnswer = {
       kind: 'days',
@@ -518,7 +514,7 @@ describe('SyncServer: history', () => {
     const range = { fromDay: 0 as UtcDay, untilMs: Number.MAX_SAFE_INTEGER }
     const answer = async (question: SyncQuestion): Promise<SyncAnswer | undefined> => {
       const bytes = await there.respond(encodeQuestion(question, CONSTANTS))
-      return bytes && decodeAnswer(bytes).answer
+      return bytes && answerIn(bytes)
     }
     const days = await answer({ kind: 'days', range })
     assert.ok(days?.kind === 'days')
@@ -548,6 +544,6 @@ describe('SyncServer: history', () => {
     assert.deepEqual(here.blamed, [])
     const range = { fromDay: 0 as UtcDay, untilMs: OBSERVED_AT }
     const bytes = await there.respond(encodeQuestion({ kind: 'days', range }, CONSTANTS))
-    assert.deepEqual(bytes && decodeAnswer(bytes).answer, { kind: 'refused', code: 'unavailable' })
+    assert.deepEqual(bytes && answerIn(bytes), { kind: 'refused', code: 'unavailable' })
   })
 })

@@ -7,12 +7,12 @@ import { IncompatiblePeers } from '../../src/core/gossip/incompatible-peers.ts'
 import { SignatureVerifier } from '../../src/core/gossip/signature-verifier.ts'
 import { CONNECT_JITTER_MS } from '../../src/p2p/sync/peer-sync.ts'
 import type { RequestHandler } from '../../src/p2p/sync/request-streams.ts'
-import { decodeAnswer, encodeQuestion } from '../../src/p2p/sync/sync-messages.ts'
+import { encodeQuestion } from '../../src/p2p/sync/sync-messages.ts'
 import type { UtcDay } from '../../src/protocol/history.ts'
 import { fixedConstants } from '../../src/protocol/network.ts'
 import { createSignerSet } from '../../src/protocol/signer-set.ts'
 import { createKeyedHashCurve } from '../helpers/keyed-hash-curve.ts'
-import { CONSTANTS, createTestSync } from '../helpers/test-sync.ts'
+import { CONSTANTS, answerIn, createTestSync } from '../helpers/test-sync.ts'
 
 const DAYS = encodeQuestion({ kind: 'days', range: { fromDay: 0 as UtcDay, untilMs: 1 } }, CONSTANTS)
 
@@ -51,7 +51,7 @@ async function nodeOf({ open, historyMs }: { readonly open: boolean; readonly hi
   await syncer.stop()
   const [first] = streams.asked
   return {
-    answered: bytes && decodeAnswer(bytes).answer?.kind,
+    answered: bytes && answerIn(bytes).kind,
     asksForHistory: first?.question.kind === 'summary' && first.question.range !== undefined,
     logLines: logger.at('info').filter((line) => line.includes('GP_HISTORY')).length,
   }

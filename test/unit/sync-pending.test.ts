@@ -34,7 +34,7 @@ function twoNodes(): { readonly here: TestSync; readonly there: TestSync; readon
   const here = createTestSync()
   const there = createTestSync()
   here.streams.connect('there', (question) => there.respond(question))
-  return { here, there, sync: () => advanceUntilSettled(syncPending(here.pending, { peerId: 'there' }), here) }
+  return { here, there, sync: () => advanceUntilSettled(syncPending(here.pending, here.peer('there')), here) }
 }
 
 describe('pendingDigest', () => {
@@ -147,7 +147,7 @@ describe('syncPending', () => {
       pending: () => [],
       get: () => ({ phase: 'committed', signatures: new Map(), attestation: () => assert.fail() }),
     }
-    await advanceUntilSettled(syncPending({ ...here.pending, pending }, { peerId: 'there' }), here)
+    await advanceUntilSettled(syncPending({ ...here.pending, pending }, here.peer('there')), here)
     assert.deepEqual(streams.kinds, ['pending', 'pending'])
   })
 })
@@ -158,7 +158,7 @@ async function syncWithFaultyPeer(
   const here = createTestSync()
   here.streams.connectLiar('faulty', respond)
   const error: unknown = await advanceUntilSettled(
-    syncPending(here.pending, { peerId: 'faulty' }).then(
+    syncPending(here.pending, here.peer('faulty')).then(
       () => undefined,
       (reason: unknown) => reason,
     ),
@@ -238,7 +238,7 @@ describe('syncPending: a peer with invalid responses', () => {
     const here = createTestSync()
     here.streams.connect('silent', () => new Promise(() => undefined))
     const before = here.clock.now().monoMs
-    await assert.rejects(advanceUntilSettled(syncPending(here.pending, { peerId: 'silent' }), here), /timeout/)
+    await assert.rejects(advanceUntilSettled(syncPending(here.pending, here.peer('silent')), here), /timeout/)
     assert.equal(here.clock.now().monoMs - before, 10_000)
     assert.equal(here.clock.pending, 0)
   })

@@ -7,14 +7,14 @@ import {
   REQUESTS_OF_UNKNOWN_PEERS,
   REQUESTS_PER_PEER,
 } from '../../src/p2p/sync/server.ts'
-import { type SyncAnswer, type SyncQuestion, decodeAnswer, encodeQuestion } from '../../src/p2p/sync/sync-messages.ts'
+import { type SyncAnswer, type SyncQuestion, encodeQuestion } from '../../src/p2p/sync/sync-messages.ts'
 import type { Hex } from '../../src/protocol/hex.ts'
 import type { UtcDay } from '../../src/protocol/history.ts'
 import type { StatementId } from '../../src/protocol/statement.ts'
 import { attestFake } from '../helpers/test-engine.ts'
 import { ALLOWED } from '../helpers/test-inbox.ts'
 import { statement } from '../helpers/statements.ts'
-import { CONSTANTS, type TestSync, createTestSync } from '../helpers/test-sync.ts'
+import { CONSTANTS, type TestSync, answerIn, createTestSync } from '../helpers/test-sync.ts'
 
 const [ONE] = ALLOWED as [(typeof ALLOWED)[number]]
 const PENDING: SyncQuestion = { kind: 'pending', after: undefined }
@@ -27,7 +27,7 @@ async function ask(
   { peerId = 'peer', network = CONSTANTS.network } = {},
 ): Promise<SyncAnswer | undefined> {
   const bytes = await node.respond(encodeQuestion(question, { network }), peerId)
-  return bytes && decodeAnswer(bytes).answer
+  return bytes && answerIn(bytes)
 }
 
 async function codeOf(answer: ReturnType<typeof ask>): Promise<string> {
@@ -73,7 +73,7 @@ describe('SyncServer', () => {
       const node = createTestSync(options)
       node.clock.jumpWall(129_600_000)
       const answer = await ask(node, question)
-      assert.ok(answer?.kind === 'summary' && answer.history === undefined)
+      assert.ok(answer?.kind === 'summary' && answer.range === undefined)
       assert.deepEqual(node.logger.at('error'), [])
     }
   })
@@ -82,7 +82,7 @@ describe('SyncServer', () => {
     const node = createTestSync()
     const refusal = async (bytes: Uint8Array): Promise<SyncAnswer | undefined> => {
       const answer = await node.respond(bytes)
-      return answer && decodeAnswer(answer).answer
+      return answer && answerIn(answer)
     }
     assert.deepEqual(await refusal(Uint8Array.of(8, 2)), { kind: 'refused', code: 'version' })
     assert.equal(await codeOf(ask(node, PENDING, { network: 'another' })), 'wrong-network')
@@ -178,7 +178,7 @@ describe('SyncServer: rate limits', () => {
     const page = codeOf(ask(node, DAYS))
     await node.clock.advance(DATABASE_TIMEOUT_MS.summary)
     const answer = await summary
-    assert.ok(answer?.kind === 'summary' && answer.history === undefined)
+    assert.ok(answer?.kind === 'summary' && answer.range === undefined)
     await node.clock.advance(DATABASE_TIMEOUT_MS.other)
     assert.equal(await page, 'overload')
     days.resolve([])

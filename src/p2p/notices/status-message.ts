@@ -13,6 +13,7 @@ import {
 } from '../../protocol/status.ts'
 import type { RejectCode } from '../../core/gossip/validation-result.ts'
 import { HEADER, WIRE_VERSION } from '../../core/gossip/header.ts'
+import { isAscending } from '../../lib/lists.ts'
 import { bool, bytes, field, message, repeated, sint64, string, uint32, uint64 } from '../../lib/protobuf.ts'
 
 /** A message on the topic of status is at most this long, bytes. */
@@ -205,9 +206,4 @@ function shapeReport(wire: WireReport): NodeReport | { readonly fault: RejectCod
 /** Whether a JavaScript number holds the value exactly. */
 function isExact(value: bigint): boolean {
   return value <= BigInt(Number.MAX_SAFE_INTEGER) && value >= BigInt(Number.MIN_SAFE_INTEGER)
-}
-
-/** In ascending order, with nothing in it twice. */
-function isAscending(texts: readonly string[]): boolean {
-  return texts.every((text, index) => index === 0 || text > (texts[index - 1] ?? ''))
 }

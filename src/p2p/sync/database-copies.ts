@@ -22,28 +22,28 @@ interface DatabaseCopiesComponents extends Pick<Components, 'clock' | 'logger'> 
 /**
  * Reports peers that write to another copy of this node's database. After a failover, a former primary server can accept
  * writes again, and the nodes whose connection string leads there use it.
+ *
+ * @returns takes the server that a peer names now
  */
-export class DatabaseCopies {
-  readonly #components: DatabaseCopiesComponents
+export function watchDatabaseCopies({
+  clock,
+  logger,
+  table,
+  database,
+  nameOf,
+}: DatabaseCopiesComponents): (peerId: string, theirs: Hex | undefined) => void {
   /** Since when two servers are in use, on the monotonic clock; undefined once that was reported. */
-  readonly #since = new RecentMap<string, number | undefined>({ limit: SERVERS_LIMIT })
-
-  constructor(components: DatabaseCopiesComponents) {
-    this.#components = components
-  }
-
-  /** @param theirs - the server that a peer names now */
-  note(peerId: string, theirs: Hex | undefined): void {
-    const { clock, logger, table, database, nameOf } = this.#components
+  const since = new RecentMap<string, number | undefined>({ limit: SERVERS_LIMIT })
+  return (peerId, theirs) => {
     const own = table.server
     if (own === undefined || theirs === undefined || own === theirs) return
     if (own.slice(0, DATABASE_NAME_LENGTH) !== theirs.slice(0, DATABASE_NAME_LENGTH)) return
     const servers = `${own} ${theirs}`
     const { monoMs } = clock.now()
-    if (!this.#since.has(servers)) this.#since.set(servers, monoMs)
-    const sinceMs = this.#since.get(servers)
+    if (!since.has(servers)) since.set(servers, monoMs)
+    const sinceMs = since.get(servers)
     if (sinceMs === undefined || monoMs - sinceMs < FAILOVER_MS) return
-    this.#since.set(servers, undefined)
+    since.set(servers, undefined)
     logger.error(
       `this node writes to ${database}, and the node of ${nameOf(peerId)} to another copy of this database, as when a former ` +
         'primary server returns after a failover. Stop the former one, let it follow as a standby, and correct the ' +

@@ -1,39 +1,29 @@
 import type { PriceTable } from '../../core/consensus/price-rows.ts'
+import { PriceMessage, type WireAttestation, shapeAttestation } from '../../core/gossip/price-message.ts'
+import type { SignatureVerifier, VerificationBudget } from '../../core/gossip/signature-verifier.ts'
 import type { Components } from '../../lib/components.ts'
-import type { RecentMap } from '../../lib/recent-map.ts'
-import { type UtcDay, type UtcDayHash, type HistoryRange, type PriceHistory, covers } from '../../protocol/history.ts'
-import type { ConstantsByRound } from '../../protocol/network.ts'
-import type { Hex } from '../../protocol/hex.ts'
-import type { Attestation, StatementId } from '../../protocol/statement.ts'
-import { PriceMessage, type WireAttestation } from '../../core/gossip/price-message.ts'
+import { partsOf } from '../../lib/lists.ts'
 import { MalformedMessageError } from '../../lib/protobuf.ts'
-import { IDS_LIMIT, LEAVES_LIMIT, type SyncQuestion } from './sync-messages.ts'
-import type { FaultCode, ResponseTo, SyncClient } from './client.ts'
-import { type RowValidatorComponents, validateRow } from './history-row.ts'
+import type { Address } from '../../protocol/address.ts'
+import type { Hex } from '../../protocol/hex.ts'
+import { type UtcDay, type UtcDayHash, type HistoryRange, type PriceHistory, covers } from '../../protocol/history.ts'
+import { type ConstantsByRound, SIGNATURES_LIMIT } from '../../protocol/network.ts'
+import { priceFaults } from '../../protocol/price-rules.ts'
+import type { Attestation, Signature, StatementId } from '../../protocol/statement.ts'
+import { statementId } from '../../protocol/typed-data.ts'
 import { SyncError } from './sync-error.ts'
+import { IDS_LIMIT, LEAVES_LIMIT } from './sync-messages.ts'
+import type { Question, ResponseTo, SyncPeer } from './sync-peer.ts'
 
 /**
  * Time between two requests about history in the long run, milliseconds, and how many a session sends at first without a
  * pause: a server accepts some more of both.
  */
-export const REQUEST_PAUSE_MS = 80
+const REQUEST_PAUSE_MS = 80
 export const REQUESTS_AT_FIRST = 50
-/** How long to wait when a server has no time, milliseconds. */
+/** How long to wait when a server has no time, and when the time for verifying is used up, milliseconds. */
 const REFUSED_PAUSE_MS = 2_000
-
-/** How far a session is in which histories differ. */
-export interface HistoryProgress {
-  readonly peerId: string
-  /** Since the session began to compare days, milliseconds. */
-  readonly elapsedMs: number
-  /** Days that differ, and how many of them are done. */
-  readonly days: number
-  readonly daysDone: number
-  /** What is done, 0 to 1. */
-  readonly part: number
-  /** Rows brought to the table. */
-  readonly rows: number
-}
+const BUDGET_PAUSE_MS = 100
 
 /** The database of a node. Nodes with the same one have nothing to synchronise. */
 export interface NamedServer {
@@ -41,26 +31,16 @@ export interface NamedServer {
   readonly server?: Hex | undefined
 }
 
-export interface HistorySyncComponents
-  extends RowValidatorComponents, Pick<Components, 'clock' | 'counters' | 'logger'> {
-  readonly client: SyncClient
+export interface HistorySyncComponents extends Pick<Components, 'clock' | 'counters' | 'logger'> {
+  readonly constants: ConstantsByRound
   readonly history: PriceHistory
   readonly table: Pick<PriceTable, 'write'> & NamedServer
+  readonly verifier: Pick<SignatureVerifier, 'recover'>
+  /** Time for verifying history; undefined when there is nothing else to do. */
+  readonly budget: VerificationBudget | undefined
 }
 
-export interface HistorySessionOptions {
-  readonly peerId: string
-  readonly signal: AbortSignal
-  readonly onProgress?: ((progress: HistoryProgress) => void) | undefined
-}
-
-/** Days that a session skips. */
-export interface SkippedDays {
-  readonly fruitless: RecentMap<string, true>
-  readonly claimed: Set<string>
-}
-
-/** One comparison of days, leaves and statements with a peer. */
+/** Takes over days of one peer: its hashes of them, their leaves, and the statements that are missing here. */
 export class HistorySession {
   /**
    * What became of the rows that it brought. Of those `disputed`, another statement holds the slot; those `refused` are
@@ -68,103 +48,62 @@ export class HistorySession {
    */
   readonly taken = { written: 0, present: 0, disputed: 0, refused: 0, leftOut: 0 }
   readonly #components: HistorySyncComponents
-  readonly #constants: ConstantsByRound
-  readonly #options: HistorySessionOptions
-  readonly #skipped: SkippedDays
+  readonly #peer: SyncPeer
   /** When the next request may be sent. */
   #nextRequestMs = Number.NEGATIVE_INFINITY
-  #progress = { startedMs: 0, days: 0, daysDone: 0, rows: 0 }
-  /** Of the day that is compared: rows that are missing here, and how many of them came. */
-  #ofDay = { missing: 0, taken: 0 }
 
-  constructor(
-    components: HistorySyncComponents,
-    constants: ConstantsByRound,
-    options: HistorySessionOptions,
-    skipped: SkippedDays,
-  ) {
+  constructor(components: HistorySyncComponents, peer: SyncPeer) {
     this.#components = components
-    this.#constants = constants
-    this.#options = options
-    this.#skipped = skipped
+    this.#peer = peer
   }
 
-  /** @throws {SyncError}, {TableUnavailableError}, the reason of the signal */
-  async compare(range: HistoryRange, own: readonly UtcDayHash[]): Promise<void> {
-    const ownHashes = new Map(own.map(({ day, hash }) => [day, hash]))
-    const keyOf = ({ day, hash }: UtcDayHash): string => `${day} ${ownHashes.get(day) ?? ''} ${hash}`
-    const theirs = await this.#days(range)
-    const { fruitless, claimed } = this.#skipped
-    const differing = theirs.filter((day) => ownHashes.get(day.day) !== day.hash && !fruitless.has(keyOf(day)))
-    this.#progress.startedMs = this.#components.clock.now().monoMs
-    this.#progress.days = differing.length
-    // A new node has current prices first.
-    for (const day of differing.toReversed()) {
-      const claim = `${day.day} ${day.hash}`
-      if (!claimed.has(claim)) {
-        claimed.add(claim)
-        const before = this.#gained()
-        try {
-          await this.#compareDay(day.day, range)
-        } catch (error) {
-          claimed.delete(claim)
-          throw error
-        }
-        if (this.#gained() === before) fruitless.set(keyOf(day), true)
-      }
-      this.#progress.daysDone += 1
-      this.#ofDay = { missing: 0, taken: 0 }
-      this.#report()
-    }
-  }
-
-  #gained(): number {
+  /** Rows that it brought and the table has now. */
+  get gained(): number {
     return this.taken.written + this.taken.present + this.taken.disputed
   }
 
-  #report(): void {
-    const { startedMs, days, daysDone, rows } = this.#progress
-    const { missing, taken } = this.#ofDay
-    const { peerId, onProgress } = this.#options
-    const part = Math.min(1, (daysDone + (missing === 0 ? 0 : taken / missing)) / days)
-    onProgress?.({ peerId, elapsedMs: this.#components.clock.now().monoMs - startedMs, days, daysDone, part, rows })
-  }
-
-  async #days(range: HistoryRange): Promise<readonly UtcDayHash[]> {
+  /** The days of the peer. @throws {SyncError}, the reason of the signal */
+  async days(range: HistoryRange): Promise<readonly UtcDayHash[]> {
     const found: UtcDayHash[] = []
-    for (let next = range; ;) {
-      const { days, more } = await this.#request({ kind: 'days', range: next })
-      for (const day of days) {
-        const last = found.at(-1)
-        if (last !== undefined && day.day <= last.day) throw this.#blame('bad-order')
-        if (!covers(range, day.day)) throw this.#blame('bad-range')
-        found.push(day)
-      }
-      if (!more) return found
-      const last = days.at(-1)
-      if (last === undefined) throw this.#blame('bad-order')
-      next = { ...range, fromDay: (last.day + 1) as UtcDay }
-    }
+    let after: UtcDay | undefined
+    do {
+      const fromDay = after === undefined ? range.fromDay : ((after + 1) as UtcDay)
+      const { days, more } = await this.#request({ kind: 'days', range: { ...range, fromDay } })
+      const listed = days.map(({ day }) => day)
+      after = this.#peer.checkPage(after, listed, more)
+      if (!listed.every((day) => covers(range, day))) throw this.#peer.blame('bad-range')
+      found.push(...days)
+    } while (after !== undefined)
+    return found
   }
 
-  /** Takes over a page before the next is requested: a peer that lists what it does not have is found out at once. */
-  async #compareDay(day: UtcDay, range: HistoryRange): Promise<void> {
+  /**
+   * Takes over a page before the next is requested: a peer that lists what it does not have is found out at once.
+   *
+   * @param onRows - called after rows were written, with the part of the day that is done
+   * @throws {SyncError}, {TableUnavailableError}, the reason of the signal
+   */
+  async takeDay(day: UtcDay, range: HistoryRange, onRows: (part: number) => void): Promise<void> {
     const own = await this.#ownIds(day, range)
-    for (let after: StatementId | undefined; ;) {
+    const rows = { missing: 0, taken: 0 }
+    let after: StatementId | undefined
+    do {
       const { leaves, more } = await this.#request({ kind: 'leaves', range, day, after })
-      const missing: StatementId[] = []
-      for (const { id } of leaves) {
-        if (after !== undefined && id <= after) throw this.#blame('bad-order')
-        after = id
-        if (!own.has(id)) missing.push(id)
+      const listed = leaves.map(({ id }) => id)
+      after = this.#peer.checkPage(after, listed, more)
+      const missing = listed.filter((id) => !own.has(id))
+      rows.missing += missing.length
+      for (const ids of partsOf(missing, IDS_LIMIT)) {
+        const { valid, isComplete } = await this.#fetch(ids)
+        if (valid.length > 0) {
+          await this.#write(valid)
+          rows.taken += valid.length
+          onRows(rows.taken / rows.missing)
+        }
+        // Rows are never removed, so a peer that lists one has it.
+        if (!isComplete) throw this.#peer.blame('withheld')
       }
-      this.#ofDay.missing += missing.length
-      for (let from = 0; from < missing.length; from += IDS_LIMIT) {
-        await this.#takeRows(missing.slice(from, from + IDS_LIMIT))
-      }
-      if (!more) return
-      if (leaves.length === 0) throw this.#blame('bad-order')
-    }
+    } while (after !== undefined)
   }
 
   /** Whether a slot is disputed follows from its statements, so ids are enough. */
@@ -178,31 +117,56 @@ export class HistorySession {
     }
   }
 
-  async #takeRows(ids: readonly StatementId[]): Promise<void> {
+  /**
+   * Requests committed statements, and validates them by their shape, their id and their signatures. Pair, source and the
+   * limit of signatures may have been others in their time; the interval and the signers of a round are what they were.
+   */
+  async #fetch(ids: readonly StatementId[]): Promise<{ readonly valid: Attestation[]; readonly isComplete: boolean }> {
+    const { constants } = this.#components
+    const { network, intervalMs } = constants
     const { messages } = await this.#request({ kind: 'attestations', ids })
-    const { signal } = this.#options
     const missing = new Set(ids)
     const valid: Attestation[] = []
     for (const wire of messages.flatMap((message) => this.#decode(message))) {
-      const row = await validateRow(this.#components, wire, { constants: this.#constants, requested: missing, signal })
-      if (row.kind === 'invalid') throw this.#blame(row.code)
-      if (row.kind === 'valid') valid.push(row.attestation)
-      else this.taken.leftOut += 1
-      missing.delete(row.kind === 'valid' ? row.attestation.id : row.id)
+      const shaped = shapeAttestation(wire, { network, intervalMs, maximumSigners: SIGNATURES_LIMIT })
+      if ('fault' in shaped) throw this.#peer.blame(shaped.fault)
+      const { statement } = shaped
+      const id = statementId(statement)
+      if (!missing.delete(id)) throw this.#peer.blame('not-asked')
+      const all = new Map<Address, Signature>()
+      for (const signature of shaped.signatures) {
+        const signer = await this.#recover(id, signature)
+        if (all.size === 0 && signer !== statement.proposer) throw this.#peer.blame('proposer-signature')
+        if (all.has(signer)) throw this.#peer.blame('duplicate-signer')
+        all.set(signer, signature)
+      }
+      const signatures = new Map([...all].filter(([signer]) => constants.signers.allows(signer, statement.round)))
+      const { minimumSigners } = constants.at(statement.round)
+      // Its signers may have been allowed when it was committed and not be today: nobody is to blame.
+      if (priceFaults(statement, signatures.keys(), { intervalMs, minimumSigners }).length > 0) this.taken.leftOut += 1
+      else valid.push({ id, statement, signatures })
     }
-    if (valid.length > 0) await this.#write(valid)
-    // Rows are never removed, so a peer that lists one has it.
-    if (missing.size > 0) throw this.#blame('withheld')
+    return { valid, isComplete: missing.size === 0 }
   }
 
   #decode(message: Uint8Array): readonly WireAttestation[] {
     try {
       const { network, attestations } = PriceMessage.decodeAny(message).message
-      if (network !== this.#constants.network) throw this.#blame('wrong-network')
+      if (network !== this.#components.constants.network) throw this.#peer.blame('wrong-network')
       return attestations
     } catch (error) {
-      if (error instanceof MalformedMessageError) throw this.#blame('malformed')
-      throw error
+      throw error instanceof MalformedMessageError ? this.#peer.blame('malformed') : error
+    }
+  }
+
+  async #recover(id: StatementId, signature: Signature): Promise<Address> {
+    const { verifier, budget, clock } = this.#components
+    for (;;) {
+      this.#peer.signal.throwIfAborted()
+      const recovered = await verifier.recover({ id, signature }, budget)
+      if (!('fault' in recovered)) return recovered.signer
+      if (recovered.fault !== 'budget') throw this.#peer.blame(recovered.fault)
+      await clock.sleep(BUDGET_PAUSE_MS, this.#peer.signal)
     }
   }
 
@@ -214,34 +178,23 @@ export class HistorySession {
       this.taken[kind === 'slot-taken' ? 'disputed' : kind] += 1
       counters.add('gp_sync_rows_total', { outcome: kind })
     }
-    this.#progress.rows += attestations.length
-    this.#ofDay.taken += attestations.length
-    this.#report()
   }
 
-  async #request<Kind extends 'days' | 'leaves' | 'attestations'>(
-    request: Extract<SyncQuestion, { readonly kind: Kind }>,
-  ): Promise<ResponseTo<Kind>> {
-    const { client, clock } = this.#components
-    const { signal } = this.#options
+  async #request<Kind extends 'days' | 'leaves' | 'attestations'>(request: Question<Kind>): Promise<ResponseTo<Kind>> {
+    const { clock } = this.#components
     for (;;) {
-      signal.throwIfAborted()
       const { monoMs } = clock.now()
       const waitMs = this.#nextRequestMs - monoMs
-      if (waitMs > 0) await clock.sleep(waitMs, signal)
+      if (waitMs > 0) await clock.sleep(waitMs, this.#peer.signal)
       const earliestMs = monoMs - (REQUESTS_AT_FIRST - 1) * REQUEST_PAUSE_MS
       this.#nextRequestMs = Math.max(this.#nextRequestMs, earliestMs) + REQUEST_PAUSE_MS
       try {
-        return await client.request<Kind>(request, this.#options)
+        return await this.#peer.request<Kind>(request)
       } catch (error) {
         const isBusy = error instanceof SyncError && (error.reason === 'flood' || error.reason === 'overload')
         if (!isBusy) throw error
         this.#nextRequestMs = clock.now().monoMs + REFUSED_PAUSE_MS
       }
     }
-  }
-
-  #blame(code: FaultCode): SyncError {
-    return this.#components.client.blame(this.#options.peerId, code)
   }
 }

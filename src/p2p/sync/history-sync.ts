@@ -1,12 +1,11 @@
 import { TableUnavailableError } from '../../core/consensus/price-rows.ts'
 import { oldestOpenRound } from '../../core/consensus/timing.ts'
 import { RecentMap } from '../../lib/recent-map.ts'
-import { type HistoryRange, utcDayAt, rootOf } from '../../protocol/history.ts'
+import { type HistoryRange, type UtcDayHash, utcDayAt, rootOf } from '../../protocol/history.ts'
 import type { ConstantsByRound } from '../../protocol/network.ts'
 import type { Round } from '../../protocol/statement.ts'
-import type { SyncQuestion } from './sync-messages.ts'
-import type { ResponseTo } from './client.ts'
-import { HistorySession, type HistorySessionOptions, type HistorySyncComponents } from './history-session.ts'
+import { HistorySession, type HistorySyncComponents } from './history-session.ts'
+import type { Question, ResponseTo, SyncPeer } from './sync-peer.ts'
 import { SyncError } from './sync-error.ts'
 
 /** A row follows its quorum by so many quiet periods at most. */
@@ -36,6 +35,26 @@ export function historyRange(
   return { fromDay: utcDayAt(Math.max(0, wallMs - historyMs)), untilMs: Math.max(0, untilMs) }
 }
 
+/** How far a session is in which histories differ. */
+export interface HistoryProgress {
+  readonly peerId: string
+  /** Since the session began to compare days, milliseconds. */
+  readonly elapsedMs: number
+  /** Days that differ, and how many of them are done. */
+  readonly days: number
+  readonly daysDone: number
+  /** What is done, 0 to 1. */
+  readonly part: number
+  /** Rows brought to the table. */
+  readonly rows: number
+}
+
+interface SessionOptions {
+  /** The range of the summary request and its response, when the peer has been asked already. */
+  readonly opened?: { readonly range: HistoryRange; readonly summary: ResponseTo<'summary'> }
+  readonly onProgress?: (progress: HistoryProgress) => void
+}
+
 /** How a session of history with a peer ended. */
 export interface HistorySyncResult extends Readonly<HistorySession['taken']> {
   /**
@@ -52,7 +71,6 @@ export interface HistorySyncResult extends Readonly<HistorySession['taken']> {
 /** Takes over what peers have committed and this node has not. */
 export class HistorySync {
   readonly #components: HistorySyncComponents
-  readonly #constants: ConstantsByRound
   readonly #historyMs: number
   /**
    * Days that differ and were compared without a gain, by both hashes: the peer lacks something, or has what does not
@@ -63,13 +81,9 @@ export class HistorySync {
   readonly #claimed = new Set<string>()
   #sessions = 0
 
-  /** @param options - `historyMs`: how far back history is taken over, milliseconds; Infinity is all of it */
-  constructor(
-    components: HistorySyncComponents,
-    { constants, historyMs }: { readonly constants: ConstantsByRound; readonly historyMs: number },
-  ) {
+  /** @param historyMs - how far back history is taken over, milliseconds; Infinity is all of it */
+  constructor(components: HistorySyncComponents, historyMs: number) {
     this.#components = components
-    this.#constants = constants
     this.#historyMs = historyMs
   }
 
@@ -78,60 +92,80 @@ export class HistorySync {
    * newest of them neither as pending statements nor as history. Negative when they already are.
    */
   get incompleteForMs(): number {
-    const { wallMs } = this.#components.clock.now()
-    return writingMs(this.#constants, wallMs) - (wallMs % this.#constants.intervalMs)
+    const { clock, constants } = this.#components
+    const { wallMs } = clock.now()
+    return writingMs(constants, wallMs) - (wallMs % constants.intervalMs)
   }
 
   /** The request that opens a session. */
-  summaryRequest(): Extract<SyncQuestion, { readonly kind: 'summary' }> & { readonly range: HistoryRange } {
-    const { clock, table } = this.#components
-    const range = historyRange(this.#constants, { wallMs: clock.now().wallMs, historyMs: this.#historyMs })
+  summaryRequest(): Question<'summary'> & { readonly range: HistoryRange } {
+    const { clock, table, constants } = this.#components
+    const range = historyRange(constants, { wallMs: clock.now().wallMs, historyMs: this.#historyMs })
     return { kind: 'summary', range, mark: table.server }
   }
 
   /**
    * Compares history with a peer, and takes over what is missing here, the newest day first. Sessions with several peers
    * at a time share the days. Never throws for what a peer or the table does.
-   *
-   * @param opened - the summary request and its response, when the peer has been asked already
    */
-  async sync(
-    options: HistorySessionOptions,
-    opened?: { readonly range: HistoryRange; readonly summary: ResponseTo<'summary'> },
-  ): Promise<HistorySyncResult> {
-    const { client, history, table, logger } = this.#components
-    const { peerId, signal } = options
-    const session = new HistorySession(this.#components, this.#constants, options, {
-      fruitless: this.#fruitless,
-      claimed: this.#claimed,
-    })
-    const end = (outcome: HistorySyncResult['outcome'], reason?: string): HistorySyncResult => ({
-      ...session.taken,
-      outcome,
-      reason,
-    })
+  async sync(peer: SyncPeer, { opened, onProgress }: SessionOptions = {}): Promise<HistorySyncResult> {
+    const { history, table, clock, logger } = this.#components
+    const session = new HistorySession(this.#components, peer)
+    const end = (outcome: HistorySyncResult['outcome'], reason?: string): HistorySyncResult => {
+      return { ...session.taken, outcome, reason }
+    }
     this.#sessions += 1
     try {
       const request = this.summaryRequest()
-      const { range: asked, summary } = opened ?? { ...request, summary: await client.request(request, options) }
-      const { shared, mark, history: theirs } = summary
+      const { range: asked, summary } = opened ?? { ...request, summary: await peer.request(request) }
+      const { shared, mark, range, root } = summary
       if (shared || (mark !== undefined && mark === table.server)) return end('shared')
-      if (theirs === undefined) return end('not-served')
-      const { range, root } = theirs
-      if (range.fromDay < asked.fromDay || range.untilMs > asked.untilMs) throw client.blame(peerId, 'bad-range')
+      if (range === undefined) return end('not-served')
+      if (range.fromDay < asked.fromDay || range.untilMs > asked.untilMs) throw peer.blame('bad-range')
       const own = await history.days(range)
       if (rootOf(own) === root) return end('same')
-      await session.compare(range, own)
+
+      const differing = this.#differing(own, await session.days(range))
+      const startedMs = clock.now().monoMs
+      const report = (daysDone: number, partOfDay = 0): void => {
+        const [days, rows] = [differing.length, session.gained + session.taken.refused]
+        const elapsedMs = clock.now().monoMs - startedMs
+        onProgress?.({ peerId: peer.peerId, elapsedMs, days, daysDone, part: (daysDone + partOfDay) / days, rows })
+      }
+      // A new node has current prices first.
+      for (const [done, { day, hash, hashes }] of differing.toReversed().entries()) {
+        const claim = `${day} ${hash}`
+        if (!this.#claimed.has(claim)) {
+          this.#claimed.add(claim)
+          const before = session.gained
+          await session
+            .takeDay(day, range, (part) => report(done, part))
+            .catch((error: unknown) => {
+              this.#claimed.delete(claim)
+              throw error
+            })
+          if (session.gained === before) this.#fruitless.set(hashes, true)
+        }
+        report(done + 1)
+      }
       return end('complete')
     } catch (error) {
       if (error instanceof SyncError) return end('stopped', error.reason)
       if (error instanceof TableUnavailableError) return end('stopped', 'table')
-      if (signal.aborted) return end('stopped', 'stopped')
+      if (peer.signal.aborted) return end('stopped', 'stopped')
       logger.error('history was not taken over; please report this', { error })
       return end('stopped', 'internal-error')
     } finally {
       this.#sessions -= 1
       if (this.#sessions === 0) this.#claimed.clear()
     }
+  }
+
+  /** The days of a peer that are worth comparing, each with its key in {@link #fruitless}. */
+  #differing(own: readonly UtcDayHash[], theirs: readonly UtcDayHash[]): (UtcDayHash & { readonly hashes: string })[] {
+    const ownHashes = new Map(own.map(({ day, hash }) => [day, hash]))
+    return theirs
+      .map(({ day, hash, leaves }) => ({ day, hash, leaves, hashes: `${day} ${ownHashes.get(day) ?? ''} ${hash}` }))
+      .filter(({ day, hash, hashes }) => ownHashes.get(day) !== hash && !this.#fruitless.has(hashes))
   }
 }

@@ -1,11 +1,12 @@
 import { withTimeout } from '../../lib/async.ts'
 import type { Components } from '../../lib/components.ts'
 import { RecentMap } from '../../lib/recent-map.ts'
-import type { DatabaseCopies } from './database-copies.ts'
+import type { Hex } from '../../protocol/hex.ts'
 import type { HistorySync, HistorySyncResult } from './history-sync.ts'
 import { type PendingSyncComponents, pendingDigest, pendingEntries, syncPending } from './pending-sync.ts'
 import type { RequestStreams } from './request-streams.ts'
 import { SyncError, timeoutError } from './sync-error.ts'
+import { SyncPeer, type SyncPeerComponents } from './sync-peer.ts'
 
 /**
  * Sessions at a time, and those that may take over history: this takes long, and pending statements must not wait for it.
@@ -25,11 +26,12 @@ const SESSION_TIME = 'session-time'
 const PEERS_LIMIT = 1_024
 
 export interface PeerSyncComponents
-  extends PendingSyncComponents, Pick<Components, 'clock' | 'random' | 'counters' | 'logger'> {
-  readonly streams: Pick<RequestStreams, 'peers' | 'onPeer'>
+  extends PendingSyncComponents, SyncPeerComponents, Pick<Components, 'random' | 'logger'> {
+  readonly streams: Omit<RequestStreams, 'serve'>
   /** Undefined when this node takes part in no history. */
   readonly history: HistorySync | undefined
-  readonly copies?: Pick<DatabaseCopies, 'note'> | undefined
+  /** Called with the database server that a peer names. */
+  readonly onServer?: (peerId: string, server: Hex | undefined) => void
   readonly isBanned: (peerId: string) => boolean
 }
 
@@ -140,22 +142,19 @@ export class PeerSync {
 
   /** @returns how many statements were taken over, and whether that is all that the time of a session allowed for */
   async #sync(peerId: string, signal: AbortSignal): Promise<{ readonly taken: number; readonly isComplete: boolean }> {
-    const { client, pending, clock, copies, history: all } = this.#components
-    const hasRoom = this.#historySessions < HISTORY_SESSIONS_AT_ONCE
-    const history = hasRoom ? all : undefined
+    const { pending, clock, onServer } = this.#components
+    const peer = new SyncPeer(this.#components, peerId, signal)
+    const history = this.#historySessions < HISTORY_SESSIONS_AT_ONCE ? this.#components.history : undefined
     if (history !== undefined) this.#historySessions += 1
     try {
       const request = history?.summaryRequest()
-      const summary = await client.request(request ?? { kind: 'summary', range: undefined, mark: undefined }, {
-        peerId,
-        signal,
-      })
-      copies?.note(peerId, summary.mark)
+      const summary = await peer.request(request ?? { kind: 'summary', range: undefined, mark: undefined })
+      onServer?.(peerId, summary.mark)
       const isSame = summary.pending === pendingDigest(pendingEntries(pending, clock.now()))
-      const taken = isSame ? 0 : await syncPending(this.#components, { peerId, signal })
+      const taken = isSame ? 0 : await syncPending(this.#components, peer)
       this.#firstAnswer.resolve()
       if (history === undefined || request === undefined) return { taken, isComplete: true }
-      const result = await history.sync({ peerId, signal }, { range: request.range, summary })
+      const result = await history.sync(peer, { opened: { range: request.range, summary } })
       this.#logResult(peerId, result)
       return { taken: taken + result.written + result.disputed, isComplete: result.reason !== SESSION_TIME }
     } finally {

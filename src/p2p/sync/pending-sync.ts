@@ -2,11 +2,12 @@ import { hash } from 'node:crypto'
 import type { PoolView } from '../../core/consensus/statement-pool.ts'
 import type { StatementView } from '../../core/consensus/statement-state.ts'
 import type { Instant } from '../../lib/clock.ts'
+import { partsOf } from '../../lib/lists.ts'
 import { type Hex, fromHex, toHex } from '../../protocol/hex.ts'
 import type { StatementId } from '../../protocol/statement.ts'
 import { type ValidationResult, isNotValidated } from '../../core/gossip/validation-result.ts'
 import { IDS_LIMIT, type PendingEntry } from './sync-messages.ts'
-import type { SyncClient } from './client.ts'
+import type { SyncPeer } from './sync-peer.ts'
 import { SyncError } from './sync-error.ts'
 
 /** Pages that are requested of a peer in one session. */
@@ -19,9 +20,8 @@ export interface PendingStatements extends Pick<PoolView, 'pending'> {
 
 /** Pending statements as peers compare them: in ascending order of id. */
 export function pendingEntries(pool: Pick<PendingStatements, 'pending'>, now: Instant): readonly PendingEntry[] {
-  return Array.from(pool.pending(now), ({ id, phase, signatures }) => {
-    const isOpen = phase === 'collecting' || phase === 'quorum'
-    return { id, signers: isOpen ? [...signatures.keys()].toSorted() : undefined }
+  return Array.from(pool.pending(now), (held) => {
+    return { id: held.id, signers: isOpen(held) ? [...held.signatures.keys()].toSorted() : undefined }
   }).toSorted((a, b) => (a.id < b.id ? -1 : 1))
 }
 
@@ -38,7 +38,6 @@ export function pendingDigest(entries: readonly PendingEntry[]): Hex {
 }
 
 export interface PendingSyncComponents {
-  readonly client: SyncClient
   readonly pending: PendingStatements
   /** The inbox of prices: what a peer responds is validated like what it sends by gossip. */
   readonly receive: (data: Uint8Array, peerId: string) => Promise<ValidationResult>
@@ -50,38 +49,29 @@ export interface PendingSyncComponents {
  * @returns how many statements were requested
  * @throws {SyncError} and the reason of the signal
  */
-export async function syncPending(
-  { client, pending, receive }: PendingSyncComponents,
-  options: { readonly peerId: string; readonly signal?: AbortSignal | undefined },
-): Promise<number> {
-  const { peerId, signal } = options
+export async function syncPending({ pending, receive }: PendingSyncComponents, peer: SyncPeer): Promise<number> {
   let requested = 0
   let after: StatementId | undefined
   for (let page = 0; page < PENDING_PAGES_LIMIT; page++) {
-    const { entries, more } = await client.request({ kind: 'pending', after }, options)
-    const wanted: StatementId[] = []
-    for (const entry of entries) {
-      if (after !== undefined && entry.id <= after) throw client.blame(peerId, 'bad-order')
-      after = entry.id
-      if (isWanted(pending, entry)) wanted.push(entry.id)
-    }
-    for (let from = 0; from < wanted.length; from += IDS_LIMIT) {
-      const ids = wanted.slice(from, from + IDS_LIMIT)
+    const { entries, more } = await peer.request({ kind: 'pending', after })
+    const listed = entries.map(({ id }) => id)
+    after = peer.checkPage(after, listed, more)
+    const wanted = entries.filter((entry) => isWanted(pending, entry)).map(({ id }) => id)
+    for (const ids of partsOf(wanted, IDS_LIMIT)) {
       requested += ids.length
-      const { messages } = await client.request({ kind: 'content', ids }, options)
+      const { messages } = await peer.request({ kind: 'content', ids })
       // The peer may have dropped them since it listed them.
       if (messages.length === 0) throw new SyncError('refused', 'nothing of what was listed', { reason: 'withheld' })
       for (const message of messages) {
-        signal?.throwIfAborted()
-        const verdict = await receive(message, peerId)
+        peer.signal.throwIfAborted()
+        const verdict = await receive(message, peer.peerId)
         if (verdict.kind === 'reject') throw new SyncError('false', `false: ${verdict.code}`, { reason: verdict.code })
         if (verdict.kind === 'ignore' && isNotValidated(verdict)) {
           throw new SyncError('refused', `not validated: ${verdict.code}`, { reason: verdict.code })
         }
       }
     }
-    if (!more) return requested
-    if (entries.length === 0) throw client.blame(peerId, 'bad-order')
+    if (!more) break
   }
   return requested
 }
@@ -90,18 +80,12 @@ export async function syncPending(
 function isWanted(pool: PendingStatements, { id, signers }: PendingEntry): boolean {
   const held = pool.get(id)
   if (held === undefined) return true
-  const hasMore = (): boolean => signers?.some((signer) => !held.signatures.has(signer)) === true
-  switch (held.phase) {
-    case 'collecting':
-      // A closed set has a quorum, whoever is in it.
-      return signers === undefined || hasMore()
-    case 'quorum':
-      return hasMore()
-    case 'closed':
-    case 'committed':
-    case 'disputed':
-    case 'parked':
-    case 'expired':
-      return false
-  }
+  // A closed set has a quorum, whoever is in it.
+  if (signers === undefined) return held.phase === 'collecting'
+  return isOpen(held) && signers.some((signer) => !held.signatures.has(signer))
+}
+
+/** Whether a statement takes more signatures. */
+function isOpen({ phase }: Pick<StatementView, 'phase'>): boolean {
+  return phase === 'collecting' || phase === 'quorum'
 }

@@ -1,6 +1,6 @@
 import type { Components } from '../../lib/components.ts'
 import type { IdentifyResult, Libp2p, PeerId, Stream } from '@libp2p/interface'
-import { ANSWER_BYTES_LIMIT, QUESTION_BYTES_LIMIT, SYNC_PROTOCOL } from './sync-messages.ts'
+import { SYNC_PROTOCOL } from './sync-messages.ts'
 import { SyncError, type SyncErrorCode } from './sync-error.ts'
 import { messageStream } from '../message-stream.ts'
 
@@ -29,22 +29,16 @@ interface StreamComponents extends Pick<Components, 'clock' | 'counters' | 'logg
 }
 
 /** A protocol of requests and responses, with the longest of each in bytes. */
-export interface RequestProtocol {
+interface RequestProtocol {
   readonly name: string
   readonly requestLimit: number
   readonly responseLimit: number
 }
 
-const SYNC: RequestProtocol = {
-  name: SYNC_PROTOCOL,
-  requestLimit: QUESTION_BYTES_LIMIT,
-  responseLimit: ANSWER_BYTES_LIMIT,
-}
-
 /** Requests over libp2p: a stream for each, with one frame in either direction. */
 export function createSyncStreams(
   { host, clock, counters, logger }: StreamComponents,
-  { name, requestLimit, responseLimit }: RequestProtocol = SYNC,
+  { name, requestLimit, responseLimit }: RequestProtocol = SYNC_PROTOCOL,
 ): RequestStreams {
   const servers = new Set<string>()
   const listeners = new Set<(peerId: string) => void>()

@@ -4,25 +4,21 @@ import type { Components } from '../../lib/components.ts'
 import { type BucketSetting, TokenBucket, TokenBuckets } from '../../lib/token-bucket.ts'
 import { type UtcDay, type HistoryRange, type PriceHistory, covers, rootOf, startOf } from '../../protocol/history.ts'
 import type { ConstantsByRound } from '../../protocol/network.ts'
-import type { StatementId } from '../../protocol/statement.ts'
 import type { PeerScores } from '../../core/gossip/peer-scores.ts'
+import { REJECT_SEVERITIES } from '../../core/gossip/validation-result.ts'
 import { encodeAttestations } from '../../core/gossip/price-message.ts'
-import { versionOfMessage } from '../../core/gossip/header.ts'
-import { MalformedMessageError } from '../../lib/protobuf.ts'
 import {
   DAYS_LIMIT,
   LEAVES_LIMIT,
   PENDING_LIMIT,
-  SYNC_VERSION,
   type SyncAnswer,
-  type SyncQuestion,
   decodeQuestion,
   encodeAnswer,
 } from './sync-messages.ts'
 import type { NamedServer } from './history-session.ts'
 import { historyRange } from './history-sync.ts'
 import { type PendingStatements, pendingDigest, pendingEntries } from './pending-sync.ts'
-import { type RefusalCode, SYNC_FAULTS } from './sync-error.ts'
+import type { Question } from './sync-peer.ts'
 
 /**
  * Requests of one peer, and of all peers of one signer. A client that takes over a long history sends up to 12.5 a
@@ -43,6 +39,7 @@ export const DATABASE_TIMEOUT_MS = { summary: 1_000, other: 5_000 }
 const PEERS_LIMIT = 4_096
 
 export interface SyncServerComponents extends Pick<Components, 'clock' | 'counters' | 'logger'> {
+  readonly constants: ConstantsByRound
   readonly pending: PendingStatements
   /** What is committed; undefined when this node serves no history. */
   readonly history: PriceHistory | undefined
@@ -55,40 +52,32 @@ export interface SyncServerComponents extends Pick<Components, 'clock' | 'counte
 /** Responds to the requests of peers. */
 export class SyncServer {
   readonly #components: SyncServerComponents
-  readonly #constants: ConstantsByRound
   readonly #historyMs: number
   readonly #perPeer = new TokenBuckets<string>({ ...REQUESTS_PER_PEER, limit: PEERS_LIMIT })
   readonly #unknownPeers: TokenBucket
   #historyRequests = 0
 
-  /** @param options - `historyMs`: how far back history is served, milliseconds; Infinity is all of it */
-  constructor(
-    components: SyncServerComponents,
-    { constants, historyMs }: { readonly constants: ConstantsByRound; readonly historyMs: number },
-  ) {
+  /** @param historyMs - how far back history is served, milliseconds; Infinity is all of it */
+  constructor(components: SyncServerComponents, historyMs: number) {
     this.#components = components
-    this.#constants = constants
     this.#historyMs = historyMs
     this.#unknownPeers = new TokenBucket(REQUESTS_OF_UNKNOWN_PEERS, components.clock.now().monoMs)
   }
 
   /** Never throws. @returns undefined when the peer is to get no response */
   async respond(bytes: Uint8Array, peerId: string): Promise<Uint8Array | undefined> {
-    const { counters, peers } = this.#components
+    const { counters, peers, constants } = this.#components
     if (peers.isBanned(peerId)) return undefined
-    const refusal = this.#admit(peerId)
-    if (refusal !== undefined) {
-      // Of what unknown peers do together none of them is guilty.
-      if (refusal === 'flood') peers.penalizeRequest(peerId)
-      return this.#encode('any', { kind: 'refused', code: refusal })
-    }
-    const request = this.#decode(bytes)
+    const request = this.#admit(peerId) ?? decodeQuestion(bytes, constants)
+    // Of what unknown peers do together none of them is guilty.
+    if (request === 'flood') peers.penalizeRequest(peerId)
     if (request === 'malformed') {
       counters.add('gp_sync_answers_total', { question: 'any', outcome: request })
-      peers.penalize(peerId, { code: request, severity: SYNC_FAULTS[request] })
+      peers.penalize(peerId, { code: request, severity: REJECT_SEVERITIES[request] })
       return undefined
     }
-    if (typeof request === 'string') return this.#encode('any', { kind: 'refused', code: request })
+    if (request === 'unknown-kind') return this.#encode('any', 'unknown-question')
+    if (typeof request === 'string') return this.#encode('any', request)
     const response = this.#encode(request.kind, await this.#respond(request))
     this.#charge(peerId, response.length / BYTES_PER_REQUEST - 1)
     return response
@@ -113,73 +102,53 @@ export class SyncServer {
     else this.#perPeer.charge(signer, requests, monoMs)
   }
 
-  #decode(bytes: Uint8Array): SyncQuestion | RefusalCode | 'malformed' {
-    try {
-      if (versionOfMessage(bytes) !== SYNC_VERSION) return 'version'
-      const { network, question } = decodeQuestion(bytes)
-      // No offence: a bootstrap node may serve several networks.
-      if (network !== this.#constants.network) return 'wrong-network'
-      return question ?? 'unknown-question'
-    } catch (error) {
-      if (error instanceof MalformedMessageError) return 'malformed'
-      throw error
+  /** @param response - or the code of a refusal */
+  #encode(question: string, response: SyncAnswer | string): Uint8Array {
+    const { counters, constants } = this.#components
+    const isRefused = typeof response === 'string'
+    counters.add('gp_sync_answers_total', { question, outcome: isRefused ? response : 'answered' })
+    return encodeAnswer(isRefused ? { kind: 'refused', code: response } : response, constants)
+  }
+
+  async #respond(request: Question): Promise<SyncAnswer | 'no-history' | 'overload' | 'unavailable'> {
+    const { pending, clock, history, constants } = this.#components
+    if (request.kind === 'summary') return this.#summary(request)
+    if (request.kind === 'pending') {
+      const { after = '' } = request
+      const entries = pendingEntries(pending, clock.now()).filter(({ id }) => id > after)
+      return { kind: 'pending', entries: entries.slice(0, PENDING_LIMIT), more: entries.length > PENDING_LIMIT }
     }
-  }
-
-  #encode(question: SyncQuestion['kind'] | 'any', response: SyncAnswer): Uint8Array {
-    const outcome = response.kind === 'refused' ? response.code : 'answered'
-    this.#components.counters.add('gp_sync_answers_total', { question, outcome })
-    return encodeAnswer(response, this.#constants)
-  }
-
-  async #respond(request: SyncQuestion): Promise<SyncAnswer> {
-    const { pending, clock, history } = this.#components
-    switch (request.kind) {
-      case 'summary':
-        return this.#summary(request)
-      case 'pending': {
-        const { after = '' } = request
-        const entries = pendingEntries(pending, clock.now()).filter(({ id }) => id > after)
-        return { kind: 'pending', entries: entries.slice(0, PENDING_LIMIT), more: entries.length > PENDING_LIMIT }
-      }
-      case 'content': {
-        const held = [...new Set(request.ids)].flatMap((id) => pending.get(id)?.attestation() ?? [])
-        return { kind: 'statements', messages: encodeAttestations(held, this.#constants) }
-      }
-      case 'days':
-      case 'leaves':
-      case 'attestations': {
-        if (history === undefined) return { kind: 'refused', code: 'no-history' }
-        const response = await this.#query(() => this.#fromHistory(history, request))
-        return typeof response === 'string' ? { kind: 'refused', code: response } : response
-      }
+    if (request.kind === 'content') {
+      const held = [...new Set(request.ids)].flatMap((id) => pending.get(id)?.attestation() ?? [])
+      return { kind: 'statements', messages: encodeAttestations(held, constants) }
     }
+    return history === undefined ? 'no-history' : this.#query(() => this.#fromHistory(history, request))
   }
 
-  async #summary({ range, mark }: Extract<SyncQuestion, { readonly kind: 'summary' }>): Promise<SyncAnswer> {
+  async #summary({ range, mark }: Question<'summary'>): Promise<SyncAnswer> {
     const { pending, table, clock, history } = this.#components
     const summary = {
       kind: 'summary',
       pending: pendingDigest(pendingEntries(pending, clock.now())),
       shared: mark !== undefined && mark === table.server,
       mark: table.server,
-      history: undefined,
+      range: undefined,
+      root: undefined,
     } as const
-    if (history === undefined || summary.shared) return summary
     const common = range && this.#common(range)
-    if (common === undefined) return summary
+    if (history === undefined || summary.shared || common === undefined) return summary
     // Without the database the response has no history, but what is pending.
     const days = await this.#query(() => history.days(common), DATABASE_TIMEOUT_MS.summary)
-    return typeof days === 'string' ? summary : { ...summary, history: { range: common, root: rootOf(days) } }
+    return typeof days === 'string' ? summary : { ...summary, range: common, root: rootOf(days) }
   }
 
   async #fromHistory(
     history: PriceHistory,
-    request: Extract<SyncQuestion, { readonly kind: 'days' | 'leaves' | 'attestations' }>,
+    request: Question<'days' | 'leaves' | 'attestations'>,
   ): Promise<SyncAnswer> {
     if (request.kind === 'attestations') {
-      const attestations = await history.attestations([...new Set<StatementId>(request.ids)])
-      return { kind: 'statements', messages: encodeAttestations(attestations, this.#constants) }
+      const attestations = await history.attestations([...new Set(request.ids)])
+      return { kind: 'statements', messages: encodeAttestations(attestations, this.#components.constants) }
     }
     const range = this.#common(request.range)
     if (request.kind === 'days') {
@@ -214,8 +183,8 @@ export class SyncServer {
 
   /** What both nodes have of a range; undefined when that is nothing. */
   #common(range: HistoryRange): HistoryRange | undefined {
-    const { wallMs } = this.#components.clock.now()
-    const own = historyRange(this.#constants, { wallMs, historyMs: this.#historyMs })
+    const { clock, constants } = this.#components
+    const own = historyRange(constants, { wallMs: clock.now().wallMs, historyMs: this.#historyMs })
     const fromDay = Math.max(range.fromDay, own.fromDay) as UtcDay
     const untilMs = Math.min(range.untilMs, own.untilMs)
     return startOf(fromDay) < untilMs ? { fromDay, untilMs } : undefined

@@ -1,38 +1,17 @@
 import { CodedError } from '../../lib/error-code.ts'
 import type { Severity } from '../../core/gossip/validation-result.ts'
 
-/** Why a server refuses a request. */
-export const REFUSALS = [
-  'version',
-  'wrong-network',
-  'unknown-question',
-  'flood',
-  'overload',
-  'no-history',
-  'unavailable',
-] as const
-
-export type RefusalCode = (typeof REFUSALS)[number]
-
 /**
  * What a peer can be blamed for in its responses, beside what is wrong with the statements themselves: those have the
  * codes of the topics.
  */
 export const SYNC_FAULTS = {
-  oversize: 'grave',
-  malformed: 'grave',
   'wrong-answer': 'grave',
   'bad-order': 'grave',
   'bad-range': 'grave',
   'not-asked': 'grave',
   withheld: 'mild',
 } as const satisfies Readonly<Record<string, Severity>>
-
-/** An offence of a peer. */
-export interface SyncFault {
-  readonly code: string
-  readonly severity: Severity
-}
 
 export type SyncErrorCode =
   | 'not-connected'

@@ -1,4 +1,5 @@
 import type { Fault } from '../../lib/fault.ts'
+import { isAscending } from '../../lib/lists.ts'
 import { type Address, isAddress } from '../address.ts'
 import { type Hex, fromHex, isHash } from '../hex.ts'
 import { PAIRS_LIMIT, SIGNATURES_LIMIT } from '../network.ts'
@@ -149,7 +150,7 @@ function versionFault(value: NetworkVersion): string | undefined {
   if (minimum < 1 || minimum > maximum || maximum > SIGNATURES_LIMIT) return 'minimum or maximum is out of range'
   if (!Array.isArray(pairs) || pairs.length === 0 || pairs.length > PAIRS_LIMIT) return 'pairs are too few or too many'
   if (!pairs.every(isPair)) return 'a pair is not BASE-QUOTE'
-  if (!isAscending(pairs, (a, b) => (a < b ? -1 : a > b ? 1 : 0))) return 'pairs are not in ascending order'
+  if (!isAscending(pairs)) return 'pairs are not in ascending order'
   if (!Array.isArray(members) || members.length > MEMBERS_LIMIT) return 'members are missing or too many'
   return membersFault(members)
 }
@@ -164,16 +165,12 @@ function membersFault(members: readonly Member[]): string | undefined {
     if (!isCount(fromRound) || !isCount(toRound)) return `the rounds of ${signer} are not whole numbers`
     if (toRound !== 0 && fromRound > toRound) return `the first round of ${signer} is after its last`
   }
-  if (!isAscending(members, compareMembers)) return 'members are not in ascending order'
+  if (!isAscending(members, (a, b) => compareMembers(a, b) < 0)) return 'members are not in ascending order'
   const overlaps = members.some(({ signer, fromRound }, index) => {
     const before = members[index - 1]
     return before?.signer === signer && (before.toRound === 0 || before.toRound >= fromRound)
   })
   return overlaps ? 'a member has rounds that overlap' : undefined
-}
-
-function isAscending<T>(items: readonly T[], compare: (a: T, b: T) => number): boolean {
-  return items.every((item, index) => index === 0 || compare(items[index - 1] as T, item) < 0)
 }
 
 /**

@@ -16,7 +16,6 @@ import { PeerManager } from '../../p2p/peer-manager.ts'
 import { PeerScores } from '../../core/gossip/peer-scores.ts'
 import { PriceValidator } from '../../core/gossip/price-validator.ts'
 import { SignatureVerifier, TimeBudget } from '../../core/gossip/signature-verifier.ts'
-import { SyncClient } from '../../p2p/sync/client.ts'
 import { HistorySync } from '../../p2p/sync/history-sync.ts'
 import { PeerSync } from '../../p2p/sync/peer-sync.ts'
 import { createSyncStreams } from '../../p2p/sync/request-streams.ts'
@@ -144,33 +143,19 @@ export async function startPricePeer(options: PricePeerOptions): Promise<void> {
     },
   )
 
-  const streams = createSyncStreams({ ...components, host })
-  const client = new SyncClient(
-    { ...components, streams, blame: (peerId, fault) => scores.penalize(peerId, fault) },
-    constants,
-  )
+  const budget = new TimeBudget({ clock }, HISTORY_TIME)
+  const history = { ...components, constants, verifier, budget, history: store, table: store }
   const sync = new PeerSync(
     {
       ...components,
-      streams,
-      client,
+      constants,
+      streams: createSyncStreams({ ...components, host }),
+      blame: (peerId, fault) => scores.penalize(peerId, fault),
       pending: engine.pool,
       receive: (data, peerId) => inbox.receive(data, peerId),
       isBanned: (peerId) => scores.isBanned(peerId),
       // In an open network anybody can create a false history.
-      history: constants.signers.open
-        ? undefined
-        : new HistorySync(
-            {
-              ...components,
-              client,
-              verifier,
-              history: store,
-              table: store,
-              budget: new TimeBudget({ clock }, HISTORY_TIME),
-            },
-            { constants, historyMs: options.historyMs },
-          ),
+      history: constants.signers.open ? undefined : new HistorySync(history, options.historyMs),
     },
     { intervalMs: SYNC_INTERVAL_MS },
   )

@@ -1,0 +1,106 @@
+import type { Components } from '../../lib/components.ts'
+import { unlessAborted, withTimeout } from '../../lib/async.ts'
+import { isAscending } from '../../lib/lists.ts'
+import type { PeerScores } from '../../core/gossip/peer-scores.ts'
+import { REJECT_SEVERITIES } from '../../core/gossip/validation-result.ts'
+import { type SyncAnswer, type SyncQuestion, decodeAnswer, encodeQuestion } from './sync-messages.ts'
+import type { RequestStreams } from './request-streams.ts'
+import { SYNC_FAULTS, SyncError, timeoutError } from './sync-error.ts'
+
+/** A response is waited for no longer than this, milliseconds. */
+const REQUEST_TIMEOUT_MS = 10_000
+
+/** The kind of response to each kind of request. */
+const RESPONSES = {
+  summary: 'summary',
+  pending: 'pending',
+  content: 'statements',
+  days: 'days',
+  leaves: 'leaves',
+  attestations: 'statements',
+} as const satisfies Readonly<Record<SyncQuestion['kind'], SyncAnswer['kind']>>
+
+export type Question<Kind = SyncQuestion['kind']> = Extract<SyncQuestion, { readonly kind: Kind }>
+export type ResponseTo<Kind extends SyncQuestion['kind']> = Extract<SyncAnswer, { kind: (typeof RESPONSES)[Kind] }>
+
+/** Why a server refuses a request. */
+const REFUSALS = ['version', 'wrong-network', 'unknown-question', 'flood', 'overload', 'no-history', 'unavailable']
+
+const SEVERITIES = { ...REJECT_SEVERITIES, ...SYNC_FAULTS }
+
+export interface SyncPeerComponents extends Pick<Components, 'clock' | 'counters'> {
+  readonly streams: Pick<RequestStreams, 'request'>
+  /** Called with what a peer said that is provably false. */
+  readonly blame: PeerScores['penalize']
+  readonly constants: { readonly network: string }
+}
+
+/** A peer during one session: this sends requests to it, and accepts nothing but a response of the right kind. */
+export class SyncPeer {
+  readonly peerId: string
+  /** Ends the session. */
+  readonly signal: AbortSignal
+  readonly #components: SyncPeerComponents
+
+  constructor(components: SyncPeerComponents, peerId: string, signal: AbortSignal) {
+    this.#components = components
+    this.peerId = peerId
+    this.signal = signal
+  }
+
+  /** @throws {SyncError} when there is no usable response; the reason of the signal */
+  async request<Kind extends SyncQuestion['kind']>(request: Question<Kind>): Promise<ResponseTo<Kind>> {
+    const { streams, clock, counters, constants } = this.#components
+    const { peerId, signal } = this
+    signal.throwIfAborted()
+    const limit = { clock, ms: REQUEST_TIMEOUT_MS, signal, reason: () => timeoutError(REQUEST_TIMEOUT_MS) }
+    let outcome = 'stopped'
+    try {
+      const bytes = encodeQuestion(request, constants)
+      const received = await withTimeout(limit, (ended) => unlessAborted(streams.request(peerId, bytes, ended), ended))
+      const response = this.#read(received)
+      if (response.kind !== RESPONSES[request.kind]) throw this.blame('wrong-answer')
+      outcome = 'answered'
+      return response as ResponseTo<Kind>
+    } catch (error) {
+      const failure = error instanceof SyncError && error.code === 'too-long' ? this.blame('oversize') : error
+      if (failure instanceof SyncError) outcome = failure.reason
+      throw failure
+    } finally {
+      counters.add('gp_sync_asked_total', { question: request.kind, outcome })
+    }
+  }
+
+  /**
+   * Checks that a page of a list goes on in ascending order.
+   *
+   * @param after - the last key of the page before
+   * @returns the last key of this page, when there are `more`
+   * @throws {SyncError}
+   */
+  checkPage<Key extends string | number>(after: Key | undefined, keys: readonly Key[], more: boolean): Key | undefined {
+    const isInOrder = isAscending(after === undefined ? keys : [after, ...keys])
+    if (!isInOrder || (more && keys.length === 0)) throw this.blame('bad-order')
+    return more ? keys.at(-1) : undefined
+  }
+
+  /** Blames the peer for a response. @returns the error to throw */
+  blame(code: keyof typeof SEVERITIES): SyncError {
+    this.#components.blame(this.peerId, { code, severity: SEVERITIES[code] })
+    return new SyncError('false', `the response is false: ${code}`, { reason: code })
+  }
+
+  #read(bytes: Uint8Array): SyncAnswer {
+    const answer = decodeAnswer(bytes, this.#components.constants)
+    if (answer === 'malformed') throw this.blame(answer)
+    if (answer === 'unknown-kind') throw this.blame('wrong-answer')
+    if (typeof answer === 'string') {
+      const message = answer === 'version' ? 'the peer speaks another version' : 'the peer is of another network'
+      throw new SyncError('not-spoken', message, { reason: answer })
+    }
+    if (answer.kind !== 'refused') return answer
+    // Text of a peer must not become a metric label, unless it is known.
+    const reason = REFUSALS.find((code) => code === answer.code) ?? 'other'
+    throw new SyncError('refused', `the peer refuses: ${reason}`, { reason })
+  }
+}
