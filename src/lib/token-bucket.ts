@@ -66,12 +66,12 @@ export class TokenBuckets<Key> {
 
   /** As {@link TokenBucket.take}, from the bucket of `key`. */
   take(key: Key, amount: number, nowMs: number): boolean {
-    return this.#use(key, nowMs).take(amount, nowMs)
+    return this.of(key, nowMs).take(amount, nowMs)
   }
 
   /** As {@link TokenBucket.charge}, from the bucket of `key`. */
   charge(key: Key, amount: number, nowMs: number): void {
-    this.#use(key, nowMs).charge(amount, nowMs)
+    this.of(key, nowMs).charge(amount, nowMs)
   }
 
   /** As {@link TokenBucket.available}. */
@@ -79,7 +79,8 @@ export class TokenBuckets<Key> {
     return this.#buckets.get(key)?.available(nowMs) ?? this.#setting.capacity
   }
 
-  #use(key: Key, nowMs: number): TokenBucket {
+  /** The bucket of `key`, which counts as used. */
+  of(key: Key, nowMs: number): TokenBucket {
     const bucket = this.#buckets.get(key) ?? new TokenBucket(this.#setting, nowMs)
     this.#buckets.set(key, bucket)
     return bucket

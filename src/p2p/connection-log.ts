@@ -1,3 +1,4 @@
+import type { Attempts } from '../lib/back-off.ts'
 import type { Logger } from '../lib/logger.ts'
 
 /** Nodes that start together fail to reach each other at first: only what lasts longer is worth a warning. */
@@ -7,11 +8,14 @@ export const STABLE_MS = 10_000
 /** How long this node must be without peers before a warning. */
 const ALONE_MS = 30_000
 
-export interface BootstrapState {
+/** An address that is always dialled. */
+export interface Bootstrap {
   readonly address: string
-  readonly connectedSinceMs: number | undefined
-  /** Why the latest dial failed or the latest connection ended; undefined while a dial is under way. */
-  readonly problem: string | undefined
+  readonly dials: Attempts
+  /** From the address, or of the peer that answered there last; empty while it is not known. */
+  peerId: string
+  /** Why the latest dial failed or the latest connection ended. */
+  problem?: string
 }
 
 /**
@@ -30,10 +34,10 @@ export class ConnectionLog {
     this.#logger = logger
   }
 
-  /** To be called regularly. */
-  update(nowMs: number, state: { readonly peers: number; readonly bootstraps: readonly BootstrapState[] }): void {
-    this.#updatePeers(nowMs, state.peers)
-    for (const bootstrap of state.bootstraps) this.#updateBootstrap(nowMs, bootstrap)
+  /** To be called regularly. @param connectedSinceMs - by peer id */
+  update(nowMs: number, connectedSinceMs: ReadonlyMap<string, number>, bootstraps: readonly Bootstrap[]): void {
+    this.#updatePeers(nowMs, connectedSinceMs.size)
+    for (const bootstrap of bootstraps) this.#updateBootstrap(nowMs, bootstrap, connectedSinceMs.get(bootstrap.peerId))
   }
 
   /** A bootstrap address has turned out to be this node. */
@@ -69,13 +73,13 @@ export class ConnectionLog {
     this.#ownAddress = undefined
   }
 
-  #updateBootstrap(nowMs: number, { address, connectedSinceMs, problem }: BootstrapState): void {
+  #updateBootstrap(nowMs: number, { address, problem, dials }: Bootstrap, connectedSinceMs: number | undefined): void {
     const outage = this.#outages.get(address)
     if (connectedSinceMs !== undefined) {
       if (outage === undefined || nowMs - connectedSinceMs < STABLE_MS) return
       this.#outages.delete(address)
       if (outage.isLogged) this.#logger.info(`the bootstrap address ${address} is back`)
-    } else if (problem !== undefined) {
+    } else if (problem !== undefined && !dials.isUnderWay) {
       if (outage === undefined) this.#outages.set(address, { sinceMs: nowMs, isLogged: false })
       else if (!outage.isLogged && nowMs - outage.sinceMs >= GRACE_MS) {
         outage.isLogged = true

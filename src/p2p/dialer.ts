@@ -2,17 +2,21 @@ import { RELAY_V2_HOP_CODEC } from '@libp2p/circuit-relay-v2'
 import type { Connection } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
-import type { Random } from '../lib/clock.ts'
+import { Attempts } from '../lib/back-off.ts'
 import { codeOf, messageOf } from '../lib/error-code.ts'
 import { ADDRESSES_LIMIT, isRelayed, sortByReachability, withoutPeerId } from './addresses.ts'
-import { DIAL_TIMEOUT_MS, type GossipHost } from './host.ts'
+import { DIAL_TIMEOUT_MS, type GossipHost, type HostComponents } from './host.ts'
 import type { PeerAddresses } from './known-peers.ts'
 
 /** Connected peers that are asked for a relayed connection to one other peer. */
 const RELAYS_ASKED = 4
+/** Networks change: peers that are reached through a relay are dialled directly again and again. */
+const DIRECT_RETRY = { firstMs: 60_000, capMs: 3_600_000 }
+/** Gossipsub does not notice when a connection closes on which it is opening a stream: both stay for so long. */
+const OVERLAP_MS = 3_000
 
 /** Dials a peer at its own addresses: those given, then others that libp2p's peer store has. */
-export async function dialDirectly(host: GossipHost, peer: PeerAddresses, signal: AbortSignal): Promise<Connection> {
+async function dialDirectly(host: GossipHost, peer: PeerAddresses, signal: AbortSignal): Promise<Connection> {
   const { peerId } = peer
   const stored = (await storedAddresses(host, peerId)).filter((address) => !isRelayed(address))
   const addresses = new Set([...peer.addresses, ...sortByReachability(stored.map(withoutPeerId))])
@@ -26,7 +30,7 @@ export async function dialDirectly(host: GossipHost, peer: PeerAddresses, signal
 
 /** Dials a peer directly and, if that fails, through relays. */
 export async function dialPeer(
-  { host, random }: { readonly host: GossipHost; readonly random: Random },
+  { host, random }: HostComponents<'random'>,
   peer: PeerAddresses,
   signal: AbortSignal,
 ): Promise<Connection> {
@@ -47,12 +51,10 @@ export async function dialPeer(
  * Addresses of a peer through connected peers, then those that it announces itself. The relay with the oldest connection
  * comes first, since it is usually the bootstrap node that both have joined; the others are chosen at random.
  */
-async function relayAddresses(
-  { host, random }: { readonly host: GossipHost; readonly random: Random },
-  peerId: string,
-): Promise<Multiaddr[]> {
+async function relayAddresses({ host, random }: HostComponents<'random'>, peerId: string): Promise<Multiaddr[]> {
   const relays = new Map<string, string>()
-  for (const { direct, remotePeer, remoteAddr } of host.getConnections().toSorted(byAge)) {
+  const oldestFirst = host.getConnections().toSorted((a, b) => a.timeline.open - b.timeline.open)
+  for (const { direct, remotePeer, remoteAddr } of oldestFirst) {
     const relay = remotePeer.toString()
     const isRelay = host.services.connectedPeers.identified(relay)?.protocols.includes(RELAY_V2_HOP_CODEC)
     if (direct && isRelay === true && relay !== peerId && !relays.has(relay)) relays.set(relay, remoteAddr.toString())
@@ -68,8 +70,34 @@ async function relayAddresses(
     .map((address) => multiaddr(`${address}/p2p/${peerId}`))
 }
 
-function byAge(a: Connection, b: Connection): number {
-  return a.timeline.open - b.timeline.open
+/** The direct dials of peers, by their relayed connections. */
+const directDials = new WeakMap<Connection, Attempts>()
+
+/** Replaces a relayed connection by a direct one where that is possible. To be called regularly. */
+export function replaceRelayed(
+  { host, clock, random, logger }: HostComponents<'clock' | 'random' | 'logger'>,
+  relayed: Connection,
+): void {
+  const peerId = relayed.remotePeer.toString()
+  // Its addresses are known once the peer has been identified.
+  if (relayed.status !== 'open' || host.services.connectedPeers.identified(peerId) === undefined) return
+  const { wallMs, monoMs } = clock.now()
+  const direct = host.getConnections(relayed.remotePeer).find((other) => other.direct && other.status === 'open')
+  if (direct !== undefined) {
+    if (wallMs - Math.max(relayed.timeline.open, direct.timeline.open) < OVERLAP_MS) return
+    logger.debug('a direct connection replaces a relayed one', { peer: peerId })
+    relayed.close().catch((error: Error) => relayed.abort(error))
+    return
+  }
+  const dials = directDials.get(relayed) ?? new Attempts(random, DIRECT_RETRY)
+  directDials.set(relayed, dials)
+  if (!dials.isDue(monoMs)) return
+  dials.failed(monoMs)
+  // The peer that dialled has just tried to do so directly; the other one may succeed.
+  if (dials.failures === 1 && relayed.direction === 'outbound') return
+  dialDirectly(host, { peerId, addresses: [] }, AbortSignal.timeout(DIAL_TIMEOUT_MS)).catch((error: unknown) =>
+    logger.debug('a peer can be reached through a relay only', { peer: peerId, error }),
+  )
 }
 
 async function storedAddresses({ peerStore }: GossipHost, peerId: string): Promise<string[]> {

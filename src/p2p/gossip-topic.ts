@@ -1,6 +1,5 @@
 import { type SubscriptionChangeData, TopicValidatorResult } from '@chainsafe/libp2p-gossipsub'
-import type { Components } from '../lib/components.ts'
-import type { GossipHost } from './host.ts'
+import type { HostComponents } from './host.ts'
 import type { Topic } from '../core/gossip/topics.ts'
 import { isFromAuthor, isNotValidated } from '../core/gossip/validation-result.ts'
 
@@ -10,8 +9,7 @@ const RESULTS = {
   reject: TopicValidatorResult.Reject,
 } as const
 
-interface TopicComponents extends Pick<Components, 'counters' | 'logger'> {
-  readonly host: GossipHost
+interface TopicComponents extends HostComponents<'counters' | 'logger'> {
   /** The peers that receive what a peer publishes, as far as is known. @default none */
   readonly audienceOf?: ((peerId: string) => readonly string[]) | undefined
 }

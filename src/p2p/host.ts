@@ -6,8 +6,7 @@ import { peerIdFromString } from '@libp2p/peer-id'
 import { type Ping, ping } from '@libp2p/ping'
 import { preSharedKey } from '@libp2p/pnet'
 import { type Libp2pOptions, createLibp2p } from 'libp2p'
-import type { Clock } from '../lib/clock.ts'
-import type { Logger } from '../lib/logger.ts'
+import type { Components } from '../lib/components.ts'
 import { isLoopback, peerIdIn } from './addresses.ts'
 import { ConnectedPeers } from './connected-peers.ts'
 import { type AccessPolicy, createConnectionGater } from './connection-gater.ts'
@@ -19,17 +18,6 @@ import { createTransports } from './transports.ts'
 
 export const DHT_PROTOCOL = '/gossip-price/kad/1'
 
-/** Connections; further ones are refused. */
-const CONNECTIONS_LIMIT = 300
-/**
- * Connections a second from one host, and connections before the handshake is complete. The defaults (5 and 10) drop
- * nodes of one cluster or office that start together.
- */
-const INBOUND_A_SECOND = 100
-const PENDING_LIMIT = 100
-/** Dials under way, and dials that wait for these. */
-const DIALS_LIMIT = 50
-const DIALS_WAITING_LIMIT = 100
 /** Streams that one peer may have open: the protocols of this node take a dozen, the rest is for relayed connections. */
 const STREAMS_LIMIT = 128
 /** Bytes that a peer may send on a stream before they are read; the default allows 16 MiB for each stream. */
@@ -55,6 +43,9 @@ export type GossipHost = Libp2p<{
   readonly dht: KadDHT
   readonly pubsub: Gossipsub
 }>
+
+/** The libp2p node, and these of the components that all parts receive. */
+export type HostComponents<Name extends keyof Components> = Pick<Components, Name> & { readonly host: GossipHost }
 
 interface HostOptions {
   readonly privateKey: PrivateKey
@@ -82,7 +73,7 @@ interface HostOptions {
  * @throws when an address cannot be listened on or an option is invalid; the message says what to do
  */
 export async function createHost(
-  { clock, logger }: { readonly clock: Clock; readonly logger: Logger },
+  { clock, logger }: Pick<Components, 'clock' | 'logger'>,
   options: HostOptions,
 ): Promise<GossipHost> {
   const { listen, announce = [], networkKey, allowPeers = [], access, metrics, clientTransports } = options
@@ -107,11 +98,13 @@ export async function createHost(
     ...(metrics === undefined ? {} : { metrics }),
     ...(networkKey === undefined ? {} : { connectionProtector: preSharedKey({ psk: swarmKey(networkKey) }) }),
     connectionManager: {
-      maxConnections: CONNECTIONS_LIMIT,
-      inboundConnectionThreshold: INBOUND_A_SECOND,
-      maxIncomingPendingConnections: PENDING_LIMIT,
-      maxParallelDials: DIALS_LIMIT,
-      maxDialQueueLength: DIALS_WAITING_LIMIT,
+      maxConnections: 300,
+      // Connections a second from one host, and connections before the handshake is complete. The defaults (5 and 10) drop
+      // nodes of one cluster or office that start together.
+      inboundConnectionThreshold: 100,
+      maxIncomingPendingConnections: 100,
+      maxParallelDials: 50,
+      maxDialQueueLength: 100,
       inboundUpgradeTimeout: SILENCE_LIMIT_MS,
       inboundStreamProtocolNegotiationTimeout: SILENCE_LIMIT_MS,
       dialTimeout: DIAL_TIMEOUT_MS,

@@ -1,5 +1,6 @@
 import type { MessageStream, StreamMuxerFactory } from '@libp2p/interface'
 import { type YamuxMuxerInit, yamux } from '@libp2p/yamux'
+import { withTimeout } from '../lib/async.ts'
 import type { Clock } from '../lib/clock.ts'
 
 /**
@@ -31,7 +32,7 @@ export function createMuxer({ clock }: { readonly clock: Clock }, options: Yamux
       createStreamMuxer(connection: MessageStream): YamuxMuxer {
         const muxer = createStreamMuxer(connection)
         updateWindowsLess(muxer)
-        disconnectWhenSilent(muxer, connection, clock)
+        void disconnectWhenSilent(muxer, connection, clock)
         return muxer
       },
     })
@@ -54,31 +55,24 @@ function updateWindowsLess(muxer: YamuxMuxer): void {
   }
 }
 
-function disconnectWhenSilent(muxer: YamuxMuxer, connection: MessageStream, clock: Clock): void {
+async function disconnectWhenSilent(muxer: YamuxMuxer, connection: MessageStream, clock: Clock): Promise<void> {
+  const closed = new AbortController()
   let lastReceivedMs = clock.now().monoMs
-  let cancel: (() => void) | undefined
-  const checkAfter = (delayMs: number): void => {
-    cancel = clock.after(delayMs, () => void check())
+  connection.addEventListener('message', () => (lastReceivedMs = clock.now().monoMs))
+  connection.addEventListener('close', () => closed.abort())
+  const limit = {
+    clock,
+    ms: PING_TIMEOUT_MS,
+    signal: closed.signal,
+    reason: () => new Error('the peer does not answer'),
   }
-  const check = async (): Promise<void> => {
-    const leftMs = lastReceivedMs + SILENCE_MS - clock.now().monoMs
-    if (leftMs > 0) {
-      checkAfter(leftMs)
-      return
+  try {
+    for (;;) {
+      const leftMs = lastReceivedMs + SILENCE_MS - clock.now().monoMs
+      // The answer is a message, too.
+      await (leftMs > 0 ? clock.sleep(leftMs, closed.signal) : withTimeout(limit, (signal) => muxer.ping({ signal })))
     }
-    const timeout = new AbortController()
-    cancel = clock.after(PING_TIMEOUT_MS, () => timeout.abort(new Error('the peer does not answer')))
-    try {
-      await muxer.ping({ signal: timeout.signal })
-      cancel()
-      checkAfter(SILENCE_MS)
-    } catch (error) {
-      connection.abort(error as Error)
-    }
+  } catch (error) {
+    if (!closed.signal.aborted) connection.abort(error as Error)
   }
-  checkAfter(SILENCE_MS)
-  connection.addEventListener('message', () => {
-    lastReceivedMs = clock.now().monoMs
-  })
-  connection.addEventListener('close', () => cancel?.())
 }

@@ -1,16 +1,14 @@
 import type { IdentifyResult } from '@libp2p/interface'
 import { multiaddr } from '@multiformats/multiaddr'
 import { withTimeout } from '../lib/async.ts'
-import type { Components } from '../lib/components.ts'
 import { Attempts, type RetryPace } from '../lib/back-off.ts'
 import { ScheduledTask } from '../lib/scheduled-task.ts'
 import { dialableAddresses, peerIdIn, withoutPeerId } from './addresses.ts'
-import { ConnectionLog, STABLE_MS } from './connection-log.ts'
-import { describeDialError, dialPeer } from './dialer.ts'
-import { DIAL_TIMEOUT_MS, type GossipHost } from './host.ts'
+import { type Bootstrap, ConnectionLog, STABLE_MS } from './connection-log.ts'
+import { describeDialError, dialPeer, replaceRelayed } from './dialer.ts'
+import { DIAL_TIMEOUT_MS, type HostComponents } from './host.ts'
 import { type KnownPeer, KnownPeers, type SavedPeers } from './known-peers.ts'
 import { isBrowserAgent } from '../version.ts'
-import { RelayReplacement } from './relay-replacement.ts'
 
 /** How soon an event is acted on, milliseconds. */
 const AFTER_EVENT_MS = 250
@@ -27,17 +25,7 @@ export const FAILURES_LIMIT = 30
 
 const CLOSED = 'it closes the connection again; see that its GP_ALLOWPEERS, if set, names this node'
 
-interface Bootstrap {
-  readonly address: string
-  readonly dials: Attempts
-  /** From the address, or of the peer that answered there last. */
-  peerId: string | undefined
-  /** Why the latest dial failed or the latest connection ended. */
-  problem: string | undefined
-}
-
-export interface PeerManagerComponents extends Pick<Components, 'clock' | 'random' | 'logger' | 'counters'> {
-  readonly host: GossipHost
+export interface PeerManagerComponents extends HostComponents<'clock' | 'random' | 'logger' | 'counters'> {
   /** @default peers are known until the process ends */
   readonly savedPeers?: SavedPeers | undefined
 }
@@ -60,8 +48,7 @@ export class PeerManager {
   readonly #components: PeerManagerComponents
   readonly #options: PeerManagerOptions
   readonly #log: ConnectionLog
-  readonly #relayReplacement: RelayReplacement
-  readonly #bootstraps: Set<Bootstrap>
+  #bootstraps: readonly Bootstrap[]
   readonly #peers: KnownPeers
   readonly #connectedSinceMs = new Map<string, number>()
   readonly #searches: Attempts
@@ -76,15 +63,12 @@ export class PeerManager {
     this.#components = components
     this.#options = options
     this.#log = new ConnectionLog(logger)
-    this.#relayReplacement = new RelayReplacement(components)
     this.#peers = new KnownPeers({ ...components, isConnected: (peerId) => this.#connectedSinceMs.has(peerId) })
     this.#searches = new Attempts(random, SEARCH_RETRY)
     this.#heartbeats = new ScheduledTask(components, () => this.#heartbeat())
-    this.#bootstraps = new Set(
-      options.bootstrapAddresses.map((address) => {
-        return { address, dials: new Attempts(random, BOOTSTRAP_RETRY), peerId: peerIdIn(address), problem: undefined }
-      }),
-    )
+    this.#bootstraps = options.bootstrapAddresses.map((address) => {
+      return { address, dials: new Attempts(random, BOOTSTRAP_RETRY), peerId: peerIdIn(address) ?? '' }
+    })
   }
 
   start(): void {
@@ -103,15 +87,14 @@ export class PeerManager {
 
   /** Bootstrap addresses at which nobody answers. */
   unreachable(): readonly string[] {
-    const isConnected = ({ peerId = '' }: Bootstrap): boolean => this.#connectedSinceMs.has(peerId)
-    return [...this.#bootstraps]
-      .filter((bootstrap) => bootstrap.dials.failures > 0 && !isConnected(bootstrap))
+    return this.#bootstraps
+      .filter(({ dials, peerId }) => dials.failures > 0 && !this.#connectedSinceMs.has(peerId))
       .map(({ address }) => address)
   }
 
   /** Dials a bootstrap address no more. */
   forget(address: string): void {
-    for (const bootstrap of this.#bootstraps) if (bootstrap.address === address) this.#bootstraps.delete(bootstrap)
+    this.#bootstraps = this.#bootstraps.filter((bootstrap) => bootstrap.address !== address)
   }
 
   /** Stops dialling and waits for dials that are under way; connections stay open. */
@@ -124,19 +107,16 @@ export class PeerManager {
   #heartbeat(): void {
     const nowMs = this.#nowMs
     const connected = this.#connectedSinceMs
-    this.#log.update(nowMs, {
-      peers: connected.size,
-      bootstraps: [...this.#bootstraps].map(({ address, peerId = '', problem, dials }) => {
-        return { address, connectedSinceMs: connected.get(peerId), problem: dials.isUnderWay ? undefined : problem }
-      }),
-    })
+    this.#log.update(nowMs, connected, this.#bootstraps)
     for (const bootstrap of this.#bootstraps) {
-      if (bootstrap.dials.isDue(nowMs) && !connected.has(bootstrap.peerId ?? '')) this.#dial(bootstrap)
+      if (bootstrap.dials.isDue(nowMs) && !connected.has(bootstrap.peerId)) this.#dial(bootstrap)
     }
     for (const peer of this.#peersToDial(nowMs)) this.#dial(peer)
     if (connected.size > 0 && this.#missingPeers() > 0 && this.#searches.isDue(nowMs)) this.#search()
-    this.#relayReplacement.update()
-    const isConnected = [...this.#bootstraps].every(({ peerId = '' }) => connected.has(peerId))
+    for (const connection of this.#components.host.getConnections()) {
+      if (!connection.direct) replaceRelayed(this.#components, connection)
+    }
+    const isConnected = this.#bootstraps.every(({ peerId }) => connected.has(peerId))
     this.#heartbeatWithin(isConnected ? HEARTBEAT_MS : AFTER_EVENT_MS)
   }
 
@@ -148,7 +128,7 @@ export class PeerManager {
   #missingPeers(): number {
     const { connectedPeers } = this.#components.host.services
     const others = new Set(this.#connectedSinceMs.keys())
-    for (const { peerId = '' } of this.#bootstraps) others.delete(peerId)
+    for (const { peerId } of this.#bootstraps) others.delete(peerId)
     const nodes = [...others].filter((peerId) => !isBrowserAgent(connectedPeers.identified(peerId)?.agentVersion))
     return this.#options.targetPeers - nodes.length
   }
@@ -159,13 +139,11 @@ export class PeerManager {
     const wanted = this.#missingPeers() - peers.filter(({ dials }) => dials.isUnderWay).length
     if (wanted <= 0) return []
     const { isAllowed } = this.#options
+    const { random } = this.#components
     return peers
       .filter(({ peerId, dials }) => dials.isDue(nowMs) && !this.#connectedSinceMs.has(peerId))
       .filter((peer) => !this.#isAtBootstrapAddress(peer) && isAllowed?.(peer.peerId) !== false)
-      .map((peer) => {
-        const { random } = this.#components
-        return { peer, rank: 2 * peer.dials.failures + (peer.wasConnected ? 0 : 1) + random() }
-      })
+      .map((peer) => ({ peer, rank: 2 * peer.dials.failures + (peer.wasConnected ? 0 : 1) + random() }))
       .toSorted((a, b) => a.rank - b.rank)
       .slice(0, wanted)
       .map(({ peer }) => peer)
@@ -173,9 +151,9 @@ export class PeerManager {
 
   /** Such a peer is dialled there, unless that has failed: two dials would leave two connections. */
   #isAtBootstrapAddress(peer: KnownPeer): boolean {
-    return [...this.#bootstraps].some(({ address, peerId, dials }) => {
+    return this.#bootstraps.some(({ address, peerId, dials }) => {
       if (dials.failures > 0) return false
-      return peerId === undefined ? peer.addresses.includes(withoutPeerId(address)) : peerId === peer.peerId
+      return peerId === '' ? peer.addresses.includes(withoutPeerId(address)) : peerId === peer.peerId
     })
   }
 
@@ -198,7 +176,7 @@ export class PeerManager {
         const { code, reason } = describeDialError(error)
         counters.add('gp_dials_total', { target: kind, outcome: code })
         if ('address' in target && code === 'self') {
-          this.#bootstraps.delete(target)
+          this.forget(target.address)
           this.#log.addressIsOwn(this.#nowMs, target.address)
         } else this.#onDialFailed(target, reason)
       }
@@ -260,7 +238,7 @@ export class PeerManager {
     const wasStable = nowMs - (this.#connectedSinceMs.get(peerId) ?? nowMs) >= STABLE_MS
     this.#connectedSinceMs.delete(peerId)
     this.#components.logger.debug('a peer is disconnected', { peer: peerId, peers: this.#connectedSinceMs.size })
-    const bootstraps = [...this.#bootstraps].filter((bootstrap) => bootstrap.peerId === peerId)
+    const bootstraps = this.#bootstraps.filter((bootstrap) => bootstrap.peerId === peerId)
     for (const bootstrap of bootstraps) bootstrap.problem = CLOSED
     for (const { dials } of [...bootstraps, this.#peers.get(peerId) ?? []].flat()) {
       if (wasStable) dials.succeeded(nowMs)

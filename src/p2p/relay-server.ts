@@ -1,11 +1,9 @@
 import { RELAY_V2_HOP_CODEC, RELAY_V2_STOP_CODEC } from '@libp2p/circuit-relay-v2'
 import type { Connection, Stream } from '@libp2p/interface'
-import type { Components } from '../lib/components.ts'
 import { bytes, field, message, optional, repeated, uint32, uint64 } from '../lib/protobuf.ts'
-import { RecentMap } from '../lib/recent-map.ts'
-import { type BucketSetting, TokenBucket, TokenBuckets } from '../lib/token-bucket.ts'
+import { type BucketSetting, TokenBuckets } from '../lib/token-bucket.ts'
 import { equalBytes } from '../protocol/hex.ts'
-import type { GossipHost } from './host.ts'
+import type { GossipHost, HostComponents } from './host.ts'
 import { joinStreams } from './join-streams.ts'
 import { messageStream } from './message-stream.ts'
 
@@ -66,11 +64,8 @@ const HopResponse = message({
 const StopRequest = message({ type: field(1, uint32), peer: field(2, Peer) })
 const StopResponse = message({ status: optional(4, uint32) })
 
-type Reservation = typeof HopResponse.absent.reservation
-
-interface RelayComponents extends Pick<Components, 'clock' | 'logger'> {
-  readonly host: GossipHost
-}
+type Reservation = typeof Reservation.absent
+type RelayComponents = HostComponents<'clock' | 'logger'>
 
 interface RelayedConnection {
   readonly peers: readonly [string, string]
@@ -85,36 +80,13 @@ interface RelayedConnection {
  * @param isKnown - whether a peer belongs to a known signer; others have low limits
  */
 export async function serveAsRelay(components: RelayComponents, isKnown: (peerId: string) => boolean): Promise<void> {
-  const relay = new RelayServer(components, isKnown)
-  await components.host.handle(
-    RELAY_V2_HOP_CODEC,
-    async (stream, source) => {
-      try {
-        await relay.serve(stream, source)
-      } catch (error) {
-        components.logger.debug('a relay request failed', { peer: source.remotePeer.toString(), error })
-        stream.abort(toError(error))
-      }
-    },
-    { maxInboundStreams: RELAY_STREAMS_LIMIT, maxOutboundStreams: RELAY_STREAMS_LIMIT },
-  )
-}
-
-class RelayServer {
-  readonly #components: RelayComponents
-  readonly #isKnown: (peerId: string) => boolean
-  readonly #connections = new Set<RelayedConnection>()
-  readonly #requests = new TokenBuckets<string>(REQUESTS_OF_ONE)
-  readonly #traffic = new RecentMap<string, TokenBucket>({ limit: PAIRS_LIMIT })
-
-  constructor(components: RelayComponents, isKnown: (peerId: string) => boolean) {
-    this.#components = components
-    this.#isKnown = isKnown
-  }
+  const { host, clock, logger } = components
+  const connections = new Set<RelayedConnection>()
+  const requests = new TokenBuckets<string>(REQUESTS_OF_ONE)
+  const traffic = new TokenBuckets<string>({ ...UNKNOWN_RATE, limit: PAIRS_LIMIT })
 
   /** Answers a request; resolves when the connection that was asked for has ended. */
-  async serve(stream: Stream, source: Connection): Promise<void> {
-    const { host, clock } = this.#components
+  async function serve(stream: Stream, source: Connection): Promise<void> {
     const signal = AbortSignal.timeout(REQUEST_MS)
     const messages = messageStream(stream, RELAY_MESSAGE_LIMIT)
     const writeStatus = (status: RelayStatus, reservation?: Reservation): Promise<void> =>
@@ -124,7 +96,7 @@ class RelayServer {
       await stream.close({ signal })
     }
     const { type, peer } = HopRequest.decode((await messages.read({ signal })).subarray())
-    const isMember = source.direct && (await this.#protocolsOf(source, signal)).length > 0
+    const isMember = source.direct && (await protocolsOf(host, source, signal)).length > 0
     if (!isMember) return answer(RELAY_STATUS.permissionDenied)
     if (type === HOP_TYPE.reserve) {
       const expire = BigInt(Math.floor((clock.now().wallMs + RESERVATION_MS) / 1_000))
@@ -137,13 +109,13 @@ class RelayServer {
     })
     if (target === undefined) return answer(RELAY_STATUS.noReservation)
     const peers = [source.remotePeer.toString(), target.remotePeer.toString()] as const
-    const connection = { peers, isKnown: peers.every(this.#isKnown) }
-    if (!this.#requests.take(peers[0], 1, clock.now().monoMs) || !hasRoomFor(connection, [...this.#connections])) {
+    const connection = { peers, isKnown: peers.every(isKnown) }
+    if (!requests.take(peers[0], 1, clock.now().monoMs) || !hasRoomFor(connection, [...connections])) {
       return answer(RELAY_STATUS.resourceLimitExceeded)
     }
-    this.#connections.add(connection)
+    connections.add(connection)
     try {
-      const other = await this.#open(source, target, signal)
+      const other = await open(components, { source, target }, signal)
       if (typeof other === 'number') return await answer(other)
       try {
         await writeStatus(RELAY_STATUS.ok)
@@ -152,46 +124,54 @@ class RelayServer {
         throw error
       }
       // A peer that has just connected is unknown until the status of its signer arrives.
-      const limit = this.#trafficOf(peers)
-      await joinStreams(clock, [messages.unwrap(), other], () => (peers.every(this.#isKnown) ? undefined : limit))
+      const limit = traffic.of(peers.toSorted().join(' '), clock.now().monoMs)
+      await joinStreams(clock, [messages.unwrap(), other], () => (peers.every(isKnown) ? undefined : limit))
     } finally {
-      this.#connections.delete(connection)
+      connections.delete(connection)
     }
   }
 
-  /** Asks the target to accept the connection: the stream to it, or the reason why there is none. */
-  async #open(source: Connection, target: Connection, signal: AbortSignal): Promise<Stream | RelayStatus> {
-    if (!(await this.#protocolsOf(target, signal)).includes(RELAY_V2_STOP_CODEC)) return RELAY_STATUS.noReservation
-    let stream: Stream | undefined
-    try {
-      stream = await target.newStream(RELAY_V2_STOP_CODEC, { signal, maxOutboundStreams: RELAY_STREAMS_LIMIT })
-      const messages = messageStream(stream, RELAY_MESSAGE_LIMIT)
-      const id = source.remotePeer.toMultihash().bytes
-      await messages.write(StopRequest.encode({ type: STOP_CONNECT, peer: { id } }), { signal })
-      const { status } = StopResponse.decode((await messages.read({ signal })).subarray())
-      if (status === RELAY_STATUS.ok) return messages.unwrap()
-      throw new Error(`the peer does not accept the relayed connection: status ${status}`)
-    } catch (error) {
-      const peer = target.remotePeer.toString()
-      this.#components.logger.debug('a peer cannot be connected to another one', { peer, error })
-      stream?.abort(toError(error))
-      return RELAY_STATUS.connectionFailed
-    }
-  }
+  const handle = (stream: Stream, source: Connection): Promise<void> =>
+    serve(stream, source).catch((error: unknown) => {
+      logger.debug('a relay request failed', { peer: source.remotePeer.toString(), error })
+      stream.abort(toError(error))
+    })
+  const limits = { maxInboundStreams: RELAY_STREAMS_LIMIT, maxOutboundStreams: RELAY_STREAMS_LIMIT }
+  await host.handle(RELAY_V2_HOP_CODEC, handle, limits)
+}
 
-  /** The protocols of a peer that belongs to a network of this software; none of others. */
-  async #protocolsOf({ remotePeer }: Connection, signal: AbortSignal): Promise<readonly string[]> {
-    const { connectedPeers } = this.#components.host.services
-    const { protocols = [] } = (await connectedPeers.waitUntilIdentified(remotePeer.toString(), signal)) ?? {}
-    return protocols.some((protocol) => protocol.startsWith(OUR_PROTOCOLS)) ? protocols : []
+/** Asks the target to accept the connection: the stream to it, or the reason why there is none. */
+async function open(
+  { host, logger }: RelayComponents,
+  { source, target }: Readonly<Record<'source' | 'target', Connection>>,
+  signal: AbortSignal,
+): Promise<Stream | RelayStatus> {
+  if (!(await protocolsOf(host, target, signal)).includes(RELAY_V2_STOP_CODEC)) return RELAY_STATUS.noReservation
+  let stream: Stream | undefined
+  try {
+    stream = await target.newStream(RELAY_V2_STOP_CODEC, { signal, maxOutboundStreams: RELAY_STREAMS_LIMIT })
+    const messages = messageStream(stream, RELAY_MESSAGE_LIMIT)
+    const id = source.remotePeer.toMultihash().bytes
+    await messages.write(StopRequest.encode({ type: STOP_CONNECT, peer: { id } }), { signal })
+    const { status } = StopResponse.decode((await messages.read({ signal })).subarray())
+    if (status === RELAY_STATUS.ok) return messages.unwrap()
+    throw new Error(`the peer does not accept the relayed connection: status ${status}`)
+  } catch (error) {
+    logger.debug('a peer cannot be connected to another one', { peer: target.remotePeer.toString(), error })
+    stream?.abort(toError(error))
+    return RELAY_STATUS.connectionFailed
   }
+}
 
-  #trafficOf(peers: readonly [string, string]): TokenBucket {
-    const pair = peers.toSorted().join(' ')
-    const bucket = this.#traffic.get(pair) ?? new TokenBucket(UNKNOWN_RATE, this.#components.clock.now().monoMs)
-    this.#traffic.set(pair, bucket)
-    return bucket
-  }
+/** The protocols of a peer that belongs to a network of this software; none of others. */
+async function protocolsOf(
+  host: GossipHost,
+  { remotePeer }: Connection,
+  signal: AbortSignal,
+): Promise<readonly string[]> {
+  const { connectedPeers } = host.services
+  const { protocols = [] } = (await connectedPeers.waitUntilIdentified(remotePeer.toString(), signal)) ?? {}
+  return protocols.some((protocol) => protocol.startsWith(OUR_PROTOCOLS)) ? protocols : []
 }
 
 /** Whether one more connection is within the limits of the relay and of both peers. */

@@ -1,6 +1,5 @@
-import type { Connection, PeerId } from '@libp2p/interface'
-import type { Logger } from '../lib/logger.ts'
-import type { GossipHost } from './host.ts'
+import type { PeerId } from '@libp2p/interface'
+import type { HostComponents } from './host.ts'
 
 const GOSSIP_PROTOCOLS = '/meshsub/'
 
@@ -20,24 +19,20 @@ const DISCONNECT_DROPPED_AFTER = 2
  * - Gossipsub drops a peer whose stream fails, by an oversized message for example, while its connection stays open. Only
  *   a new connection helps here, which the peer manager makes.
  */
-export function repairTopicStreams({ host, logger }: { readonly host: GossipHost; readonly logger: Logger }): void {
+export function repairTopicStreams({ host, logger }: HostComponents<'logger'>): void {
   const { pubsub, identify, connectedPeers } = host.services
   let heartbeatsWithout: ReadonlyMap<string, number> = new Map()
 
-  const identifyAgain = async (peerId: PeerId): Promise<void> => {
+  const identifyAgain = (peerId: PeerId): void => {
     const connection = host.getConnections(peerId).find(({ status }) => status === 'open')
     if (connection === undefined) return
-    try {
-      await identify.identify(connection)
-    } catch (error) {
+    identify.identify(connection).catch((error: unknown) => {
       logger.debug('a peer that receives nothing could not be identified', { peer: String(peerId), error })
-    }
+    })
   }
 
   // A direct connection replaces a relayed one all the time: no message should be lost by that.
-  host.addEventListener('connection:close', ({ detail }: CustomEvent<Connection>) => {
-    void identifyAgain(detail.remotePeer)
-  })
+  host.addEventListener('connection:close', ({ detail }) => identifyAgain(detail.remotePeer))
 
   pubsub.addEventListener('gossipsub:heartbeat', () => {
     const gossipPeers = new Set(pubsub.getPeers().map(String))
@@ -54,7 +49,7 @@ export function repairTopicStreams({ host, logger }: { readonly host: GossipHost
       if (heartbeats === (isDropped ? DISCONNECT_DROPPED_AFTER : DISCONNECT_AFTER)) {
         logger.debug('the topics do not reach a peer; it is disconnected', { peer })
         connectedPeers.disconnect(peer)
-      } else if (IDENTIFY_AFTER.has(heartbeats)) void identifyAgain(remotePeer)
+      } else if (IDENTIFY_AFTER.has(heartbeats)) identifyAgain(remotePeer)
     }
     heartbeatsWithout = without
   })
