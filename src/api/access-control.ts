@@ -89,6 +89,7 @@ export const CORS_HEADERS = {
 
 /** A preflight request allows nothing yet: only responses with {@link CORS_HEADERS} can be read. */
 const PREFLIGHT_HEADERS = {
+  allow: ALLOWED_METHODS,
   ...CORS_HEADERS,
   'access-control-allow-methods': 'GET, HEAD',
   'access-control-allow-headers': 'accept, cache-control, content-type, if-none-match, last-event-id',
@@ -131,25 +132,17 @@ export function clientOf(remoteAddress: string | undefined): string {
   const address = (bracketed ?? plain).replace(/^::ffff:(?=\d+\.)/i, '')
   if (isIPv4(address)) return address
   if (!isIPv6(address)) return 'unknown'
-  const [head = '', tail = ''] = address.replace(/%.*/, '').split('::')
-  const [before, after] = [head, tail].map((part) => part.split(':').filter((group) => group !== '')) as [
-    string[],
-    string[],
-  ]
+  const halves = address.replace(/%.*/, '').split('::')
+  const [before = [], after = []] = halves.map((half) => half.split(':').filter((group) => group !== ''))
   const zeros = Array.from({ length: 8 - before.length - after.length }, () => '0')
   return `${[...before, ...zeros, ...after].slice(0, 4).join(':')}::/64`
 }
 
-/**
- * Checks every request before its route does: host, size, method, and how much its client has requested.
- *
- * @param acceptsHost - whether requests with this Host header are answered
- */
-export function createAccessControl(
-  clock: Clock,
-  limits: ApiLimits,
-  acceptsHost: (header: string | undefined) => boolean,
-) {
+/** Whether requests with this Host header are answered. */
+export type HostCheck = (header: string | undefined) => boolean
+
+/** Checks every request before its route does: host, size, method, and how much its client has requested. */
+export function createAccessControl(clock: Clock, limits: ApiLimits, acceptsHost: HostCheck) {
   const { burst: capacity, costPerSecond: refillPerSecond, clients: limit } = limits
   const budgets = new TokenBuckets<string>({ capacity, refillPerSecond, limit })
 
@@ -167,34 +160,28 @@ export function createAccessControl(
     const hostCount = raw.headersDistinct['host']?.length ?? 0
     // RFC 9112, 3.2; HTTP/1.0 has no Host header.
     if (hostCount !== 1 && !(hostCount === 0 && raw.httpVersion === '1.0')) {
-      throw new Problem(400, { detail: 'A request must have one Host header.', headers: { connection: 'close' } })
+      throw new Problem(400, 'A request must have one Host header.', { headers: { connection: 'close' } })
     }
     if (!acceptsHost(headers.host)) {
       const detail =
         'This node accepts requests to localhost and 127.0.0.1 only. Set GP_HTTPADDR to accept others, and GP_HTTPHOSTS to allow the names of a reverse proxy.'
-      throw new Problem(421, { detail })
+      throw new Problem(421, detail)
     }
     if (route?.allowsOtherOrigins === true) reply.headers(CORS_HEADERS)
     if ((headers['content-length'] ?? '0') !== '0' || headers['transfer-encoding'] !== undefined) {
       // The body is not read, so the connection cannot be used again.
-      throw new Problem(400, { detail: 'A request must not have a body.', headers: { connection: 'close' } })
+      throw new Problem(400, 'A request must not have a body.', { headers: { connection: 'close' } })
     }
     const seconds = charge(clientOf(request.ip), route?.cost ?? 1)
     if (seconds > 0) {
       const detail = `Too many requests: try again in ${seconds} s.`
-      throw new Problem(429, { detail, headers: { 'retry-after': String(seconds) } })
+      throw new Problem(429, detail, { headers: { 'retry-after': String(seconds) } })
     }
     if ((raw.url ?? '').length > limits.urlLength) {
-      throw new Problem(414, { detail: `The URL has more than ${limits.urlLength} characters.` })
+      throw new Problem(414, `The URL has more than ${limits.urlLength} characters.`)
     }
-    if (method === 'OPTIONS')
-      return reply
-        .code(204)
-        .headers({ allow: ALLOWED_METHODS, ...PREFLIGHT_HEADERS })
-        .send()
-    if (method !== 'GET' && method !== 'HEAD') {
-      throw new Problem(405, { detail: 'Only GET is supported.', headers: { allow: ALLOWED_METHODS } })
-    }
-    return undefined
+    if (method === 'OPTIONS') return reply.code(204).headers(PREFLIGHT_HEADERS).send()
+    if (method === 'GET' || method === 'HEAD') return undefined
+    throw new Problem(405, 'Only GET is supported.', { headers: { allow: ALLOWED_METHODS } })
   }
 }

@@ -2,18 +2,19 @@ import type { Components } from '../lib/components.ts'
 import { LOOK_EVERY_MS, PriceFollower } from '../db/read/price-follower.ts'
 import type { PriceReader } from '../db/read/price-reader.ts'
 import type { Membership } from '../members/membership.ts'
-import { API_LIMITS, type ApiLimits, CORS_HEADERS, clientOf } from './access-control.ts'
+import { API_LIMITS, CORS_HEADERS, EXPENSIVE, clientOf } from './access-control.ts'
 import { EventPublisher } from './event-stream.ts'
-import { checkPageRoute } from './check-page.ts'
+import { checkPageResponse } from './check-page.ts'
+import { documentationRoutes } from './docs-page.ts'
 import { type ApiServer, type ServerComponents, type ServerOptions, startServer } from './http-app.ts'
 import { dayFileRoutes } from './day-file-routes.ts'
 import { type MetricsText, nodeRoutes, serviceRoutes } from './node-routes.ts'
 import type { NodeView } from './node-view.ts'
-import { type Route, STREAM_PATH, documentationRoutes } from './openapi.ts'
 import { priceJson, roundJson } from './price-json.ts'
 import { priceRoutes } from './price-routes.ts'
 import { Problem } from './problem.ts'
 import { proofRoutes } from './proof-routes.ts'
+import { type Endpoint, HTML_TYPE, type Route, STREAM_PATH } from './route.ts'
 import { type StaticFiles, staticRoutes } from './static-files.ts'
 import { waitingRoomPage } from './waiting-room.ts'
 
@@ -26,14 +27,12 @@ export interface ApiComponents extends ServerComponents, Pick<Components, 'gauge
   readonly files: StaticFiles
 }
 
-export interface ApiOptions extends Omit<ServerOptions, 'limits'> {
+export interface ApiOptions extends ServerOptions {
   /** Identifies this run of the node in event ids: letters and digits. */
   readonly boot: string
-  /** @default API_LIMITS */
-  readonly limits?: Partial<ApiLimits>
 }
 
-const NOT_FOUND = new Problem(404, { detail: 'Nothing is served at this URL: /openapi.json lists all routes.' })
+const NOT_FOUND = new Problem(404, 'Nothing is served at this URL: /openapi.json lists all routes.')
 
 /**
  * Serves the API, metrics, health and the dashboard.
@@ -42,8 +41,8 @@ const NOT_FOUND = new Problem(404, { detail: 'Nothing is served at this URL: /op
  */
 export async function startApiServer(components: ApiComponents, options: ApiOptions): Promise<ApiServer> {
   const { logger, clock, counters, gauges, view, prices, metrics, files } = components
-  const limits = { ...API_LIMITS, ...options.limits }
-  const events = new EventPublisher({ clock, counters }, options.boot, limits)
+  const events = new EventPublisher({ clock, counters }, options.boot, options.limits ?? API_LIMITS)
+  const withProof = { proof: true, intervalMs: view.intervalMs }
   // Another node may have written a row, with other signatures than this one has: events show what the table has.
   const follower =
     prices &&
@@ -55,10 +54,7 @@ export async function startApiServer(components: ApiComponents, options: ApiOpti
       isNeeded: () => events.hasReaders,
       atMost: ROWS_AT_ONCE,
       onRows: (rows) => rows.forEach((row) => events.publish('price', priceJson(row))),
-      onRounds: (rounds) =>
-        rounds.forEach((round) =>
-          events.publish('round', roundJson(round, { proof: true, intervalMs: view.intervalMs })),
-        ),
+      onRounds: (rounds) => rounds.forEach((round) => events.publish('round', roundJson(round, withProof))),
       onReset: () => events.reset(),
     })
   const described = [
@@ -69,8 +65,9 @@ export async function startApiServer(components: ApiComponents, options: ApiOpti
     ...serviceRoutes(view, metrics),
     streamRoute(events, follower),
   ]
-  const routes = [...described, ...documentationRoutes(described), checkPageRoute(view), ...staticRoutes(files)]
-  const server = await startServer(components, { ...options, limits }, routes, NOT_FOUND)
+  const checkPage: Endpoint = { path: '/check', cost: EXPENSIVE, handle: () => checkPageResponse(view) }
+  const routes = [...described, ...documentationRoutes(described), checkPage, ...staticRoutes(files)]
+  const server = await startServer(components, options, routes, NOT_FOUND)
 
   const unsubscribe = view.subscribe((event) => {
     if (event.kind === 'written') follower?.look()
@@ -100,20 +97,15 @@ export interface FoundingComponents extends ServerComponents, Pick<ApiComponents
  *
  * @throws {HttpAddressError} when no port of the address is free
  */
-export function startFoundingServer(
-  components: FoundingComponents,
-  options: Omit<ServerOptions, 'limits'>,
-): Promise<ApiServer> {
+export function startFoundingServer(components: FoundingComponents, options: ServerOptions): Promise<ApiServer> {
   const { metrics, reason, membership, files } = components
-  const page: Route = {
+  const page: Endpoint = {
     path: '/',
-    summary: 'The waiting room',
-    content: { type: 'text/html' },
-    handle: async () => ({ type: 'text/html; charset=utf-8', body: waitingRoomPage(await membership()) }),
+    handle: async () => ({ type: HTML_TYPE, body: waitingRoomPage(await membership()) }),
   }
   const others = Array.from(files).filter(([path]) => !['/', '/index.html'].includes(path))
   const routes = [...serviceRoutes({ readiness: () => [reason] }, metrics), page, ...staticRoutes(others)]
-  return startServer(components, { ...options, limits: API_LIMITS }, routes, new Problem(503, { detail: reason }))
+  return startServer(components, options, routes, new Problem(503, reason))
 }
 
 /** More new rows at once are not sent: clients load what they show again. */

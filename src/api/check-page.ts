@@ -4,12 +4,11 @@ import { isSimulatedNetwork } from '../protocol/network.ts'
 import { codeHashes } from '../protocol/proofs/page-parts.ts'
 import { readableSigners } from '../protocol/proofs/readable-text.ts'
 import { reportedSignerSet } from '../protocol/signer-set.ts'
-import { EXPENSIVE } from './access-control.ts'
 import { Html, html } from './html.ts'
 import type { NodeView } from './node-view.ts'
-import type { Route } from './openapi.ts'
 import { readBuilt, readReceiptAssets } from './receipt-assets.ts'
 import { dataElement, hashOf, newestVersion } from './receipt-page.ts'
+import { type ApiResponse, HTML_TYPE } from './route.ts'
 import type { ApiJson } from './schemas.ts'
 
 /** What the page knows: members of `/v1/network`, and `/v1/network/versions`. */
@@ -76,21 +75,12 @@ export async function createCheckPage(
   return { text, policy }
 }
 
-/** The page that checks files, in a node. */
-export function checkPageRoute(view: NodeView): Route {
-  return {
-    path: '/check',
-    summary: 'The page that checks files',
-    content: { type: 'text/html' },
-    cost: EXPENSIVE,
-    async handle() {
-      const { network, client, stampRoots } = view.describe()
-      const versions = view.versions().map(signedVersionJson)
-      const { text, policy } = await createCheckPage({ network, client, stampRoots, versions })
-      const headers = { 'content-security-policy': `${policy}; frame-ancestors 'none'` }
-      return { type: 'text/html; charset=utf-8', body: text, headers }
-    },
-  }
+/** The page that checks files, as a node serves it. */
+export async function checkPageResponse(view: NodeView): Promise<ApiResponse> {
+  const { network, client, stampRoots } = view.describe()
+  const versions = view.versions().map(signedVersionJson)
+  const { text, policy } = await createCheckPage({ network, client, stampRoots, versions })
+  return { type: HTML_TYPE, body: text, headers: { 'content-security-policy': `${policy}; frame-ancestors 'none'` } }
 }
 
 function describeSigners({ network, client, versions }: CheckedNetwork): string {

@@ -12,7 +12,7 @@ import { signedVersionJson } from '../protocol/members/version-json.ts'
 import { STAMPS, STAMP_LIST, stampListText } from '../protocol/stamps/day-stamps.ts'
 import { EXPENSIVE } from './access-control.ts'
 import type { NodeView } from './node-view.ts'
-import type { Route } from './openapi.ts'
+import type { Route } from './route.ts'
 import { Problem } from './problem.ts'
 import { cached } from './static-files.ts'
 import { requireTable } from './table-queries.ts'
@@ -21,10 +21,7 @@ const MINUTE_SECONDS = 60
 const FILE_ROUTE = { problems: [404, 503], allowsOtherOrigins: true, hasEtag: true } as const
 
 /** Signed days as files, so that caches and archives can serve them. */
-export function dayFileRoutes(
-  prices: PriceReader | undefined,
-  view: Pick<NodeView, 'network' | 'intervalMs' | 'signedDays' | 'versions'>,
-): readonly Route[] {
+export function dayFileRoutes(prices: PriceReader | undefined, view: NodeView): readonly Route[] {
   return [
     {
       ...FILE_ROUTE,
@@ -37,7 +34,7 @@ export function dayFileRoutes(
         const days = view.signedDays()
         const pairs = await requireTable(prices).signedPairs(days.map(({ record }) => record.day))
         const index = createDayIndex(days, { network, intervalMs, pairs })
-        if (index === undefined) throw new Problem(404, { detail: 'No day is signed yet, or this node lacks some.' })
+        if (index === undefined) throw new Problem(404, 'No day is signed yet, or this node lacks some.')
         return cached(dayIndexText(index), MINUTE_SECONDS)
       },
     },
@@ -54,7 +51,7 @@ export function dayFileRoutes(
           day === undefined ? undefined : await requireTable(prices).signedRounds({ pair, ...roundsOf(day), limit: 1 })
         const [found] = page?.days ?? []
         if (found !== undefined) return cached(dayFileText(found), Infinity)
-        throw new Problem(404, { detail: `No signed record has prices of ${pair} for this day: see /${DAY_INDEX}.` })
+        throw new Problem(404, `No signed record has prices of ${pair} for this day: see /${DAY_INDEX}.`)
       },
     },
     {
@@ -76,7 +73,7 @@ export function dayFileRoutes(
         const [name = '', kind] = request.parameters.stamp?.split('.') ?? []
         const day = dayOfName(name, view.network)
         const stamp = day === undefined ? undefined : await requireTable(prices).stamps.read(day)
-        if (stamp === undefined) throw new Problem(404, { detail: `This day has no time-stamp: see /${STAMP_LIST}.` })
+        if (stamp === undefined) throw new Problem(404, `This day has no time-stamp: see /${STAMP_LIST}.`)
         // Not kept for ever: behind one address, nodes can have other stamps of a day, whose files do not fit together.
         if (kind === 'json') return cached(stamp.text, MINUTE_SECONDS)
         return cached(Buffer.from(stamp.token, 'base64'), MINUTE_SECONDS, 'application/timestamp-reply')

@@ -2,9 +2,9 @@ import { unlessAborted } from '../lib/async.ts'
 import { DAY_INDEX, dayName } from '../protocol/days/day-files.ts'
 import type { DayNumber } from '../protocol/days/day-record.ts'
 import { STAMP_LIST } from '../protocol/stamps/day-stamps.ts'
-import type { ApiRequest, Route } from './openapi.ts'
 import { type ParameterName, pathParameters, readParameters } from './parameters.ts'
 import { asProblem } from './problem.ts'
+import type { Route } from './route.ts'
 import type { ApiJson } from './schemas.ts'
 
 /** A request with the answer of this node, for people. */
@@ -26,17 +26,24 @@ type Values = Readonly<Partial<Record<ParameterName, string | undefined>>>
 /** Examples by path. Routes with a parameter that has no value here are left out, as those of a price where there is none. */
 export async function findExamples(routes: readonly Route[]): Promise<ReadonlyMap<string, Example>> {
   const values = await exampleValues(routes)
-  const examples = routes.map(async (route): Promise<readonly (readonly [string, Example])[]> => {
-    const inPath = pathParameters(route.path)
-    if ([...inPath, ...(route.required ?? [])].some((name) => values[name] === undefined)) return []
-    const query = queryOf(route, values)
-    const path = route.path.replaceAll(/\{(\w+)\}/g, (_, name: string) => values[name as ParameterName] ?? '')
-    const url = [path.slice(1), new URLSearchParams(query).toString().replaceAll('%3A', ':')].filter(Boolean).join('?')
-    const isShown = 'schema' in route.content || SHORT_TEXTS.test(path)
-    const given = { ...Object.fromEntries(inPath.map((name) => [name, values[name]])), ...query }
-    return [[route.path, { url, answer: isShown ? await answerText(route, given) : undefined }]]
-  })
-  return new Map((await Promise.all(examples)).flat())
+  const answerable = routes.filter(({ path, required = [] }) =>
+    [...pathParameters(path), ...required].every((name) => values[name] !== undefined),
+  )
+  return new Map(await Promise.all(answerable.map(async (each) => [each.path, await exampleOf(each, values)] as const)))
+}
+
+async function exampleOf(route: Route, values: Values): Promise<Example> {
+  const { query = [], required = [] } = route
+  const usual = new Set([...required, 'pair', query.includes('limit') ? 'limit' : 'from'])
+  const inQuery = query.filter((name) => usual.has(name) && values[name] !== undefined)
+  const path = route.path.replaceAll(/\{(\w+)\}/g, (_, name: ParameterName) => values[name] ?? '')
+  const search = new URLSearchParams(inQuery.map((name) => [name, values[name] ?? ''])).toString()
+  const url = [path.slice(1), search.replaceAll('%3A', ':')].filter(Boolean).join('?')
+  const given = Object.fromEntries([...pathParameters(route.path), ...inQuery].map((name) => [name, values[name]]))
+  return {
+    url,
+    answer: 'schema' in route.content || SHORT_TEXTS.test(path) ? await answerText(route, given) : undefined,
+  }
 }
 
 /** The newest price, and values that fit to it. */
@@ -57,12 +64,6 @@ async function exampleValues(routes: readonly Route[]): Promise<Values> {
   return { id, pair, round: String(round), time, from, limit: '1', day, stamp: stamped && `${stamped}.json` }
 }
 
-function queryOf({ query = [], required = [] }: Route, values: Values): Record<string, string> {
-  const usual = new Set<ParameterName>([...required, 'pair', query.includes('limit') ? 'limit' : 'from'])
-  const names = query.filter((name) => usual.has(name))
-  return Object.fromEntries(names.flatMap((name) => (values[name] === undefined ? [] : [[name, values[name]]])))
-}
-
 /** The beginning of an answer, or why there is none. */
 async function answerText(route: Route, given: Values): Promise<string> {
   const late = AbortSignal.timeout(TIMEOUT_MS)
@@ -81,7 +82,7 @@ async function answerText(route: Route, given: Values): Promise<string> {
 /** @throws what the route throws, or the reason of `late` */
 async function bodyOf(route: Route, given: Values, late = AbortSignal.timeout(TIMEOUT_MS)): Promise<string> {
   const parameters = readParameters(given, [...pathParameters(route.path), ...(route.query ?? [])])
-  const request: ApiRequest = { parameters, query: {}, headers: {}, ip: undefined }
-  const { body } = await unlessAborted(Promise.resolve(route.handle(request)), late)
+  const response = route.handle({ parameters, query: {}, headers: {}, ip: undefined })
+  const { body } = await unlessAborted(Promise.resolve(response), late)
   return typeof body === 'string' ? body : ''
 }

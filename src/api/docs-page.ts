@@ -1,30 +1,33 @@
-import type { Example } from './docs-examples.ts'
+import { EXPENSIVE } from './access-control.ts'
+import { type Example, findExamples } from './docs-examples.ts'
 import { type Html, type HtmlValue, html } from './html.ts'
-import type { Schema } from './json-schema.ts'
-import type { ApiDocument } from './openapi.ts'
+import type { JsonSchema } from './json-schema.ts'
+import { openApiDocument, type operation } from './openapi.ts'
+import { type ApiResponse, type Endpoint, HTML_TYPE, JSON_TYPE, type Route, STREAM_PATH } from './route.ts'
+import { SCHEMAS, type SchemaName } from './schemas.ts'
+import { staticFile } from './static-files.ts'
 
-export interface Operation {
-  readonly operationId: string
-  readonly summary: string
-  readonly description?: string
-  readonly parameters: readonly {
-    readonly name: string
-    readonly in: string
-    readonly required: boolean
-    readonly description: string
-    readonly schema: Schema
-  }[]
-  readonly responses: Readonly<
-    Record<
-      string,
-      { readonly description: string; readonly content?: Readonly<Record<string, { readonly schema: Schema }>> }
-    >
-  >
-  readonly 'x-events'?: Readonly<Record<string, Schema>>
+/** The OpenAPI document of `routes` and of itself; and the same as a page for people. */
+export function documentationRoutes(routes: readonly Route[]): readonly Endpoint[] {
+  let file: ApiResponse | undefined
+  const openApi: Route = {
+    path: '/openapi.json',
+    summary: 'This reference as an OpenAPI document',
+    content: { type: 'application/json' },
+    allowsOtherOrigins: true,
+    hasEtag: true,
+    handle: () => (file ??= staticFile(JSON_TYPE, JSON.stringify(openApiDocument([...routes, openApi])))),
+  }
+  const handle = async (): Promise<ApiResponse> => {
+    const examples = await findExamples(routes.filter(({ path }) => path !== STREAM_PATH))
+    return { type: HTML_TYPE, body: docsPage([...routes, openApi], examples) }
+  }
+  return [openApi, { path: '/docs', cost: 10 * EXPENSIVE, handle }]
 }
 
 /** The API reference for people. Its links are relative: a proxy may serve the node below a path. */
-export function docsPage({ info, paths, components }: ApiDocument, examples: ReadonlyMap<string, Example>): string {
+function docsPage(routes: readonly Route[], examples: ReadonlyMap<string, Example>): string {
+  const { info, paths } = openApiDocument(routes)
   const operations = Object.entries(paths)
   const contents = operations.map(
     ([path, { get }]) =>
@@ -36,7 +39,6 @@ export function docsPage({ info, paths, components }: ApiDocument, examples: Rea
   errors.delete('200')
   errors.delete('304')
   const statuses = Array.from(errors, ([status, { description }]) => html`<li>${status} ${description}</li>`)
-  const { schemas } = components
   return html`<!doctype html>
     <html lang="en">
       <head>
@@ -61,43 +63,31 @@ export function docsPage({ info, paths, components }: ApiDocument, examples: Rea
               ${contents}
             </ul>
           </nav>
-          ${operations.map(([path, { get }]) => operationSection(path, get, { schemas, example: examples.get(path) }))}
+          ${operations.map(([path, { get }]) => operationSection(path, get, examples.get(path)))}
           <section id="errors">
             <h2>Errors</h2>
             <ul>
               ${statuses}
             </ul>
-            ${members(schemas['Problem'] ?? {}, schemas)}
+            ${members(SCHEMAS.Problem.json)}
           </section>
         </main>
       </body>
     </html> `.text
 }
 
-type Schemas = Readonly<Record<string, Schema>>
-
-function operationSection(
-  path: string,
-  operation: Operation,
-  { schemas, example }: { readonly schemas: Schemas; readonly example: Example | undefined },
-): Html {
-  const { operationId, summary, description, parameters, responses, 'x-events': events } = operation
+function operationSection(path: string, get: ReturnType<typeof operation>, example: Example | undefined): Html {
+  const { operationId, summary, description, parameters, responses, 'x-events': events = {} } = get
   const content = Object.entries(responses['200']?.content ?? {})
+  const rows = parameters.map((each) => memberRow(each.name, each.schema, each.description))
   return html`<section id="${operationId}">
     <h2>GET ${path}</h2>
     <p>${prose(summary)}${description === undefined ? '' : prose(`. ${description}`)}</p>
     ${example === undefined ? '' : exampleParts(example)}
-    ${
-      parameters.length === 0
-        ? ''
-        : html`<h3>Parameters</h3>
-            <table>
-              ${parameters.map((each) => memberRow(each.name, typeText(each.schema), each.description))}
-            </table>`
-    }
+    ${rows.length === 0 ? '' : [html`<h3>Parameters</h3>`, table(rows)]}
     <h3>Response: ${content.map(([type]) => type).join(' or ')}</h3>
-    ${content.map(([, { schema }]) => members(schema, schemas, { isOpen: true }))}
-    ${events === undefined ? '' : Object.entries(events).map(([name, schema]) => details(name, schema, schemas))}
+    ${content.map(([, { schema }]) => members(schema, { isOpen: true }))}
+    ${Object.entries(events).map(([name, schema]) => details(name, schema))}
   </section> `
 }
 
@@ -111,13 +101,13 @@ function exampleParts({ url, answer }: Example): Html {
 }
 
 /** The members of an object, or of the objects in a list, with theirs. */
-function members(schema: Schema, schemas: Schemas, { isOpen = false }: { readonly isOpen?: boolean } = {}): Html {
-  const { properties, items } = resolve(schema, schemas)
-  if (items !== undefined) return members(items as Schema, schemas)
+function members(schema: JsonSchema, { isOpen = false }: { readonly isOpen?: boolean } = {}): Html {
+  const { properties, items } = resolve(schema)
+  if (items !== undefined) return members(items)
   if (properties === undefined) return html``
-  const rows = Object.entries(properties as Schemas).map(([name, each]) => {
-    const inner = members(each, schemas)
-    const row = memberRow(name, typeText(each), descriptionOf(each, schemas))
+  const rows = Object.entries(properties).map(([name, each]) => {
+    const inner = members(each)
+    const row = memberRow(name, each, resolve(each).description)
     if (inner.text === '') return row
     const summary = html`<summary>Members of <code>${name}</code></summary>`
     return html`${row}
@@ -127,35 +117,34 @@ function members(schema: Schema, schemas: Schemas, { isOpen = false }: { readonl
         </td>
       </tr>`
   })
+  return table(rows)
+}
+
+function table(rows: readonly Html[]): Html {
   return html`<table>
     ${rows}
   </table>`
 }
 
-function details(event: string, schema: Schema, schemas: Schemas): Html {
+function details(event: string, schema: JsonSchema): Html {
   return html`<details>
     <summary>Event <code>${event}</code></summary>
-    <p>${descriptionOf(schema, schemas)}</p>
-    ${members(schema, schemas)}
+    <p>${resolve(schema).description ?? ''}</p>
+    ${members(schema)}
   </details>`
 }
 
-function memberRow(name: string, type: string, description: string): Html {
+function memberRow(name: string, schema: JsonSchema, description = ''): Html {
   return html`<tr>
     <th><code>${name}</code></th>
-    <td>${type}</td>
+    <td>${typeText(schema)}</td>
     <td>${prose(description)}</td>
   </tr>`
 }
 
-function resolve(schema: Schema, schemas: Schemas): Schema {
-  const { $ref: reference } = schema
-  return typeof reference === 'string' ? (schemas[reference.slice(reference.lastIndexOf('/') + 1)] ?? {}) : schema
-}
-
-function descriptionOf(schema: Schema, schemas: Schemas): string {
-  const { description } = resolve(schema, schemas)
-  return typeof description === 'string' ? description : ''
+/** The schema that a reference names. */
+function resolve(schema: JsonSchema): JsonSchema {
+  return schema.$ref === undefined ? schema : SCHEMAS[schema.$ref.split('/').at(-1) as SchemaName].json
 }
 
 const TYPES: Readonly<Record<string, string>> = {
@@ -165,7 +154,7 @@ const TYPES: Readonly<Record<string, string>> = {
   undefined: 'object',
 }
 
-function typeText({ type, const: value, enum: values, default: initial }: Schema): string {
+function typeText({ type, const: value, enum: values, default: initial }: JsonSchema): string {
   const types = value === undefined ? (values ?? type) : value
   const text = [types].flat().map((each) => TYPES[String(each)] ?? String(each))
   return `${text.join(' or ')}${initial === undefined ? '' : `; default ${initial as string | number | boolean}`}`

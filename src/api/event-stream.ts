@@ -167,7 +167,7 @@ export class EventPublisher {
     if (this.#clients.size < streams && own < streamsPerClient) return
     const detail =
       own < streamsPerClient ? 'There are too many event streams: try again later.' : 'You have too many event streams.'
-    throw new Problem(503, { detail, headers: { 'retry-after': '10' } })
+    throw new Problem(503, detail, { headers: { 'retry-after': '10' } })
   }
 
   #send(client: Client): void {

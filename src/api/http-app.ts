@@ -1,19 +1,17 @@
 import { once } from 'node:events'
-import type { IncomingMessage, Server as HttpServer, ServerResponse } from 'node:http'
-import { type AddressInfo, type Server, type Socket, createServer } from 'node:net'
+import { type AddressInfo, type Server, createServer } from 'node:net'
 import { Readable } from 'node:stream'
 import { promisify } from 'node:util'
 import { constants, gunzipSync, gzip } from 'node:zlib'
 import { type FastifyInstance, type FastifyReply, type FastifyRequest, fastify } from 'fastify'
 import type { Components } from '../lib/components.ts'
-import type { Logger } from '../lib/logger.ts'
 import type { AcceptWebSocket } from '../p2p/http-listener.ts'
-import { type ApiLimits, createAccessControl, isAllowedHost, isLoopbackHost } from './access-control.ts'
-import { type Route, STREAM_PATH } from './openapi.ts'
+import { API_LIMITS, type ApiLimits, createAccessControl, isAllowedHost, isLoopbackHost } from './access-control.ts'
+import { limitConnections, passWebSockets } from './connections.ts'
 import { pathParameters, readParameters } from './parameters.ts'
 import { PROBLEM_TYPE, type Problem, asProblem, onClientError } from './problem.ts'
+import { type ApiRequest, type Endpoint, STREAM_PATH } from './route.ts'
 import { GZIP_HEADERS } from './static-files.ts'
-import { WebSockets } from './web-sockets.ts'
 
 export type ServerComponents = Pick<Components, 'logger' | 'clock' | 'counters' | 'histograms'>
 
@@ -21,13 +19,14 @@ export interface ServerOptions {
   readonly address: ListenAddress
   /** Names of the node at a reverse proxy, in lower case. */
   readonly hosts: readonly string[]
-  readonly limits: ApiLimits
+  /** @default API_LIMITS */
+  readonly limits?: ApiLimits
 }
 
 export interface ApiServer {
   /** `http://HOST:PORT` */
   readonly url: string
-  /** Passes the WebSockets that clients open on to `accept`. */
+  /** Passes the WebSockets that clients open on to `accept`; to be called once. */
   passWebSockets(accept: AcceptWebSocket): void
   /** Ends event streams and requests, within a second; idempotent. */
   close(): Promise<void>
@@ -36,7 +35,7 @@ export interface ApiServer {
 declare module 'fastify' {
   interface FastifyContextConfig {
     /** Undefined where there is no route. */
-    route?: Route
+    route?: Endpoint
   }
 }
 
@@ -48,16 +47,27 @@ declare module 'fastify' {
  */
 export async function startServer(
   { logger, clock, counters, histograms }: ServerComponents,
-  { address, hosts, limits }: ServerOptions,
-  routes: readonly Route[],
+  { address, hosts, limits = API_LIMITS }: ServerOptions,
+  routes: readonly Endpoint[],
   notFound: Problem,
 ): Promise<ApiServer> {
   const isLocal = isLoopbackHost(address.host)
   const acceptsHost = (header: string | undefined): boolean => !isLocal || isAllowedHost(header, hosts)
   const accessControl = createAccessControl(clock, limits, acceptsHost)
-  const webSockets = new WebSockets(acceptsHost)
+  /** Undefined while requests for WebSockets are answered like others. */
+  let closeWebSockets: (() => void) | undefined
   const firstParts = new Set(routes.map(({ path }) => path.split('/', 2)[1] ?? ''))
-  const onError = createErrorHandler(logger)
+
+  /** Answers requests that failed. The cause of an internal error is logged, and not sent. */
+  function onError(error: unknown, request: FastifyRequest, reply: FastifyReply): void {
+    const problem = asProblem(error)
+    const path = request.routeOptions.url
+    if (problem.status === 500) logger.error('a request failed: please report this', { path, error })
+    else if (problem.cause !== undefined) logger.debug('a request failed', { path, error: problem.cause })
+    // Sent as bytes: to a string of this type fastify would add a charset.
+    const body = Buffer.from(JSON.stringify(problem))
+    reply.code(problem.status).headers(problem.headers).type(PROBLEM_TYPE).send(body)
+  }
 
   /** Fastify runs no hooks for a URL that it cannot decode. */
   async function onFrameworkError(error: unknown, request: FastifyRequest, reply: FastifyReply): Promise<void> {
@@ -85,14 +95,15 @@ export async function startServer(
       connectionsCheckingInterval: Math.min(1_000, limits.requestTimeoutMs),
       // Checked by the access control, which answers with a problem document.
       requireHostHeader: false,
-      shouldUpgradeCallback: webSockets.isAccepted,
+      // Requests to upgrade to HTTP/2 are answered with HTTP/1.1.
+      shouldUpgradeCallback: ({ headers }) =>
+        closeWebSockets !== undefined && /^websocket$/i.test(headers.upgrade ?? ''),
     },
     schemaController: { compilersFactory: { buildValidator: compileNoSchema, buildSerializer: compileNoSchema } },
     clientErrorHandler: onClientError,
     frameworkErrors: (error, request, reply) => void onFrameworkError(error, request, reply),
   })
   limitConnections(app.server, limits.connections)
-  webSockets.listen(app.server)
   app.addHook('onRequest', accessControl)
   app.setErrorHandler(onError)
   app.setNotFoundHandler(() => {
@@ -108,9 +119,9 @@ export async function startServer(
   app.server.on('error', (error) => logger.error('the HTTP server failed', { error }))
   return {
     url,
-    passWebSockets: (accept) => void (webSockets.accept = accept),
+    passWebSockets: (accept) => void (closeWebSockets = passWebSockets(app.server, accept, acceptsHost)),
     async close() {
-      webSockets.close()
+      closeWebSockets?.()
       const cancel = clock.after(limits.closeMs, () => app.server.closeAllConnections())
       await app.close()
       cancel()
@@ -124,20 +135,18 @@ const LONG_TEXT = 16_384
 /** Answers repeat themselves within a few lines: a window of 8 kB takes less time, for about the same size. */
 const COMPRESSION = { level: constants.Z_BEST_SPEED, windowBits: 13, memLevel: 6, chunkSize: 65_536 }
 
-function addRoute(app: FastifyInstance, route: Route): void {
-  const inPath = pathParameters(route.path)
-  // Monitoring tools and shared links add parameters of their own; in the API they would be mistakes.
-  const ignoresOthers = !route.path.startsWith('/v1/')
-  app.route({
+function addRoute(app: FastifyInstance, route: Endpoint): void {
+  const { path, query: known = [], required } = route
+  const inPath = pathParameters(path)
+  app.route<{ Params: object; Querystring: ApiRequest['query'] }>({
     method: 'GET',
-    url: route.path.replaceAll(/\{(\w+)\}/g, ':$1'),
+    url: path.replaceAll(/\{(\w+)\}/g, ':$1'),
     config: { route },
     async handler({ method, query, params, headers, ip }, reply) {
-      const parameters = {
-        ...readParameters(params, inPath),
-        ...readParameters(query, route.query ?? [], { ignoresOthers, required: route.required }),
-      }
-      const response = await route.handle({ parameters, query: query as Readonly<Record<string, string>>, headers, ip })
+      // Monitoring tools and shared links add parameters of their own; in the API they would be mistakes.
+      const inQuery = path.startsWith('/v1/') ? query : {}
+      const parameters = { ...readParameters(params, inPath), ...readParameters(inQuery, known, required) }
+      const response = await route.handle({ parameters, query, headers, ip })
       const { status = 200, type, body, headers: own = {} } = response
       reply.code(status).headers(own).type(type)
       if (isKnown(own['etag'], headers['if-none-match'])) return reply.code(304).send('')
@@ -165,50 +174,6 @@ function isKnown(etag: string | undefined, ifNoneMatch = ''): boolean {
 /** Routes have no schemas. Fastify would load its compilers for them all the same, which takes memory. */
 function compileNoSchema(): never {
   throw new Error('fastify has no compiler for schemas here')
-}
-
-/** Answers requests that failed. The cause of an internal error is logged, and not sent. */
-function createErrorHandler(logger: Logger) {
-  return (error: unknown, request: FastifyRequest, reply: FastifyReply): void => {
-    const problem = asProblem(error)
-    const path = request.routeOptions.url
-    if (problem.status === 500) logger.error('a request failed: please report this', { path, error })
-    else if (problem.cause !== undefined) logger.debug('a request failed', { path, error: problem.cause })
-    // Sent as bytes: to a string of this type fastify would add a charset.
-    const body = Buffer.from(JSON.stringify(problem))
-    reply.code(problem.status).headers(problem.headers).type(PROBLEM_TYPE).send(body)
-  }
-}
-
-/**
- * Limits open connections. Node's `maxConnections` would refuse new ones, so that idle connections could block
- * all others: here a new connection replaces the one that has been idle for longest, and is refused when none is idle.
- */
-function limitConnections(server: HttpServer, limit: number): void {
-  const open = new Set<Socket>()
-  /** Longest idle first. */
-  const idle = new Set<Socket>()
-  const remove = (socket: Socket): void => {
-    open.delete(socket)
-    idle.delete(socket)
-  }
-  server.on('connection', (socket: Socket) => {
-    open.add(socket)
-    idle.add(socket)
-    socket.once('close', () => remove(socket))
-    if (open.size <= limit) return
-    const [longestIdle = socket] = idle
-    idle.delete(longestIdle)
-    longestIdle.destroy()
-  })
-  // WebSockets have a limit of their own.
-  server.on('upgrade', ({ socket }: IncomingMessage) => remove(socket))
-  server.prependListener('request', ({ socket }: IncomingMessage, response: ServerResponse) => {
-    idle.delete(socket)
-    response.once('close', () => {
-      if (!socket.destroyed) idle.add(socket)
-    })
-  })
 }
 
 /** Health checks are often written with a slash at the end. */

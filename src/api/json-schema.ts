@@ -1,77 +1,80 @@
 /** Any JSON object. */
 export type Json = Readonly<Record<string, unknown>>
 
-declare const VALUE: unique symbol
+/** JSON Schema 2020-12, with the keywords that this program reads itself. */
+export interface JsonSchema extends Json {
+  readonly $ref?: string
+  readonly description?: string
+  readonly properties?: Readonly<Record<string, JsonSchema>>
+  readonly items?: JsonSchema
+  readonly pattern?: string
+  readonly minLength?: number
+  readonly maxLength?: number
+}
 
-/** JSON Schema 2020-12 of values of the type `T`, which exists for the compiler only. */
-export type Schema<T = unknown> = Json & { readonly [VALUE]?: T }
+/** Describes values of the type `T`. A description that is passed to a method is that of its result. */
+export class Schema<T = unknown> {
+  /** Exists for the compiler only. */
+  declare readonly value: T
+  readonly json: JsonSchema
+  readonly isOptional: boolean
 
-/** The type of the values that a schema describes. */
-export type ValueOf<S> = S extends Schema<infer T> ? T : never
+  constructor(json: JsonSchema, isOptional = false) {
+    this.json = json
+    this.isOptional = isOptional
+  }
+
+  describe(description: string | undefined): Schema<T> {
+    return description === undefined ? this : new Schema({ ...this.json, description })
+  }
+
+  orNull(description?: string): Schema<T | null> {
+    return new Schema<T | null>({ ...this.json, type: [this.json['type'], 'null'] }).describe(description)
+  }
+
+  list(description?: string): Schema<readonly T[]> {
+    return new Schema<readonly T[]>({ type: 'array', items: this.json }).describe(description)
+  }
+
+  /** A member that can be absent. No other method may follow. */
+  optional(description?: string): Schema<T | undefined> {
+    return new Schema(this.describe(description).json, true)
+  }
+}
 
 type Schemas = Readonly<Record<string, Schema>>
-type Members<Properties> = Flat<{ readonly [Name in keyof Properties]: ValueOf<Properties[Name]> }>
+type Optional<S extends Schemas> = { [Name in keyof S]: undefined extends S[Name]['value'] ? Name : never }[keyof S]
+type Members<S extends Schemas> = { readonly [Name in keyof S]: Exclude<S[Name]['value'], undefined> }
 /** `T` as one object type, as editors show it. */
 type Flat<T> = { [Name in keyof T]: T[Name] } & {}
 
-export const HEX_ID = '^0x[0-9a-f]{64}$'
-
-export const string: Schema<string> = { type: 'string' }
-export const boolean: Schema<boolean> = { type: 'boolean' }
-export const text = (description: string): Schema<string> => ({ type: 'string', description })
-export const count = (description: string): Schema<number> => ({ type: 'integer', minimum: 0, description })
-export const milliseconds = (description: string): Schema<number> => ({
-  type: 'integer',
-  description: `${description}, milliseconds`,
-})
-export const matching = (
-  pattern: string,
-  description: string,
-): Schema<string> & { readonly pattern: string; readonly description: string } => ({
-  type: 'string',
-  pattern,
-  description,
-})
-export const constant = <T>(value: T): Schema<T> => ({ const: value })
-/** One of some texts, or null if it is among them. */
-export const oneOf = <const T extends string | null>(...values: readonly T[]): Schema<T> => ({
-  type: values.includes(null as T) ? ['string', 'null'] : 'string',
-  enum: values,
-})
-export const orNull = <T>(schema: Schema<T>): Schema<T | null> => ({ ...schema, type: [schema['type'], 'null'] })
-export const described = <T>(schema: Schema<T>, description: string): Schema<T> => ({ ...schema, description })
-/** A reference to one of SCHEMAS in schemas.ts, by its name. @param _schema - the same one, for its type */
-export const ref = <T>(name: string, _schema?: Schema<T>): Schema<T> => ({ $ref: `#/components/schemas/${name}` })
-export const list = <T>(items: Schema<T>, description?: string): Schema<readonly T[]> => ({
-  type: 'array',
-  items,
-  ...(description !== undefined && { description }),
-})
-/** @param optional - further members, which can be absent */
-export const object = <P extends Schemas, O extends Schemas = {}>(
-  properties: P,
-  description?: string,
-  optional?: O,
-): Schema<Flat<Members<P> & Partial<Members<O>>>> => ({
-  type: 'object',
-  ...(description !== undefined && { description }),
-  properties: { ...properties, ...optional },
-  required: Object.keys(properties),
-  additionalProperties: false,
-})
-
-export const id = matching(HEX_ID, 'EIP-712 digest of the statement')
-export const address = matching('^0x[0-9a-f]{40}$', 'Ethereum address, lower case')
-export const decimal = matching(
-  '^(0|[1-9][0-9]{0,17})(\\.[0-9]{1,19})?$',
-  'Exact decimal text, in quote units for one base unit',
-)
-export const time: Schema<string> = {
-  ...matching(
-    '^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}\\.[0-9]{3}Z$',
-    'RFC 3339 in UTC, to the millisecond',
-  ),
-  format: 'date-time',
+export function object<S extends Schemas>(
+  ...given: readonly [members: S] | readonly [description: string, members: S]
+): Schema<Flat<Omit<Members<S>, Optional<S>> & Partial<Pick<Members<S>, Optional<S>>>>> {
+  const members = Object.entries(given.length === 1 ? given[0] : given[1])
+  return new Schema({
+    type: 'object',
+    ...(given.length === 2 && { description: given[0] }),
+    properties: Object.fromEntries(members.map(([name, { json }]) => [name, json])),
+    required: members.filter(([, { isOptional }]) => !isOptional).map(([name]) => name),
+    additionalProperties: false,
+  })
 }
-export const pair = matching('^[A-Z0-9]{1,16}-[A-Z0-9]{1,16}$', 'BASE-QUOTE, such as ETH-USD')
-export const round = count('floor(time of observation / interval)')
+
+/** An object with members of any name. */
+export const record = <T>(description: string, { json }: Schema<T>): Schema<Readonly<Record<string, T>>> =>
+  new Schema({ type: 'object', description, additionalProperties: json })
+/** A reference to one of SCHEMAS in schemas.ts, by its name. @param _schema - the same one, for its type */
+export const ref = <T>(name: string, _schema?: Schema<T>): Schema<T> =>
+  new Schema({ $ref: `#/components/schemas/${name}` })
+export const constant = <T>(value: T): Schema<T> => new Schema({ const: value })
+/** One of some texts, or null if it is among them. */
+export const oneOf = <const T extends string | null>(...values: readonly T[]): Schema<T> =>
+  new Schema({ type: values.includes(null as T) ? ['string', 'null'] : 'string', enum: values })
+export const matching = (pattern: string): Schema<string> => new Schema({ type: 'string', pattern })
+
+export const string = new Schema<string>({ type: 'string' })
+export const boolean = new Schema<boolean>({ type: 'boolean' })
+export const text = (description: string): Schema<string> => string.describe(description)
+export const count = (description: string): Schema<number> => new Schema({ type: 'integer', minimum: 0, description })
+export const hash = (description: string): Schema<string> => matching('^0x[0-9a-f]{64}$').describe(description)

@@ -4,7 +4,7 @@ import { PAIRS_LIMIT, SIGNATURES_LIMIT } from '../protocol/network.ts'
 import type { Round } from '../protocol/statement.ts'
 import { EXPENSIVE } from './access-control.ts'
 import type { NodeView } from './node-view.ts'
-import { type Route, json, plainText } from './openapi.ts'
+import { type Route, json, plainText } from './route.ts'
 import { Problem } from './problem.ts'
 import { asUnavailable, findId, requireTable } from './table-queries.ts'
 
@@ -39,7 +39,7 @@ export function serviceRoutes(view: Pick<NodeView, 'readiness'>, metrics: Metric
       problems: [404],
       cost: EXPENSIVE,
       async handle() {
-        if (metrics === undefined) throw new Problem(404, { detail: 'This node has no metrics.' })
+        if (metrics === undefined) throw new Problem(404, 'This node has no metrics.')
         return { type: metrics.contentType, body: await metrics.text() }
       },
     },

@@ -1,15 +1,14 @@
-import type { PriceMark, RoundMark } from '../db/read/price-reader.ts'
 import { HOURS_TEXT, MOMENT_TEXT, TIME_ZONE_TEXT, isTimeZone, readHours, readMoment } from '../lib/moment.ts'
-import { DATE_LIMIT_MS, withoutInvisible } from '../lib/text.ts'
+import { withoutInvisible } from '../lib/text.ts'
 import { parseAddress } from '../protocol/address.ts'
-import { type Round, type StatementId, isPair, isStatementId } from '../protocol/statement.ts'
-import { type Schema, pair as pairSchema } from './json-schema.ts'
-import { type ParameterFault, Problem, badParameter } from './problem.ts'
+import type { JsonSchema } from './json-schema.ts'
+import { PAIR } from './price-schemas.ts'
+import { Problem, badParameter } from './problem.ts'
 
 /** How a parameter of requests is described and read. */
 interface Parameter<Value> {
   readonly description: string
-  readonly schema: Schema
+  readonly schema: JsonSchema
   /** What it must be, to follow `it must be`. */
   readonly expected: string
   /** Undefined when the text is not valid. */
@@ -37,10 +36,7 @@ function wholeNumber(
 /** A text of some length, which matches the pattern if there is one. */
 function textOf(
   description: string,
-  {
-    expected,
-    ...schema
-  }: { readonly expected: string; readonly minLength?: number; readonly maxLength?: number; readonly pattern?: string },
+  { expected, ...schema }: JsonSchema & { readonly expected: string },
 ): Parameter<string> {
   const { minLength = 0, maxLength = Infinity, pattern = '' } = schema
   const expression = new RegExp(pattern, 'u')
@@ -70,7 +66,7 @@ function moment(description: string): Parameter<number> {
 }
 
 const FORMATS = ['json', 'csv', 'xlsx'] as const
-const NOT_A_CURSOR = 'the "next" of an earlier page of the same list'
+export const NOT_A_CURSOR = 'the "next" of an earlier page of the same list'
 export const DEFAULT_LIMIT = 100
 export const LARGEST_PAGE = 500
 
@@ -82,10 +78,7 @@ export const PARAMETERS = {
   }),
   // Lasts until the year 2286 with rounds of one second.
   round: wholeNumber('Number of a round', { minimum: 0, maximum: 9_999_999_999 }),
-  pair: textOf(pairSchema.description, {
-    expected: 'BASE-QUOTE in capitals, as ETH-USD',
-    pattern: pairSchema.pattern,
-  }),
+  pair: textOf(PAIR.description, { expected: 'BASE-QUOTE in capitals, as ETH-USD', pattern: PAIR.pattern }),
   day: textOf('A day in UTC; in networks of simulated prices, its number', {
     expected: 'a day and .json, as 2026-01-31.json',
     pattern: String.raw`^(?:\d{4}-\d\d-\d\d|\d{1,9})\.json$`,
@@ -169,83 +162,40 @@ const FAULTS_LIMIT = 8
  * Reads the parameters in the query or the path of a request.
  *
  * @param known - the names that the route has
- * @param options - `ignoresOthers`: whether the request may have others; `required`: names that it must have
- * @throws {Problem} when some are wrong
+ * @param required - those that the request must have
+ * @throws {Problem} when some are wrong or unknown
  */
 export function readParameters(
-  given: unknown,
+  given: object,
   known: readonly ParameterName[],
-  {
-    ignoresOthers = false,
-    required = [],
-  }: { readonly ignoresOthers?: boolean; readonly required?: readonly ParameterName[] | undefined } = {},
+  required: readonly ParameterName[] = [],
 ): Parameters {
-  const faults: ParameterFault[] = []
+  const faults: { readonly parameter: string; readonly detail: string }[] = []
   const parameters: Partial<Record<ParameterName, unknown>> = {}
-  for (const [parameter, text] of Object.entries(given as Readonly<Record<string, string | string[]>>)) {
+  for (const [parameter, text] of Object.entries(given)) {
     const name = known.find((each) => each === parameter)
-    if (name !== undefined) {
-      const value = typeof text === 'string' ? PARAMETERS[name].read(withoutInvisible(text)) : undefined
-      if (value === undefined) faults.push({ parameter, detail: describeFault(PARAMETERS[name], text) })
-      else parameters[name] = value
-    } else if (!ignoresOthers) {
-      const list = known.length === 0 ? 'there are none' : `there are ${known.join(', ')}`
-      faults.push({ parameter: parameter.slice(0, 64), detail: `it is unknown; ${list}` })
-    }
+    if (name === undefined) {
+      faults.push({
+        parameter: parameter.slice(0, 64),
+        detail: `it is unknown; there are ${known.join(', ') || 'none'}`,
+      })
+    } else if (typeof text === 'string') {
+      parameters[name] = PARAMETERS[name].read(withoutInvisible(text))
+      if (parameters[name] === undefined) faults.push({ parameter, detail: describeFault(PARAMETERS[name], text) })
+    } else faults.push({ parameter, detail: 'it is given more than once' })
   }
-  for (const parameter of required) {
-    if (Object.hasOwn(given as object, parameter)) continue
+  for (const parameter of required.filter((name) => !Object.hasOwn(given, name))) {
     faults.push({ parameter, detail: `it is missing: it must be ${PARAMETERS[parameter].expected}` })
   }
-  if (faults.length === 0) return parameters as Parameters
+  const [first] = faults
+  if (first === undefined) return parameters as Parameters
+  if (faults.length === 1) throw badParameter(first.parameter, first.detail)
   const errors = faults.slice(0, FAULTS_LIMIT)
-  const [only, ...others] = errors
-  if (only !== undefined && others.length === 0) throw badParameter(only.parameter, only.detail)
   const names = errors.map(({ parameter }) => parameter).join(', ')
-  throw new Problem(400, { detail: `The request has parameters that are wrong: ${names}.`, members: { errors } })
+  throw new Problem(400, `The request has parameters that are wrong: ${names}.`, { members: { errors } })
 }
 
-function describeFault({ expected, hint }: Parameter<unknown>, text: string | readonly string[]): string {
-  if (typeof text !== 'string') return 'it is given more than once'
+function describeFault({ expected, hint }: Parameter<unknown>, text: string): string {
   const more = hint?.(text)
   return `it must be ${expected}${more === undefined ? '' : `; ${more}`}`
-}
-
-/** A cursor holds the last entry of its page, so that the next page is right whatever was added meanwhile. */
-export function priceCursor({ observedAt, id }: PriceMark): string {
-  return encode(['p', observedAt, id])
-}
-
-/** @throws {Problem} when it is not a cursor of a page of prices */
-export function readPriceCursor(cursor: string): PriceMark {
-  const [observedAt, id] = decode(cursor, 'p', isStatementId)
-  return { observedAt, id: id as StatementId }
-}
-
-export function roundCursor({ round, pair }: RoundMark): string {
-  return encode(['r', round, pair])
-}
-
-/** @throws {Problem} when it is not a cursor of a page of rounds */
-export function readRoundCursor(cursor: string): RoundMark {
-  const [round, pair] = decode(cursor, 'r', isPair)
-  return { round: round as Round, pair }
-}
-
-function encode(parts: readonly (string | number)[]): string {
-  return Buffer.from(JSON.stringify(parts)).toString('base64url')
-}
-
-/** @param isText - whether the last part can be that of such a cursor */
-function decode(cursor: string, kind: string, isText: (text: string) => boolean): readonly [number, string] {
-  try {
-    const parts = JSON.parse(Buffer.from(cursor, 'base64url').toString()) as readonly unknown[]
-    const [found, count, text] = parts
-    const isCount = typeof count === 'number' && Number.isSafeInteger(count) && count >= 0 && count <= DATE_LIMIT_MS
-    if (parts.length === 3 && found === kind && isCount && typeof text === 'string' && isText(text))
-      return [count, text]
-  } catch {
-    // Not JSON, or no list.
-  }
-  throw badParameter('cursor', `it must be ${NOT_A_CURSOR}`)
 }

@@ -3,6 +3,7 @@ import type { PriceDayProof } from '../protocol/days/day-proof.ts'
 import { formatPrice } from '../protocol/price.ts'
 import { type Attestation, type PriceStatement, listSignatures } from '../protocol/statement.ts'
 import { priceTypedData } from '../protocol/typed-data.ts'
+import type { proposal } from './price-schemas.ts'
 import type { ApiJson } from './schemas.ts'
 
 const EARLIEST_MS = 0
@@ -17,14 +18,9 @@ export function roundedOrNull(ms: number | undefined): number | null {
   return ms === undefined ? null : Math.round(ms)
 }
 
-export function statementFields({
-  pair,
-  price,
-  round,
-  observedAt,
-  source,
-  proposer,
-}: PriceStatement): Pick<ApiJson<'Price'>, 'pair' | 'price' | 'round' | 'observedTime' | 'source' | 'proposer'> {
+/** What a proposer says. */
+export function statementFields(statement: PriceStatement): Pick<ApiJson<'Price'>, keyof typeof proposal> {
+  const { pair, price, round, observedAt, source, proposer } = statement
   return { pair, price: formatPrice(price), round, observedTime: timeText(observedAt), source, proposer }
 }
 
@@ -110,13 +106,7 @@ export function missingPriceText({ pair, timeMs, maxAgeMs, isFuture, beforeMs, a
 }
 
 /** What all lists have of a round. */
-export function roundPriceJson({
-  pair,
-  round,
-  price,
-  isFinal,
-  median,
-}: RoundPrice): Pick<ApiJson<'Round'>, 'pair' | 'round' | 'price' | 'id' | 'time' | 'final' | 'median'> {
+export function roundPriceJson({ pair, round, price, isFinal, median }: RoundPrice): Omit<ApiJson<'PriceAt'>, 'proof'> {
   const { id, statement } = price.attestation
   const time = timeText(statement.observedAt)
   return { pair, round, price: formatPrice(statement.price), id, time, final: isFinal, median }

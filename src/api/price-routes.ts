@@ -5,26 +5,16 @@ import { isSimulatedNetwork } from '../protocol/network.ts'
 import type { Round } from '../protocol/statement.ts'
 import { EXPENSIVE } from './access-control.ts'
 import { DAY_COLUMNS, PRICE_COLUMNS, ROUND_COLUMNS } from './csv.ts'
-import { ListResponses } from './list-responses.ts'
+import { ListResponses, priceCursor, readPriceCursor, readRoundCursor, roundCursor } from './list-responses.ts'
 import type { NodeView } from './node-view.ts'
-import { type Route, json } from './openapi.ts'
-import {
-  DEFAULT_LIMIT,
-  type Parameters,
-  priceCursor,
-  readPriceCursor,
-  readRoundCursor,
-  roundCursor,
-} from './parameters.ts'
+import { DEFAULT_LIMIT, type Parameters } from './parameters.ts'
 import { latestJson, priceJson, provedPriceJson, roundJson, timeText } from './price-json.ts'
 import { badParameter } from './problem.ts'
+import { type Route, json } from './route.ts'
 import { TABLE_ROUTE, requireTable } from './table-queries.ts'
 
 /** Lists of prices. @param prices - undefined on a node without a table, where all routes are a 404 */
-export function priceRoutes(
-  prices: PriceReader | undefined,
-  view: Pick<NodeView, 'network' | 'intervalMs' | 'statements' | 'signedDays' | 'overdueDays'>,
-): readonly Route[] {
+export function priceRoutes(prices: PriceReader | undefined, view: NodeView): readonly Route[] {
   const lists = new ListResponses()
   return [
     {
@@ -33,13 +23,11 @@ export function priceRoutes(
       summary: 'The price now: the newest undisputed round of each pair',
       query: ['pair', 'proof', 'format'],
       content: { schema: 'Latest' },
-      handle: (request) =>
-        lists.respond(request, { name: 'latest', columns: ROUND_COLUMNS }, async (parameters) => {
-          const proof = wantsProof(parameters)
-          const found = await requireTable(prices).latest({ pair: parameters.pair })
-          const others = { network: view.network, simulated: isSimulatedNetwork(view.network) }
-          return { rows: found.map((each) => latestJson(each, { proof })), others }
-        }),
+      handle: lists.handler('latest', ROUND_COLUMNS, async ({ pair, proof = false }) => {
+        const found = await requireTable(prices).latest({ pair })
+        const others = { network: view.network, simulated: isSimulatedNetwork(view.network) }
+        return { rows: found.map((each) => latestJson(each, { proof })), others }
+      }),
     },
     {
       path: '/v1/prices/provisional',
@@ -65,21 +53,19 @@ export function priceRoutes(
       summary: 'The price of each round, newest first',
       query: ['pair', 'from', 'to', 'proof', 'format', 'limit', 'cursor'],
       content: { schema: 'RoundPage' },
-      handle: (request) =>
-        lists.respond(request, { name: 'rounds', columns: ROUND_COLUMNS }, async (parameters) => {
-          const proof = wantsProof(parameters)
-          const { pair, cursor, limit = DEFAULT_LIMIT } = parameters
-          const { intervalMs } = view
-          const { fromMs = 0, toMs } = timeRange(parameters)
-          const firstRound = Math.ceil(fromMs / intervalMs)
-          const after = roundsAfter(cursor, toMs === undefined ? undefined : Math.ceil(toMs / intervalMs))
-          const { rounds, next } = await requireTable(prices).rounds({ pair, after, limit })
-          const inRange = rounds.filter(({ round }) => round >= firstRound)
-          return {
-            rows: inRange.map((each) => roundJson(each, { proof, intervalMs })),
-            next: next === undefined || next.round < firstRound ? null : roundCursor(next),
-          }
-        }),
+      handle: lists.handler('rounds', ROUND_COLUMNS, async (parameters) => {
+        const { pair, proof = false, cursor, limit = DEFAULT_LIMIT } = parameters
+        const { intervalMs } = view
+        const { fromMs = 0, toMs } = timeRange(parameters)
+        const firstRound = Math.ceil(fromMs / intervalMs)
+        const after = roundsAfter(cursor, toMs === undefined ? undefined : Math.ceil(toMs / intervalMs))
+        const { rounds, next } = await requireTable(prices).rounds({ pair, after, limit })
+        const inRange = rounds.filter(({ round }) => round >= firstRound)
+        return {
+          rows: inRange.map((each) => roundJson(each, { proof, intervalMs })),
+          next: next === undefined || next.round < firstRound ? null : roundCursor(next),
+        }
+      }),
     },
     {
       ...TABLE_ROUTE,
@@ -108,13 +94,12 @@ export function priceRoutes(
       query: ['pair', 'from', 'to', 'timezone', 'hours', 'format'],
       required: ['pair'],
       content: { schema: 'Days' },
-      handle: (request) =>
-        lists.respond(request, { name: 'days', columns: DAY_COLUMNS }, async (parameters) => {
-          const { pair, timezone = 'UTC', hours } = parameters
-          const [from, to] = [dayOf(parameters, 'from'), dayOf(parameters, 'to')]
-          const rows = await requireTable(prices).days({ pair, timezone, hours, from, to })
-          return { rows, others: { timezone, hours: hours?.join('-') } }
-        }),
+      handle: lists.handler('days', DAY_COLUMNS, async (parameters) => {
+        const { pair, timezone = 'UTC', hours } = parameters
+        const [from, to] = [dayOf(parameters, 'from'), dayOf(parameters, 'to')]
+        const rows = await requireTable(prices).days({ pair, timezone, hours, from, to })
+        return { rows, others: { timezone, hours: hours?.join('-') } }
+      }),
     },
     {
       path: '/v1/prices/signed-days',
@@ -144,18 +129,16 @@ export function priceRoutes(
       summary: 'All committed statements, newest observed first',
       query: ['pair', 'from', 'to', 'proposer', 'proof', 'format', 'limit', 'cursor'],
       content: { schema: 'PricePage' },
-      handle: (request) =>
-        lists.respond(request, { name: 'prices', columns: PRICE_COLUMNS }, async (parameters) => {
-          const proof = wantsProof(parameters)
-          const { pair, proposer, cursor, limit = DEFAULT_LIMIT } = parameters
-          const after = cursor === undefined ? undefined : readPriceCursor(cursor)
-          const range = timeRange(parameters)
-          const found = await requireTable(prices).prices({ pair, ...range, proposer, after, limit })
-          return {
-            rows: found.prices.map((price) => (proof ? provedPriceJson(price) : priceJson(price))),
-            next: found.next === undefined ? null : priceCursor(found.next),
-          }
-        }),
+      handle: lists.handler('prices', PRICE_COLUMNS, async (parameters) => {
+        const { pair, proof = false, proposer, cursor, limit = DEFAULT_LIMIT } = parameters
+        const after = cursor === undefined ? undefined : readPriceCursor(cursor)
+        const range = timeRange(parameters)
+        const found = await requireTable(prices).prices({ pair, ...range, proposer, after, limit })
+        return {
+          rows: found.prices.map((price) => (proof ? provedPriceJson(price) : priceJson(price))),
+          next: found.next === undefined ? null : priceCursor(found.next),
+        }
+      }),
     },
   ]
 }
@@ -166,11 +149,6 @@ function roundsAfter(cursor: string | undefined, endRound: number | undefined): 
   if (endRound === undefined || (after !== undefined && after.round < endRound)) return after
   // No pair comes before the empty one.
   return { round: (endRound - 1) as Round, pair: '' }
-}
-
-function wantsProof({ proof = false, format }: Parameters): boolean {
-  if (proof && format !== undefined && format !== 'json') throw badParameter('proof', 'only JSON can have proofs')
-  return proof
 }
 
 function dayOf(parameters: Parameters, name: 'from' | 'to'): string | undefined {

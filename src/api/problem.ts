@@ -3,16 +3,9 @@ import type { Duplex } from 'node:stream'
 import { TableUnavailableError } from '../core/consensus/price-rows.ts'
 import { codeOf } from '../lib/error-code.ts'
 
-/** A parameter that is not as it should be. */
-export interface ParameterFault {
-  readonly parameter: string
-  readonly detail: string
-}
-
 export const PROBLEM_TYPE = 'application/problem+json'
 
 interface ProblemOptions extends ErrorOptions {
-  readonly detail: string
   /** Further members of the document. */
   readonly members?: Readonly<Record<string, unknown>>
   /** In addition to those of every response. */
@@ -26,7 +19,7 @@ export class Problem extends Error {
   readonly members: ProblemOptions['members']
   readonly headers: Readonly<Record<string, string>>
 
-  constructor(status: number, { detail, members, headers = {}, cause }: ProblemOptions) {
+  constructor(status: number, detail: string, { members, headers = {}, cause }: ProblemOptions = {}) {
     super(detail, { cause })
     this.status = status
     this.members = members
@@ -44,7 +37,7 @@ export class Problem extends Error {
 /** A 400 about one parameter. */
 export function badParameter(parameter: string, detail: string): Problem {
   const members = { errors: [{ parameter, detail }] }
-  return new Problem(400, { detail: `The parameter ${parameter} is wrong: ${detail}.`, members })
+  return new Problem(400, `The parameter ${parameter} is wrong: ${detail}.`, { members })
 }
 
 /** The answer to a request that failed. Causes are for the log only. */
@@ -52,17 +45,17 @@ export function asProblem(cause: unknown): Problem {
   if (cause instanceof Problem) return cause
   if (cause instanceof TableUnavailableError) {
     const detail = 'The database does not answer: try again later. The log of the node has the reason.'
-    return new Problem(503, { detail, headers: { 'retry-after': '5' }, cause })
+    return new Problem(503, detail, { headers: { 'retry-after': '5' }, cause })
   }
-  if (codeOf(cause) === 'FST_ERR_BAD_URL') return new Problem(400, { detail: 'The URL is not valid.' })
-  return new Problem(500, { detail: 'Internal error: see the log of the node.' })
+  if (codeOf(cause) === 'FST_ERR_BAD_URL') return new Problem(400, 'The URL is not valid.')
+  return new Problem(500, 'Internal error: see the log of the node.')
 }
 
 const CONNECTION_PROBLEMS: Readonly<Record<string, Problem>> = {
-  HPE_HEADER_OVERFLOW: new Problem(431, { detail: 'The headers are too large.' }),
-  ERR_HTTP_REQUEST_TIMEOUT: new Problem(408, { detail: 'The request took too long to arrive.' }),
+  HPE_HEADER_OVERFLOW: new Problem(431, 'The headers are too large.'),
+  ERR_HTTP_REQUEST_TIMEOUT: new Problem(408, 'The request took too long to arrive.'),
 }
-const MALFORMED = new Problem(400, { detail: 'The request is malformed.' })
+const MALFORMED = new Problem(400, 'The request is malformed.')
 
 /** Answers what cannot be parsed as a request, and closes the connection. */
 export function onClientError(error: NodeJS.ErrnoException, socket: Duplex): void {

@@ -1,6 +1,6 @@
 import type { CommittedRow, PriceReader } from '../db/read/price-reader.ts'
 import { pastPriceData, priceCalldata } from '../protocol/proofs/price-calldata.ts'
-import { type ApiRequest, type Route, json, plainText } from './openapi.ts'
+import { type ApiRequest, HTML_TYPE, type Route, json, plainText } from './route.ts'
 import { missingPriceText, priceAtJson, provedPriceJson, timeText } from './price-json.ts'
 import { Problem } from './problem.ts'
 import { createReceipt, receiptName } from './receipt.ts'
@@ -11,7 +11,7 @@ export function proofRoutes(prices: PriceReader | undefined): readonly Route[] {
   async function requestedPrice({ parameters }: ApiRequest): Promise<CommittedRow> {
     const id = await findId(prices, parameters)
     const price = await requireTable(prices).price(id)
-    if (price === undefined) throw new Problem(404, { detail: 'The table has no price with this id.' })
+    if (price === undefined) throw new Problem(404, 'The table has no price with this id.')
     return price
   }
 
@@ -30,7 +30,7 @@ export function proofRoutes(prices: PriceReader | undefined): readonly Route[] {
         const price = priceAtJson(found, signedDay)
         if (price !== undefined) return json(price)
         const [before = null, after = null] = [found.beforeMs, found.afterMs].map((ms) => ms && timeText(ms))
-        throw new Problem(404, { detail: missingPriceText(found), members: { before, after } })
+        throw new Problem(404, missingPriceText(found), { members: { before, after } })
       },
     },
     {
@@ -52,11 +52,8 @@ export function proofRoutes(prices: PriceReader | undefined): readonly Route[] {
       problems: [...TABLE_ROUTE.problems, 409],
       async handle(request) {
         const { attestation, excluded } = await requestedPrice(request)
-        if (excluded) {
-          throw new Problem(409, {
-            detail: 'This price is disputed: its proposer signed another one for the same round. Submit neither.',
-          })
-        }
+        const detail = 'This price is disputed: its proposer signed another one for the same round. Submit neither.'
+        if (excluded) throw new Problem(409, detail)
         return plainText([priceCalldata(attestation)])
       },
     },
@@ -70,7 +67,7 @@ export function proofRoutes(prices: PriceReader | undefined): readonly Route[] {
         const { attestation } = await requestedPrice(request)
         const day = await requireTable(prices).dayProof(attestation)
         const data = pastPriceData(attestation, day)
-        if (typeof data === 'object') throw new Problem(409, { detail: `There is no such proof: ${data.fault}.` })
+        if (typeof data === 'object') throw new Problem(409, `There is no such proof: ${data.fault}.`)
         return plainText([data])
       },
     },
@@ -83,11 +80,9 @@ export function proofRoutes(prices: PriceReader | undefined): readonly Route[] {
         const { attestation, excluded } = await requestedPrice(request)
         const signedDay = await requireTable(prices).dayProof(attestation)
         const versions = await requireTable(prices).versions()
-        return {
-          type: 'text/html; charset=utf-8',
-          body: await createReceipt(attestation, { disputed: excluded, signedDay, versions }),
-          headers: { 'content-disposition': `attachment; filename="${receiptName(attestation.statement)}"` },
-        }
+        const body = await createReceipt(attestation, { disputed: excluded, signedDay, versions })
+        const disposition = `attachment; filename="${receiptName(attestation.statement)}"`
+        return { type: HTML_TYPE, body, headers: { 'content-disposition': disposition } }
       },
     },
   ]

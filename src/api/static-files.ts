@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
 import { gzipSync } from 'node:zlib'
-import type { ApiResponse, Route } from './openapi.ts'
+import { type ApiResponse, type Endpoint, JSON_TYPE } from './route.ts'
 
 /** A file in memory. */
 export interface StaticFile extends ApiResponse {
@@ -32,13 +32,8 @@ function etagOf(content: Buffer | string): string {
   return `"${createHash('sha256').update(content).digest('base64url').slice(0, 27)}"`
 }
 
-export function staticRoutes(files: StaticFiles): readonly Route[] {
-  return Array.from(files, ([path, file]) => ({
-    path,
-    summary: 'A file of the dashboard',
-    content: { type: 'text/html' },
-    handle: typeof file === 'function' ? file : () => file,
-  }))
+export function staticRoutes(files: StaticFiles): readonly Endpoint[] {
+  return Array.from(files, ([path, file]) => ({ path, handle: typeof file === 'function' ? file : () => file }))
 }
 
 /**
@@ -46,7 +41,7 @@ export function staticRoutes(files: StaticFiles): readonly Route[] {
  *
  * @param seconds - for how long; Infinity if it never changes
  */
-export function cached(body: string | Buffer, seconds: number, type = 'application/json; charset=utf-8'): ApiResponse {
+export function cached(body: string | Buffer, seconds: number, type = JSON_TYPE): ApiResponse {
   const kept = seconds === Infinity ? `${YEAR_SECONDS}, immutable` : Math.floor(seconds)
   return { type, body, headers: { etag: etagOf(body), 'cache-control': `public, max-age=${kept}` } }
 }

@@ -2,7 +2,7 @@ import { TableUnavailableError } from '../core/consensus/price-rows.ts'
 import type { PriceReader } from '../db/read/price-reader.ts'
 import { type StatementId, isStatementId } from '../protocol/statement.ts'
 import { EXPENSIVE } from './access-control.ts'
-import type { ApiRequest } from './openapi.ts'
+import type { ApiRequest } from './route.ts'
 import { Problem, badParameter } from './problem.ts'
 
 /** What all routes have in common that query the table for prices. */
@@ -11,7 +11,7 @@ export const TABLE_ROUTE = { problems: [404, 503], cost: EXPENSIVE, allowsOtherO
 /** @throws {Problem} 404 where there is no table */
 export function requireTable(prices: PriceReader | undefined): PriceReader {
   if (prices !== undefined) return prices
-  throw new Problem(404, { detail: 'A bootstrap node has no prices: send the request to a gossip node.' })
+  throw new Problem(404, 'A bootstrap node has no prices: send the request to a gossip node.')
 }
 
 /** For `catch`, where an answer is possible without the database: the result is the error when that does not answer. */
@@ -39,7 +39,7 @@ export async function findId(
   // Pending statements are found without the database, too.
   if (committed instanceof Error && uncommitted.length === 0) throw committed
   const [found, ...others] = new Set([...uncommitted, ...(committed instanceof Error ? [] : committed)])
-  if (found === undefined) throw new Problem(404, { detail: `No id begins with ${digits}.` })
+  if (found === undefined) throw new Problem(404, `No id begins with ${digits}.`)
   if (others.length > 0) {
     throw badParameter('id', `several ids begin with it, give more digits: ${[found, ...others].join(', ')}`)
   }

@@ -1,6 +1,6 @@
 import { type IncomingHttpHeaders, request } from 'node:http'
 import type { TestContext } from 'node:test'
-import type { ApiLimits } from '../../src/api/access-control.ts'
+import { API_LIMITS, type ApiLimits } from '../../src/api/access-control.ts'
 import { type ApiComponents, startApiServer } from '../../src/api/api-server.ts'
 import type { ApiServer } from '../../src/api/http-app.ts'
 import type { NodeEvent, NodeView, RowAnswer } from '../../src/api/node-view.ts'
@@ -465,7 +465,7 @@ export async function startApi(t: TestContext, options: TestApiOptions = {}): Pr
       files: new Map(),
       ...components,
     },
-    { address: { host, port: 0, tries: 1 }, hosts, boot: 'test', limits },
+    { address: { host, port: 0, tries: 1 }, hosts, boot: 'test', limits: { ...API_LIMITS, ...limits } },
   )
   defer(t, () => server.close())
   return { server, node, table, logger, counters, ask: (path, how) => askAt(server.url, path, how) }

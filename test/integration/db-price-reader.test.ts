@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { type TestContext, describe, it } from 'node:test'
-import { priceCursor, readPriceCursor, readRoundCursor, roundCursor } from '../../src/api/parameters.ts'
+import { priceCursor, readPriceCursor, readRoundCursor, roundCursor } from '../../src/api/list-responses.ts'
 import type { PriceRow } from '../../src/core/consensus/price-rows.ts'
 import {
   FIND_IDS,
