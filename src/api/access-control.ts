@@ -146,13 +146,6 @@ export function createAccessControl(clock: Clock, limits: ApiLimits, acceptsHost
   const { burst: capacity, costPerSecond: refillPerSecond, clients: limit } = limits
   const budgets = new TokenBuckets<string>({ capacity, refillPerSecond, limit })
 
-  /** @returns seconds until the client may try again; 0 when the request may go on */
-  function charge(client: string, cost: number): number {
-    const nowMs = clock.now().monoMs
-    if (budgets.take(client, cost, nowMs)) return 0
-    return Math.ceil((cost - budgets.available(client, nowMs)) / refillPerSecond)
-  }
-
   return async (request: FastifyRequest, reply: FastifyReply): Promise<FastifyReply | undefined> => {
     const { route } = request.routeOptions.config
     const { raw, headers, method } = request
@@ -172,8 +165,9 @@ export function createAccessControl(clock: Clock, limits: ApiLimits, acceptsHost
       // The body is not read, so the connection cannot be used again.
       throw new Problem(400, 'A request must not have a body.', { headers: { connection: 'close' } })
     }
-    const seconds = charge(clientOf(request.ip), route?.cost ?? 1)
-    if (seconds > 0) {
+    const [client, cost, nowMs] = [clientOf(request.ip), route?.cost ?? 1, clock.now().monoMs]
+    if (!budgets.take(client, cost, nowMs)) {
+      const seconds = Math.ceil((cost - budgets.available(client, nowMs)) / refillPerSecond)
       const detail = `Too many requests: try again in ${seconds} s.`
       throw new Problem(429, detail, { headers: { 'retry-after': String(seconds) } })
     }

@@ -5,7 +5,7 @@ import type { Membership } from '../members/membership.ts'
 import { API_LIMITS, CORS_HEADERS, EXPENSIVE, clientOf } from './access-control.ts'
 import { EventPublisher } from './event-stream.ts'
 import { checkPageResponse } from './check-page.ts'
-import { documentationRoutes } from './docs-page.ts'
+import { withDocumentation } from './docs-page.ts'
 import { type ApiServer, type ServerComponents, type ServerOptions, startServer } from './http-app.ts'
 import { dayFileRoutes } from './day-file-routes.ts'
 import { type MetricsText, nodeRoutes, serviceRoutes } from './node-routes.ts'
@@ -14,7 +14,7 @@ import { priceJson, roundJson } from './price-json.ts'
 import { priceRoutes } from './price-routes.ts'
 import { Problem } from './problem.ts'
 import { proofRoutes } from './proof-routes.ts'
-import { type Endpoint, HTML_TYPE, type Route, STREAM_PATH } from './route.ts'
+import { type Endpoint, HTML_TYPE, type Route, type Routes, STREAM_PATH } from './route.ts'
 import { type StaticFiles, staticRoutes } from './static-files.ts'
 import { waitingRoomPage } from './waiting-room.ts'
 
@@ -57,16 +57,18 @@ export async function startApiServer(components: ApiComponents, options: ApiOpti
       onRounds: (rounds) => rounds.forEach((round) => events.publish('round', roundJson(round, withProof))),
       onReset: () => events.reset(),
     })
-  const described = [
-    ...priceRoutes(prices, view),
-    ...dayFileRoutes(prices, view),
-    ...proofRoutes(prices),
-    ...nodeRoutes(view, prices),
-    ...serviceRoutes(view, metrics),
-    streamRoute(events, follower),
-  ]
-  const checkPage: Endpoint = { path: '/check', cost: EXPENSIVE, handle: () => checkPageResponse(view) }
-  const routes = [...described, ...documentationRoutes(described), checkPage, ...staticRoutes(files)]
+  const routes: Routes<Endpoint> = {
+    ...withDocumentation({
+      ...priceRoutes(prices, view),
+      ...dayFileRoutes(prices, view),
+      ...proofRoutes(prices),
+      ...nodeRoutes(view, prices),
+      ...serviceRoutes(view, metrics),
+      [STREAM_PATH]: streamRoute(events, follower),
+    }),
+    '/check': { cost: EXPENSIVE, handle: () => checkPageResponse(view) },
+    ...staticRoutes(files),
+  }
   const server = await startServer(components, options, routes, NOT_FOUND)
 
   const unsubscribe = view.subscribe((event) => {
@@ -99,12 +101,11 @@ export interface FoundingComponents extends ServerComponents, Pick<ApiComponents
  */
 export function startFoundingServer(components: FoundingComponents, options: ServerOptions): Promise<ApiServer> {
   const { metrics, reason, membership, files } = components
-  const page: Endpoint = {
-    path: '/',
-    handle: async () => ({ type: HTML_TYPE, body: waitingRoomPage(await membership()) }),
+  const routes: Routes<Endpoint> = {
+    ...serviceRoutes({ readiness: () => [reason] }, metrics),
+    ...staticRoutes(Array.from(files).filter(([path]) => path !== '/index.html')),
+    '/': { handle: async () => ({ type: HTML_TYPE, body: waitingRoomPage(await membership()) }) },
   }
-  const others = Array.from(files).filter(([path]) => !['/', '/index.html'].includes(path))
-  const routes = [...serviceRoutes({ readiness: () => [reason] }, metrics), page, ...staticRoutes(others)]
   return startServer(components, options, routes, new Problem(503, reason))
 }
 
@@ -116,7 +117,6 @@ const SHARED_EVENTS: ReadonlySet<string> = new Set(['round', 'price', 'signature
 
 function streamRoute(events: EventPublisher, follower: PriceFollower | undefined): Route {
   return {
-    path: STREAM_PATH,
     summary: 'Live events (server-sent events)',
     description:
       'Events: `round` (a round got or changed its price; with its proof), `price` (a statement was committed), `statement` ' +

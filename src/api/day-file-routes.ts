@@ -12,7 +12,7 @@ import { signedVersionJson } from '../protocol/members/version-json.ts'
 import { STAMPS, STAMP_LIST, stampListText } from '../protocol/stamps/day-stamps.ts'
 import { EXPENSIVE } from './access-control.ts'
 import type { NodeView } from './node-view.ts'
-import type { Route } from './route.ts'
+import type { Routes } from './route.ts'
 import { Problem } from './problem.ts'
 import { cached } from './static-files.ts'
 import { requireTable } from './table-queries.ts'
@@ -21,11 +21,10 @@ const MINUTE_SECONDS = 60
 const FILE_ROUTE = { problems: [404, 503], allowsOtherOrigins: true, hasEtag: true } as const
 
 /** Signed days as files, so that caches and archives can serve them. */
-export function dayFileRoutes(prices: PriceReader | undefined, view: NodeView): readonly Route[] {
-  return [
-    {
+export function dayFileRoutes(prices: PriceReader | undefined, view: NodeView): Routes {
+  return {
+    [`/${DAY_INDEX}`]: {
       ...FILE_ROUTE,
-      path: `/${DAY_INDEX}`,
       summary: 'All signed days, with the signed records that prove them',
       content: { schema: 'DayIndex' },
       cost: EXPENSIVE,
@@ -38,9 +37,8 @@ export function dayFileRoutes(prices: PriceReader | undefined, view: NodeView): 
         return cached(dayIndexText(index), MINUTE_SECONDS)
       },
     },
-    {
+    '/v1/days/{pair}/{day}': {
       ...FILE_ROUTE,
-      path: '/v1/days/{pair}/{day}',
       summary: 'The price of each round of a signed day, which never changes. The index proves its record',
       content: { schema: 'DayFile' },
       async handle(request) {
@@ -54,9 +52,8 @@ export function dayFileRoutes(prices: PriceReader | undefined, view: NodeView): 
         throw new Problem(404, `No signed record has prices of ${pair} for this day: see /${DAY_INDEX}.`)
       },
     },
-    {
+    [`/${STAMP_LIST}`]: {
       ...FILE_ROUTE,
-      path: `/${STAMP_LIST}`,
       summary: 'The days whose record has a time-stamp, oldest first',
       content: { schema: 'StampedDays' },
       async handle() {
@@ -64,9 +61,8 @@ export function dayFileRoutes(prices: PriceReader | undefined, view: NodeView): 
         return cached(stampListText(days, view.network), MINUTE_SECONDS)
       },
     },
-    {
+    [`/${STAMPS}/{stamp}`]: {
       ...FILE_ROUTE,
-      path: `/${STAMPS}/{stamp}`,
       summary: 'The signed record of a day as it was stamped (.json), or its time-stamp (.tsr, RFC 3161)',
       content: { schema: 'SignedRecord' },
       async handle(request) {
@@ -79,9 +75,8 @@ export function dayFileRoutes(prices: PriceReader | undefined, view: NodeView): 
         return cached(Buffer.from(stamp.token, 'base64'), MINUTE_SECONDS, 'application/timestamp-reply')
       },
     },
-    {
+    [`/${VERSIONS}`]: {
       ...FILE_ROUTE,
-      path: `/${VERSIONS}`,
       summary: 'All versions of the network with their signatures, oldest first; none if it is configured by variables',
       content: { schema: 'NetworkVersions' },
       problems: [],
@@ -92,5 +87,5 @@ export function dayFileRoutes(prices: PriceReader | undefined, view: NodeView): 
         return cached(JSON.stringify(view.versions().map(signedVersionJson)), seconds)
       },
     },
-  ]
+  }
 }

@@ -4,7 +4,7 @@ import type { DayNumber } from '../protocol/days/day-record.ts'
 import { STAMP_LIST } from '../protocol/stamps/day-stamps.ts'
 import { type ParameterName, pathParameters, readParameters } from './parameters.ts'
 import { asProblem } from './problem.ts'
-import type { Route } from './route.ts'
+import { type Route, type Routes, STREAM_PATH } from './route.ts'
 import type { ApiJson } from './schemas.ts'
 
 /** A request with the answer of this node, for people. */
@@ -24,32 +24,30 @@ const SHORT_TEXTS = /\/(?:calldata|past|livez|readyz)$/
 type Values = Readonly<Partial<Record<ParameterName, string | undefined>>>
 
 /** Examples by path. Routes with a parameter that has no value here are left out, as those of a price where there is none. */
-export async function findExamples(routes: readonly Route[]): Promise<ReadonlyMap<string, Example>> {
+export async function findExamples(routes: Routes): Promise<ReadonlyMap<string, Example>> {
   const values = await exampleValues(routes)
-  const answerable = routes.filter(({ path, required = [] }) =>
-    [...pathParameters(path), ...required].every((name) => values[name] !== undefined),
-  )
-  return new Map(await Promise.all(answerable.map(async (each) => [each.path, await exampleOf(each, values)] as const)))
-}
-
-async function exampleOf(route: Route, values: Values): Promise<Example> {
-  const { query = [], required = [] } = route
-  const usual = new Set([...required, 'pair', query.includes('limit') ? 'limit' : 'from'])
-  const inQuery = query.filter((name) => usual.has(name) && values[name] !== undefined)
-  const path = route.path.replaceAll(/\{(\w+)\}/g, (_, name: ParameterName) => values[name] ?? '')
-  const search = new URLSearchParams(inQuery.map((name) => [name, values[name] ?? ''])).toString()
-  const url = [path.slice(1), search.replaceAll('%3A', ':')].filter(Boolean).join('?')
-  const given = Object.fromEntries([...pathParameters(route.path), ...inQuery].map((name) => [name, values[name]]))
-  return {
-    url,
-    answer: 'schema' in route.content || SHORT_TEXTS.test(path) ? await answerText(route, given) : undefined,
-  }
+  const examples = new Map<string, Example>()
+  const tasks = Object.entries(routes).map(async ([template, route]) => {
+    const { query = [], required = [] } = route
+    const needed = [...pathParameters(template), ...required]
+    if (template === STREAM_PATH || needed.some((name) => values[name] === undefined)) return
+    const usual = new Set([...required, 'pair', query.includes('limit') ? 'limit' : 'from'])
+    const inQuery = query.filter((name) => usual.has(name) && values[name] !== undefined)
+    const search = new URLSearchParams(inQuery.map((name) => [name, values[name] ?? ''])).toString()
+    const path = template.replaceAll(/\{(\w+)\}/g, (_, name: ParameterName) => values[name] ?? '')
+    const url = [path.slice(1), search.replaceAll('%3A', ':')].filter(Boolean).join('?')
+    const given = Object.fromEntries([...needed, ...inQuery].map((name) => [name, values[name]]))
+    const isShown = 'schema' in route.content || SHORT_TEXTS.test(path)
+    examples.set(template, { url, answer: isShown ? await answerText(route, given) : undefined })
+  })
+  await Promise.all(tasks)
+  return examples
 }
 
 /** The newest price, and values that fit to it. */
-async function exampleValues(routes: readonly Route[]): Promise<Values> {
+async function exampleValues(routes: Routes): Promise<Values> {
   const read = async <Answer>(path: string): Promise<Partial<Answer>> => {
-    const route = routes.find((each) => each.path === path)
+    const route = routes[path]
     const body = route && (await bodyOf(route, {}).catch(() => undefined))
     return body === undefined ? {} : (JSON.parse(body) as Answer)
   }
@@ -81,7 +79,7 @@ async function answerText(route: Route, given: Values): Promise<string> {
 
 /** @throws what the route throws, or the reason of `late` */
 async function bodyOf(route: Route, given: Values, late = AbortSignal.timeout(TIMEOUT_MS)): Promise<string> {
-  const parameters = readParameters(given, [...pathParameters(route.path), ...(route.query ?? [])])
+  const parameters = readParameters(given, Object.keys(given) as ParameterName[])
   const response = route.handle({ parameters, query: {}, headers: {}, ip: undefined })
   const { body } = await unlessAborted(Promise.resolve(response), late)
   return typeof body === 'string' ? body : ''

@@ -3,30 +3,32 @@ import { type Example, findExamples } from './docs-examples.ts'
 import { type Html, type HtmlValue, html } from './html.ts'
 import type { JsonSchema } from './json-schema.ts'
 import { openApiDocument, type operation } from './openapi.ts'
-import { type ApiResponse, type Endpoint, HTML_TYPE, JSON_TYPE, type Route, STREAM_PATH } from './route.ts'
+import { type ApiResponse, type Endpoint, HTML_TYPE, JSON_TYPE, type Routes } from './route.ts'
 import { SCHEMAS, type SchemaName } from './schemas.ts'
 import { staticFile } from './static-files.ts'
 
-/** The OpenAPI document of `routes` and of itself; and the same as a page for people. */
-export function documentationRoutes(routes: readonly Route[]): readonly Endpoint[] {
+/** `routes`, the OpenAPI document of them and of itself, and the same as a page for people. */
+export function withDocumentation(routes: Routes): Routes<Endpoint> {
   let file: ApiResponse | undefined
-  const openApi: Route = {
-    path: '/openapi.json',
-    summary: 'This reference as an OpenAPI document',
-    content: { type: 'application/json' },
-    allowsOtherOrigins: true,
-    hasEtag: true,
-    handle: () => (file ??= staticFile(JSON_TYPE, JSON.stringify(openApiDocument([...routes, openApi])))),
+  const described: Routes = {
+    ...routes,
+    '/openapi.json': {
+      summary: 'This reference as an OpenAPI document',
+      content: { type: 'application/json' },
+      allowsOtherOrigins: true,
+      hasEtag: true,
+      handle: () => (file ??= staticFile(JSON_TYPE, JSON.stringify(openApiDocument(described)))),
+    },
   }
-  const handle = async (): Promise<ApiResponse> => {
-    const examples = await findExamples(routes.filter(({ path }) => path !== STREAM_PATH))
-    return { type: HTML_TYPE, body: docsPage([...routes, openApi], examples) }
+  const page = async (): Promise<string> => docsPage(described, await findExamples(routes))
+  return {
+    ...described,
+    '/docs': { cost: 10 * EXPENSIVE, handle: async () => ({ type: HTML_TYPE, body: await page() }) },
   }
-  return [openApi, { path: '/docs', cost: 10 * EXPENSIVE, handle }]
 }
 
 /** The API reference for people. Its links are relative: a proxy may serve the node below a path. */
-function docsPage(routes: readonly Route[], examples: ReadonlyMap<string, Example>): string {
+function docsPage(routes: Routes, examples: ReadonlyMap<string, Example>): string {
   const { info, paths } = openApiDocument(routes)
   const operations = Object.entries(paths)
   const contents = operations.map(

@@ -1,9 +1,9 @@
 import type { ServerResponse } from 'node:http'
 import type { FastifyReply } from 'fastify'
-import type { Clock } from '../lib/clock.ts'
-import type { Counters } from '../lib/measurements.ts'
+import type { Components } from '../lib/components.ts'
 import { ScheduledTask } from '../lib/scheduled-task.ts'
 import type { ApiLimits } from './access-control.ts'
+import type { Json } from './json-schema.ts'
 import { Problem } from './problem.ts'
 
 export interface StreamEvent {
@@ -19,7 +19,8 @@ export class EventHistory {
   readonly #boot: string
   readonly #limit: number
   readonly #events: StreamEvent[] = []
-  #last = 0
+  /** The number of the newest event; 0 before the first. */
+  last = 0
 
   /** @param boot - identifies this run of the node in event ids; letters and digits */
   constructor(boot: string, limit: number) {
@@ -27,13 +28,8 @@ export class EventHistory {
     this.#limit = limit
   }
 
-  /** The number of the newest event; 0 before the first. */
-  get last(): number {
-    return this.#last
-  }
-
-  add(name: string, data: Readonly<Record<string, unknown>>): void {
-    this.#last += 1
+  add(name: string, data: Json): void {
+    this.last += 1
     const text = `${this.idLine()}event: ${name}\ndata: ${JSON.stringify(data)}\n\n`
     this.#events.push({ name, pair: data['pair'] as string | undefined, text })
     if (this.#events.length > this.#limit) this.#events.shift()
@@ -46,18 +42,18 @@ export class EventHistory {
 
   /** The id of the newest event, as a line of a stream. */
   idLine(): string {
-    return `id: ${this.#boot}-${this.#last}\n`
+    return `id: ${this.#boot}-${this.last}\n`
   }
 
   /** The number of the event after the one with this id; undefined when events in between are lost. */
   after(id: string): number | undefined {
     const [, boot, digits] = /^([0-9A-Za-z]{1,64})-(\d{1,15})$/.exec(id) ?? []
     const next = Number(digits) + 1
-    return boot === this.#boot && next >= this.#oldest && next <= this.#last + 1 ? next : undefined
+    return boot === this.#boot && next >= this.#oldest && next <= this.last + 1 ? next : undefined
   }
 
   get #oldest(): number {
-    return this.#last - this.#events.length + 1
+    return this.last - this.#events.length + 1
   }
 }
 
@@ -83,21 +79,18 @@ interface Client {
  * no memory; one that falls behind the history is disconnected, and resumes with the id of its last event.
  */
 export class EventPublisher {
-  readonly #clock: Clock
-  readonly #counters: Counters
+  readonly #components: Pick<Components, 'clock' | 'counters'>
   readonly #limits: ApiLimits
   readonly #history: EventHistory
   readonly #clients = new Set<Client>()
   readonly #heartbeat: ScheduledTask
   #lastLeftAtMs = Number.NEGATIVE_INFINITY
-  #isClosed = false
 
-  constructor({ clock, counters }: { clock: Clock; counters: Counters }, boot: string, limits: ApiLimits) {
-    this.#clock = clock
-    this.#counters = counters
+  constructor(components: Pick<Components, 'clock' | 'counters'>, boot: string, limits: ApiLimits) {
+    this.#components = components
     this.#limits = limits
     this.#history = new EventHistory(boot, limits.events)
-    this.#heartbeat = new ScheduledTask({ clock }, () => this.#sendComments())
+    this.#heartbeat = new ScheduledTask(components, () => this.#sendComments())
   }
 
   get clientCount(): number {
@@ -106,10 +99,10 @@ export class EventPublisher {
 
   /** Whether a client is connected, or left so recently that it may resume. */
   get hasReaders(): boolean {
-    return this.#clients.size > 0 || this.#clock.now().monoMs - this.#lastLeftAtMs < RETURN_MS
+    return this.#clients.size > 0 || this.#components.clock.now().monoMs - this.#lastLeftAtMs < RETURN_MS
   }
 
-  publish(name: string, data: Readonly<Record<string, unknown>>): void {
+  publish(name: string, data: Json): void {
     this.#history.add(name, data)
     for (const client of this.#clients) this.#send(client)
   }
@@ -125,22 +118,18 @@ export class EventPublisher {
    * @param lastEventId - of the last event that the client received
    * @throws {Problem} when there are too many
    */
-  open(
-    reply: FastifyReply,
-    lastEventId: string | undefined,
-    { address, accepts }: Pick<Client, 'address' | 'accepts'>,
-  ): void {
-    this.#requireRoom(address)
+  open(reply: FastifyReply, lastEventId: string | undefined, reader: Pick<Client, 'address' | 'accepts'>): void {
+    this.#requireRoom(reader.address)
     reply.hijack()
     const { raw: response } = reply
     for (const [name, value] of Object.entries(reply.getHeaders())) response.setHeader(name, value ?? '')
     response.writeHead(200)
 
     const resumed = lastEventId === undefined ? undefined : this.#history.after(lastEventId)
-    const client: Client = { response, address, accepts, next: resumed ?? this.#history.last + 1 }
+    const client: Client = { ...reader, response, next: resumed ?? this.#history.last + 1 }
     this.#clients.add(client)
     response.on('error', () => response.destroy())
-    response.on('close', () => this.#remove(client))
+    response.on('close', () => this.#remove(client, client.next <= this.#history.last ? 'slow' : 'left'))
     response.on('drain', () => this.#send(client))
     response.write(`retry: ${RETRY_MS}\n`)
     if (resumed !== undefined) response.write('\n')
@@ -153,11 +142,10 @@ export class EventPublisher {
 
   /** Ends all streams; idempotent. */
   close(): void {
-    this.#isClosed = true
     this.#heartbeat.cancel()
     for (const client of this.#clients) {
       client.response.end()
-      this.#remove(client)
+      this.#remove(client, 'closed')
     }
   }
 
@@ -192,10 +180,9 @@ export class EventPublisher {
     if (this.#clients.size > 0) this.#heartbeat.runWithin(this.#limits.heartbeatMs)
   }
 
-  #remove(client: Client): void {
+  #remove(client: Client, reason: 'closed' | 'slow' | 'left'): void {
     if (!this.#clients.delete(client)) return
-    this.#lastLeftAtMs = this.#clock.now().monoMs
-    const reason = this.#isClosed ? 'closed' : client.next <= this.#history.last ? 'slow' : 'left'
-    this.#counters.add('gp_http_streams_ended_total', { reason })
+    this.#lastLeftAtMs = this.#components.clock.now().monoMs
+    this.#components.counters.add('gp_http_streams_ended_total', { reason })
   }
 }

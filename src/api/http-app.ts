@@ -10,7 +10,7 @@ import { API_LIMITS, type ApiLimits, createAccessControl, isAllowedHost, isLoopb
 import { limitConnections, passWebSockets } from './connections.ts'
 import { pathParameters, readParameters } from './parameters.ts'
 import { PROBLEM_TYPE, type Problem, asProblem, onClientError } from './problem.ts'
-import { type ApiRequest, type Endpoint, STREAM_PATH } from './route.ts'
+import { type ApiRequest, type Endpoint, type Routes, STREAM_PATH } from './route.ts'
 import { GZIP_HEADERS } from './static-files.ts'
 
 export type ServerComponents = Pick<Components, 'logger' | 'clock' | 'counters' | 'histograms'>
@@ -48,7 +48,7 @@ declare module 'fastify' {
 export async function startServer(
   { logger, clock, counters, histograms }: ServerComponents,
   { address, hosts, limits = API_LIMITS }: ServerOptions,
-  routes: readonly Endpoint[],
+  routes: Routes<Endpoint>,
   notFound: Problem,
 ): Promise<ApiServer> {
   const isLocal = isLoopbackHost(address.host)
@@ -56,7 +56,7 @@ export async function startServer(
   const accessControl = createAccessControl(clock, limits, acceptsHost)
   /** Undefined while requests for WebSockets are answered like others. */
   let closeWebSockets: (() => void) | undefined
-  const firstParts = new Set(routes.map(({ path }) => path.split('/', 2)[1] ?? ''))
+  const firstParts = new Set(Object.keys(routes).map((path) => path.split('/', 2)[1] ?? ''))
 
   /** Answers requests that failed. The cause of an internal error is logged, and not sent. */
   function onError(error: unknown, request: FastifyRequest, reply: FastifyReply): void {
@@ -113,7 +113,7 @@ export async function startServer(
     counters.add('gp_http_requests_total', { route, status: String(statusCode) })
     if (route !== STREAM_PATH) histograms.observe('gp_http_request_seconds', elapsedTime / 1_000, { route })
   })
-  for (const route of routes) addRoute(app, route)
+  for (const [path, route] of Object.entries(routes)) addRoute(app, path, route)
   await app.ready()
   const url = await listen(app.server, address)
   app.server.on('error', (error) => logger.error('the HTTP server failed', { error }))
@@ -135,17 +135,19 @@ const LONG_TEXT = 16_384
 /** Answers repeat themselves within a few lines: a window of 8 kB takes less time, for about the same size. */
 const COMPRESSION = { level: constants.Z_BEST_SPEED, windowBits: 13, memLevel: 6, chunkSize: 65_536 }
 
-function addRoute(app: FastifyInstance, route: Endpoint): void {
-  const { path, query: known = [], required } = route
+function addRoute(app: FastifyInstance, path: string, route: Endpoint): void {
   const inPath = pathParameters(path)
-  app.route<{ Params: object; Querystring: ApiRequest['query'] }>({
+  app.route<{ Params: ApiRequest['query']; Querystring: ApiRequest['query'] }>({
     method: 'GET',
     url: path.replaceAll(/\{(\w+)\}/g, ':$1'),
     config: { route },
     async handler({ method, query, params, headers, ip }, reply) {
       // Monitoring tools and shared links add parameters of their own; in the API they would be mistakes.
       const inQuery = path.startsWith('/v1/') ? query : {}
-      const parameters = { ...readParameters(params, inPath), ...readParameters(inQuery, known, required) }
+      const parameters = {
+        ...readParameters(params, inPath),
+        ...readParameters(inQuery, route.query ?? [], route.required),
+      }
       const response = await route.handle({ parameters, query, headers, ip })
       const { status = 200, type, body, headers: own = {} } = response
       reply.code(status).headers(own).type(type)

@@ -4,7 +4,7 @@ import { PAIRS_LIMIT, SIGNATURES_LIMIT } from '../protocol/network.ts'
 import type { Round } from '../protocol/statement.ts'
 import { EXPENSIVE } from './access-control.ts'
 import type { NodeView } from './node-view.ts'
-import { type Route, json, plainText } from './route.ts'
+import { type Routes, json, plainText } from './route.ts'
 import { Problem } from './problem.ts'
 import { asUnavailable, findId, requireTable } from './table-queries.ts'
 
@@ -15,16 +15,14 @@ export interface MetricsText {
 }
 
 /** Health and metrics, for monitoring. */
-export function serviceRoutes(view: Pick<NodeView, 'readiness'>, metrics: MetricsText | undefined): readonly Route[] {
-  return [
-    {
-      path: '/livez',
+export function serviceRoutes(view: Pick<NodeView, 'readiness'>, metrics: MetricsText | undefined): Routes {
+  return {
+    '/livez': {
       summary: 'Whether the process runs',
       content: { type: 'text/plain' },
       handle: () => plainText(['live']),
     },
-    {
-      path: '/readyz',
+    '/readyz': {
       summary: 'Whether the node works: `ready`, or status 503 and one reason per line',
       content: { type: 'text/plain' },
       handle() {
@@ -32,8 +30,7 @@ export function serviceRoutes(view: Pick<NodeView, 'readiness'>, metrics: Metric
         return reasons.length === 0 ? plainText(['ready']) : plainText(reasons, 503)
       },
     },
-    {
-      path: '/metrics',
+    '/metrics': {
       summary: 'Metrics in the text format of Prometheus',
       content: { type: 'text/plain' },
       problems: [404],
@@ -43,24 +40,22 @@ export function serviceRoutes(view: Pick<NodeView, 'readiness'>, metrics: Metric
         return { type: metrics.contentType, body: await metrics.text() }
       },
     },
-  ]
+  }
 }
 
 /** One of each signer with each pair is the most that a network usually has; there can be more signers. */
 const ROWS_PER_ROUND = PAIRS_LIMIT * SIGNATURES_LIMIT
 
 /** What the node knows itself: pending statements, explanations, peers and nodes. */
-export function nodeRoutes(view: NodeView, prices: PriceReader | undefined): readonly Route[] {
-  return [
-    {
-      path: '/v1/statements',
+export function nodeRoutes(view: NodeView, prices: PriceReader | undefined): Routes {
+  return {
+    '/v1/statements': {
       summary: 'Statements that are not committed yet, and who has signed them',
       content: { schema: 'Statements' },
       problems: [404],
       handle: () => json({ statements: view.statements() }),
     },
-    {
-      path: '/v1/statements/{id}/why',
+    '/v1/statements/{id}/why': {
       summary: 'Why a statement is, or is not, committed',
       content: { schema: 'Story' },
       problems: [404, 503],
@@ -76,8 +71,7 @@ export function nodeRoutes(view: NodeView, prices: PriceReader | undefined): rea
         return json(story)
       },
     },
-    {
-      path: '/v1/rounds/{round}/why',
+    '/v1/rounds/{round}/why': {
       summary: 'Why a round has the prices that it has, or none',
       content: { schema: 'RoundStory' },
       problems: [404],
@@ -89,19 +83,17 @@ export function nodeRoutes(view: NodeView, prices: PriceReader | undefined): rea
         return json(view.whyRound(round, page instanceof Error ? undefined : page))
       },
     },
-    {
-      path: '/v1/peers',
+    '/v1/peers': {
       summary: 'The peers of this node',
       content: { schema: 'Peers' },
       problems: [404],
       handle: () => json(view.peers()),
     },
-    {
-      path: '/v1/network',
+    '/v1/network': {
       summary: 'The whole network as this node sees it',
       content: { schema: 'Network' },
       problems: [404],
       handle: () => json(view.describe()),
     },
-  ]
+  }
 }

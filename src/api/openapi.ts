@@ -3,14 +3,14 @@ import { VERSION } from '../version.ts'
 import { type JsonSchema, ref, string } from './json-schema.ts'
 import { PARAMETERS, type ParameterName, pathParameters } from './parameters.ts'
 import { PROBLEM_TYPE } from './problem.ts'
-import { type Route, STREAM_PATH, XLSX_TYPE } from './route.ts'
+import { type Route, type Routes, STREAM_PATH, XLSX_TYPE } from './route.ts'
 import { EVENT_SCHEMAS, SCHEMAS } from './schemas.ts'
 
 /** Error statuses of every route. */
 const COMMON_PROBLEMS = [400, 405, 408, 414, 421, 429, 431, 500] as const
 
 /** The OpenAPI 3.1 document. */
-export function openApiDocument(routes: readonly Route[]) {
+export function openApiDocument(routes: Routes) {
   return {
     openapi: '3.1.0',
     info: {
@@ -24,7 +24,7 @@ export function openApiDocument(routes: readonly Route[]) {
     },
     // Relative to this document: a reverse proxy may serve both below a path.
     servers: [{ url: '.' }],
-    paths: Object.fromEntries(routes.map((route) => [route.path, { get: operation(route) }])),
+    paths: Object.fromEntries(Object.entries(routes).map(([path, route]) => [path, { get: operation(path, route) }])),
     components: { schemas: Object.fromEntries(Object.entries(SCHEMAS).map(([name, { json }]) => [name, json])) },
   }
 }
@@ -36,8 +36,8 @@ interface Response {
 }
 
 /** The entry of a route in the document, which leaves out members that are undefined. */
-export function operation(route: Route) {
-  const { path, summary, description, query = [], required = [], content, hasEtag = false, problems = [] } = route
+export function operation(path: string, route: Route) {
+  const { summary, description, query = [], required = [], content, hasEtag = false, problems = [] } = route
   const described = {
     ...('schema' in content ? { 'application/json': { schema: ref(content.schema).json } } : { [content.type]: TEXT }),
     ...(query.includes('format') && { 'text/csv': TEXT, [XLSX_TYPE]: { schema: {} } }),

@@ -10,16 +10,15 @@ import type { NodeView } from './node-view.ts'
 import { DEFAULT_LIMIT, type Parameters } from './parameters.ts'
 import { latestJson, priceJson, provedPriceJson, roundJson, timeText } from './price-json.ts'
 import { badParameter } from './problem.ts'
-import { type Route, json } from './route.ts'
+import { type Routes, json } from './route.ts'
 import { TABLE_ROUTE, requireTable } from './table-queries.ts'
 
 /** Lists of prices. @param prices - undefined on a node without a table, where all routes are a 404 */
-export function priceRoutes(prices: PriceReader | undefined, view: NodeView): readonly Route[] {
+export function priceRoutes(prices: PriceReader | undefined, view: NodeView): Routes {
   const lists = new ListResponses()
-  return [
-    {
+  return {
+    '/v1/prices/latest': {
       ...TABLE_ROUTE,
-      path: '/v1/prices/latest',
       summary: 'The price now: the newest undisputed round of each pair',
       query: ['pair', 'proof', 'format'],
       content: { schema: 'Latest' },
@@ -29,8 +28,7 @@ export function priceRoutes(prices: PriceReader | undefined, view: NodeView): re
         return { rows: found.map((each) => latestJson(each, { proof })), others }
       }),
     },
-    {
-      path: '/v1/prices/provisional',
+    '/v1/prices/provisional': {
       summary: 'Statements that a quorum signed and that are not written yet, newest observed first, with their proofs',
       query: ['pair'],
       content: { schema: 'Provisional' },
@@ -47,9 +45,8 @@ export function priceRoutes(prices: PriceReader | undefined, view: NodeView): re
         return json({ prices: found })
       },
     },
-    {
+    '/v1/rounds': {
       ...TABLE_ROUTE,
-      path: '/v1/rounds',
       summary: 'The price of each round, newest first',
       query: ['pair', 'from', 'to', 'proof', 'format', 'limit', 'cursor'],
       content: { schema: 'RoundPage' },
@@ -67,9 +64,8 @@ export function priceRoutes(prices: PriceReader | undefined, view: NodeView): re
         }
       }),
     },
-    {
+    '/v1/rounds/signed': {
       ...TABLE_ROUTE,
-      path: '/v1/rounds/signed',
       summary:
         'The price of each round of signed days, newest day first, with the signed records that prove all of them',
       query: ['pair', 'from', 'to', 'limit', 'cursor'],
@@ -86,9 +82,8 @@ export function priceRoutes(prices: PriceReader | undefined, view: NodeView): re
         return json({ ...page, next: page.next === undefined ? null : roundCursor({ round: page.next, pair }) })
       },
     },
-    {
+    '/v1/prices/daily': {
       ...TABLE_ROUTE,
-      path: '/v1/prices/daily',
       summary:
         'Open, high, low, close and mean of each day, newest first. A price belongs to the day in which its round begins',
       query: ['pair', 'from', 'to', 'timezone', 'hours', 'format'],
@@ -101,8 +96,7 @@ export function priceRoutes(prices: PriceReader | undefined, view: NodeView): re
         return { rows, others: { timezone, hours: hours?.join('-') } }
       }),
     },
-    {
-      path: '/v1/prices/signed-days',
+    '/v1/prices/signed-days': {
       summary: 'The days of which the signers have signed a record, newest first',
       query: ['from', 'to'],
       content: { schema: 'SignedDays' },
@@ -123,9 +117,8 @@ export function priceRoutes(prices: PriceReader | undefined, view: NodeView): re
         return json({ network: view.network, days, overdue })
       },
     },
-    {
+    '/v1/prices': {
       ...TABLE_ROUTE,
-      path: '/v1/prices',
       summary: 'All committed statements, newest observed first',
       query: ['pair', 'from', 'to', 'proposer', 'proof', 'format', 'limit', 'cursor'],
       content: { schema: 'PricePage' },
@@ -140,7 +133,7 @@ export function priceRoutes(prices: PriceReader | undefined, view: NodeView): re
         }
       }),
     },
-  ]
+  }
 }
 
 /** Where a page of rounds begins: after its cursor, and with rounds before `endRound`. */

@@ -1,13 +1,13 @@
 import type { CommittedRow, PriceReader } from '../db/read/price-reader.ts'
 import { pastPriceData, priceCalldata } from '../protocol/proofs/price-calldata.ts'
-import { type ApiRequest, HTML_TYPE, type Route, json, plainText } from './route.ts'
+import { type ApiRequest, HTML_TYPE, type Routes, json, plainText } from './route.ts'
 import { missingPriceText, priceAtJson, provedPriceJson, timeText } from './price-json.ts'
 import { Problem } from './problem.ts'
 import { createReceipt, receiptName } from './receipt.ts'
 import { TABLE_ROUTE, findId, requireTable } from './table-queries.ts'
 
 /** One price with its proof. */
-export function proofRoutes(prices: PriceReader | undefined): readonly Route[] {
+export function proofRoutes(prices: PriceReader | undefined): Routes {
   async function requestedPrice({ parameters }: ApiRequest): Promise<CommittedRow> {
     const id = await findId(prices, parameters)
     const price = await requireTable(prices).price(id)
@@ -15,10 +15,9 @@ export function proofRoutes(prices: PriceReader | undefined): readonly Route[] {
     return price
   }
 
-  return [
-    {
+  return {
+    '/v1/prices/at': {
       ...TABLE_ROUTE,
-      path: '/v1/prices/at',
       summary: 'The price at a moment, with its proof: the last one that was observed before or at it',
       query: ['pair', 'time', 'maxAgeMs'],
       required: ['pair', 'time'],
@@ -33,9 +32,8 @@ export function proofRoutes(prices: PriceReader | undefined): readonly Route[] {
         throw new Problem(404, missingPriceText(found), { members: { before, after } })
       },
     },
-    {
+    '/v1/prices/{id}': {
       ...TABLE_ROUTE,
-      path: '/v1/prices/{id}',
       summary: 'A committed statement with its proof',
       content: { schema: 'ProvedPrice' },
       async handle(request) {
@@ -44,9 +42,8 @@ export function proofRoutes(prices: PriceReader | undefined): readonly Route[] {
         return json(provedPriceJson(price, signedDay))
       },
     },
-    {
+    '/v1/prices/{id}/calldata': {
       ...TABLE_ROUTE,
-      path: '/v1/prices/{id}/calldata',
       summary: 'The data of a transaction that submits a committed statement to a feed contract',
       content: { type: 'text/plain' },
       problems: [...TABLE_ROUTE.problems, 409],
@@ -57,9 +54,8 @@ export function proofRoutes(prices: PriceReader | undefined): readonly Route[] {
         return plainText([priceCalldata(attestation)])
       },
     },
-    {
+    '/v1/prices/{id}/past': {
       ...TABLE_ROUTE,
-      path: '/v1/prices/{id}/past',
       summary: 'The proof of the price of a round of a signed day, for GossipPrice.pastPrice in a contract',
       content: { type: 'text/plain' },
       problems: [...TABLE_ROUTE.problems, 409],
@@ -71,9 +67,8 @@ export function proofRoutes(prices: PriceReader | undefined): readonly Route[] {
         return plainText([data])
       },
     },
-    {
+    '/v1/prices/{id}/receipt': {
       ...TABLE_ROUTE,
-      path: '/v1/prices/{id}/receipt',
       summary: 'An HTML file that shows a committed statement, and verifies itself without a connection',
       content: { type: 'text/html' },
       async handle(request) {
@@ -85,5 +80,5 @@ export function proofRoutes(prices: PriceReader | undefined): readonly Route[] {
         return { type: HTML_TYPE, body, headers: { 'content-disposition': disposition } }
       },
     },
-  ]
+  }
 }

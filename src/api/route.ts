@@ -4,11 +4,12 @@ import type { FastifyReply } from 'fastify'
 import type { ParameterName, Parameters } from './parameters.ts'
 import type { SchemaName } from './schemas.ts'
 
-/** A path of the server, and how it answers. */
+/** By path, with parameters in braces, as in the OpenAPI document. */
+export type Routes<Kind extends Endpoint = Route> = Readonly<Record<string, Kind>>
+
+/** How the server answers at a path. */
 export interface Endpoint {
-  /** With parameters in braces, as in the OpenAPI document. */
-  readonly path: string
-  /** Query parameters. */
+  /** Query parameters; paths outside `/v1/` have none. */
   readonly query?: readonly ParameterName[]
   /** Those of them without which there is no answer. */
   readonly required?: readonly ParameterName[]

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
 import { gzipSync } from 'node:zlib'
-import { type ApiResponse, type Endpoint, JSON_TYPE } from './route.ts'
+import { type ApiResponse, type Endpoint, JSON_TYPE, type Routes } from './route.ts'
 
 /** A file in memory. */
 export interface StaticFile extends ApiResponse {
@@ -32,8 +32,9 @@ function etagOf(content: Buffer | string): string {
   return `"${createHash('sha256').update(content).digest('base64url').slice(0, 27)}"`
 }
 
-export function staticRoutes(files: StaticFiles): readonly Endpoint[] {
-  return Array.from(files, ([path, file]) => ({ path, handle: typeof file === 'function' ? file : () => file }))
+export function staticRoutes(files: StaticFiles): Routes<Endpoint> {
+  const routes = Array.from(files, ([path, file]) => [path, { handle: typeof file === 'function' ? file : () => file }])
+  return Object.fromEntries(routes)
 }
 
 /**
