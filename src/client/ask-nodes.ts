@@ -1,30 +1,24 @@
-import { type Turn, askAll } from './ask-all.ts'
+import { groupBy } from '../lib/group-by.ts'
+import { takeTurns } from '../lib/turns.ts'
 import type { NodeProblem } from './client.d.ts'
 import { openDayFiles } from './day-files.ts'
-import { DataFault, faultOf } from './price-error.ts'
 import { renewTrust } from './pinned-trust.ts'
+import { DataFault, faultOf, problemOf } from './price-error.ts'
 import { type StatementRange, pagesOf } from './price-pages.ts'
+import { type Turn, askAll } from './request.ts'
+import { statementOfRound } from './round-prices.ts'
 import type { Settings } from './settings.ts'
-import { verifyLists } from './verify-lists.ts'
-import { type ListedStatement, readListed } from './verify-statement.ts'
+import { type ListedStatement, readListed, signatureFault } from './verify-statement.ts'
 
 /** What a node has, as far as it is valid. */
 export interface NodeAnswer {
-  readonly node: string
-  readonly statements: readonly ListedStatement[]
-  readonly problem: NodeProblem | undefined
-  /** The round from which on it has delivered everything. */
-  readonly completeFrom: number
-}
-
-/** What a node returned. */
-export interface NodeList {
   readonly node: string
   /** By id. */
   readonly statements: Map<string, ListedStatement>
   /** Rounds of statements that too few of the trusted signers have signed. */
   readonly unsigned: Set<number>
-  fault: DataFault | undefined
+  problem: NodeProblem | undefined
+  /** The round from which on it has delivered everything. */
   completeFrom: number
 }
 
@@ -38,81 +32,134 @@ interface AskOptions extends StatementRange {
 /** Asks all nodes for their statements, and verifies them. Rejects only with errors of frameworks. */
 export async function askNodes(settings: Settings, options: AskOptions = {}): Promise<readonly NodeAnswer[]> {
   const problems = await renewTrust(settings)
-  if (problems !== undefined) {
-    return problems.map((problem) => ({ node: problem.node, statements: [], problem, completeFrom: Infinity }))
-  }
-  const lists = await askAll(settings, (node, turn) => readNode(node, settings, { ...options, ...turn }))
-  await verifyLists(lists, { onVerified: options.onVerified, signal: settings.signal })
-  return lists.map((list) => answerOf(list, settings, options))
+  if (problems !== undefined) return problems.map((problem) => emptyAnswer(problem.node, problem))
+  const answers = await askAll(settings, (node, turn) => readNode(node, settings, { ...options, ...turn }))
+  await verifySignatures(answers, settings, options)
+  for (const answer of answers) keepCounted(answer, options)
+  return answers
 }
 
-async function readNode(node: string, settings: Settings, options: AskOptions & Turn): Promise<NodeList> {
+function emptyAnswer(node: string, problem?: NodeProblem): NodeAnswer {
+  return { node, statements: new Map(), unsigned: new Set(), problem, completeFrom: Infinity }
+}
+
+async function readNode(node: string, settings: Settings, options: AskOptions & Turn): Promise<NodeAnswer> {
   const { firstRound = -Infinity, isRange = false, signal, onDelivered, onRead } = options
-  const list: NodeList = { node, statements: new Map(), unsigned: new Set(), fault: undefined, completeFrom: Infinity }
-  const { statements, unsigned } = list
+  const answer = emptyAnswer(node)
   let oldest = Infinity
   let hasPrices = false
   try {
-    for await (const page of pagesOf(node, settings, options)) {
+    for await (const page of pagesOf(node, { ...settings, signal }, options)) {
       hasPrices = true
-      const faults: DataFault[] = []
       for (const json of page) {
-        try {
-          const listed = readListed(json, settings)
-          // Otherwise a node could keep others waiting with the same pages for ever.
-          if (statements.get(listed.id)?.provisional === listed.provisional) {
-            throw new DataFault('invalid', 'it returned a price twice')
-          }
-          statements.set(listed.id, listed)
-          if (!listed.provisional) oldest = Math.min(oldest, listed.statement.round)
-        } catch (error) {
-          const fault = error as DataFault
-          faults.push(fault)
-          if (fault.round !== undefined) unsigned.add(fault.round)
+        const listed = readListed(json, settings)
+        if (listed instanceof DataFault) noteFault(answer, listed)
+        // Otherwise a node could keep others waiting with the same pages for ever.
+        else if (answer.statements.get(listed.id)?.provisional === listed.provisional) {
+          noteFault(answer, new DataFault('invalid', 'it returned a price twice'))
+        } else {
+          answer.statements.set(listed.id, listed)
+          if (!listed.provisional) oldest = Math.min(oldest, listed.round)
         }
       }
-      list.fault = faults.find(({ code }) => code === 'invalid') ?? list.fault ?? faults[0]
-      if (list.fault?.code === 'invalid') return list
+      if (answer.problem?.code === 'invalid') return answer
       // The last round may continue on the next page.
-      list.completeFrom = oldest + 1
-      onRead?.(list.completeFrom)
+      answer.completeFrom = oldest + 1
+      onRead?.(answer.completeFrom)
     }
-    list.completeFrom = firstRound
+    answer.completeFrom = firstRound
     // A range may be of a time before the network.
-    if (isRange) return list
+    if (isRange) return answer
     if (hasPrices) onDelivered()
-    else list.fault ??= new DataFault('no-price', `it has no price of ${settings.pair}`)
+    else answer.problem = { node, code: 'no-price', message: `it has no price of ${settings.pair}` }
   } catch (error) {
     const fault = faultOf(error)
     const isArchive = !signal.aborted && (await hasOnlyFiles(fault, node, settings))
-    list.fault = isArchive ? new DataFault('too-old', 'it is an archive, which has signed days only') : fault
-    if (signal.aborted) list.fault = new DataFault('unreachable', 'it did not respond in time')
+    answer.problem = problemOf(node, fault)
+    if (isArchive) answer.problem = { node, code: 'too-old', message: 'it is an archive, which has signed days only' }
+    if (signal.aborted) answer.problem = { node, code: 'unreachable', message: 'it did not respond in time' }
   }
-  return list
+  return answer
+}
+
+/** The problem of a node is its first invalid statement, or else the first one with too few signatures. */
+function noteFault(answer: NodeAnswer, fault: DataFault): void {
+  if (fault.round !== undefined) answer.unsigned.add(fault.round)
+  const isWorse = fault.code === 'invalid' && answer.problem?.code !== 'invalid'
+  if (answer.problem === undefined || isWorse) answer.problem = problemOf(answer.node, fault)
 }
 
 /** Whether an address that returns no prices is that of an archive. */
-async function hasOnlyFiles({ status, code }: DataFault, node: string, settings: Settings): Promise<boolean> {
-  if (code !== 'invalid' && (status === undefined || status >= 500)) return false
+async function hasOnlyFiles({ status = 500, code }: DataFault, node: string, settings: Settings): Promise<boolean> {
+  if (code !== 'invalid' && status >= 500) return false
   return (await openDayFiles(node, settings, settings.signal).catch(() => undefined)) !== undefined
 }
 
-function answerOf(
-  { node, statements, unsigned, fault, completeFrom }: NodeList,
-  settings: Settings,
-  { isRange = false }: AskOptions,
-): NodeAnswer {
-  keepCounted(statements, settings)
-  const rounds = new Set<number>(Array.from(statements.values(), ({ statement }) => statement.round))
-  const unproved = isRange ? Array.from(unsigned).filter((round) => !rounds.has(round)) : []
-  // Other signers may sign other statements of the network.
-  const isHarmless = fault?.code === 'too-few-signers' && statements.size > 0 && unproved.length === 0
-  return {
-    node,
-    statements: [...statements.values()],
-    problem: fault === undefined || isHarmless ? undefined : { node, code: fault.code, message: fault.message },
-    completeFrom: unproved.reduce((from, round) => Math.max(from, round + 1), completeFrom),
+/**
+ * Verifies the signatures that matter, and removes statements that are not what was signed. In a round of which all nodes list
+ * the same, that is the price: if one of them is honest, the other statements are valid, too, and a single node could also
+ * leave them out.
+ */
+async function verifySignatures(
+  answers: readonly NodeAnswer[],
+  { signal }: Settings,
+  options: AskOptions,
+): Promise<void> {
+  const all = answers.flatMap((answer) => Array.from(answer.statements.values(), (each) => [answer, each] as const))
+  const rounds = groupBy(all, ([, { round }]) => round)
+  /** Nodes whose newest round is verified: all of its statements count for which round is the newest. */
+  const reached = new Set<NodeAnswer>()
+  const endTurn = takeTurns()
+  let done = 0
+  for (const [round, listed] of [...rounds].toSorted(([a], [b]) => b - a)) {
+    if (signal?.aborted === true) return
+    const listOf = (answer: NodeAnswer): string => describe(listed.flatMap(([of, each]) => (of === answer ? each : [])))
+    const concerned = answers.filter((answer) => answer.completeFrom <= round || listed.some(([of]) => of === answer))
+    const isAgreed = concerned.every((answer) => reached.has(answer)) && new Set(concerned.map(listOf)).size === 1
+    const price = isAgreed ? statementOfRound(listed.map(([, each]) => each)) : undefined
+    const owner = listed.find(([, each]) => each === price)
+    if (owner === undefined || !isValid(...owner)) {
+      for (const [answer, each] of listed) if (isValid(answer, each)) reached.add(answer)
+    }
+    options.onVerified?.(++done / rounds.size)
+    await endTurn()
   }
+}
+
+/** Whether a statement has valid signatures. Otherwise it is removed. */
+function isValid(answer: NodeAnswer, listed: ListedStatement): boolean {
+  const fault = signatureFault(listed)
+  if (fault === undefined) return true
+  answer.statements.delete(listed.id)
+  answer.problem = problemOf(answer.node, fault)
+  answer.completeFrom = Math.max(answer.completeFrom, listed.round + 1)
+  return false
+}
+
+/** Equal for equal statements. */
+function describe(statements: readonly ListedStatement[]): string {
+  const texts = statements.map(({ id, disputed, provisional }) => `${id} ${disputed} ${provisional}`)
+  return texts.toSorted().join()
+}
+
+/** Removes statements that do not count yet, and finds out whether those with too few signatures leave a gap. */
+function keepCounted(answer: NodeAnswer, { isRange = false }: AskOptions): void {
+  const { statements, unsigned } = answer
+  // Provisional statements of a round count once a node has `minimum` statements of it. Otherwise the signer that is first in
+  // a round would choose its price.
+  for (const ofRound of groupBy([...statements.values()], ({ round }) => round).values()) {
+    for (const each of ofRound) if (each.provisional && ofRound.length < each.minimumSigners) statements.delete(each.id)
+  }
+  const rounds = roundsOf(answer)
+  const unproved = isRange ? Array.from(unsigned).filter((round) => !rounds.has(round)) : []
+  for (const round of unproved) answer.completeFrom = Math.max(answer.completeFrom, round + 1)
+  // Other signers may sign other statements of the network.
+  const isHarmless = answer.problem?.code === 'too-few-signers' && statements.size > 0 && unproved.length === 0
+  if (isHarmless) answer.problem = undefined
+}
+
+function roundsOf({ statements }: NodeAnswer): ReadonlySet<number> {
+  return new Set(Array.from(statements.values(), ({ round }) => round))
 }
 
 /**
@@ -120,25 +167,10 @@ function answerOf(
  * rounds that others had before they failed.
  */
 export function completeSince(answers: readonly NodeAnswer[], first: number): number {
-  const rounds = answers.map(({ statements }) => new Set(statements.map(({ statement }) => statement.round)))
-  const complete = rounds.filter((_, index) => (answers[index]?.completeFrom ?? Infinity) <= first)
-  const since = answers.map(({ completeFrom }, index) => {
-    const isKnown = complete.some((others) => Array.from(rounds[index] ?? []).every((round) => others.has(round)))
-    return isKnown ? first : completeFrom
+  const complete = answers.filter(({ completeFrom }) => completeFrom <= first).map(roundsOf)
+  const since = answers.map((answer) => {
+    const own = Array.from(roundsOf(answer))
+    return complete.some((others) => own.every((round) => others.has(round))) ? first : answer.completeFrom
   })
   return complete.length === 0 ? Math.min(...since) : Math.max(...since)
-}
-
-/**
- * Provisional statements of a round count once a node has `minimum` statements of it. Otherwise the signer that is first in
- * a round would choose its price.
- */
-function keepCounted(statements: Map<string, ListedStatement>, { trust }: Settings): void {
-  const provisional = Array.from(statements.values()).filter((each) => each.provisional)
-  if (provisional.length === 0) return
-  const rounds = Array.from(statements.values(), ({ statement }) => statement.round)
-  for (const { id, statement } of provisional) {
-    const { minimumSigners } = trust.at(statement.round)
-    if (rounds.filter((round) => round === statement.round).length < minimumSigners) statements.delete(id)
-  }
 }

@@ -2,15 +2,13 @@ import { memoize } from '../lib/memoize.ts'
 import { parseJson } from '../lib/text.ts'
 import { type DayFile, type DayIndex, DAY_INDEX, dayFile, historyOf, readDayIndex } from '../protocol/days/day-files.ts'
 import type { SignedRecord, StampProof } from '../protocol/days/day-proof.ts'
-import { type DayNumber, recordsPath, recordsRoot, startOfDay } from '../protocol/days/day-record.ts'
+import { type DayNumber, HISTORY_DELAY, recordsPath, recordsRoot, startOfDay } from '../protocol/days/day-record.ts'
 import { type ListedDays, isWholeDay } from '../protocol/days/verify-day.ts'
 import { toHex } from '../protocol/hex.ts'
 import { findStamps, stampsInFiles } from '../protocol/stamps/day-stamps.ts'
-import { askAll } from './ask-all.ts'
 import { DataFault, faultOf } from './price-error.ts'
-import type { Period } from './request-days.ts'
-import { TOO_MANY_REQUESTS, requestBody, requestJson } from './request.ts'
-import type { Settings } from './settings.ts'
+import { askAll, isMissing, requestBody, requestJson, resourceUrl } from './request.ts'
+import type { Period, Settings } from './settings.ts'
 
 /** The signed days that an address has as files: that of a node, or of a web server with an archive. */
 export class DayFiles {
@@ -51,15 +49,10 @@ export class DayFiles {
     const id = days[day]
     const own = id === undefined || !pairs.includes(pair) ? undefined : await this.#request(pair, day)
     const isWhole = own === undefined ? !isSuspect : isWholeDay(day, own.rounds, this.index)
-    const files = await Promise.all(
-      (isWhole ? [] : pairs.filter((each) => each !== pair)).map(async (other) => {
-        return { pair: other, file: await this.#request(other, day) }
-      }),
-    )
-    const others = files.flatMap((each) =>
-      each.file === undefined ? [] : { pair: each.pair, rounds: each.file.rounds },
-    )
-    const { record } = own ?? files.find(({ file }) => file !== undefined)?.file ?? {}
+    const otherPairs = isWhole ? [] : pairs.filter((each) => each !== pair)
+    const files = await Promise.all(otherPairs.map((other) => this.#request(other, day)))
+    const others = files.flatMap((file) => (file === undefined ? [] : { pair: file.pair, rounds: file.rounds }))
+    const { record } = own ?? files.find((file) => file !== undefined) ?? {}
     if (record === undefined || id === undefined) return { days: [], signed: [], next: null }
     const itself = signed.find((each) => each.record.day === day)
     const historyPath = itself === undefined ? recordsPath(this.#history, id).map(toHex) : []
@@ -75,11 +68,10 @@ export class DayFiles {
   }
 
   /** Undefined if there is no such file, or something else in its place. */
-  async #request(pair: string, day: DayNumber): Promise<DayFile | undefined> {
-    const { timeoutMs, signal } = this.#settings
+  async #request(pair: string, day: DayNumber): Promise<(DayFile & { readonly pair: string }) | undefined> {
     const url = `${this.#node}${dayFile(pair, day, this.index.network)}`
-    const file = (await requestJson(url, { signal, timeoutMs }).catch(unlessMissing)) as DayFile | undefined
-    return Array.isArray(file?.rounds) ? file : undefined
+    const file = (await requestJson(url, this.#settings).catch(unlessMissing)) as DayFile | undefined
+    return Array.isArray(file?.rounds) ? { ...file, pair } : undefined
   }
 }
 
@@ -87,10 +79,8 @@ async function bytesOf(response: Response): Promise<Uint8Array> {
   return new Uint8Array(await response.arrayBuffer())
 }
 
-/** Some object stores refuse what does not exist. */
 function unlessMissing(error: DataFault): undefined {
-  const { status = 500 } = error
-  if (status >= 500 || status === TOO_MANY_REQUESTS) throw error
+  if (!isMissing(error)) throw error
 }
 
 const known = /* @__PURE__ */ memoize((_settings: Settings) => new Map<string, Promise<DayFiles | undefined>>())
@@ -107,6 +97,52 @@ export async function openDayFiles(
     known(settings).delete(node)
     throw error
   })
+}
+
+async function requestIndex(node: string, settings: Settings, signal?: AbortSignal): Promise<DayFiles | undefined> {
+  const { timeoutMs } = settings
+  const json = await requestJson(`${node}${DAY_INDEX}`, { signal, timeoutMs }).catch(unlessMissing)
+  if ((json as Partial<DayIndex> | null | undefined)?.days === undefined) return undefined
+  try {
+    return new DayFiles(node, readDayIndex(json), settings)
+  } catch (error) {
+    throw new DataFault('invalid', `its ${DAY_INDEX} is invalid: ${(error as Error).message}`)
+  }
+}
+
+/** The newest signed days that a node has of a period, or their records, or why it returned none. */
+export interface FirstDays {
+  readonly node: string
+  readonly answer: ListedDays | DataFault
+}
+
+/**
+ * Asks all nodes for the newest signed days of a period, so that their records can be compared: these contain those of all
+ * earlier days.
+ */
+export function askForDays(settings: Settings, period: Period): Promise<readonly FirstDays[]> {
+  return askAll(settings, async (node, { signal, onDelivered }): Promise<FirstDays> => {
+    const answer = await openDayFiles(node, settings, signal)
+      .then((files) => files?.recordsOf(period) ?? listDays(node, { ...settings, signal }, period, HISTORY_DELAY))
+      .catch(faultOf)
+    if (!(answer instanceof DataFault) || answer.status !== undefined) onDelivered()
+    return { node, answer }
+  })
+}
+
+/** The newest signed days of a period at a node that does not have them as files. @throws {DataFault} */
+export async function listDays(
+  node: string,
+  { pair, timeoutMs, signal }: Settings,
+  { fromMs, toMs }: Period,
+  limit: number,
+): Promise<ListedDays> {
+  const [from, to] = [fromMs, toMs].map((ms) => new Date(ms).toISOString()) as [string, string]
+  const url = resourceUrl(node, 'v1/rounds/signed', { pair, from, to, limit: String(limit) })
+  const json = (await requestJson(url, { signal, timeoutMs })) as Partial<ListedDays> | undefined
+  const { days, signed, next = null } = json ?? {}
+  if (Array.isArray(days) && Array.isArray(signed)) return { days, signed, next }
+  throw new DataFault('invalid', 'it returned no list of signed days')
 }
 
 /** The earliest time-stamps of these days that any node or archive has. They are not verified. */
@@ -140,19 +176,4 @@ export async function askForStamps(
 
 function stampedDay(stamp: StampProof | undefined): number {
   return (parseJson(stamp?.text ?? '') as Partial<SignedRecord> | null | undefined)?.record?.day ?? Infinity
-}
-
-async function requestIndex(
-  node: string,
-  settings: Settings,
-  signal: AbortSignal | undefined,
-): Promise<DayFiles | undefined> {
-  const { timeoutMs } = settings
-  const json = await requestJson(`${node}${DAY_INDEX}`, { signal, timeoutMs }).catch(unlessMissing)
-  if ((json as Partial<DayIndex> | null | undefined)?.days === undefined) return undefined
-  try {
-    return new DayFiles(node, readDayIndex(json), settings)
-  } catch (error) {
-    throw new DataFault('invalid', `its ${DAY_INDEX} is invalid: ${(error as Error).message}`)
-  }
 }

@@ -1,6 +1,4 @@
-export { dailyPrices } from './daily-prices.ts'
 export { latestPrice } from './latest-price.ts'
-export { priceAt, prices } from './past-prices.ts'
+export { dailyPrices, priceAt, prices, pricesWithProof } from './past-prices.ts'
 export { PriceError } from './price-error.ts'
-export { pricesWithProof } from './prices-with-proof.ts'
 export { watchPrices } from './watch-prices.ts'

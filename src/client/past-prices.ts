@@ -1,21 +1,25 @@
 import { inParallel } from '../lib/async.ts'
-import { DAY_MS, HOUR_MS } from '../lib/moment.ts'
+import { DAY_MS, HOUR_MS, dayOf, nextDay, startOfDay, timeOnDay } from '../lib/moment.ts'
+import type { Range } from '../lib/ranges.ts'
+import type { DayNumber } from '../protocol/days/day-record.ts'
+import { formatPrice, meanPrice } from '../protocol/price.ts'
+import { roundsOf } from '../protocol/proofs/verify-moments.ts'
 import { roundAt } from '../protocol/statement.ts'
 import { askNodes } from './ask-nodes.ts'
 import type * as Api from './client.d.ts'
-import { readMoment, readPeriod } from './moments.ts'
+import { askForStamps } from './day-files.ts'
 import { PriceError } from './price-error.ts'
+import type { DaySettings } from './proven-days.ts'
 import { pricesOfRounds } from './round-prices.ts'
 import { type KnownRounds, openRounds, outsideArchive, readRounds, reportStart, requireUntil } from './rounds.ts'
-import { readSettings } from './settings.ts'
-import type { Range } from './proven-days.ts'
+import { isDay, readPeriod, readSettings, readTime } from './settings.ts'
 
 /** In the message of an error: a table can have thousands. */
 const NAMED_GAPS = 10
 
 export const prices: typeof Api.prices = async (pair, start, end, options) => {
   const settings = readSettings(pair, options)
-  const [fromMs, toMs] = readPeriod(start, end, settings)
+  const { fromMs, toMs } = readPeriod(start, end, settings)
   const rounds = await openRounds(settings, { fromMs, toMs })
   await requireUntil(rounds, { fromMs, toMs })
   reportStart(rounds, fromMs)
@@ -28,7 +32,7 @@ export const priceAt = (async (pair: string, times: Api.Moment | readonly Api.Mo
   const settings = readSettings(pair, options)
   const isList = Array.isArray(times)
   const moments = (isList ? times : [times]).map((time: Api.Moment) =>
-    isList && isEmpty(time) ? undefined : readMoment(time, settings),
+    isList && isEmpty(time) ? undefined : readTime(time, settings),
   )
   const known = moments.flatMap((timeMs) => timeMs ?? [])
   const newestMs = known.reduce((newest, timeMs) => Math.max(newest, timeMs), 0)
@@ -36,21 +40,19 @@ export const priceAt = (async (pair: string, times: Api.Moment | readonly Api.Mo
   const { intervalMs } = rounds
   const maxAgeMs = options.maxAgeMs ?? 2 * intervalMs
   const { onProgress } = settings
-  const ranges = known.map((timeMs) => rangeBefore(timeMs, { intervalMs, maxAgeMs }))
+  const ranges = known.map((timeMs) => rangeBefore(timeMs, maxAgeMs, intervalMs))
   await rounds.signedDays.read(ranges, (part) => onProgress?.(part / 2))
-  const found: Api.VerifiedPrice[] = Array.from({ length: moments.length })
-  const { onMissing } = isList ? options : {}
   const gaps: PriceError[] = []
+  const { onMissing = (gap: PriceError) => gaps.push(gap) } = isList ? options : {}
   let done = 0
-  await inParallel(moments, async (timeMs, index) => {
+  const found = await inParallel(moments, async (timeMs, index) => {
     const price =
       timeMs === undefined
         ? new PriceError('no-price', `there is no time at index ${index}`)
         : await priceBefore(rounds, timeMs, maxAgeMs)
-    if (!(price instanceof PriceError)) found[index] = price
-    else if (onMissing === undefined) gaps.push(price)
-    else onMissing(price, index)
+    if (price instanceof PriceError) onMissing(price, index)
     onProgress?.((1 + ++done / moments.length) / 2)
+    return price instanceof PriceError ? undefined : price
   })
   const [gap] = gaps
   if (gap === undefined) return isList ? found : found[0]
@@ -64,13 +66,8 @@ function isEmpty(time: Api.Moment | null | undefined): boolean {
   return ['', 'Invalid Date'].includes(String(time ?? '').trim())
 }
 
-interface RoundsBefore {
-  readonly intervalMs: number
-  readonly maxAgeMs: number
-}
-
 /** The rounds whose price can be the last one before or at a moment. */
-function rangeBefore(timeMs: number, { intervalMs, maxAgeMs }: RoundsBefore): Range {
+function rangeBefore(timeMs: number, maxAgeMs: number, intervalMs: number): Range {
   return { first: roundAt(Math.max(0, timeMs - maxAgeMs), intervalMs), last: roundAt(timeMs, intervalMs) }
 }
 
@@ -86,14 +83,14 @@ async function priceBefore(
   const outside = outsideArchive(rounds, timeMs)
   if (outside !== undefined) return outside
   const isBefore = (price: Api.VerifiedPrice): boolean => price.time.getTime() <= timeMs
-  const range = rangeBefore(timeMs, { intervalMs, maxAgeMs })
+  const range = rangeBefore(timeMs, maxAgeMs, intervalMs)
   const proven = signedDays.pricesOf(range).findLast(isBefore)
   // Then earlier rounds make no difference, which can be older than an archive.
   const isLast = proven !== undefined && signedDays.gapsIn({ first: proven.round, last: range.last }).length === 0
   const price = isLast ? proven : (await readRounds(rounds, range)).findLast(isBefore)
   if (price !== undefined && price.time.getTime() >= timeMs - maxAgeMs) return price
   const { prices: older, problems } = pricesOfRounds(await askNodes(settings, { endMs: timeMs + 1 }), settings)
-  const dayBefore = rangeBefore(timeMs, { intervalMs, maxAgeMs: DAY_MS })
+  const dayBefore = rangeBefore(timeMs, DAY_MS, intervalMs)
   if (rounds.archive !== undefined) await signedDays.read([dayBefore])
   const ofDay = signedDays.pricesOf(dayBefore)
   const before = [...older, ...ofDay].toSorted((a, b) => a.round - b.round).findLast(isBefore)
@@ -101,4 +98,93 @@ async function priceBefore(
   if (before === undefined) return new PriceError('no-price', `there is no price of ${pair} before ${time}`, problems)
   const message = `there is no price of ${pair} between ${before.time.toISOString()} and ${time}`
   return new PriceError('too-old', message, problems)
+}
+
+export const dailyPrices: typeof Api.dailyPrices = async (pair, start, end, options) => {
+  const settings = readSettings(pair, options)
+  const { timeZone, hours, onProgress } = settings
+  const { fromMs, toMs } = readPeriod(start, end, settings)
+  const endMs = Math.min(Date.now(), toMs)
+  const rounds = await openRounds(settings, { fromMs, toMs: endMs })
+  const { intervalMs, signedDays } = rounds
+  /** The rounds that begin on each day, or in its hours: the first, and the one after the last. */
+  const days: { readonly day: string; readonly first: number; readonly next: number }[] = []
+  for (let day = dayOf(fromMs, timeZone); startOfDay(day, timeZone) < endMs; day = nextDay(day)) {
+    const firstMs = hours ? timeOnDay(day, hours[0], timeZone) : startOfDay(day, timeZone)
+    const nextMs = hours ? timeOnDay(day, hours[1], timeZone) : startOfDay(nextDay(day), timeZone)
+    days.push({ day, first: Math.ceil(firstMs / intervalMs), next: Math.ceil(nextMs / intervalMs) })
+  }
+  // All of the last day counts, also if the period ends before it does.
+  const all = { first: days.at(0)?.first ?? 0, last: (days.at(-1)?.next ?? 0) - 1 }
+  const period = { fromMs: all.first * intervalMs, toMs: Math.min(Date.now(), (all.last + 1) * intervalMs) }
+  const known = await requireUntil(rounds, period)
+  reportStart(rounds, fromMs)
+  const found = await readRounds(rounds, all, onProgress)
+  return days.map(({ day, first, next }) => {
+    const last = Math.min(next - 1, known)
+    const ofDay = found.filter(({ round }) => round >= first && round <= last)
+    const ascending = ofDay.toSorted((a, b) => (a.value < b.value ? -1 : 1))
+    const mean = meanPrice(ofDay.map(({ value }) => value))
+    return {
+      day,
+      open: ofDay.at(0)?.price,
+      high: ascending.at(-1)?.price,
+      low: ascending.at(0)?.price,
+      close: ofDay.at(-1)?.price,
+      closeId: ofDay.at(-1)?.id,
+      mean: mean && formatPrice(mean),
+      rounds: ofDay.length,
+      missing: Math.max(0, last + 1 - first) - ofDay.length,
+      signed: first <= last && signedDays.gapsIn({ first, last }).length === 0,
+    }
+  })
+}
+
+export const pricesWithProof: typeof Api.pricesWithProof = async (pair, moments, options) => {
+  /** By day. As text, since a year has millions of small values. */
+  const proofs = new Map<number, string>()
+  const leaves = new Map<number, Uint8Array>()
+  const onSignedDay: DaySettings['onSignedDay'] = (day, signed, ofRounds) => {
+    proofs.set(day.record.day, JSON.stringify({ ...day, signed }))
+    const joined = new Uint8Array(32 * ofRounds.length)
+    ofRounds.forEach((leaf, index) => joined.set(leaf, 32 * index))
+    leaves.set(day.record.day, joined)
+  }
+  const settings = { ...readSettings(pair, options), onSignedDay }
+  const { timeZone, signal, onProgress } = settings
+  const times = moments.map((moment) => readTime(moment, settings))
+  const newestMs = times.reduce((newest, timeMs) => Math.max(newest, timeMs), 0)
+  const fromMs = newestMs - (newestMs % DAY_MS)
+  const rounds = await openRounds(settings, { fromMs, toMs: fromMs + DAY_MS })
+  const { intervalMs, newest, signedDays } = rounds
+  const needed = moments.map((moment, index) =>
+    roundsOf(isDay(moment) ? { day: moment, rule: 'close' } : { at: times[index] ?? 0 }, { intervalMs, timeZone }),
+  )
+  await signedDays.read(needed, onProgress)
+
+  const stamps = await askForStamps(settings, [...proofs.keys()] as DayNumber[])
+  for (const [day, stamp] of stamps) proofs.set(day, JSON.stringify({ ...JSON.parse(proofs.get(day) ?? ''), stamp }))
+  let lost: PriceError | undefined
+  return inParallel(signedDays.daysWith(needed), async (day) => {
+    const { first, last } = signedDays.roundsOf({ first: day, last: day })
+    const [start, end] = [new Date(first * intervalMs), new Date((last + 1) * intervalMs)]
+    let found: readonly Api.VerifiedPrice[] = []
+    let until = start
+    let error: PriceError | undefined
+    try {
+      const missing = lost ?? outsideArchive(rounds, start.getTime())
+      if (missing !== undefined) throw missing
+      found = await readRounds(rounds, { first, last })
+      until = new Date(Math.max(first, newest + 1) * intervalMs)
+      await requireUntil(rounds, { fromMs: start.getTime(), toMs: Math.min(end.getTime(), Date.now()) })
+      until = end
+    } catch (fault) {
+      signal?.throwIfAborted()
+      if (!(fault instanceof PriceError)) throw fault
+      error = fault
+      // Requests for other days would take as long.
+      if (fault.code === 'unreachable') lost = fault
+    }
+    return { start, end, until, intervalMs, prices: found, proof: proofs.get(day), leaves: leaves.get(day), error }
+  })
 }

@@ -1,14 +1,13 @@
+import { CodedError } from '../lib/error-code.ts'
 import type * as Api from './client.d.ts'
 
 /** Why there is no price. */
-export class PriceError extends Error implements Api.PriceError {
+export class PriceError extends CodedError<Api.PriceError['code']> implements Api.PriceError {
   override readonly name = 'PriceError'
-  readonly code: Api.PriceError['code']
   readonly problems: readonly Api.NodeProblem[]
 
   constructor(code: Api.PriceError['code'], message: string, problems: readonly Api.NodeProblem[] = []) {
-    super(message)
-    this.code = code
+    super(code, message)
     this.problems = problems
   }
 }
@@ -40,23 +39,21 @@ export function listProblems(problems: readonly Api.NodeProblem[]): string {
 }
 
 /** Why a response of a node cannot be used. */
-export class DataFault extends Error {
-  readonly code: Api.ProblemCode
+export class DataFault extends CodedError<Api.ProblemCode> {
   /** Of an HTTP error. */
   readonly status: number | undefined
   /** Of a statement that too few have signed. */
   readonly round: number | undefined
 
-  constructor(
-    code: Api.ProblemCode,
-    message: string,
-    { status, round }: { readonly status?: number; readonly round?: number } = {},
-  ) {
-    super(message)
-    this.code = code
-    this.status = status
-    this.round = round
+  constructor(code: Api.ProblemCode, message: string, details: Partial<Pick<DataFault, 'status' | 'round'>> = {}) {
+    super(code, message)
+    this.status = details.status
+    this.round = details.round
   }
+}
+
+export function problemOf(node: string, { code, message }: DataFault): Api.NodeProblem {
+  return { node, code, message }
 }
 
 /**

@@ -1,14 +1,10 @@
-import type { Turn } from './ask-all.ts'
+import { inParallel } from '../lib/async.ts'
 import { DataFault } from './price-error.ts'
-import { pause, requestJson, resourceUrl } from './request.ts'
+import { type Query, requestJson, resourceUrl, withRetries } from './request.ts'
 import type { Settings } from './settings.ts'
 
 const FIRST_PAGE = 100
 const LARGEST_PAGE = 500
-export const REPETITIONS = 5
-/** Requests at once to a node without proofs in lists. Node.js warns about more than ten with one signal. */
-const PARALLEL = 10
-export const FIRST_RETRY_MS = 1_000
 
 /** The statements to read. */
 export interface StatementRange {
@@ -31,56 +27,44 @@ export interface StatementRange {
  */
 export async function* pagesOf(
   node: string,
-  { pair, trust, provisional, timeoutMs }: Settings,
-  { firstRound, endMs, isRange = false, signal }: StatementRange & Pick<Turn, 'signal'>,
+  { pair, trust, provisional, signal, timeoutMs }: Settings,
+  { firstRound, endMs, isRange = false }: StatementRange,
 ): AsyncGenerator<readonly unknown[], void, undefined> {
-  const requestPath = (path: string, query: Readonly<Record<string, string>>): Promise<unknown> =>
+  const requestPath = (path: string, query: Query = {}): Promise<unknown> =>
     requestJson(resourceUrl(node, path, query), { signal, timeoutMs })
-  const period = { pair, ...(endMs !== undefined && { to: new Date(endMs).toISOString() }) }
+  const requestPage = (path: string, query: Query): Promise<Page> => requestPath(path, query).then(readPage)
   if (provisional) {
     // Nodes of commit 9c81302 have none.
-    const { prices } = await requestPath('v1/prices/provisional', { pair })
-      .then(readPage)
-      .catch(() => NO_PRICES)
-    const needed = prices.filter(({ round }) => !(round < (firstRound ?? 0)))
+    const page = await requestPage('v1/prices/provisional', { pair }).catch(() => undefined)
+    const needed = page?.prices.filter(({ round }) => !(round < (firstRound ?? 0))) ?? []
     if (needed.length > 0) yield needed
   }
 
   let oldestNeeded = firstRound
-  const readProved = async (query: Readonly<Record<string, string>>): Promise<Page> => {
+  const readProved = async (query: Query): Promise<Page> => {
     try {
-      return readPage(await requestPath('v1/prices', { ...period, ...query, proof: 'true' }))
+      return await requestPage('v1/prices', { ...query, proof: 'true' })
     } catch (error) {
       if ((error as DataFault).status !== 400) throw error
       // Nodes of commit 9c81302 have no proofs in lists.
-      const page = readPage(await requestPath('v1/prices', { ...period, ...query }))
-      const needed = oldestNeeded ?? page.prices.at(0)?.round ?? 0
-      const prices: ListedPrice[] = []
+      const { prices, next } = await requestPage('v1/prices', query)
+      const needed = oldestNeeded ?? prices.at(0)?.round ?? 0
       const prove = async (price: ListedPrice): Promise<ListedPrice> =>
-        price.round < needed ? price : ((await requestPath(`v1/prices/${price.id}`, {})) as ListedPrice)
-      for (let start = 0; start < page.prices.length; start += PARALLEL) {
-        prices.push(...(await Promise.all(page.prices.slice(start, start + PARALLEL).map(prove))))
-      }
-      return { ...page, prices }
+        price.round < needed ? price : ((await requestPath(`v1/prices/${price.id}`)) as ListedPrice)
+      return { prices: await inParallel(prices, prove), next }
     }
   }
 
+  const period = { pair, ...(endMs !== undefined && { to: new Date(endMs).toISOString() }) }
   // Usually one round, and a row that shows that it is complete.
   let limit = isRange ? FIRST_PAGE : Math.min(trust.signers.entries.length + 1, LARGEST_PAGE)
-  let failures = 0
   for (let cursor: string | null = ''; cursor !== null;) {
-    let page: Page
-    try {
-      page = await readProved({ limit: String(limit), ...(cursor !== '' && { cursor }) })
-    } catch (error) {
-      const isRepeated = isRange && cursor !== '' && (error as DataFault).code === 'unreachable'
-      if (!isRepeated || failures === REPETITIONS) throw error
-      await pause(FIRST_RETRY_MS * 2 ** failures++, signal)
-      if (signal.aborted) throw error
+    const position: Query = cursor === '' ? {} : { cursor }
+    const page: Page = await withRetries({ signal, isRepeated: () => isRange && cursor !== '' }, (failures) => {
       // It may take too long, or need too many requests.
-      limit = Math.ceil(limit / 4)
-      continue
-    }
+      if (failures > 0) limit = Math.ceil(limit / 4)
+      return readProved({ ...period, limit: String(limit), ...position })
+    })
     const [newest, oldest] = [page.prices.at(0), page.prices.at(-1)]
     if (isRange && page.next !== null && 2 * page.prices.length < limit) {
       // Otherwise a node could keep its clients busy for ever.
@@ -91,7 +75,6 @@ export async function* pagesOf(
     yield page.prices.filter(({ round }) => !(round < needed))
     if (oldest.round < needed) return
     cursor = page.next
-    failures = 0
     limit = Math.min(2 * limit, LARGEST_PAGE)
   }
 }
@@ -106,8 +89,6 @@ interface Page {
   readonly prices: readonly ListedPrice[]
   readonly next: string | null
 }
-
-const NO_PRICES: Page = { prices: [], next: null }
 
 function readPage(json: unknown): Page {
   const { prices, next = null } = (json ?? {}) as Partial<Page>

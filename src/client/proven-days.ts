@@ -1,5 +1,6 @@
 import { inParallel } from '../lib/async.ts'
-import { rangesOf } from '../lib/ranges.ts'
+import { type Range, rangesOf } from '../lib/ranges.ts'
+import { takeTurns } from '../lib/turns.ts'
 import type { Address } from '../protocol/address.ts'
 import { readRecord } from '../protocol/days/day-json.ts'
 import { type SignedRecord, readSignedRecord, signersFault, verifyRecordIn } from '../protocol/days/day-proof.ts'
@@ -15,18 +16,15 @@ import {
   recordId,
   startOfDay,
 } from '../protocol/days/day-record.ts'
+import { type ListedDay, type ListedDays, isCompleteDay, isWholeDay, verifyDay } from '../protocol/days/verify-day.ts'
 import { type Round, roundAt } from '../protocol/statement.ts'
 import type { NodeProblem, VerifiedPrice } from './client.d.ts'
-import { type DayFiles, openDayFiles } from './day-files.ts'
-import { DataFault, PriceError } from './price-error.ts'
-import { FIRST_RETRY_MS, REPETITIONS } from './price-pages.ts'
-import { type FirstDays, type Period, listDays } from './request-days.ts'
-import { TOO_MANY_REQUESTS, pause } from './request.ts'
+import { type DayFiles, type FirstDays, listDays, openDayFiles } from './day-files.ts'
+import { DataFault, PriceError, problemOf } from './price-error.ts'
+import { isMissing, withRetries } from './request.ts'
 import { verifiedPrice } from './round-prices.ts'
-import type { Settings } from './settings.ts'
-import { takeTurns } from '../lib/turns.ts'
+import type { Period, Settings } from './settings.ts'
 import { curve } from './verify-statement.ts'
-import { type ListedDay, type ListedDays, isCompleteDay, isWholeDay, verifyDay } from '../protocol/days/verify-day.ts'
 
 /** A node that has signed days. */
 interface Source {
@@ -35,10 +33,9 @@ interface Source {
   readonly asked: Set<number>
 }
 
-/** Days or rounds. Both ends belong to it. */
-export interface Range {
-  readonly first: number
-  readonly last: number
+export interface DaySettings extends Settings {
+  /** Is told of each signed day whose prices are valid, with a record that proves it, and the leaves of its rounds. */
+  readonly onSignedDay?: (day: ListedDay, signed: SignedRecord, leaves: readonly Uint8Array[]) => void
 }
 
 /**
@@ -48,19 +45,20 @@ export interface Range {
 export class ProvenDays {
   /** Nodes that failed. */
   readonly problems: NodeProblem[] = []
-  readonly #settings: Settings
+  readonly #settings: DaySettings
   readonly #rules: DayRules
   readonly #prices = new Map<number, readonly VerifiedPrice[]>()
   /** Of all days, also of those whose prices were not read. */
   readonly #records = new Map<number, DayRecord>()
   /** Those that count by their own signatures. */
   readonly #signed = new Map<DayRecordId, SignedRecord>()
+  readonly #isUnknown = (day: number): boolean => !this.#prices.has(day)
   readonly #endTurn = takeTurns()
   #sources: readonly Source[] = []
   /** Nodes that cannot be reached, or did not respond in time. */
   #late: readonly Source[] = []
 
-  constructor(settings: Settings, intervalMs: number) {
+  constructor(settings: DaySettings, intervalMs: number) {
     const { trust } = settings
     const at: DayRules['at'] = (round) => ({ signers: trust.signers, minimumSigners: trust.at(round).minimumSigners })
     this.#settings = settings
@@ -91,7 +89,7 @@ export class ProvenDays {
    */
   async read(ranges: readonly Range[], onProgress?: (part: number) => void): Promise<number> {
     const days = [...new Set(ranges.flatMap((range) => this.#endedDaysOf(range)))]
-    const unknown = (): readonly number[] => days.filter((day) => !this.#prices.has(day))
+    const unknown = (): readonly number[] => days.filter(this.#isUnknown)
     const known = (): number => 1 - unknown().length / Math.max(1, days.length)
     for (const source of this.#sources) {
       const missing = unknown().filter((day) => !source.asked.has(day))
@@ -113,14 +111,14 @@ export class ProvenDays {
     await this.read([rounds])
   }
 
-  /** The rounds of each day that has some of these. */
-  wholeDays(ranges: readonly Range[]): readonly (Range & { readonly day: number })[] {
-    const days = [...new Set(ranges.flatMap((range) => this.#daysOf(range)))].toSorted((a, b) => a - b)
-    return days.map((day) => ({
-      day,
-      first: firstRoundOf(day, this.#rules),
-      last: firstRoundOf(day + 1, this.#rules) - 1,
-    }))
+  /** The days that have some of these rounds, in ascending order. */
+  daysWith(ranges: readonly Range[]): readonly number[] {
+    return [...new Set(ranges.flatMap((range) => this.#daysOf(range)))].toSorted((a, b) => a - b)
+  }
+
+  /** Of some days. */
+  roundsOf({ first, last }: Range): Range {
+    return { first: firstRoundOf(first, this.#rules), last: firstRoundOf(last + 1, this.#rules) - 1 }
   }
 
   /** The prices of some rounds that are known by signed days, in ascending order. */
@@ -132,11 +130,9 @@ export class ProvenDays {
 
   /** Those of some rounds that no signed day contains, in ascending order. */
   gapsIn(rounds: Range): readonly Range[] {
-    return rangesOf(this.#daysOf(rounds).filter((day) => !this.#prices.has(day)))
-      .map(({ first, last }) => ({
-        first: Math.max(rounds.first, firstRoundOf(first, this.#rules)),
-        last: Math.min(rounds.last, firstRoundOf(last + 1, this.#rules) - 1),
-      }))
+    return rangesOf(this.#daysOf(rounds).filter(this.#isUnknown))
+      .map((days) => this.roundsOf(days))
+      .map(({ first, last }) => ({ first: Math.max(rounds.first, first), last: Math.min(rounds.last, last) }))
       .filter(({ first, last }) => first <= last)
   }
 
@@ -148,21 +144,18 @@ export class ProvenDays {
    * @returns when such a day begins
    */
   async findConcealed(rounds: Range, isSuspect: boolean): Promise<string | undefined> {
-    const isMissing = (day: number): boolean => !this.#prices.has(day)
-    for (const { first, last } of rangesOf(this.#endedDaysOf(rounds).filter(isMissing))) {
-      const around = {
-        first: firstRoundOf(first - 1, this.#rules),
-        last: firstRoundOf(last + HISTORY_DELAY + 1, this.#rules) - 1,
-      }
+    const isUnknown = this.#isUnknown
+    for (const { first, last } of rangesOf(this.#endedDaysOf(rounds).filter(isUnknown))) {
+      const around = this.roundsOf({ first: first - 1, last: last + HISTORY_DELAY })
       await this.read([around])
       const [before, ...days] = this.#daysOf(around) as [number, ...number[]]
-      const hadPair = !isMissing(before) && days.some((day) => day > last && !isMissing(day))
+      const hadPair = !isUnknown(before) && days.some((day) => day > last && !isUnknown(day))
       const signed: number[] = []
       for (const day of hadPair || isSuspect ? days : []) {
-        if (day <= last && isMissing(day) && (await this.#isSigned(day))) signed.push(day)
+        if (day <= last && isUnknown(day) && (await this.#isSigned(day))) signed.push(day)
       }
       await inParallel(signed, (day) => this.#readPairs(day))
-      const concealed = signed.find(isMissing)
+      const concealed = signed.find(isUnknown)
       if (concealed !== undefined) return this.#startText(concealed)
     }
     return undefined
@@ -191,9 +184,7 @@ export class ProvenDays {
       const all = Object.keys(files.index.days).map(Number)
       return [...all.slice(0, 1), ...all.slice(-1)].filter((day) => this.#isIn(files, day))
     })
-    if (days.length === 0) return undefined
-    const [first, next] = [Math.min(...days), Math.max(...days) + 1].map((day) => firstRoundOf(day, this.#rules))
-    return { first: first as Round, last: (next as Round) - 1 }
+    return days.length === 0 ? undefined : this.roundsOf({ first: Math.min(...days), last: Math.max(...days) })
   }
 
   async #isSigned(day: number): Promise<boolean> {
@@ -229,7 +220,7 @@ export class ProvenDays {
   }
 
   /** Uses a node until that fails. */
-  async #use(source: Source, read: () => Promise<void>): Promise<void> {
+  async #use(source: Source, read: () => Promise<unknown>): Promise<void> {
     const { signal, onProblem } = this.#settings
     try {
       await read()
@@ -237,43 +228,37 @@ export class ProvenDays {
       signal?.throwIfAborted()
       if (error instanceof PriceError) throw error
       const invalid = `it returned a signed day that is invalid: ${(error as Error).message}`
-      const { code, message, status = 500 } = error instanceof DataFault ? error : new DataFault('invalid', invalid)
+      const fault = error instanceof DataFault ? error : new DataFault('invalid', invalid)
       this.#sources = this.#sources.filter((each) => each !== source)
       // Nodes of earlier commits have no signed days.
-      if (status < 500 && status !== TOO_MANY_REQUESTS) return
-      if (code === 'unreachable') this.#late = [...this.#late, source]
-      const problem = { node: source.node, code, message }
+      if (isMissing(fault)) return
+      if (fault.code === 'unreachable') this.#late = [...this.#late, source]
+      const problem = problemOf(source.node, fault)
       this.problems.push(problem)
       onProblem?.(problem)
     }
   }
 
   /** If there is no other node, this one is asked again after failures. */
-  async #request({ node, asked }: Source, day: number): Promise<ListedDays> {
-    const { signal } = this.#settings
-    const [fromMs, toMs] = [day, day + 1].map((each) => startOfDay(each, this.#rules)) as [number, number]
-    for (let failures = 0; ; failures++) {
-      try {
-        const files = await openDayFiles(node, this.#settings)
-        return await (files?.read(day as DayNumber) ?? listDays(node, this.#settings, { fromMs, toMs }, 1))
-      } catch (error) {
-        const isRepeated = this.#sources.length === 1 && asked.size > 0 && (error as DataFault).code === 'unreachable'
-        if (!isRepeated || failures === REPETITIONS) throw error
-        await pause(FIRST_RETRY_MS * 2 ** failures, signal)
-        signal?.throwIfAborted()
-      }
-    }
+  #request({ node, asked }: Source, day: number): Promise<ListedDays> {
+    const period = { fromMs: startOfDay(day, this.#rules), toMs: startOfDay(day + 1, this.#rules) }
+    const isRepeated = (): boolean => this.#sources.length === 1 && asked.size > 0
+    return withRetries({ signal: this.#settings.signal, isRepeated }, async () => {
+      const files = await openDayFiles(node, this.#settings)
+      return files?.read(day as DayNumber) ?? listDays(node, this.#settings, period, 1)
+    })
   }
 
   /** Verifies what a node returned. @returns the days of which it is */
   async #take({ days, signed }: ListedDays): Promise<readonly number[]> {
     const counted = signed.map((each) => this.#countedRecord(each))
-    const taken: number[] = []
     for (const listed of days) {
       this.#settings.signal?.throwIfAborted()
-      taken.push(await this.#add(listed, counted[listed.signedBy]))
+      const by = counted[listed.signedBy]
+      // Prices of a day that present signers have not signed are proven by their own signatures.
+      if (by !== undefined) await this.#add(listed, by)
     }
-    return taken
+    return days.map(({ record }) => readRecord(record, this.#rules.network).day)
   }
 
   /** A record that counts by its own signatures. Others may have signed it, too. */
@@ -289,13 +274,11 @@ export class ProvenDays {
     return counted
   }
 
-  /** Verifies the prices of a day. @returns the day */
-  async #add(listed: ListedDay, signed: SignedRecord | undefined): Promise<number> {
-    // Prices of a day that present signers have not signed are proven by their own signatures.
-    if (signed === undefined) return readRecord(listed.record, this.#rules.network).day
+  /** Verifies the prices of a day. */
+  async #add(listed: ListedDay, signed: SignedRecord): Promise<void> {
     const record = verifyRecordIn(signed.record, listed)
     const dayRecord = this.#compare(record)
-    if (this.#prices.has(record.day)) return record.day
+    if (this.#prices.has(record.day)) return
     const { pair, onSignedDay } = this.#settings
     const { rounds, others = [] } = listed
     const leaves: Uint8Array[] = []
@@ -306,30 +289,22 @@ export class ProvenDays {
     }
     const isComplete =
       isWholeDay(record.day, rounds, this.#rules) || isCompleteDay(record.prices, [{ pair, rounds }, ...others])
-    if (!isComplete) return record.day
+    if (!isComplete) return
     const details = { signatures: [], dayRecord, provisional: false, problems: this.problems }
-    this.#prices.set(
-      record.day,
-      found.map((price) => verifiedPrice(price, details)),
-    )
+    const prices = found.map((price) => verifiedPrice(price, details))
+    this.#prices.set(record.day, prices)
     onSignedDay?.(listed, signed, leaves)
-    return record.day
   }
 
   #compare(record: DayRecord): DayRecordId {
     const id = recordId(record)
-    const known = this.#idOf(record.day)
-    if (known !== undefined && known !== id) {
+    const known = this.#records.get(record.day)
+    if (known !== undefined && recordId(known) !== id) {
       const message = `there are two signed records of the day from ${this.#startText(record.day)}: more than a third of the signers are dishonest, and no past price is reliable`
       throw new PriceError('invalid', message, this.problems)
     }
     this.#records.set(record.day, record)
     return id
-  }
-
-  #idOf(day: number): DayRecordId | undefined {
-    const known = this.#records.get(day)
-    return known && recordId(known)
   }
 
   #startText(day: number): string {

@@ -2,12 +2,69 @@ import { unlessAborted, withTimeout } from '../lib/async.ts'
 import { systemClock } from '../lib/clock.ts'
 import { parseJson } from '../lib/text.ts'
 import { DataFault, faultOf } from './price-error.ts'
+import type { Settings } from './settings.ts'
 
 const UNAUTHORIZED = 401
-export const TOO_MANY_REQUESTS = 429
+const TOO_MANY_REQUESTS = 429
+/** How long others may take after a node has delivered everything, milliseconds. */
+const OTHERS_MS = 1_000
+const REPETITIONS = 5
+export const FIRST_RETRY_MS = 1_000
+
+export type Query = Readonly<Record<string, string>>
+type Limits = Pick<Settings, 'signal' | 'timeoutMs'>
+
+export interface Turn {
+  /** Aborted when the answer is no longer waited for. */
+  readonly signal: AbortSignal
+  /** To be called when a node has delivered so much that others are only waited for a little longer. */
+  readonly onDelivered: () => void
+}
+
+/** Asks all nodes at once. @param ask - must end when its signal is aborted */
+export async function askAll<Answer>(
+  { nodes, signal }: Settings,
+  ask: (node: string, turn: Turn) => Promise<Answer>,
+): Promise<readonly Answer[]> {
+  const late = new AbortController()
+  const stop = (): void => late.abort()
+  let timer: ReturnType<typeof setTimeout> | undefined
+  const onDelivered = (): void => {
+    timer ??= setTimeout(stop, OTHERS_MS)
+  }
+  signal?.addEventListener('abort', stop)
+  if (signal?.aborted === true) stop()
+  try {
+    return await Promise.all(nodes.map((node) => ask(node, { signal: late.signal, onDelivered })))
+  } finally {
+    clearTimeout(timer)
+    signal?.removeEventListener('abort', stop)
+  }
+}
+
+/** Repeats a request that gets no response, while `isRepeated`, with growing pauses. @throws its last error */
+export async function withRetries<T>(
+  { signal, isRepeated }: Pick<Settings, 'signal'> & { readonly isRepeated: () => boolean },
+  ask: (failures: number) => Promise<T>,
+): Promise<T> {
+  for (let failures = 0; ; failures++) {
+    try {
+      return await ask(failures)
+    } catch (error) {
+      if (!isRepeated() || (error as DataFault).code !== 'unreachable' || failures === REPETITIONS) throw error
+      await pause(FIRST_RETRY_MS * 2 ** failures, signal)
+      if (signal?.aborted === true) throw error
+    }
+  }
+}
+
+/** Whether a node says that it lacks a resource. Some object stores refuse what does not exist. */
+export function isMissing({ status = 500 }: DataFault): boolean {
+  return status < 500 && status !== TOO_MANY_REQUESTS
+}
 
 /** The address of a resource of a node, which may be served below a path. */
-export function resourceUrl(node: string, path: string, query: Readonly<Record<string, string>>): string {
+export function resourceUrl(node: string, path: string, query: Query): string {
   return `${node}${path}?${new URLSearchParams(query).toString()}`
 }
 
@@ -50,18 +107,7 @@ async function send(url: string, init: RequestInit, tries = 3): Promise<Response
   }
 }
 
-interface Limits {
-  readonly signal?: AbortSignal | undefined
-  /** How long the whole response may take. */
-  readonly timeoutMs: number
-}
-
-/**
- * Requests a resource that is JSON.
- *
- * @returns undefined when the response is something else
- * @throws {DataFault} as {@link request} does
- */
+/** Requests a resource that is JSON: undefined when it is something else. @throws {DataFault} as {@link request} does */
 export async function requestJson(url: string, limits: Limits): Promise<unknown> {
   return parseJson(await requestBody(url, limits, (response) => response.text()))
 }

@@ -7,7 +7,7 @@ import type { NodeProblem, VerifiedPrice } from './client.d.ts'
 import type { Settings } from './settings.ts'
 import { type ListedStatement, signaturesOf } from './verify-statement.ts'
 
-export interface RoundPrices {
+interface RoundPrices {
   /** Of each round that has one, in ascending order. */
   readonly prices: readonly VerifiedPrice[]
   /** The newest round that half of the nodes have reached; Infinity if none has recent prices. */
@@ -29,7 +29,7 @@ export function pricesOfRounds(answers: readonly NodeAnswer[], settings: Setting
   const reached: number[] = []
   for (const { node, statements, problem } of answers) {
     if (problem !== undefined) problems.push(problem)
-    const newest = newestOf(statements)
+    const [newest] = [...statements.values()].toSorted((a, b) => b.statement.observedAt - a.statement.observedAt)
     if (newest === undefined) continue
     const { observedAt, round } = newest.statement
     if (problem === undefined && observedAt < oldestMs) {
@@ -39,39 +39,15 @@ export function pricesOfRounds(answers: readonly NodeAnswer[], settings: Setting
     if (observedAt >= oldestMs) reached.push(round)
   }
   const settled = reached.toSorted((a, b) => b - a)[Math.floor((reached.length - 1) / 2)] ?? Infinity
-  const rounds = answers.flatMap(({ statements }) => statements.map(({ statement }) => statement.round))
-  return {
-    prices: pricesUntil(settled, answers, { problems, signaturesOf }),
-    settledRound: settled,
-    unsettledRound: rounds.filter((round) => round > settled).toSorted((a, b) => a - b)[0],
-    problems,
-  }
+  const rounds = byRound(answers)
+  const prices = rounds.flatMap(([round, listed]) => (round > settled ? [] : priceOf(listed, problems, signaturesOf)))
+  return { prices, settledRound: settled, unsettledRound: rounds.find(([round]) => round > settled)?.[0], problems }
 }
 
-function newestOf(statements: readonly ListedStatement[]): ListedStatement | undefined {
-  return statements.reduce<ListedStatement | undefined>(
-    (newest, each) =>
-      newest !== undefined && newest.statement.observedAt >= each.statement.observedAt ? newest : each,
-    undefined,
-  )
-}
-
-interface PricesDetails {
-  readonly problems: readonly NodeProblem[]
-  readonly signaturesOf: (price: ListedStatement) => VerifiedPrice['signatures']
-}
-
-/** The price of each round until `last` that has one, in ascending order. */
-export function pricesUntil(
-  last: number,
-  answers: readonly NodeAnswer[],
-  details: PricesDetails,
-): readonly VerifiedPrice[] {
-  const all = answers.flatMap(({ statements }) => statements)
-  return [...groupBy(all, ({ statement }) => statement.round)]
-    .filter(([round]) => round <= last)
-    .toSorted(([a], [b]) => a - b)
-    .flatMap(([, statements]) => priceOf(statements, details) ?? [])
+/** The statements of all nodes, in ascending order of their rounds. */
+export function byRound(answers: readonly NodeAnswer[]): readonly (readonly [number, readonly ListedStatement[]])[] {
+  const all = answers.flatMap(({ statements }) => [...statements.values()])
+  return [...groupBy(all, ({ round }) => round)].toSorted(([a], [b]) => a - b)
 }
 
 /** The undisputed statements of a round, each once. */
@@ -91,14 +67,16 @@ export function statementOfRound(statements: readonly ListedStatement[]): Listed
   return medianStatement(undisputedOf(statements))
 }
 
-function priceOf(statements: readonly ListedStatement[], details: PricesDetails): VerifiedPrice | undefined {
+/** The price of a round, if it has one. */
+export function priceOf(
+  statements: readonly ListedStatement[],
+  problems: readonly NodeProblem[],
+  verify: (median: ListedStatement) => VerifiedPrice['signatures'],
+): VerifiedPrice | readonly [] {
   const undisputed = undisputedOf(statements)
   const median = medianStatement(undisputed)
   const provisional = undisputed.some((each) => each.provisional)
-  return (
-    median &&
-    verifiedPrice(median, { provisional, signatures: details.signaturesOf(median), problems: details.problems })
-  )
+  return median === undefined ? [] : verifiedPrice(median, { provisional, signatures: verify(median), problems })
 }
 
 export function verifiedPrice(

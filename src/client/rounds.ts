@@ -1,14 +1,14 @@
+import type { Range } from '../lib/ranges.ts'
 import { LAST_ROUND } from '../protocol/days/day-record.ts'
 import { greatestAgeMs } from '../protocol/price-rules.ts'
 import { type Round, possibleSeconds, roundAt } from '../protocol/statement.ts'
 import { askNodes, completeSince } from './ask-nodes.ts'
-import type { NodeProblem, PriceOptions, VerifiedPrice } from './client.d.ts'
+import type { NodeProblem, VerifiedPrice } from './client.d.ts'
+import { askForDays, openDayFiles } from './day-files.ts'
 import { PriceError, codeOf, errorOf, listProblems } from './price-error.ts'
-import { openDayFiles } from './day-files.ts'
-import { type FirstDays, type Period, askForDays } from './request-days.ts'
-import { pricesOfRounds, pricesUntil } from './round-prices.ts'
-import type { Settings } from './settings.ts'
-import { type Range, ProvenDays } from './proven-days.ts'
+import { type DaySettings, ProvenDays } from './proven-days.ts'
+import { byRound, priceOf, pricesOfRounds } from './round-prices.ts'
+import type { Period, Settings } from './settings.ts'
 import { quorumOf } from './verify-statement.ts'
 
 /** The rounds of a network until now. */
@@ -21,18 +21,9 @@ export interface KnownRounds {
   /** When that was observed, milliseconds since the Unix epoch. */
   readonly newestMs: number
   readonly signedDays: ProvenDays
-  /** Undefined if a node has prices: it knows more than signed days. */
-  readonly archive?: Archive
+  /** Where only archives have prices: from the first signed day to the last. A node that has prices knows more. */
+  readonly archive?: Period & { readonly node: string }
 }
-
-/** Where only archives have prices: when the first signed day begins and the last one ends, milliseconds since the Unix epoch. */
-interface Archive {
-  readonly node: string
-  readonly startMs: number
-  readonly endMs: number
-}
-
-type OnProgress = PriceOptions['onProgress']
 
 /**
  * Finds out which rounds there are, from the newest price.
@@ -40,28 +31,34 @@ type OnProgress = PriceOptions['onProgress']
  * @param period - the first one that is needed
  * @throws {PriceError}
  */
-export async function openRounds(settings: Settings, period: Period): Promise<KnownRounds> {
+export async function openRounds(settings: DaySettings, period: Period): Promise<KnownRounds> {
   // At once: most periods need nothing else.
   const [answers, days] = await Promise.all([askNodes(settings), askForDays(settings, period)])
   const { prices, problems } = pricesOfRounds(answers, settings)
   settings.signal?.throwIfAborted()
+  const openDays = async (intervalMs: number): Promise<ProvenDays> => {
+    const signedDays = new ProvenDays(settings, intervalMs)
+    await signedDays.takeFirst(days, period)
+    return signedDays
+  }
   const newest = prices.at(-1)
-  if (newest === undefined) return openArchive(settings, { period, days, problems })
+  if (newest === undefined) return openArchive(settings, problems, openDays)
   const intervalMs = intervalOf(newest, settings)
-  const signedDays = new ProvenDays(settings, intervalMs)
-  await signedDays.takeFirst(days, period)
+  const signedDays = await openDays(intervalMs)
   return { settings, intervalMs, newest: newest.round, newestMs: newest.time.getTime(), signedDays }
 }
 
-interface ArchivedDays {
-  readonly period: Period
-  readonly days: readonly FirstDays[]
-  /** Why nodes have no newest price. */
-  readonly problems: readonly NodeProblem[]
-}
-
-/** Without a node that has prices, signed days are enough for the past. @throws {PriceError} when there are none */
-async function openArchive(settings: Settings, { period, days, problems }: ArchivedDays): Promise<KnownRounds> {
+/**
+ * Without a node that has prices, signed days are enough for the past.
+ *
+ * @param problems - why nodes have no newest price
+ * @throws {PriceError} when there are none
+ */
+async function openArchive(
+  settings: Settings,
+  problems: readonly NodeProblem[],
+  openDays: (intervalMs: number) => Promise<ProvenDays>,
+): Promise<KnownRounds> {
   const { trust, nodes, pair } = settings
   let faults = problems
   for (const node of nodes) {
@@ -79,13 +76,11 @@ async function openArchive(settings: Settings, { period, days, problems }: Archi
       continue
     }
     const { intervalMs = index.intervalMs } = trust.at(LAST_ROUND)
-    const signedDays = new ProvenDays(settings, intervalMs)
-    await signedDays.takeFirst(days, period)
+    const signedDays = await openDays(intervalMs)
     const archived = await signedDays.archivedRounds()
     if (archived !== undefined) {
-      const [startMs, endMs] = [archived.first * intervalMs, (archived.last + 1) * intervalMs]
-      const archive = { node, startMs, endMs }
-      return { settings, intervalMs, newest: archived.last, newestMs: endMs, signedDays, archive }
+      const archive = { node, fromMs: archived.first * intervalMs, toMs: (archived.last + 1) * intervalMs }
+      return { settings, intervalMs, newest: archived.last, newestMs: archive.toMs, signedDays, archive }
     }
     const message = 'its signed days are not those of your signers, or some are missing'
     faults = [...faults, ...signedDays.problems, { node, code: 'invalid', message }]
@@ -95,11 +90,11 @@ async function openArchive(settings: Settings, { period, days, problems }: Archi
 
 /** The error that archives have nothing of a time; undefined if they can. */
 export function outsideArchive({ settings, archive }: KnownRounds, timeMs: number): PriceError | undefined {
-  const { startMs = -Infinity, endMs = Infinity } = archive ?? {}
-  if (timeMs >= startMs && timeMs < endMs) return undefined
-  const [what, limitMs, others] = timeMs < startMs ? ['begin', startMs, 'earlier'] : ['end', endMs, 'later']
+  const { fromMs = -Infinity, toMs = Infinity } = archive ?? {}
+  if (timeMs >= fromMs && timeMs < toMs) return undefined
+  const [what, limitMs, others] = timeMs < fromMs ? ['begin', fromMs, 'earlier'] : ['end', toMs, 'later']
   const message = `the signed days of ${settings.pair} ${what} at ${new Date(limitMs).toISOString()}, and no node has ${others} prices`
-  return new PriceError(timeMs < startMs ? 'no-price' : 'too-old', message)
+  return new PriceError(timeMs < fromMs ? 'no-price' : 'too-old', message)
 }
 
 /** Says where archives begin: they cannot know whether there were prices before. */
@@ -118,7 +113,7 @@ export function reportStart(rounds: KnownRounds, fromMs: number): void {
  */
 export async function requireUntil(rounds: KnownRounds, { fromMs, toMs }: Period): Promise<number> {
   const { settings, intervalMs, newest, newestMs, signedDays, archive } = rounds
-  if (toMs > (archive?.endMs ?? Infinity)) throw outsideArchive(rounds, toMs)
+  if (toMs > (archive?.toMs ?? Infinity)) throw outsideArchive(rounds, toMs)
   const endMs = Math.min(toMs, Date.now())
   const maxAgeMs = Math.max(settings.maxAgeMs, greatestAgeMs({ intervalMs, quietPeriodMs: QUIET_MS }))
   if (newestMs >= endMs - maxAgeMs) return newest
@@ -136,10 +131,8 @@ function intervalOf({ round, time }: VerifiedPrice, { trust }: Settings): number
   if (intervalMs !== undefined) return intervalMs
   const [shortest, longest] = possibleSeconds(round as Round, time.getTime())
   if (shortest === longest) return 1_000 * longest
-  throw new PriceError(
-    'options',
-    'intervalMs is missing: it cannot be calculated where rounds last half a day or longer',
-  )
+  const message = 'intervalMs is missing: it cannot be calculated where rounds last half a day or longer'
+  throw new PriceError('options', message)
 }
 
 function countRounds(ranges: readonly Range[]): number {
@@ -157,10 +150,10 @@ const MANY_ROUNDS = 1_000
 export async function readRounds(
   rounds: KnownRounds,
   { first, last }: Range,
-  onProgress?: OnProgress,
+  onProgress?: Settings['onProgress'],
 ): Promise<readonly VerifiedPrice[]> {
   const { newest, intervalMs, signedDays, settings, archive } = rounds
-  const range = { first: Math.max(first, (archive?.startMs ?? 0) / intervalMs), last: Math.min(last, newest) }
+  const range = { first: Math.max(first, (archive?.fromMs ?? 0) / intervalMs), last: Math.min(last, newest) }
   if (range.first > range.last) return []
   const isArchive = archive !== undefined
   const known = await signedDays.read([range], onProgress)
@@ -229,5 +222,5 @@ async function readUnsigned(
     const wayOut = code === 'too-few-signers' && settings.pin === undefined ? FORMER_SIGNERS : ''
     throw new PriceError(code, `${missing}: ${listProblems(problems)}${wayOut}`, problems)
   }
-  return pricesUntil(end - 1, answers, { problems, signaturesOf: quorumOf })
+  return byRound(answers).flatMap(([round, listed]) => (round > last ? [] : priceOf(listed, problems, quorumOf)))
 }

@@ -1,20 +1,18 @@
 import { LONGEST_TIMER_MS } from '../lib/async.ts'
-import { type Hours, readHours } from '../lib/moment.ts'
+import { type Hours, MOMENT_TEXT, readHours, readMoment, startOfDay } from '../lib/moment.ts'
 import { nearest } from '../lib/nearest.ts'
 import { visibleJson } from '../lib/text.ts'
 import type { ConstantsByRound, NetworkConstants } from '../protocol/network.ts'
 import type { VersionId } from '../protocol/members/network-version.ts'
-import type { SignedRecord } from '../protocol/days/day-proof.ts'
-import type { ListedDay } from '../protocol/days/verify-day.ts'
 import { type PriceRules, greatestAgeMs } from '../protocol/price-rules.ts'
 import { createSignerSet, parseSigner } from '../protocol/signer-set.ts'
 import { type Round, isCount, isName, isPair } from '../protocol/statement.ts'
 import type { VersionChain } from '../protocol/members/version-chain.ts'
-import type { NodeOptions, PinOptions, PriceOptions, SignerOptions } from './client.d.ts'
+import type { Moment, NodeOptions, PriceOptions } from './client.d.ts'
 import { PriceError } from './price-error.ts'
 
 /** Every function takes all of them, so that one object can be passed to several. */
-const OPTIONS: Readonly<Record<keyof NodeOptions | keyof SignerOptions | keyof PinOptions, true>> = {
+const OPTIONS: Readonly<Record<keyof PriceOptions, true>> = {
   nodes: true,
   signers: true,
   pin: true,
@@ -46,12 +44,10 @@ export interface Settings extends Pick<NodeOptions, 'signal' | 'onProblem' | 'on
   /** The hash of a version of the network, from which `trust` follows; undefined if the options have it. */
   readonly pin: VersionId | undefined
   trust: Trust
-  /** Is told of each signed day whose prices are valid, with a record that proves it, and the leaves of its rounds. */
-  onSignedDay?: (day: ListedDay, signed: SignedRecord, leaves: readonly Uint8Array[]) => void
 }
 
 /** Whose signatures count, and how many make a quorum. */
-export interface Trust extends Pick<ConstantsByRound, 'network' | 'signers'> {
+interface Trust extends Pick<ConstantsByRound, 'network' | 'signers'> {
   /** The versions of the network that it follows from, if one is pinned and they are known. */
   readonly versions?: VersionChain
   at(round: Round): PriceRules & Pick<NetworkConstants, 'minimumSigners'>
@@ -126,7 +122,7 @@ function listOf(name: string, value: unknown): readonly string[] {
 }
 
 /** The address of a node with a slash at its end. @throws {PriceError} when it is none */
-export function nodeUrl(text: string): string {
+function nodeUrl(text: string): string {
   try {
     const { protocol, origin, pathname } = new URL(text)
     if (/^https?:$/.test(protocol)) return `${origin}${pathname.replace(/\/*$/, '/')}`
@@ -137,8 +133,36 @@ export function nodeUrl(text: string): string {
 }
 
 function fail(name: string, value: unknown, expected: string): never {
-  throw new PriceError(
-    'options',
-    `${name} is ${visibleJson(JSON.stringify(value) ?? String(value))}, it must be ${expected}`,
-  )
+  const text = visibleJson(JSON.stringify(value) ?? String(value))
+  throw new PriceError('options', `${name} is ${text}, it must be ${expected}`)
+}
+
+/** The first millisecond since the Unix epoch, and the one after the last. */
+export interface Period {
+  readonly fromMs: number
+  readonly toMs: number
+}
+
+/** @param end - undefined: now @throws {PriceError} */
+export function readPeriod(start: Moment, end: Moment | undefined, settings: Settings): Period {
+  const fromMs = readTime(start, settings)
+  const toMs = end === undefined ? Date.now() : readTime(end, settings)
+  const text = new Date(fromMs).toISOString()
+  if (end !== undefined && fromMs > toMs)
+    throw new PriceError('options', `the start ${text} is after the end ${new Date(toMs).toISOString()}`)
+  if (fromMs > Date.now()) throw new PriceError('no-price', `the start ${text} is in the future`)
+  return { fromMs, toMs }
+}
+
+/** Milliseconds since the Unix epoch. @throws {PriceError} */
+export function readTime(moment: Moment, { timeZone }: Settings): number {
+  const text = String(moment)
+  const ms = moment instanceof Date ? moment.getTime() : (readMoment(text) ?? NaN)
+  if (Number.isNaN(ms)) throw new PriceError('options', `the time is ${text}, it must be ${MOMENT_TEXT}`)
+  return isDay(moment) ? startOfDay(moment, timeZone) : ms
+}
+
+/** Whether it is a day such as `2026-11-20`. */
+export function isDay(moment: Moment): moment is string {
+  return /^\d{4}-\d\d-\d\d$/.test(String(moment))
 }

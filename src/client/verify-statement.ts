@@ -4,6 +4,7 @@ import { priceFaults, readStatement } from '../protocol/price-rules.ts'
 import {
   type ListedSignature,
   type PriceStatement,
+  type Round,
   type StatementId,
   listSignatures,
   possibleSeconds,
@@ -19,6 +20,7 @@ import type { Settings } from './settings.ts'
 export interface ListedStatement {
   readonly id: StatementId
   readonly statement: PriceStatement
+  readonly round: Round
   /** By trusted signers, as far as the node says so: those of the proposer first. Others can be among them more than once. */
   readonly signatures: readonly ListedSignature[]
   readonly minimumSigners: number
@@ -43,46 +45,33 @@ interface ProvedPrice {
   }
 }
 
-/**
- * Reads a price, and verifies all but its signatures.
- *
- * @throws {DataFault}
- */
-export function readListed(json: unknown, settings: Settings): ListedStatement {
+/** Reads a price, and verifies all but its signatures. */
+export function readListed(json: unknown, settings: Settings): ListedStatement | DataFault {
   try {
     return read(json as ProvedPrice, settings)
   } catch (error) {
-    throw error instanceof DataFault ? error : new DataFault('invalid', 'it returned malformed data')
+    return error instanceof DataFault ? error : new DataFault('invalid', 'it returned malformed data')
   }
 }
 
 function read({ network, disputed, provisional, proof }: ProvedPrice, settings: Settings): ListedStatement {
   const { trust } = settings
   if (network !== trust.network) {
-    throw new DataFault(
-      'invalid',
-      `its prices are of the network ${String(network)}, not ${trust.network}: correct the option network (--network)`,
-    )
+    const message = `its prices are of the network ${String(network)}, not ${trust.network}: correct the option network (--network)`
+    throw new DataFault('invalid', message)
   }
   const statement = readStatement(typedMembers(network, proof.typedData.message))
   if (statement.pair !== settings.pair) throw new DataFault('invalid', `it returned a price of ${statement.pair}`)
   const id = statementId(statement)
   if (id !== proof.id) throw new DataFault('invalid', `the price with the id ${proof.id} is not what was signed`)
-  if (statement.observedAt > Date.now() + FUTURE_MS) {
-    throw new DataFault('invalid', OF_FUTURE)
-  }
+  if (statement.observedAt > Date.now() + FUTURE_MS) throw new DataFault('invalid', OF_FUTURE)
   const { proposer, round } = statement
   // Otherwise a node could keep its clients busy with invalid ones.
   const listed = proof.signatures.slice(0, SIGNATURES_LIMIT)
-  const trusted = listed.filter((each): each is ListedSignature => {
-    return each !== null && trust.signers.allows(each.signer, round)
-  })
+  const trusted = listed.filter((each) => each !== null).filter(({ signer }) => trust.signers.allows(signer, round))
   const rules = trust.at(round)
-  const [fault] = priceFaults(
-    statement,
-    trusted.map(({ signer }) => signer),
-    rules,
-  )
+  const signers = trusted.map(({ signer }) => signer)
+  const [fault] = priceFaults(statement, signers, rules)
   if (fault !== undefined) {
     const [seconds, longest] = possibleSeconds(round, statement.observedAt)
     if (fault.code === 'wrong-round' && settings.pin === undefined && seconds === longest) {
@@ -97,6 +86,7 @@ function read({ network, disputed, provisional, proof }: ProvedPrice, settings: 
   return {
     id,
     statement,
+    round,
     signatures,
     minimumSigners: rules.minimumSigners,
     disputed: disputed === true,
@@ -112,10 +102,8 @@ export function signatureFault(listed: ListedStatement): DataFault | undefined {
     return new DataFault('invalid', `the signature of ${statement.proposer}, who proposed ${id}, is invalid`)
   }
   if (quorum.length >= minimumSigners) return undefined
-  return new DataFault(
-    'invalid',
-    `${quorum.length} of your signers have valid signatures on ${id}, not ${minimumSigners}`,
-  )
+  const message = `${quorum.length} of your signers have valid signatures on ${id}, not ${minimumSigners}`
+  return new DataFault('invalid', message)
 }
 
 /**

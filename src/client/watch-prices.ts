@@ -1,15 +1,18 @@
 import { RecentMap } from '../lib/recent-map.ts'
 import { askNodes, completeSince } from './ask-nodes.ts'
 import type * as Api from './client.d.ts'
-import { pause } from './request.ts'
-import { followRounds } from './round-events.ts'
+import { FIRST_RETRY_MS, pause, request, resourceUrl } from './request.ts'
 import { pricesOfRounds } from './round-prices.ts'
-import { readSettings } from './settings.ts'
+import { type Settings, readSettings } from './settings.ts'
 
 /** Rounds that are read again after events were missed, since their prices may have changed. */
 const REPEATED_ROUNDS = 12
 const REMEMBERED_ROUNDS = 10_000
 const RETRY_MS = 5_000
+/** A node sends a comment every 15 s, milliseconds. */
+const SILENCE_MS = 40_000
+const LONGEST_LINE = 1_000_000
+const LONGEST_RETRY_MS = 30_000
 
 export const watchPrices: typeof Api.watchPrices = async function* watchPrices(pair, options) {
   const settings = readSettings(pair, options)
@@ -41,9 +44,7 @@ export const watchPrices: typeof Api.watchPrices = async function* watchPrices(p
     isRange = first !== undefined
     onRound(newest - REPEATED_ROUNDS)
   }
-  for (const node of settings.nodes) {
-    void followRounds(node, { ...watched, onRound, onGap })
-  }
+  for (const node of settings.nodes) void followRounds(node, { ...watched, onRound, onGap })
 
   try {
     while (!end.signal.aborted) {
@@ -65,7 +66,7 @@ export const watchPrices: typeof Api.watchPrices = async function* watchPrices(p
       for (const problem of problems) onProblem?.(problem)
       changed = Math.min(changed, unsettledRound)
       const isComplete = !wasRange || firstRound === undefined || completeSince(answers, firstRound) <= firstRound
-      const hasFailed = answers.every(({ statements, problem }) => statements.length === 0 && problem !== undefined)
+      const hasFailed = answers.every(({ statements, problem }) => statements.size === 0 && problem !== undefined)
       if (!isComplete || hasFailed) {
         changed = Math.min(changed, firstRound ?? Infinity)
         await pause(RETRY_MS, end.signal)
@@ -88,5 +89,69 @@ export const watchPrices: typeof Api.watchPrices = async function* watchPrices(p
   } finally {
     stop()
     signal?.removeEventListener('abort', stop)
+  }
+}
+
+interface FollowOptions extends Settings {
+  readonly signal: AbortSignal
+  /** A round has a price, or another one, or there may be new rounds: Infinity. Nothing about it is verified. */
+  readonly onRound: (round: number) => void
+  /** Events may have been missed. */
+  readonly onGap: () => void
+}
+
+/** Follows the event stream of a node until `signal` is aborted, and reconnects. Rejects never. */
+async function followRounds(node: string, { pair, provisional, signal, onRound, onGap }: FollowOptions): Promise<void> {
+  let lastEventId = ''
+  for (let retryMs = FIRST_RETRY_MS; !signal.aborted; retryMs = Math.min(2 * retryMs, LONGEST_RETRY_MS)) {
+    const connection = new AbortController()
+    const close = (): void => connection.abort()
+    signal.addEventListener('abort', close)
+    let timer = setTimeout(close, SILENCE_MS)
+    try {
+      const url = resourceUrl(node, 'v1/stream', { pair, ...(lastEventId !== '' && { lastEventId }) })
+      // Browsers send their own origin. With any, the node leaves out events about itself.
+      const headers = { accept: 'text/event-stream', origin: 'null' }
+      const response = await request(url, { headers, signal: connection.signal })
+      if (lastEventId === '') onGap()
+      let name = ''
+      for await (const lines of linesOf(response, connection.signal)) {
+        clearTimeout(timer)
+        timer = setTimeout(close, SILENCE_MS)
+        retryMs = FIRST_RETRY_MS
+        for (const line of lines) {
+          const [, field, value = ''] = /^(\w*): ?(.*)$/.exec(line) ?? []
+          if (field === 'id') lastEventId = value
+          else if (field === 'event' || line === '') name = value
+          else if (field === 'data' && name === 'reset') onGap()
+          else if (field === 'data' && (name === 'round' || (provisional && name === 'signature'))) {
+            const { round, provisional: hasQuorum } = JSON.parse(value) as { round: number; provisional?: boolean }
+            if (name === 'round' || hasQuorum === true) onRound(round)
+          }
+        }
+      }
+    } catch {
+      // Not every proxy forwards the stream: new rounds are found without it, only later.
+      onRound(Infinity)
+    }
+    close()
+    clearTimeout(timer)
+    signal.removeEventListener('abort', close)
+    await pause(retryMs, signal)
+  }
+}
+
+/** The lines that each chunk of a response completes, until it ends or a line is too long. */
+async function* linesOf({ body }: Response, signal: AbortSignal): AsyncGenerator<readonly string[]> {
+  const reader = body?.getReader()
+  // Deno does not always do it itself.
+  signal.addEventListener('abort', () => void reader?.cancel().catch(() => undefined))
+  const decoder = new TextDecoder()
+  for (let rest = ''; rest.length <= LONGEST_LINE;) {
+    const chunk = await reader?.read()
+    if (chunk?.value === undefined) return
+    const lines = (rest + decoder.decode(chunk.value, { stream: true })).split('\n')
+    rest = lines.pop() ?? ''
+    yield lines
   }
 }

@@ -77,17 +77,19 @@ function* entriesOf<T>(items: readonly T[]): Generator<readonly [number, T]> {
   yield* items.entries()
 }
 
-/** Calls a function for each item, some at once. After an error, no further call is made. */
-export async function inParallel<T>(
+/** Maps items, some at once. After an error, no further call is made. */
+export async function inParallel<T, Result>(
   items: readonly T[],
-  work: (item: T, index: number) => Promise<void>,
-): Promise<void> {
+  work: (item: T, index: number) => Promise<Result>,
+): Promise<Result[]> {
+  const results: Result[] = []
   // When one call fails, the generator ends for the others, too.
   const rest = entriesOf(items)
   const next = async (): Promise<void> => {
-    for (const [index, item] of rest) await work(item, index)
+    for (const [index, item] of rest) results[index] = await work(item, index)
   }
   await Promise.all(Array.from({ length: PARALLEL }, next))
+  return results
 }
 
 /**

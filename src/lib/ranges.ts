@@ -1,5 +1,11 @@
+/** Whole numbers, such as days or rounds. Both ends belong to it. */
+export interface Range {
+  readonly first: number
+  readonly last: number
+}
+
 /** Numbers in a row as ranges, in ascending order. */
-export function rangesOf(numbers: readonly number[]): { readonly first: number; readonly last: number }[] {
+export function rangesOf(numbers: readonly number[]): Range[] {
   const ranges: { first: number; last: number }[] = []
   for (const number of numbers.toSorted((a, b) => a - b)) {
     const before = ranges.at(-1)
