@@ -30,8 +30,8 @@ export async function checkFile(
   if (file === undefined || found === undefined || another !== undefined) {
     throw new CommandError('--check compares one table: name one file, and its sheet with --sheet')
   }
-  const checked = await checkPrices(found, { column, pair, client, answers })
-  const content = await file.file.write(new Map([[found.table, checked.added]]), { decimalMark: checked.decimalMark })
+  const checked = await checkPrices(found, column, { pair, client })
+  const content = await file.file.write(new Map([[found.table, checked.added]]), checked.decimalMark)
   const [name = ''] = await writeBeside(file.name, [{ end: '-checked', content }])
   const unexplained = checked.lines.filter(({ explainedBy }) => explainedBy.length === 0)
   if (unexplained.length > 0 || checked.lines.length === 0) process.exitCode = EXIT.failed
@@ -39,14 +39,14 @@ export async function checkFile(
     const { rules, areValues, lines } = checked
     const rows = lines.map(({ row, ...line }) => Object.assign(line, { row: row + 1 }))
     process.stdout.write(
-      jsonLine({ pair, timeZone: found.list.timeZone, column, areValues, rules, lines: rows, file: name }),
+      jsonLine({ pair, timeZone: found.timeZone, column, areValues, rules, lines: rows, file: name }),
     )
     return
   }
   const kind = checked.areValues ? 'values' : 'prices'
   const texts = [
     // All rules are compared.
-    ...describeFile({ ...file, tables: [{ ...found, list: { ...found.list, rule: 'moment' } }] }, pair),
+    ...describeFile({ ...file, tables: [{ ...found, rule: 'moment' }] }),
     `${counted(checked.lines.length, 'line')} with ${kind} in "${column}"    ${name}`,
     ...tableOf(checked),
     ...describeOthers(checked, unexplained),

@@ -115,11 +115,10 @@ interface Written {
 function printJson({ files, valued, pair, summary }: ValuedFiles, { tables, proof }: Written): void {
   const { count: payments, amount, total, converted, proven, computed } = valued
   const [table] = files.flatMap((file) => file.tables)
-  const { time, clock, amounts = [] } = table?.columns ?? {}
+  const { time, clock, amounts = [], rule, timeZone } = table ?? {}
   const asset = amounts.find((each) => each.asset !== undefined)?.asset?.name
   const amountNames = amounts.map(({ column }) => column.name).join(', ')
   const columns = { time: time?.name, clock: clock?.name, amount: amountNames, asset }
-  const { rule, timeZone } = table?.list ?? {}
   const reasons = byReason(valued.others).map((lines) => {
     const [{ table: of, kind, reason }] = lines
     const rows = lines.map(({ row }) => row + 1)

@@ -84,6 +84,11 @@ export function unitIn(text: string, asset: string): string | undefined {
   return own.find((word) => matchAsset(word, asset) !== 0) ?? own[0] ?? otherCurrencyIn(text, asset)
 }
 
+/** Whether a heading or title names the asset, or one of its units. */
+export function namesAsset(text: string, asset: string): boolean {
+  return wordsOf(text).some((word) => isAsset(word, asset))
+}
+
 export function isAsset(text: string | undefined, asset: string): boolean {
   return text !== undefined && typeof matchAsset(text, asset) === 'number'
 }

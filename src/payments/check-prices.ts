@@ -1,18 +1,16 @@
-import type { PriceOptions } from '../client/client.d.ts'
 import { byName } from './columns.ts'
+import { type PriceSource, momentRule, readDayPrices } from './day-prices.ts'
 import { type DecimalMark, findDecimalMark, readDecimal } from './decimals.ts'
-import { DayPrices, momentRule } from './day-prices.ts'
 import { medianOf } from './money.ts'
-import { type Payment, RULES, type Rule } from './payments.ts'
-import { type Answers, type Question, QuestionError } from './questions.ts'
-import type { PaymentTable } from './read-files.ts'
+import { type Payment, type PaymentTable, RULES, type Rule } from './payments.ts'
+import { type Question, QuestionError } from './questions.ts'
 import type { AddedCell, AddedCells } from './table.ts'
 
 /** How far prices of other sources may be from ours, as a part: exchanges rarely differ by more. */
 export const TOLERANCE = 0.001
 
 /** By how much the prices of a ledger differ from those of a rule. */
-export interface RuleCheck {
+interface RuleCheck {
   readonly rule: Rule
   /** How many lines can be compared. */
   readonly compared: number
@@ -44,14 +42,6 @@ export interface CheckedPrices {
   readonly decimalMark: DecimalMark | undefined
 }
 
-interface CheckOptions {
-  /** The heading of the column with prices or values. */
-  readonly column: string
-  readonly pair: string
-  readonly client: PriceOptions
-  readonly answers?: Answers
-}
-
 interface LedgerLine extends Pick<CheckedLine, 'row' | 'prices'> {
   readonly amount: number
   readonly number: number
@@ -62,19 +52,17 @@ interface LedgerLine extends Pick<CheckedLine, 'row' | 'prices'> {
 /**
  * Compares the prices in a ledger with those of each rule.
  *
+ * @param heading - of the column with prices or values
  * @throws {TableError} when there is no such column
  */
-export async function checkPrices(
-  { table, columns, list }: PaymentTable,
-  { column: name, pair, client, answers = {} }: CheckOptions,
-): Promise<CheckedPrices> {
-  const column = byName(columns.all, name)
+export async function checkPrices(sheet: PaymentTable, heading: string, source: PriceSource): Promise<CheckedPrices> {
+  const { table, headingRow, answers, payments, timeZone } = sheet
+  const column = byName(sheet.columns, heading)
   const questions: Question[] = []
-  const mark = findDecimalMark([column], { answers, questions }) ?? list.decimalMark
+  const mark = findDecimalMark([column], { answers, questions }) ?? sheet.decimalMark
   if (questions.length > 0) throw new QuestionError(questions)
-  const { payments, timeZone } = list
   const needed = payments.flatMap((payment) => rulesOf(payment).map((rule) => momentRule(payment, rule)))
-  const history = await DayPrices.read(pair, needed, { ...client, timeZone })
+  const history = await readDayPrices(needed, timeZone, source)
   const ledger = payments.flatMap((payment): LedgerLine | readonly [] => {
     const { row, amount } = payment
     const text = readDecimal(table.rows[row]?.[column.place], mark ?? '.')?.text
@@ -91,10 +79,10 @@ export async function checkPrices(
   const asValues = ledger.map((line) => checkLine(line, true))
   const areValues = medianOf(asValues.map(closest)) < medianOf(asPrices.map(closest))
   const lines = areValues ? asValues : asPrices
-  const currency = pair.split('-')[1] ?? ''
+  const currency = source.pair.split('-')[1] ?? ''
   const headings = [...RULES.map((rule) => `${TITLES[rule]} (${currency})`), 'Explained by'].map((text) => ({ text }))
   const added = new Map<number, readonly AddedCell[]>(lines.map((line) => [line.row, cellsOf(line)]))
-  if (columns.headingRow >= 0) added.set(columns.headingRow, headings)
+  if (headingRow >= 0) added.set(headingRow, headings)
   const rules = RULES.map((rule) => checkRule(lines, rule))
   rules.sort((a, b) => b.explained - a.explained || a.median - b.median)
   return { areValues, lines, rules, added, decimalMark: mark }
@@ -125,7 +113,7 @@ function checkLine({ row, amount, number, rounding, prices }: LedgerLine, areVal
 }
 
 /** As a part of our price; Infinity without one. */
-export function differenceOf({ price, prices }: Pick<CheckedLine, 'price' | 'prices'>, rule: Rule): number {
+function differenceOf({ price, prices }: Pick<CheckedLine, 'price' | 'prices'>, rule: Rule): number {
   const own = Number(prices[rule])
   return Number.isNaN(own) ? Infinity : Math.abs(price - own) / own
 }

@@ -1,6 +1,7 @@
 import { isDate } from './dates.ts'
 import { AMOUNT_HEADING, ASSET_HEADING, TIME_HEADING, plainHeading } from './headings.ts'
-import { type Question, partsOf } from './questions.ts'
+import { type ColumnRole, type KnownExport, findExport } from './known-exports.ts'
+import { type Answers, type Question, partsOf } from './questions.ts'
 import { type Cell, type PlacedCell, type Table, TableError, cleanText, isFilled, textOf } from './table.ts'
 
 export interface Column {
@@ -11,13 +12,37 @@ export interface Column {
   readonly plain: string
   /** Those below the heading that are not empty. */
   readonly cells: readonly PlacedCell[]
+  /** What it has, in a known export. */
+  readonly role: ColumnRole | undefined
+}
+
+/** A table that is being read. It collects what is not known, so that all is asked at once. */
+export interface Sheet {
+  /** Where it is, if there are several: a file, a sheet, or both. Otherwise it is empty. */
+  readonly name: string
+  /** Without its directory. */
+  readonly fileName: string
+  readonly table: Table
+  /** The row with the headings; -1 without one. */
+  readonly headingRow: number
+  /** All that have a heading or any content. */
+  readonly columns: readonly Column[]
+  /** The export that this is, if it is known. */
+  readonly known: KnownExport | undefined
+  /** What was paid, such as `ETH`. */
+  readonly base: string
+  readonly nowMs: number
+  readonly answers: Answers
+  readonly questions: Question[]
+  /** What was assumed. */
+  readonly notes: string[]
 }
 
 /** Titles above a table are not longer. */
 const MOST_TITLES = 100
 
 /** The row with the headings; -1 without one. */
-export function findHeadings(rows: Table['rows']): number {
+function findHeadings(rows: Table['rows']): number {
   const filled = rows.flatMap((row, index) => (row.some(isFilled) ? index : []))
   let best = { index: -1, known: 0, cells: 1 }
   /** Whether no line with data follows the best one yet. */
@@ -40,17 +65,19 @@ export function findHeadings(rows: Table['rows']): number {
   return best.index
 }
 
-/** All columns that have a heading or any content. */
-export function columnsOf(rows: Table['rows'], headingRow: number): readonly Column[] {
+export function findLayout({ rows }: Table): Pick<Sheet, 'headingRow' | 'columns' | 'known'> {
+  const known = findExport(rows)
+  const headingRow = known?.headingRow ?? findHeadings(rows)
   const headings = rows[headingRow] ?? []
   const width = rows.reduce((most, { length }) => Math.max(most, length), 0)
-  return Array.from({ length: width }, (_, place) => {
+  const all = Array.from({ length: width }, (_, place) => {
     const name = textOf(headings[place]) || `column ${letterOf(place)}`
     const cells = rows.flatMap(({ [place]: cell = null }, row) =>
       row > headingRow && isFilled(cell) ? { row, cell } : [],
     )
-    return { place, name, plain: plainHeading(name), cells }
-  }).filter(({ place, cells }) => cells.length > 0 || isFilled(headings[place]))
+    return { place, name, plain: plainHeading(name), cells, role: known?.roles[place] }
+  })
+  return { known, headingRow, columns: all.filter(({ place, cells }) => cells.length > 0 || isFilled(headings[place])) }
 }
 
 /** As spreadsheets name columns. */
@@ -88,6 +115,11 @@ export function listOf(columns: readonly Column[]): string {
 export function columnQuestion(option: Question['option'], text: string, found: readonly Column[]): Question {
   const isUnique = ({ plain }: Column): boolean => found.filter((each) => each.plain === plain).length === 1
   return { option, text, answers: found.map((column) => (isUnique(column) ? column.name : letterOf(column.place))) }
+}
+
+/** Whether a column has a number that is not zero. */
+export function hasAmounts({ cells }: Column): boolean {
+  return cells.some(({ cell }) => /[1-9]/.test(textOf(cell)))
 }
 
 /** Whether most cells of a column are of a kind. */

@@ -1,23 +1,9 @@
-import type { Column } from './columns.ts'
-import type { Reading } from './questions.ts'
-import { type Cell, nameOf, textOf } from './table.ts'
-import { offsetOf } from './zones.ts'
+import { type Cell, textOf } from './table.ts'
+import { type WrittenTime, offsetOf } from './zones.ts'
 
 /** The order of numbers in a date whose year is not first. */
 export const DATE_ORDERS = ['day-first', 'month-first', 'year-first'] as const
 export type DateOrder = (typeof DATE_ORDERS)[number]
-
-/** A date as a file has it, perhaps with a time of day. */
-export interface WrittenTime {
-  /** Such as `2026-01-31`. */
-  readonly day: string
-  /** Such as `14:05:00.123`. */
-  readonly time: string | undefined
-  /** Such as `+09:00`; undefined if the time does not say it. */
-  readonly offset: string | undefined
-  /** An abbreviation, as `CET`. */
-  readonly zoneName?: string | undefined
-}
 
 /** Names of months in these languages, without accents. */
 const LANGUAGES = ['en', 'de', 'fr', 'es', 'it', 'nl', 'pt', 'sv', 'pl']
@@ -78,7 +64,7 @@ export function readTime(cell: Cell | undefined, order: DateOrder, nowYear = 2_0
   return { day, time, offset: (zone ?? offset) && offsetOf(offset ?? ''), zoneName }
 }
 
-export function isDate(cell: Cell): boolean {
+export function isDate(cell: Cell | undefined): boolean {
   return DATE_ORDERS.some((order) => readTime(cell, order) !== undefined)
 }
 
@@ -131,31 +117,4 @@ function yearOf(text: string, nowYear: number): number {
 function dayOf(year?: string | number, month?: string | number, day?: string | number): string | undefined {
   const text = [String(year), String(month).padStart(2, '0'), String(day).padStart(2, '0')].join('-')
   return /^(?:19|20)\d\d-\d\d-\d\d$/.test(text) && new Date(text).getUTCDate() === Number(day) ? text : undefined
-}
-
-/** The order of day and month in a whole column. It is asked for if it follows from none of its dates, or they contradict each other. */
-export function findDateOrder({ name, cells }: Column, { nowMs, answers, questions, notes }: Reading): DateOrder {
-  if (answers.dates !== undefined) return answers.dates
-  const nowYear = new Date(nowMs).getUTCFullYear()
-  const texts = cells.filter(({ cell }) => typeof cell === 'string' && !/^\d{4}/.test(cell))
-  const days = texts.map(({ cell }) => DATE_ORDERS.map((order) => readTime(cell, order, nowYear)?.day))
-  /** For each order, the first date that only another one can read. */
-  const faults = DATE_ORDERS.map((_, place) =>
-    days.findIndex((read) => read[place] === undefined && read.some((day) => day !== undefined)),
-  )
-  const possible = DATE_ORDERS.filter((_, place) => faults[place] === -1)
-  const [order = 'day-first'] = possible
-  const places = possible.map((each) => DATE_ORDERS.indexOf(each))
-  const open = texts.find((_, index) => new Set(places.map((place) => days[index]?.[place])).size > 1)
-  const found = [...new Set(faults)].flatMap((place) => texts[place] ?? []).slice(0, 2)
-  if (possible.length === 0) {
-    const text = `"${name}" has dates in different orders, as ${found.map(nameOf).join(' and ')}`
-    questions.push({ option: 'dates', text, answers: DATE_ORDERS.slice(0, 2) })
-  } else if (open !== undefined) {
-    const text = `"${name}" leaves open which number is the month, as in ${nameOf(open)}`
-    questions.push({ option: 'dates', text, answers: possible })
-  } else if (days.some(([dayFirst, monthFirst]) => dayFirst && monthFirst && dayFirst !== monthFirst)) {
-    notes.push(`dates have the ${order.replace('-', ' ')}`)
-  }
-  return order
 }

@@ -29,6 +29,15 @@ export interface ChainPrices {
   compute(starts: readonly number[]): Promise<ReadonlyMap<number, ComputedPrice>>
 }
 
+/** Where prices come from. */
+export interface PriceSource {
+  readonly pair: string
+  /** Without nodes if only the chain has prices. */
+  readonly client: PriceOptions
+  /** For those that the network lacks. */
+  readonly chain?: ChainPrices | undefined
+}
+
 /** `isLacking`: the network has no price, as far as the nodes know. */
 type NoPrice = Fault & { readonly isLacking?: boolean }
 
@@ -42,63 +51,31 @@ export function momentRule({ timeMs, day }: Payment, rule: Rule): MomentRule {
 }
 
 /** The prices of the days that some moments need. */
-export class DayPrices {
+interface DayPrices {
   readonly days: readonly PricesOfDay[]
-  readonly #incomplete: readonly PricesOfDay[]
-  readonly #timeZone: string
-  readonly #prices: ReadonlyMap<number, VerifiedPrice>
-  readonly #intervalMs: number
-  #computed: ReadonlyMap<number, ComputedPrice> = new Map()
-
-  private constructor(days: readonly PricesOfDay[], timeZone: string, intervalMs = DAY_MS) {
-    this.#intervalMs = days[0]?.intervalMs ?? intervalMs
-    this.days = days
-    this.#incomplete = days.filter(({ until, end }) => until < end)
-    this.#timeZone = timeZone
-    this.#prices = new Map(days.flatMap(({ prices }) => prices.map((price) => [price.round, price])))
-  }
-
-  /** @param chain - for those that the network lacks @throws {PriceError} when no node or archive has prices */
-  static async read(
-    pair: string,
-    rules: readonly MomentRule[],
-    options: PriceOptions & { readonly timeZone: string },
-    chain?: ChainPrices,
-  ): Promise<DayPrices> {
-    const moments = rules.map((rule) => (rule.rule === undefined ? new Date(rule.at) : rule.day))
-    const asked = options.nodes.length === 0 ? Promise.resolve([]) : pricesWithProof(pair, moments, options)
-    const days = await asked.catch((error: unknown) => {
-      if (chain === undefined || !isLacking(error)) throw error
-      return []
-    })
-    const history = new DayPrices(days, options.timeZone, chain?.intervalMs)
-    if (chain === undefined) return history
-    const lacking = rules.filter((rule) => (history.#findSigned(rule) as NoPrice).isLacking === true)
-    history.#computed = await chain.compute(lacking.flatMap((rule) => history.#startsOf(rule)))
-    return history
-  }
-
   /** The price that counts, or why there is none. */
-  find(rule: MomentRule): FoundPrice | Fault {
-    const signed = this.#findSigned(rule)
-    if (!('fault' in signed) || signed.isLacking !== true || this.#computed.size === 0) return signed
-    const rounds = this.#startsOf(rule).map((startMs) => this.#computed.get(startMs))
-    const prices = rounds.flatMap((round) => round?.price ?? [])
-    const [value, computed] = [meanPrice(prices), rounds.at(-1)]
-    if (value === undefined || computed === undefined || prices.length < rounds.length) return signed
-    return { value, price: formatPrice(value), single: undefined, rounds: { first: 0, last: -1 }, computed }
-  }
+  readonly find: (rule: MomentRule) => FoundPrice | Fault
+}
 
-  /** Of the rounds that a computed price needs. */
-  #startsOf(rule: MomentRule): readonly number[] {
-    const { first, last } = roundsOf(rule, { intervalMs: this.#intervalMs, timeZone: this.#timeZone })
-    const length = rule.rule === 'mean' ? last + 1 - first : 1
-    return Array.from({ length }, (_, index) => (last + 1 - length + index) * this.#intervalMs)
-  }
+/** @throws {PriceError} when no node or archive has prices */
+export async function readDayPrices(
+  rules: readonly MomentRule[],
+  timeZone: string,
+  { pair, client, chain }: PriceSource,
+): Promise<DayPrices> {
+  const moments = rules.map((rule) => (rule.rule === undefined ? new Date(rule.at) : rule.day))
+  const asked =
+    client.nodes.length === 0 ? Promise.resolve([]) : pricesWithProof(pair, moments, { ...client, timeZone })
+  const days = await asked.catch((error: unknown) => {
+    if (chain === undefined || !isLacking(error)) throw error
+    return []
+  })
+  const intervalMs = days[0]?.intervalMs ?? chain?.intervalMs ?? DAY_MS
+  const incomplete = days.filter(({ until, end }) => until < end)
+  const byRound = new Map(days.flatMap(({ prices }) => prices.map((price) => [price.round, price])))
 
-  #findSigned(rule: MomentRule): FoundPrice | NoPrice {
-    const intervalMs = this.#intervalMs
-    const range = roundsOf(rule, { intervalMs, timeZone: this.#timeZone })
+  function findSigned(rule: MomentRule): FoundPrice | NoPrice {
+    const range = roundsOf(rule, { intervalMs, timeZone })
     const isAtMoment = rule.rule === undefined
     // Until then, later proposals can change the price of the last round, and next year the value would be another one.
     const finalMs = (range.last + 2) * intervalMs
@@ -106,13 +83,13 @@ export class DayPrices {
       const reason = isAtMoment ? 'its price can still change' : 'the day has not ended'
       return { fault: `${reason}: try again after ${utcText(finalMs)}` }
     }
-    const [start, end] = [range.first, range.last + 1].map((round) => new Date(round * intervalMs)) as [Date, Date]
-    const { error } = this.#incomplete.find((day) => day.until < end && day.end > start) ?? {}
+    const [start, end] = [new Date(range.first * intervalMs), new Date((range.last + 1) * intervalMs)]
+    const { error } = incomplete.find((day) => day.until < end && day.end > start) ?? {}
     if (error !== undefined) return { fault: error.message, isLacking: isLacking(error) }
 
     const prices: VerifiedPrice[] = []
     for (let round = range.first; round <= range.last; round++) {
-      const price = this.#prices.get(round)
+      const price = byRound.get(round)
       if (price !== undefined && !(isAtMoment && price.time.getTime() > rule.at)) prices.push(price)
     }
     const last = prices.at(-1)
@@ -128,4 +105,24 @@ export class DayPrices {
     const value = meanPrice(prices.map((price) => price.value)) as Price
     return { value, price: formatPrice(value), single: undefined, rounds: range }
   }
+  if (chain === undefined) return { days, find: findSigned }
+
+  /** Of the rounds that a computed price needs; none unless the network lacks the price. */
+  function startsOf(rule: MomentRule, signed: FoundPrice | NoPrice): readonly number[] {
+    if (!('fault' in signed) || signed.isLacking !== true) return []
+    const { first, last } = roundsOf(rule, { intervalMs, timeZone })
+    const length = rule.rule === 'mean' ? last + 1 - first : 1
+    return Array.from({ length }, (_, index) => (last + 1 - length + index) * intervalMs)
+  }
+  const ofChain = await chain.compute(rules.flatMap((rule) => startsOf(rule, findSigned(rule))))
+
+  function find(rule: MomentRule): FoundPrice | Fault {
+    const signed = findSigned(rule)
+    const rounds = startsOf(rule, signed).map((startMs) => ofChain.get(startMs))
+    const prices = rounds.flatMap((round) => round?.price ?? [])
+    const [value, computed] = [meanPrice(prices), rounds.at(-1)]
+    if (value === undefined || computed === undefined || prices.length < rounds.length) return signed
+    return { value, price: formatPrice(value), single: undefined, rounds: { first: 0, last: -1 }, computed }
+  }
+  return { days, find }
 }

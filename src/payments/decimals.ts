@@ -1,12 +1,11 @@
-import { decimal } from '../protocol/price.ts'
-import type { Column } from './columns.ts'
-import type { Reading } from './questions.ts'
+import type { Column, Sheet } from './columns.ts'
+import { shiftDecimal } from './money.ts'
 import { type Cell, Quantity, nameOf, textOf } from './table.ts'
 
 export type DecimalMark = '.' | ','
 
 /** A number as a file has it. */
-export interface Decimal {
+interface Decimal {
   /** Digits, with a point, and perhaps a minus sign. */
   readonly text: string
   /** What stands beside it, such as `ETH`. */
@@ -29,7 +28,8 @@ export function readDecimal(cell: Cell | undefined, mark: DecimalMark): Decimal 
   // Spreadsheets show 15 digits, and files have the 17 of 0.30000000000000004.
   if (typeof cell === 'number' || cell instanceof Quantity) {
     const { number, unit } = typeof cell === 'number' ? { number: cell, unit: '' } : cell
-    return Number.isFinite(number) ? { text: plain(String(Number(number.toPrecision(15)))), unit } : undefined
+    const [digits = '', exponent] = number.toExponential(14).split('e')
+    return Number.isFinite(number) ? { text: shiftDecimal(digits, Number(exponent)), unit } : undefined
   }
   // Most numbers are written as they are returned.
   if (mark === '.' && /^(?:-?[1-9]\d*|-?(?:0|[1-9]\d*)\.\d*[1-9])$/.test(cell ?? ''))
@@ -44,39 +44,18 @@ export function readDecimal(cell: Cell | undefined, mark: DecimalMark): Decimal 
   const [, sign, number = '', exponent = '0', lastSign] = NUMBER.exec(digits.trim()) ?? []
   const [whole = '', places = '', ...rest] = number.trim().split(mark)
   const group = mark === '.' ? ',' : '.'
-  const isGrouped = /[.,' ]/.test(whole)
   // Groups have three digits, and the same mark between them.
-  const isWhole = isGrouped ? new RegExp(`^[1-9]\\d{0,2}([${group}' ])\\d{3}(?:\\1\\d{3})*$`).test(whole) : true
+  const isWhole = /^\d*$/.test(whole) || new RegExp(`^[1-9]\\d{0,2}([${group}' ])\\d{3}(?:\\1\\d{3})*$`).test(whole)
   if (number === '' || !isWhole || rest.length > 0 || !/^\d*$/.test(places)) return undefined
   const isNegative =
     [sign, lastSign, before[0]].includes('-') || isBracketed || (before.includes('(') && after.includes(')'))
-  const value = shift(whole.replace(/\D/g, ''), places, Number(exponent))
-  return {
-    text: `${isNegative && /[1-9]/.test(value) ? '-' : ''}${value}`,
-    unit: `${before} ${after}`.replace(/^[-+]|\( +\)/, '').trim(),
-  }
+  const value = shiftDecimal(`${isNegative ? '-' : ''}${whole.replace(/\D/g, '')}.${places}`, Number(exponent))
+  return { text: value, unit: `${before} ${after}`.replace(/^[-+]|\( +\)/, '').trim() }
 }
 
 /** Reads a number with the decimal mark that it can have. */
 export function anyDecimal(cell: Cell | undefined): Decimal | undefined {
   return readDecimal(cell, '.') ?? readDecimal(cell, ',')
-}
-
-function plain(text: string): string {
-  const [, sign = '', whole = '', places = '', exponent = '0'] =
-    /^(-?)(\d+)(?:\.(\d+))?(?:e([+-]\d+))?$/.exec(text) ?? []
-  return sign + shift(whole, places, Number(exponent))
-}
-
-/** Decimal text times a power of ten, which is negative. */
-export function shiftDecimal(text: string, exponent: number): string {
-  return exponent === 0 ? text : plain(`${text}e${exponent}`)
-}
-
-/** A decimal times a power of ten. */
-function shift(whole: string, places: string, exponent: number): string {
-  const digits = `${whole}${places}`.padEnd(whole.length + exponent, '0')
-  return decimal(BigInt(digits), digits.length - whole.length - exponent)
 }
 
 /**
@@ -86,7 +65,7 @@ function shift(whole: string, places: string, exponent: number): string {
  */
 export function findDecimalMark(
   columns: readonly Column[],
-  { answers, questions }: Pick<Reading, 'answers' | 'questions'>,
+  { answers, questions }: Pick<Sheet, 'answers' | 'questions'>,
 ): DecimalMark | undefined {
   if (answers.decimal !== undefined) return answers.decimal === 'point' ? '.' : ','
   const texts = columns

@@ -76,7 +76,7 @@ const EXPORTS: readonly KnownExport[] = [
 ]
 
 /** An export whose headings are in a row. */
-export interface FoundExport extends KnownExport {
+interface FoundExport extends KnownExport {
   readonly headingRow: number
   /** By the place of their column. */
   readonly roles: readonly (ColumnRole | undefined)[]

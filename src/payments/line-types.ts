@@ -4,8 +4,8 @@ import { isDate } from './dates.ts'
 import { anyDecimal } from './decimals.ts'
 import * as words from './headings.ts'
 import { sumOf } from './money.ts'
-import { type Layout, type PaymentColumns, withRole } from './payment-columns.ts'
-import { type Question, type Reading, partsOf } from './questions.ts'
+import type { PaymentSheet } from './payment-columns.ts'
+import { type Question, partsOf } from './questions.ts'
 import type { Line } from './read-lines.ts'
 import { type Cell, textOf } from './table.ts'
 
@@ -56,7 +56,7 @@ type TypeReader = Pick<TypeColumn, 'kind'> & { readonly typeOf: TypeOf }
 
 export interface LineTypes {
   /** The columns that have types or states. */
-  readonly columns: readonly Pick<TypeColumn, 'name' | 'place' | 'kind'>[]
+  readonly columns: readonly TypeColumn[]
   /** The type by which a line is no payment. */
   readonly others: ReadonlyMap<Line, string>
   readonly directions: ReadonlyMap<Line, 'in' | 'out'>
@@ -71,17 +71,19 @@ export interface LineTypes {
  *
  * @param lines - those with an amount of the asset
  */
-export function readTypes(lines: readonly Line[], columns: PaymentColumns, reading: Reading): LineTypes {
+export function readTypes(lines: readonly Line[], sheet: PaymentSheet): LineTypes {
+  const { columns, amounts } = sheet
   // Journals have each payment twice, with both signs.
-  const isJournal = lines.length > 1 && sumOf(lines.map(({ amounts }) => amounts[0]?.text ?? '')) === '0'
-  const found = columns.all.flatMap((column): TypeColumn | readonly [] => {
-    const { kind, typeOf } = readerOf(column, columns, isJournal) ?? {}
-    if (kind === undefined || typeOf === undefined) return []
-    const byType = groupByType(lines, ({ cells }) => textOf(cells[column.place]), typeOf)
-    return { name: column.name, place: column.place, kind, lines: byType }
+  const isJournal = lines.length > 1 && sumOf(lines.map((line) => line.amounts[0]?.text ?? '')) === '0'
+  const found = columns.flatMap((column): TypeColumn | readonly [] => {
+    const reader = readerOf(column, sheet, isJournal)
+    if (reader === undefined) return []
+    const byType = groupByType(lines, ({ cells }) => textOf(cells[column.place]), reader.typeOf)
+    return { name: column.name, place: column.place, kind: reader.kind, lines: byType }
   })
-  const others = findOthers(found, columns, reading)
-  const payments = found.map((column) => without(column, others))
+  const others = findOthers(found, sheet)
+  const isLive = (line: Line): boolean => !others.has(line)
+  const payments = found.map((column) => withLines(column, isLive))
   const directions = new Map<Line, 'in' | 'out'>()
   for (const column of payments.filter(({ kind }) => kind === 'type' || kind === 'state')) {
     for (const [type, same] of column.lines) {
@@ -89,18 +91,17 @@ export function readTypes(lines: readonly Line[], columns: PaymentColumns, readi
       if (direction !== undefined) for (const line of same) directions.set(line, directions.get(line) ?? direction)
     }
   }
-  const live = lines.filter((line) => !others.has(line))
+  const live = lines.filter(isLive)
   payments.push(
     { name: 'its title', place: -1, kind: 'remark', lines: groupByType(live, ({ title }) => title, titleType) },
-    ...signColumns(live, columns),
+    ...signColumns(live, sheet),
   )
-  const hasSigns =
-    columns.amounts.length > 1 || columns.amounts[0]?.isOut === true || withRole(columns, 'signed').length > 0
+  const hasSigns = amounts.length > 1 || amounts[0]?.isOut === true || columns.some(({ role }) => role === 'signed')
   return {
     columns: found.filter(({ kind }) => kind === 'type' || kind === 'state'),
     others,
     directions,
-    sent: hasSigns ? new Set() : findSent(payments, { ...reading, directions, hasMinus: lines.some(isNegative) }),
+    sent: hasSigns ? new Set() : findSent(payments, sheet, { directions, hasMinus: lines.some(isNegative) }),
     names: [...found, ...payments].flatMap((column) => Array.from(column.lines.keys())),
   }
 }
@@ -118,8 +119,8 @@ function titleType(title: string): string {
 }
 
 /** Where amounts have no minus, their values can have one, or a balance can fall by them. */
-function signColumns(lines: readonly Line[], { all, amounts }: PaymentColumns): readonly TypeColumn[] {
-  return all.flatMap(({ name, place, plain }): TypeColumn | readonly [] => {
+function signColumns(lines: readonly Line[], { columns, amounts }: PaymentSheet): readonly TypeColumn[] {
+  return columns.flatMap(({ name, place, plain }): TypeColumn | readonly [] => {
     const isBalance = words.BALANCE_HEADING.test(plain)
     const isValue = /value|wert|total|amount|betrag|usd|eur/.test(plain) && !words.FEE_HEADING.test(plain)
     if ((!isBalance && !isValue) || amounts.some(({ column }) => column.place === place)) return []
@@ -150,11 +151,11 @@ const isPaid = (cell: Cell): boolean =>
   /^(?:(?:un)?paid|bezahlt|payée?|paga[dt][ao]|pag[ao]|betaald|opłacon[aeoy])$/i.test(textOf(cell))
 
 /** How the cells of a column say what lines are; undefined if they do not. */
-function readerOf(column: Column, columns: PaymentColumns, isJournal: boolean): TypeReader | undefined {
+function readerOf(column: Column, sheet: PaymentSheet, isJournal: boolean): TypeReader | undefined {
   const { plain, cells } = column
-  const { all, known, time, amounts } = columns
+  const { columns, known, time, amounts } = sheet
   const kind = words.STATE_HEADING.test(plain) ? 'state' : 'type'
-  if (known !== undefined) return known.roles[column.place] === 'type' ? { kind, typeOf: plainType } : undefined
+  if (known !== undefined) return column.role === 'type' ? { kind, typeOf: plainType } : undefined
   if (cells.length === 0 || column === time || amounts.some((each) => [each.column, each.asset].includes(column)))
     return undefined
   if (areMost(column, (cell) => isNo(cell) || isYes(cell) || isDate(cell))) {
@@ -168,7 +169,7 @@ function readerOf(column: Column, columns: PaymentColumns, isJournal: boolean): 
   if (plain === 'confirmations')
     return { kind: 'state', typeOf: (cell) => (cell === '0' ? 'unconfirmed' : 'confirmed') }
   if (words.SENDER_HEADING.test(plain)) {
-    const recipients = all.find((each) => words.RECIPIENT_HEADING.test(each.plain))?.cells ?? []
+    const recipients = columns.find((each) => words.RECIPIENT_HEADING.test(each.plain))?.cells ?? []
     const from = new Set(cells.map(({ cell }) => plainType(cell)))
     const to = new Set(recipients.map(({ cell }) => plainType(cell)))
     // The own address has also received something, or has sent everything.
@@ -185,12 +186,12 @@ function readerOf(column: Column, columns: PaymentColumns, isJournal: boolean): 
   const areStates = cells.some(({ cell }) => isPaid(cell)) && areMost(column, (cell) => !textOf(cell).includes(' '))
   const areTypes = areMost(column, isType) && cells.some(({ cell }) => !/^(?:payment|-)$/.test(plainType(cell)))
   if (isTitled || areMarks || areStates || areTypes) return { kind, typeOf: plainType }
-  if (isInOtherLanguage(columns) && hasFewWords(column)) return { kind, typeOf: plainType }
+  if (isInOtherLanguage(sheet) && hasFewWords(column)) return { kind, typeOf: plainType }
   return areMost(column, (cell) => /\p{L}{3}/u.test(textOf(cell))) ? { kind: 'remark', typeOf: remarkType } : undefined
 }
 
 /** Then neither a heading nor a word shows which column has types. */
-function isInOtherLanguage({ headingRow, time, amounts }: PaymentColumns): boolean {
+function isInOtherLanguage({ headingRow, time, amounts }: PaymentSheet): boolean {
   const isKnown = amounts.some(({ column }) => words.AMOUNT_HEADING.test(column.plain))
   return headingRow >= 0 && !isKnown && !words.TIME_HEADING.test(time.plain)
 }
@@ -210,9 +211,9 @@ function remarkType(cell: Cell | undefined): string {
   return /fee|gebuhr/.test(out) ? OTHER : out
 }
 
-/** A column without some of its lines. */
-function without(column: TypeColumn, others: ReadonlyMap<Line, unknown>): TypeColumn {
-  const lines = Array.from(column.lines, ([type, same]) => [type, same.filter((line) => !others.has(line))] as const)
+/** A column with some of its lines. */
+function withLines(column: TypeColumn, isKept: (line: Line, type: string) => boolean): TypeColumn {
+  const lines = Array.from(column.lines, ([type, same]) => [type, same.filter((line) => isKept(line, type))] as const)
   return { ...column, lines: new Map(lines.filter(([, { length }]) => length > 0)) }
 }
 
@@ -231,9 +232,10 @@ const hasFailed = (type: string, lines: readonly Line[]): boolean =>
   meaningOf(type) === 'failed' && !(/refund|erstatt|revers|storn/.test(type) && lines.some(isNegative))
 
 /** The lines that are no payments, with the type that says so. */
-function findOthers(all: readonly TypeColumn[], { known }: Layout, reading: Reading): ReadonlyMap<Line, string> {
+function findOthers(all: readonly TypeColumn[], sheet: PaymentSheet): ReadonlyMap<Line, string> {
+  const { known, answers, questions } = sheet
   const columns = all.filter(({ kind }) => kind !== 'sign')
-  const chosen = new Set(partsOf(reading.answers.types ?? '').flatMap((type) => (type === '' ? [] : plainType(type))))
+  const chosen = new Set(partsOf(answers.types ?? '').flatMap((type) => (type === '' ? [] : plainType(type))))
   const isAnswered = ({ lines }: TypeColumn): boolean => Array.from(lines.keys()).some((type) => chosen.has(type))
   const others = new Map<Line, string>()
   const leaveOut = ({ name, lines }: TypeColumn, is: (type: string, lines: readonly Line[]) => boolean): void => {
@@ -255,9 +257,9 @@ function findOthers(all: readonly TypeColumn[], { known }: Layout, reading: Read
     // An invoice that was sent is not paid yet.
     return meanings.has(undefined) || hasFees || (kind === 'state' && meanings.has('out') && !meanings.has('in'))
   }
-  const open = columns.filter((column) => isOpen(without(column, others), column.lines.size > 1))
-  const left = open.map((column) => without(column, others))
-  if (!open.every(isAnswered)) reading.questions.push(typeQuestion('types', 'Which of these are payments', left))
+  const restOf = (column: TypeColumn): TypeColumn => withLines(column, (line) => !others.has(line))
+  const open = columns.filter((column) => isOpen(restOf(column), column.lines.size > 1))
+  if (!open.every(isAnswered)) questions.push(typeQuestion('types', 'Which of these are payments', open.map(restOf)))
   // Answers for a column of remarks say nothing of other such columns.
   const answered = columns.filter((column) => isAnswered(column) && (column.kind !== 'remark' || open.includes(column)))
   for (const column of answered) leaveOut(column, () => true)
@@ -267,27 +269,22 @@ function findOthers(all: readonly TypeColumn[], { known }: Layout, reading: Read
 /** The payments without a minus that went out. */
 function findSent(
   columns: readonly TypeColumn[],
-  {
-    directions,
-    hasMinus,
-    answers,
-    questions,
-  }: Reading & Pick<LineTypes, 'directions'> & { readonly hasMinus: boolean },
+  { answers, questions }: PaymentSheet,
+  { directions, hasMinus }: Pick<LineTypes, 'directions'> & { readonly hasMinus: boolean },
 ): ReadonlySet<Line> {
-  const open = columns.flatMap(({ name, place, kind, lines }): TypeColumn | readonly [] => {
+  const unclear = columns.map((column) => {
+    const { kind, lines } = column
     const meanings = new Set(Array.from(lines.keys(), meaningOf))
-    const isOpen = (type: string, line: Line): boolean => {
+    return withLines(column, (line, type) => {
       // Where other amounts have a minus, a refund without one may have come in.
       if (hasMinus) return kind === 'type' && directionOf(type) === 'out' && !isNegative(line)
       if (directions.has(line) || line.amounts[0]?.isOut === true || kind === 'state') return false
       if (kind !== 'type') return type !== OTHER && (kind === 'sign' || !/doubtful|failed/.test(meaningOf(type) ?? ''))
       // Beside "received", "paid" is the other direction.
       return lines.size > 1 && (meaningOf(type) !== 'paid' || meanings.has('in'))
-    }
-    const found = Array.from(lines, ([type, same]) => [type, same.filter((line) => isOpen(type, line))] as const)
-    const left = found.filter(([, { length }]) => length > 0)
-    return left.length === 0 ? [] : { name, place, kind, lines: new Map(left) }
+    })
   })
+  const open = unclear.filter(({ lines }) => lines.size > 0)
   if (open.length > 0 && answers.sent === undefined) {
     questions.push(typeQuestion('sent', 'They have no minus. Which of these went out (or none)', open))
   }

@@ -1,37 +1,47 @@
+import { PRICE_DECIMALS } from '../protocol/price.ts'
+
 /** The smallest units of what is no official currency. */
 const PLACES: Readonly<Record<string, number>> = { BTC: 8, ETH: 18, USDT: 6, USDC: 6 }
-const MOST_PLACES = 18
 
 /** How many decimals amounts of a currency have. */
 export function placesOf(currency: string): number {
-  if (!Intl.supportedValuesOf('currency').includes(currency)) return PLACES[currency] ?? MOST_PLACES
+  if (!Intl.supportedValuesOf('currency').includes(currency)) return PLACES[currency] ?? PRICE_DECIMALS
   const format = new Intl.NumberFormat('en', { style: 'currency', currency })
   return format.resolvedOptions().maximumFractionDigits ?? 2
 }
 
-/** An amount times a price, in the smallest units of the currency, rounded as people do: halves away from zero. */
-export function valueOf(amount: string, price: bigint, places: number): bigint {
-  const [whole = '', decimals = ''] = amount.replace('-', '').split('.')
-  const product = BigInt(whole + decimals) * price
-  const unit = 10n ** BigInt(decimals.length + 18 - places)
-  const rounded = (2n * product + unit) / (2n * unit)
-  return amount.startsWith('-') ? -rounded : rounded
+/** An amount times a price, with so many decimals, rounded as people do: halves away from zero. */
+export function valueOf(amount: string, price: bigint, places: number): string {
+  const unit = 10n ** BigInt(decimalsOf(amount) + PRICE_DECIMALS - places)
+  const half = amount.startsWith('-') ? -unit : unit
+  return decimalText((2n * unitsOf(amount) * price + half) / (2n * unit), places)
 }
 
-/** The sum of decimal texts. */
-export function sumOf(amounts: readonly string[]): string {
-  const places = Math.max(0, ...amounts.map((amount) => amount.split('.')[1]?.length ?? 0))
-  const sum = amounts.reduce((total, amount) => {
-    const [whole = '', decimals = ''] = amount.split('.')
-    return total + BigInt(whole + decimals.padEnd(places, '0'))
-  }, 0n)
+/** The sum of decimal texts. @param places - how many decimals it has; by default as few as it needs */
+export function sumOf(amounts: readonly string[], places?: number): string {
+  if (places === undefined) return shiftDecimal(sumOf(amounts, Math.max(0, ...amounts.map(decimalsOf))), 0)
+  const sum = amounts.reduce((total, amount) => total + unitsOf(amount, places), 0n)
   return decimalText(sum, places)
-    .replace(/(\..*?)0+$/, '$1')
-    .replace(/\.$/, '')
+}
+
+/** Decimal text times a power of ten, without needless zeros. */
+export function shiftDecimal(text: string, exponent: number): string {
+  const places = Math.max(decimalsOf(text), exponent)
+  return decimalText(unitsOf(text, places), places - exponent).replace(/\.0*$|(\.\d*[1-9])0+$/, '$1')
+}
+
+function decimalsOf(text: string): number {
+  return text.split('.')[1]?.length ?? 0
+}
+
+/** Decimal text as a number of units, which are not larger than its last digit. */
+function unitsOf(text: string, places = 0): bigint {
+  const [whole = '', decimals = ''] = text.split('.')
+  return BigInt(whole + decimals.padEnd(places, '0'))
 }
 
 /** A number of units as decimal text. */
-export function decimalText(units: bigint, places: number): string {
+function decimalText(units: bigint, places: number): string {
   const digits = String(units < 0n ? -units : units).padStart(places + 1, '0')
   const end = digits.length - places
   return `${units < 0n ? '-' : ''}${digits.slice(0, end)}${places === 0 ? '' : `.${digits.slice(end)}`}`

@@ -14,7 +14,7 @@ const UNIT = 10n ** 18n
 export const NO_DOLLARS =
   'prices in USDC are not converted with rates of the dollar: on 11 March 2023, a USDC was worth 0.88 dollars'
 
-export interface OfficialRate {
+export interface OfficialRate extends Pick<OfficialRates, 'currency' | 'source'> {
   /** What 1 of the new currency costs in that of the prices: exact decimal text. */
   readonly rate: string
   /** On weekends and holidays, that of the last rate before. */
@@ -62,9 +62,9 @@ export async function readOfficialRates(
   )
   const newest = [...byDay.keys()].reduce((last, day) => (day > last ? day : last), '')
   if (newest === '') throw new TableError(noRates)
+  const origin = { currency: to, source: name.replace(/.*[/\\]/, '') }
   return {
-    currency: to,
-    source: name.replace(/.*[/\\]/, ''),
+    ...origin,
     on(wanted) {
       for (let age = 0; age < MOST_DAYS; age++) {
         const time = new Date(Date.parse(wanted) - age * DAY_MS)
@@ -72,7 +72,7 @@ export async function readOfficialRates(
         const [own = 0n, other = 0n] = byDay.get(day) ?? []
         if (other !== 0n) {
           const rate = formatPrice(((own * UNIT + other / 2n) / other) as Price)
-          return { rate, day, convert: (price) => (price * other + own / 2n) / own }
+          return { ...origin, rate, day, convert: (price) => (price * other + own / 2n) / own }
         }
         // A weekday after the last rate has one of its own, which the file does not know yet.
         if (day > newest && time.getUTCDay() % 6 !== 0) break

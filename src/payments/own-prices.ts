@@ -1,9 +1,8 @@
-import type { PriceOptions } from '../client/client.d.ts'
 import { HOUR_MS } from '../lib/moment.ts'
 import type { MomentRule } from '../protocol/proofs/verify-moments.ts'
 import { otherCurrencyIn } from './assets.ts'
 import type { Column } from './columns.ts'
-import { DayPrices } from './day-prices.ts'
+import { type PriceSource, readDayPrices } from './day-prices.ts'
 import { anyDecimal, readDecimal } from './decimals.ts'
 import { ASSET_HEADING, BALANCE_HEADING, FEE_HEADING } from './headings.ts'
 import { medianOf } from './money.ts'
@@ -34,13 +33,6 @@ interface OwnPrice {
   readonly difference: number
 }
 
-interface CompareOptions {
-  readonly pair: string
-  readonly prices: PriceOptions & { readonly timeZone: string }
-  /** The currency of official rates. */
-  readonly converted: string | undefined
-}
-
 /**
  * Compares the prices and values that tables have in the same currency with ours. Of several, the closest one of a line counts.
  *
@@ -49,17 +41,17 @@ interface CompareOptions {
  */
 export async function compareOwnPrices(
   valued: readonly ValuedPayment[],
-  options: CompareOptions,
+  source: PriceSource,
 ): Promise<readonly string[]> {
   const notes: string[] = []
-  for (const [{ name, columns }, own] of Map.groupBy(valued, ({ table }) => table)) {
-    const possible = columns.all.filter(
+  for (const [{ name, columns, amounts, leftOut }, own] of Map.groupBy(valued, ({ table }) => table)) {
+    const possible = columns.filter(
       (column) =>
         PRICE_OR_VALUE.test(column.plain) &&
         ![OTHER, FEE_HEADING, BALANCE_HEADING].some((heading) => heading.test(column.plain)) &&
-        ![...columns.amounts, columns.leftOut].some((amount) => amount?.column === column),
+        ![...amounts, leftOut].some((amount) => amount?.column === column),
     )
-    const found = possible.flatMap((column) => ownPrices(column, own, options))
+    const found = possible.flatMap((column) => ownPrices(column, own, source))
     const byLine = Map.groupBy(found, (price) => price.valued).values()
     const lines = Array.from(byLine, (same) => same.reduce((a, b) => (a.difference <= b.difference ? a : b)))
     const [worst] = lines.toSorted((a, b) => b.difference - a.difference)
@@ -67,7 +59,7 @@ export async function compareOwnPrices(
     const median = medianOf(lines.map(({ difference }) => difference))
     const far = lines.filter(({ difference }) => difference > (median > MOST_DIFFERENCE ? 1 : 2) * MOST_DIFFERENCE)
     const sample = (far.length > 0 ? far : median > SAME ? lines : []).slice(0, SAMPLE)
-    const cause = sample.length === 0 ? undefined : await findCause(sample, far.length > 0, options)
+    const cause = sample.length === 0 ? undefined : await findCause(sample, far.length > 0, source)
     const place = `${name && `${name}: `}"${worst.column.name}"`
     notes.push(`${place} differs from the prices of the network by ${percent(worst.difference)} at most`)
     if (far.length === 0 && cause === undefined) continue
@@ -84,32 +76,27 @@ function percent(part: number): string {
 }
 
 /** Whether a column has prices or values follows from which are closer to ours. */
-function ownPrices(
-  column: Column,
-  lines: readonly ValuedPayment[],
-  { pair, converted }: CompareOptions,
-): readonly OwnPrice[] {
+function ownPrices(column: Column, lines: readonly ValuedPayment[], { pair }: PriceSource): readonly OwnPrice[] {
   const [base = '', currency = ''] = pair.split('-')
   const ofHeading = otherCurrencyIn(column.name, base)
-  const { table, columns, list } = (lines[0] as ValuedPayment).table
+  const { table, columns, amounts, decimalMark = '.' } = (lines[0] as ValuedPayment).table
   // Without a currency of its own, it is that of the nearest column of currencies.
-  const [beside] = columns.all
-    .filter(
-      (each) => ASSET_HEADING.test(each.plain) && !FEE_HEADING.test(each.plain) && !anyDecimal(each.cells[0]?.cell),
-    )
-    .filter((each) => !columns.amounts.some(({ asset }) => asset === each))
+  const [beside] = columns
+    .filter(({ plain, cells }) => ASSET_HEADING.test(plain) && !FEE_HEADING.test(plain) && !anyDecimal(cells[0]?.cell))
+    .filter((each) => !amounts.some(({ asset }) => asset === each))
     .toSorted((a, b) => Math.abs(a.place - column.place) - Math.abs(b.place - column.place))
   const read = lines.flatMap((valued) => {
     const cells = table.rows[valued.payment.row] ?? []
     const { text = '0', unit = '' } =
-      readDecimal(cells[column.place], list.decimalMark ?? '.') ?? anyDecimal(cells[column.place]) ?? {}
+      readDecimal(cells[column.place], decimalMark) ?? anyDecimal(cells[column.place]) ?? {}
     const ofLine = textOf(beside && cells[beside.place]).toUpperCase()
     // Many currencies are written with $.
     const named = (unit === '$' && ofLine) || unit || ofHeading || ofLine
     const own = SYMBOLS[named] ?? named.toUpperCase()
-    const ours = Number(valued.found.price) / (own === converted ? Number(valued.rate?.rate) : 1)
+    const rate = own === valued.rate?.currency ? valued.rate.rate : undefined
+    const ours = Number(valued.found.price) / Number(rate ?? 1)
     const [number, amount] = [Math.abs(Number(text)), Math.abs(Number(valued.payment.amount))]
-    return number === 0 || (own !== currency && own !== converted) ? [] : { valued, number, amount, ours }
+    return number === 0 || (own !== currency && rate === undefined) ? [] : { valued, number, amount, ours }
   })
   const [prices = [], values = []] = [false, true].map((areValues) =>
     read.map(({ valued, number, amount, ours }) => {
@@ -133,7 +120,7 @@ function ownPrices(
 async function findCause(
   lines: readonly OwnPrice[],
   areFar: boolean,
-  { pair, prices }: CompareOptions,
+  source: PriceSource,
 ): Promise<string | undefined> {
   const ratio = medianOf(lines.map(({ price, ours }) => price / ours))
   if (ratio > 5 || ratio < 0.2) return 'The amounts are probably of another unit or currency: see --amount and --unit'
@@ -149,7 +136,7 @@ async function findCause(
   ]
   const moments = readings.map(([, read]) => timed.map(({ valued: { payment } }) => ({ at: read(payment.timeMs) })))
   const past = moments.flat().filter(({ at }) => at < Date.now())
-  const history = await DayPrices.read(pair, past, prices)
+  const history = await readDayPrices(past, timed[0]?.valued.table.timeZone ?? 'UTC', source)
   const differenceAt = ({ price, ours, valued }: OwnPrice, moment: MomentRule = valued.rule): number => {
     const found = history.find(moment)
     if ('fault' in found) return Infinity

@@ -1,32 +1,30 @@
-import { isAsset, isCurrency, otherCurrencyIn, unitIn } from './assets.ts'
-import { type Column, areMost, byName, columnQuestion, listOf, withoutCopies } from './columns.ts'
+import { isAsset, isCurrency, namesAsset, otherCurrencyIn, unitIn } from './assets.ts'
+import {
+  type Column,
+  type Sheet,
+  areMost,
+  byName,
+  columnQuestion,
+  hasAmounts,
+  listOf,
+  withoutCopies,
+} from './columns.ts'
 import { hasClock, isDate, readClock, readTime } from './dates.ts'
-import { anyDecimal } from './decimals.ts'
+import { type DecimalMark, anyDecimal, findDecimalMark } from './decimals.ts'
 import * as words from './headings.ts'
-import type { ColumnRole, FoundExport } from './known-exports.ts'
-import type { Reading } from './questions.ts'
 import { type Cell, TableError, textOf } from './table.ts'
 import { readZone } from './zones.ts'
 
 export interface AmountColumn {
   readonly column: Column
   /** The column that says what its amounts are of. */
-  readonly asset: Column | undefined
+  readonly asset?: Column | undefined
   /** Whether it has what went out. */
   readonly isOut: boolean
 }
 
-/** All columns of a table. */
-export interface Layout {
-  /** The row with the headings; -1 without one. */
-  readonly headingRow: number
-  readonly all: readonly Column[]
-  /** The export that this is, if it is known. */
-  readonly known: FoundExport | undefined
-}
-
-/** The columns of a table that say what was paid, and when. */
-export interface PaymentColumns extends Layout {
+/** A table with the columns that say what was paid, and when. */
+export interface PaymentSheet extends Sheet {
   readonly time: Column
   /** The time of day, if it has a column of its own. */
   readonly clock: Column | undefined
@@ -35,9 +33,9 @@ export interface PaymentColumns extends Layout {
   readonly amounts: readonly AmountColumn[]
   /** Of the columns for what came in and went out, the one that the user has not chosen. */
   readonly leftOut: AmountColumn | undefined
+  /** Undefined if the amounts do not show it. */
+  readonly decimalMark: DecimalMark | undefined
 }
-
-type Context = Reading & Pick<Layout, 'all'>
 
 const isZone = (column: Column): boolean =>
   words.ZONE_HEADING.test(column.plain) ||
@@ -48,37 +46,32 @@ const isZone = (column: Column): boolean =>
  *
  * @throws {TableError} when there is none
  */
-export function findColumns(layout: Layout, reading: Reading): PaymentColumns {
-  const { all } = layout
-  const { answers } = reading
-  const context = { ...reading, all }
-  const named = (name: string | undefined): Column | undefined => (name === undefined ? undefined : byName(all, name))
-  const time = named(answers.time) ?? withRole(layout, 'time', 'utc')[0] ?? findTime(context)
-  const others = all.filter((column) => column !== time)
+export function findColumns(sheet: Sheet): PaymentSheet {
+  const { columns, base, answers } = sheet
+  const named = (name?: string): Column | undefined => (name === undefined ? undefined : byName(columns, name))
+  const time = named(answers.time) ?? columns.find(({ role }) => role === 'time' || role === 'utc') ?? findTime(sheet)
+  const others = columns.filter((column) => column !== time)
   const numbers = others.filter((column) => areMost(column, (cell) => anyDecimal(cell) !== undefined))
-  const ofExport = withRole(layout, 'in', 'out', 'signed').map((column, index) => {
-    return { column, isOut: withRole(layout, 'out').includes(column), asset: withRole(layout, 'asset')[index] }
-  })
+  const assets = columns.filter(({ role }) => role === 'asset')
+  const ofExport = columns
+    .filter(({ role }) => role === 'in' || role === 'out' || role === 'signed')
+    .map((column, index) => ({ column, isOut: column.role === 'out', asset: assets[index] }))
   const [into, out] = [named(answers.amount), named(answers.out)]
-  const pair = ofExport.length > 0 ? ofExport : findPair(others, numbers, reading.base)
+  const pair = ofExport.length > 0 ? ofExport : findPair(others, numbers, base)
   const chosen = [into && { column: into, isOut: false }, out && { column: out, isOut: true }].filter((each) => !!each)
-  const found = chosen.length > 0 ? chosen : pair.length > 0 ? pair : findAmounts(numbers, context)
-  const withAsset = ({ column, isOut }: Omit<AmountColumn, 'asset'>, own: Context): AmountColumn => {
-    const same = ofExport.find((each) => each.column === column)
+  const found = chosen.length > 0 ? chosen : pair.length > 0 ? pair : findAmounts(numbers, sheet)
+  const withAsset = (amount: AmountColumn, asking: Sheet): AmountColumn => {
+    const same = ofExport.find(({ column }) => column === amount.column)
     const isOneOfTwo = pair.length > 1 || chosen.length > 1
-    const asset = named(answers.asset) ?? same?.asset ?? findAsset({ column, isOut }, isOneOfTwo, own)
-    return { column, isOut, asset }
+    return { ...amount, asset: named(answers.asset) ?? same?.asset ?? findAsset(amount, isOneOfTwo, asking) }
   }
-  const rest = pair.filter(({ column }) => column !== into && column !== out)
-  const leftOut = chosen.length === 1 && pair.length === 2 && rest.length === 1 ? rest[0] : undefined
-  return {
-    ...layout,
-    time,
-    clock: findClock(others, time),
-    zone: others.find(isZone),
-    amounts: found.map((amount) => withAsset(amount, context)),
-    leftOut: leftOut && withAsset(leftOut, { ...context, questions: [] }),
-  }
+  const amounts = found.map((amount) => withAsset(amount, sheet))
+  const [rest, more] = pair.filter(({ column }) => column !== into && column !== out)
+  const isLeftOut = chosen.length === 1 && pair.length === 2 && rest !== undefined && more === undefined
+  const leftOut = isLeftOut ? withAsset(rest, { ...sheet, questions: [] }) : undefined
+  const withNumbers = amounts.map(({ column }) => column)
+  const decimalMark = findDecimalMark(withNumbers, sheet)
+  return { ...sheet, time, clock: findClock(others, time), zone: others.find(isZone), amounts, leftOut, decimalMark }
 }
 
 /** Whether a column has fees or their currency, also as in `Amount, Currency, Fee, Currency`. */
@@ -88,31 +81,22 @@ export function isOfFee({ place, plain }: Column, all: readonly Column[]): boole
   return words.FEE_HEADING.test(plain) || words.FEE_HEADING.test(before?.plain ?? '')
 }
 
-/** The columns of a known export that have one of some roles. */
-export function withRole({ all, known }: Layout, ...roles: readonly ColumnRole[]): readonly Column[] {
-  return all.filter(({ place }) => roles.some((role) => known?.roles[place] === role))
-}
-
-/**
- * Asks if there are several.
- *
- * @throws {TableError} if there is none
- */
-function onlyOne(found: readonly Column[], option: 'time' | 'amount' | 'asset', { all, questions }: Context): Column {
+/** Asks if there are several. @throws {TableError} if there is none */
+function onlyOne(found: readonly Column[], option: 'time' | 'amount' | 'asset', sheet: Sheet): Column {
   const [column, another] = found
   const lacking = `no column has the ${option}s: name it with --${option}`
-  if (column === undefined) throw new TableError(`${lacking}. There are ${listOf(all) || 'no columns'}`)
-  if (another !== undefined) questions.push(columnQuestion(option, `several columns can have the ${option}s`, found))
+  if (column === undefined) throw new TableError(`${lacking}. There are ${listOf(sheet.columns) || 'no columns'}`)
+  if (another) sheet.questions.push(columnQuestion(option, `several columns can have the ${option}s`, found))
   return column
 }
 
-function findTime(context: Context): Column {
-  const dated = context.all.filter(({ cells }) => {
+function findTime(sheet: Sheet): Column {
+  const dated = sheet.columns.filter(({ cells }) => {
     // Sums and names of accounts are between the dates.
     const numbers = cells.filter(({ cell }) => /\d/.test(textOf(cell)))
     return areMost({ cells: numbers }, isDate) && !numbers.every(({ cell }) => readClock(cell) !== undefined)
   })
-  if (dated.length === 0 && context.all.some(({ cells }) => cells.length > 1)) {
+  if (dated.length === 0 && sheet.columns.some(({ cells }) => cells.length > 1)) {
     throw new TableError('no column has dates with day, month and year, as 2026-11-05 14:05 or 5 Nov 2026')
   }
   // Numbers of invoices can look like dates.
@@ -123,7 +107,7 @@ function findTime(context: Context): Column {
   )
   const hasUtc = likely.some(({ plain }) => plain.includes('utc'))
   const found = likely.filter(({ plain }) => !(hasUtc && plain.includes('local')))
-  return onlyOne(withoutCopies(found.length > 0 ? found : dated, momentText), 'time', context)
+  return onlyOne(withoutCopies(found.length > 0 ? found : dated, momentText), 'time', sheet)
 }
 
 function momentText(cell: Cell): string {
@@ -144,31 +128,26 @@ function canBeAmount({ name, plain }: Column, base: string): boolean {
   return otherCurrencyIn(name, base) === undefined && !others.some((heading) => heading.test(plain))
 }
 
-function hasAmounts({ cells }: Column): boolean {
-  return cells.some(({ cell }) => /[1-9]/.test(textOf(cell)))
-}
-
 /** The columns of what came in and went out, of which one can be empty; none if there are not exactly these two. */
 function findPair(all: readonly Column[], numbers: readonly Column[], base: string): readonly AmountColumn[] {
   const possible = all.filter(
     (column) => canBeAmount(column, base) && (numbers.includes(column) || column.cells.length === 0),
   )
   const likely = likeliest(possible.filter(hasAmounts), base)
-  const [into, out] = [words.IN_HEADING, words.OUT_HEADING].map((heading) => {
+  const onlyWith = (heading: RegExp): Column | undefined => {
     const titled = possible.filter(({ plain }) => heading.test(plain))
-    const filled = titled.filter(hasAmounts)
-    return filled.length > 0 ? likeliest(filled, base) : titled.slice(0, 1)
-  })
-  const pair = [...new Set([...(into ?? []), ...(out ?? [])])]
-  const isOnly = into?.length === 1 && out?.length === 1 && pair.length === 2
-  if (!isOnly || !likely.some((column) => pair.includes(column))) return []
-  return pair.map((column, index) => ({ column, isOut: index === 1, asset: undefined }))
+    const [filled = titled[0], another] = likeliest(titled.filter(hasAmounts), base)
+    return another === undefined ? filled : undefined
+  }
+  const [into, out] = [onlyWith(words.IN_HEADING), onlyWith(words.OUT_HEADING)]
+  if (!into || !out || into === out || !(likely.includes(into) || likely.includes(out))) return []
+  return [into, out].map((column) => ({ column, isOut: column === out }))
 }
 
 /** Those whose headings say most clearly that they have amounts. */
 function likeliest(columns: readonly Column[], base: string): readonly Column[] {
   const kinds: readonly ((column: Column) => boolean)[] = [
-    ({ name }) => isAsset(unitIn(name, base), base),
+    ({ name }) => namesAsset(name, base),
     ({ plain }) => words.AMOUNT_HEADING.test(plain),
     ({ plain }) => words.VALUE_HEADING.test(plain),
   ]
@@ -180,10 +159,9 @@ const rowsOf = ({ cells }: Column): readonly number[] =>
 
 /** The other columns that can have amounts, and have one where a column has none. */
 export function complementsOf(column: Column, all: readonly Column[], base: string): readonly Column[] {
-  const isNamed = ({ name }: Column): boolean => isAsset(unitIn(name, base), base)
   const rows = new Set(rowsOf(column))
   return all.filter((other) => {
-    if (!canBeAmount(other, base) || (isNamed(column) && !isNamed(other))) return false
+    if (!canBeAmount(other, base) || (namesAsset(column.name, base) && !namesAsset(other.name, base))) return false
     const own = areMost(other, (cell) => anyDecimal(cell)?.unit === '') ? rowsOf(other) : []
     // Both are filled in lines of sums only.
     const shared = own.filter((row) => rows.has(row)).length
@@ -195,11 +173,11 @@ const hasFractions = ({ cells }: Column): boolean => cells.some(({ cell }) => /[
 
 const isSmall = (cell: Cell): boolean => anyDecimal(cell)?.unit === '' && Number(anyDecimal(cell)?.text) < 100
 
-function findAmounts(numbers: readonly Column[], context: Context): readonly Omit<AmountColumn, 'asset'>[] {
-  const { base, questions } = context
+function findAmounts(numbers: readonly Column[], sheet: Sheet): readonly AmountColumn[] {
+  const { base, questions } = sheet
   const possible = numbers.filter((column) => canBeAmount(column, base) && hasAmounts(column))
   const likely = likeliest(possible, base)
-  const [first = onlyOne(likely, 'amount', context)] = likely
+  const [first = onlyOne(likely, 'amount', sheet)] = likely
   const both = [first, ...complementsOf(first, possible, base)]
   // Whether debit is what came in depends on whose books they are.
   if (both.length === 2 && likely.every((column) => both.includes(column))) {
@@ -219,7 +197,7 @@ function findAmounts(numbers: readonly Column[], context: Context): readonly Omi
   const priced = numbers.filter(({ name, plain }) => /price|preis|prix/.test(plain) && !otherCurrencyIn(name, base))
   const rivals = [...possible, ...(isCount ? priced : [])].filter(isRival)
   const found = withoutCopies([...new Set([...likely, ...rivals])], textOf)
-  return [{ column: onlyOne(found, 'amount', context), isOut: false }]
+  return [{ column: onlyOne(found, 'amount', sheet), isOut: false }]
 }
 
 /** Whether the first two numbers of a column differ by one of another column. */
@@ -234,28 +212,24 @@ const hasNames = (column: Column): boolean =>
   areMost(column, (cell) => /^\p{L}+(?: \p{L}+)?$|^(?=.*\p{L})[\w./-]{2,20}$|\(\w+\)$/u.test(textOf(cell)))
 
 /** @param isOneOfTwo - then each amount has an asset of its direction, with the same words, or beside it */
-function findAsset(
-  { column: amount, isOut }: Omit<AmountColumn, 'asset'>,
-  isOneOfTwo: boolean,
-  context: Context,
-): Column | undefined {
-  const { all, base } = context
+function findAsset({ column: amount, isOut }: AmountColumn, isOneOfTwo: boolean, sheet: Sheet): Column | undefined {
+  const { columns, base } = sheet
   const hasOwn = ({ cells }: Column): boolean => cells.some(({ cell }) => isAsset(textOf(cell), base))
-  const possible = all.filter(
-    (column) => column !== amount && !isOfFee(column, all) && !/fiat|address|native/.test(column.plain),
+  const possible = columns.filter(
+    (column) => column !== amount && !isOfFee(column, columns) && !/fiat|address|native/.test(column.plain),
   )
   const titled = possible.filter(
     (column) => words.ASSET_HEADING.test(column.plain) && (hasNames(column) || hasOwn(column)),
   )
   const own = titled.filter(hasOwn)
-  if (own.length === 0 && isAsset(unitIn(amount.name, base), base)) return undefined
+  if (own.length === 0 && namesAsset(amount.name, base)) return undefined
   if (titled.length === 0) {
     const found = possible.filter(
       (column) =>
         areMost(column, (cell) => isCurrency(textOf(cell))) ||
         (!words.ACCOUNT_HEADING.test(column.plain) && hasNames(column) && hasOwn(column)),
     )
-    return found.length === 0 ? undefined : onlyOne(withoutCopies(found, textOf), 'asset', context)
+    return found.length === 0 ? undefined : onlyOne(withoutCopies(found, textOf), 'asset', sheet)
   }
   const direction = isOut ? words.OUT_HEADING : words.IN_HEADING
   const common = new Set(amount.plain.match(/\p{L}+/gu))
@@ -266,5 +240,5 @@ function findAsset(
     (own.length > 0 && !isOneOfTwo ? own : titled).filter(({ place }) => Math.abs(place - amount.place) === 1),
   ]
   const found = choices.find(({ length }) => length === 1) ?? (own.length > 0 && !isOneOfTwo ? own : titled)
-  return onlyOne(withoutCopies(found, textOf), 'asset', context)
+  return onlyOne(withoutCopies(found, textOf), 'asset', sheet)
 }

@@ -1,23 +1,26 @@
 import { isAsset } from './assets.ts'
+import { hasAmounts } from './columns.ts'
 import { isDate } from './dates.ts'
-import { type DecimalMark, findDecimalMark } from './decimals.ts'
 import { ASSET_HEADING, BALANCE_HEADING, FEE_HEADING, PRICE_HEADING } from './headings.ts'
 import { type LineTypes, readTypes } from './line-types.ts'
-import { type PaymentColumns, complementsOf, isOfFee, withRole } from './payment-columns.ts'
-import type { Reading } from './questions.ts'
-import { type Line, type LineAmount, amountReader, readLines } from './read-lines.ts'
-import { type PaymentTime, readTimes } from './read-times.ts'
-import { findSums } from './sums.ts'
-import { type Table, isFilled, rowsText, textOf } from './table.ts'
+import { type PaymentSheet, complementsOf, isOfFee } from './payment-columns.ts'
+import { type Line, type LineAmount, amountReader, findSums, readLines } from './read-lines.ts'
+import { readTimes } from './read-times.ts'
+import { isFilled, rowsText, textOf } from './table.ts'
 
 /** How the price of a payment follows from its time. */
 export const RULES = ['moment', 'close', 'mean'] as const
 export type Rule = (typeof RULES)[number]
 
-export interface Payment extends PaymentTime {
+export interface Payment {
   readonly row: number
   /** Exact decimal text; negative for what was spent. */
   readonly amount: string
+  /** Milliseconds since the Unix epoch; the start of the day without a time. */
+  readonly timeMs: number
+  readonly hasTime: boolean
+  /** In the time zone of the result. */
+  readonly day: string
 }
 
 /** A line that gets no price. */
@@ -29,18 +32,14 @@ export interface OtherLine {
   readonly amount?: Pick<LineAmount, 'text' | 'unit'> | undefined
 }
 
-/** All lines of a table that are not empty. */
-export interface PaymentList {
+/** A table with all its lines that are not empty. */
+export interface PaymentTable extends PaymentSheet {
   readonly payments: readonly Payment[]
   readonly others: readonly OtherLine[]
   readonly rule: Rule
   /** In which days begin and times are shown. */
   readonly timeZone: string
-  /** Undefined if the numbers do not show it. */
-  readonly decimalMark: DecimalMark | undefined
-  readonly types: Pick<LineTypes, 'columns' | 'names'>
-  /** What was assumed. */
-  readonly notes: readonly string[]
+  readonly types: LineTypes
 }
 
 type Reason = Omit<OtherLine, 'row'>
@@ -49,36 +48,27 @@ const NO_AMOUNT: Reason = { kind: 'no-amount', reason: 'no amount' }
 const fault = (reason: string): Reason => ({ kind: 'fault', reason })
 
 /** Reads all lines of a table. What they leave open is asked for. */
-export function readPayments(table: Table, columns: PaymentColumns, reading: Reading): PaymentList {
-  const { base, nowMs, notes } = reading
-  const { known, leftOut } = columns
+export function readPayments(sheet: PaymentSheet): PaymentTable {
+  const { table, columns, known, leftOut, base, nowMs, notes } = sheet
   if (known !== undefined) notes.push(`an export of ${known.program}`)
-  const decimalMark = findDecimalMark(
-    columns.amounts.map(({ column }) => column),
-    reading,
-  )
-  const options = { ...reading, mark: decimalMark ?? '.' }
-  const lines = readLines(table, columns, options)
-  const sums = findSums(lines, columns)
+  const lines = readLines(sheet)
+  const sums = findSums(lines, sheet)
   const removalOf = ({ row, cells }: Line): string | undefined =>
-    table.removalOf?.(row, columns.amounts.find(({ column }) => isFilled(cells[column.place]))?.column.place ?? 0)
+    table.removalOf?.(row, sheet.amounts.find(({ column }) => isFilled(cells[column.place]))?.column.place ?? 0)
   const own = lines.filter((line) => line.amounts[0]?.isOfAsset === true && !sums.has(line) && !removalOf(line))
-  const types = readTypes(own, columns, reading)
-  const { rule, timeZone, timeOf } = readTimes(own, columns, {
-    ...reading,
-    titles: table.rows.slice(0, Math.max(0, columns.headingRow)).flat(),
-  })
-  const [id] = withRole(columns, 'id')
-  const readLeftOut = leftOut && amountReader(leftOut, options)
-  const unreadOf = unreadAssets(own, columns, base)
-  const lacksAmount = forgottenAmounts(own, columns, types)
+  const types = readTypes(own, sheet)
+  const { rule, timeZone, timeOf } = readTimes(own, sheet)
+  const id = columns.find(({ role }) => role === 'id')
+  const readLeftOut = leftOut && amountReader(leftOut, sheet)
+  const unreadOf = unreadAssets(own, sheet)
+  const lacksAmount = forgottenAmounts(own, sheet, types)
 
   /** Why a line has no price, whatever its time is. */
   function otherOf(line: Line): Reason | undefined {
     const { row, cells, amounts } = line
     const [amount, second] = amounts
     const none = (reason: string): Reason => ({ kind: 'no-payment', reason, amount })
-    if (row < columns.headingRow) return fault('it is above the headings')
+    if (row < sheet.headingRow) return fault('it is above the headings')
     if (sums.get(line) === true) return none('a sum or balance')
     const removal = removalOf(line)
     if (removal !== undefined) return amount === undefined ? NO_AMOUNT : none(removal)
@@ -87,7 +77,7 @@ export function readPayments(table: Table, columns: PaymentColumns, reading: Rea
     const unchosen = amount?.isOfAsset === true ? undefined : readLeftOut?.(cells)
     if (unchosen?.isOfAsset === true)
       return { ...none(`in "${leftOut?.column.name}", which was not chosen`), amount: unchosen }
-    if (isCutAtComma(line, table, columns)) return fault('a comma divides its amount: write a decimal point')
+    if (isCutAtComma(line, sheet)) return fault('a comma divides its amount: write a decimal point')
     const unread = unreadOf(line)
     if (unread !== undefined) return fault(unread)
     if (amount === undefined) return lacksAmount(line) ? fault('its amount is empty: add it, or write 0') : NO_AMOUNT
@@ -107,7 +97,7 @@ export function readPayments(table: Table, columns: PaymentColumns, reading: Rea
   const outs = own.flatMap(({ amounts }) => amounts.filter(({ isOfAsset, isOut }) => isOfAsset && isOut))
   // Where what went out has no minus, an amount with one came back.
   const areOutsPlain =
-    columns.amounts.length > 1 && 2 * outs.filter(({ text }) => text.startsWith('-')).length < outs.length
+    sheet.amounts.length > 1 && 2 * outs.filter(({ text }) => text.startsWith('-')).length < outs.length
   function signedAmount(line: Line): string {
     const amounts = line.amounts.filter(({ isOfAsset }) => isOfAsset)
     const { text = '', isOut = false } = amounts.find((each) => !each.isOut) ?? amounts[0] ?? {}
@@ -127,35 +117,30 @@ export function readPayments(table: Table, columns: PaymentColumns, reading: Rea
   }
   if (types.sent.size > 0)
     notes.push(`went out, and got a minus: ${rowsText(Array.from(types.sent, ({ row }) => row))}`)
-  const fees = columns.all.find(
-    ({ plain, cells }) => FEE_HEADING.test(plain) && cells.some(({ cell }) => /[1-9]/.test(textOf(cell))),
-  )
+  const fees = columns.find((column) => FEE_HEADING.test(column.plain) && hasAmounts(column))
   if (fees !== undefined) notes.push(`"${fees.name}" is neither valued nor deducted`)
-  return { payments, others, rule, timeZone, decimalMark, types: { columns: types.columns, names: types.names }, notes }
+  return { ...sheet, payments, others, rule, timeZone, types }
 }
 
 /** Whether a line has more cells than the headings, since its amount is written as `0,85` between commas. */
-function isCutAtComma({ cells }: Line, { rows, sheet }: Table, { headingRow, amounts }: PaymentColumns): boolean {
-  if (sheet !== undefined || cells.length <= (rows[headingRow]?.length ?? Infinity)) return false
+function isCutAtComma({ cells }: Line, { table, headingRow, amounts }: PaymentSheet): boolean {
+  if (table.sheet !== undefined || cells.length <= (table.rows[headingRow]?.length ?? Infinity)) return false
   return amounts.some(({ column: { place } }) =>
     /^-?\d+,\d/.test(`${textOf(cells[place])},${textOf(cells[place + 1])}`),
   )
 }
 
 /** @returns whether a line has a date and no amount, and is like a payment otherwise: it has the same cells filled, asset and state */
-function forgottenAmounts(
-  own: readonly Line[],
-  { all, time, amounts }: PaymentColumns,
-  types: LineTypes,
-): (line: Line) => boolean {
-  const others = all.filter((each) => !amounts.some(({ column }) => column === each))
+function forgottenAmounts(own: readonly Line[], sheet: PaymentSheet, types: LineTypes): (line: Line) => boolean {
+  const { columns, time, amounts } = sheet
+  const others = columns.filter((each) => !amounts.some(({ column }) => column === each))
   const states = types.columns.filter(({ kind }) => kind === 'state')
   const compared = new Set([...states, ...amounts.flatMap(({ asset }) => asset ?? [])].map(({ place }) => place))
   const shapeOf = ({ cells }: Line): string =>
     others.map(({ place }) => (compared.has(place) ? textOf(cells[place]) : isFilled(cells[place]))).join()
   let shapes: ReadonlySet<string> | undefined
   return (line) => {
-    if (amounts.some(({ column }) => isFilled(line.cells[column.place])) || !isDate(line.cells[time.place] ?? null))
+    if (amounts.some(({ column }) => isFilled(line.cells[column.place])) || !isDate(line.cells[time.place]))
       return false
     shapes ??= new Set(own.filter((each) => !types.others.has(each)).map(shapeOf))
     return others.length > 1 && shapes.has(shapeOf(line))
@@ -168,16 +153,13 @@ function forgottenAmounts(
  * @param own - the lines with amounts of the asset, of which one can be the other side of such a trade
  * @returns what gives that fault of a line
  */
-function unreadAssets(own: readonly Line[], columns: PaymentColumns, base: string): (line: Line) => string | undefined {
-  const { all, time, amounts: read, leftOut } = columns
+function unreadAssets(own: readonly Line[], sheet: PaymentSheet): (line: Line) => string | undefined {
+  const { columns, base, time, amounts: read, leftOut } = sheet
   const times = new Set(own.map(({ cells }) => textOf(cells[time.place])))
   const used = new Set([...read, leftOut].flatMap((each) => [each?.column, each?.asset]))
-  const others = all.filter(
-    (column) =>
-      !used.has(column) &&
-      !isOfFee(column, all) &&
-      ![PRICE_HEADING, BALANCE_HEADING].some((heading) => heading.test(column.plain)),
-  )
+  const others = columns
+    .filter((column) => !used.has(column) && !isOfFee(column, columns))
+    .filter(({ plain }) => !PRICE_HEADING.test(plain) && !BALANCE_HEADING.test(plain))
   const complements = read.flatMap(({ column }) => complementsOf(column, others, base))
   const amountInText = new RegExp(`\\d ?${base}\\b`, 'i')
   return ({ cells, amounts: [amount] }) => {

@@ -6,15 +6,9 @@ import type { DayNumber, DayRecord } from '../protocol/days/day-record.ts'
 import { merklePath } from '../protocol/days/merkle-tree.ts'
 import type { ListedDay } from '../protocol/days/verify-day.ts'
 import { toHex } from '../protocol/hex.ts'
-import type { MomentProof, MomentRule, MomentsProof, ProvenRounds } from '../protocol/proofs/verify-moments.ts'
+import type { MomentProof, MomentsProof, ProvenRounds } from '../protocol/proofs/verify-moments.ts'
 import { listStamps } from '../protocol/stamps/day-stamps.ts'
-import type { FoundPrice } from './day-prices.ts'
-
-/** A price that counts, and for what. */
-interface FoundMoment {
-  readonly rule: MomentRule
-  readonly found: FoundPrice
-}
+import type { ValuedPayment } from './value-payments.ts'
 
 /**
  * Proves prices in a file. It lacks moments that nothing proves yet.
@@ -22,8 +16,9 @@ interface FoundMoment {
  * @param days - those of which the prices are
  */
 export function proveMoments(
-  moments: readonly FoundMoment[],
-  { pair, timeZone, days }: Pick<MomentsProof, 'pair' | 'timeZone'> & { readonly days: readonly PricesOfDay[] },
+  moments: readonly Pick<ValuedPayment, 'rule' | 'found'>[],
+  days: readonly PricesOfDay[],
+  { pair, timeZone }: Pick<MomentsProof, 'pair' | 'timeZone'>,
 ): MomentsProof {
   const dayOfRound = new Map<number, PricesOfDay>()
   for (const day of days) {

@@ -34,21 +34,6 @@ export interface Question {
   readonly kind?: 'examples' | 'several'
 }
 
-/** What is known of a table, and collects what is not, so that all is asked at once. */
-export interface Reading {
-  /** What was paid, such as `ETH`. */
-  readonly base: string
-  readonly nowMs: number
-  readonly answers: Answers
-  /** Of the file, without its directory. */
-  readonly fileName: string
-  /** Whether other tables are read with it. */
-  readonly isOneOfSeveral: boolean
-  readonly questions: Question[]
-  /** What was assumed. */
-  readonly notes: string[]
-}
-
 /** Something about a file cannot be known. Its message has a line for each question, with the options that answer. */
 export class QuestionError extends TableError {
   override readonly name = 'QuestionError'

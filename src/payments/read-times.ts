@@ -1,38 +1,21 @@
 import type { Fault } from '../lib/fault.ts'
-import type { Column } from './columns.ts'
-import { type WrittenTime, findDateOrder, hasClock, isDate, readClock, readTime } from './dates.ts'
-import { type PaymentColumns, withRole } from './payment-columns.ts'
-import type { Rule } from './payments.ts'
-import type { Reading } from './questions.ts'
+import { DATE_ORDERS, type DateOrder, hasClock, isDate, readClock, readTime } from './dates.ts'
+import type { PaymentSheet } from './payment-columns.ts'
+import type { Payment, PaymentTable } from './payments.ts'
 import type { Line } from './read-lines.ts'
-import { type Cell, rowsText, textOf } from './table.ts'
+import { type Cell, nameOf, rowsText, textOf } from './table.ts'
 import { clockText, momentOf, readZone, zoneIn } from './zones.ts'
 
-export interface PaymentTime {
-  /** Milliseconds since the Unix epoch; the start of the day without a time. */
-  readonly timeMs: number
-  readonly hasTime: boolean
-  /** In the time zone of the result. */
-  readonly day: string
-}
-
-export interface ReadTimes {
-  readonly rule: Rule
-  readonly timeZone: string
+interface ReadTimes extends Pick<PaymentTable, 'rule' | 'timeZone'> {
   /** When a line was paid, or why that is not known. */
-  readonly timeOf: (line: Line) => PaymentTime | Fault
+  readonly timeOf: (line: Line) => Omit<Payment, 'row' | 'amount'> | Fault
 }
 
 /** Finds out how a table writes the times of some lines. What it leaves open is asked for. */
-export function readTimes(
-  lines: readonly Line[],
-  columns: PaymentColumns,
-  { titles, ...reading }: Reading & { readonly titles: readonly Cell[] },
-): ReadTimes {
-  const { time, clock, zone: zones } = columns
-  const { nowMs, answers, questions, notes } = reading
+export function readTimes(lines: readonly Line[], sheet: PaymentSheet): ReadTimes {
+  const { table, headingRow, time, clock, zone: zones, nowMs, answers, questions, notes } = sheet
   const nowYear = new Date(nowMs).getUTCFullYear()
-  const order = findDateOrder(time, reading)
+  const order = answers.dates ?? findDateOrder(sheet, nowYear)
   // Programs write dates as midnight, too.
   const isMidnight = (cell: Cell): boolean =>
     answers.rule !== 'moment' && /[ T]0?0:00(?::00[.0]*Z)?$/.test(textOf(cell))
@@ -48,7 +31,8 @@ export function readTimes(
     const text = `"${time.name}" has 12:00 in each line. Is that the time of the payments, or does the last price of the day count, or its mean`
     questions.push({ option: 'rule', text, answers: ['moment', 'close', 'mean'] })
   }
-  const isInUtc = withRole(columns, 'utc').includes(time)
+  const isInUtc = time.role === 'utc'
+  const titles = table.rows.slice(0, Math.max(0, headingRow)).flat()
   // A title with a date says when the file was made.
   const undated = titles.map(textOf).filter((title) => !/\d{4}|\d:\d\d:/.test(title))
   const ofTitle = zones ? undefined : undated.map(zoneIn).find((found) => found?.zone)
@@ -58,8 +42,8 @@ export function readTimes(
   if (hasTimes && ownZone !== undefined && (isInUtc || ofHeading === ofTitle || answers.timezone !== undefined)) {
     notes.push(`its own times are in ${ownZone.replace(/^(?=[+-])/, 'UTC').replace('+00:00', '')}`)
   }
-  const dates = withDatesAbove(time, lines, reading)
-  const exchange = findExchange(time, { ...reading, read: (cell) => readTime(cell, order, nowYear) })
+  const dates = withDatesAbove(lines, sheet)
+  const exchange = findExchange(sheet, (cell) => readTime(cell, order, nowYear)?.day)
   let isZoneAsked = false
   return {
     rule,
@@ -100,15 +84,37 @@ export function readTimes(
   }
 }
 
+/** The order of day and month in a whole column. It is asked for if it follows from none of its dates, or they contradict each other. */
+function findDateOrder({ time: { name, cells }, questions, notes }: PaymentSheet, nowYear: number): DateOrder {
+  const texts = cells.filter(({ cell }) => typeof cell === 'string' && !/^\d{4}/.test(cell))
+  const days = texts.map(({ cell }) => DATE_ORDERS.map((order) => readTime(cell, order, nowYear)?.day))
+  /** For each order, the first date that only another one can read. */
+  const faults = DATE_ORDERS.map((_, place) =>
+    days.findIndex((read) => read[place] === undefined && read.some((day) => day !== undefined)),
+  )
+  const possible = DATE_ORDERS.filter((_, place) => faults[place] === -1)
+  const [order = 'day-first'] = possible
+  const places = possible.map((each) => DATE_ORDERS.indexOf(each))
+  const open = texts.find((_, index) => new Set(places.map((place) => days[index]?.[place])).size > 1)
+  const found = [...new Set(faults)].flatMap((place) => texts[place] ?? []).slice(0, 2)
+  if (possible.length === 0) {
+    const text = `"${name}" has dates in different orders, as ${found.map(nameOf).join(' and ')}`
+    questions.push({ option: 'dates', text, answers: DATE_ORDERS.slice(0, 2) })
+  } else if (open !== undefined) {
+    const text = `"${name}" leaves open which number is the month, as in ${nameOf(open)}`
+    questions.push({ option: 'dates', text, answers: possible })
+  } else if (days.some(([dayFirst, monthFirst]) => dayFirst && monthFirst && dayFirst !== monthFirst)) {
+    notes.push(`dates have the ${order.replace('-', ' ')}`)
+  }
+  return order
+}
+
 /**
  * The date of each row. Where a table has dates without a time only once, each also counts for the lines below it. A few empty
  * cells are dates that somebody has forgotten, and under "Paid on" they are open invoices.
  */
-function withDatesAbove(
-  { cells, plain }: Column,
-  lines: readonly Line[],
-  { notes }: Reading,
-): ReadonlyMap<number, Cell> {
+function withDatesAbove(lines: readonly Line[], { time, notes }: PaymentSheet): ReadonlyMap<number, Cell> {
+  const { cells, plain } = time
   const dates = new Map(cells.map(({ row, cell }) => [row, cell]))
   const undated = lines.filter(({ row }) => !dates.has(row)).map(({ row }) => row)
   if (undated.length < Math.max(2, lines.length / 5) || /paid|bezahlt/.test(plain)) return dates
@@ -137,15 +143,15 @@ const exchanged = (day: string): string => `${day.slice(0, 4)}-${day.slice(8)}-$
  * @returns what gives the day that was meant for one that a cell has as a date
  */
 function findExchange(
-  { cells }: Column,
-  { read, notes }: Reading & { readonly read: (cell: Cell) => WrittenTime | undefined },
+  { time: { cells }, notes }: PaymentSheet,
+  dayOf: (cell: Cell) => string | undefined,
 ): (day: string) => string | Fault {
-  if (!cells.some(({ cell }) => cell instanceof Date) || !cells.some(({ cell }) => isLeftOver(cell)))
+  const dates = cells.flatMap(({ cell }) => (cell instanceof Date ? cell.getUTCDate() : []))
+  if (dates.length === 0 || dates.some((date) => date > 12) || !cells.some(({ cell }) => isLeftOver(cell)))
     return (day) => day
-  if (cells.some(({ cell }) => cell instanceof Date && cell.getUTCDate() > 12)) return (day) => day
   const [asTheyAre = 0, asExchanged = 0] = [false, true].map((isExchanged) => {
     const times = cells.flatMap(({ cell }) => {
-      const day = read(cell)?.day
+      const day = dayOf(cell)
       return day === undefined ? [] : Date.parse(isExchanged && cell instanceof Date ? exchanged(day) : day)
     })
     return times.reduce((jumps, time, index) => jumps + Math.abs(time - (times[index - 1] ?? time)), 0)

@@ -3,9 +3,9 @@ import { counted, enumerated } from '../lib/text.ts'
 import { UNISWAP } from '../protocol/uniswap-v3.ts'
 import { unitIn } from './assets.ts'
 import { groupedText, sumOf } from './money.ts'
-import type { OtherLine } from './payments.ts'
-import type { PaymentFile, PaymentTable } from './read-files.ts'
-import { rowsText } from './table.ts'
+import type { OtherLine, PaymentTable } from './payments.ts'
+import type { PaymentFile } from './read-files.ts'
+import { hasContent, rowsText } from './table.ts'
 import type { UnvaluedLine, ValuedPayments } from './value-payments.ts'
 
 /** Reasons that are named; the table has all. */
@@ -44,7 +44,7 @@ export function summarize(
     faults.length > 0 && `${faults.length} without a price`,
   ]
   return {
-    source: [...files.flatMap((file) => describeFile(file, pair)), ...notes],
+    source: [...files.flatMap(describeFile), ...notes],
     value: `${counted(count, 'payment')}, ${groupedText(amount)} ${asset}: ${groupedText(total)} ${currency}${other}`,
     proof: `${counted(proven, 'price')} ${proven === 1 ? 'is' : 'are'} proven${unprovenMs === undefined ? '' : later}${unsigned}`,
     lines: `${counted(count + others.length, 'line')}: ${parts.filter((part) => part !== false).join(', ')}`,
@@ -81,16 +81,15 @@ function sumsOf(lines: readonly OtherLine[]): string {
 }
 
 /** Which sheets and columns of a file were read, what they mean, and what was assumed. */
-export function describeFile({ name, tables, unread }: PaymentFile, pair: string): readonly string[] {
-  const sheets = unread.map((sheet) => `"${sheet}"`)
+export function describeFile({ name, file, tables }: PaymentFile): readonly string[] {
+  const unread = file.tables.filter((each) => hasContent(each) && !tables.some(({ table }) => table === each))
+  const sheets = unread.map(({ sheet }) => `"${sheet}"`)
   const note = `${name}: not read: ${unread.length === 1 ? 'sheet' : 'sheets'} ${enumerated(sheets, 20)}`
   const others = unread.length === 0 ? [] : [note]
-  return [...tables.map((table) => `${table.name && `${table.name}: `}${describeTable(table, pair)}`), ...others]
+  return [...tables.map((table) => `${table.name && `${table.name}: `}${describeTable(table)}`), ...others]
 }
 
-function describeTable({ columns, list }: PaymentTable, pair: string): string {
-  const { time, clock, zone, amounts } = columns
-  const [base = ''] = pair.split('-')
+function describeTable({ base, time, clock, zone, amounts, rule, timeZone, notes }: PaymentTable): string {
   const assets = amounts.flatMap(({ asset }) => asset?.name ?? [])
   const found = [
     `time ${[time, clock, zone].flatMap((column) => (column === undefined ? [] : `"${column.name}"`)).join(' and ')}`,
@@ -100,5 +99,5 @@ function describeTable({ columns, list }: PaymentTable, pair: string): string {
   const rules = { moment: 'times', close: 'last price of each day', mean: 'mean of each day' }
   const isNamed = assets.length > 0 || amounts.every(({ column }) => unitIn(column.name, base) !== undefined)
   const assumed = isNamed ? [] : [`plain numbers are taken as ${base}`]
-  return [found.join(', '), `${rules[list.rule]} in ${list.timeZone}`, ...assumed, ...list.notes].join('; ')
+  return [found.join(', '), `${rules[rule]} in ${timeZone}`, ...assumed, ...notes].join('; ')
 }

@@ -51,12 +51,9 @@ export interface TableFile {
   /**
    * The same file, with columns at the end of its tables.
    *
-   * @param options - `decimalMark`: how text files write numbers, by default as their separator suggests
+   * @param decimalMark - how text files write numbers, by default as their separator suggests
    */
-  write(
-    added: ReadonlyMap<Table, AddedCells>,
-    options: { readonly decimalMark?: '.' | ',' | undefined },
-  ): Promise<Uint8Array>
+  write(added: ReadonlyMap<Table, AddedCells>, decimalMark?: '.' | ','): Promise<Uint8Array>
 }
 
 /** A file cannot be valued as it is. The message has the cause, and the option or change that helps. */
@@ -85,6 +82,10 @@ const dateText = memoize((date: Date): string =>
 
 export function isFilled(cell: Cell | undefined): boolean {
   return (cell ?? '') !== ''
+}
+
+export function hasContent({ rows }: Table): boolean {
+  return rows.some((row) => row.some(isFilled))
 }
 
 /** A cell in a message. */

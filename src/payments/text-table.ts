@@ -22,14 +22,18 @@ export function readTextTable(bytes: Uint8Array): TableFile {
   const [mark = ''] = /^(?:\u{feff}|\xef\xbb\xbf)/u.exec(encoding.raw) ?? []
   const text = encoding.raw.slice(mark.length)
   const separator = findSeparator(text)
-  const rows = splitRows(text, separator)
+  const rows = [...rowsOf(text, separator)]
+  // Such a mark swallows the rest of the file.
+  if (/^ *"[^"]*(?:""[^"]*)*$/.test(rows.at(-1)?.fields.at(-1) ?? '')) {
+    throw new TableError(`row ${rows.length} has a quotation mark " that nothing closes: add or remove one`)
+  }
   const table: Table = {
     sheet: undefined,
     rows: rows.map(({ fields }) => fields.map((field) => cleanText(encoding.decode(contentOf(field))))),
   }
   return {
     tables: [table],
-    async write(all, { decimalMark = separator === ';' ? ',' : '.' }) {
+    async write(all, decimalMark = separator === ';' ? ',' : '.') {
       const added = all.get(table) ?? new Map<number, readonly AddedCell[]>()
       const width = Math.max(0, ...Array.from(added.keys(), (index) => rows[index]?.fields.length ?? 0))
       const lineEnd = rows.find(({ end }) => end !== '')?.end ?? '\r\n'
@@ -51,29 +55,17 @@ export function readTextTable(bytes: Uint8Array): TableFile {
 function findSeparator(text: string): string {
   const [, named] = /^"?sep=(.)"?\r?\n/i.exec(text) ?? []
   if (named !== undefined) return named
-  const scores = SEPARATORS.map((separator) => {
-    const counts = new Map<number, number>()
-    let total = 0
+  const scores = SEPARATORS.flatMap((separator) => {
+    const lengths: number[] = []
     for (const { fields } of rowsOf(text, separator)) {
-      if (fields.length === 1 && fields[0]?.trim() === '') continue
-      counts.set(fields.length, (counts.get(fields.length) ?? 0) + 1)
-      if (++total === SAMPLE_ROWS) break
+      if (fields.length > 1 || fields[0]?.trim() !== '') lengths.push(fields.length)
+      if (lengths.length === SAMPLE_ROWS) break
     }
-    const several = [...counts].filter(([length]) => length > 1)
-    const [length = 0, rows = 0] = several.toSorted((a, b) => b[1] - a[1] || b[0] - a[0])[0] ?? []
-    return { separator, rows, length }
+    const groups = Map.groupBy(lengths, (length) => length)
+    return Array.from(groups, ([length, same]) => ({ separator, length, rows: same.length }))
   })
-  const [best] = scores.toSorted((a, b) => b.rows - a.rows || b.length - a.length)
-  return best === undefined || best.rows === 0 ? ',' : best.separator
-}
-
-/** @throws {TableError} when a quotation mark swallows the rest of the file */
-function splitRows(text: string, separator: string): readonly RawRow[] {
-  const rows = [...rowsOf(text, separator)]
-  if (/^ *"[^"]*(?:""[^"]*)*$/.test(rows.at(-1)?.fields.at(-1) ?? '')) {
-    throw new TableError(`row ${rows.length} has a quotation mark " that nothing closes: add or remove one`)
-  }
-  return rows
+  const [best] = scores.filter(({ length }) => length > 1).toSorted((a, b) => b.rows - a.rows || b.length - a.length)
+  return best?.separator ?? ','
 }
 
 function* rowsOf(text: string, separator: string): Generator<RawRow> {

@@ -1,6 +1,5 @@
-import type { PriceOptions } from '../client/client.d.ts'
 import { UNISWAP } from '../protocol/uniswap-v3.ts'
-import type { ChainPrices } from './day-prices.ts'
+import type { PriceSource } from './day-prices.ts'
 import { NO_DOLLARS, readOfficialRates } from './official-rates.ts'
 import type { Answers } from './questions.ts'
 import { type PaymentFile, readPaymentFiles } from './read-files.ts'
@@ -10,19 +9,16 @@ import { TableError } from './table.ts'
 import { type ValuedPayments, valuePayments } from './value-payments.ts'
 
 /** What the command and the page know of the network, and what the user wants. */
-export interface ValueRequest {
+export interface ValueRequest extends Omit<PriceSource, 'pair'> {
   readonly answers: Answers & { readonly pair?: string | undefined; readonly currency?: string | undefined }
   /** The file with official rates. */
   readonly rates?: NamedBytes | undefined
   /** All that the network signs; none if that is not known. */
   readonly pairs: readonly string[]
-  /** Without nodes if only the chain has prices. */
-  readonly client: PriceOptions
-  readonly chain?: ChainPrices | undefined
   readonly nowMs: number
 }
 
-export interface OpenedPayments {
+interface OpenedPayments {
   readonly pair: string
   readonly files: readonly PaymentFile[]
 }
@@ -45,15 +41,12 @@ export async function openPayments(named: readonly NamedBytes[], request: ValueR
   const pair = choosePair(request)
   const [base = ''] = pair.split('-')
   const files = await readPaymentFiles(named, { base, nowMs: request.nowMs, answers: request.answers })
-  const lists = files.flatMap(({ tables }) => tables.map(({ list }) => list))
-  if (lists.some(({ payments, others }) => payments.length > 0 || others.some(({ kind }) => kind === 'fault'))) {
+  const tables = files.flatMap((file) => file.tables)
+  if (tables.some(({ payments, others }) => payments.length > 0 || others.some(({ kind }) => kind === 'fault'))) {
     return { pair, files }
   }
-  const reason = lists.flatMap(({ others }) => others).find(({ kind }) => kind !== 'no-amount')
-  const found = [
-    ...files.flatMap((file) => describeFile(file, pair)),
-    ...(reason ? [`row ${reason.row + 1}: ${reason.reason}`] : []),
-  ]
+  const reason = tables.flatMap(({ others }) => others).find(({ kind }) => kind !== 'no-amount')
+  const found = [...files.flatMap(describeFile), ...(reason ? [`row ${reason.row + 1}: ${reason.reason}`] : [])]
   const names = named.map(({ name }) => name).join(', ')
   throw new TableError(
     `${names} has no payment of ${base} (${found.join('; ')}): choose another --amount, --asset, --unit or --pair`,
@@ -107,7 +100,7 @@ export async function valueFiles(named: readonly NamedBytes[], request: ValueReq
   )
   if (isLacking && valued.count === 0) throw lacking
   const contents = await Promise.all(
-    files.map(async ({ file, tables }) => file.write(valued.added, { decimalMark: tables[0]?.list.decimalMark })),
+    files.map(async ({ file, tables }) => file.write(valued.added, tables[0]?.decimalMark)),
   )
   return { pair, files, valued, summary: summarize(valued, { files, pair, nowMs }), contents }
 }

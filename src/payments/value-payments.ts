@@ -1,15 +1,14 @@
-import type { PriceOptions } from '../client/client.d.ts'
 import { shortId } from '../lib/text.ts'
 import type { MomentRule, MomentsProof } from '../protocol/proofs/verify-moments.ts'
 import { UNISWAP } from '../protocol/uniswap-v3.ts'
-import { type BoundTable, CODE_HEADING, MEAN_ID, PROVEN_COLUMNS, createBinding } from './bound-tables.ts'
-import { type ChainPrices, DayPrices, type FoundPrice, momentRule } from './day-prices.ts'
-import { decimalText, placesOf, sumOf, valueOf } from './money.ts'
+import { type BoundTable, CODE_HEADING, MEAN_ID, PROVEN_COLUMNS, createBinding } from './compare-tables.ts'
+import { type FoundPrice, type PriceSource, momentRule, readDayPrices } from './day-prices.ts'
+import { placesOf, sumOf, valueOf } from './money.ts'
 import type { OfficialRate, OfficialRates } from './official-rates.ts'
 import { compareOwnPrices } from './own-prices.ts'
-import type { OtherLine, Payment } from './payments.ts'
+import type { OtherLine, Payment, PaymentTable } from './payments.ts'
 import { proveMoments } from './prove-moments.ts'
-import type { PaymentFile, PaymentTable } from './read-files.ts'
+import type { PaymentFile } from './read-files.ts'
 import { type AddedCell, type AddedCells, type Table, textOf } from './table.ts'
 import { clockText } from './zones.ts'
 
@@ -42,10 +41,7 @@ export interface ValuedPayments {
   readonly proof: MomentsProof | undefined
 }
 
-interface ValueOptions {
-  readonly pair: string
-  readonly client: PriceOptions
-  readonly chain?: ChainPrices | undefined
+interface ValueOptions extends PriceSource {
   /** Whether prices in the files may differ from ours. */
   readonly ownPrices?: 'ignore' | undefined
   /** Those of a currency that the network does not sign. */
@@ -57,10 +53,10 @@ export interface ValuedPayment {
   readonly payment: Payment
   readonly rule: MomentRule
   readonly found: FoundPrice
-  /** In the smallest units of the currency. */
-  readonly value: bigint
+  /** Rounded decimal text. */
+  readonly value: string
   /** That in the currency of official rates. */
-  readonly converted: bigint
+  readonly converted: string | undefined
   readonly rate: OfficialRate | undefined
 }
 
@@ -74,65 +70,68 @@ function keyOf(moment: MomentRule): string | number {
  * @throws {PriceError} when no node or archive has prices
  * @throws {QuestionError} when the files have other prices
  */
-export async function valuePayments(
-  files: readonly PaymentFile[],
-  { pair, client, chain, ownPrices, rates }: ValueOptions,
-): Promise<ValuedPayments> {
+export async function valuePayments(files: readonly PaymentFile[], options: ValueOptions): Promise<ValuedPayments> {
+  const { pair, client, ownPrices, rates } = options
   const tables = files.flatMap((file) => file.tables)
-  const timeZone = tables[0]?.list.timeZone ?? 'UTC'
+  const timeZone = tables[0]?.timeZone ?? 'UTC'
   const [, currency = ''] = pair.split('-')
-  const places = placesOf(currency)
+  const [places, otherPlaces] = [placesOf(currency), placesOf(rates?.currency ?? currency)]
   const needed = tables.flatMap((table) =>
-    table.list.payments.map((payment) => ({ table, payment, rule: momentRule(payment, table.list.rule) })),
+    table.payments.map((payment) => ({ table, payment, rule: momentRule(payment, table.rule) })),
   )
-  const prices = { ...client, timeZone }
   const rules = needed.map(({ rule }) => rule)
-  const history = await DayPrices.read(pair, rules, prices, chain)
+  const { days, find } = await readDayPrices(rules, timeZone, options)
   const valued: ValuedPayment[] = []
-  const others = tables.flatMap((table) => table.list.others.map((line): UnvaluedLine => ({ ...line, table })))
-  const otherPlaces = placesOf(rates?.currency ?? currency)
+  const others = tables.flatMap((table) => table.others.map((line): UnvaluedLine => ({ ...line, table })))
   for (const { table, payment, rule } of needed) {
     const { row, amount, day } = payment
-    const found = history.find(rule)
+    const found = find(rule)
     const rate = rates?.on(day)
     if ('fault' in found) others.push({ table, row, kind: 'fault', reason: found.fault })
     else if (rate !== undefined && 'fault' in rate) others.push({ table, row, kind: 'fault', reason: rate.fault })
     else {
-      const converted = rate === undefined ? 0n : valueOf(amount, rate.convert(found.value), otherPlaces)
+      const converted = rate && valueOf(amount, rate.convert(found.value), otherPlaces)
       valued.push({ table, payment, rule, found, value: valueOf(amount, found.value, places), converted, rate })
     }
   }
-  const notes =
-    ownPrices === 'ignore' ? [] : await compareOwnPrices(valued, { pair, prices, converted: rates?.currency })
-  const headings = addedHeadings(currency, timeZone, rates)
+  const notes = ownPrices === 'ignore' ? [] : await compareOwnPrices(valued, { pair, client })
+
   const signed = valued.filter(({ found }) => found.computed === undefined)
-  const { proof, ...proven } = proofOf(signed, { pair, timeZone, days: history.days })
-  const moments = new Map(proof?.moments.map((moment, index) => [keyOf(moment), index]))
+  // Payments of the same moment need one price, and their order in the file is not told.
+  const inOrder = signed.toSorted((a, b) => a.payment.timeMs - b.payment.timeMs)
+  const distinct = new Map(inOrder.map((each) => [keyOf(each.rule), each]))
+  const proof = proveMoments([...distinct.values()], days, { pair, timeZone })
+  const moments = new Map(proof.moments.map((moment, index) => [keyOf(moment), index]))
+  const ofDays = new Set(proof.moments.filter(({ signedPrice }) => signedPrice === undefined).map(keyOf))
+  const unproven = inOrder.filter(({ rule }) => !ofDays.has(keyOf(rule)))
+
+  const headings = addedHeadings(currency, timeZone, rates)
   const binding = createBinding()
   const added = new Map(tables.map((table) => [table.table, unvaluedCells(table, others, headings)]))
   const bound = new Map(tables.map((table) => [table, boundTable(table, headings)]))
   for (const [index, each] of valued.entries()) {
     const { table, payment, rule } = each
-    const cells = valuedCells(each, { timeZone, rates, places, otherPlaces })
+    const cells = valuedCells(each)
     added.get(table.table)?.set(payment.row, [{ text: binding.codeOf(index) }, ...cells])
     const { read, rows } = bound.get(table) as BoundTable
     const moment = moments.get(keyOf(rule)) ?? -1
     const own = read.map(({ place }) => textOf(table.table.rows[payment.row]?.[place]))
-    const unproven = cells.slice(moment === -1 ? 0 : PROVEN_COLUMNS)
-    rows.push([moment, payment.amount, own, unproven.map((cell) => Object.values(cell ?? {}).join(''))])
+    const rest = cells.slice(moment === -1 ? 0 : PROVEN_COLUMNS)
+    rows.push([moment, payment.amount, own, rest.map((cell) => Object.values(cell ?? {}).join(''))])
   }
-  const sum = (of: 'value' | 'converted'): bigint => valued.reduce((total, each) => total + each[of], 0n)
+  const all = (of: 'value' | 'converted'): readonly string[] => valued.flatMap((each) => each[of] ?? [])
   return {
     added,
     count: valued.length,
     amount: sumOf(valued.map(({ payment }) => payment.amount)),
-    total: decimalText(sum('value'), places),
-    converted: rates && { total: decimalText(sum('converted'), otherPlaces), currency: rates.currency },
+    total: sumOf(all('value'), places),
+    converted: rates && { total: sumOf(all('converted'), otherPlaces), currency: rates.currency },
     others: others.toSorted((a, b) => tables.indexOf(a.table) - tables.indexOf(b.table) || a.row - b.row),
     notes,
-    ...proven,
+    proven: signed.length - unproven.length,
+    unprovenMs: unproven[0]?.payment.timeMs,
     computed: valued.length - signed.length,
-    proof: proof && { ...proof, payments: binding.seal([...bound.values()]) },
+    proof: moments.size === 0 ? undefined : { ...proof, payments: binding.seal([...bound.values()]) },
   }
 }
 
@@ -145,24 +144,14 @@ function addedHeadings(currency: string, timeZone: string, rates: OfficialRates 
   return [`Price (${currency})`, `Value (${currency})`, `Price time (${timeZone})`, ID_HEADING, ...(ofRate ?? [])]
 }
 
-function valuedCells(
-  { payment, rule, found: { price, single, computed }, value, converted, rate }: ValuedPayment,
-  { timeZone, rates, places, otherPlaces }: CellFormat,
-): readonly AddedCell[] {
+function valuedCells({ table, payment, rule, found, value, converted, rate }: ValuedPayment): readonly AddedCell[] {
+  const { price, single, computed } = found
   const timeMs = single?.time.getTime() ?? computed?.startMs ?? 0
-  const time = rule.rule === 'mean' ? payment.day : clockText(timeMs, timeZone)
+  const time = rule.rule === 'mean' ? payment.day : clockText(timeMs, table.timeZone)
   const id = computed ? `${UNISWAP.computed}: block ${computed.block}` : single ? shortId(single.id) : MEAN_ID
-  const cells = [{ decimal: price }, { decimal: decimalText(value, places) }, { time }, { text: id }]
-  if (rates === undefined || rate === undefined) return cells
-  const otherValue = decimalText(converted, otherPlaces)
-  return [...cells, { decimal: otherValue }, { decimal: rate.rate }, { time: rate.day }, { text: rates.source }]
-}
-
-interface CellFormat extends Pick<ValueOptions, 'rates'> {
-  readonly timeZone: string
-  /** Decimals of the currency of the pair, and of that of the rates. */
-  readonly places: number
-  readonly otherPlaces: number
+  const cells = [{ decimal: price }, { decimal: value }, { time }, { text: id }]
+  if (converted === undefined || rate === undefined) return cells
+  return [...cells, { decimal: converted }, { decimal: rate.rate }, { time: rate.day }, { text: rate.source }]
 }
 
 /** What is added to the headings of a table, and to its lines without a value. */
@@ -173,7 +162,7 @@ function unvaluedCells(
 ): Map<number, readonly AddedCell[]> {
   const headings = [CODE_HEADING, ...added].map((text) => ({ text }))
   const cells = new Map<number, readonly AddedCell[]>()
-  if (table.columns.headingRow >= 0) cells.set(table.columns.headingRow, headings)
+  if (table.headingRow >= 0) cells.set(table.headingRow, headings)
   for (const { row, reason } of others.filter((line) => line.table === table)) {
     const texts = headings.map(({ text }) => (text === ID_HEADING ? { text: reason } : undefined))
     cells.set(row, texts)
@@ -182,26 +171,7 @@ function unvaluedCells(
 }
 
 /** The columns of a table that its proof has, without rows. */
-function boundTable({ columns, list }: PaymentTable, added: readonly string[]): BoundTable {
-  const { time, clock, zone, amounts } = columns
-  const read = [time, clock, zone, ...amounts.flatMap(({ column, asset }) => [column, asset]), ...list.types.columns]
+function boundTable({ time, clock, zone, amounts, types }: PaymentTable, added: readonly string[]): BoundTable {
+  const read = [time, clock, zone, ...amounts.flatMap(({ column, asset }) => [column, asset]), ...types.columns]
   return { read: read.flatMap((each) => (each ? { name: each.name, place: each.place } : [])), added, rows: [] }
-}
-
-function proofOf(
-  valued: readonly ValuedPayment[],
-  source: Parameters<typeof proveMoments>[1],
-): Pick<ValuedPayments, 'proven' | 'unprovenMs' | 'proof'> {
-  // Payments of the same moment need one price, and their order in the file is not told.
-  const moments = new Map(
-    valued.toSorted((a, b) => a.payment.timeMs - b.payment.timeMs).map((each) => [keyOf(each.rule), each]),
-  )
-  const proof = proveMoments([...moments.values()], source)
-  const proven = new Set(proof.moments.flatMap((moment) => (moment.signedPrice === undefined ? keyOf(moment) : [])))
-  const unproven = valued.filter(({ rule }) => !proven.has(keyOf(rule)))
-  return {
-    proven: valued.length - unproven.length,
-    unprovenMs: unproven.length === 0 ? undefined : Math.min(...unproven.map(({ payment }) => payment.timeMs)),
-    proof: proof.moments.length === 0 ? undefined : proof,
-  }
 }

@@ -1,17 +1,7 @@
 import { type Cell as StyledCell, type RoundtripWorkbook, openXlsx, saveXlsx } from 'hucre/xlsx'
 import { isDate } from './dates.ts'
 import { anyDecimal } from './decimals.ts'
-import { computeFormula } from './formula.ts'
-import {
-  type AddedCell,
-  type AddedCells,
-  type Cell,
-  Quantity,
-  type Table,
-  TableError,
-  type TableFile,
-  cleanText,
-} from './table.ts'
+import { type AddedCell, type Cell, Quantity, type Table, TableError, type TableFile, cleanText } from './table.ts'
 
 type Sheet = RoundtripWorkbook['sheets'][number]
 
@@ -29,7 +19,7 @@ export async function readWorkbook(bytes: Uint8Array, maxRows: number): Promise<
   return {
     tables: [...tables.keys()],
     async write(added) {
-      for (const [table, sheet] of tables) addColumns(sheet, added.get(table) ?? new Map())
+      for (const [table, sheet] of tables) addColumns(sheet, added.get(table))
       return saveXlsx(workbook)
     },
   }
@@ -74,7 +64,28 @@ function cellOf(value: Sheet['rows'][number][number], styled: StyledCell | undef
   return value === null ? null : cleanText(String(value))
 }
 
-function addColumns(sheet: Sheet, added: AddedCells): void {
+/**
+ * Computes a formula of which a file has no result, since the program that wrote it does not calculate.
+ *
+ * @returns undefined if it has anything but cells with numbers, other numbers, and + - * /
+ */
+function computeFormula(formula: string, { rows }: Sheet): number | undefined {
+  const valueOf = (text: string): number => {
+    const [, letters = '', row] = /^\$?([A-Z]{1,3})\$?(\d+)$/.exec(text.trim()) ?? []
+    if (row === undefined) return text.trim() === '' ? Number.NaN : Number(text)
+    const place = Array.from(letters).reduce((sum, letter) => 26 * sum + letter.charCodeAt(0) - 64, 0) - 1
+    const value = rows[Number(row) - 1]?.[place]
+    return typeof value === 'number' ? value : Number.NaN
+  }
+  const factorOf = (result: number, part: string): number =>
+    part.startsWith('/') ? result / valueOf(part.slice(1)) : result * valueOf(part.replace(/^[+*]/, ''))
+  // Terms and factors begin with their operators. A minus is a factor, too.
+  const terms = formula.split(/(?=[+-])/).map((term) => term.replace(/^-/, '-1*').split(/(?=[*/])/))
+  const result = terms.reduce((sum, factors) => sum + factors.reduce(factorOf, 1), 0)
+  return Number.isFinite(result) ? result : undefined
+}
+
+function addColumns(sheet: Sheet, added: Iterable<readonly [number, readonly AddedCell[]]> = []): void {
   const width = Math.max(0, ...sheet.rows.map((row) => row.findLastIndex((cell) => cell !== null) + 1))
   for (const [index, cells] of added) {
     const row = sheet.rows[index] ?? []

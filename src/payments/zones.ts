@@ -2,11 +2,21 @@ import type { Fault } from '../lib/fault.ts'
 import { DAY_MS, HOUR_MS, isTimeZone, localMoments, localText, offsetsOf } from '../lib/moment.ts'
 
 /** What a file says of a time zone. */
-export interface WrittenZone {
+interface WrittenZone {
   /** An offset, as `+09:00`, or the name of a time zone. */
   readonly zone?: string | undefined
   /** An abbreviation, as `CET`. */
   readonly zoneName?: string | undefined
+}
+
+/** A date as a file has it, perhaps with a time of day. */
+export interface WrittenTime extends Pick<WrittenZone, 'zoneName'> {
+  /** Such as `2026-01-31`. */
+  readonly day: string
+  /** Such as `14:05:00.123`. */
+  readonly time: string | undefined
+  /** Such as `+09:00`; undefined if the time does not say it. */
+  readonly offset: string | undefined
 }
 
 /**
@@ -98,19 +108,13 @@ export function clockText(ms: number, zone: string): string {
   return offset === undefined ? localText(ms, zone) : new Date(ms + offset).toISOString().slice(0, 19).replace('T', ' ')
 }
 
-interface LocalTime extends Pick<WrittenZone, 'zoneName'> {
-  readonly day: string
-  readonly time: string | undefined
-  readonly offset?: string | undefined
-}
-
 /**
  * The moment of a time, milliseconds since the Unix epoch, or why there is none.
  *
  * @param zone - an offset or a time zone, for times that say none
  */
 export function momentOf(
-  { day, time = '00:00:00', offset, zoneName = '' }: LocalTime,
+  { day, time = '00:00:00', offset, zoneName = '' }: WrittenTime,
   zone: string | undefined,
 ): number | Fault {
   const named = offset === undefined ? zonesCalled(zoneName) : []

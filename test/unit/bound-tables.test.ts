@@ -42,7 +42,7 @@ async function value(t: TestContext, table = TABLE, rates?: string): Promise<Val
       ? undefined
       : await readOfficialRates({ name: 'rates.csv', bytes: Buffer.from(rates) }, { from: 'USD', to: 'EUR' })
   const { added, proof } = await run(valuePayments(read, { pair: 'ETH-USD', client, rates: official }))
-  const text = Buffer.from((await read[0]?.file.write(added, {})) ?? []).toString()
+  const text = Buffer.from((await read[0]?.file.write(added)) ?? []).toString()
   return { text, list: readMoments(JSON.parse(JSON.stringify(proof))) }
 }
 

@@ -4,6 +4,7 @@ import { writeXlsx } from 'hucre/xlsx'
 import type { PriceOptions } from '../../src/client/client.d.ts'
 import { type Answers, QuestionError } from '../../src/payments/questions.ts'
 import { type PaymentFile, readPaymentFiles } from '../../src/payments/read-files.ts'
+import { describeFile } from '../../src/payments/summary.ts'
 import { openPayments } from '../../src/payments/value-files.ts'
 
 const NOW = Date.parse('2026-12-21T12:00:00Z')
@@ -21,7 +22,7 @@ function open(contents: readonly (string | Uint8Array)[], answers: Answers = {})
 /** What becomes of each line: the letter of its time and its amount, or its kind. */
 function linesOf(files: readonly PaymentFile[]): string {
   const lines = files.flatMap(({ tables }) =>
-    tables.flatMap(({ list: { payments, others } }) => {
+    tables.flatMap(({ payments, others }) => {
       const paid = payments.map(({ row, timeMs, amount }) => {
         const [name = timeMs] = Object.entries(TIMES).find(([, time]) => Date.parse(time) === timeMs) ?? []
         return { row, kind: `${name} ${amount}` }
@@ -176,7 +177,8 @@ describe('several tables', () => {
     const bytes = await writeXlsx({ sheets })
     assert.deepEqual(await askedOf([bytes]), ['sent'])
     const files = await open([bytes], { sent: 'withdrawals' })
-    assert.deepEqual([linesOf(files), files[0]?.unread], [`${BOTH}, other-asset`, ['Summary']])
+    assert.equal(linesOf(files), `${BOTH}, other-asset`)
+    assert.equal(files.flatMap(describeFile).at(-1), 'file 0: not read: sheet "Summary"')
   })
 
   it('are refused if a sheet with amounts cannot be read', async () => {

@@ -21,8 +21,8 @@ async function open(content: string | Uint8Array, answers: Answers = {}): Promis
 /** What is read of a file: times in UTC and amounts, names of columns, and reasons of other lines. */
 async function read(content: string | Uint8Array, answers: Answers = {}): Promise<Read> {
   const { tables } = await open(content, answers)
-  const [{ list, columns }] = tables as [(typeof tables)[number]]
-  const { time, clock, amounts } = columns
+  const list = tables[0] ?? assert.fail()
+  const { time, clock, amounts } = list
   const assets = amounts.map(({ asset }) => asset)
   return {
     payments: list.payments.map(
@@ -186,7 +186,7 @@ describe('a table of payments', () => {
 /** What becomes of each line, as `row: amount` of payments, and `row kind` of others. */
 async function linesOf(content: string | Uint8Array, answers: Answers = {}): Promise<readonly string[]> {
   const { tables } = await open(content, answers)
-  return tables.flatMap(({ list }) =>
+  return tables.flatMap((list) =>
     list.payments
       .map(({ row, amount, timeMs }) => `${row + 1}: ${amount} ${new Date(timeMs).toISOString().slice(5, 16)}`)
       .concat(list.others.map(({ row, kind }) => `${row + 1} ${kind}`)),
@@ -297,7 +297,7 @@ describe('each line of a table', () => {
     const bytes = await writeXlsx({ sheets })
     const named = ['a.xlsx', 'b.xlsx'].map((name) => ({ name, bytes }))
     const files = await readPaymentFiles(named, { base: 'ETH', nowMs: NOW })
-    const payments = files.flatMap(({ tables }) => tables.map(({ list }) => list.payments.length))
+    const payments = files.flatMap(({ tables }) => tables.map((list) => list.payments.length))
     assert.deepEqual(payments, [1, 1, 0, 0])
   })
 })
@@ -356,7 +356,7 @@ describe('a valued table', () => {
     const bytes = Buffer.concat([head, Buffer.from('03.11.2026 14:05;"1,5"\r\n\r\n;-0,5;x')])
     const { file } = await open(bytes, berlin)
     const [table] = file.tables as [(typeof file.tables)[number]]
-    const text = Buffer.from(await file.write(new Map([[table, added]]), { decimalMark: ',' })).toString('latin1')
+    const text = Buffer.from(await file.write(new Map([[table, added]]), ',')).toString('latin1')
     assert.equal(text, `Börse\r\nDatum;Menge;;Price;Id\r\n03.11.2026 14:05;"1,5";;3021,455;'=1\r\n\r\n;-0,5;x`)
   })
 
@@ -364,7 +364,7 @@ describe('a valued table', () => {
     const text =
       'note,time,amount\n"=HYPERLINK(""x"")",2026-11-03 14:05,-1\n@a,2026-11-03 14:05,+2\n-,2026-11-03 14:05,-3 ETH\n'
     const { file } = await open(text, berlin)
-    const lines = Buffer.from(await file.write(new Map(), {}))
+    const lines = Buffer.from(await file.write(new Map()))
       .toString()
       .split('\n')
     assert.deepEqual(lines.slice(1, 4), [

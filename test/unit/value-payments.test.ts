@@ -253,8 +253,7 @@ describe('the prices of a ledger', () => {
     const found = file?.tables[0] ?? assert.fail()
     const signers = SIGNERS.map(({ address }) => address)
     const client = { nodes: ['http://node'], signers, network: 'test-network' } as PriceOptions
-    const options = { column: 'price', pair: 'ETH-USD', client }
-    const { lines: checked, rules, areValues } = await run(checkPrices(found, options))
+    const { lines: checked, rules, areValues } = await run(checkPrices(found, 'price', { pair: 'ETH-USD', client }))
     assert.deepEqual(
       checked.map(({ explainedBy }) => explainedBy[0]),
       ['close', 'close', undefined, 'close', 'moment', 'moment'],
