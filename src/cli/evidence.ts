@@ -23,12 +23,11 @@ import { formatPrice } from '../protocol/price.ts'
 import { CommandError } from './failure.ts'
 import { helpText } from './flags.ts'
 import { findDataDirectory } from './local-nodes.ts'
-import { jsonLine } from './terminal.ts'
+import { type JsonFlag, printResult } from './terminal.ts'
 import { writeNew } from './write-files.ts'
 
-interface EvidenceFlags {
+interface EvidenceFlags extends JsonFlag {
   readonly dir?: string
-  readonly json?: boolean
 }
 
 const HELP = `
@@ -59,7 +58,7 @@ export function register(evidence: Command): void {
       for (const name of names) {
         const { claim, fault } = parse(() => readEvidence(join(directory, name)) ?? '')
         const text = claim === undefined ? `damaged: ${fault}` : describe(claim)
-        report({ name, ...factsOf(claim), ...(claim === undefined && { fault }) }, `${name}  ${text}`, flags)
+        printResult(flags, { name, ...(claim && factsOf(claim)), fault }, [`${name}  ${text}`])
       }
     })
 
@@ -79,11 +78,11 @@ export function register(evidence: Command): void {
     .action(async (files: readonly string[], flags: EvidenceFlags) => {
       for (const file of files) {
         const text = await readFile(file, flags)
-        const { claim, fault = findFault(claim) } = parse(() => text)
-        const isTrue = fault === undefined
+        const { claim, fault = claim && findFault(claim) } = parse(() => text)
+        const isTrue = claim !== undefined && fault === undefined
         if (!isTrue) process.exitCode = EXIT.failed
-        const result = isTrue && claim !== undefined ? `true: ${describe(claim)}` : `invalid: ${fault}`
-        report({ file, true: isTrue, ...factsOf(claim), ...(!isTrue && { fault }) }, `${file}: ${result}`, flags)
+        const result = isTrue ? `true: ${describe(claim)}` : `invalid: ${fault}`
+        printResult(flags, { file, true: isTrue, ...(claim && factsOf(claim)), fault }, [`${file}: ${result}`])
       }
     })
 }
@@ -116,8 +115,7 @@ function parse(read: () => string): { readonly claim?: Equivocation; readonly fa
 }
 
 /** Computes everything again from the statements and the signatures. */
-function findFault(claim: Equivocation | undefined): string | undefined {
-  if (claim === undefined) return undefined
+function findFault(claim: Equivocation): string | undefined {
   const fault = equivocationFault(nobleSecp256k1, claim)
   return fault && FAULTS[fault]
 }
@@ -131,12 +129,6 @@ function describe(claim: Equivocation): string {
   return `${checksumAddress(signer)} ${did} of ${slot.pair} in round ${slot.round} of ${slot.network}: ${first} and ${second}`
 }
 
-function factsOf(claim: Equivocation | undefined): object {
-  if (claim === undefined) return {}
-  const { signer, slot, statements } = claim
+function factsOf({ signer, slot, statements }: Equivocation): object {
   return { signer, ...slot, ids: statements.map(({ id }) => id) }
-}
-
-function report(facts: object, text: string, { json }: EvidenceFlags): void {
-  process.stdout.write(json === true ? jsonLine(facts) : `${text}\n`)
 }

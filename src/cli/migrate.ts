@@ -4,7 +4,7 @@ import { migrate } from '../db/connection/migrations.ts'
 import { configuredDatabase } from './database.ts'
 import { CommandError } from './failure.ts'
 import { createCommandLogger } from './run.ts'
-import { jsonLine } from './terminal.ts'
+import { printResult } from './terminal.ts'
 
 /** `gossip-price migrate`: creates the tables, or brings them up to date. */
 export function register(command: Command): void {
@@ -21,6 +21,6 @@ export function register(command: Command): void {
       const applied = await migrate({ logger }, { url })
       await buildIndexes({ logger }, { url })
       const text = applied.length === 0 ? 'the tables are up to date' : `applied ${applied.join(', ')}`
-      process.stdout.write(flags.json === true ? jsonLine({ applied }) : `${text}\n`)
+      printResult(flags, { applied }, [text])
     })
 }

@@ -31,12 +31,11 @@ With docker compose, use that of the container:
 
 /** `gossip-price psql`: a database shell. */
 export function register(command: Command): void {
-  withDatabaseFlags(
-    command
-      .argument('[arguments...]', "arguments of psql, as -c 'SELECT …'")
-      .allowUnknownOption()
-      .addHelpText('after', helpText(HELP)),
-  ).action(async (args: readonly string[], flags: DatabaseFlags) => {
+  command
+    .argument('[arguments...]', "arguments of psql, as -c 'SELECT …'")
+    .allowUnknownOption()
+    .addHelpText('after', helpText(HELP))
+  withDatabaseFlags(command).action(async (args: readonly string[], flags: DatabaseFlags) => {
     const env = libpqEnvironment(await queryDatabase(flags, requireReachable))
     // Ctrl-C is for psql, which cancels a query.
     process.on('SIGINT', () => undefined)

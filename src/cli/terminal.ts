@@ -9,6 +9,20 @@ export function jsonLine(value: object): string {
   return `${visibleJson(JSON.stringify(value))}\n`
 }
 
+export function printLines(lines: readonly string[], stream: NodeJS.WritableStream = process.stdout): void {
+  stream.write(lines.map((line) => `${line}\n`).join(''))
+}
+
+export interface JsonFlag {
+  readonly json?: boolean
+}
+
+/** Prints `lines`, or with `--json` a line for each of `objects`. */
+export function printResult({ json }: JsonFlag, objects: object | readonly object[], lines: readonly string[]): void {
+  if (json === true) process.stdout.write([objects].flat().map(jsonLine).join(''))
+  else printLines(lines)
+}
+
 type Variables = Readonly<Record<string, string | undefined>>
 
 /** Whether a stream is a terminal that understands escape sequences. */
@@ -140,63 +154,59 @@ export interface TextColumn<Row> {
 /** Between columns. */
 const GAP = '  '
 
-interface SizedColumn<Row> {
-  readonly column: TextColumn<Row>
+interface SizedColumn<Row> extends TextColumn<Row> {
   readonly width: number
+  /** The heading, and one for each row. */
+  readonly cells: readonly PaintedText[]
 }
 
 /** Leaves out columns, by {@link TextColumn.spare}, until the others fit into `width`. */
-function columnsThatFit<Sized extends SizedColumn<never>>(columns: readonly Sized[], width: number): readonly Sized[] {
-  const total = columns.reduce((sum, each) => sum + each.width + GAP.length, -GAP.length)
-  const most = Math.max(...columns.map(({ column }) => column.spare))
-  if (total <= width || most === 0) return columns
-  return columnsThatFit(
-    columns.filter(({ column }) => column.spare !== most),
-    width,
-  )
+function columnsThatFit<Row>(columns: readonly SizedColumn<Row>[], width: number): readonly SizedColumn<Row>[] {
+  const total = columns.reduce((sum, column) => sum + column.width + GAP.length, -GAP.length)
+  const most = Math.max(...columns.map(({ spare }) => spare))
+  const others = columns.filter(({ spare }) => spare !== most)
+  return total <= width || most === 0 ? columns : columnsThatFit(others, width)
+}
+
+interface Table<Row> {
+  readonly lines: readonly string[]
+  /** The columns as they are shown. */
+  readonly shown: readonly TextColumn<Row>[]
+  /** The headings of the other columns. */
+  readonly leftOut: readonly string[]
 }
 
 /**
  * A table whose columns are as wide as their content, and together no wider than the terminal. Headings are dim, and so are
  * dashes for what is not known.
- *
- * @returns its lines, the columns as they are shown, and the headings of those that were left out
  */
 export function layOutTable<Row>(
   columns: readonly TextColumn<Row>[],
-  {
-    rows,
-    width,
-    paint: colours,
-  }: { readonly rows: readonly Row[]; readonly width: number; readonly paint?: Pick<Paint, 'dim'> },
-): {
-  readonly lines: readonly string[]
-  readonly shown: readonly TextColumn<Row>[]
-  readonly leftOut: readonly string[]
-} {
-  const dim = colours?.dim
+  options: { readonly rows: readonly Row[]; readonly width: number; readonly paint?: Pick<Paint, 'dim'> },
+): Table<Row> {
+  const { rows, width } = options
+  const dim = options.paint?.dim
   const textOf = (cell: Cell): PaintedText => {
     if (cell === null || cell === undefined) return { text: '–', paint: dim }
     return typeof cell === 'object' ? { ...cell, text: printable(cell.text) } : { text: printable(String(cell)) }
   }
-  const all = columns.map((column) => {
+  const all = columns.map((column): SizedColumn<Row> => {
     const cells = [{ text: column.heading, paint: dim }, ...rows.map((row) => textOf(column.cell(row)))]
     const columnWidth = cells.reduce((most, { text }) => Math.max(most, textWidth(text)), column.width ?? 0)
-    return { column, cells, width: columnWidth }
+    return { ...column, cells, width: columnWidth }
   })
   const shown = columnsThatFit(all, width)
   const lines = [undefined, ...rows].map((_, line) => {
     let room = width
-    const cells = shown.map(({ column, cells: own, width: columnWidth }) => {
+    const cells = shown.map(({ align, cells: own, width: columnWidth }) => {
       const { text, paint }: PaintedText = own[line] ?? { text: '' }
       const cut = cutToWidth(text, Math.min(columnWidth, Math.max(room, 0)))
       room -= columnWidth + GAP.length
       const padding = ' '.repeat(Math.max(0, columnWidth - textWidth(cut)))
       const painted = cut !== '' && paint ? paint(cut) : cut
-      return column.align === 'right' ? `${padding}${painted}` : `${painted}${padding}`
+      return align === 'right' ? `${padding}${painted}` : `${painted}${padding}`
     })
     return cells.join(GAP).trimEnd()
   })
-  const leftOut = all.filter((each) => !shown.includes(each)).map(({ column }) => column.heading)
-  return { lines, shown: shown.map((each) => Object.assign({}, each.column, { width: each.width })), leftOut }
+  return { lines, shown, leftOut: all.filter((column) => !shown.includes(column)).map(({ heading }) => heading) }
 }

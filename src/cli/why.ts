@@ -13,7 +13,7 @@ import {
 } from './flags.ts'
 import { type NodeApi, findNode } from './node-api.ts'
 import { phasePaint, statementTable } from './statement-table.ts'
-import { type Layout, jsonLine, layoutOf, wrapToWidth } from './terminal.ts'
+import { type JsonFlag, type Layout, layoutOf, printResult, wrapToWidth } from './terminal.ts'
 
 const HELP = `
 Exit code: 0 if the node has an explanation, also for a round without statements or in the future; 1 if it does not know
@@ -24,13 +24,12 @@ another one.`
 
 /** `gossip-price why`: why a statement is in the table, or is not. */
 export function register(command: Command): void {
-  withNodeFlags(
-    command
-      .argument('<id | round>', `${STATEMENT_HELP}; or the number of a round`, parseSubject)
-      .option('--pair <pair>', 'the pair of which latest is meant, as ETH-USD', parsePair)
-      .option('--json', 'one JSON object a line and statement, as in the HTTP API')
-      .addHelpText('after', helpText(HELP)),
-  ).action(async (subject: string, flags: NodeFlags & { readonly pair?: string; readonly json?: boolean }) => {
+  command
+    .argument('<id | round>', `${STATEMENT_HELP}; or the number of a round`, parseSubject)
+    .option('--pair <pair>', 'the pair of which latest is meant, as ETH-USD', parsePair)
+    .option('--json', 'one JSON object a line and statement, as in the HTTP API')
+    .addHelpText('after', helpText(HELP))
+  withNodeFlags(command).action(async (subject: string, flags: NodeFlags & JsonFlag & { readonly pair?: string }) => {
     const node = await findNode(flags)
     const isRound = /^\d+$/.test(subject)
     const id = subject === 'latest' ? await latestId(node, flags.pair) : subject
@@ -39,11 +38,7 @@ export function register(command: Command): void {
       : { known: false, sentences: [], statements: [await node.get<ApiJson<'Story'>>(`/v1/statements/${id}/why`)] }
     const { known, sentences, statements } = answer
     if (!known && statements.every(({ phase }) => phase === 'unknown')) process.exitCode = EXIT.failed
-    if (flags.json === true) {
-      const objects: readonly object[] = statements.length === 0 ? [answer] : statements
-      process.stdout.write(objects.map(jsonLine).join(''))
-      return
-    }
+    if (flags.json === true) return printResult(flags, statements.length === 0 ? answer : statements, [])
     const layout = layoutOf(process.stdout)
     const blocks = [
       // Nodes of commit d2fea960 and before say only in sentences what was proposed.
