@@ -3,7 +3,7 @@ import { peerIdFromString } from '@libp2p/peer-id'
 import { type Component, multiaddr } from '@multiformats/multiaddr'
 import { messageOf } from '../lib/error-code.ts'
 import { isHostname } from './parse-url.ts'
-import { type Parse, type Parsed, fault, parseList, withSuggestion } from './parse.ts'
+import { type Parse, fault, parseList } from './parse.ts'
 
 const LISTEN = 'a multiaddr to listen on, as /ip4/0.0.0.0/tcp/8000, or /ip4/127.0.0.1/tcp/8001/ws behind an HTTPS proxy'
 const DIAL =
@@ -12,53 +12,54 @@ const NO_TLS =
   'no TLS here: a proxy ends it and passes on to /ws, and GP_ANNOUNCEADDR tells others of /dns4/HOST/tcp/443/wss'
 
 /** Multiaddrs of this machine: an IP address and a TCP port, 0 for any free one, and `/ws` for WebSocket. */
-export const parseListenAddresses: Parse<readonly string[]> = parseList((text) => {
-  const { host, port, rest = '' } = readOtherNotation(text) ?? {}
+export const parseListenAddresses = parseMultiaddrs(listenFault, ({ host, port, rest }) => {
   // This machine can listen on its own IP addresses only, and without TLS.
-  const own = host === 'localhost' ? '127.0.0.1' : isIP(host ?? '') === 0 ? '0.0.0.0' : host
-  const transport = /^\/(?:tls\/)?wss?(?:\/|$)/.test(rest) ? '/ws' : ''
-  const suggestion = host === undefined ? undefined : `${hostPart(own ?? '')}/tcp/${port}${transport}`
-  return withSuggestion(parseListenAddress, text, suggestion)
+  const own = host === 'localhost' || isIP(host) > 0 ? host : '0.0.0.0'
+  return multiaddrOf({ host: own, port, rest: /^\/(?:tls\/)?wss?(?:\/|$)/.test(rest) ? '/ws' : '' })
 })
 
-function parseListenAddress(text: string): Parsed<string> {
-  const components = readMultiaddr(text)
-  if (typeof components === 'string') return fault(`${LISTEN} (${components})`)
-  const [host, tcp, ...rest] = components
-  const transport = transportOf(rest)
-  if (!/^ip[46]$/.test(host?.name ?? '') || tcp?.name !== 'tcp' || transport === undefined) return fault(LISTEN)
-  return transport === 'wss' ? fault(`${LISTEN} (${NO_TLS})`) : { value: text }
-}
-
 /** Multiaddrs of other nodes: an IP address or a name, a TCP port, optionally WebSocket and a peer id. */
-export const parseDialAddresses: Parse<readonly string[]> = parseList((text) =>
-  withSuggestion(parseDialAddress, text, dialSuggestion(text)),
-)
+export const parseDialAddresses = parseMultiaddrs(dialFault)
 
 /** Multiaddrs at which other nodes reach this one. */
-export const parseAnnounceAddresses: Parse<readonly string[]> = parseList((text) =>
-  withSuggestion(
-    (address) =>
-      /^\/ip(?:4\/0\.0\.0\.0|6\/::)\//.test(address)
-        ? fault('an address at which others reach this node, not one that stands for all of its own')
-        : parseDialAddress(address),
-    text,
-    dialSuggestion(text),
-  ),
+export const parseAnnounceAddresses = parseMultiaddrs((text) =>
+  /^\/ip(?:4\/0\.0\.0\.0|6\/::)\//.test(text)
+    ? 'an address at which others reach this node, not one that stands for all of its own'
+    : dialFault(text),
 )
 
-function parseDialAddress(text: string): Parsed<string> {
+/** @param faultOf - what is expected in place of an invalid one; undefined for a valid one */
+function parseMultiaddrs(
+  faultOf: (text: string) => string | undefined,
+  suggest = multiaddrOf,
+): Parse<readonly string[]> {
+  return parseList((text) => {
+    const expected = faultOf(text)
+    if (expected === undefined) return { value: text }
+    const meant = readOtherNotation(text)
+    return fault(expected, meant && suggest(meant))
+  })
+}
+
+function listenFault(text: string): string | undefined {
   const components = readMultiaddr(text)
-  if (typeof components === 'string') return fault(`${DIAL} (${components})`)
-  const last = components.at(-1)
-  const peer = last?.name === 'p2p' ? last : undefined
-  const [host, tcp, ...rest] = peer === undefined ? components : components.slice(0, -1)
+  if (typeof components === 'string') return `${LISTEN} (${components})`
+  const [host, tcp, ...rest] = components
+  const transport = transportOf(rest)
+  if (!/^ip[46]$/.test(host?.name ?? '') || tcp?.name !== 'tcp' || transport === undefined) return LISTEN
+  return transport === 'wss' ? `${LISTEN} (${NO_TLS})` : undefined
+}
+
+function dialFault(text: string): string | undefined {
+  const components = readMultiaddr(text)
+  if (typeof components === 'string') return `${DIAL} (${components})`
+  const [host, tcp, ...rest] = components
+  const peer = rest.at(-1)?.name === 'p2p' ? rest.pop() : undefined
   const isHost = /^(?:ip[46]|dns[46]?)$/.test(host?.name ?? '')
-  if (host === undefined || !isHost || tcp?.name !== 'tcp' || transportOf(rest) === undefined) return fault(DIAL)
-  if (host.name.startsWith('dns') && !isHostname(host.value ?? '')) return fault(`${DIAL} (invalid host name)`)
-  if (tcp.value === '0') return fault(`${DIAL} (port 0 cannot be dialled)`)
-  if (peer !== undefined && readPeerId(peer.value ?? '') === undefined) return fault(`${DIAL} (invalid peer id)`)
-  return { value: text }
+  if (host === undefined || !isHost || tcp?.name !== 'tcp' || transportOf(rest) === undefined) return DIAL
+  if (host.name.startsWith('dns') && !isHostname(host.value ?? '')) return `${DIAL} (invalid host name)`
+  if (tcp.value === '0') return `${DIAL} (port 0 cannot be dialled)`
+  return peer !== undefined && readPeerId(peer.value ?? '') === undefined ? `${DIAL} (invalid peer id)` : undefined
 }
 
 /** The transport over TCP, by what follows the port; undefined when it is not supported. */
@@ -70,14 +71,11 @@ function transportOf(components: readonly Component[]): 'plain' | 'ws' | 'wss' |
 }
 
 /** Peer ids, as they stand after /p2p/ in an address. */
-export const parsePeerIds: Parse<readonly string[]> = parseList((text) =>
-  withSuggestion(parsePeerId, text, /\/p2p\/([^/]{1,100})\/?$/.exec(text)?.[1]),
-)
-
-function parsePeerId(text: string): Parsed<string> {
+export const parsePeerIds: Parse<readonly string[]> = parseList((text) => {
   const value = readPeerId(text)
-  return value === undefined ? fault('a peer id, as it stands after /p2p/ in an address') : { value }
-}
+  const [, meant] = /\/p2p\/([^/\s]{1,100})\/?$/.exec(text) ?? []
+  return value === undefined ? fault('a peer id, as it stands after /p2p/ in an address', meant) : { value }
+})
 
 /** Reading base58 takes time that grows with the square of its length. */
 const LONGEST_ADDRESS = 1_000
@@ -102,15 +100,10 @@ function readPeerId(text: string): string | undefined {
   }
 }
 
-function dialSuggestion(text: string): string | undefined {
-  const { host, port, rest } = readOtherNotation(text) ?? {}
-  if (host === undefined) return undefined
-  return `${hostPart(host === 'localhost' ? '127.0.0.1' : host)}/tcp/${port}${rest}`
-}
-
-function hostPart(host: string): string {
-  const version = isIP(host)
-  return version === 0 ? `/dns4/${host}` : `/ip${version}/${host}`
+function multiaddrOf({ host, port, rest }: OtherNotation): string {
+  const name = host === 'localhost' ? '127.0.0.1' : host
+  const kind = isIP(name) === 0 ? 'dns4' : `ip${isIP(name)}`
+  return `/${kind}/${name}/tcp/${port}${rest}`
 }
 
 /** An address in another notation than that of multiaddrs, or a multiaddr with mistakes. */

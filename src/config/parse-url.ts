@@ -2,7 +2,7 @@ import { isIP } from 'node:net'
 import { ConnectionStringError, parseConnectionString } from '../lib/connection-string.ts'
 import { nearest } from '../lib/nearest.ts'
 import { SecretValue } from '../lib/secret-value.ts'
-import { type Parse, type Parsed, fault, orFile, parseInteger, parseList, withSuggestion } from './parse.ts'
+import { type Parse, fault, orFile, parseInteger, parseList } from './parse.ts'
 
 /** Where the HTTP API listens: not at all, exactly there, or on the first free port from there. */
 export type HttpAddress =
@@ -13,30 +13,21 @@ const parsePort = parseInteger({ from: 0, to: 65_535 })
 
 /** `HOST:PORT`, `[IPV6]:PORT`, or `:PORT` for all addresses of the machine. */
 export const parseHttpAddress: Parse<HttpAddress> = (text) => {
-  const [, port] = /^(?:http:\/\/[^/:]*:)?(\d+)\/?$/.exec(text) ?? []
-  return withSuggestion(parseHostAndPort, text, port && `127.0.0.1:${port}`)
-}
-
-function parseHostAndPort(text: string): Parsed<HttpAddress> {
   const [, ipv6, name, digits = ''] = /^(?:\[([^\]]*)\]|([^:/\s]*)):(\d+)$/.exec(text) ?? []
   const host = ipv6 ?? (name === '' ? '::' : (name ?? ''))
   const port = parsePort(digits)
   const isHost = ipv6 === undefined ? isIP(host) > 0 || isHostname(host) : isIP(ipv6) === 6
-  return isHost && 'value' in port
-    ? { value: { kind: 'exact', host, port: port.value } }
-    : fault('HOST:PORT, as 127.0.0.1:8080, or nothing at all for no HTTP')
+  if (isHost && 'value' in port) return { value: { kind: 'exact', host, port: port.value } }
+  const [, meant] = /^(?:http:\/\/[^/:]*:)?(\d+)\/?$/.exec(text) ?? []
+  return fault('HOST:PORT, as 127.0.0.1:8080, or nothing at all for no HTTP', meant && `127.0.0.1:${meant}`)
 }
 
 /** Names or IP addresses of hosts, without a port; in lower case. */
-export const parseHostNames: Parse<readonly string[]> = parseList((text) =>
-  withSuggestion(parseHostName, text, /^(?:https?:\/\/)?([^/:]+)(?::\d+)?(?:\/.*)?$/i.exec(text)?.[1]),
-)
-
-function parseHostName(text: string): Parsed<string> {
-  return isIP(text) > 0 || isHostname(text)
-    ? { value: text.toLowerCase() }
-    : fault('a host name, as prices.example.com')
-}
+export const parseHostNames: Parse<readonly string[]> = parseList((text) => {
+  if (isIP(text) > 0 || isHostname(text)) return { value: text.toLowerCase() }
+  const [, meant] = /^(?:https?:\/\/)?([^/:\s]+)(?::\d+)?(?:\/.*)?$/i.exec(text) ?? []
+  return fault('a host name, as prices.example.com', meant)
+})
 
 export function isHostname(text: string): boolean {
   return /^(?=.{1,253}$)[a-z0-9_](?:[a-z0-9_-]{0,62})(?:\.[a-z0-9_](?:[a-z0-9_-]{0,62}))*\.?$/i.test(text)
@@ -45,7 +36,7 @@ export function isHostname(text: string): boolean {
 const HTTP_URL = 'a URL that begins with http:// or https://'
 
 export const parseHttpUrl: Parse<URL> = (text) => {
-  const scheme = schemeOf(text)
+  const scheme = /^([a-z][a-z0-9+.-]*):\/\//i.exec(text)?.[1]?.toLowerCase()
   if (scheme === undefined) return fault(HTTP_URL)
   if (scheme !== 'http' && scheme !== 'https') {
     const meant = nearest(scheme, ['http', 'https'])
@@ -78,12 +69,6 @@ export const parseDatabaseUrl: Parse<SecretValue<string>> = (text) => {
     return { value: new SecretValue(text) }
   } catch (error) {
     if (!(error instanceof ConnectionStringError)) throw error
-    const scheme = schemeOf(text)
-    const suggestion = scheme === undefined ? undefined : nearest(scheme, ['postgres', 'postgresql'])
-    return fault(error.message, suggestion === scheme ? undefined : suggestion)
+    return fault(error.message)
   }
-}
-
-function schemeOf(text: string): string | undefined {
-  return /^([a-z][a-z0-9+.-]*):\/\//i.exec(text)?.[1]?.toLowerCase()
 }

@@ -15,6 +15,7 @@ export interface ParseFault {
   /** The part of the text that is wrong; the whole text when left out. */
   readonly item?: string
   readonly expected: string
+  /** What may have been meant; it is shown only if it is valid. */
   readonly suggestion?: string | undefined
 }
 
@@ -53,13 +54,6 @@ const systemFiles: Files = {
 
 export function fault(expected: string, suggestion?: string): { readonly faults: readonly ParseFault[] } {
   return { faults: [{ expected, suggestion }] }
-}
-
-/** Parses `text`, and adds `suggestion` to its faults when that is valid. */
-export function withSuggestion<T>(parse: (text: string) => Parsed<T>, text: string, suggestion?: string): Parsed<T> {
-  const parsed = parse(text)
-  if ('value' in parsed || suggestion === undefined || 'faults' in parse(suggestion)) return parsed
-  return { faults: parsed.faults.map(({ expected }) => ({ expected, suggestion })) }
 }
 
 export const NO_EMPTY_ITEM = 'no empty item in the list (a comma too many?)'
@@ -109,14 +103,10 @@ export function orFile<T>(parse: (content: string, file: string | undefined) => 
   }
 }
 
-const BOOLEANS = new Map([
-  ...['true', 'yes', '1'].map((text) => [text, true] as const),
-  ...['false', 'no', '0'].map((text) => [text, false] as const),
-])
-
 export const parseBoolean: Parse<boolean> = (text) => {
-  const value = BOOLEANS.get(text.toLowerCase())
-  return value === undefined ? fault('true or false', nearest(text, ['true', 'false'])) : { value }
+  if (/^(?:true|yes|1)$/i.test(text)) return { value: true }
+  if (/^(?:false|no|0)$/i.test(text)) return { value: false }
+  return fault('true or false', nearest(text, ['true', 'false']))
 }
 
 /** A whole number; both ends belong to the range. */
@@ -182,11 +172,11 @@ export const parseSources: Parse<readonly string[]> = (text) => {
   return isTooLong ? fault('names that have at most 64 characters together, with a point between them') : parsed
 }
 
-const parsePairList = parseList<string>((value) => {
-  if (isPair(value)) return { value }
-  const suggestion = value.toUpperCase().replace(/[/_:]/, '-')
-  return fault('BASE-QUOTE in capital letters, as ETH-USD', isPair(suggestion) ? suggestion : undefined)
-})
+const parsePairList = parseList<string>((value) =>
+  isPair(value)
+    ? { value }
+    : fault('BASE-QUOTE in capital letters, as ETH-USD', value.toUpperCase().replace(/[/_:]/, '-')),
+)
 
 export const parsePairs: Parse<readonly string[]> = (text) => {
   const parsed = parsePairList(text)

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { parseEnv } from 'node:util'
-import { type EnvFile, parseEnvFile } from '../../src/config/env-file.ts'
+import { type EnvFile, parseEnvFile } from '../../src/config/environment.ts'
 import { formatProblem } from '../../src/config/problem.ts'
 import { textOf } from '../helpers/documents.ts'
 

@@ -9,6 +9,7 @@ import {
 } from '../../src/config/parse-multiaddr.ts'
 import { parseHostNames, parseHttpAddress, parseHttpUrl } from '../../src/config/parse-url.ts'
 import type { Parse } from '../../src/config/parse.ts'
+import { loadConfig } from '../helpers/config-files.ts'
 
 const PEER = '12D3KooWQ4qg1sU4tqZRLGDw3UZyVL5Xz73MqAt5WDzdsdcRbBPX'
 
@@ -99,9 +100,9 @@ describe('address settings', () => {
     }
     for (const [text, expected] of Object.entries(suggested)) {
       it(`rejects ${name}=${text} ${expected === undefined ? 'without a suggestion' : `and suggests ${expected}`}`, () => {
-        const parsed = parse(text)
-        assert.ok('faults' in parsed)
-        assert.equal(parsed.faults[0]?.suggestion, expected)
+        const loaded = loadConfig({ [name]: text })
+        assert.ok('problems' in loaded)
+        assert.deepEqual([loaded.problems[0]?.variable, loaded.problems[0]?.suggestion], [name, expected])
         if (expected !== undefined) assert.ok('value' in parse(expected), 'the suggestion is valid')
       })
     }

@@ -4,7 +4,7 @@ import { inspect } from 'node:util'
 import { type ConstantsFlags, changeConstants } from '../../src/cli/network-change.ts'
 import { requireConfig } from '../../src/config/config.ts'
 import { ConfigError } from '../../src/config/problem.ts'
-import { renderConfig } from '../../src/config/render.ts'
+import { configLines } from '../../src/cli/config.ts'
 import type { Environment } from '../../src/config/variables.ts'
 import type { Membership } from '../../src/members/membership.ts'
 import { warningsOf } from '../../src/members/network-text.ts'
@@ -39,7 +39,7 @@ describe('the variables of uniswap-v3', () => {
     const config = requireConfig(UNISWAP)
     assert.equal(config.rpc?.reveal(), GP_RPC)
     assert.equal(config.constants.maxDeviation, requireConfig({}).constants.maxDeviation)
-    assert.doesNotMatch(inspect(config, { depth: 9 }) + renderConfig(UNISWAP), /secret-/)
+    assert.doesNotMatch(inspect(config, { depth: 9 }) + configLines(UNISWAP).join('\n'), /secret-/)
   })
 
   it('need no GP_RPC on a bootstrap node, or with GP_PRICEURL as in released versions', () => {
