@@ -4,7 +4,7 @@ import { parsePrivateKey } from '../config/parse-keys.ts'
 import { type KeyFiles, isExisting, keyFilesIn, readKeyFiles, writeKeyFiles } from '../keys/key-files.ts'
 import { type PrivateKey, generatePrivateKey, privateKeyOf } from '../keys/keystore.ts'
 import { loadSecp256k1 } from '../keys/native-secp256k1.ts'
-import { type RemoteSignerSource, RemoteSigner } from '../keys/remote-signer.ts'
+import { openRemoteSigner } from '../keys/remote-signer.ts'
 import { type SigningKey, describeMissingKey, findSigningKey } from '../keys/signing-key.ts'
 import { KeyError } from '../keys/key-error.ts'
 import { systemClock } from '../lib/clock.ts'
@@ -16,11 +16,7 @@ import { toHex } from '../protocol/hex.ts'
 import { CommandError } from './failure.ts'
 import { helpText } from './flags.ts'
 import { createCommandLogger, readSettings } from './run.ts'
-import { jsonLine } from './terminal.ts'
-
-interface JsonFlag {
-  readonly json?: boolean
-}
+import { type JsonFlag, printLines, printResult } from './terminal.ts'
 
 /** The keystore to write. */
 interface OutputFlags extends JsonFlag {
@@ -51,47 +47,31 @@ export function register(keys: Command): void {
       const files = outputFiles(flags)
       const existing = flags.ifMissing === true ? await readKeyFiles(files, createCommandLogger()) : undefined
       if (existing === undefined) await writeKey(generatePrivateKey(), flags)
-      else reportFiles(existing.address, files, flags)
+      else report(existing.address, { keystore: files.file, password: files.passwordFile }, flags)
     })
 
   withSource(keys.command('show').description("show the signing key's address and file, never the key"))
     .option('--address-only', 'print the address and nothing else')
     .option('--json', JSON_HELP)
-    .action(async (flags: SourceFlags & { readonly addressOnly?: boolean }) => {
-      const source = findSource(flags)
-      const key = source.kind === 'remote-signer' ? await findRemoteKey(source) : await readKey(source)
-      const address = checksumAddress(key.address)
-      if (flags.addressOnly === true) process.stdout.write(`${address}\n`)
-      else report({ address, from: key.file ?? 'GP_PRIVATEKEY' }, flags)
-    })
+    .action(showKey)
 
-  withOutput(
-    keys
-      .command('import')
-      .description('write a key into a keystore: a private key from standard input, or the key of another keystore')
-      .argument('[keystore]', 'keystore to take the key from'),
-  )
+  withOutput(keys.command('import'))
+    .description('write a key into a keystore: a private key from standard input, or the key of another keystore')
+    .argument('[keystore]', 'keystore to take the key from')
     .option('--key-password-file <file>', 'file with the password of that keystore (default: beside it)')
     .addHelpText(
       'after',
       '\nA private key is 64 hexadecimal digits:\n  gossip-price keys import --out key.json < private-key.txt',
     )
     .action(async (keyFile: string | undefined, flags: OutputFlags & SourceFlags) => {
-      await writeKey(
-        keyFile === undefined ? await readStandardInput() : await readKey(findSource({ ...flags, keyFile })),
-        flags,
-      )
+      const key = keyFile === undefined ? await readStandardInput() : await readKey(findSource({ ...flags, keyFile }))
+      await writeKey(key, flags)
     })
 
-  withOutput(
-    withSource(keys.command('export').description('copy the signing key into a keystore with another password')),
-  )
-    .addOption(
-      new Option(
-        '--raw',
-        'print the private key itself to standard output: whoever has it signs as this node',
-      ).conflicts('out'),
-    )
+  const rawHelp = 'print the private key itself to standard output: whoever has it signs as this node'
+  withOutput(withSource(keys.command('export')))
+    .description('copy the signing key into a keystore with another password')
+    .addOption(new Option('--raw', rawHelp).conflicts('out'))
     .action(async (flags: OutputFlags & SourceFlags & { readonly raw?: boolean }) => {
       if (flags.raw !== true && flags.out === undefined) {
         throw new CommandError('name the keystore to write with --out FILE, or print the private key itself with --raw')
@@ -114,9 +94,9 @@ export function register(keys: Command): void {
         const address = checksumAddress(await provisionSigner({ clock: systemClock, logger }, { directory }))
         signers.push({ address, directory })
       }
-      const list = signers.map(({ address, directory }) => `${address}  # ${directory}\n`).join('')
-      process.stdout.write(flags.json === true ? signers.map(jsonLine).join('') : list)
-      if (flags.signers !== undefined) await writeWhole(flags.signers, list)
+      const lines = signers.map(({ address, directory }) => `${address}  # ${directory}`)
+      printResult(flags, signers, lines)
+      if (flags.signers !== undefined) await writeWhole(flags.signers, `${lines.join('\n')}\n`)
     })
 }
 
@@ -142,9 +122,16 @@ function findSource({ keyFile, keyPasswordFile }: SourceFlags): KeySource {
   return keySourceOf(readSettings(...KEY_VARIABLES))
 }
 
-async function findRemoteKey(source: RemoteSignerSource): Promise<Pick<SigningKey, 'address' | 'file'>> {
+async function showKey(flags: SourceFlags & { readonly addressOnly?: boolean }): Promise<void> {
+  const { address, file = 'GP_PRIVATEKEY' } = await findAddress(findSource(flags))
+  if (flags.addressOnly === true) printLines([checksumAddress(address)])
+  else report(address, { from: file }, flags)
+}
+
+async function findAddress(source: KeySource): Promise<Pick<SigningKey, 'address' | 'file'>> {
+  if (source.kind !== 'remote-signer') return readKey(source)
   const components = { clock: systemClock, random: Math.random, logger: createCommandLogger() }
-  const { address } = await RemoteSigner.open(components, source, { curve: loadSecp256k1().curve, retryForMs: 0 })
+  const { address } = await openRemoteSigner(components, source, { curve: loadSecp256k1().curve, retryForMs: 0 })
   return { address, file: `the remote signer ${source.url.reveal().host}` }
 }
 
@@ -179,7 +166,7 @@ async function writeKey({ address, privateKey }: PrivateKey, flags: OutputFlags)
     const message = `${files.file} exists already and is not overwritten: choose another file with --out`
     throw new CommandError(message, { cause: error })
   }
-  reportFiles(address, files, flags)
+  report(address, { keystore: files.file, password: files.passwordFile }, flags)
 }
 
 function outputFiles({ out, passwordFile }: OutputFlags): KeyFiles {
@@ -192,11 +179,8 @@ function passwordFileOf(keystore: string): string {
   return `${keystore.replace(/\.json$/, '')}.password`
 }
 
-function reportFiles(address: Address, { file, passwordFile }: KeyFiles, flags: JsonFlag): void {
-  report({ address: checksumAddress(address), keystore: file, password: passwordFile }, flags)
-}
-
-function report(facts: Readonly<Record<string, string>>, { json }: JsonFlag): void {
-  const lines = Object.entries(facts).map(([name, value]) => `${name.padEnd(9)} ${value}\n`)
-  process.stdout.write(json === true ? jsonLine(facts) : lines.join(''))
+function report(address: Address, places: Readonly<Record<string, string>>, flags: JsonFlag): void {
+  const facts = { address: checksumAddress(address), ...places }
+  const lines = Object.entries(facts).map(([name, value]) => `${name.padEnd(9)} ${value}`)
+  printResult(flags, facts, lines)
 }

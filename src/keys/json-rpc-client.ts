@@ -1,6 +1,6 @@
 import { Agent as HttpAgent } from 'node:http'
 import { Agent as HttpsAgent } from 'node:https'
-import { type AxiosError, type AxiosResponse, create as createAxios, isAxiosError, isCancel } from 'axios'
+import { type AxiosResponse, create as createAxios, isAxiosError, isCancel } from 'axios'
 import { withTimeout } from '../lib/async.ts'
 import type { Clock } from '../lib/clock.ts'
 import type { SecretValue } from '../lib/secret-value.ts'
@@ -13,83 +13,70 @@ const TIMEOUT_MS = 5_000
 const CONNECTIONS_LIMIT = 16
 /** Characters of an error message that are shown. */
 const MESSAGE_LIMIT = 200
+/** By the HTTP status. */
+const HINTS: Readonly<Record<number, string>> = {
+  401: ': write a user and a password into GP_REMOTESIGNER, as https://USER:PASSWORD@HOST',
+  403: ': Web3signer only answers to the host names in its --http-host-allowlist',
+}
 
-/** Calls methods of a remote signer: JSON-RPC 2.0 over HTTP, never through a proxy. */
-export class JsonRpcClient {
-  /** Host and port. */
-  readonly host: string
-  readonly #clock: Clock
-  readonly #url: SecretValue<URL>
-  readonly #http
-
-  /** @param certificate - a TLS client certificate and its private key, as PEM */
-  constructor(clock: Clock, url: SecretValue<URL>, certificate: SecretValue<string> | undefined) {
-    this.host = url.reveal().host
-    this.#clock = clock
-    this.#url = url
-    const options = { keepAlive: true, maxSockets: CONNECTIONS_LIMIT }
-    const pem = certificate?.reveal()
-    this.#http = createAxios({
-      headers: { 'User-Agent': 'gossip-price', Accept: 'application/json' },
-      httpAgent: new HttpAgent(options),
-      httpsAgent: new HttpsAgent({ ...options, ...(pem !== undefined && { cert: pem, key: pem }) }),
-      proxy: false,
-      maxRedirects: 0,
-      maxContentLength: 100_000,
-      responseType: 'text',
-      validateStatus: () => true,
-    })
-  }
-
-  /**
-   * Sends one request.
-   *
-   * @returns the member `result` of the answer
-   * @throws {SigningError} when there is none; the reason of the signal when that aborts
-   */
-  async call(method: string, params: readonly unknown[], signal: AbortSignal): Promise<unknown> {
+/**
+ * Returns a function that calls a method of a remote signer: JSON-RPC 2.0 over HTTP, never through a proxy. It gives the
+ * member `result` of the answer, and throws a {@link SigningError} when there is none, or the reason of `signal`.
+ *
+ * @param pem - a TLS client certificate and its private key
+ */
+export function createJsonRpcClient(
+  { clock, signal }: { readonly clock: Clock; readonly signal: AbortSignal },
+  url: SecretValue<URL>,
+  pem: string | undefined,
+): (method: string, ...params: readonly unknown[]) => Promise<unknown> {
+  const { host, href } = url.reveal()
+  const options = { keepAlive: true, maxSockets: CONNECTIONS_LIMIT }
+  const http = createAxios({
+    headers: { 'User-Agent': 'gossip-price', Accept: 'application/json' },
+    httpAgent: new HttpAgent(options),
+    httpsAgent: new HttpsAgent({ ...options, ...(pem !== undefined && { cert: pem, key: pem }) }),
+    proxy: false,
+    maxRedirects: 0,
+    maxContentLength: 100_000,
+    responseType: 'text',
+    validateStatus: () => true,
+  })
+  return async (method, ...params) => {
     const request = { jsonrpc: '2.0', id: 1, method, params }
     try {
-      const response = await withTimeout({ clock: this.#clock, ms: TIMEOUT_MS, signal }, (ended) => {
-        const post = (): Promise<AxiosResponse<string>> =>
-          this.#http.post(this.#url.reveal().href, request, { signal: ended })
+      const response = await withTimeout({ clock, ms: TIMEOUT_MS, signal }, (ended) => {
+        const post = (): Promise<AxiosResponse<string>> => http.post(href, request, { signal: ended })
         return post().catch((error: unknown) => (isStale(error) ? post() : Promise.reject(error)))
       })
-      return this.#resultOf(response)
+      return resultOf(host, response)
     } catch (error) {
       signal.throwIfAborted()
-      if (isCancel(error)) throw new SigningError('timeout', `${this.host} gave no answer in ${TIMEOUT_MS / 1_000} s`)
+      if (isCancel(error)) throw new SigningError('timeout', `${host} gave no answer in ${TIMEOUT_MS / 1_000} s`)
+      if (!isAxiosError(error)) throw error
       // Not with the axios error as its cause, which holds the request with its credentials.
-      throw isAxiosError(error) ? this.#requestError(error) : error
+      throw error.message.startsWith('maxContentLength')
+        ? new SigningError('unexpected-shape', `${host} answers with too much data: check GP_REMOTESIGNER`)
+        : new SigningError('unreachable', `${host} ${describeCode(error.code ?? 'no code')}`)
     }
   }
+}
 
-  /** Web3signer gives errors of JSON-RPC with various HTTP statuses. */
-  #resultOf({ status, data }: AxiosResponse<string>): unknown {
-    const answer = parseJson(data)
-    const error = memberOf(answer, 'error')
-    const message = memberOf(error, 'message') ?? memberOf(answer, 'message')
-    const quoted = typeof message === 'string' ? ` ${JSON.stringify(printable(message).slice(0, MESSAGE_LIMIT))}` : ''
-    if (error !== undefined && error !== null) {
-      throw new SigningError('error-answer', `${this.host} answers${quoted || ' with an error'}`)
-    }
-    if (status < 200 || status > 299) {
-      throw new SigningError('http-status', `${this.host} answers HTTP ${status}${quoted}${hintFor(status)}`)
-    }
-    const result = memberOf(answer, 'result')
-    if (result !== undefined) return result
-    throw new SigningError(
-      'unexpected-shape',
-      `${this.host} does not answer as a JSON-RPC server: check GP_REMOTESIGNER`,
-    )
+/** Web3signer gives errors of JSON-RPC with various HTTP statuses. */
+function resultOf(host: string, { status, data }: AxiosResponse<string>): unknown {
+  const answer = parseJson(data)
+  const error = memberOf(answer, 'error')
+  const message = memberOf(error, 'message') ?? memberOf(answer, 'message')
+  const quoted = typeof message === 'string' ? ` ${JSON.stringify(printable(message).slice(0, MESSAGE_LIMIT))}` : ''
+  if (error !== undefined && error !== null) {
+    throw new SigningError('error-answer', `${host} answers${quoted || ' with an error'}`)
   }
-
-  #requestError({ code = 'no code', message }: AxiosError): SigningError {
-    if (message.startsWith('maxContentLength')) {
-      return new SigningError('unexpected-shape', `${this.host} answers with too much data: check GP_REMOTESIGNER`)
-    }
-    return new SigningError('unreachable', `${this.host} ${describeCode(code)}`)
+  if (status < 200 || status > 299) {
+    throw new SigningError('http-status', `${host} answers HTTP ${status}${quoted}${HINTS[status] ?? ''}`)
   }
+  const result = memberOf(answer, 'result')
+  if (result !== undefined) return result
+  throw new SigningError('unexpected-shape', `${host} does not answer as a JSON-RPC server: check GP_REMOTESIGNER`)
 }
 
 function describeCode(code: string): string {
@@ -104,11 +91,6 @@ function describeCode(code: string): string {
 function isStale(error: unknown): boolean {
   const request: unknown = isAxiosError(error) && error.code === 'ECONNRESET' ? error.request : undefined
   return memberOf(request, 'reusedSocket') === true
-}
-
-function hintFor(status: number): string {
-  if (status === 401) return ': write a user and a password into GP_REMOTESIGNER, as https://USER:PASSWORD@HOST'
-  return status === 403 ? ': Web3signer only answers to the host names in its --http-host-allowlist' : ''
 }
 
 function memberOf(value: unknown, name: string): unknown {

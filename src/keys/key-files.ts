@@ -53,7 +53,9 @@ export async function writeKeyFiles(
   if (existsSync(file)) throw new KeyError('exists', `${file} exists already`)
   // Another process may write one at the same time.
   if (!existsSync(passwordFile)) {
-    await createPrivateFile(passwordFile, `${randomBytes(24).toString('hex')}\n`).catch(unlessExisting)
+    await createPrivateFile(passwordFile, `${randomBytes(24).toString('hex')}\n`).catch((error: unknown) => {
+      if (!isExisting(error)) throw error
+    })
   }
   const password = firstLine(textOf(await readPassword({ file, passwordFile }, logger), passwordFile))
   // An empty one is accepted for keystores of other programs only.
@@ -112,19 +114,12 @@ export async function createPrivateFile(file: string, content: string | Uint8Arr
   try {
     await mkdir(dirname(file), { recursive: true })
     await writeFile(temporary, content, { flag: 'wx', mode: 0o600, flush: true })
-    try {
-      await renameToNew(temporary, file)
-    } finally {
-      await unlink(temporary).catch(unlessMissing)
-    }
+    await renameToNew(temporary, file)
     await syncToDisk(dirname(file))
   } catch (error) {
     if (codeOf(error) === 'EEXIST') throw new KeyError('exists', `${file} exists already`, { cause: error })
-    throw new KeyError(
-      'unwritable',
-      `cannot write ${file} (${codeOf(error)}): see that this user may write there, and that its disk has space`,
-      { cause: error },
-    )
+    const advice = 'see that this user may write there, and that its disk has space'
+    throw new KeyError('unwritable', `cannot write ${file} (${codeOf(error)}): ${advice}`, { cause: error })
   }
 }
 
@@ -135,6 +130,8 @@ async function renameToNew(from: string, to: string): Promise<void> {
   } catch (error) {
     if (codeOf(error) === 'EEXIST' || existsSync(to)) throw error
     await rename(from, to)
+  } finally {
+    await unlink(from).catch(unlessMissing)
   }
 }
 
@@ -153,21 +150,15 @@ export async function readPrivateFile(file: string, logger: Logger): Promise<Uin
       logger.warn(`other users of this machine can read ${file}: run chmod 600 ${quoteForShell(file)}`)
     }
     return bytes
-  } catch (error) {
-    if (codeOf(error) === 'ENOENT') return undefined
-    const reason = error instanceof TextError ? error.reason : codeOf(error)
-    throw new KeyError('unreadable', `cannot read ${file} (${reason}): see that this user may read it`, {
-      cause: error,
-    })
+  } catch (cause) {
+    if (codeOf(cause) === 'ENOENT') return undefined
+    const reason = cause instanceof TextError ? cause.reason : codeOf(cause)
+    throw new KeyError('unreadable', `cannot read ${file} (${reason}): see that this user may read it`, { cause })
   }
 }
 
 export function isExisting(error: unknown): boolean {
   return error instanceof KeyError && error.code === 'exists'
-}
-
-function unlessExisting(error: unknown): void {
-  if (!isExisting(error)) throw error
 }
 
 /** Where the signing key of a data directory is. */

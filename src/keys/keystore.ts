@@ -74,7 +74,12 @@ export async function sealKeystore(
  * @throws {KeyError} `not-a-keystore`, `wrong-password`, `damaged`
  */
 export async function openKeystore(text: string, password: SecretValue<string>, file: string): Promise<PrivateKey> {
-  const keystore = parseKeystore(text, file)
+  const parsed = parseJson(text)
+  if (parsed === undefined) throw new KeyError('not-a-keystore', `${file} is not a keystore: it is not JSON`)
+  const keystore = fieldsOf(parsed)
+  if (keystore['version'] !== 3) {
+    throw new KeyError('not-a-keystore', `${file} is not a keystore in Web3 Secret Storage format, version 3`)
+  }
   const bytes = await decrypt(keystore, password, file)
   const address = addressOfPrivateKey(bytes)
   if (address === undefined) throw new KeyError('damaged', `${file} holds no secp256k1 private key`)
@@ -88,15 +93,6 @@ export async function openKeystore(text: string, password: SecretValue<string>, 
 }
 
 type Fields = Readonly<Record<string, unknown>>
-
-/** Checks the version only; other faults show when it is decrypted. */
-function parseKeystore(text: string, file: string): Fields {
-  const parsed = parseJson(text)
-  if (parsed === undefined) throw new KeyError('not-a-keystore', `${file} is not a keystore: it is not JSON`)
-  const keystore = fieldsOf(parsed)
-  if (keystore['version'] === 3) return keystore
-  throw new KeyError('not-a-keystore', `${file} is not a keystore in Web3 Secret Storage format, version 3`)
-}
 
 async function decrypt(keystore: Fields, password: SecretValue<string>, file: string): Promise<Uint8Array> {
   try {

@@ -1,5 +1,5 @@
 import type { KeySource } from '../config/config.ts'
-import { RemoteSigner } from '../keys/remote-signer.ts'
+import { openRemoteSigner } from '../keys/remote-signer.ts'
 import { loadSigningKey } from '../keys/signing-key.ts'
 import { type TypedDataSigner, createLocalSigner } from '../keys/typed-data-signer.ts'
 import type { Secp256k1 } from '../protocol/signature.ts'
@@ -21,7 +21,7 @@ export async function openKey(components: NodeComponents, source: KeySource, cur
   const logger = components.logger.child('keys')
   if (source.kind === 'remote-signer') {
     logger.info(`the signing key is in the remote signer ${source.url.reveal().host}`)
-    const key = await RemoteSigner.open({ ...components, logger }, source, { curve, retryForMs: START_MS })
+    const key = await openRemoteSigner({ ...components, logger }, source, { curve, retryForMs: START_MS })
     return { key, isNew: false, ownKeystore: undefined }
   }
   const { isNew, file, ...key } = await loadSigningKey(source, logger)

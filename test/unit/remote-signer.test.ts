@@ -6,7 +6,7 @@ import { describe, it } from 'node:test'
 import { createPrivateKey } from 'node:crypto'
 import { getCACertificates, setDefaultCACertificates } from 'node:tls'
 import { inspect } from 'node:util'
-import { RemoteSigner } from '../../src/keys/remote-signer.ts'
+import { openRemoteSigner } from '../../src/keys/remote-signer.ts'
 import { type SigningErrorCode, SigningError } from '../../src/keys/typed-data-signer.ts'
 import type { DataToSign } from '../../src/protocol/eip712.ts'
 import type { Clock } from '../../src/lib/clock.ts'
@@ -51,7 +51,7 @@ async function open(mock: Web3signerMock, { url = new URL(mock.url), address, ce
   const logger = new RecordingLogger()
   const source = { kind: 'remote-signer', url: new SecretValue(url), address, certificateFile } as const
   const options = { curve: testCurve, retryForMs: 1_000 }
-  const signer = await RemoteSigner.open({ clock, random: () => 0, logger }, source, options)
+  const signer = await openRemoteSigner({ clock, random: () => 0, logger }, source, options)
   return { signer, clock, logger }
 }
 
@@ -62,7 +62,7 @@ interface SigningFault {
 
 const unavailable = (response: ServerResponse): void => void response.writeHead(503).end()
 
-describe('RemoteSigner', () => {
+describe('a remote signer', () => {
   it('finds the address of the only key and signs typed data with it', async (t) => {
     const mock = await startWeb3signerMock(t, [alice])
     const { signer } = await open(mock)
