@@ -13,7 +13,8 @@ import { roundAt } from '../protocol/statement.ts'
 import { SETTLED_MS, computePrices } from './computed-prices.ts'
 import { latestPrice } from './database.ts'
 import { CommandError } from './failure.ts'
-import { type PastFlags, type PrintRows, daysOf, readPriceAt, readTimes } from './past-prices.ts'
+import { type PastFlags, daysOf, readPriceAt, readTimes } from './past-prices.ts'
+import { listOf, printList } from './price-formats.ts'
 import { readSettings } from './run.ts'
 
 const { pair } = UNISWAP
@@ -35,11 +36,7 @@ interface Source {
 }
 
 /** `prices --rpc`: prints the prices of the network, and computes those that it lacks. @throws {CommandError} */
-export async function printFilled(
-  prices: NetworkPrices | undefined,
-  flags: PastFlags & { readonly rpc: SecretValue<string>; readonly limit: number },
-  print: PrintRows,
-): Promise<void> {
+export async function printFilled(rpc: SecretValue<string>, flags: PastFlags, prices?: NetworkPrices): Promise<void> {
   const source = await sourceOf(prices, flags)
   const [columns, lines] =
     flags.at !== undefined
@@ -48,7 +45,7 @@ export async function printFilled(
         ? [DAY_COLUMNS, await dayLines(source, flags)]
         : [ROUND_COLUMNS, await roundLines(source, flags)]
   const starts = lines.flatMap(({ own, startMs }) => (own === undefined ? startMs : []))
-  const { prices: computed, fault } = await computePrices(flags.rpc, starts)
+  const { prices: computed, fault } = await computePrices(rpc, starts)
   if (fault !== undefined) throw new CommandError(fault)
   const rowOf = ({ own, startMs, withPrice }: Line): Json => {
     if (own !== undefined) return { ...own, origin: 'network', block: null }
@@ -56,8 +53,8 @@ export async function printFilled(
     const mark = price === undefined ? { origin: null, block: null } : { origin: UNISWAP.computed, block }
     return { ...withPrice(price === undefined ? null : formatPrice(price)), ...mark }
   }
-  if (!(await print([...columns, 'origin', 'block'], lines.map(rowOf))))
-    throw new CommandError('that time has no price yet')
+  const hasRows = await printList(lines.map(rowOf), listOf([...columns, 'origin', 'block']), flags)
+  if (!hasRows) throw new CommandError('that time has no price yet')
   const missing = starts.filter((startMs) => computed.get(startMs)?.price === undefined)
   if (missing.length === 0) return
   const rounds = `${counted(missing.length, 'round')}, at ${enumerated(missing.map(utcText))}`
@@ -93,10 +90,8 @@ async function momentLines({ reader, intervalMs }: Source, flags: PastFlags): Pr
 }
 
 /** The rounds that begin in a range, newest first. */
-async function roundLines(
-  { prices, intervalMs, newestMs }: Source,
-  { from = 0, to = Infinity, limit = Infinity, json }: PastFlags,
-): Promise<readonly Line[]> {
+async function roundLines({ prices, intervalMs, newestMs }: Source, flags: PastFlags): Promise<readonly Line[]> {
+  const { from = 0, to = Infinity, limit, json } = flags
   const last = Math.min(Math.ceil(to / intervalMs) - 1, newestMs / intervalMs)
   const first = Math.max(Math.ceil(from / intervalMs), last + 1 - limit)
   const own = new Map<number, Json | undefined>()
@@ -109,7 +104,7 @@ async function roundLines(
 
 /** Newest first. A computed day has only its close: the rest would take all of its rounds. */
 async function dayLines({ reader, intervalMs, newestMs }: Source, flags: PastFlags): Promise<readonly Line[]> {
-  const { timezone = 'UTC', hours, limit = Infinity, from = 0, to = Infinity } = flags
+  const { timezone = 'UTC', hours, limit, from = 0, to = Infinity } = flags
   const [begins, ends] = hours ?? ['00:00', '24:00']
   const [, end] = daysOf(flags, '--daily')
   const lastMs = Math.min(to - DAY_MS, Date.parse(dayOf(newestMs, timezone)))

@@ -9,23 +9,20 @@ import { type Hours, DAY_MS, MOMENT_TEXT, dayAt, localMoments, readMoment } from
 import { CommandError } from './failure.ts'
 import type { FeedFlags, TimeFlags } from './flags.ts'
 import { latestPrice } from './database.ts'
+import { type FormatFlags, listOf, printList } from './price-formats.ts'
 
-export interface PastFlags extends FeedFlags, TimeFlags {
+export interface PastFlags extends FeedFlags, TimeFlags, FormatFlags {
   /** Times, `@` and a file, or `-` for the standard input. */
   readonly at?: readonly string[]
   readonly maxAge?: number
   readonly daily?: boolean
-  readonly json?: boolean
-  readonly timezone?: string
   readonly hours?: Hours
-  readonly limit?: number
+  /** Infinity for all. */
+  readonly limit: number
 }
 
-/** Prints rows in the requested format. @param columns - members of the rows @returns whether there are rows */
-export type PrintRows = (columns: readonly string[], rows: AsyncIterable<Json> | Iterable<Json>) => Promise<boolean>
-
 /** Prints the price at each moment. @throws {CommandError} after that, if some have none */
-export async function printPricesAt(prices: NetworkPrices, flags: PastFlags, print: PrintRows): Promise<boolean> {
+export async function printPricesAt(prices: NetworkPrices, flags: PastFlags): Promise<boolean> {
   const times = await readTimes(flags)
   const { network, pair } = (await latestPrice(prices, flags.pair)).statement
   const missing: string[] = []
@@ -36,7 +33,7 @@ export async function printPricesAt(prices: NetworkPrices, flags: PastFlags, pri
       yield { at: timeText(timeMs), ...(price ?? { pair, price: null, detail: missing.at(-1) }) }
     }
   }
-  const found = await print(['at', ...ROUND_COLUMNS], rows())
+  const found = await printList(rows(), listOf(['at', ...ROUND_COLUMNS]), flags)
   if (missing.length > 0) throw new CommandError(missing.join('\n'))
   return found
 }
@@ -58,18 +55,16 @@ export async function readPriceAt(
 }
 
 /** Prints the newest days, or those of a range. */
-export async function printDays(prices: NetworkPrices, flags: PastFlags, print: PrintRows): Promise<boolean> {
-  const { pair, timezone = 'UTC', hours, limit = Infinity } = flags
+export async function printDays(prices: NetworkPrices, flags: PastFlags): Promise<boolean> {
+  const { pair, timezone = 'UTC', hours, limit } = flags
   const [from, to] = daysOf(flags, '--daily')
   // The newest days are not searched for in all years.
   const oldest = systemClock.now().wallMs - limit * DAY_MS
   const first = from ?? (to === undefined && oldest > 0 ? dayAt(oldest - (oldest % DAY_MS)) : undefined)
   const days = await prices.days({ pair, timezone, hours, from: first, to })
   const shown = new Set([...new Set(days.map(({ day }) => day))].slice(0, limit))
-  async function* rows(): AsyncGenerator<Json> {
-    for (const day of days) if (shown.has(day.day)) yield day
-  }
-  return print(DAY_COLUMNS.toSpliced(-1, 0, 'network'), rows())
+  const rows = days.filter(({ day }) => shown.has(day))
+  return printList(rows, listOf(DAY_COLUMNS.toSpliced(-1, 0, 'network')), flags)
 }
 
 /** Start and end of a range as days. @param option - which needs them @throws {CommandError} when they are other times */

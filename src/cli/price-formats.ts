@@ -1,3 +1,4 @@
+import { pipeline } from 'node:stream/promises'
 import { PRICE_COLUMNS, ROUND_COLUMNS, csvText } from '../api/csv.ts'
 import type { Json } from '../api/json-schema.ts'
 import { priceJson, roundPriceJson } from '../api/price-json.ts'
@@ -6,7 +7,14 @@ import type { StoredRow } from '../db/write/stored-row.ts'
 import { shortId } from '../lib/text.ts'
 import { formatPrice } from '../protocol/price.ts'
 import { listSignatures } from '../protocol/statement.ts'
-import { type TextColumn, jsonLine, layOutTable, shortAddress } from './terminal.ts'
+import { type JsonFlag, type TextColumn, jsonLine, layOutTable, shortAddress, widthOf } from './terminal.ts'
+import { writeNew } from './write-files.ts'
+
+export interface FormatFlags extends JsonFlag {
+  readonly csv?: boolean
+  readonly xlsx?: string
+  readonly timezone?: string
+}
 
 /** A list of prices, for people and for programs. */
 export interface PriceList<Item> {
@@ -54,6 +62,47 @@ export function listOf(columns: readonly string[]): PriceList<Json> {
   return { columns, shown, rowOf: (row) => row }
 }
 
+/** How many are printed at once. */
+const PART = 500
+
+/** Writes items to the requested file, or prints them, no faster than the output is read. @returns whether there are items */
+export async function printList<Item>(
+  items: AsyncIterable<Item> | Iterable<Item>,
+  list: PriceList<Item>,
+  flags: FormatFlags,
+): Promise<boolean> {
+  const { xlsx: name, csv, timezone } = flags
+  let count = 0
+  async function* rows(): AsyncGenerator<Json> {
+    for await (const item of items) {
+      count++
+      yield list.rowOf(item)
+    }
+  }
+  async function* texts(): AsyncGenerator<string> {
+    const format = createFormat(list, flags)
+    const part: Item[] = []
+    for await (const item of items) {
+      count++
+      part.push(item)
+      if (part.length === PART) yield format(part.splice(0))
+    }
+    // CSV has its heading also without rows.
+    if (part.length > 0 || csv === true) yield format(part)
+  }
+  if (name === undefined) {
+    await pipeline(texts, process.stdout, { end: false }).catch((error: unknown) => {
+      // The reader has closed the output (`| head`), or it cannot be written, which the program reports.
+      if (!(error instanceof Error && 'syscall' in error && error.syscall === 'write')) throw error
+    })
+  } else {
+    const { createSpreadsheet } = await import('../api/spreadsheet.ts')
+    await writeNew(name, createSpreadsheet({ columns: list.columns, rows: rows(), timezone }), '--xlsx')
+    process.stdout.write(`${name}\n`)
+  }
+  return count > 0
+}
+
 /** Headings that are not the name of the member. */
 const HEADINGS: Readonly<Record<string, string>> = {
   observedTime: 'observed',
@@ -67,15 +116,11 @@ const NUMBERS: ReadonlySet<string> = new Set(['price', 'round', 'signerCount', '
  * Returns what turns a list into text, part after part: the first has the heading. Columns of a table only grow from one part to
  * the next, and those for which there was no room stay away.
  *
- * @param options - `width`: columns of the terminal, or Infinity
+ * @param options - `width`: columns of the terminal, or Infinity. @default those of the standard output
  */
 export function createFormat<Item>(
   { columns, shown, rowOf, jsonOf = rowOf }: PriceList<Item>,
-  {
-    json,
-    csv,
-    width,
-  }: { readonly json?: boolean | undefined; readonly csv?: boolean | undefined; readonly width: number },
+  { json, csv, width = widthOf(process.stdout) }: FormatFlags & { readonly width?: number },
 ): (items: readonly Item[]) => string {
   if (json === true) return (items) => items.map((item) => jsonLine(jsonOf(item))).join('')
   let hasHeader = true
