@@ -11,17 +11,13 @@ import { type DirectoryFlags, withDirectoryFlag } from './flags.ts'
 import type { Proposal } from './network-change.ts'
 import { changeLines, nodeText, valueLines, warningsOf } from '../members/network-text.ts'
 import { readSettings } from './run.ts'
-import { jsonLine } from './terminal.ts'
+import { type JsonFlag, printResult } from './terminal.ts'
 
-export interface ApprovalFlags extends DirectoryFlags {
-  readonly json?: boolean
-}
+export type ApprovalFlags = DirectoryFlags & JsonFlag
 
 export function withApprovalFlags(command: Command): Command {
-  return withDirectoryFlag(command).option(
-    '--json',
-    'one JSON object: the change, who has approved it, and how many must',
-  )
+  const help = 'one JSON object: the change, who has approved it, and how many must'
+  return withDirectoryFlag(command).option('--json', help)
 }
 
 /** The running node of a data directory, which must be on this machine. */
@@ -50,7 +46,7 @@ export async function approveChange(
   const ended = before.pending
     .filter((other) => before.state !== 'founding' && other.id !== id && other.approvedBy.includes(before.own))
     .map((other) => `This replaces your approval of ${shortId(other.id)}: a member approves one change at a time.`)
-  const print = (text: string): void => void (flags.json === true || process.stdout.write(`${text}\n`))
+  const print = (text: string): void => printResult(flags, [], [text])
   const warnings = warningsOf(change, before.state === 'founding' ? undefined : before.current)
   print([...lines, '', ...notes, ...warnings, ...ended].join('\n').trim())
   if (confirm && !process.stdin.isTTY) {
@@ -58,16 +54,13 @@ export async function approveChange(
   }
   const question = isFounding ? `Found ${before.network} with these members?` : 'Approve this?'
   if ((confirm || (isFounding && process.stdin.isTTY && flags.json !== true)) && !(await isConfirmed(question))) {
-    print('Nothing was approved.')
-    return
+    return print('Nothing was approved.')
   }
   await node.approve(change)
   const after = await node.membership()
   const approvedBy = approversOf(after, id)
-  print(outcome(after, { id, change, missing: after.needed - approvedBy.length }))
-  if (flags.json === true) {
-    process.stdout.write(jsonLine({ id, change, approvedBy, needed: after.needed }))
-  }
+  const next = outcome(after, { id, change, missing: after.needed - approvedBy.length })
+  printResult(flags, { id, change, approvedBy, needed: after.needed }, [next])
 }
 
 /** What a change does, a line each. @throws {CommandError} when this node cannot approve it */
@@ -77,15 +70,11 @@ function linesOf(membership: Membership, change: NetworkChange): readonly string
     throw new CommandError(`only members of ${network} can change it, and this node is none: ${own}`)
   }
   if (state === 'founding') {
-    if (change.members.some(({ signer }) => signer === own)) {
-      return [
-        `First members of ${network}:`,
-        ...change.members.map((member) => nodeText(member, membership)),
-        '',
-        ...valueLines(undefined, change),
-      ]
+    if (!change.members.some(({ signer }) => signer === own)) {
+      throw new CommandError('this node founds the network, so it has to be one of the first members')
     }
-    throw new CommandError('this node founds the network, so it has to be one of the first members')
+    const members = change.members.map((member) => nodeText(member, membership))
+    return [`First members of ${network}:`, ...members, '', ...valueLines(undefined, change)]
   }
   const isAdopted = state === 'configured' && current !== undefined && changeId(current) === changeId(change)
   const lines = changeLines(isAdopted ? undefined : current, change)
@@ -101,11 +90,8 @@ function sameQuorum({ state, current }: Membership, { members, minimum }: Networ
 
 async function isConfirmed(question: string): Promise<boolean> {
   const terminal = createInterface({ input: process.stdin, output: process.stdout })
-  try {
-    return /^y(?:es)?$/i.test((await terminal.question(`${question} [y/N] `)).trim())
-  } finally {
-    terminal.close()
-  }
+  const answer = await terminal.question(`${question} [y/N] `).finally(() => terminal.close())
+  return /^y(?:es)?$/i.test(answer.trim())
 }
 
 /** Who has approved a change; all electors when it is made already. @throws {CommandError} when it is void */

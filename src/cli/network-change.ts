@@ -67,10 +67,8 @@ export function removeMembers(membership: Membership, names: readonly string[], 
     return withMinimum({ change, notes: [] }, minimum)
   }
   const reason = `a price would need all ${members.length} members (to keep that: --minimum ${current.minimum})`
-  return {
-    change: { ...change, minimum: safest },
-    notes: [`The quorum becomes ${safest}: with ${current.minimum}, ${reason}.`],
-  }
+  const notes = [`The quorum becomes ${safest}: with ${current.minimum}, ${reason}.`]
+  return { change: { ...change, minimum: safest }, notes }
 }
 
 /** Gives names to members. @param args - a member and its new name, in turn @throws {CommandError} */
@@ -109,13 +107,13 @@ export function adoptConstants(membership: Membership, network: string): Proposa
 }
 
 /** A proposed change by the first digits of its id; without them the only one. @throws {CommandError} */
-export function findChange({ pending }: Membership, id: string | undefined): NetworkChange {
+export function findChange({ pending }: Membership, id: string | undefined): Proposal {
   const found = pending.filter(
     (change) => id === undefined || (id.length >= 6 && change.id.startsWith(id.toLowerCase())),
   )
   const [only, ...others] = found
   if (only === undefined) throw new CommandError(`no such change is proposed: see gossip-price members`)
-  if (others.length === 0) return only.change
+  if (others.length === 0) return { change: only.change, notes: [] }
   throw new CommandError(`name one of the proposed changes: ${found.map((change) => shortId(change.id)).join(', ')}`)
 }
 
@@ -127,10 +125,8 @@ function isAddressPart(text: string): boolean {
 function newMember(who: string, membership: Membership): Named {
   const { requests } = membership
   const address = parseAddress(who)
-  const request = requests.find(({ signer }) => signer === address)
-  if (address !== undefined) return { signer: address, name: request?.name ?? '' }
-  const { signer, name } = find(who, requests, (each) => nodeText(each, membership))
-  return { signer, name }
+  if (address === undefined) return find(who, requests, (each) => nodeText(each, membership))
+  return { signer: address, name: requests.find(({ signer }) => signer === address)?.name ?? '' }
 }
 
 /** Names a member. @throws {CommandError} when somebody else asks to join by that name, who may be the one that is meant */
@@ -187,10 +183,10 @@ function requireDistinct(members: readonly Named[]): void {
 /** Sets the quorum, or raises it where a dishonest signer could get two prices signed. @throws {CommandError} */
 function withMinimum({ change, notes }: Proposal, minimum: number | undefined): Proposal {
   const size = change.members.length
-  if (minimum !== undefined && minimum > size) {
-    throw new CommandError(`a quorum of ${minimum} is more than the ${size} members`)
+  if (minimum !== undefined) {
+    if (minimum > size) throw new CommandError(`a quorum of ${minimum} is more than the ${size} members`)
+    return { change: { ...change, minimum }, notes }
   }
-  if (minimum !== undefined) return { change: { ...change, minimum }, notes }
   const safest = safestMinimum(size)
   if (safest <= change.minimum && change.minimum <= size) return { change, notes }
   const reason =
@@ -219,10 +215,11 @@ export interface ConstantsFlags {
 export function changeConstants(membership: Membership, flags: ConstantsFlags): Proposal {
   const current = currentOf(membership)
   const { minimum = current.minimum, addPair, removePair, source, quietPeriod, maxDeviation } = flags
-  const removed = readPairs('--remove-pair', removePair)
+  const removed = read('--remove-pair', removePair?.join(','), VARIABLES.pairs) ?? []
   const unknown = removed.filter((pair) => !current.pairs.includes(pair))
   if (unknown.length > 0) throw new CommandError(`${membership.network} has no prices of ${unknown.join(', ')}`)
-  const pairs = [...current.pairs, ...readPairs('--add-pair', addPair)].filter((pair) => !removed.includes(pair))
+  const added = read('--add-pair', addPair?.join(','), VARIABLES.pairs) ?? []
+  const pairs = [...current.pairs, ...added].filter((pair) => !removed.includes(pair))
   if (pairs.length === 0) throw new CommandError('a network needs a pair: add another one with --add-pair')
   const sources = read('--source', source, VARIABLES.source)
   const signed = sources === undefined ? current.source : signedSource(sources)
@@ -264,8 +261,4 @@ function requireUniswap(pairs: readonly string[], intervalMs: number = Infinity)
 
 function read<T>(name: `--${string}`, text: string | undefined, variable: Variable<T>): T | undefined {
   return text === undefined ? undefined : parseOption(name, text, variable)
-}
-
-function readPairs(name: `--${string}`, texts: readonly string[] = []): readonly string[] {
-  return texts.length === 0 ? [] : parseOption(name, texts.join(','), VARIABLES.pairs)
 }

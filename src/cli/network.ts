@@ -1,6 +1,10 @@
 import type { Command } from 'commander'
-import { UNISWAP } from '../protocol/uniswap-v3.ts'
+import { encodeQR } from 'qr'
 import { readEnvironment } from '../config/environment.ts'
+import { reachText } from '../members/network-text.ts'
+import { parseInvitation } from '../protocol/members/invitation.ts'
+import { UNISWAP } from '../protocol/uniswap-v3.ts'
+import { peerPageLink } from '../web/dashboard/peer-page-link.ts'
 import { type ApprovalFlags, approveChange, findControl, withApprovalFlags } from './approve-change.ts'
 import { CommandError } from './failure.ts'
 import {
@@ -13,11 +17,8 @@ import {
 } from './flags.ts'
 import { type StartFlags, startNode, withStartFlags } from './join.ts'
 import { type ConstantsFlags, adoptConstants, changeConstants } from './network-change.ts'
-import { printInvitation, printPeerPage, showInvitation } from './shared-links.ts'
-
-interface CreateFlags extends StartFlags {
-  readonly adopt?: boolean
-}
+import { findNode } from './node-api.ts'
+import { hasColours, printLines, widthOf } from './terminal.ts'
 
 const HELP = `
 The constants of the network come from GP_* variables, as GP_PAIRS and GP_MINIMUMSIGNERCOUNT. Later starts of the node, with
@@ -30,11 +31,8 @@ export function register(commands: Command): void {
     .argument('<network>', 'name of the network')
     .option('--adopt', 'instead let the members of a running network, configured by variables, agree on changes')
     .addHelpText('after', helpText(HELP))
-    .action(async (network: string, flags: CreateFlags) => {
-      if (flags.adopt === true) {
-        await approveChange(flags, (membership) => adoptConstants(membership, network))
-        return
-      }
+    .action(async (network: string, flags: StartFlags & { readonly adopt?: boolean }) => {
+      if (flags.adopt === true) return approveChange(flags, (membership) => adoptConstants(membership, network))
       process.env['GP_NETWORK'] = network
       // The node logs the warnings.
       const { GP_SOURCE: source, GP_MAXDEVIATION: deviation } = readEnvironment(() => undefined)
@@ -57,9 +55,7 @@ export function register(commands: Command): void {
 
   withNodeFlags(commands.command('page'))
     .description('print a link to a page that receives and verifies prices itself, also on a phone')
-    .action(async (flags: NodeFlags) => {
-      await printPeerPage(flags)
-    })
+    .action(printPeerPage)
 
   withApprovalFlags(commands.command('change'))
     .description('change settings of the network; others approve it with the same command, or with members approve')
@@ -77,4 +73,74 @@ export function register(commands: Command): void {
 /** Collects the texts of an option that can be repeated. */
 function several(text: string, before: readonly string[] = []): readonly string[] {
   return [...before, text]
+}
+
+/**
+ * Prints an invitation in a line of its own. On a terminal it is explained, and where there is room, a QR code follows.
+ *
+ * @param text - may contain the key of a private network
+ */
+function printInvitation(text: string): void {
+  const invitation = parseInvitation(text)
+  if ('fault' in invitation) return printLines([text])
+  const limit = reachText(invitation)
+  if (limit !== undefined) {
+    process.stderr.write(`gossip-price: ${limit}, and print it again with gossip-price network invite\n`)
+  }
+  if (!process.stdout.isTTY) return printLines([text])
+  const { network, networkKey } = invitation
+  const secret = networkKey === undefined ? '' : ' It contains the key of the network: show it to nobody else.'
+  // Capitals make the code smaller, and mean the same.
+  const code = qrCodeOnTerminal(text.toUpperCase())
+  const explanation = `Others join ${network} with gossip-price join and this invitation.${secret}`
+  printLines(['', explanation, '', text, '', ...(code.length === 0 ? [] : [...code, ''])])
+}
+
+/** Prints an invitation among the lines of a log, unless that is stored somewhere and the invitation is secret. */
+function showInvitation(text: string): void {
+  const invitation = parseInvitation(text)
+  const isSecret = 'fault' in invitation || invitation.networkKey !== undefined
+  if (process.stdout.isTTY || !isSecret) printInvitation(text)
+  else process.stderr.write('gossip-price: the invitation is secret; gossip-price network invite prints it\n')
+}
+
+/** Prints a link to the page of browser peers. On a terminal, a QR code follows where phones can open it. */
+async function printPeerPage(flags: NodeFlags): Promise<void> {
+  const node = await findNode(flags)
+  const [{ pin }, { addresses }] = await Promise.all([
+    node.get<{ readonly pin?: string | null }>('/v1/network'),
+    node.get<{ readonly addresses: readonly string[] }>('/v1/peers'),
+  ])
+  if (typeof pin !== 'string') {
+    throw new CommandError('this node does not know who signs the prices: name a signing node with --url URL')
+  }
+  const { link, isLocal } = peerPageLink(`${node.url}/`, { addresses, pin })
+  printLines([link])
+  if (!process.stdout.isTTY) return
+  if (isLocal)
+    return printLines(['Only this machine can open it. For phones, set GP_HTTPADDR=0.0.0.0:8080 on the node.'])
+  const code = qrCodeOnTerminal(link)
+  if (code.length > 0) printLines(['', ...code])
+}
+
+/** Black on white, in the colours of the palette that themes do not change. */
+const COLOURS = '\u001b[38;5;16;48;5;231m'
+const RESET = '\u001b[0m'
+
+/** The lines of a QR code; none where the standard output has no room or no colours for it. */
+function qrCodeOnTerminal(text: string): readonly string[] {
+  const { width, lines } = qrCode(text)
+  return width <= widthOf(process.stdout) && hasColours(process.stdout) ? lines : []
+}
+
+/** A QR code that scanners read on dark and light terminals, of half blocks: a line has two of its rows. */
+export function qrCode(text: string): { readonly width: number; readonly lines: readonly string[] } {
+  const rows = encodeQR(text, 'raw', { ecc: 'low', border: 2 })
+  const lines = rows.flatMap((upper, index) => {
+    if (index % 2 === 1) return []
+    const lower = rows[index + 1] ?? []
+    const blocks = upper.map((isDark, column) => (isDark ? (lower[column] ? '█' : '▀') : lower[column] ? '▄' : ' '))
+    return `${COLOURS}${blocks.join('')}${RESET}`
+  })
+  return { width: rows.length, lines }
 }

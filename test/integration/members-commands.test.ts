@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { type TestContext, describe, it } from 'node:test'
 import { decodeQR } from 'qr/decode.js'
-import { qrCode } from '../../src/cli/shared-links.ts'
+import { qrCode } from '../../src/cli/network.ts'
 import { serveControl } from '../../src/members/control-socket.ts'
 import { changeId } from '../../src/protocol/members/network-version.ts'
 import { defer } from '../helpers/defer.ts'

@@ -129,9 +129,9 @@ describe('a change of members', () => {
   it('is found by the beginning of its id, or alone', () => {
     const id = changeId(current)
     const change = { id, change: current, approvedBy: [], comesFirst: false }
-    assert.equal(findChange(testMembership({ pending: [change] }), undefined), current)
+    assert.equal(findChange(testMembership({ pending: [change] }), undefined).change, current)
     const two = testMembership({ pending: [change, { ...change, id: `0x${'ab'.repeat(32)}` }] })
-    assert.equal(findChange(two, id.slice(0, 8)), current)
+    assert.equal(findChange(two, id.slice(0, 8)).change, current)
     assert.throws(() => findChange(two, undefined), /name one of /)
     assert.throws(() => findChange(membership, id), /no such change/)
   })
