@@ -1,20 +1,22 @@
 import { mkdirSync, openSync, statSync, truncateSync, writeSync } from 'node:fs'
-import { dirname, join } from 'node:path'
+import { basename, dirname, join } from 'node:path'
 import { Writable } from 'node:stream'
 import type { Environment } from '../config/variables.ts'
 import { systemClock as clock } from '../lib/clock.ts'
+import { quoteForShell } from '../lib/files.ts'
 import type { LogLevel } from '../lib/logger.ts'
-import type { ClusterOptions } from './cluster/cluster-plan.ts'
-import { type Cluster, type ClusterProgress, startCluster } from './cluster/cluster.ts'
-import { type FormatOptions, formatLine, parseRecord } from '../monitoring/log-format.ts'
+import { printable } from '../lib/text.ts'
+import { type FormatOptions, PREFIX_COLOURS, formatLine, parseRecord } from '../monitoring/log-format.ts'
 import { createLogger } from '../monitoring/logger.ts'
 import type { StopRequest } from '../node/process.ts'
-import { type ClusterState, clusterLines } from './cluster-lines.ts'
-import { type LiveScreen, openScreen } from './live-screen.ts'
-import { LiveOverview, REFRESH_MS } from './live-overview.ts'
-import { findNode } from './node-api.ts'
+import { PACKAGE_DIRECTORY } from '../version.ts'
+import { type ClusterOptions, DEFAULT_DATA_DIR, nodeNames } from './cluster/cluster-plan.ts'
+import { type Cluster, STOP_TIMEOUT_MS, startCluster } from './cluster/cluster.ts'
+import { openScreen } from './live-screen.ts'
+import { NodeApi } from './node-api.ts'
+import { LiveOverview, REFRESH_MS } from './status.ts'
 import { runUntilStopped } from './run.ts'
-import type { Layout } from './terminal.ts'
+import { type Layout, type Paint, wrapToWidth } from './terminal.ts'
 
 /** How long a warning is shown. */
 const WARNING_MS = 60_000
@@ -22,26 +24,77 @@ const WARNING_MS = 60_000
 const SHOWN_LINES = 12
 /** A larger log file is emptied when a cluster starts. */
 const LARGEST_LOG_BYTES = 50_000_000
+/** New users should not have to wait longer than this for a second price. */
+const LONG_INTERVAL_MS = 60_000
+const NOTICE_LINES = 2
 
-interface Run {
-  readonly options: ClusterOptions
-  readonly env: Environment
-  readonly level: LogLevel
-  readonly prefixes: ReadonlyMap<string, FormatOptions['prefix']>
+/** What the terminal shows of a cluster. */
+export interface ClusterState {
+  /** Signing nodes; undefined until Postgres runs. */
+  readonly startedNodes?: number
+  /** Undefined while it starts. */
+  readonly cluster?: Cluster
+  /** A recent warning or error. */
+  readonly warning?: string | undefined
+  readonly isStopping?: boolean
 }
 
 /** Runs a cluster until it is stopped: a terminal shows its state, and a file gets its log. */
-export async function runOnScreen({ options, env, level, prefixes }: Run, stopTimeoutMs: number): Promise<void> {
+export async function runOnScreen(options: ClusterOptions, env: Environment, level: LogLevel): Promise<void> {
   const logFile = join(options.dataDir, 'cluster.log')
   const write = openLogFile(logFile)
   let lastLines: readonly string[] = []
-  const onLine = (name: string, line: string): void => {
-    const text = formatLine(line, { colour: false, prefix: prefixes.get(name) })
+  let state: ClusterState = {}
+  let overview: LiveOverview | undefined
+  const linesOf = (layout: Layout): readonly string[] => [
+    ...clusterLines(state, { ...layout, options, logFile }),
+    '',
+    ...(overview?.lines(layout, { silence: 'The first node does not answer: the log says why' }) ?? []),
+  ]
+  const screen = openScreen({ clock, output: process.stdout, process, linesOf })
+  screen.signal.addEventListener('abort', () => update({ isStopping: true }))
+
+  function update(change: ClusterState): void {
+    state = { ...state, ...change }
+    screen.draw()
+  }
+
+  const usualWarnings = new Set<string>()
+  let warnedAtMs = 0
+  function onLine(name: string, line: string): void {
+    const text = formatLine(line, { colour: false, prefix: prefixOf(name, options) })
     write(`${text}\n`)
     lastLines = [...lastLines, text].slice(-SHOWN_LINES)
     const record = parseRecord(line)
-    if (record?.level === 'warn' || record?.level === 'error') screen.warn(record.msg, text)
+    if (record?.level !== 'warn' && record?.level !== 'error') return
+    // Warnings that are usual at each start are not shown when a node restarts, either.
+    if (state.cluster === undefined) usualWarnings.add(record.msg)
+    if (usualWarnings.has(record.msg)) return
+    warnedAtMs = clock.now().monoMs
+    update({ warning: text })
   }
+
+  function onProgress(startedNodes: number): void {
+    if (state.isStopping === true) throw new Error('the start was interrupted')
+    update({ startedNodes })
+  }
+
+  async function showOverview(url: string): Promise<void> {
+    overview = new LiveOverview(new NodeApi(url))
+    const refresh = async (): Promise<void> => {
+      await overview?.update(screen.signal)
+      if (clock.now().monoMs - warnedAtMs > WARNING_MS) update({ warning: undefined })
+    }
+    await refresh()
+    screen.draw()
+    await screen.refresh(REFRESH_MS, refresh)
+  }
+
+  function explain(): void {
+    screen.close()
+    if (lastLines.length > 0) process.stderr.write(`${lastLines.join('\n')}\n\nThe whole log is in ${logFile}\n`)
+  }
+
   const stream = new Writable({
     write(line: Buffer, _encoding, done) {
       onLine('cluster', line.toString().trimEnd())
@@ -49,23 +102,15 @@ export async function runOnScreen({ options, env, level, prefixes }: Run, stopTi
     },
   })
   const logger = createLogger({ stream, clock }, { level, format: 'json' })
-  const screen = new ClusterScreen(options, logFile)
-  const explain = (): void => {
-    screen.close()
-    if (lastLines.length > 0) process.stderr.write(`${lastLines.join('\n')}\n\nThe whole log is in ${logFile}\n`)
-  }
-  const onProgress = (progress: ClusterProgress): void => {
-    if (screen.state.isStopping) throw new Error('the start was interrupted')
-    screen.update({ progress })
-  }
+
   async function start({ fail: onFatal, reason }: StopRequest): Promise<Pick<Cluster, 'stop'>> {
     const components = { clock, logger, onLine, onProgress, onFatal }
     const cluster = await startCluster(components, options, env).catch((error: unknown) => {
-      if (!screen.state.isStopping) explain()
+      if (state.isStopping !== true) explain()
       throw error
     })
-    screen.update({ cluster })
-    void screen.showOverview(cluster)
+    update({ cluster })
+    if (cluster.dashboardUrl !== undefined) void showOverview(cluster.dashboardUrl)
     return {
       async stop() {
         await cluster.stop()
@@ -79,7 +124,7 @@ export async function runOnScreen({ options, env, level, prefixes }: Run, stopTi
       },
     }
   }
-  await runUntilStopped(logger, start, stopTimeoutMs)
+  await runUntilStopped(logger, start, STOP_TIMEOUT_MS)
 }
 
 /** Opens a log file for appending, and returns a function that writes to it. Lines that cannot be written are lost. */
@@ -96,59 +141,73 @@ function openLogFile(path: string): (text: string) => void {
   }
 }
 
-/** Shows a cluster on a terminal, in place of its log, until {@link ClusterScreen.close}. */
-class ClusterScreen {
-  readonly #screen: LiveScreen
-  state: ClusterState = {
-    progress: { hasPostgres: false, nodes: 0 },
-    cluster: undefined,
-    warning: undefined,
-    isStopping: false,
-  }
-  #overview: LiveOverview | undefined
-  readonly #usual = new Set<string>()
-  #warnedAtMs = 0
+/** The name of a process before its lines, with a colour for each node. */
+export function prefixOf(name: string, { nodes }: ClusterOptions): FormatOptions['prefix'] {
+  const colour = PREFIX_COLOURS[nodeNames(nodes).indexOf(name) % PREFIX_COLOURS.length] ?? 'white'
+  return { text: name.padEnd('bootstrap'.length), colour }
+}
 
-  constructor(options: ClusterOptions, logFile: string) {
-    const linesOf = (layout: Layout): readonly string[] => [
-      ...clusterLines(this.state, { ...layout, options, logFile }),
-      '',
-      ...(this.#overview?.lines(layout, { silence: 'The first node does not answer: the log says why' }) ?? []),
-    ]
-    this.#screen = openScreen({ clock, output: process.stdout, process, linesOf })
-    this.#screen.signal.addEventListener('abort', () => this.update({ isStopping: true }))
-  }
+/** The screen of `npm start`: its progress, and then addresses and commands, above the overview of the network. */
+export function clusterLines(
+  { startedNodes, cluster, warning, isStopping = false }: ClusterState,
+  { options, logFile, paint, width }: Layout & { readonly options: ClusterOptions; readonly logFile: string },
+): readonly string[] {
+  const notices = [cluster?.unreachable, isStopping ? 'Stopping the nodes, and then Postgres' : warning]
+  const step = (name: string, isDone: boolean, text: string): string =>
+    `   ${isDone ? paint.green('✓') : ' '} ${name.padEnd(13)}${text}`.trimEnd()
+  const steps = [
+    step('Postgres', startedNodes !== undefined, startedNodes === undefined ? 'starting' : ''),
+    step('nodes', startedNodes === options.nodes, `${startedNodes ?? 0} of ${options.nodes}`),
+  ]
+  const content =
+    cluster === undefined
+      ? [` ${paint.bold('Starting a network on this machine')}`, '', ...steps, '']
+      : [`   dashboard  ${paint.bold(cluster.dashboardUrl ?? '')}`, `   database   ${commandOf('psql', options)}`]
+  const isSlow = cluster !== undefined && cluster.constants.intervalMs > LONG_INTERVAL_MS
+  const flags = cluster?.isSimulated === true ? ' --simulate' : ''
+  return [
+    ...content,
+    `   log        ${quoteForShell(logFile)}`,
+    '   stop       Ctrl-C',
+    ...(isSlow ? [paint.dim(`   For a price every 10 seconds: ${START}${flags} --interval 10`)] : []),
+    ...notices
+      .filter((text) => text !== undefined)
+      .flatMap((text) => wrapToWidth(` ${printable(text)}`, { width, indent: ' ' }).slice(0, NOTICE_LINES))
+      .map(paint.yellow),
+  ]
+}
 
-  update(change: Partial<ClusterState>): void {
-    this.state = { ...this.state, ...change }
-    this.#screen.draw()
-  }
+/** How to run commands: a checkout has no `gossip-price` in the PATH. */
+const [PROGRAM, START] =
+  basename(dirname(PACKAGE_DIRECTORY)) === 'node_modules'
+    ? ['gossip-price', 'gossip-price cluster']
+    : ['npm run gossip-price --', 'npm start --']
 
-  /** Shows the line of a warning or an error for a minute. */
-  warn(message: string, warning: string): void {
-    // Warnings that are usual at each start are not shown when a node restarts, either.
-    if (this.state.cluster === undefined) this.#usual.add(message)
-    if (this.#usual.has(message)) return
-    this.#warnedAtMs = clock.now().monoMs
-    this.update({ warning })
-  }
+/** The addresses of a cluster and the commands for it, for an output that scrolls. */
+export function clusterBanner(cluster: Cluster, options: ClusterOptions, paint: Paint): string {
+  const { constants, dashboardUrl, isSimulated, unreachable } = cluster
+  const warnings = [
+    ...(unreachable === undefined ? [] : [unreachable]),
+    ...(isSimulated
+      ? ['PRICES ARE SIMULATED. They are signed in a separate network: use them only for tests.', '']
+      : []),
+  ]
+  const rule = '─'.repeat(78)
+  const lines = [
+    ...warnings.map((line) => ` ${paint.yellow(line)}`),
+    ` ${paint.bold(constants.network)}: ${options.nodes} signing nodes and a bootstrap node`,
+    '',
+    ...(dashboardUrl === undefined
+      ? []
+      : [`   dashboard  ${paint.bold(dashboardUrl)}`, `   terminal   ${commandOf('status', options)}`]),
+    `   newest     ${commandOf('prices', options)}`,
+    `   database   ${commandOf('psql', options)}`,
+    '   stop       Ctrl-C',
+  ]
+  return ['', rule, ...lines, rule, '', ''].join('\n')
+}
 
-  /** Restores the terminal. */
-  close(): void {
-    this.#screen.close()
-  }
-
-  /** Shows the overview of the network until the screen is closed. */
-  async showOverview({ dashboardUrl: url }: Cluster): Promise<void> {
-    if (url === undefined) return
-    const overview = new LiveOverview(await findNode({ url }))
-    this.#overview = overview
-    const update = async (): Promise<void> => {
-      await overview.update(this.#screen.signal)
-      if (clock.now().monoMs - this.#warnedAtMs > WARNING_MS) this.update({ warning: undefined })
-    }
-    await update()
-    this.#screen.draw()
-    await this.#screen.refresh(REFRESH_MS, update)
-  }
+/** A command with the option that it needs to find the cluster. */
+function commandOf(name: string, { dataDir }: ClusterOptions): string {
+  return `${PROGRAM} ${name}${dataDir === DEFAULT_DATA_DIR ? '' : ` --data-dir ${quoteForShell(dataDir)}`}`
 }

@@ -1,15 +1,13 @@
 import type { Command } from 'commander'
-import { requireVariables } from '../config/read-variables.ts'
 import { readEnvironment } from '../config/environment.ts'
-import type { Environment } from '../config/variables.ts'
+import { requireVariables } from '../config/read-variables.ts'
 import { systemClock } from '../lib/clock.ts'
-import type { LogLevel } from '../lib/logger.ts'
 import { enumerated } from '../lib/text.ts'
-import { clusterBanner } from './cluster-lines.ts'
-import { runOnScreen } from './cluster-screen.ts'
-import { type ClusterOptions, DEFAULT_DATA_DIR, nodeNames, unusedVariables } from './cluster/cluster-plan.ts'
-import { type Cluster, startCluster } from './cluster/cluster.ts'
-import { type FormatOptions, PREFIX_COLOURS, formatLine, parseRecord } from '../monitoring/log-format.ts'
+import { formatLine, parseRecord } from '../monitoring/log-format.ts'
+import type { StopRequest } from '../node/process.ts'
+import { clusterBanner, prefixOf, runOnScreen } from './cluster-screen.ts'
+import { type ClusterOptions, DEFAULT_DATA_DIR, unusedVariables } from './cluster/cluster-plan.ts'
+import { type Cluster, STOP_TIMEOUT_MS, startCluster } from './cluster/cluster.ts'
 import { helpText, parser, wholeNumber } from './flags.ts'
 import { createProcessLogger, runUntilStopped } from './run.ts'
 import { hasColours, hasEscapeSequences, layoutOf } from './terminal.ts'
@@ -21,9 +19,6 @@ Postgres, a bootstrap node and signing nodes run on this machine until Ctrl-C; t
 nodes get the GP_* variables of the environment; with GP_DATABASEURL no Postgres is started. The first signing node serves
 the dashboard, at GP_HTTPADDR or the first free port from 8080. If the price source cannot be reached at the start, the
 cluster prints a warning and uses simulated prices, in a separate network.`
-
-/** Nodes stop first, then Postgres. */
-const STOP_TIMEOUT_MS = 25_000
 
 /** `gossip-price cluster`: a whole network on this machine. */
 export function register(command: Command): void {
@@ -45,11 +40,7 @@ export function register(command: Command): void {
     .action(runCluster)
 }
 
-interface ClusterFlags extends ClusterOptions {
-  readonly verbose?: boolean
-}
-
-async function runCluster({ verbose, ...options }: ClusterFlags): Promise<void> {
+async function runCluster({ verbose, ...options }: ClusterOptions & { readonly verbose?: boolean }): Promise<void> {
   const env = readEnvironment()
   const { logLevel: level, logFormat, httpAddress } = requireVariables(env, ['logLevel', 'logFormat', 'httpAddress'])
   const unused = enumerated(unusedVariables(env), Infinity)
@@ -61,48 +52,27 @@ async function runCluster({ verbose, ...options }: ClusterFlags): Promise<void> 
   // The screen shows the overview of the node that serves HTTP.
   const hasOverview = httpAddress.kind !== 'off'
   if (hasEscapeSequences(process.stdout) && verbose !== true && logFormat !== 'json' && hasOverview) {
-    await runOnScreen({ options, env, level, prefixes: createPrefixes(nodeNames(options.nodes)) }, STOP_TIMEOUT_MS)
-  } else {
-    await runWithLog(options, env, { level, format: logFormat === 'json' ? 'json' : 'text' })
+    return runOnScreen(options, env, level)
   }
-}
 
-/** Prints the lines of all processes. */
-async function runWithLog(
-  options: ClusterOptions,
-  env: Environment,
-  { level, format }: { readonly level: LogLevel; readonly format: 'json' | 'text' },
-): Promise<void> {
+  // Otherwise the lines of all processes are printed.
+  const format = logFormat === 'json' ? 'json' : 'text'
   const colour = hasColours(process.stdout)
-  const prefixes = createPrefixes(nodeNames(options.nodes))
-  const logger = createProcessLogger({ level, format, prefix: prefixes.get('cluster') })
+  const logger = createProcessLogger({ level, format, prefix: prefixOf('cluster', options) })
   const isRepeated = createRepeatFilter()
   let isStarting = true
   const onLine = (name: string, line: string): void => {
     if (format === 'text' && isStarting && isRepeated(name, line)) return
-    const text = format === 'json' ? line : formatLine(line, { colour, prefix: prefixes.get(name) })
+    const text = format === 'json' ? line : formatLine(line, { colour, prefix: prefixOf(name, options) })
     logger.print(`${text}\n`)
   }
-  const start = async ({ fail }: { readonly fail: (error: Error) => void }): Promise<Cluster> => {
-    const components = { clock: systemClock, logger, onLine, onProgress: () => undefined, onFatal: fail }
-    const cluster = await startCluster(components, options, env)
+  const start = async ({ fail: onFatal }: StopRequest): Promise<Cluster> => {
+    const cluster = await startCluster({ clock: systemClock, logger, onLine, onFatal }, options, env)
     isStarting = false
     if (format === 'text') logger.print(clusterBanner(cluster, options, layoutOf(process.stdout).paint))
     return cluster
   }
   await runUntilStopped(logger, start, STOP_TIMEOUT_MS)
-}
-
-/** The name of a process before its lines, with a colour for each node. */
-function createPrefixes(nodes: readonly string[]): ReadonlyMap<string, FormatOptions['prefix']> {
-  const names = ['cluster', 'bootstrap', ...nodes]
-  const width = Math.max(...names.map((name) => name.length))
-  return new Map(
-    names.map((name) => {
-      const colour = PREFIX_COLOURS[nodes.indexOf(name) % PREFIX_COLOURS.length] ?? 'white'
-      return [name, { text: name.padEnd(width), colour }]
-    }),
-  )
 }
 
 /**

@@ -3,21 +3,19 @@ import { redactUrls } from '../lib/secret-value.ts'
 import { printable } from '../lib/text.ts'
 import { EXIT } from '../node/process.ts'
 import { type NodeFlags, withNodeFlags } from './flags.ts'
-import { findNode } from './node-api.ts'
-import type { NetworkAnswer } from './overview.ts'
-import { jsonLine } from './terminal.ts'
+import { type NetworkAnswer, findNode } from './node-api.ts'
+import { type JsonFlag, printLines, printResult } from './terminal.ts'
 
 /** What is useful and not needed may take that long. */
 const DETAILS_MS = 1_000
 
 /** `gossip-price health`: checks whether a node is ready, or whether it runs if the URL ends with `/livez`. */
 export function register(command: Command): void {
-  withNodeFlags(
-    command.option(
-      '--json',
-      'one JSON object: whether it is ready, the reasons when not, and what its operator should do',
-    ),
-  ).action(async (flags: NodeFlags & { readonly json?: boolean }) => {
+  command.option(
+    '--json',
+    'one JSON object: whether it is ready, the reasons when not, and what its operator should do',
+  )
+  withNodeFlags(command).action(async (flags: NodeFlags & JsonFlag) => {
     const node = await findNode(flags)
     const path = new URL(node.url).pathname.endsWith('/livez') ? '/livez' : '/readyz'
     const url = redactUrls(node.url)
@@ -33,10 +31,9 @@ export function register(command: Command): void {
       path === '/readyz'
         ? await node.get<NetworkAnswer>('/v1/network', AbortSignal.timeout(DETAILS_MS)).catch(() => ({}))
         : {}
-    const answer = { ready, reasons: ready ? [] : lines, requests, url }
-    process.stdout.write(flags.json === true ? jsonLine(answer) : lines.map((line) => `${printable(line)}\n`).join(''))
+    printResult(flags, { ready, reasons: ready ? [] : lines, requests, url }, lines.map(printable))
     // Programs compare the standard output with "ready".
-    if (flags.json !== true) process.stderr.write(requests.map((request) => `${printable(request)}\n`).join(''))
+    if (flags.json !== true) printLines(requests.map(printable), process.stderr)
     if (!ready) process.exitCode = EXIT.failed
   })
 }

@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs'
 import { isIPv6 } from 'node:net'
+import type { ApiJson } from '../api/schemas.ts'
 import { parseJson, printable } from '../lib/text.ts'
 import { CommandError } from './failure.ts'
 import type { NodeFlags } from './flags.ts'
@@ -21,6 +22,10 @@ const ADVICE: readonly (readonly [code: RegExp, advice: string])[] = [
 ]
 /** The largest answer is a signed day: 40 MB where rounds last a second and four signers propose. */
 const LARGEST_BYTES = 200_000_000
+
+/** `T` as nodes of commit 9c81302 send it, which leave out some members. */
+export type Since9c81302<T, Names extends keyof T> = Omit<T, Names> & Partial<Pick<T, Names>>
+export type NetworkAnswer = Since9c81302<ApiJson<'Network'>, 'names' | 'nextPrice' | 'requests' | 'sources'>
 
 /** A client for the HTTP API of a running node. */
 export class NodeApi {

@@ -1,6 +1,6 @@
 import type { ApiJson } from '../api/schemas.ts'
 import { clockError, enumerated, printable } from '../lib/text.ts'
-import type { NetworkAnswer } from './overview.ts'
+import type { NetworkAnswer } from './node-api.ts'
 import {
   type Layout,
   type TextColumn,

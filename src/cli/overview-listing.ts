@@ -3,14 +3,26 @@ import { reportedSignerSet } from '../protocol/signer-set.ts'
 import { roundAt } from '../protocol/statement.ts'
 import { isUnconnected, nodeTable } from './node-table.ts'
 import { pendingLine, statementTable } from './statement-table.ts'
-import type { LatestPrice, NetworkAnswer, Overview } from './overview.ts'
+import type { NetworkAnswer, Since9c81302 } from './node-api.ts'
 import { type Layout, durationText, shortAddress, wrapToWidth } from './terminal.ts'
 import type { ApiJson } from '../api/schemas.ts'
 
 /** For this time after its start, a node may have found too few others, milliseconds. */
 const STARTING_MS = 30_000
 
-export interface OverviewLayout extends Layout {
+export type LatestPrice = Since9c81302<ApiJson<'Latest'>['latest'][number], 'price' | 'time'>
+
+export interface Overview {
+  readonly network: NetworkAnswer
+  readonly statements: readonly ApiJson<'Statement'>[]
+  /** A message when the node gives no prices. */
+  readonly latest: readonly LatestPrice[] | string
+  readonly url: string
+  /** When the node answered, by the clock of this machine. */
+  readonly atMs: number
+}
+
+interface OverviewLayout extends Layout {
   readonly nowMs: number
   /** Which keys have an effect. */
   readonly keys?: string

@@ -1,41 +1,93 @@
 import type { Command } from 'commander'
+import type { ApiJson } from '../api/schemas.ts'
 import { systemClock } from '../lib/clock.ts'
+import { CommandError } from './failure.ts'
 import { type NodeFlags, withNodeFlags } from './flags.ts'
-import { LiveOverview, REFRESH_MS } from './live-overview.ts'
 import { openScreen } from './live-screen.ts'
-import { findNode } from './node-api.ts'
-import { hasEscapeSequences, jsonLine, layoutOf } from './terminal.ts'
+import { type NetworkAnswer, type NodeApi, findNode } from './node-api.ts'
+import { type LatestPrice, type Overview, overviewLines } from './overview-listing.ts'
+import {
+  type Layout,
+  durationText,
+  hasEscapeSequences,
+  layoutOf,
+  printLines,
+  printResult,
+  wrapToWidth,
+} from './terminal.ts'
+
+/** How often a terminal shows the overview anew, milliseconds. */
+export const REFRESH_MS = 2_000
 
 /** `gossip-price status`: the network as a running node sees it. */
 export function register(command: Command): void {
-  withNodeFlags(
-    command
-      .option('--once', 'print it once, also on a terminal')
-      .option('--json', 'print the response of /v1/network once, as one line of JSON'),
-  ).action(async (flags: NodeFlags & { readonly json?: boolean; readonly once?: boolean }) => {
-    const node = await findNode(flags)
-    if (flags.json === true) {
-      process.stdout.write(jsonLine(await node.get('/v1/network')))
-      return
-    }
-    const overview = new LiveOverview(node)
-    await overview.update()
-    if (overview.problem !== undefined) throw overview.problem
-    if (flags.once === true || !hasEscapeSequences(process.stdout)) {
-      process.stdout.write(`${overview.lines(layoutOf(process.stdout), {}).join('\n')}\n`)
-      return
-    }
-    const screen = openScreen({
-      clock: systemClock,
-      input: process.stdin,
-      output: process.stdout,
-      process,
-      linesOf: (layout) => overview.lines(layout, { keys: 'Updated every 2 s; press q to quit.' }),
-    })
+  command
+    .option('--once', 'print it once, also on a terminal')
+    .option('--json', 'print the response of /v1/network once, as one line of JSON')
+  withNodeFlags(command).action(showStatus)
+}
+
+async function showStatus(flags: NodeFlags & { readonly json?: boolean; readonly once?: boolean }): Promise<void> {
+  const { stdin: input, stdout: output } = process
+  const node = await findNode(flags)
+  if (flags.json === true) return printResult(flags, await node.get<object>('/v1/network'), [])
+  const overview = new LiveOverview(node)
+  await overview.update()
+  if (overview.problem !== undefined) throw overview.problem
+  if (flags.once === true || !hasEscapeSequences(output)) return printLines(overview.lines(layoutOf(output), {}))
+  const keys = 'Updated every 2 s; press q to quit.'
+  const linesOf = (layout: Layout): readonly string[] => overview.lines(layout, { keys })
+  const screen = openScreen({ clock: systemClock, input, output, process, linesOf })
+  await screen.refresh(REFRESH_MS, () => overview.update(screen.signal)).finally(() => screen.close())
+}
+
+/** The network as a node describes it, or did when it last answered. */
+export class LiveOverview {
+  readonly #node: NodeApi
+  #answers: Overview | undefined
+  /** Why there is no newer answer; undefined when the node has answered. */
+  problem: CommandError | undefined
+
+  constructor(node: NodeApi) {
+    this.#node = node
+  }
+
+  async update(signal?: AbortSignal): Promise<void> {
     try {
-      await screen.refresh(REFRESH_MS, () => overview.update(screen.signal))
-    } finally {
-      screen.close()
+      this.#answers = await readOverview(this.#node, signal)
+      this.problem = undefined
+    } catch (error) {
+      // The node may be started again.
+      if (!(error instanceof CommandError)) throw error
+      if (signal?.aborted !== true) this.problem = error
     }
-  })
+  }
+
+  /**
+   * @param keys - which ones have an effect
+   * @param silence - what to say when the node does not answer. @default {@link problem}
+   */
+  lines(
+    layout: Layout,
+    { keys = '', silence }: { readonly keys?: string; readonly silence?: string },
+  ): readonly string[] {
+    const nowMs = systemClock.now().wallMs
+    const message = this.problem && (silence ?? this.problem.message)
+    if (this.#answers === undefined) return message === undefined ? [] : wrapToWidth(message, layout)
+    const problem = message && `${message}. What follows is ${durationText(nowMs - this.#answers.atMs)} old.`
+    return overviewLines(this.#answers, { ...layout, nowMs, keys, problem })
+  }
+}
+
+async function readOverview(node: NodeApi, signal?: AbortSignal): Promise<Overview> {
+  const [network, { statements }, latest] = await Promise.all([
+    node.get<NetworkAnswer>('/v1/network', signal),
+    node.get<ApiJson<'Statements'>>('/v1/statements', signal),
+    node
+      .get<{ readonly latest: readonly LatestPrice[] }>('/v1/prices/latest', signal)
+      .then((answer) => answer.latest)
+      // A bootstrap node has no table, and a table may be unavailable.
+      .catch((error: unknown) => (error instanceof CommandError ? error.message : Promise.reject(error))),
+  ])
+  return { network, statements, latest, url: node.url, atMs: systemClock.now().wallMs }
 }

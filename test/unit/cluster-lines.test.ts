@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import pc from 'picocolors'
-import { type ClusterState, clusterBanner, clusterLines } from '../../src/cli/cluster-lines.ts'
+import { type ClusterState, clusterBanner, clusterLines } from '../../src/cli/cluster-screen.ts'
 import type { Cluster } from '../../src/cli/cluster/cluster.ts'
 import { createSignerSet } from '../../src/protocol/signer-set.ts'
 import { INTERVAL_MS, testSigners } from '../helpers/statements.ts'
@@ -21,18 +21,11 @@ const cluster: Cluster = {
     signers: createSignerSet(SIGNERS),
   },
   dashboardUrl: 'http://127.0.0.1:8080',
-  simulated: {
-    unreachable: ['coinbase'],
-    reason: `coinbase (api.coinbase.com) cannot be reached: ${'check the connection '.repeat(6)}`,
-  },
+  isSimulated: true,
+  unreachable: `COINBASE CANNOT BE REACHED: coinbase (api.coinbase.com) cannot be reached: ${'check the connection '.repeat(6)}`,
   stop: () => Promise.resolve(),
 }
-const starting: ClusterState = {
-  progress: { hasPostgres: true, nodes: 3 },
-  cluster: undefined,
-  warning: undefined,
-  isStopping: false,
-}
+const starting: ClusterState = { startedNodes: 3 }
 const running: ClusterState = { ...starting, cluster }
 const paint = pc.createColors(false)
 const options = { nodes: 4, dataDir: '.gossip-price' }

@@ -56,50 +56,37 @@ export function isSimulated(env: Environment, { simulate }: Pick<ClusterOptions,
   return source === '' && isSimulatedNetwork(env['GP_NETWORK']?.trim() ?? '')
 }
 
-/**
- * The network of a cluster. Rounds depend on the interval, so an interval other than the default makes another network;
- * so do simulated prices.
- */
-export function networkOf(
-  env: Environment,
-  { interval, simulate }: Pick<ClusterOptions, 'interval' | 'simulate'>,
-): string {
+/** The variables that describe the network of a cluster. */
+function networkVariables({ env, options: { interval, quietPeriod }, simulatedUrl }: ClusterPlan): Environment {
+  const seconds = interval ?? Number(env['GP_FETCHPRICEINTERVAL']?.trim() || DEFAULT_INTERVAL_SECONDS)
   const base = env['GP_NETWORK']?.trim().replace(new RegExp(`${SIMULATED_SUFFIX}$`), '') || DEFAULT_NETWORK
-  const seconds = intervalOf(env, interval)
-  const name = seconds === DEFAULT_INTERVAL_SECONDS ? base : `${base}-${seconds}s`
-  return simulate === true ? `${name}${SIMULATED_SUFFIX}` : name
-}
-
-function intervalOf(env: Environment, interval: number | undefined): number {
-  return interval ?? Number(env['GP_FETCHPRICEINTERVAL']?.trim() || DEFAULT_INTERVAL_SECONDS)
-}
-
-function quietPeriodOf(env: Environment, { interval, quietPeriod }: ClusterOptions): string | undefined {
-  const written = quietPeriod?.toString() ?? env['GP_QUIETPERIOD']?.trim()
-  const seconds = intervalOf(env, interval)
+  // Rounds depend on the interval, so one other than the default makes another network; so do simulated prices.
+  const network = seconds === DEFAULT_INTERVAL_SECONDS ? base : `${base}-${seconds}s`
   // An invalid interval is reported as such.
-  return written || (seconds > 0 ? `${Math.min(seconds / QUIET_PART, LONGEST_QUIET_SECONDS)}` : undefined)
+  const usualQuietPeriod = seconds > 0 ? `${Math.min(seconds / QUIET_PART, LONGEST_QUIET_SECONDS)}` : undefined
+  return {
+    ...(interval !== undefined && { GP_FETCHPRICEINTERVAL: String(interval) }),
+    ...(simulatedUrl !== undefined && { GP_SOURCE: SIMULATED_SOURCE, GP_PRICEURL: simulatedUrl }),
+    GP_QUIETPERIOD: quietPeriod?.toString() ?? (env['GP_QUIETPERIOD']?.trim() || usualQuietPeriod),
+    GP_NETWORK: simulatedUrl === undefined ? network : `${network}${SIMULATED_SUFFIX}`,
+  }
 }
 
 export function nodeNames(nodes: number): readonly string[] {
   return Array.from({ length: nodes }, (_, index) => `node${index + 1}`)
 }
 
-interface PlannedProcess {
+export interface PlannedProcess {
   readonly name: string
   readonly env: Environment
 }
 
 /** The bootstrap node and the signing nodes, each with its whole environment. */
 export function planProcesses(plan: ClusterPlan): readonly [PlannedProcess, ...PlannedProcess[]] {
-  const { options, env, simulatedUrl, databaseUrl, signers, firstPort } = plan
-  const { interval, dataDir } = options
+  const { options, env, databaseUrl, signers, firstPort } = plan
   const common: Environment = {
     ...env,
-    ...(interval !== undefined && { GP_FETCHPRICEINTERVAL: String(interval) }),
-    ...(simulatedUrl !== undefined && { GP_SOURCE: SIMULATED_SOURCE, GP_PRICEURL: simulatedUrl }),
-    GP_QUIETPERIOD: quietPeriodOf(env, options),
-    GP_NETWORK: networkOf(env, { interval, simulate: simulatedUrl !== undefined }),
+    ...networkVariables(plan),
     GP_SIGNERS: signers.join(','),
     GP_HTTPADDR: '',
     GP_LOGFORMAT: 'json',
@@ -111,30 +98,20 @@ export function planProcesses(plan: ClusterPlan): readonly [PlannedProcess, ...P
     GP_REMOTESIGNERADDRESS: '',
     GP_REMOTESIGNERCERTFILE: '',
   }
-  const bootstrap = {
-    name: 'bootstrap',
-    env: {
-      ...common,
-      GP_BOOTSTRAP: 'true',
-      GP_CONNECTIONADDR: addressOf(firstPort),
-      GP_BOOTSTRAPADDR: '',
-      GP_DATADIR: `${dataDir}/bootstrap`,
-    },
-  }
-  const signing = nodeNames(options.nodes).map((name, index) => ({
+  const processOf = (name: string, port: number, own: Environment): PlannedProcess => ({
     name,
-    env: {
-      ...common,
+    env: { ...common, GP_CONNECTIONADDR: addressOf(port), GP_DATADIR: `${options.dataDir}/${name}`, ...own },
+  })
+  const signing = nodeNames(options.nodes).map((name, index) =>
+    processOf(name, firstPort + 1 + index, {
       GP_BOOTSTRAP: 'false',
-      GP_CONNECTIONADDR: addressOf(firstPort + 1 + index),
       GP_BOOTSTRAPADDR: addressOf(firstPort),
-      GP_DATADIR: `${dataDir}/${name}`,
       GP_DATABASEURL: databaseUrl,
       // One dashboard shows all nodes.
       GP_HTTPADDR: index === 0 ? env['GP_HTTPADDR'] : '',
-    },
-  }))
-  return [bootstrap, ...signing]
+    }),
+  )
+  return [processOf('bootstrap', firstPort, { GP_BOOTSTRAP: 'true', GP_BOOTSTRAPADDR: '' }), ...signing]
 }
 
 function addressOf(port: number): string {

@@ -1,4 +1,3 @@
-import type { Components } from '../../lib/components.ts'
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { UNISWAP } from '../../protocol/uniswap-v3.ts'
@@ -7,7 +6,7 @@ import { requireVariables } from '../../config/read-variables.ts'
 import type { Environment } from '../../config/variables.ts'
 import { connectionFile } from '../../db/connection/connection-file.ts'
 import { forgetEnvironment } from '../../db/connection/database-target.ts'
-import { type EmbeddedPostgres, startEmbeddedPostgres } from '../../db/embedded/embedded-postgres.ts'
+import { startEmbeddedPostgres } from '../../db/embedded/embedded-postgres.ts'
 import { migrate } from '../../db/connection/migrations.ts'
 import { lockFile } from '../../db/disk/sqlite.ts'
 import { provisionSigner } from '../../node/data-directory.ts'
@@ -17,46 +16,31 @@ import type { NetworkConstants } from '../../protocol/network.ts'
 import { createSourcePrices } from '../../exchanges/source-prices.ts'
 import { fetchPrices } from '../../core/price-source.ts'
 import { startSimulatedPriceServer } from '../../exchanges/simulated-price-server.ts'
-import { PACKAGE_DIRECTORY } from '../../version.ts'
 import { type ClusterOptions, isSimulated, nodeNames, planProcesses } from './cluster-plan.ts'
-import { NodeProcess } from './node-process.ts'
+import { type NodeProcess, type ProcessComponents, startProcess } from './node-process.ts'
 import { findBusyPort, findPorts } from './ports.ts'
 import { codeOf } from '../../lib/error-code.ts'
 
-export interface ClusterComponents extends Pick<Components, 'clock' | 'logger'> {
-  /** Called with each line that a node logs. */
-  readonly onLine: (name: string, line: string) => void
-  /** Called when Postgres runs, and when a signing node does. An error that it throws ends the start. */
-  readonly onProgress: (progress: ClusterProgress) => void
-  /** Called when the cluster cannot go on and has to be stopped. */
-  readonly onFatal: (error: Error) => void
-}
-
-export interface ClusterProgress {
-  readonly hasPostgres: boolean
-  /** Signing nodes that have started. */
-  readonly nodes: number
-}
-
-interface Unreachable {
-  /** The names in GP_SOURCE. */
-  readonly unreachable: readonly string[]
-  readonly reason: string
+interface ClusterComponents extends ProcessComponents {
+  /** Called with the number of signing nodes that have started, from when Postgres runs. An error ends the start. */
+  readonly onProgress?: (startedNodes: number) => void
 }
 
 export interface Cluster {
   readonly constants: NetworkConstants
   /** Undefined when GP_HTTPADDR is empty. */
   readonly dashboardUrl: string | undefined
-  /** Why prices are simulated; undefined when they are real. */
-  readonly simulated: 'requested' | Unreachable | undefined
+  readonly isSimulated: boolean
+  /** Says which source cannot be reached, if prices are simulated for that reason. */
+  readonly unreachable: string | undefined
   stop(): Promise<void>
 }
 
+/** Nodes stop first, then Postgres. */
+export const STOP_TIMEOUT_MS = 25_000
 const FIRST_POSTGRES_PORT = 5431
 /** The same for all clusters, so that prices go on where they were when one is started again. */
 const SIMULATION_SEED = 'gossip-price'
-const MAIN = join(PACKAGE_DIRECTORY, 'dist/main.js')
 
 /**
  * Starts a network on this machine: Postgres, a bootstrap node and signing nodes, each in a process of its own.
@@ -69,22 +53,16 @@ export async function startCluster(
   env: Environment,
 ): Promise<Cluster> {
   const shutdown = new Shutdown()
-  try {
-    return await start(components, { options, env, shutdown })
-  } catch (error) {
+  return start({ ...components, shutdown }, options, env).catch(async (error: unknown) => {
     await shutdown.run(components)
     throw error
-  }
+  })
 }
 
-interface Start {
-  readonly options: ClusterOptions
-  readonly env: Environment
-  readonly shutdown: Shutdown
-}
+type StartComponents = ClusterComponents & { readonly shutdown: Shutdown }
 
-async function start(components: ClusterComponents, { options, env, shutdown }: Start): Promise<Cluster> {
-  const { clock, logger, onFatal, onProgress } = components
+async function start(components: StartComponents, options: ClusterOptions, env: Environment): Promise<Cluster> {
+  const { clock, logger, onProgress, shutdown } = components
   const { dataDir, nodes } = options
   shutdown.add('lock', lockDataDirectory(dataDir))
 
@@ -104,7 +82,7 @@ async function start(components: ClusterComponents, { options, env, shutdown }: 
 
   // The option also starts a server of prices; otherwise there may be one already.
   const runningUrl = isRequested && options.simulate !== true ? env['GP_PRICEURL']?.trim() : undefined
-  const simulatedUrl = simulate ? runningUrl || (await serveSimulatedPrices(components, shutdown)) : undefined
+  const simulatedUrl = simulate ? runningUrl || (await serveSimulatedPrices(components)) : undefined
   const plan = { options, env, simulatedUrl, signers, firstPort }
   // Finds mistakes in the environment before anything is started that would fail because of them.
   const [first, ...others] = planProcesses({ ...plan, databaseUrl: 'postgres://localhost' })
@@ -115,7 +93,7 @@ async function start(components: ClusterComponents, { options, env, shutdown }: 
   let databaseUrl = env['GP_DATABASEURL']?.trim()
   if (!databaseUrl) {
     for (const each of [process.env, nodeEnv]) forgetEnvironment(each)
-    databaseUrl = await startPostgres(components, { options, shutdown })
+    databaseUrl = await startPostgres(components, options)
   }
   await migrate({ logger: logger.child('postgres') }, { url: databaseUrl })
   await connectionFile.write(dataDir, databaseUrl)
@@ -123,30 +101,26 @@ async function start(components: ClusterComponents, { options, env, shutdown }: 
 
   // Another cluster may have taken the ports since.
   const freePort = options.portBase ?? (await findPorts(nodes + 1))
-  const nodePlan = { ...plan, env: nodeEnv, databaseUrl, firstPort: freePort }
+  const planned = planProcesses({ ...plan, env: nodeEnv, databaseUrl, firstPort: freePort })
   let started = 0
-  onProgress({ hasPostgres: true, nodes: started })
-  const processes = planProcesses(nodePlan).map(({ name, env: own }) => {
-    const onLine = (line: string): void => components.onLine(name, line)
-    return new NodeProcess(
-      { clock, logger: logger.child('nodes'), onLine, onFatal },
-      { name, args: [MAIN, 'node'], env: own },
-    )
-  })
+  onProgress?.(started)
+  const processes: NodeProcess[] = []
   shutdown.add('nodes', () => Promise.all(processes.map((process) => process.stop())))
-  for (const process of processes) process.start()
-  const ready = await Promise.all(
-    processes.map(async (process) => {
-      const message = await process.ready
-      if (nodeNames(nodes).includes(process.name)) onProgress({ hasPostgres: true, nodes: ++started })
-      return message
+  for (const each of planned) processes.push(startProcess({ ...components, logger: logger.child('nodes') }, each))
+  // The first process is the bootstrap node, and the second one serves the dashboard.
+  const [, dashboardUrl] = await Promise.all(
+    processes.map(async ({ ready }, index) => {
+      const { httpUrl } = await ready
+      if (index > 0) onProgress?.(++started)
+      return httpUrl
     }),
   )
 
   return {
     constants,
-    dashboardUrl: ready.find(({ httpUrl }) => httpUrl !== undefined)?.httpUrl,
-    simulated: isRequested ? 'requested' : unreachable,
+    dashboardUrl,
+    isSimulated: simulate,
+    unreachable,
     stop: () => shutdown.run(components),
   }
 }
@@ -164,24 +138,20 @@ async function whyUnreachable(
   { clock, logger }: ClusterComponents,
   env: Environment,
   { interval }: ClusterOptions,
-): Promise<Unreachable | undefined> {
+): Promise<string | undefined> {
   const withInterval = interval === undefined ? env : { ...env, GP_FETCHPRICEINTERVAL: String(interval) }
-  const {
-    source: sources,
-    rpc,
-    ...options
-  } = requireVariables(withInterval, ['rpc', 'priceUrl', 'source', 'pairs', 'intervalMs', 'maxDeviation'])
-  if (rpc !== undefined && sources.includes(UNISWAP.source)) {
-    // The price of this round may not be confirmed yet.
-    const { fault } = await openPool(rpc, clock)
-    return fault === undefined ? undefined : { unreachable: sources, reason: fault }
-  }
-  const priceSource = createSourcePrices({ clock, logger }, { ...options, sources })
-  const { faults } = await fetchPrices({ priceSource, logger }, options.pairs.slice(0, 1), new AbortController().signal)
-  return faults[0] && { unreachable: sources, reason: faults[0].reason }
+  const values = requireVariables(withInterval, ['rpc', 'priceUrl', 'source', 'pairs', 'intervalMs', 'maxDeviation'])
+  const { source: sources, rpc, pairs } = values
+  const textOf = (reason?: string): string | undefined =>
+    reason && `${sources.join(', ').toUpperCase()} CANNOT BE REACHED: ${reason}`
+  // The price of this round may not be confirmed yet.
+  if (rpc !== undefined && sources.includes(UNISWAP.source)) return textOf((await openPool(rpc, clock)).fault)
+  const priceSource = createSourcePrices({ clock, logger }, { ...values, sources })
+  const { faults } = await fetchPrices({ priceSource, logger }, pairs.slice(0, 1), new AbortController().signal)
+  return textOf(faults[0]?.reason)
 }
 
-async function serveSimulatedPrices({ clock, logger }: ClusterComponents, shutdown: Shutdown): Promise<string> {
+async function serveSimulatedPrices({ clock, logger, shutdown }: StartComponents): Promise<string> {
   const server = await startSimulatedPriceServer(
     { clock, logger: logger.child('prices') },
     { seed: SIMULATION_SEED, host: '127.0.0.1', port: 0 },
@@ -190,25 +160,19 @@ async function serveSimulatedPrices({ clock, logger }: ClusterComponents, shutdo
   return server.url
 }
 
-async function startPostgres(
-  { clock, logger }: ClusterComponents,
-  { options, shutdown }: Pick<Start, 'options' | 'shutdown'>,
-): Promise<string> {
+async function startPostgres({ clock, logger, shutdown }: StartComponents, options: ClusterOptions): Promise<string> {
   const { dataDir, portBase, nodes } = options
-  const startAt = (port: number): Promise<EmbeddedPostgres> =>
-    startEmbeddedPostgres(
-      { clock, logger: logger.child('postgres') },
-      { directory: `${dataDir}/postgres`, port, database: 'prices' },
-    )
-  const startAtFreePort = async (from: number): Promise<EmbeddedPostgres> => {
-    const port = await findPorts(1, from)
-    return startAt(port).catch((error: unknown) => {
+  let port = portBase === undefined ? await findPorts(1, FIRST_POSTGRES_PORT) : portBase + nodes + 1
+  for (;;) {
+    try {
+      const settings = { directory: `${dataDir}/postgres`, port, database: 'prices' }
+      const postgres = await startEmbeddedPostgres({ clock, logger: logger.child('postgres') }, settings)
+      shutdown.add('Postgres', () => postgres.stop())
+      return postgres.url
+    } catch (error) {
+      if (portBase !== undefined || codeOf(error) !== 'port-in-use') throw error
       // Another cluster, which starts at the same time, was faster.
-      if (codeOf(error) === 'port-in-use') return startAtFreePort(port + 1)
-      throw error
-    })
+      port = await findPorts(1, port + 1)
+    }
   }
-  const postgres = await (portBase === undefined ? startAtFreePort(FIRST_POSTGRES_PORT) : startAt(portBase + nodes + 1))
-  shutdown.add('Postgres', () => postgres.stop())
-  return postgres.url
 }

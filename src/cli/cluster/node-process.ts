@@ -1,8 +1,11 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
+import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import type { Components } from '../../lib/components.ts'
 import { EXIT } from '../../node/process.ts'
+import { PACKAGE_DIRECTORY } from '../../version.ts'
+import type { PlannedProcess } from './cluster-plan.ts'
 
 /**
  * V8 lets its young generation grow to 48 MB; 6 MB are enough for a node, and save some 30 MB. With less at the beginning,
@@ -10,6 +13,7 @@ import { EXIT } from '../../node/process.ts'
  */
 export const NODE_FLAGS = ['--min-semi-space-size=2', '--max-semi-space-size=2']
 
+const MAIN = join(PACKAGE_DIRECTORY, 'dist/main.js')
 const FIRST_RESTART_MS = 1_000
 const LONGEST_RESTART_MS = 30_000
 /** After this time a restart counts as successful. */
@@ -24,98 +28,74 @@ interface ReadyMessage {
   readonly httpUrl?: string
 }
 
-interface ProcessComponents extends Pick<Components, 'clock' | 'logger'> {
-  /** Called with each line that the process prints. */
-  readonly onLine: (line: string) => void
-  /** Called when the node has ended and cannot be started again. */
+export interface ProcessComponents extends Pick<Components, 'clock' | 'logger'> {
+  /** Called with each line that a node prints. */
+  readonly onLine: (name: string, line: string) => void
+  /** Called when a node has ended and cannot be started again: the cluster has to be stopped. */
   readonly onFatal: (error: Error) => void
 }
 
-interface Options {
-  readonly name: string
-  /** The command line after the interpreter. */
-  readonly args: readonly string[]
-  readonly env: NodeJS.ProcessEnv
+export interface NodeProcess {
+  /** Resolves when the node has started for the first time; rejects when it ends before that. */
+  readonly ready: Promise<ReadyMessage>
+  /** Sends SIGTERM, later SIGKILL, and resolves when the process has ended. */
+  stop(): Promise<void>
 }
 
-/** A node in a child process. When it ends it is started again, after delays that double. */
-export class NodeProcess {
-  readonly #components: ProcessComponents
-  readonly #options: Options
-  readonly #ready = Promise.withResolvers<ReadyMessage>()
-  #child: ChildProcess | undefined
-  #wasReady = false
-  #isStopping = false
-  #restartMs = FIRST_RESTART_MS
-  #cancelRestart: (() => void) | undefined
+/** Runs a node in a child process. When it ends it is started again, after delays that double. */
+export function startProcess(components: ProcessComponents, { name, env }: PlannedProcess): NodeProcess {
+  const { clock, logger, onLine, onFatal } = components
+  const ready = Promise.withResolvers<ReadyMessage>()
+  let wasReady = false
+  let restartMs = FIRST_RESTART_MS
+  let cancelRestart: (() => void) | undefined
+  let child: ChildProcess
+  let startedAtMs: number
 
-  constructor(components: ProcessComponents, options: Options) {
-    this.#components = components
-    this.#options = options
-  }
-
-  get name(): string {
-    return this.#options.name
-  }
-
-  /** Resolves when the node has started for the first time; rejects when it ends before that. */
-  get ready(): Promise<Pick<ReadyMessage, 'httpUrl'>> {
-    return this.#ready.promise
-  }
-
-  start(): void {
-    const { clock, onLine } = this.#components
-    const startedAtMs = clock.now().monoMs
-    const child = spawn(process.execPath, [...NODE_FLAGS, ...this.#options.args], {
-      env: this.#options.env,
+  function start(): void {
+    startedAtMs = clock.now().monoMs
+    child = spawn(process.execPath, [...NODE_FLAGS, MAIN, 'node'], {
+      env,
       stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
       // Ctrl-C in a terminal reaches only the cluster, which then stops everything in order.
       detached: true,
     })
-    this.#child = child
     for (const input of [child.stdout, child.stderr]) {
-      if (input !== null) createInterface({ input }).on('line', onLine)
+      if (input !== null) createInterface({ input }).on('line', (line) => onLine(name, line))
     }
-    child.on('message', (message) => {
-      if ((message as Partial<ReadyMessage>).kind !== 'ready') return
-      this.#wasReady = true
-      this.#ready.resolve(message as ReadyMessage)
+    child.on('message', (message: ReadyMessage) => {
+      if (message.kind !== 'ready') return
+      wasReady = true
+      ready.resolve(message)
     })
-    child.once('error', (cause) => this.#ready.reject(new Error(`${this.name} cannot be started`, { cause })))
-    child.once('exit', (code, signal) => {
-      if (!this.#isStopping) this.#onExit(code, signal, clock.now().monoMs - startedAtMs)
-    })
+    child.once('error', (cause) => ready.reject(new Error(`${name} cannot be started`, { cause })))
+    child.once('exit', onExit)
   }
 
-  /** Sends SIGTERM, later SIGKILL, and resolves when the process has ended. */
-  async stop(): Promise<void> {
-    const { clock, logger } = this.#components
-    this.#isStopping = true
-    this.#cancelRestart?.()
-    const child = this.#child
-    if (child === undefined || child.exitCode !== null || child.signalCode !== null) return
+  function onExit(code: number | null, signal: string | null): void {
+    const how = signal ?? `exit code ${code}`
+    if (!wasReady) return ready.reject(new Error(`${name} does not start (${how}); its last lines say why`))
+    if (code === EXIT.configuration) return onFatal(new Error(`${name} cannot go on; its last lines say why`))
+    if (clock.now().monoMs - startedAtMs >= STEADY_MS) restartMs = FIRST_RESTART_MS
+    logger.warn(`${name} ended (${how}); it is started again in ${restartMs / 1000} s`)
+    cancelRestart = clock.after(restartMs, start)
+    restartMs = Math.min(2 * restartMs, LONGEST_RESTART_MS)
+  }
+
+  async function stop(): Promise<void> {
+    cancelRestart?.()
+    child.off('exit', onExit)
+    if (child.exitCode !== null || child.signalCode !== null) return
     const exited = once(child, 'exit')
     child.kill('SIGTERM')
     const cancelKill = clock.after(STOP_TIMEOUT_MS, () => {
-      logger.warn(`${this.name} did not end in time and was killed`)
+      logger.warn(`${name} did not end in time and was killed`)
       child.kill('SIGKILL')
     })
     await exited
     cancelKill()
   }
 
-  #onExit(code: number | null, signal: string | null, livedMs: number): void {
-    const { clock, logger, onFatal } = this.#components
-    const how = signal ?? `exit code ${code}`
-    if (!this.#wasReady) {
-      this.#ready.reject(new Error(`${this.name} does not start (${how}); its last lines say why`))
-    } else if (code === EXIT.configuration) {
-      onFatal(new Error(`${this.name} cannot go on; its last lines say why`))
-    } else {
-      const delayMs = livedMs >= STEADY_MS ? FIRST_RESTART_MS : this.#restartMs
-      this.#restartMs = Math.min(2 * delayMs, LONGEST_RESTART_MS)
-      logger.warn(`${this.name} ended (${how}); it is started again in ${delayMs / 1000} s`)
-      this.#cancelRestart = clock.after(delayMs, () => this.start())
-    }
-  }
+  start()
+  return { ready: ready.promise, stop }
 }
