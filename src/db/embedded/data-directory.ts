@@ -1,12 +1,13 @@
+import { type SpawnOptions, execFile } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { chmod, chown, mkdir, readFile, readdir, rename, rm, stat, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import process from 'node:process'
+import { promisify } from 'node:util'
 import { codeOf } from '../../lib/error-code.ts'
 import { quoteForShell, unlessMissing, writeWhole } from '../../lib/files.ts'
 import { type Binaries, EmbeddedPostgresError } from './binaries.ts'
-import { type ServerUser, failureOf, run } from './server-user.ts'
 
 /** What the directory of an embedded Postgres holds. */
 export function pathsIn(directory: string) {
@@ -29,6 +30,89 @@ export type ServerPaths = ReturnType<typeof pathsIn>
 
 export const SUPERUSER = 'postgres'
 
+export const run = promisify(execFile)
+
+interface Owner {
+  readonly uid: number
+  readonly gid: number
+}
+
+/** Who runs Postgres, which refuses to run as root. */
+export interface ServerUser {
+  /** Undefined for the user of this process. */
+  readonly owner: Owner | undefined
+  /** Arguments and options for `spawn` that run a command as this user. */
+  command(file: string, args: readonly string[]): [file: string, args: string[], options: SpawnOptions]
+}
+
+/**
+ * This user, unless it is root: then the owner of the data or of its directory, or else `nobody`. In directories that are
+ * closed to that user, as below /root, it gets the capability to enter them.
+ *
+ * @throws {EmbeddedPostgresError} cannot-run
+ */
+export async function findServerUser(
+  { postgres }: Binaries,
+  { directory, data }: Pick<ServerPaths, 'directory' | 'data'>,
+): Promise<ServerUser> {
+  // Without PGPORT, PGDATA and the like, which are meant for other servers.
+  const env = { PATH: process.env['PATH'], LC_ALL: 'C', TZ: 'UTC' }
+  if (process.getuid?.() !== 0) return { owner: undefined, command: (file, args) => [file, [...args], { env }] }
+  const owner = (await ownerOf(data)) ?? (await ownerOf(directory)) ?? (await nobody())
+  const plain: ServerUser = { owner, command: (file, args) => [file, [...args], { ...owner, env }] }
+  const ids = [`--reuid=${owner.uid}`, `--regid=${owner.gid}`, '--clear-groups']
+  // Without no_setuid_fixup access(), by which Postgres looks for its own program, ignores the capability.
+  const rights = ['--inh-caps=+dac_override', '--ambient-caps=+dac_override', '--securebits=+no_setuid_fixup']
+  const withCapability: ServerUser = {
+    owner,
+    command: (file, args) => ['setpriv', [...ids, ...rights, '--', file, ...args], { env }],
+  }
+  let reason: unknown
+  for (const user of [plain, withCapability]) {
+    try {
+      await run(...user.command('/bin/sh', ['-c', 'cd "$1" && "$2" --version', 'sh', directory, postgres]))
+      return user
+    } catch (error) {
+      reason = error
+    }
+  }
+  throw new EmbeddedPostgresError(
+    'cannot-run',
+    `Postgres does not run as root, and user ${owner.uid} cannot run it in ${directory} (${whatFailed(reason)}): start this ` +
+      `program as a user who can read ${dirname(postgres)} and write ${directory}, or set GP_DATABASEURL to the URL of a Postgres.`,
+    { cause: reason },
+  )
+}
+
+/** Explains why a program of Postgres failed. @param what - the beginning of the message */
+export function failureOf(what: string, cause: unknown): EmbeddedPostgresError {
+  const reason = whatFailed(cause)
+  const uid = /effective user ID (\d+)/.exec(reason)?.[1]
+  if (uid === undefined) return new EmbeddedPostgresError('start-failed', `${what}: ${reason}`, { cause })
+  return new EmbeddedPostgresError(
+    'cannot-run',
+    `${what}, because user id ${uid} has no name on this system: set GP_DATABASEURL to the URL of a Postgres (15 or newer), or run this program as a user in /etc/passwd.`,
+    { cause },
+  )
+}
+
+/** What a program wrote to its standard error, or why it did not run. */
+function whatFailed(error: unknown): string {
+  const written = error instanceof Error && 'stderr' in error ? String(error.stderr).trim() : ''
+  return written === '' ? String(error) : written
+}
+
+/** Undefined for root, and for what does not exist. */
+async function ownerOf(path: string): Promise<Owner | undefined> {
+  const stats = await stat(path).catch(() => undefined)
+  return stats === undefined || stats.uid === 0 ? undefined : { uid: stats.uid, gid: stats.gid }
+}
+
+async function nobody(): Promise<Owner> {
+  const [uid, gid] = await Promise.all(['-u', '-g'].map((flag) => run('id', [flag, 'nobody'])))
+  return { uid: Number(uid?.stdout), gid: Number(gid?.stdout) }
+}
+
 /**
  * The superuser's password, kept in a file that only its owner can read.
  *
@@ -48,10 +132,8 @@ export async function readPassword({ data, password }: ServerPaths): Promise<str
  *
  * @throws {EmbeddedPostgresError} start-failed, with what initdb said
  */
-export async function ensureData(
-  { directory, data, password }: ServerPaths,
-  { binaries, user }: { readonly binaries: Binaries; readonly user: ServerUser },
-): Promise<void> {
+export async function ensureData(paths: ServerPaths, binaries: Binaries, user: ServerUser): Promise<void> {
+  const { directory, data, password } = paths
   if (existsSync(data)) return
   const { owner } = user
   // A start that was killed leaves its draft behind.

@@ -6,8 +6,7 @@ import type { Logger } from '../../lib/logger.ts'
 import { connectDatabase } from '../connection/connection.ts'
 import { migrate } from '../connection/migrations.ts'
 import { type Binaries, EmbeddedPostgresError, findBinaries, platformPackage } from './binaries.ts'
-import type { ServerPaths } from './data-directory.ts'
-import { findServerUser, failureOf, run } from './server-user.ts'
+import { type ServerPaths, failureOf, findServerUser, run } from './data-directory.ts'
 
 /** In an order that foreign keys allow. Triggers fill the table of excluded statements. */
 const TABLES = ['networks', 'network_versions', 'prices', 'equivocations', 'signed_days', 'day_stamps'] as const
@@ -18,11 +17,7 @@ const TABLES = ['networks', 'network_versions', 'prices', 'equivocations', 'sign
  *
  * @throws {EmbeddedPostgresError} other-version, with the command to run, when the program of that version is missing
  */
-export async function exportEarlierRows(
-  { logger }: { readonly logger: Logger },
-  paths: ServerPaths,
-  { postgres }: Binaries,
-): Promise<void> {
+export async function exportEarlierRows(logger: Logger, paths: ServerPaths, { postgres }: Binaries): Promise<void> {
   const { directory, data, rows } = paths
   const version = (await readFile(join(data, 'PG_VERSION'), 'utf8').catch(unlessMissing))?.trim()
   const own = /\d+/.exec((await run(postgres, ['--version'])).stdout)?.[0]
@@ -68,11 +63,7 @@ export async function exportEarlierRows(
 }
 
 /** Adds the rows of {@link exportEarlierRows}, if there are any, to the database at `url`. */
-export async function importEarlierRows(
-  { logger }: { readonly logger: Logger },
-  { rows }: ServerPaths,
-  url: string,
-): Promise<void> {
+export async function importEarlierRows(logger: Logger, { rows }: ServerPaths, url: string): Promise<void> {
   const tables = await readdir(rows).catch(unlessMissing)
   if (tables === undefined) return
   await migrate({ logger }, { url })

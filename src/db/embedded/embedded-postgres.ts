@@ -1,6 +1,6 @@
 import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
-import { closeSync, createReadStream } from 'node:fs'
+import { createReadStream } from 'node:fs'
 import { mkdir, stat } from 'node:fs/promises'
 import { resolve } from 'node:path'
 import process from 'node:process'
@@ -18,15 +18,15 @@ import {
   type ServerPaths,
   correctAccess,
   ensureData,
+  findServerUser,
   pathsIn,
   readPassword,
   requireOwner,
   requirePermissions,
 } from './data-directory.ts'
 import { exportEarlierRows, importEarlierRows } from './earlier-data.ts'
-import { Lease } from './lease.ts'
-import { type Postmaster, findPostmaster, removeStalePidFile, spawnServer } from './postmaster.ts'
-import { findServerUser } from './server-user.ts'
+import { Lease, spawnServer } from './lease.ts'
+import { type Postmaster, findPostmaster, removeStalePidFile } from './postmaster.ts'
 
 /** A lease on a running server. */
 export interface EmbeddedPostgres {
@@ -102,7 +102,7 @@ export async function startEmbeddedPostgres(
   }
   try {
     const url = await urlOf(paths, port, options.database)
-    await importEarlierRows({ logger }, paths, url)
+    await importEarlierRows(logger, paths, url)
     return { url, port, stop }
   } catch (error) {
     await stop()
@@ -180,14 +180,13 @@ async function launch({ logger, clock, paths, port: wantedPort }: Context): Prom
     await requirePermissions(paths, user)
     await correctAccess(paths, user)
     await removeStalePidFile(paths.data)
-    await exportEarlierRows({ logger }, paths, binaries)
-    await ensureData(paths, { binaries, user })
+    await exportEarlierRows(logger, paths, binaries)
+    await ensureData(paths, binaries, user)
     await readPassword(paths)
-    const created = await Lease.create(paths.lease)
-    lease = created.lease
     const { size: start } = await stat(paths.log).catch(() => ({ size: 0 }))
-    const shell = spawnServer({ binaries, user }, paths, { port, readingEnd: created.readingEnd })
-    closeSync(created.readingEnd)
+    const started = await spawnServer(paths, { postgres: binaries.postgres, user, port })
+    const { shell } = started
+    lease = started.lease
     logger.debug('starting Postgres', { port, uid: user.owner?.uid, data: paths.data })
     const outcome = await poll(clock, READY_TIMEOUT_MS, async () => {
       if (shell.pid === undefined || shell.exitCode !== null || shell.signalCode !== null) return 'ended'
@@ -211,9 +210,9 @@ async function launch({ logger, clock, paths, port: wantedPort }: Context): Prom
 }
 
 /** Makes the database where it is missing; false, and the lease given back, when the server is ending. */
-async function isUsable(context: Context, { postmaster, lease }: Connection): Promise<boolean> {
+async function isUsable(context: Context, { postmaster: { port }, lease }: Connection): Promise<boolean> {
   try {
-    await ensureDatabase(context, postmaster.port)
+    await ensureDatabase(context, port)
     if (lease === undefined || lease.isWatched()) return true
     lease.release()
   } catch (error) {

@@ -1,7 +1,8 @@
+import { type ChildProcess, spawn } from 'node:child_process'
 import { closeSync, constants, openSync, readSync } from 'node:fs'
-import { stat } from 'node:fs/promises'
+import { open, stat } from 'node:fs/promises'
 import { codeOf } from '../../lib/error-code.ts'
-import { run } from './server-user.ts'
+import { type ServerPaths, type ServerUser, run } from './data-directory.ts'
 
 const { O_NONBLOCK, O_RDONLY, O_RDWR, O_WRONLY } = constants
 
@@ -14,7 +15,7 @@ export class Lease {
   readonly #path: string
   #writingEnd: number | undefined
 
-  private constructor(path: string, writingEnd: number) {
+  constructor(path: string, writingEnd: number) {
     this.#path = path
     this.#writingEnd = writingEnd
   }
@@ -23,23 +24,6 @@ export class Lease {
   static join(path: string): Lease | undefined {
     const writingEnd = openWritingEnd(path)
     return writingEnd === undefined ? undefined : new Lease(path, writingEnd)
-  }
-
-  /**
-   * Takes the first lease on a server that is to be started, and makes the pipe where it is missing.
-   *
-   * @returns also the reading end: a file descriptor for the watcher's standard input, to be closed by the caller
-   */
-  static async create(path: string): Promise<{ readonly lease: Lease; readonly readingEnd: number }> {
-    const stats = await stat(path).catch(() => undefined)
-    if (stats?.isFIFO() !== true) await run('mkfifo', ['-m', '600', path])
-    // Opening one end waits for the other, except while the pipe is open for both.
-    const bothEnds = openSync(path, O_RDWR | O_NONBLOCK)
-    try {
-      return { lease: new Lease(path, openSync(path, O_WRONLY)), readingEnd: openSync(path, O_RDONLY) }
-    } finally {
-      closeSync(bothEnds)
-    }
   }
 
   /** Whether a watcher still reads the pipe: without one the server is about to end. */
@@ -78,4 +62,66 @@ function openWritingEnd(path: string): number | undefined {
     if (!['ENXIO', 'ENOENT'].includes(codeOf(error))) throw error
     return undefined
   }
+}
+
+/**
+ * Runs the server and, beside it, a watcher that ends it when the last lease is gone: it reads from the pipe on standard
+ * input, which never brings anything but the end of the file. SIGINT is Postgres's fast shutdown. The shell stays as the
+ * parent of both, so that neither outlives the other and none is left for process 1 to reap.
+ */
+const SERVE_WHILE_LEASED = `
+  exec 3<&0 </dev/null
+  "$@" 3<&- &
+  server=$!
+  ( while read -r _ <&3; do :; done; kill -INT $server ) &
+  watcher=$!
+  exec 3<&-
+  wait $server
+  status=$?
+  kill $watcher 2>/dev/null
+  wait
+  exit $status
+`
+
+const SETTINGS = {
+  listen_addresses: '127.0.0.1',
+  // Paths of sockets may be 107 bytes long, those of data directories any length.
+  unix_socket_directories: '',
+  password_encryption: 'scram-sha-256',
+  // A cluster of 64 nodes, each of which writes on one connection and listens on another, and room for people.
+  max_connections: '160',
+  shared_buffers: '32MB',
+  // Some rows a minute need no helper processes, nor a gigabyte of log to replay.
+  io_method: 'sync',
+  max_wal_size: '128MB',
+  min_wal_size: '32MB',
+  log_checkpoints: 'off',
+  lc_messages: 'C',
+  timezone: 'UTC',
+  log_timezone: 'UTC',
+} as const
+
+/**
+ * Starts a server, in a session of its own: a terminal's Ctrl-C reaches those who use it, not the server, which ends after
+ * them.
+ *
+ * @returns the first lease, and the shell that ends after the server; without a process id when it could not be started
+ */
+export async function spawnServer(
+  { data, log, lease: pipe }: ServerPaths,
+  { postgres, user, port }: { readonly postgres: string; readonly user: ServerUser; readonly port: number },
+): Promise<{ readonly lease: Lease; readonly shell: ChildProcess }> {
+  const settings = Object.entries({ ...SETTINGS, port }).flatMap(([name, value]) => ['-c', `${name}=${value}`])
+  const script = ['-c', SERVE_WHILE_LEASED, 'gossip-price-postgres', postgres, '-D', data, ...settings]
+  const [file, args, options] = user.command('/bin/sh', script)
+  const stats = await stat(pipe).catch(() => undefined)
+  if (stats?.isFIFO() !== true) await run('mkfifo', ['-m', '600', pipe])
+  await using logFile = await open(log, 'a', 0o600)
+  // Opening one end waits for the other, except while the pipe is open for both.
+  await using _bothEnds = await open(pipe, O_RDWR | O_NONBLOCK)
+  await using readingEnd = await open(pipe, O_RDONLY)
+  const shell = spawn(file, args, { ...options, detached: true, stdio: [readingEnd.fd, logFile.fd, logFile.fd] })
+  shell.once('error', () => undefined)
+  shell.unref()
+  return { lease: new Lease(pipe, openSync(pipe, O_WRONLY)), shell }
 }
