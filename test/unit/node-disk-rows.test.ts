@@ -9,7 +9,7 @@ import { Signer, type SignerAnswer } from '../../src/core/consensus/signer.ts'
 import { Sqlite } from '../../src/db/disk/sqlite.ts'
 import { createLocalSigner } from '../../src/keys/typed-data-signer.ts'
 import { NodeDisk } from '../../src/db/disk/node-disk.ts'
-import { SqlitePendingRows, SqliteSigningHistory } from '../../src/db/disk/sqlite-attestations.ts'
+import { pendingRowsIn, signingHistoryIn } from '../../src/db/disk/sqlite-attestations.ts'
 import type { Price } from '../../src/protocol/price.ts'
 import type { StatementId } from '../../src/protocol/statement.ts'
 import { createKeyedHashCurve } from '../helpers/keyed-hash-curve.ts'
@@ -217,7 +217,7 @@ function nearlyFull(): Sqlite {
 describe('a full disk', () => {
   it('rejects further rows, keeps stored ones, and accepts rows again when there is space', () => {
     const database = nearlyFull()
-    const store = new SqlitePendingRows(database)
+    const store = pendingRowsIn(database)
     const keep = (rounds: number): void => store.write({ keep: [later(rounds)], release: [], park: new Map() })
     let kept = 0
     assert.throws(
@@ -239,7 +239,7 @@ describe('a full disk', () => {
 
   it('prevents signing, logs an error, and leaves no unsigned statements in the signing history', async () => {
     const database = nearlyFull()
-    const history = new SqliteSigningHistory(database, bob.address)
+    const history = signingHistoryIn(database, bob.address)
     const clock = new ManualClock()
     const logger = new RecordingLogger()
     const signer = new Signer(

@@ -6,11 +6,11 @@ import type { Equivocation, SignedStatement } from '../../core/consensus/equivoc
 import { oneAtATime } from '../../lib/async.ts'
 import type { Components } from '../../lib/components.ts'
 import { readTextFile, unlessMissing, writeWhole } from '../../lib/files.ts'
-import { type Address, parseAddress } from '../../protocol/address.ts'
+import { isAddress } from '../../protocol/address.ts'
 import { fromHex, toHex } from '../../protocol/hex.ts'
-import { isPriceTextFault, priceFromInteger } from '../../protocol/price.ts'
-import { type Round, type StatementId, isName, isPair, isStatementId } from '../../protocol/statement.ts'
-import { priceTypedData } from '../../protocol/typed-data.ts'
+import { readStatement } from '../../protocol/price-rules.ts'
+import { isStatementId } from '../../protocol/statement.ts'
+import { type PriceTypedData, priceTypedData, typedMembers } from '../../protocol/typed-data.ts'
 
 const KIND = 'equivocation'
 const VERSION = 1
@@ -18,7 +18,6 @@ const VERSION = 1
 /** A file that is no evidence, damaged or of another version; the message says so. */
 export class EvidenceFormatError extends Error {
   override readonly name = 'EvidenceFormatError'
-  readonly code = 'not-evidence'
 }
 
 /**
@@ -27,12 +26,8 @@ export class EvidenceFormatError extends Error {
  */
 export function evidenceName({ signer, slot, statements }: Equivocation): string {
   const hash = createHash('sha256').update([slot.network, ...statements.map(({ id }) => id)].join(' '))
-  const parts = [slot.round, slot.pair, cut(slot.proposer), cut(signer), hash.digest('hex').slice(0, 8)]
-  return `${parts.join('-')}.json`
-}
-
-function cut(signer: Address): string {
-  return signer.slice(2, 10)
+  const addresses = [slot.proposer, signer].map((address) => address.slice(2, 10))
+  return `${[slot.round, slot.pair, ...addresses, hash.digest('hex').slice(0, 8)].join('-')}.json`
 }
 
 /**
@@ -59,12 +54,10 @@ export function formatEvidence({ signer, slot, statements }: Equivocation): stri
 interface Evidence {
   readonly network: string
   readonly signer: string
-  readonly slot: { readonly pair: string; readonly round: string; readonly proposer: string }
+  readonly slot: Readonly<Record<'pair' | 'round' | 'proposer', string>>
   readonly statements: readonly {
-    readonly id: StatementId
-    readonly typedData: {
-      readonly message: { readonly price: string; readonly observedAt: string; readonly source: string }
-    }
+    readonly id: string
+    readonly typedData: PriceTypedData
     readonly signature: string
   }[]
 }
@@ -92,26 +85,15 @@ export function parseEvidence(text: string): Equivocation {
 }
 
 /** @throws for anything that is not of the shape of evidence */
-function equivocationOf({ network, signer, slot: { pair, round, proposer }, statements }: Evidence): Equivocation {
-  const slot = { network, pair, round: Number(round) as Round, proposer: addressOf(proposer) }
-  const [first, second] = statements.map(({ id, typedData: { message }, signature }): SignedStatement => {
-    const price = priceFromInteger(BigInt(message.price))
-    const { source } = message
-    const isSound = isName(network) && isPair(pair) && isName(source) && isStatementId(id)
-    const observedAt = Number(message.observedAt)
-    const isWhole = Number.isSafeInteger(observedAt) && Number.isSafeInteger(slot.round)
-    if (isPriceTextFault(price) || !isSound || !isWhole || signature.length !== 132)
-      throw new RangeError('no statement')
-    return { id, statement: { ...slot, price, observedAt, source }, signature: fromHex(signature) }
+function equivocationOf({ network, signer, slot, statements }: Evidence): Equivocation {
+  const [first, second] = statements.map(({ id, typedData, signature }): SignedStatement => {
+    if (!isStatementId(id) || signature.length !== 132) throw new RangeError('no signed statement')
+    const statement = readStatement(typedMembers(network, { ...typedData.message, ...slot }))
+    return { id, statement, signature: fromHex(signature) }
   })
-  if (first === undefined || second === undefined) throw new RangeError('no two statements')
-  return { signer: addressOf(signer), slot, statements: [first, second] }
-}
-
-function addressOf(text: string): Address {
-  const address = parseAddress(text)
-  if (address === undefined) throw new RangeError('no address')
-  return address
+  if (first === undefined || second === undefined || !isAddress(signer)) throw new RangeError('no equivocation')
+  const { pair, round, proposer } = first.statement
+  return { signer, slot: { network, pair, round, proposer }, statements: [first, second] }
 }
 
 /** Proofs kept on the disk of one node, about 5 MB of them; in an open network anybody can make more. */
@@ -165,11 +147,8 @@ export class EvidenceFolder {
     const name = evidenceName(equivocation)
     const names = await evidenceNames(this.#directory)
     if (names.includes(name)) return
-    if (names.length >= EVIDENCE_FILES_LIMIT) return this.#drop()
-    await writeWhole(join(this.#directory, name), formatEvidence(equivocation))
-  }
-
-  #drop(): void {
+    if (names.length < EVIDENCE_FILES_LIMIT)
+      return writeWhole(join(this.#directory, name), formatEvidence(equivocation))
     this.#components.counters.add('gp_evidence_dropped_total')
     if (this.#hasWarned) return
     this.#hasWarned = true

@@ -9,7 +9,7 @@ import type { Clock } from '../../lib/clock.ts'
 import type { Components } from '../../lib/components.ts'
 import type { SavedPeers } from '../../p2p/known-peers.ts'
 import type { Address } from '../../protocol/address.ts'
-import { SqlitePendingRows, SqliteSigningHistory } from './sqlite-attestations.ts'
+import { pendingRowsIn, signingHistoryIn } from './sqlite-attestations.ts'
 import { SqliteQuorums } from './sqlite-quorums.ts'
 import { completeDaysIn, signedDaysIn } from './sqlite-signed-days.ts'
 import { NodeDiskError, Sqlite, damaged, explain, inUse, lockFile } from './sqlite.ts'
@@ -42,7 +42,7 @@ export class NodeDisk {
         `${this.file} was copied from elsewhere, where its key may have signed since: never start the node there again`,
       )
     }
-    this.pendingRows = new SqlitePendingRows(this.#database)
+    this.pendingRows = pendingRowsIn(this.#database)
     this.peers = savedPeersIn(this.#database)
     this.quorums = new SqliteQuorums(this.#database)
   }
@@ -60,7 +60,7 @@ export class NodeDisk {
         AND NOT EXISTS (SELECT 1 FROM signed WHERE signed.signer = excluded.signer)
         AND NOT EXISTS (SELECT 1 FROM low_water WHERE low_water.signer = excluded.signer)`
     this.#database.write(insert, signer, completeFromMs)
-    return new SqliteSigningHistory(this.#database, signer)
+    return signingHistoryIn(this.#database, signer)
   }
 
   completeDays(network: string): SavedDays {

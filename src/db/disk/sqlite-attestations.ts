@@ -1,12 +1,7 @@
-import {
-  KEPT_MS,
-  type ObservedTime,
-  type PendingRowStore,
-  type PendingRowChanges,
-} from '../../core/consensus/pending-rows.ts'
+import { KEPT_MS, type PendingRowStore } from '../../core/consensus/pending-rows.ts'
 import type { PriceRow } from '../../core/consensus/price-rows.ts'
 import type { SigningHistory } from '../../core/consensus/signer.ts'
-import type { Slot, Attestation, Round, StatementId } from '../../protocol/statement.ts'
+import type { Attestation, PriceStatement, Round, StatementId } from '../../protocol/statement.ts'
 import type { Address } from '../../protocol/address.ts'
 import { type Hex, fromHex, toHex } from '../../protocol/hex.ts'
 import type { Price } from '../../protocol/price.ts'
@@ -15,15 +10,10 @@ import type { Sqlite } from './sqlite.ts'
 const COLUMNS = 'network, pair, proposer, round, id, price, observed_at, source, signatures'
 
 /** An attestation in the tables `signed`, `outbox` and `written`. */
-interface AttestationRecord {
-  readonly network: string
-  readonly pair: string
-  readonly proposer: Address
-  readonly round: Round
+interface AttestationRecord extends Omit<PriceStatement, 'price' | 'observedAt'> {
   readonly id: StatementId
   readonly price: string
   readonly observed_at: number
-  readonly source: string
   readonly signatures: string
 }
 
@@ -35,19 +25,11 @@ function valuesOf({ id, statement, signatures }: Attestation): (string | number)
 }
 
 function attestationOf(record: AttestationRecord): Attestation {
-  const { id, network, pair, round, source, proposer } = record
+  const { id, network, pair, round, observed_at: observedAt, source, proposer } = record
   const signatures = JSON.parse(record.signatures) as [Address, Hex][]
   return {
     id,
-    statement: {
-      network,
-      pair,
-      price: BigInt(record.price) as Price,
-      round,
-      observedAt: record.observed_at,
-      source,
-      proposer,
-    },
+    statement: { network, pair, price: BigInt(record.price) as Price, round, observedAt, source, proposer },
     signatures: new Map(signatures.map(([signer, signature]) => [signer, fromHex(signature)])),
   }
 }
@@ -85,69 +67,62 @@ const SIZE_LIMIT = 1_000_000_000
 const DELETED_AT_ONCE_MS = 3_600_000
 
 /** The rows of a node, in its SQLite file. */
-export class SqlitePendingRows implements PendingRowStore {
-  readonly #database: Sqlite
-
-  constructor(database: Sqlite) {
-    database.exec(CREATE_WRITTEN)
-    this.#database = database
-  }
-
-  /** A row that cannot be read is parked: it must not keep the node from starting. */
-  waiting(): PriceRow[] {
-    const rows: PriceRow[] = []
-    const park = new Map<StatementId, string>()
-    const select = 'SELECT * FROM outbox WHERE parked IS NULL ORDER BY observed_at, id'
-    for (const record of this.#database.all<RowRecord>(select)) {
-      try {
-        rows.push(rowOf(record))
-      } catch (error) {
-        park.set(record.id, `it cannot be read: ${String(error)}`)
-      }
-    }
-    if (park.size > 0) this.write({ keep: [], release: [], park })
-    return rows
-  }
-
-  lost({ network, fromMs, untilMs }: ObservedTime, present: ReadonlySet<StatementId>, limit: number): PriceRow[] {
-    const selectIds = `
-      SELECT observed_at, id FROM written WHERE observed_at >= ? AND observed_at < ? AND network = ? ORDER BY observed_at, id`
-    const select = 'SELECT * FROM written WHERE observed_at = ? AND network = ? AND id = ?'
-    return this.#database
-      .all<{ observed_at: number; id: StatementId }>(selectIds, fromMs, untilMs, network)
-      .filter(({ id }) => !present.has(id))
-      .slice(0, limit)
-      .flatMap((each) => {
+export function pendingRowsIn(database: Sqlite): PendingRowStore {
+  database.exec(CREATE_WRITTEN)
+  return {
+    /** A row that cannot be read is parked: it must not keep the node from starting. */
+    waiting() {
+      const rows: PriceRow[] = []
+      const park = new Map<StatementId, string>()
+      const select = 'SELECT * FROM outbox WHERE parked IS NULL ORDER BY observed_at, id'
+      for (const record of database.all<RowRecord>(select)) {
         try {
-          return this.#database.all<RowRecord>(select, each.observed_at, network, each.id).map(rowOf)
-        } catch {
-          // It is damaged. Other nodes have it, too.
-          return []
+          rows.push(rowOf(record))
+        } catch (error) {
+          park.set(record.id, `it cannot be read: ${String(error)}`)
         }
+      }
+      if (park.size > 0) this.write({ keep: [], release: [], park })
+      return rows
+    },
+
+    lost({ network, fromMs, untilMs }, present, limit) {
+      const selectIds = `
+      SELECT observed_at, id FROM written WHERE observed_at >= ? AND observed_at < ? AND network = ? ORDER BY observed_at, id`
+      const select = 'SELECT * FROM written WHERE observed_at = ? AND network = ? AND id = ?'
+      return database
+        .all<{ observed_at: number; id: StatementId }>(selectIds, fromMs, untilMs, network)
+        .filter(({ id }) => !present.has(id))
+        .slice(0, limit)
+        .flatMap((each) => {
+          try {
+            return database.all<RowRecord>(select, each.observed_at, network, each.id).map(rowOf)
+          } catch {
+            // It is damaged. Other nodes have it, too.
+            return []
+          }
+        })
+    },
+
+    parked: () => Number(database.value('SELECT count(*) FROM outbox WHERE parked IS NOT NULL')),
+
+    write({ keep, release, park }) {
+      database.transaction(() => {
+        for (const { attestation, lastSignedAtMs } of keep) {
+          database.run(INSERT_WAITING, ...valuesOf(attestation), Math.floor(lastSignedAtMs))
+        }
+        for (const { attestation, lastSignedAtMs } of release) {
+          database.run(INSERT_WRITTEN, ...valuesOf(attestation), Math.floor(lastSignedAtMs))
+          database.run('DELETE FROM outbox WHERE id = ?', attestation.id)
+        }
+        for (const [id, reason] of park) {
+          database.run('UPDATE outbox SET parked = ? WHERE id = ?', reason, id)
+          database.run(DELETE_WRITTEN, id)
+        }
+        database.run('DELETE FROM written WHERE observed_at < (SELECT max(observed_at) FROM written) - ?', KEPT_MS)
+        if (Number(database.value(SIZE)) >= SIZE_LIMIT) database.run(DELETE_OLDEST, DELETED_AT_ONCE_MS)
       })
-  }
-
-  parked(): number {
-    return Number(this.#database.value('SELECT count(*) FROM outbox WHERE parked IS NOT NULL'))
-  }
-
-  write({ keep, release, park }: PendingRowChanges): void {
-    const database = this.#database
-    database.transaction(() => {
-      for (const { attestation, lastSignedAtMs } of keep) {
-        database.run(INSERT_WAITING, ...valuesOf(attestation), Math.floor(lastSignedAtMs))
-      }
-      for (const { attestation, lastSignedAtMs } of release) {
-        database.run(INSERT_WRITTEN, ...valuesOf(attestation), Math.floor(lastSignedAtMs))
-        database.run('DELETE FROM outbox WHERE id = ?', attestation.id)
-      }
-      for (const [id, reason] of park) {
-        database.run('UPDATE outbox SET parked = ? WHERE id = ?', reason, id)
-        database.run(DELETE_WRITTEN, id)
-      }
-      database.run('DELETE FROM written WHERE observed_at < (SELECT max(observed_at) FROM written) - ?', KEPT_MS)
-      if (Number(database.value(SIZE)) >= SIZE_LIMIT) database.run(DELETE_OLDEST, DELETED_AT_ONCE_MS)
-    })
+    },
   }
 }
 
@@ -159,56 +134,49 @@ function rowOf(record: RowRecord): PriceRow {
   return { attestation: attestationOf(record), lastSignedAtMs: record.last_signed_at }
 }
 
-/** What one signer has signed, in the SQLite file of its node. */
-export class SqliteSigningHistory implements SigningHistory {
-  readonly completeFromMs: number
-  readonly #database: Sqlite
-  readonly #signer: Address
+/** What a signer has signed that the table `memory` has, in the SQLite file of its node. */
+export function signingHistoryIn(database: Sqlite, signer: Address): SigningHistory {
+  return {
+    completeFromMs: database.value('SELECT complete_from_ms FROM memory WHERE signer = ?', signer) as number,
 
-  /** @param signer - one that the table `memory` has */
-  constructor(database: Sqlite, signer: Address) {
-    this.#database = database
-    this.#signer = signer
-    this.completeFromMs = database.value('SELECT complete_from_ms FROM memory WHERE signer = ?', signer) as number
-  }
+    signedIn({ network, pair, proposer, round }) {
+      const select =
+        'SELECT id FROM signed WHERE signer = ? AND network = ? AND pair = ? AND proposer = ? AND round = ?'
+      return database.value(select, signer, network, pair, proposer, round) as StatementId | undefined
+    },
 
-  signedIn({ network, pair, proposer, round }: Slot): StatementId | undefined {
-    const select = 'SELECT id FROM signed WHERE signer = ? AND network = ? AND pair = ? AND proposer = ? AND round = ?'
-    return this.#database.value(select, this.#signer, network, pair, proposer, round) as StatementId | undefined
-  }
+    lowWaterMark({ network, pair, proposer }) {
+      const select = 'SELECT round FROM low_water WHERE signer = ? AND network = ? AND pair = ? AND proposer = ?'
+      return (database.value(select, signer, network, pair, proposer) ?? -1) as Round
+    },
 
-  lowWaterMark({ network, pair, proposer }: Omit<Slot, 'round'>): Round {
-    const select = 'SELECT round FROM low_water WHERE signer = ? AND network = ? AND pair = ? AND proposer = ?'
-    return (this.#database.value(select, this.#signer, network, pair, proposer) ?? -1) as Round
-  }
-
-  record(attestations: readonly Attestation[]): void {
-    const insert = `
+    record(attestations) {
+      const insert = `
       INSERT INTO signed (signer, ${COLUMNS}) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)
       ON CONFLICT DO UPDATE SET signatures = excluded.signatures WHERE signed.id = excluded.id`
-    this.#database.transaction(() => {
-      for (const attestation of attestations) {
-        const changes = this.#database.run(insert, this.#signer, ...valuesOf(attestation))
-        if (changes === 0) throw new Error(`another statement of the slot of ${attestation.id} is signed already`)
-      }
-    })
-  }
+      database.transaction(() => {
+        for (const attestation of attestations) {
+          const changes = database.run(insert, signer, ...valuesOf(attestation))
+          if (changes === 0) throw new Error(`another statement of the slot of ${attestation.id} is signed already`)
+        }
+      })
+    },
 
-  since(network: string, round: Round): Attestation[] {
-    const select = 'SELECT * FROM signed WHERE signer = ? AND network = ? AND round >= ?'
-    return this.#database.all<AttestationRecord>(select, this.#signer, network, round).map(attestationOf)
-  }
+    since(network, round) {
+      const select = 'SELECT * FROM signed WHERE signer = ? AND network = ? AND round >= ?'
+      return database.all<AttestationRecord>(select, signer, network, round).map(attestationOf)
+    },
 
-  forgetBefore(network: string, round: Round): void {
-    const raiseMarks = `
+    forgetBefore(network, round) {
+      const raiseMarks = `
       INSERT INTO low_water (signer, network, pair, proposer, round)
       SELECT signer, network, pair, proposer, max(round) FROM signed WHERE signer = ? AND network = ? AND round < ?
       GROUP BY signer, network, pair, proposer
       ON CONFLICT DO UPDATE SET round = max(low_water.round, excluded.round)`
-    const database = this.#database
-    database.transaction(() => {
-      database.run(raiseMarks, this.#signer, network, round)
-      database.run('DELETE FROM signed WHERE signer = ? AND network = ? AND round < ?', this.#signer, network, round)
-    })
+      database.transaction(() => {
+        database.run(raiseMarks, signer, network, round)
+        database.run('DELETE FROM signed WHERE signer = ? AND network = ? AND round < ?', signer, network, round)
+      })
+    },
   }
 }

@@ -137,10 +137,9 @@ export class Sqlite extends DatabaseSync {
 export function lockFile(file: string, { waitMs = 0 }: { readonly waitMs?: number } = {}): (() => void) | undefined {
   let database: DatabaseSync | undefined
   try {
-    const opened = new DatabaseSync(file, { timeout: waitMs })
-    database = opened
-    opened.exec('PRAGMA locking_mode = EXCLUSIVE; BEGIN EXCLUSIVE')
-    return () => opened.isOpen && opened.close()
+    database = new DatabaseSync(file, { timeout: waitMs })
+    database.exec('PRAGMA locking_mode = EXCLUSIVE; BEGIN EXCLUSIVE')
+    return () => database?.[Symbol.dispose]()
   } catch (error) {
     database?.close()
     if (resultCodeOf(error) === BUSY) return undefined
