@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { PriceRow, PriceTable } from '../../src/core/consensus/price-rows.ts'
-import type { HistoryQueriesOptions } from '../../src/db/read/history-queries.ts'
+import type { NetworkDatabase } from '../../src/db/write/prepared-database.ts'
 import { PostgresPriceHistory } from '../../src/db/read/price-history.ts'
 import type { KnownRow } from '../../src/core/table-reports.ts'
 import { systemClock } from '../../src/lib/clock.ts'
@@ -31,7 +31,7 @@ interface HistoryOnDatabase {
 
 function historyOf(
   database: Pick<TestDatabase, 'url' | 'defer'>,
-  options: Partial<HistoryQueriesOptions> & { readonly clock?: ManualClock } = {},
+  options: Partial<NetworkDatabase> & { readonly clock?: ManualClock } = {},
 ): HistoryOnDatabase {
   const { clock = systemClock, ...rest } = options
   let sent: string[] = []

@@ -15,9 +15,9 @@ const STATEMENT_TIMEOUT = '57014'
 // For a host that has disappeared: longer than the server's own limit, whose error explains more.
 const ANSWER_SHARE = 1.25
 
-type PoolComponents = Pick<Components, 'logger'> & Partial<Pick<Components, 'counters'>>
+export type PoolComponents = Pick<Components, 'logger'> & Partial<Pick<Components, 'counters'>>
 
-export interface PoolOptions {
+interface PoolOptions {
   /** Connection string of a Postgres. */
   readonly url: string
   /** How many connections at most. */
@@ -26,6 +26,8 @@ export interface PoolOptions {
   readonly connectTimeoutMs?: number
   /** How long the server may take for a statement, milliseconds; Infinity leaves it to the server. @default 30000 */
   readonly statementTimeoutMs?: number
+  /** Further statements are refused while so many wait for a connection. @default any number */
+  readonly waitingLimit?: number
   /** A further setting of the server for each statement, as `row_security = off`. */
   readonly setting?: string
   /** Called when a connection breaks while it is idle. Idle ones are kept open for this. */
@@ -38,6 +40,8 @@ export interface PoolOptions {
  * than the statement alone. The `Pool` of `pg` cannot connect to one of several servers, or retry without encryption.
  */
 export class ConnectionPool {
+  /** Where the database is, for people. */
+  readonly name: string
   readonly #components: PoolComponents
   readonly #options: PoolOptions
   readonly #begin: string
@@ -52,6 +56,7 @@ export class ConnectionPool {
   #free: number
 
   constructor(components: PoolComponents, options: PoolOptions) {
+    this.name = describeDatabase(options.url)
     this.#components = components
     this.#options = options
     this.#free = options.size
@@ -63,17 +68,15 @@ export class ConnectionPool {
     this.#begin = ['BEGIN ISOLATION LEVEL READ COMMITTED', ...settings].join('; SET LOCAL ')
   }
 
-  /** How many statements wait for a connection. */
-  get waiting(): number {
-    return this.#queue.length
-  }
-
   /**
    * The rows of one statement. One that begins with the comment `-- name: NAME` is counted under this name.
    *
    * @throws {TableUnavailableError} with the error of `pg` as its cause; always after {@link close}
    */
-  async query<R extends QueryResultRow>(text: string, values: readonly unknown[]): Promise<R[]> {
+  async query<R extends QueryResultRow>(text: string, values: readonly unknown[] = []): Promise<R[]> {
+    if (this.#queue.length === this.#options.waitingLimit) {
+      throw new TableUnavailableError('other', `${this.name} is asked for more than it can answer: ask again later.`)
+    }
     const statement = /^-- name: (\w+)/.exec(text)?.[1]
     if (statement !== undefined) this.#components.counters?.add('gp_sql_statements_total', { statement })
     this.#closing.signal.throwIfAborted()
@@ -95,10 +98,16 @@ export class ConnectionPool {
     }
   }
 
+  /** The row of a statement that always has exactly one. */
+  async one<R extends QueryResultRow>(text: string, values?: readonly unknown[]): Promise<R> {
+    const [row] = await this.query<R>(text, values)
+    if (row === undefined) throw new Error('the database returned no line')
+    return row
+  }
+
   /** Ends all connections, also one whose answer is waited for; idempotent. */
   async close(): Promise<void> {
-    const database = describeDatabase(this.#options.url)
-    this.#closing.abort(new TableUnavailableError('other', `The connections to ${database} are closed.`))
+    this.#closing.abort(new TableUnavailableError('other', `The connections to ${this.name} are closed.`))
     for (const turn of this.#queue.splice(0)) turn.reject(this.#closing.signal.reason)
     for (const client of this.#busy) client.connection.stream.destroy()
     const idle = [...this.#idle.keys()]
@@ -143,17 +152,15 @@ export class ConnectionPool {
       pipeline: true,
       signal: this.#closing.signal,
     })
-    client.on('end', () => {
-      const isLost = this.#idle.has(client)
-      this.#removeIdle(client)
-      if (isLost) this.#options.onLost?.()
+    return client.on('end', () => {
+      if (this.#removeIdle(client)) this.#options.onLost?.()
     })
-    return client
   }
 
-  #removeIdle(client: Client): void {
+  /** @returns whether it was idle */
+  #removeIdle(client: Client): boolean {
     clearTimeout(this.#idle.get(client))
-    this.#idle.delete(client)
+    return this.#idle.delete(client)
   }
 
   #keep(client: Client): void {

@@ -14,7 +14,7 @@ const CLOSE_TIMEOUT_MS = 300
 /** Detects a host that has disappeared, also while an answer is awaited. */
 const KEEP_ALIVE_MS = 30_000
 
-export interface DatabaseOptions {
+interface DatabaseOptions {
   /** How long one server may take to accept this client, milliseconds. @default connect_timeout, or 10000 */
   readonly timeoutMs?: number | undefined
   /** How long an answer may take, milliseconds. @default no limit */

@@ -57,7 +57,7 @@ const SOCKET_DIRECTORIES = ['/var/run/postgresql', '/tmp']
  */
 export function readTarget(url: string): DatabaseTarget {
   const given = parseConnectionString(url)
-  const settings = checkSettings({ ...environmentSettings(given), ...given })
+  const settings = checkSettings(withVariables(given))
   const user = settings['user'] ?? userName()
   return {
     servers: serversOf(settings),
@@ -71,8 +71,7 @@ export function readTarget(url: string): DatabaseTarget {
 
 /** A connection string with what the PG* variables of this process add, for a process that does not have them. */
 export function withEnvironment(url: string): string {
-  const given = parseConnectionString(url)
-  const settings = Object.entries({ ...environmentSettings(given), ...given }).filter(([name]) => /^\w+$/.test(name))
+  const settings = Object.entries(withVariables(parseConnectionString(url))).filter(([name]) => /^\w+$/.test(name))
   return settings.map(([name, value]) => `${name}='${value.replace(/['\\]/g, '\\$&')}'`).join(' ')
 }
 
@@ -106,7 +105,7 @@ export function libpqEnvironment(url: string): NodeJS.ProcessEnv {
   return { ...process.env, PGSERVICE: undefined, ...Object.fromEntries(variables) }
 }
 
-function environmentSettings(given: ConnectionSettings): ConnectionSettings {
+function withVariables(given: ConnectionSettings): ConnectionSettings {
   const settings: Record<string, string> = {}
   for (const [name, variable] of Object.entries(ENVIRONMENT)) {
     const value = process.env[variable]
@@ -114,7 +113,7 @@ function environmentSettings(given: ConnectionSettings): ConnectionSettings {
   }
   // An address belongs to the host that it was given with.
   if (given['host'] !== undefined) delete settings['hostaddr']
-  return settings
+  return { ...settings, ...given }
 }
 
 function serversOf({ host, hostaddr, port = '' }: ConnectionSettings): readonly DatabaseServer[] {

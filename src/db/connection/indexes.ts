@@ -54,28 +54,24 @@ SELECT pg_try_advisory_xact_lock(7241865325823965)
 
 const POLL_MS = 1_000
 
-interface Options {
-  /** Connection string of a Postgres. */
-  readonly url: string
-  /** Stops waiting. The server completes the index that it is building. */
-  readonly signal?: AbortSignal | undefined
-}
-
 /**
  * Builds the missing indexes of a migrated database, or waits until another process has. Does nothing for a role that
  * does not own the tables. Any number of processes may call this at once.
  *
+ * @param options - `signal`: stops waiting. The server completes the index that it is building
  * @throws {TableUnavailableError}
  */
-export async function buildIndexes(components: { readonly logger: Logger }, options: Options): Promise<void> {
-  const { url, signal } = options
+export async function buildIndexes(
+  { logger }: { readonly logger: Logger },
+  { url, signal }: { readonly url: string; readonly signal?: AbortSignal },
+): Promise<void> {
   try {
-    await using client = await connectDatabase(components, url, { signal })
-    for (let missing = await findMissing(client); missing.length > 0; missing = await findMissing(client)) {
+    await using client = await connectDatabase({ logger }, url, { signal })
+    while ((await findMissing(client)).length > 0) {
       await client.query(BEGIN)
       const { rows } = await client.query<{ taken: boolean }>(TAKE_TURN)
       const isTaken = rows[0]?.taken === true
-      if (isTaken) for (const index of await findMissing(client)) await build(components, options, index)
+      if (isTaken) for (const index of await findMissing(client)) await build(logger, url, index, signal)
       await client.query('COMMIT')
       if (!isTaken) await sleep(POLL_MS, undefined, { signal })
     }
@@ -90,13 +86,9 @@ async function findMissing(client: Client): Promise<readonly Index[]> {
   return INDEXES.filter(({ name }) => rows.some((row) => row.name === name))
 }
 
-async function build(
-  components: { readonly logger: Logger },
-  { url, signal }: Options,
-  { name, on }: Index,
-): Promise<void> {
-  components.logger.info(`building the index ${name}: some queries are slow until it is complete`)
-  await using client = await connectDatabase(components, url, { pipeline: true, signal })
+async function build(logger: Logger, url: string, { name, on }: Index, signal?: AbortSignal): Promise<void> {
+  logger.info(`building the index ${name}: some queries are slow until it is complete`)
+  await using client = await connectDatabase({ logger }, url, { pipeline: true, signal })
   // Sent at once: a pooler then uses one connection for all of them, and no other client gets its settings.
   const statements = [
     'SET statement_timeout = 0; SET lock_timeout = 0',

@@ -85,10 +85,6 @@ const INSUFFICIENT_PRIVILEGE = '42501'
 
 const ANSWER_TIMEOUT_MS = 30_000
 
-interface Components {
-  readonly logger: Logger
-}
-
 /**
  * Applies the missing migrations, all or none. A role without the right to migrate can use a database that is up to
  * date. Any number of processes may call this at once: one migrates, and the others wait.
@@ -97,14 +93,16 @@ interface Components {
  * @returns names of the migrations that this call applied
  * @throws {TableUnavailableError} not-migrated, naming the command to run, when the role lacks the right to migrate
  */
-export async function migrate(components: Components, { url }: { readonly url: string }): Promise<readonly string[]> {
+export async function migrate(
+  { logger }: { readonly logger: Logger },
+  { url }: { readonly url: string },
+): Promise<readonly string[]> {
   try {
-    if (!(await needsMigration(components, url))) return []
-    await using client = await connectDatabase(components, url)
-    const applied = await applyWhenFree(components, url, client)
+    if (!(await needsMigration(logger, url))) return []
+    await using client = await connectDatabase({ logger }, url)
+    const applied = await applyWhenFree(logger, url, client)
     await requireTables(client, url, { all: true })
-    if (applied.length > 0)
-      components.logger.info('migrated the database', { database: describeDatabase(url), applied })
+    if (applied.length > 0) logger.info('migrated the database', { database: describeDatabase(url), applied })
     return applied
   } catch (error) {
     if (error instanceof DatabaseError && error.code === INSUFFICIENT_PRIVILEGE)
@@ -114,8 +112,8 @@ export async function migrate(components: Components, { url }: { readonly url: s
 }
 
 /** @throws {TableUnavailableError} when it does, and this role may not migrate */
-async function needsMigration(components: Components, url: string): Promise<boolean> {
-  await using client = await connectDatabase(components, url, { answerTimeoutMs: ANSWER_TIMEOUT_MS })
+async function needsMigration(logger: Logger, url: string): Promise<boolean> {
+  await using client = await connectDatabase({ logger }, url, { answerTimeoutMs: ANSWER_TIMEOUT_MS })
   const lists = await readLists(client)
   const isCurrent = pendingOf(lists).length === 0
   await requireTables(client, url, { all: isCurrent })
@@ -176,7 +174,7 @@ async function begin(client: Client): Promise<boolean> {
   throw new Error('another process has been migrating it for a minute')
 }
 
-async function applyWhenFree({ logger }: Components, url: string, client: Client): Promise<readonly string[]> {
+async function applyWhenFree(logger: Logger, url: string, client: Client): Promise<readonly string[]> {
   for (let attempt = 1; ; attempt++) {
     try {
       return await applyPending(logger, client)

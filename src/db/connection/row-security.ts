@@ -1,6 +1,5 @@
 import { TableUnavailableError } from '../../core/consensus/price-rows.ts'
 import type { ConnectionPool } from './connection-pool.ts'
-import { describeDatabase } from './database-target.ts'
 
 /** The first table that has row-level security for this role, without a policy that shows all rows. */
 const FIND_HIDDEN = `
@@ -26,13 +25,13 @@ LIMIT 1`
  *
  * @throws {TableUnavailableError} when it may hide some from this role
  */
-export async function requireAllRows(pool: ConnectionPool, url: string): Promise<void> {
-  const [hidden] = await pool.query<{ name: string; role: string }>(FIND_HIDDEN, [])
+export async function requireAllRows(pool: ConnectionPool): Promise<void> {
+  const [hidden] = await pool.query<{ name: string; role: string }>(FIND_HIDDEN)
   if (hidden === undefined) return
   const { name, role } = hidden
   throw new TableUnavailableError(
     'no-permission',
-    `Row-level security hides rows of ${name} in ${describeDatabase(url)} from the role ${role}: turn it off with ` +
+    `Row-level security hides rows of ${name} in ${pool.name} from the role ${role}: turn it off with ` +
       `ALTER TABLE public.${name} DISABLE ROW LEVEL SECURITY, or connect as the role that owns the tables.`,
   )
 }

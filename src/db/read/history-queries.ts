@@ -1,11 +1,8 @@
-import type { QueryResultRow } from 'pg'
-import type { Components } from '../../lib/components.ts'
 import { DAY_MS } from '../../lib/moment.ts'
 import { toHex } from '../../protocol/hex.ts'
 import {
   type HistoryLeaf,
   type HistoryRange,
-  type PriceHistory,
   type UtcDay,
   type UtcDayHash,
   covers,
@@ -13,7 +10,8 @@ import {
   utcDayAt,
 } from '../../protocol/history.ts'
 import { type Attestation, type StatementId, roundAt } from '../../protocol/statement.ts'
-import { ConnectionPool } from '../connection/connection-pool.ts'
+import { ConnectionPool, type PoolComponents } from '../connection/connection-pool.ts'
+import type { NetworkDatabase } from '../write/prepared-database.ts'
 import { STORED_COLUMNS, millisecondsOf, time } from '../write/price-sql.ts'
 import { type RowColumns, storedRow } from '../write/stored-row.ts'
 
@@ -85,32 +83,10 @@ function newestBefore(table: 'prices' | 'equivocations'): string {
       WHERE network = $1 AND observed_time < ${time('$2')} AND observed_time >= 'epoch'`
 }
 
-/** The first $7 leaves beyond $6. */
-const LEAVES_PAGE = `-- name: history_leaves
-SELECT id, disputed
-FROM (${LEAVES}) AS leaves
-WHERE id COLLATE "C" > $6
-ORDER BY id COLLATE "C"
-LIMIT $7`
-
-/** Statements by their ids, $2. */
-const ATTESTATIONS = `-- name: history_attestations
-SELECT ${STORED_COLUMNS} FROM public.prices WHERE network = $1 AND id = ANY ($2::text[])
-UNION ALL
-SELECT ${STORED_COLUMNS} FROM public.equivocations WHERE network = $1 AND id = ANY ($2::text[])`
-
 // One connection: a peer that asks for much waits for itself.
 const POOL_SIZE = 1
 // Measured: 600 ms for the 263,000 rows that five proposers write in that time.
 const DAYS_AT_ONCE = 365
-
-export interface HistoryQueriesOptions {
-  /** Postgres URL. */
-  readonly url: string
-  readonly network: string
-  /** The network's fetch interval, milliseconds. */
-  readonly intervalMs: number
-}
 
 /** A leaf, and when its statement was observed, milliseconds since the Unix epoch. */
 export interface DatedLeaf extends HistoryLeaf {
@@ -118,8 +94,8 @@ export interface DatedLeaf extends HistoryLeaf {
 }
 
 /** What a part of history holds. */
-export interface ReadDays {
-  /** Before {@link DaysToRead.leavesFrom}. */
+interface ReadDays {
+  /** Before the day `leavesFrom`. */
   readonly days: readonly UtcDayHash[]
   /** From there on, in no order. */
   readonly leaves: readonly DatedLeaf[]
@@ -127,26 +103,22 @@ export interface ReadDays {
   readonly newestMs: number | undefined
 }
 
-export interface DaysToRead {
-  readonly fromDay: UtcDay
-  /** Milliseconds since the Unix epoch. */
-  readonly untilMs: number
-  /** From this day on each leaf is read by itself, before it one hash a day. */
-  readonly leavesFrom: UtcDay
-}
-
 /** Reads committed history from Postgres. Everything throws a `TableUnavailableError` when it does not answer. */
-export class HistoryQueries implements Pick<PriceHistory, 'leaves' | 'attestations'> {
-  readonly #options: HistoryQueriesOptions
+export class HistoryQueries {
+  protected readonly options: NetworkDatabase
   readonly #pool: ConnectionPool
 
-  constructor(components: Pick<Components, 'counters' | 'logger'>, options: HistoryQueriesOptions) {
-    this.#options = options
+  constructor(components: PoolComponents, options: NetworkDatabase) {
+    this.options = options
     this.#pool = new ConnectionPool(components, { url: options.url, size: POOL_SIZE })
   }
 
-  /** Newest days first, a year in a statement; years without a row are skipped. */
-  protected async readDays({ fromDay, untilMs, leavesFrom }: DaysToRead): Promise<ReadDays> {
+  /**
+   * Newest days first, a year in a statement; years without a row are skipped.
+   *
+   * @param leavesFrom - from this day on each leaf is read by itself, before it one hash a day
+   */
+  protected async readDays({ fromDay, untilMs }: HistoryRange, leavesFrom: number): Promise<ReadDays> {
     const days: UtcDayHash[] = []
     const leaves: DatedLeaf[] = []
     let newestMs: number | undefined
@@ -175,12 +147,22 @@ export class HistoryQueries implements Pick<PriceHistory, 'leaves' | 'attestatio
   ): Promise<readonly HistoryLeaf[]> {
     if (!covers(range, day)) return []
     const within = this.#within(startOf(day), Math.min(startOf(day) + DAY_MS, range.untilMs))
-    return this.#pool.query<HistoryLeaf>(LEAVES_PAGE, [...within, after ?? '', limit])
+    const select = `-- name: history_leaves
+      SELECT id, disputed
+      FROM (${LEAVES}) AS leaves
+      WHERE id COLLATE "C" > $6
+      ORDER BY id COLLATE "C"
+      LIMIT $7`
+    return this.#pool.query<HistoryLeaf>(select, [...within, after ?? '', limit])
   }
 
   async attestations(ids: readonly StatementId[]): Promise<readonly Attestation[]> {
     if (ids.length === 0) return []
-    const records = await this.#pool.query<RowColumns>(ATTESTATIONS, [this.#options.network, ids])
+    const select = `-- name: history_attestations
+      SELECT ${STORED_COLUMNS} FROM public.prices WHERE network = $1 AND id = ANY ($2::text[])
+      UNION ALL
+      SELECT ${STORED_COLUMNS} FROM public.equivocations WHERE network = $1 AND id = ANY ($2::text[])`
+    const records = await this.#pool.query<RowColumns>(select, [this.options.network, ids])
     const distinct = new Map(records.map((record) => [record.id, record]))
     // A row that is no price cannot be proved to anybody.
     return [...distinct.values()].flatMap((record) => storedRow(record)?.attestation ?? [])
@@ -192,12 +174,12 @@ export class HistoryQueries implements Pick<PriceHistory, 'leaves' | 'attestatio
   }
 
   #within(fromMs: number, untilMs: number): readonly unknown[] {
-    const { network, intervalMs } = this.#options
+    const { network, intervalMs } = this.options
     return [network, fromMs, untilMs, roundAt(fromMs, intervalMs), roundAt(untilMs, intervalMs)]
   }
 }
 
-interface DayRow extends QueryResultRow {
+interface DayRow {
   readonly previous_ms: string | null
   readonly day: UtcDay | null
   readonly leaves: number

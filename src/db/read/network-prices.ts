@@ -2,34 +2,18 @@ import type { Logger } from '../../lib/logger.ts'
 import type { StatementId } from '../../protocol/statement.ts'
 import { ConnectionPool } from '../connection/connection-pool.ts'
 import { requireAllRows } from '../connection/row-security.ts'
-import { MAY_READ_ALL, findChanges } from './price-reader-sql.ts'
-import type {
-  CommittedRow,
-  CommittedRound,
-  DailyPrices,
-  LatestRound,
-  PriceReader,
-  RoundOfNetwork,
-  TableChanges,
-} from './price-reader.ts'
-import { createPostgresPriceReader, readChanges } from './postgres-price-reader.ts'
+import { type EarlierLook, PostgresPriceReader, observedAt, readChanges } from './postgres-price-reader.ts'
+import { LIST_NETWORKS, MAY_READ_ALL } from './price-reader-sql.ts'
+import type * as Prices from './price-reader.ts'
+import type { ReaderSource } from './signed-day-reader.ts'
 
-export interface PriceFilter {
-  readonly pair?: string | undefined
-  /** Observed at or after, milliseconds since the Unix epoch. */
-  readonly fromMs?: number | undefined
-  /** Observed before, milliseconds since the Unix epoch. */
-  readonly toMs?: number | undefined
+interface ListFilter extends Prices.PriceFilter {
   /** How many at most. @default all */
   readonly limit?: number | undefined
 }
 
-interface NetworkPricesOptions {
-  /** Connection string of a Postgres, and a role that may read. */
-  readonly url: string
-  /** The only network to read. @default all */
-  readonly network?: string | undefined
-}
+/** Without a network, all are read. */
+type Source = Omit<ReaderSource, 'network'> & { readonly network: string | undefined }
 
 /** How many prices one statement reads. */
 const PAGE = 500
@@ -42,34 +26,30 @@ export class NetworkPrices {
   readonly networks: readonly string[]
   /** Whether the role may read more than the table `prices`, as rounds need it. */
   readonly mayReadAll: boolean
-  readonly #logger: Logger
-  readonly #options: NetworkPricesOptions
-  readonly #pool: ConnectionPool
-  readonly #readers = new Map<string, PriceReader>()
+  readonly #source: Source
+  readonly #readers = new Map<string, Prices.PriceReader>()
 
-  private constructor(
-    { logger, pool }: { readonly logger: Logger; readonly pool: ConnectionPool },
-    options: NetworkPricesOptions,
-    { networks, mayReadAll }: Pick<NetworkPrices, 'networks' | 'mayReadAll'>,
-  ) {
-    this.#logger = logger
-    this.#pool = pool
-    this.#options = options
+  private constructor(source: Source, networks: readonly string[]) {
+    this.#source = source
     this.networks = networks
-    this.mayReadAll = mayReadAll
-    for (const each of networks) if ((options.network ?? each) === each) this.of(each)
+    this.mayReadAll = source.mayReadAll
+    for (const each of networks) if ((source.network ?? each) === each) this.of(each)
   }
 
-  /** @throws {TableUnavailableError} */
-  static async open({ logger }: { readonly logger: Logger }, options: NetworkPricesOptions): Promise<NetworkPrices> {
-    const { url } = options
+  /**
+   * @param options - `url`: of a Postgres, and a role that may read. `network`: the only one to read. @default all
+   * @throws {TableUnavailableError}
+   */
+  static async open(
+    { logger }: { readonly logger: Logger },
+    { url, network }: { readonly url: string; readonly network?: string | undefined },
+  ): Promise<NetworkPrices> {
     const pool = new ConnectionPool({ logger }, { url, size: 1, statementTimeoutMs: STATEMENT_TIMEOUT_MS })
     try {
-      await requireAllRows(pool, url)
-      const found = await pool.query<{ readonly network: string }>(LIST_NETWORKS, [])
-      const [rights] = await pool.query<{ readonly may: boolean }>(MAY_READ_ALL, [])
-      const facts = { networks: found.map(({ network }) => network), mayReadAll: rights?.may === true }
-      return new NetworkPrices({ logger, pool }, options, facts)
+      await requireAllRows(pool)
+      const networks = (await pool.query<{ network: string }>(LIST_NETWORKS)).map((row) => row.network)
+      const { may } = await pool.one<{ may: boolean }>(MAY_READ_ALL)
+      return new NetworkPrices({ logger, pool, network, mayReadAll: may }, networks)
     } catch (error) {
       await pool.close()
       throw error
@@ -77,10 +57,10 @@ export class NetworkPrices {
   }
 
   /** The rows, newest observed first. */
-  rows({ pair, fromMs, toMs, limit = Infinity }: PriceFilter): AsyncGenerator<CommittedRow> {
+  rows({ pair, fromMs, toMs, limit = Infinity }: ListFilter): AsyncGenerator<Prices.CommittedRow> {
     const query = { pair, fromMs, toMs, limit: Math.min(limit, PAGE) }
-    const read = async function* (reader: PriceReader): AsyncGenerator<CommittedRow> {
-      let page: Awaited<ReturnType<PriceReader['prices']>> | undefined
+    const read = async function* (reader: Prices.PriceReader): AsyncGenerator<Prices.CommittedRow> {
+      let page: Prices.PricePage | undefined
       do {
         page = await reader.prices({ ...query, after: page?.next })
         yield* page.prices
@@ -90,10 +70,15 @@ export class NetworkPrices {
   }
 
   /** The rounds whose price was observed in that time, newest first. */
-  rounds({ pair, fromMs = -Infinity, toMs = Infinity, limit = Infinity }: PriceFilter): AsyncGenerator<CommittedRound> {
+  rounds({
+    pair,
+    fromMs = -Infinity,
+    toMs = Infinity,
+    limit = Infinity,
+  }: ListFilter): AsyncGenerator<Prices.CommittedRound> {
     const query = { pair, limit: Math.min(limit, PAGE) }
-    const read = async function* (reader: PriceReader): AsyncGenerator<CommittedRound> {
-      let after: Awaited<ReturnType<PriceReader['rounds']>>['next']
+    const read = async function* (reader: Prices.PriceReader): AsyncGenerator<Prices.CommittedRound> {
+      let after: Prices.RoundMark | undefined
       if (toMs < Infinity) {
         const [newest] = (await reader.prices({ pair, toMs, limit: 1 })).prices
         if (newest === undefined) return
@@ -111,33 +96,27 @@ export class NetworkPrices {
   }
 
   /** Reads the prices of one network. */
-  of(network: string): PriceReader {
-    const known = this.#readers.get(network)
-    if (known !== undefined) return known
-    const options = { url: this.#options.url, network, sharedPool: this.#pool, mayReadAll: this.mayReadAll }
-    const reader = createPostgresPriceReader({ logger: this.#logger }, options)
+  of(network: string): Prices.PriceReader {
+    const reader = this.#readers.get(network) ?? new PostgresPriceReader({ ...this.#source, network })
     this.#readers.set(network, reader)
     return reader
   }
 
   /** As {@link PriceReader.changes}, also of networks that are new. */
-  async changes(since: Parameters<PriceReader['changes']>[0]): Promise<TableChanges> {
-    const found = await readChanges(
-      (values) => this.#pool.query<TableChanges>(findChanges(this.mayReadAll), [this.#options.network, ...values]),
-      since,
-    )
+  async changes(since?: EarlierLook): Promise<Prices.TableChanges> {
+    const found = await readChanges(this.#source, since)
     for (const { network } of found.written) this.of(network)
     return found
   }
 
   /** Those of these ids that the table has, oldest observed first. */
-  async pricesOf(ids: readonly StatementId[]): Promise<readonly CommittedRow[]> {
+  async pricesOf(ids: readonly StatementId[]): Promise<readonly Prices.CommittedRow[]> {
     const found = await this.#ofAll((reader) => reader.pricesOf(ids))
     return found.toSorted((a, b) => observedAt(a) - observedAt(b))
   }
 
   /** Those of these rounds that have a price, oldest first. */
-  async roundsOf(rounds: readonly RoundOfNetwork[]): Promise<readonly CommittedRound[]> {
+  async roundsOf(rounds: readonly Prices.RoundOfNetwork[]): Promise<readonly Prices.CommittedRound[]> {
     const found = await this.#ofAll((reader, network) =>
       reader.roundsOf(rounds.filter((round) => round.network === network)),
     )
@@ -150,14 +129,12 @@ export class NetworkPrices {
   }
 
   /** The newest round of each network and pair. */
-  latest(pair: string | undefined): Promise<readonly LatestRound[]> {
+  latest(pair: string | undefined): Promise<readonly Prices.LatestRound[]> {
     return this.#ofAll((reader) => reader.latest({ pair }))
   }
 
   /** All days of the range, newest first. */
-  async days(
-    query: Parameters<PriceReader['days']>[0],
-  ): Promise<readonly (DailyPrices & { readonly network: string })[]> {
+  async days(query: Prices.DayQuery): Promise<readonly (Prices.DailyPrices & { readonly network: string })[]> {
     const found = await this.#ofAll(async (reader, network) =>
       (await reader.days(query)).map((day) => Object.assign({}, day, { network })),
     )
@@ -166,16 +143,16 @@ export class NetworkPrices {
 
   /** Ends the connection; idempotent. */
   close(): Promise<void> {
-    return this.#pool.close()
+    return this.#source.pool.close()
   }
 
-  async #ofAll<T>(read: (reader: PriceReader, network: string) => Promise<readonly T[]>): Promise<readonly T[]> {
+  async #ofAll<T>(read: (reader: Prices.PriceReader, network: string) => Promise<readonly T[]>): Promise<readonly T[]> {
     return (await Promise.all(Array.from(this.#readers, ([network, reader]) => read(reader, network)))).flat()
   }
 
   /** Merges the lists of all networks, which are in descending order of time. */
   async *#newestFirst<T>(
-    read: (reader: PriceReader) => AsyncGenerator<T>,
+    read: (reader: Prices.PriceReader) => AsyncGenerator<T>,
     { timeOf, limit }: { readonly timeOf: (item: T) => number; readonly limit: number },
   ): AsyncGenerator<T> {
     const sources = Array.from(this.#readers.values(), read)
@@ -194,18 +171,3 @@ export class NetworkPrices {
     }
   }
 }
-
-function observedAt({ attestation }: CommittedRow): number {
-  return attestation.statement.observedAt
-}
-
-/** Hops along an index; not from the table `networks`, which not every role may read. */
-const LIST_NETWORKS = `
-WITH RECURSIVE found AS (
-  SELECT min(network) AS network FROM public.prices
-  UNION ALL
-  SELECT (SELECT min(network) FROM public.prices WHERE prices.network > found.network)
-  FROM found
-  WHERE found.network IS NOT NULL
-)
-SELECT network FROM found WHERE network IS NOT NULL`

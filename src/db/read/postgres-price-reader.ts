@@ -1,247 +1,156 @@
-import type { QueryResultRow } from 'pg'
-import { TableUnavailableError } from '../../core/consensus/price-rows.ts'
-import type { Components } from '../../lib/components.ts'
 import { presentTimeZone } from '../../lib/moment.ts'
 import type { Address } from '../../protocol/address.ts'
-import type { DayNumber, DayRecordId } from '../../protocol/days/day-record.ts'
 import { medianStatement } from '../../protocol/median-statement.ts'
 import { isPriceTextFault, parsePrice } from '../../protocol/price.ts'
-import { type StampSource, findStamps } from '../../protocol/stamps/day-stamps.ts'
 import type { Round, StatementId } from '../../protocol/statement.ts'
-import { describeDatabase } from '../connection/database-target.ts'
-import { ConnectionPool } from '../connection/connection-pool.ts'
-import { MAY_READ_DAYS } from '../write/day-sql.ts'
-import {
-  FIND_IDS,
-  FIND_ROUNDS_AT,
-  READ_DAYS,
-  READ_HOURS,
-  READ_LATEST,
-  READ_ROUNDS,
-  READ_ROUNDS_OF,
-  boundsOf,
-  findChanges,
-  readPrices,
-  readPricesOf,
-} from './price-reader-sql.ts'
-import type { CommittedRow, CommittedRound, DailyPrices, PriceReader, TableChanges } from './price-reader.ts'
-import { SignedDayReader } from './signed-day-reader.ts'
-import { MAY_READ_STAMPS, READ_HISTORY, READ_STAMP, READ_STAMPED_DAYS } from '../write/stamp-sql.ts'
+import { ConnectionPool, type PoolComponents } from '../connection/connection-pool.ts'
 import { type RowColumns, storedRow } from '../write/stored-row.ts'
-import { MAY_READ_VERSIONS, READ_VERSIONS_OF_NETWORK } from '../write/version-sql.ts'
-
-interface PostgresPriceReaderOptions {
-  /** Postgres URL; its role needs to read only. */
-  readonly url: string
-  /** The network whose prices are read. */
-  readonly network: string
-  /** Connections to use; the caller closes them. @default own ones */
-  readonly sharedPool?: ConnectionPool
-  /** Whether the role may read more than the table `prices`. Otherwise no row is `excluded`. @default true */
-  readonly mayReadAll?: boolean
-}
-
-/** Connects with the first call, and again after a connection was lost. */
-export interface PostgresPriceReader extends PriceReader {
-  /** Ends its own connections, also while a query runs; idempotent. Later calls are rejected. */
-  close(): Promise<void>
-}
+import * as sql from './price-reader-sql.ts'
+import type * as Prices from './price-reader.ts'
+import { type ReaderSource, SignedDayReader } from './signed-day-reader.ts'
 
 // Apart from the connections that write, so that readers do not delay them.
-const POOL_SIZE = 2
-const WAITING_LIMIT = 96
-const CONNECT_TIMEOUT_MS = 3_000
-const STATEMENT_TIMEOUT_MS = 4_000
-/** How many invalid rows are logged, each once. */
-const REPORTED_LIMIT = 100
+const POOL = { size: 2, waitingLimit: 96, connectTimeoutMs: 3_000, statementTimeoutMs: 4_000 }
 
+/** A reader with connections of its own. @param options - `url`: of a Postgres; its role needs to read only */
 export function createPostgresPriceReader(
-  components: Pick<Components, 'logger'> & Partial<Pick<Components, 'counters'>>,
-  { url, network, sharedPool, mayReadAll = true }: PostgresPriceReaderOptions,
+  components: PoolComponents,
+  { url, network }: { readonly url: string; readonly network: string },
 ): PostgresPriceReader {
-  const database = describeDatabase(url)
-  const pool =
-    sharedPool ??
-    new ConnectionPool(components, {
-      url,
-      size: POOL_SIZE,
-      connectTimeoutMs: CONNECT_TIMEOUT_MS,
-      statementTimeoutMs: STATEMENT_TIMEOUT_MS,
-    })
-  const reported = new Set<string>()
+  const pool = new ConnectionPool(components, { url, ...POOL })
+  return new PostgresPriceReader({ logger: components.logger, pool, network, mayReadAll: true })
+}
 
-  async function ask<R extends QueryResultRow>(sql: string, values: readonly unknown[]): Promise<R[]> {
-    if (pool.waiting >= WAITING_LIMIT) {
-      throw new TableUnavailableError('other', `${database} is asked for more than it can answer: ask again later.`)
-    }
-    return pool.query<R>(sql, [network, ...values])
+/**
+ * Reads the committed prices of one network, with one SQL statement for each call, or two for the prices of rounds. All
+ * methods throw a `TableUnavailableError` when the database does not answer.
+ */
+export class PostgresPriceReader extends SignedDayReader {
+  async prices({ pair, fromMs, toMs, proposer, after, limit }: Prices.PriceQuery): Promise<Prices.PricePage> {
+    // One more than asked for tells whether there is a next page.
+    const values = [pair, fromMs, toMs, proposer, after?.observedAt, after?.id, limit + 1]
+    const records = await this.ask<CommittedColumns>(sql.readPrices(this.source.mayReadAll), values)
+    const page = records.slice(0, limit)
+    const last = records.length > limit ? page.at(-1) : undefined
+    return { prices: this.#readable(page), next: last && { observedAt: Number(last.observed_ms), id: last.id } }
   }
 
-  const readable = (records: readonly CommittedColumns[]): readonly CommittedRow[] =>
-    committedRows(records, reportUnreadable)
-
-  async function pricesOf(ids: readonly StatementId[]): Promise<readonly CommittedRow[]> {
-    return readable(await ask<CommittedColumns>(readPricesOf(mayReadAll), [ids]))
+  async price(id: StatementId): Promise<Prices.CommittedRow | undefined> {
+    return (await this.pricesOf([id])).at(0)
   }
 
-  async function committedRounds(records: readonly RoundRecord[]): Promise<readonly CommittedRound[]> {
-    const ids = records.flatMap((record) => medianIdOf(record) ?? [])
-    const prices = ids.length === 0 ? [] : readable(await ask<CommittedColumns>(readPricesOf(false), [ids]))
-    const byId = new Map(prices.map((price) => [price.attestation.id, price]))
-    return records.flatMap((record) => committedRound(record, byId) ?? [])
+  /** Those of these ids that the table has, oldest observed first. */
+  async pricesOf(ids: readonly StatementId[]): Promise<readonly Prices.CommittedRow[]> {
+    return this.#readable(await this.ask(sql.readPricesOf(this.source.mayReadAll), [ids]))
   }
 
-  function reportUnreadable(message: string): void {
-    if (reported.size >= REPORTED_LIMIT || reported.has(message)) return
-    reported.add(message)
-    components.logger.warn(message)
+  /** Up to three ids that begin with these lower-case digits, ascending. */
+  async idsFrom(digits: string): Promise<readonly StatementId[]> {
+    const found = await this.ask<{ id: StatementId }>(sql.FIND_IDS, [digits, ...sql.boundsOf(digits)])
+    return found.map(({ id }) => id)
   }
 
-  async function roundsOf(rounds: Parameters<PriceReader['roundsOf']>[0]): Promise<readonly CommittedRound[]> {
+  /** What was written since an earlier look. @param since - @default now */
+  changes(since?: EarlierLook): Promise<Prices.TableChanges> {
+    return readChanges(this.source, since)
+  }
+
+  /** Newest first. Rounds without a price are left out, so a page can have fewer than `limit`. */
+  async rounds({ pair, after, limit }: Prices.RoundQuery): Promise<Prices.RoundPage> {
+    const records = await this.ask<RoundRecord>(sql.READ_ROUNDS, [pair, after?.round, after?.pair, limit])
+    const last = records.length < limit ? undefined : records.at(-1)
+    const next = last && { round: Number(last.round) as Round, pair: last.pair }
+    return { rounds: await this.#withPrices(records), next }
+  }
+
+  /** Those of these rounds that have a price, oldest first. */
+  async roundsOf(rounds: readonly Prices.RoundMark[]): Promise<readonly Prices.CommittedRound[]> {
     const values = [rounds.map(({ pair }) => pair), rounds.map(({ round }) => round)]
-    return committedRounds(await ask<RoundRecord>(READ_ROUNDS_OF, values))
+    return this.#withPrices(await this.ask(sql.READ_ROUNDS_OF, values))
   }
 
-  const rights = new Set<string>()
-  /** Asks again until it may: a node migrates its database after it has started. */
-  async function may(question: string): Promise<boolean> {
-    if (!rights.has(question) && (await pool.query<{ may: boolean }>(question, []))[0]?.may) rights.add(question)
-    return rights.has(question)
+  async priceAt({ pair, timeMs, maxAgeMs }: Prices.MomentQuery): Promise<Prices.PriceAtMoment> {
+    const [found] = await this.ask<MomentRecord>(sql.FIND_ROUNDS_AT, [pair, timeMs])
+    const { rounds = [], final = false, future = false, interval_ms: intervalMs = 0 } = found ?? {}
+    const near = await this.roundsOf(rounds.map((round) => ({ pair, round: Number(round) as Round })))
+    const last = near.findLast(({ price }) => observedAt(price) <= timeMs)
+    const next = near.find(({ price }) => observedAt(price) > timeMs)
+    const greatestAgeMs = maxAgeMs ?? 2 * Number(intervalMs)
+    const isRecent = last !== undefined && !future && timeMs - observedAt(last.price) <= greatestAgeMs
+    return {
+      pair,
+      timeMs,
+      price: isRecent ? last : undefined,
+      isFinal: final,
+      isFuture: future,
+      maxAgeMs: greatestAgeMs,
+      beforeMs: last && observedAt(last.price),
+      afterMs: next && observedAt(next.price),
+    }
   }
 
-  const signedDays = new SignedDayReader({ network, ask, onFault: reportUnreadable, mayRead: () => may(MAY_READ_DAYS) })
-  const stamps: StampSource = {
-    async days() {
-      const rows = (await may(MAY_READ_STAMPS)) ? await ask<{ day: DayNumber }>(READ_STAMPED_DAYS, []) : []
-      return rows.map(({ day }) => day)
-    },
-    async read(day) {
-      const [row] = (await may(MAY_READ_STAMPS)) ? await ask<{ text: string; token: Buffer }>(READ_STAMP, [day]) : []
-      return row && { text: row.text, token: row.token.toString('base64') }
-    },
-    async history() {
-      const rows = await ask<{ day: DayNumber; id: DayRecordId }>(READ_HISTORY, [])
-      return Object.fromEntries(rows.map(({ day, id }) => [day, id]))
-    },
+  /** All days of the range up to today, newest first and then in ascending order of pair. */
+  async days({ pair, timezone, hours, from, to }: Prices.DayQuery): Promise<readonly Prices.DailyPrices[]> {
+    const days: Prices.DailyPrices[] = []
+    let end = to
+    do {
+      // A year at a time, so that each query is short.
+      const values = [presentTimeZone(timezone), pair, from, end, ...(hours ?? [])]
+      const found = await this.ask<Prices.DailyPrices>(hours === undefined ? sql.READ_DAYS : sql.READ_HOURS, values)
+      days.push(...found)
+      end = found.at(-1)?.day
+    } while (end !== undefined && end !== from)
+    return days
   }
 
-  return {
-    roundsOf,
-    stamps,
-    dayRecords: (query) => signedDays.records(query),
-    signedRounds: (query) => signedDays.rounds(query),
-    signedPairs: (days) => signedDays.pairsOf(days),
-    versions: async () => ((await may(MAY_READ_VERSIONS)) ? ask(READ_VERSIONS_OF_NETWORK, []) : []),
+  /** In ascending order of pair. */
+  async latest({ pair }: Pick<Prices.PriceFilter, 'pair'>): Promise<readonly Prices.LatestRound[]> {
+    const records = await this.ask<RoundRecord & { rows: readonly CommittedColumns[] }>(sql.READ_LATEST, [pair])
+    return records.flatMap((record) => {
+      const prices = this.#readable(record.rows)
+      const [round] = committedRounds([record], prices)
+      return round === undefined ? [] : [{ ...round, prices }]
+    })
+  }
 
-    async dayProof(price) {
-      const proof = await signedDays.proofOf(price)
-      const stamp = proof && (await findStamps([proof.record.day], stamps)).get(proof.record.day)
-      return proof && stamp ? { ...proof, stamp } : proof
-    },
+  /** Ends the connections, also while a query runs; idempotent. Later calls are rejected. */
+  close(): Promise<void> {
+    return this.source.pool.close()
+  }
 
-    async prices({ pair, fromMs, toMs, proposer, after, limit }) {
-      // One more than asked for tells whether there is a next page.
-      const values = [pair, fromMs, toMs, proposer, after?.observedAt, after?.id, limit + 1]
-      const records = await ask<CommittedColumns>(readPrices(mayReadAll), values)
-      const page = records.slice(0, limit)
-      const last = records.length > limit ? page.at(-1) : undefined
-      return {
-        prices: readable(page),
-        next: last && { observedAt: Number(last.observed_ms), id: last.id },
-      }
-    },
+  /** Leaves out invalid rows, which only the owner of the table can write, and reports them. */
+  #readable(records: readonly CommittedColumns[]): readonly Prices.CommittedRow[] {
+    return records.flatMap((record) => {
+      const row = storedRow(record, (message) => this.report(message))
+      return row === undefined ? [] : [{ ...row, excluded: record.excluded }]
+    })
+  }
 
-    price: async (id) => (await pricesOf([id])).at(0),
-    pricesOf,
-
-    async idsFrom(digits) {
-      return (await ask<{ readonly id: StatementId }>(FIND_IDS, [digits, ...boundsOf(digits)])).map(({ id }) => id)
-    },
-
-    changes: (since) => readChanges((values) => ask(findChanges(true), values), since),
-
-    async rounds({ pair, after, limit }) {
-      const records = await ask<RoundRecord>(READ_ROUNDS, [pair, after?.round, after?.pair, limit])
-      const last = records.at(-1)
-      return {
-        rounds: await committedRounds(records),
-        next:
-          last === undefined || records.length < limit
-            ? undefined
-            : { round: Number(last.round) as Round, pair: last.pair },
-      }
-    },
-
-    async priceAt({ pair, timeMs, maxAgeMs }) {
-      const [found] = await ask<MomentRecord>(FIND_ROUNDS_AT, [pair, timeMs])
-      const { rounds = [], final = false, future = false, interval_ms: intervalMs = 0 } = found ?? {}
-      const near = await roundsOf(rounds.map((round) => ({ pair, round: Number(round) as Round })))
-      const last = near.findLast((each) => observedAt(each) <= timeMs)
-      const next = near.find((each) => observedAt(each) > timeMs)
-      const greatestAgeMs = maxAgeMs ?? 2 * Number(intervalMs)
-      const isRecent = last !== undefined && !future && timeMs - observedAt(last) <= greatestAgeMs
-      return {
-        pair,
-        timeMs,
-        price: isRecent ? last : undefined,
-        isFinal: final,
-        isFuture: future,
-        maxAgeMs: greatestAgeMs,
-        beforeMs: last && observedAt(last),
-        afterMs: next && observedAt(next),
-      }
-    },
-
-    async days({ pair, timezone, hours, from, to }) {
-      const days: DailyPrices[] = []
-      let end = to
-      do {
-        // A year at a time, so that each query is short.
-        const values = [presentTimeZone(timezone), pair, from, end, ...(hours ?? [])]
-        const found = await ask<DailyPrices>(hours === undefined ? READ_DAYS : READ_HOURS, values)
-        days.push(...found)
-        end = found.at(-1)?.day
-      } while (end !== undefined && end !== from)
-      return days
-    },
-
-    async latest({ pair }) {
-      const records = await ask<LatestRecord>(READ_LATEST, [pair])
-      return records.flatMap((record) => {
-        const prices = readable(record.rows)
-        const round = committedRound(record, new Map(prices.map((price) => [price.attestation.id, price])))
-        return round === undefined ? [] : [{ ...round, prices }]
-      })
-    },
-
-    close: async () => (sharedPool === undefined ? pool.close() : undefined),
+  async #withPrices(records: readonly RoundRecord[]): Promise<readonly Prices.CommittedRound[]> {
+    const ids = records.flatMap((record) => medianIdOf(record) ?? [])
+    if (ids.length === 0) return []
+    return committedRounds(records, this.#readable(await this.ask(sql.readPricesOf(false), [ids])))
   }
 }
 
-/** @param query - runs `findChanges` with these values after the network */
-export async function readChanges(
-  query: (values: readonly unknown[]) => Promise<readonly TableChanges[]>,
-  since: Parameters<PriceReader['changes']>[0],
-): Promise<TableChanges> {
-  const [found] = await query([since?.nowMs, Math.ceil(since?.agoMs ?? 0)])
-  if (found === undefined) throw new Error('the database returned no line')
-  return found
+/** What a look returned, and how many milliseconds ago it was. */
+export type EarlierLook = Pick<Prices.TableChanges, 'nowMs'> & { readonly agoMs: number }
+
+/** @param source - without a network, all are read */
+export function readChanges(
+  { pool, network, mayReadAll }: Pick<ReaderSource, 'pool' | 'mayReadAll'> & { readonly network?: string | undefined },
+  since: EarlierLook | undefined,
+): Promise<Prices.TableChanges> {
+  return pool.one(sql.findChanges(mayReadAll), [network, since?.nowMs, Math.ceil(since?.agoMs ?? 0)])
+}
+
+export function observedAt({ attestation }: Prices.CommittedRow): number {
+  return attestation.statement.observedAt
 }
 
 /** The columns `committedColumns` of a row. */
 interface CommittedColumns extends RowColumns {
   readonly excluded: boolean
-}
-
-/** Leaves out invalid rows, which only the owner of the table can write, after calling `onFault` with a message. */
-function committedRows(
-  records: readonly CommittedColumns[],
-  onFault: (message: string) => void,
-): readonly CommittedRow[] {
-  return records.flatMap((record) => {
-    const price = storedRow(record, onFault)
-    return price === undefined ? [] : [{ ...price, excluded: record.excluded }]
-  })
 }
 
 /** Numbers come as text; median and proposals are null where every row is disputed. */
@@ -268,14 +177,6 @@ interface MomentRecord {
   readonly rounds: readonly string[]
 }
 
-function observedAt({ price }: CommittedRound): number {
-  return price.attestation.statement.observedAt
-}
-
-interface LatestRecord extends RoundRecord {
-  readonly rows: readonly CommittedColumns[]
-}
-
 /**
  * The id of the median statement; undefined for a round without valid proposals. The view price_rounds has it, too, but
  * not in databases of earlier versions, and not every role may read it.
@@ -288,21 +189,18 @@ function medianIdOf({ proposals }: RoundRecord): StatementId | undefined {
   return medianStatement(statements)?.id
 }
 
-/** @param prices - by id; undefined is returned if they do not include the median statement */
-function committedRound(
-  record: RoundRecord,
-  prices: ReadonlyMap<StatementId, CommittedRow>,
-): CommittedRound | undefined {
-  const id = medianIdOf(record)
-  const price = id && prices.get(id)
-  const { pair, round, final, median, proposals } = record
-  if (price === undefined || median === null || proposals === null) return undefined
-  return {
-    pair,
-    round: Number(round) as Round,
-    median,
-    price,
-    isFinal: final,
-    proposals: proposals.map(({ proposer, price: text }) => ({ proposer, price: text })),
-  }
+/** Leaves out the rounds whose median statement is not among `rows`. */
+function committedRounds(
+  records: readonly RoundRecord[],
+  rows: readonly Prices.CommittedRow[],
+): readonly Prices.CommittedRound[] {
+  const byId = new Map(rows.map((row) => [row.attestation.id, row]))
+  return records.flatMap((record) => {
+    const id = medianIdOf(record)
+    const price = id && byId.get(id)
+    const { pair, round, final, median } = record
+    if (price === undefined || median === null || record.proposals === null) return []
+    const proposals = record.proposals.map(({ proposer, price: text }) => ({ proposer, price: text }))
+    return [{ pair, round: Number(round) as Round, median, price, isFinal: final, proposals }]
+  })
 }

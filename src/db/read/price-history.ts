@@ -17,7 +17,8 @@ import {
   startOf,
 } from '../../protocol/history.ts'
 import type { Round, StatementId } from '../../protocol/statement.ts'
-import { type DatedLeaf, HistoryQueries, type HistoryQueriesOptions } from './history-queries.ts'
+import type { NetworkDatabase } from '../write/prepared-database.ts'
+import { type DatedLeaf, HistoryQueries } from './history-queries.ts'
 import type { TableEvent } from '../../core/table-reports.ts'
 import { RECENT_ROUNDS } from '../../core/table-writer.ts'
 
@@ -38,7 +39,6 @@ interface Days {
  */
 export class PostgresPriceHistory extends HistoryQueries implements PriceHistory {
   readonly #clock: Clock
-  readonly #options: HistoryQueriesOptions
   /** Days before {@link #leavesFrom}. */
   readonly #days = new Map<UtcDay, UtcDayHash>()
   /** From {@link #leavesFrom} on, in ascending order of id. */
@@ -54,10 +54,9 @@ export class PostgresPriceHistory extends HistoryQueries implements PriceHistory
   readonly #inTurn = oneAtATime()
   readonly #answers = new RecentMap<string, readonly UtcDayHash[]>({ limit: ANSWERS_LIMIT })
 
-  constructor(components: Pick<Components, 'clock' | 'counters' | 'logger'>, options: HistoryQueriesOptions) {
+  constructor(components: Pick<Components, 'clock' | 'counters' | 'logger'>, options: NetworkDatabase) {
     super(components, options)
     this.#clock = components.clock
-    this.#options = options
   }
 
   async days(range: HistoryRange): Promise<readonly UtcDayHash[]> {
@@ -66,7 +65,7 @@ export class PostgresPriceHistory extends HistoryQueries implements PriceHistory
     const last = utcDayAt(range.untilMs)
     if (!this.#isCutOff(range)) return days
     // Only the whole day's hash is known.
-    const cut = await this.readDays({ fromDay: last, untilMs: range.untilMs, leavesFrom: (last + 1) as UtcDay })
+    const cut = await this.readDays({ fromDay: last, untilMs: range.untilMs }, last + 1)
     return [...days.filter(({ day }) => day < last), ...cut.days]
   }
 
@@ -81,31 +80,20 @@ export class PostgresPriceHistory extends HistoryQueries implements PriceHistory
 
   /** Keeps the history in memory up to date with the table. */
   handle(event: TableEvent): void {
-    switch (event.kind) {
-      case 'committed':
-        for (const { id, attestation } of event.rows) {
-          if (attestation === undefined) this.#touchRecent()
-          else this.#add(id, attestation.statement.observedAt)
-        }
-        break
-      case 'disputed':
-        for (const { attestation } of event.rows) {
-          // All statements of its slot are disputed now; they are of one round.
-          if (attestation === undefined) this.#touchRecent()
-          else this.#touchRound(attestation.statement.round)
-        }
-        break
-      case 'unanswered':
-        for (const { attestation } of event.rows) this.#touchRound(attestation.statement.round)
-        break
-      case 'server':
-        this.#forget()
-        break
+    if (event.kind === 'server') {
+      this.#stale = 'all'
+      return
+    }
+    for (const { attestation } of event.rows) {
+      if (attestation === undefined) this.#touchRecent()
+      else if (event.kind === 'committed') this.#add(attestation.id, attestation.statement.observedAt)
+      // All statements of its slot may be disputed now; they are of one round.
+      else this.#touchRound(attestation.statement.round)
     }
   }
 
   async #refresh(range: HistoryRange): Promise<void> {
-    if (this.#isOutdated(range)) this.#forget()
+    if (this.#isOutdated(range)) this.#stale = 'all'
     if (this.#stale === undefined) return
     this.#isReading = true
     try {
@@ -115,7 +103,7 @@ export class PostgresPriceHistory extends HistoryQueries implements PriceHistory
       else await this.#read(stale)
     } catch (error) {
       // The database that answers next may be another one.
-      this.#forget()
+      this.#stale = 'all'
       throw error
     } finally {
       this.#isReading = false
@@ -134,17 +122,11 @@ export class PostgresPriceHistory extends HistoryQueries implements PriceHistory
   }
 
   async #read({ from, until }: Days, leavesFrom = this.#leavesFrom): Promise<void> {
-    const read = await this.readDays({
-      fromDay: from as UtcDay,
-      untilMs: startOf(until as UtcDay),
-      leavesFrom: leavesFrom as UtcDay,
-    })
-    for (const day of this.#days.keys()) if (day >= from && day < until) this.#days.delete(day)
+    const read = await this.readDays({ fromDay: from as UtcDay, untilMs: startOf(until as UtcDay) }, leavesFrom)
+    const isRead = (day: UtcDay): boolean => day >= from && day < until
+    for (const day of this.#days.keys()) if (isRead(day)) this.#days.delete(day)
     for (const day of read.days) this.#days.set(day.day, day)
-    const others = this.#leaves.filter(({ observedMs }) => {
-      const day = utcDayAt(observedMs)
-      return day < from || day >= until
-    })
+    const others = this.#leaves.filter(({ observedMs }) => !isRead(utcDayAt(observedMs)))
     this.#leaves = [...others, ...read.leaves].toSorted((a, b) => (a.id < b.id ? -1 : 1))
     if (read.newestMs !== undefined) this.#newestMs = Math.max(this.#newestMs ?? 0, read.newestMs)
     this.#answers.clear()
@@ -190,12 +172,12 @@ export class PostgresPriceHistory extends HistoryQueries implements PriceHistory
 
   /** Rows of others that this node does not know are of the last rounds: those before have attestations. */
   #touchRecent(): void {
-    const fromMs = this.#clock.now().wallMs - DAY_MS - RECENT_ROUNDS * this.#options.intervalMs
+    const fromMs = this.#clock.now().wallMs - DAY_MS - RECENT_ROUNDS * this.options.intervalMs
     this.#touch({ from: utcDayAt(Math.max(0, fromMs)), until: utcDayAt(DATE_LIMIT_MS) })
   }
 
   #touchRound(round: Round): void {
-    const { intervalMs } = this.#options
+    const { intervalMs } = this.options
     this.#touch({ from: utcDayAt(round * intervalMs), until: utcDayAt((round + 1) * intervalMs - 1) + 1 })
   }
 
@@ -206,10 +188,6 @@ export class PostgresPriceHistory extends HistoryQueries implements PriceHistory
       from: Math.max(this.#fromDay, Math.min(from, this.#stale?.from ?? from)),
       until: Math.min(utcDayAt(DATE_LIMIT_MS), Math.max(until, this.#stale?.until ?? until)),
     }
-  }
-
-  #forget(): void {
-    this.#stale = 'all'
   }
 }
 

@@ -72,6 +72,17 @@ feeds AS (
   ) AS next_feed
 )`
 
+/** All networks, by hops along an index; not from the table `networks`, which not every role may read. */
+export const LIST_NETWORKS = `
+WITH RECURSIVE found AS (
+  SELECT min(network) AS network FROM public.prices
+  UNION ALL
+  SELECT (SELECT min(network) FROM public.prices WHERE prices.network > found.network)
+  FROM found
+  WHERE found.network IS NOT NULL
+)
+SELECT network FROM found WHERE network IS NOT NULL`
+
 /** Whether the role may read more than the table `prices`, which was enough for commands of commit 9c81302. */
 export const MAY_READ_ALL = `
 SELECT bool_and(has_table_privilege('public.' || name, 'SELECT')) AS may

@@ -1,11 +1,11 @@
 import type { Hours } from '../../lib/moment.ts'
 import type { Address } from '../../protocol/address.ts'
-import type { DayNumber } from '../../protocol/days/day-record.ts'
-import type { DayProof, PriceDayProof } from '../../protocol/days/day-proof.ts'
-import type { StampSource } from '../../protocol/stamps/day-stamps.ts'
-import type { Attestation, Round, StatementId } from '../../protocol/statement.ts'
-import type { DaysQuery, SignedRoundsPage, SignedRoundsQuery } from './signed-day-reader.ts'
+import type { Round, StatementId } from '../../protocol/statement.ts'
 import type { StoredRow } from '../write/stored-row.ts'
+import type { PostgresPriceReader } from './postgres-price-reader.ts'
+
+/** Reads the committed prices of one network. The other types in this file are its questions and answers. */
+export type PriceReader = Omit<PostgresPriceReader, 'close'>
 
 /** A row of the table, and whether it counts for the price of its round. */
 export interface CommittedRow extends StoredRow {
@@ -39,12 +39,15 @@ export interface TableChanges {
   readonly disputed: readonly WrittenRow[]
 }
 
-interface PriceQuery {
+export interface PriceFilter {
   readonly pair?: string | undefined
   /** Observed at or after, milliseconds since the Unix epoch. */
   readonly fromMs?: number | undefined
   /** Observed before, milliseconds since the Unix epoch. */
   readonly toMs?: number | undefined
+}
+
+export interface PriceQuery extends PriceFilter {
   readonly proposer?: Address | undefined
   readonly after?: PriceMark | undefined
   readonly limit: number
@@ -58,20 +61,15 @@ export interface PricePage {
 }
 
 /** Where a page of rounds ends: the next begins after it, in descending round and then ascending pair. */
-export interface RoundMark {
-  readonly round: Round
-  readonly pair: string
-}
+export type RoundMark = Omit<RoundOfNetwork, 'network'>
 
-interface RoundQuery {
+export interface RoundQuery {
   readonly pair?: string | undefined
   readonly after?: RoundMark | undefined
   readonly limit: number
 }
 
-export interface RoundPrice {
-  readonly pair: string
-  readonly round: Round
+export interface RoundPrice extends RoundMark {
   /** Exact decimal text: the middle price, or the mean of the two middle ones. */
   readonly median: string
   /**
@@ -89,7 +87,7 @@ export interface CommittedRound extends RoundPrice {
   readonly proposals: readonly { readonly proposer: Address; readonly price: string }[]
 }
 
-interface RoundPage {
+export interface RoundPage {
   readonly rounds: readonly CommittedRound[]
   /** Undefined when there is nothing after this page. */
   readonly next: RoundMark | undefined
@@ -101,7 +99,7 @@ export interface LatestRound extends RoundPrice {
   readonly prices: readonly CommittedRow[]
 }
 
-interface MomentQuery {
+export interface MomentQuery {
   readonly pair: string
   /** Milliseconds since the Unix epoch. */
   readonly timeMs: number
@@ -124,7 +122,7 @@ export interface PriceAtMoment {
   readonly afterMs: number | undefined
 }
 
-interface DayQuery {
+export interface DayQuery {
   /** @default all */
   readonly pair?: string | undefined
   /** `UTC`, or the name of an IANA time zone. */
@@ -158,45 +156,4 @@ export type DailyPrices = {
   readonly closeId: StatementId | null
   /** Whether the signers have signed all rounds of the day. */
   readonly signed: boolean
-}
-
-/**
- * Reads the committed prices of one network, with one SQL statement for each call, or two for the prices of rounds.
- *
- * All methods throw {@link TableUnavailableError} when the database does not answer.
- */
-export interface PriceReader {
-  prices(query: PriceQuery): Promise<PricePage>
-  price(id: StatementId): Promise<CommittedRow | undefined>
-  /** Up to three ids that begin with these lower-case digits, ascending. */
-  idsFrom(digits: string): Promise<readonly StatementId[]>
-  /** Those of these ids that the table has, oldest observed first. */
-  pricesOf(ids: readonly StatementId[]): Promise<readonly CommittedRow[]>
-  /**
-   * What was written since an earlier look.
-   *
-   * @param since - what that look returned, and how many milliseconds ago it was. @default now
-   */
-  changes(since?: { readonly nowMs: number; readonly agoMs: number }): Promise<TableChanges>
-  /** Newest first. Rounds without a price are left out, so a page can have fewer than `limit`. */
-  rounds(query: RoundQuery): Promise<RoundPage>
-  /** Those of these rounds that have a price, oldest first. */
-  roundsOf(rounds: readonly { readonly pair: string; readonly round: Round }[]): Promise<readonly CommittedRound[]>
-  priceAt(query: MomentQuery): Promise<PriceAtMoment>
-  /** All days of the range up to today, newest first and then in ascending order of pair. */
-  days(query: DayQuery): Promise<readonly DailyPrices[]>
-  /** In ascending order of pair. */
-  latest(query: { readonly pair?: string | undefined }): Promise<readonly LatestRound[]>
-  /** The records of a range of days, newest first, with what proves them. */
-  dayRecords(query: DaysQuery): Promise<readonly DayProof[]>
-  /** What the record of its day says of a price; undefined if there is none, or it does not contain the price. */
-  dayProof(price: Pick<Attestation, 'id' | 'statement'>): Promise<PriceDayProof | undefined>
-  /** None that this role may not read. */
-  readonly stamps: StampSource
-  /** The signed versions of the network as the HTTP API has them, oldest first; none that this role may not read. */
-  versions(): Promise<readonly unknown[]>
-  /** The price of each round of signed days, with what proves them. */
-  signedRounds(query: SignedRoundsQuery): Promise<SignedRoundsPage>
-  /** All pairs that the network had on these signed days, also those that never had a price. */
-  signedPairs(days: readonly DayNumber[]): Promise<readonly string[]>
 }

@@ -4,6 +4,7 @@ import { messageOf } from '../../lib/error-code.ts'
 import { TableUnavailableError } from '../../core/consensus/price-rows.ts'
 import { loadSecp256k1 } from '../../keys/native-secp256k1.ts'
 import { oneAtATime } from '../../lib/async.ts'
+import type { Logger } from '../../lib/logger.ts'
 import { RecentMap } from '../../lib/recent-map.ts'
 import type { Address } from '../../protocol/address.ts'
 import { readRecord, readRounds, readSignedDay } from '../../protocol/days/day-json.ts'
@@ -20,20 +21,22 @@ import {
 import { type Hex, toHex } from '../../protocol/hex.ts'
 import { merkleRoot } from '../../protocol/days/merkle-tree.ts'
 import { isPriceTextFault, parsePrice } from '../../protocol/price.ts'
+import { type StampSource, findStamps } from '../../protocol/stamps/day-stamps.ts'
 import type { Attestation, Round, StatementId } from '../../protocol/statement.ts'
 import { statementId } from '../../protocol/typed-data.ts'
 import { type RoundsOfDay, type ProvingDay, proveDay, provePrice, proveRounds, provingDay } from './day-proofs.ts'
-import {
-  READ_DAYS_OF_PAIR,
-  READ_PAIRS_OF_DAYS,
-  READ_PROVING_DAY,
-  READ_RECORDS_OF_DAYS,
-  READ_SIGNED_PRICES,
-  READ_STORED_DAYS,
-  ROUNDS_OF_PAGE,
-} from '../write/day-sql.ts'
+import type { ConnectionPool } from '../connection/connection-pool.ts'
+import * as sql from '../write/day-sql.ts'
 
-export interface SignedRoundsQuery {
+export interface ReaderSource {
+  readonly logger: Logger
+  readonly pool: ConnectionPool
+  readonly network: string
+  /** Whether the role may read more than the table `prices`. Otherwise no row is `excluded`. */
+  readonly mayReadAll: boolean
+}
+
+interface SignedRoundsQuery {
   readonly pair: string
   /** Days that have rounds from this one on. */
   readonly from: Round
@@ -71,16 +74,6 @@ interface PriceMembers {
   readonly proposer: Address
 }
 
-interface SignedDaysOptions {
-  readonly network: string
-  /** Whether the role may read the records, and the tables have them. */
-  readonly mayRead: () => Promise<boolean>
-  /** Runs a statement with these values after the network. */
-  readonly ask: <R extends QueryResultRow>(sql: string, values: readonly unknown[]) => Promise<R[]>
-  /** Called with a sentence when the tables are not what was signed. */
-  readonly onFault: (message: string) => void
-}
-
 interface RecordRow {
   readonly day: DayNumber
   readonly record: unknown
@@ -102,48 +95,62 @@ interface DayRow extends RecordRow {
 type ProvingRow = Parameters<typeof readSignedDay>[1] & { readonly historyIds: readonly DayRecordId[] }
 type PriceOfDay = PriceMembers & { readonly id: StatementId }
 
-/** Days, both ends included. */
-export interface DaysQuery {
-  readonly first: number
-  readonly last: number
-  /** The newest ones. */
-  readonly limit: number
-}
-
 /** The newest record, and those of the last eight days. */
 const PROVING_LIMIT = 16
 /** Two years. */
 const ROOTS_LIMIT = 732
 /** Days whose pairs are read at once: a year has a million ids beside them. */
 const PAIRS_PAGE = 100
+/** How many faults of the tables are logged, each once. */
+const REPORTED_LIMIT = 100
 
-/** Proves past prices by the records of their days. */
+/** Reads what proves the past prices of a network. What the role may not read is taken for missing. */
 export class SignedDayReader {
-  readonly #options: SignedDaysOptions
+  protected readonly source: ReaderSource
+  readonly #readable = new Set<sql.OptionalTable>()
+  readonly #reported = new Set<string>()
   readonly #proving = new RecentMap<DayRecordId, ProvingDay>({ limit: PROVING_LIMIT })
   /** Of all pairs in a day, so that one of them can be proven without the rounds of the others. */
   readonly #roots = new RecentMap<DayRecordId, readonly Uint8Array[]>({ limit: ROOTS_LIMIT })
   readonly #pairs = new Map<DayNumber, readonly string[]>()
   readonly #inTurn = oneAtATime()
 
-  constructor(options: SignedDaysOptions) {
-    this.#options = options
+  readonly stamps: StampSource = {
+    days: async () =>
+      (await this.#askOf<{ day: DayNumber }>('day_stamps', sql.READ_STAMPED_DAYS)).map(({ day }) => day),
+    read: async (day) => {
+      const [row] = await this.#askOf<{ text: string; token: Buffer }>('day_stamps', sql.READ_STAMP, [day])
+      return row && { text: row.text, token: row.token.toString('base64') }
+    },
+    history: async () => {
+      const rows = await this.ask<{ day: DayNumber; id: DayRecordId }>(sql.READ_HISTORY, [])
+      return Object.fromEntries(rows.map(({ day, id }) => [day, id]))
+    },
+  }
+
+  constructor(source: ReaderSource) {
+    this.source = source
+  }
+
+  /** The signed versions of the network as the HTTP API has them, oldest first. */
+  versions(): Promise<readonly unknown[]> {
+    return this.#askOf('network_versions', sql.READ_VERSIONS_OF_NETWORK)
   }
 
   /** What the record of its day says of a price; undefined if there is none, or it does not contain the price. */
-  async proofOf(price: Pick<Attestation, 'id' | 'statement'>): Promise<PriceDayProof | undefined> {
+  async dayProof(price: Pick<Attestation, 'id' | 'statement'>): Promise<PriceDayProof | undefined> {
     const { pair, round } = price.statement
     const [row] = await this.#read({ pair, from: round, before: round + 1, limit: 1 })
     const proven = row && (await this.#prove(row))
-    return proven && provePrice(price, proven)
+    const proof = proven && provePrice(price, proven)
+    const stamp = proof && (await findStamps([proof.record.day], this.stamps)).get(proof.record.day)
+    return proof && stamp ? { ...proof, stamp } : proof
   }
 
-  /** The records of a range of days, newest first, with what proves them. */
-  async records({ first, last, limit }: DaysQuery): Promise<readonly DayProof[]> {
-    const { ask, mayRead } = this.#options
+  /** The newest `limit` records of the days from `first` to `last`, both included, newest first, with what proves them. */
+  async dayRecords({ first, last, limit }: Record<'first' | 'last' | 'limit', number>): Promise<readonly DayProof[]> {
     const proofs: DayProof[] = []
-    const rows = (await mayRead()) ? await ask<RecordRow>(READ_RECORDS_OF_DAYS, [first, last, limit]) : []
-    for (const row of rows) {
+    for (const row of await this.#askOf<RecordRow>('signed_days', sql.READ_RECORDS_OF_DAYS, [first, last, limit])) {
       const proof = await this.#proveRecord(row)
       if (proof !== undefined) proofs.push(proof)
     }
@@ -151,24 +158,42 @@ export class SignedDayReader {
   }
 
   /** The price of each round of signed days. One page at a time is hashed, so that many do not delay the node. */
-  rounds(query: SignedRoundsQuery): Promise<SignedRoundsPage> {
+  signedRounds(query: SignedRoundsQuery): Promise<SignedRoundsPage> {
     return this.#inTurn(() => this.#readPage(query))
   }
 
-  async pairsOf(days: readonly DayNumber[]): Promise<readonly string[]> {
-    const { ask, mayRead } = this.#options
-    const unknown = (await mayRead()) ? days.filter((day) => !this.#pairs.has(day)) : []
+  /** All pairs that the network had on these signed days, also those that never had a price. */
+  async signedPairs(days: readonly DayNumber[]): Promise<readonly string[]> {
+    const unknown = days.filter((day) => !this.#pairs.has(day))
     for (let start = 0; start < unknown.length; start += PAIRS_PAGE) {
       const page = unknown.slice(start, start + PAIRS_PAGE)
-      const rows = await ask<{ day: DayNumber; pairs: readonly string[] }>(READ_PAIRS_OF_DAYS, [page])
+      const rows = await this.#askOf<{ day: DayNumber; pairs: string[] }>('signed_days', sql.READ_PAIRS_OF_DAYS, [page])
       for (const { day, pairs } of rows) this.#pairs.set(day, pairs)
     }
     return [...new Set(days.flatMap((day) => this.#pairs.get(day) ?? []))].toSorted()
   }
 
+  /** Runs a statement with these values after the network. */
+  protected ask<R extends QueryResultRow>(text: string, values: readonly unknown[]): Promise<R[]> {
+    return this.source.pool.query<R>(text, [this.source.network, ...values])
+  }
+
+  protected report(fault: string): void {
+    if (this.#reported.size >= REPORTED_LIMIT || this.#reported.has(fault)) return
+    this.#reported.add(fault)
+    this.source.logger.warn(fault)
+  }
+
+  /** No rows while the role may not read the table. That is asked again: a node migrates its database after its start. */
+  async #askOf<R extends QueryResultRow>(table: sql.OptionalTable, text: string, values: unknown[] = []): Promise<R[]> {
+    if (!this.#readable.has(table) && !(await sql.mayRead(this.source.pool, table))) return []
+    this.#readable.add(table)
+    return this.ask<R>(text, values)
+  }
+
   async #readPage(query: SignedRoundsQuery): Promise<SignedRoundsPage> {
     const rows = await this.#read(query)
-    let left = ROUNDS_OF_PAGE
+    let left = sql.ROUNDS_OF_PAGE
     // Days whose other pairs have to be hashed, too, make a page shorter.
     const page = rows.filter(({ id, rounds, roundCount }) => {
       const isInPage = left > 0
@@ -181,9 +206,9 @@ export class SignedDayReader {
       if (proven !== undefined) found.push(proven)
       await nextTurn()
     }
-    const prices = await this.#prices(
-      found.flatMap(({ rounds }) => rounds.flatMap(({ ids }) => priceOfRound(ids) ?? [])),
-    )
+    const ids = found.flatMap(({ rounds }) => rounds.flatMap((round) => priceOfRound(round.ids) ?? []))
+    const priceRows = ids.length === 0 ? [] : await this.ask<PriceOfDay>(sql.READ_SIGNED_PRICES, [ids])
+    const prices = new Map(priceRows.map((row) => [row.id, row]))
     const signed = [...new Set(found.map(({ day }) => day.signed))]
     const days: SignedRoundsOfDay[] = []
     for (const { rounds, pairPath, day } of found) {
@@ -198,61 +223,48 @@ export class SignedDayReader {
     return { days, signed, next: hasNext ? last?.firstRound : undefined }
   }
 
-  async #read({ pair, from, before, limit }: SignedRoundsQuery): Promise<readonly DayRow[]> {
-    const { ask, mayRead } = this.#options
-    if (!(await mayRead())) return []
-    return ask<DayRow>(READ_DAYS_OF_PAIR, [pair, from, Math.min(before, Number.MAX_SAFE_INTEGER), limit])
+  #read({ pair, from, before, limit }: SignedRoundsQuery): Promise<readonly DayRow[]> {
+    const values = [pair, from, Math.min(before, Number.MAX_SAFE_INTEGER), limit]
+    return this.#askOf('signed_days', sql.READ_DAYS_OF_PAIR, values)
   }
 
   /** Undefined if the pair has no rounds that day, or the table is not what was signed. */
   async #prove(row: DayRow): Promise<RoundsOfDay | undefined> {
     if (row.rounds.length === 0) return undefined
     const proof = await this.#proveRecord(row)
-    return (
-      proof &&
-      this.#unlessDamaged(row.day, async () => {
-        const rounds = readRounds(row.rounds).toSorted((a, b) => a.round - b.round)
-        return proveRounds(rounds, await this.#rootsOf(row, { record: proof.record, rounds }), proof)
-      })
-    )
+    if (proof === undefined) return undefined
+    return this.#unlessDamaged(row.day, async () => {
+      const rounds = readRounds(row.rounds).toSorted((a, b) => a.round - b.round)
+      return proveRounds(rounds, this.#roots.get(row.id) ?? (await this.#readRoots(row, rounds, proof)), proof)
+    })
   }
 
   async #proveRecord({ record, provenBy, provenOn }: RecordRow): Promise<DayProof | undefined> {
     return this.#unlessDamaged(provenOn, async () => {
-      return proveDay(readRecord(record, this.#options.network), await this.#provingDay(provenBy))
+      return proveDay(readRecord(record, this.source.network), await this.#provingDay(provenBy))
     })
   }
 
-  /** The roots of all pairs. */
-  async #rootsOf(
-    { day, id, roundCount }: DayRow,
-    { record, rounds }: Pick<RoundsOfDay, 'rounds'> & Pick<DayProof, 'record'>,
-  ): Promise<readonly Uint8Array[]> {
-    const known = this.#roots.get(id)
-    if (known !== undefined) return known
+  /** The roots of all pairs. @param rounds - of one of them */
+  async #readRoots(row: DayRow, rounds: readonly RoundContent[], { record }: DayProof): Promise<readonly Uint8Array[]> {
     let roots = [pairRoot(rounds)] as readonly Uint8Array[]
-    if (rounds.length < roundCount) {
-      const [row] = await this.#options.ask<{ readonly rounds: unknown }>(READ_STORED_DAYS, [[day]])
-      roots = rootsOfPairs(readRounds(row?.rounds))
+    if (rounds.length < row.roundCount) {
+      const [all] = await this.ask<{ readonly rounds: unknown }>(sql.READ_STORED_DAYS, [[row.day]])
+      roots = rootsOfPairs(readRounds(all?.rounds))
     }
     if (toHex(merkleRoot(roots)) !== record.prices) throw new Error('its rounds are not those that were signed')
-    this.#roots.set(id, roots)
+    this.#roots.set(row.id, roots)
     return roots
   }
 
   async #provingDay(id: DayRecordId): Promise<ProvingDay> {
     const known = this.#proving.get(id)
     if (known !== undefined) return known
-    const [row] = await this.#options.ask<ProvingRow>(READ_PROVING_DAY, [id])
+    const [row] = await this.ask<ProvingRow>(sql.READ_PROVING_DAY, [id])
     const { curve } = loadSecp256k1()
-    const day = provingDay(readSignedDay(curve, row ?? {}, this.#options.network), row?.historyIds ?? [])
+    const day = provingDay(readSignedDay(curve, row ?? {}, this.source.network), row?.historyIds ?? [])
     this.#proving.set(id, day)
     return day
-  }
-
-  async #prices(ids: readonly StatementId[]): Promise<ReadonlyMap<StatementId, PriceOfDay>> {
-    const rows = ids.length === 0 ? [] : await this.#options.ask<PriceOfDay>(READ_SIGNED_PRICES, [ids])
-    return new Map(rows.map((row) => [row.id, row]))
   }
 
   /** @throws when its price is not in the table as it was signed */
@@ -263,7 +275,7 @@ export class SignedDayReader {
     if (row === undefined) throw new Error(`the row ${id} is missing`)
     const { observedAt, source, proposer } = row
     const price = parsePrice(row.price)
-    const { network } = this.#options
+    const { network } = this.source
     const isSigned =
       !isPriceTextFault(price) &&
       statementId({ network, pair, price, round, observedAt: Number(observedAt), source, proposer }) === id
@@ -276,9 +288,9 @@ export class SignedDayReader {
       return await read()
     } catch (error) {
       if (error instanceof TableUnavailableError) throw error
-      const name = dayText(day, this.#options.network)
+      const name = dayText(day, this.source.network)
       const reason = messageOf(error)
-      this.#options.onFault(
+      this.report(
         `prices have no proof by the record of ${name}, since the tables are not what was signed (${reason}): run gossip-price verify`,
       )
       return undefined

@@ -1,28 +1,16 @@
-import { type StoredDay, storedDayJson } from '../../protocol/days/day-json.ts'
-import type { Round } from '../../protocol/statement.ts'
+import type { ConnectionPool } from '../connection/connection-pool.ts'
 import { millisecondsOf } from './price-sql.ts'
 
-/** Inserts the day $3 of the network $1 with the id $2, the JSON $6, and its rounds from $4 to before $5. */
-export const INSERT_DAY = `-- name: insert_day
-INSERT INTO public.signed_days
-  (network, day, id, first_round, end_round, document, history_days, signatures, rounds)
-SELECT $1, $3, $2, $4, $5, item -> 'record', item -> 'historyDays', item -> 'signatures', item -> 'rounds'
-FROM (SELECT $6::jsonb AS item) AS given
-ON CONFLICT DO NOTHING`
+/** SQL that reads signed days, their stamps, and versions of the network. */
 
-export function dayParameters(
-  day: StoredDay,
-  { from, before }: { readonly from: Round; readonly before: Round },
-): readonly unknown[] {
-  return [day.record.network, day.id, day.record.day, from, before, JSON.stringify(storedDayJson(day))]
+/** Databases of earlier versions lack these, and not every role may read them. */
+export type OptionalTable = 'signed_days' | 'day_stamps' | 'network_versions'
+
+/** Whether the database has a table, and this role may read it. */
+export async function mayRead(pool: ConnectionPool, table: OptionalTable): Promise<boolean> {
+  const question = `SELECT coalesce(has_table_privilege(to_regclass('public.${table}'), 'SELECT'), false) AS may`
+  return (await pool.one<{ may: boolean }>(question)).may
 }
-
-/** All days of the network $1, as {@link signedDayJson} has them. */
-export const READ_SIGNED_DAYS = `-- name: read_signed_days
-SELECT document AS record, history_days AS "historyDays", signatures
-FROM public.signed_days
-WHERE network = $1
-ORDER BY day`
 
 /** Whether this role may read the records, and the tables have them. */
 export const MAY_READ_DAYS = `
@@ -70,29 +58,6 @@ export const READ_PAIRS_OF_DAYS = `-- name: read_pairs_of_days
 SELECT day, ARRAY(SELECT DISTINCT jsonb_path_query(rounds, '$[*].pair') #>> '{}') AS pairs
 FROM public.signed_days
 WHERE network = $1 AND day = ANY ($2::integer[])`
-
-/**
- * The rounds of the day $2 of the network $1 of which statements are missing that its record has. They are from $3 to before
- * $4: looking up ids one by one would take ten times as long.
- */
-export const FIND_INCOMPLETE_ROUNDS = `-- name: find_incomplete_rounds
-SELECT DISTINCT content ->> 'pair' AS pair, (content ->> 'round')::float8 AS round
-FROM public.signed_days
-CROSS JOIN jsonb_array_elements(rounds) AS content
-CROSS JOIN jsonb_array_elements_text(content -> 'ids') AS signed (id)
-WHERE network = $1 AND day = $2 AND NOT EXISTS (
-  SELECT
-  FROM public.prices
-  WHERE prices.id = signed.id AND prices.network = $1 AND prices.round >= $3 AND prices.round < $4
-)
-ORDER BY round`
-
-/** The undisputed statements of the network $1 in the rounds from $2 to before $3, by pair, round and source. */
-export const READ_STATEMENTS = `-- name: read_statements
-SELECT pair, round::float8 AS round, source, array_agg(id ORDER BY price, id COLLATE "C") AS ids
-FROM public.undisputed_prices
-WHERE network = $1 AND round >= $2 AND round < $3
-GROUP BY pair, round, source`
 
 /** The newest record of the network $1. */
 const NEWEST_RECORD = `(
@@ -182,3 +147,29 @@ SELECT
   first_signer AS proposer
 FROM public.prices
 WHERE network = $1 AND id = ANY ($2::text[])`
+
+/** The days of the network $1 that have a stamp. */
+export const READ_STAMPED_DAYS = `-- name: read_stamped_days
+SELECT day, ${millisecondsOf('stamped_time')}::float8 AS "timeMs"
+FROM public.day_stamps
+WHERE network = $1
+ORDER BY day`
+
+export const READ_STAMP = `-- name: read_stamp
+SELECT signed AS text, token FROM public.day_stamps WHERE network = $1 AND day = $2`
+
+/** The records that the newest one of the network $1 contains. */
+export const READ_HISTORY = `-- name: read_history
+SELECT day, id
+FROM public.signed_days
+WHERE network = $1 AND day IN (
+  SELECT jsonb_array_elements(history_days)::integer
+  FROM (SELECT history_days FROM public.signed_days WHERE network = $1 ORDER BY day DESC LIMIT 1) AS newest
+)`
+
+/** All versions of the network $1, as the HTTP API has them. */
+export const READ_VERSIONS_OF_NETWORK = `-- name: read_versions
+SELECT document AS version, signatures
+FROM public.network_versions
+WHERE network = $1
+ORDER BY number`

@@ -47,18 +47,6 @@ inserted AS (
 )
 SELECT EXISTS (SELECT FROM claim) AS claimed, ARRAY(SELECT id FROM inserted) AS inserted`
 
-/**
- * Which id holds the slot of each given id. A statement of its own: the snapshot of the insert cannot see a row that
- * another transaction committed meanwhile, though it waited for it.
- */
-export const FIND_HOLDERS = `-- name: find_holders
-SELECT given.id, prices.id AS holder
-FROM unnest($2::text[], $3::text[], $4::bigint[], $5::text[]) AS given (id, pair, round, first_signer)
-JOIN public.prices ON prices.network = $1
-  AND prices.pair = given.pair
-  AND prices.round = given.round
-  AND prices.first_signer = given.first_signer`
-
 const idsIn = (table: string): string => `
   ARRAY(SELECT id FROM public.${table} WHERE network = $1 AND round >= $2::bigint AND round < $3::bigint)`
 
@@ -68,7 +56,7 @@ const shortHash = (...values: readonly string[]): string => `
 const STARTED = 'extract(epoch FROM pg_postmaster_start_time())'
 
 /**
- * The statements of the network $1 in the rounds from $2 to before $3, which server has them, whose {@link FIND_SYSTEM} is $4,
+ * The statements of the network $1 in the rounds from $2 to before $3, which server has them, whose system identifier is $4,
  * and what Postgres counts of its tables anyway. TRUNCATE gives a table another file.
  */
 export const FIND_STATEMENTS = `-- name: find_statements
@@ -88,10 +76,6 @@ FROM (
   FROM unnest('{public.prices,public.equivocations,public.signed_days,public.network_versions}'::regclass[]) AS oid
 ) AS changes`
 
-/** What a server has in common with its physical copies alone. */
-export const FIND_SYSTEM = `
-SELECT system_identifier::text AS system FROM pg_control_system()`
-
 export const INSERT_EQUIVOCATIONS = `-- name: insert_equivocations
 INSERT INTO public.equivocations (${COLUMNS})
 SELECT ${VALUES}
@@ -99,20 +83,7 @@ FROM ${ROWS}
 ORDER BY position
 ON CONFLICT DO NOTHING`
 
-/** Registers a network and its interval; a trigger refuses to change that of a network that has prices. */
-export const CLAIM_INTERVAL = `-- name: claim_interval
-INSERT INTO public.networks (network, interval_seconds)
-VALUES ($1, $2::bigint / 1000.0)
-ON CONFLICT (network) DO UPDATE SET interval_seconds = EXCLUDED.interval_seconds
-WHERE networks.interval_seconds <> EXCLUDED.interval_seconds`
-
-/** SQLSTATE of that trigger. */
-export const INTERVAL_FIXED = 'GP001'
-
-export const FIND_INTERVAL = `-- name: find_interval
-SELECT interval_seconds * 1000 AS interval_ms FROM public.networks WHERE network = $1`
-
-/** The columns of `PriceRecord`. */
+/** The columns of `RowColumns`. */
 export const STORED_COLUMNS = `
   id,
   price::text,
@@ -125,13 +96,3 @@ export const STORED_COLUMNS = `
   round,
   source,
   ${millisecondsOf('observed_time')} AS observed_ms`
-
-/** Whether a session of this role has waited for a second until a standby has its rows. */
-export const FIND_SYNCHRONOUS_WAIT = `
-SELECT EXISTS (
-  SELECT FROM pg_stat_activity
-  WHERE wait_event = 'SyncRep' AND query_start < clock_timestamp() - interval '1 second'
-) AS waits`
-
-export const NOW = `
-SELECT ${millisecondsOf('clock_timestamp()')}::float8 AS now_ms`

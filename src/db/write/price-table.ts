@@ -1,5 +1,4 @@
-import { setTimeout as sleep } from 'node:timers/promises'
-import { DatabaseError, type QueryResultRow } from 'pg'
+import type { QueryResultRow } from 'pg'
 import {
   type PriceRow,
   type PriceTable,
@@ -12,55 +11,17 @@ import type { DayTable } from '../../days/day-ledger.ts'
 import type { NewStamp, StampTable } from '../../days/day-stamper.ts'
 import type { IncompleteRound, RoundsTable } from '../../days/incomplete-rounds.ts'
 import type { StatementsOfRound } from '../../days/open-days.ts'
-import type { Components } from '../../lib/components.ts'
-import type { Logger } from '../../lib/logger.ts'
+import { type StoredDay, storedDayJson } from '../../protocol/days/day-json.ts'
 import type { DayNumber } from '../../protocol/days/day-record.ts'
 import { type Round, type StatementId, slotOf } from '../../protocol/statement.ts'
 import type { VersionChain } from '../../protocol/members/version-chain.ts'
+import { signedVersionJson } from '../../protocol/members/version-json.ts'
 import { isRefusal } from '../connection/database-fault.ts'
-import { describeDatabase } from '../connection/database-target.ts'
-import { migrate } from '../connection/migrations.ts'
-import { ConnectionPool } from '../connection/connection-pool.ts'
-import { requireAllRows } from '../connection/row-security.ts'
-import {
-  CLAIM_INTERVAL,
-  FIND_HOLDERS,
-  FIND_INTERVAL,
-  FIND_STATEMENTS,
-  FIND_SYNCHRONOUS_WAIT,
-  FIND_SYSTEM,
-  INSERT_EQUIVOCATIONS,
-  INSERT_PRICES,
-  INTERVAL_FIXED,
-  NOW,
-} from './price-sql.ts'
-import { INSERT_STAMP, READ_STAMPED_DAYS } from './stamp-sql.ts'
+import { READ_STAMPED_DAYS, READ_STORED_DAYS } from './day-sql.ts'
+import { PreparedDatabase } from './prepared-database.ts'
+import { FIND_STATEMENTS, INSERT_EQUIVOCATIONS, INSERT_PRICES } from './price-sql.ts'
 import { rowParameters } from './stored-row.ts'
-import { INSERT_VERSIONS, versionParameters } from './version-sql.ts'
-import {
-  FIND_INCOMPLETE_ROUNDS,
-  INSERT_DAY,
-  READ_SIGNED_DAYS,
-  READ_STORED_DAYS,
-  READ_STATEMENTS,
-  dayParameters,
-} from './day-sql.ts'
 
-interface PriceTableOptions {
-  /** Connection string of a Postgres. */
-  readonly url: string
-  /** The network whose prices are written; rows of another are refused. */
-  readonly network: string
-  /** The network's fetch interval, milliseconds. */
-  readonly intervalMs: number
-}
-
-// One that writes, one that reads.
-const POOL_SIZE = 2
-// The question for statements shows whether the server is there at all, and takes some milliseconds.
-const QUESTION_TIMEOUTS = { connectTimeoutMs: 3_000, statementTimeoutMs: 10_000 }
-/** How often a server is asked whether it waits for a standby, while it does not answer, milliseconds. */
-const STANDBY_CHECK_MS = 2_000
 // Each time another node registered another interval for a network without prices.
 const CLAIM_ATTEMPTS = 3
 
@@ -71,41 +32,13 @@ interface StatementsRow extends Omit<TableContents, 'committed' | 'disputed'> {
   readonly disputed: readonly StatementId[]
 }
 
-/** The table of committed prices in Postgres. Connects when it is first asked, and again whenever it has to. */
-export class PostgresPriceTable implements PriceTable, DayTable, RoundsTable, StampTable {
-  readonly #logger: Logger
-  readonly #options: PriceTableOptions
-  readonly #database: string
-  readonly #pool: ConnectionPool
-  readonly #questions: ConnectionPool
-  /** Schema and interval are checked once, until something fails: the database that comes back may be another one. */
-  #prepared: Promise<void> | undefined
-  /** Undefined where the server does not tell. */
-  #system: string | undefined
-  #onLost: (() => void) | undefined
-
-  constructor(components: Pick<Components, 'logger' | 'counters'>, options: PriceTableOptions) {
-    this.#logger = components.logger
-    this.#options = options
-    this.#database = describeDatabase(options.url)
-    this.#pool = new ConnectionPool(components, { url: options.url, size: POOL_SIZE })
-    this.#questions = new ConnectionPool(components, {
-      url: options.url,
-      size: 1,
-      ...QUESTION_TIMEOUTS,
-      onLost: () => this.#onLost?.(),
-    })
-  }
-
-  watch(onLost: () => void): void {
-    this.#onLost = onLost
-  }
-
-  /**
-   * @throws {TableUnavailableError}
-   */
+/**
+ * The tables of a network in Postgres; rows of another network are refused. Everything throws a `TableUnavailableError` when
+ * the database does not answer. In SQL, $1 is the network.
+ */
+export class PostgresPriceTable extends PreparedDatabase implements PriceTable, DayTable, RoundsTable, StampTable {
   async write(rows: readonly PriceRow[]): Promise<ReadonlyMap<StatementId, WriteOutcome>> {
-    const { network } = this.#options
+    const { network } = this.options
     const outcomes: Outcomes = new Map()
     const ours = rows.filter(({ attestation: { id, statement } }) => {
       if (statement.network === network) return true
@@ -113,9 +46,9 @@ export class PostgresPriceTable implements PriceTable, DayTable, RoundsTable, St
       return false
     })
     if (rows.length > 0 && ours.length === 0) return outcomes
-    return this.#whenPrepared(async () => {
+    return this.whenPrepared(async () => {
       // Between two statements, another server can take over that lacks rows: they are not refused, but written again.
-      const lost = await this.#insertOrExplain(ours, outcomes)
+      const lost = await this.#insertOrExplain(inLockingOrder(ours), outcomes)
       for (const { attestation } of await this.#insertOrExplain(lost, outcomes)) {
         outcomes.set(attestation.id, { kind: 'refused', reason: 'the id belongs to a row of another slot' })
       }
@@ -124,32 +57,54 @@ export class PostgresPriceTable implements PriceTable, DayTable, RoundsTable, St
   }
 
   async contents({ from, before }: RoundRange): Promise<TableContents> {
-    return this.#whenPrepared(async () => {
-      const values = [this.#options.network, from, before, this.#system]
-      const [found] = await this.#questions.query<StatementsRow>(FIND_STATEMENTS, values)
-      if (found === undefined) throw new Error('the database returned no line')
+    return this.whenPrepared(async () => {
+      const values = [this.options.network, from, before, this.system]
+      const found = await this.questions.one<StatementsRow>(FIND_STATEMENTS, values)
       return { ...found, committed: new Set(found.committed), disputed: new Set(found.disputed) }
     })
   }
 
-  /**
-   * Stores the versions of the network that are not there yet, so that all readers of the rows can verify them.
-   * Idempotent; throws the same errors as {@link write}.
-   */
+  /** Stores the versions of the network that are not there yet, so that all readers of the rows can verify them. */
   async saveVersions(chain: VersionChain): Promise<void> {
-    await this.#whenPrepared(() => this.#pool.query(INSERT_VERSIONS, versionParameters(chain)))
+    const insert = `-- name: insert_versions
+      INSERT INTO public.network_versions (id, network, number, parent, first_round, document, signatures)
+      SELECT
+        item ->> 'id',
+        item #>> '{version,network}',
+        (item #>> '{version,number}')::bigint,
+        item #>> '{version,parent}',
+        (item #>> '{version,firstRound}')::bigint,
+        item -> 'version',
+        item -> 'signatures'
+      FROM jsonb_array_elements($1::jsonb) WITH ORDINALITY AS given (item, position)
+      ORDER BY position
+      ON CONFLICT DO NOTHING`
+    const items = JSON.stringify(chain.map((signed) => ({ id: signed.id, ...signedVersionJson(signed) })))
+    await this.whenPrepared(() => this.pool.query(insert, [items]))
   }
 
-  signedDays(): Promise<readonly Readonly<Record<string, unknown>>[]> {
-    return this.#ask(READ_SIGNED_DAYS, [])
+  signedDays(): ReturnType<DayTable['signedDays']> {
+    const select = `-- name: read_signed_days
+      SELECT document AS record, history_days AS "historyDays", signatures
+      FROM public.signed_days
+      WHERE network = $1
+      ORDER BY day`
+    return this.#ask(select, [])
   }
 
-  storedDays(days: readonly DayNumber[]): Promise<readonly Readonly<Record<string, unknown>>[]> {
+  storedDays(days: readonly DayNumber[]): ReturnType<DayTable['storedDays']> {
     return this.#ask(READ_STORED_DAYS, [days])
   }
 
-  async saveDay(...day: Parameters<DayTable['saveDay']>): Promise<void> {
-    await this.#whenPrepared(() => this.#pool.query(INSERT_DAY, dayParameters(...day)))
+  async saveDay(day: StoredDay, { from, before }: RoundRange): Promise<void> {
+    const insert = `-- name: insert_day
+      INSERT INTO public.signed_days
+        (network, day, id, first_round, end_round, document, history_days, signatures, rounds)
+      SELECT $1, $2, $3, $4, $5, item -> 'record', item -> 'historyDays', item -> 'signatures', item -> 'rounds'
+      FROM (SELECT $6::jsonb AS item) AS given
+      ON CONFLICT DO NOTHING`
+    const values = [day.record.network, day.record.day, day.id, from, before, JSON.stringify(storedDayJson(day))]
+    await this.whenPrepared(() => this.pool.query(insert, values))
   }
 
   stampedDays(): ReturnType<StampTable['stampedDays']> {
@@ -157,115 +112,56 @@ export class PostgresPriceTable implements PriceTable, DayTable, RoundsTable, St
   }
 
   async saveStamp({ day, text, token, timeMs }: NewStamp): Promise<void> {
-    await this.#ask(INSERT_STAMP, [day, text, token, timeMs])
+    const insert = `-- name: insert_stamp
+      INSERT INTO public.day_stamps (network, day, signed, token, stamped_time)
+      VALUES ($1, $2, $3, decode($4, 'base64'), to_timestamp($5::float8 / 1000))
+      ON CONFLICT DO NOTHING`
+    await this.#ask(insert, [day, text, token, timeMs])
   }
 
   statementsBetween(from: Round, before: Round): Promise<readonly StatementsOfRound[]> {
-    return this.#ask(READ_STATEMENTS, [from, before])
+    const select = `-- name: read_statements
+      SELECT pair, round::float8 AS round, source, array_agg(id ORDER BY price, id COLLATE "C") AS ids
+      FROM public.undisputed_prices
+      WHERE network = $1 AND round >= $2 AND round < $3
+      GROUP BY pair, round, source`
+    return this.#ask(select, [from, before])
   }
 
   incompleteRounds(day: DayNumber, { from, before }: RoundRange): Promise<readonly IncompleteRound[]> {
-    return this.#ask(FIND_INCOMPLETE_ROUNDS, [day, from, before])
-  }
-
-  /** The clock of the database, milliseconds since the Unix epoch. */
-  async nowMs(): Promise<number> {
-    const [found] = await this.#questions.query<{ now_ms: number }>(NOW, [])
-    return found?.now_ms ?? Number.NaN
-  }
-
-  /** Ends the connections, also one whose answer is waited for; idempotent. Later calls of other methods fail. */
-  async close(): Promise<void> {
-    await Promise.all([this.#pool.close(), this.#questions.close()])
+    // Without the range of rounds, ids would be looked up one by one, which takes ten times as long.
+    const select = `-- name: find_incomplete_rounds
+      SELECT DISTINCT content ->> 'pair' AS pair, (content ->> 'round')::float8 AS round
+      FROM public.signed_days
+      CROSS JOIN jsonb_array_elements(rounds) AS content
+      CROSS JOIN jsonb_array_elements_text(content -> 'ids') AS signed (id)
+      WHERE network = $1 AND day = $2 AND NOT EXISTS (
+        SELECT
+        FROM public.prices
+        WHERE prices.id = signed.id AND prices.network = $1 AND prices.round >= $3 AND prices.round < $4
+      )
+      ORDER BY round`
+    return this.#ask(select, [day, from, before])
   }
 
   /** Runs a statement with these values after the network. */
   #ask<R extends QueryResultRow>(sql: string, values: readonly unknown[]): Promise<R[]> {
-    return this.#whenPrepared(() => this.#pool.query<R>(sql, [this.#options.network, ...values]))
-  }
-
-  async #whenPrepared<T>(task: () => Promise<T>): Promise<T> {
-    const { url } = this.#options
-    const answered = new AbortController()
-    const prepare = async (): Promise<void> => {
-      await migrate({ logger: this.#logger }, { url })
-      await requireAllRows(this.#pool, url)
-      await this.#claimInterval()
-      this.#system = await this.#findSystem()
-    }
-    try {
-      const answer = (this.#prepared ??= prepare()).then(task)
-      return await Promise.race([answer, this.#failWithoutStandby(answered.signal)])
-    } catch (error) {
-      this.#prepared = undefined
-      throw error
-    } finally {
-      answered.abort()
-    }
-  }
-
-  async #findSystem(): Promise<string | undefined> {
-    try {
-      const [found] = await this.#questions.query<{ system: string }>(FIND_SYSTEM, [])
-      return found?.system
-    } catch (error) {
-      // Some managed services have no such function.
-      if ((error as Error).cause instanceof DatabaseError) return undefined
-      throw error
-    }
-  }
-
-  /** Rejects when the server waits for a synchronous standby: otherwise, it would look as if it could not be reached. */
-  async #failWithoutStandby(answered: AbortSignal): Promise<never> {
-    for (;;) {
-      await sleep(STANDBY_CHECK_MS, undefined, { signal: answered })
-      // Without an answer, the write itself fails.
-      const [found] = await this.#questions.query<{ waits: boolean }>(FIND_SYNCHRONOUS_WAIT, []).catch(() => [])
-      if (found?.waits !== true) continue
-      throw new TableUnavailableError(
-        'other',
-        `${this.#database} confirms no rows, because it waits for a synchronous standby: start the standby, or remove it ` +
-          'from synchronous_standby_names.',
-      )
-    }
-  }
-
-  async #claimInterval(): Promise<void> {
-    const { network, intervalMs } = this.#options
-    try {
-      await this.#pool.query(CLAIM_INTERVAL, [network, intervalMs])
-    } catch (error) {
-      const { cause } = error as Error
-      if (!(cause instanceof DatabaseError) || cause.code !== INTERVAL_FIXED) throw error
-      const [found] = await this.#pool.query<{ interval_ms: string }>(FIND_INTERVAL, [network])
-      const seconds = Number(found?.interval_ms) / 1_000
-      throw new TableUnavailableError(
-        'other-interval',
-        `The table in ${this.#database} holds prices of network ${network} at an interval of ${seconds} s, and this node has ` +
-          `${intervalMs / 1_000} s: set GP_FETCHPRICEINTERVAL to ${seconds}, or choose another GP_NETWORK.`,
-      )
-    }
+    return this.whenPrepared(() => this.pool.query<R>(sql, [this.options.network, ...values]))
   }
 
   async #insert(rows: readonly PriceRow[]): Promise<ReadonlySet<StatementId>> {
-    const { network, intervalMs } = this.#options
+    const { network, intervalMs } = this.options
     for (let attempt = 1; attempt <= CLAIM_ATTEMPTS; attempt++) {
       const values = [network, ...rowParameters(rows), intervalMs]
-      const [answer] = await this.#pool.query<{ claimed: boolean; inserted: StatementId[] }>(INSERT_PRICES, values)
-      if (answer?.claimed === true) return new Set(answer.inserted)
-      await this.#claimInterval()
+      const answer = await this.pool.one<{ claimed: boolean; inserted: StatementId[] }>(INSERT_PRICES, values)
+      if (answer.claimed) return new Set(answer.inserted)
+      await this.claimInterval()
     }
     throw new TableUnavailableError(
       'other',
-      `Another node keeps registering network ${network} in ${this.#database} with another interval: ` +
+      `Another node keeps registering network ${network} in ${this.pool.name} with another interval: ` +
         'give all nodes of the network one GP_FETCHPRICEINTERVAL.',
     )
-  }
-
-  /** Returns the rows that were not inserted although their slots are free. */
-  async #insertOrExplain(rows: readonly PriceRow[], outcomes: Outcomes): Promise<readonly PriceRow[]> {
-    if (rows.length === 0) return []
-    return this.#explainMissing(await this.#insertSound(inLockingOrder(rows), outcomes), outcomes)
   }
 
   /** Inserts what the database takes; returns the rows that it neither inserted nor refused. */
@@ -288,12 +184,21 @@ export class PostgresPriceTable implements PriceTable, DayTable, RoundsTable, St
     }
   }
 
-  /** Finds out why rows were not inserted, and keeps those whose slot another statement holds. Returns the others. */
-  async #explainMissing(rows: readonly PriceRow[], outcomes: Outcomes): Promise<readonly PriceRow[]> {
+  /** Inserts rows, and keeps those whose slot another statement holds. Returns those that are missing in a free slot. */
+  async #insertOrExplain(all: readonly PriceRow[], outcomes: Outcomes): Promise<readonly PriceRow[]> {
+    const rows = all.length === 0 ? [] : await this.#insertSound(all, outcomes)
     if (rows.length === 0) return []
-    const { network } = this.#options
+    const { network } = this.options
     const statements = rows.map(({ attestation }) => attestation.statement)
-    const found = await this.#pool.query<{ id: StatementId; holder: StatementId }>(FIND_HOLDERS, [
+    // The snapshot of the insert cannot see a row that another transaction committed meanwhile, though it waited for it.
+    const findHolders = `-- name: find_holders
+      SELECT given.id, prices.id AS holder
+      FROM unnest($2::text[], $3::text[], $4::bigint[], $5::text[]) AS given (id, pair, round, first_signer)
+      JOIN public.prices ON prices.network = $1
+        AND prices.pair = given.pair
+        AND prices.round = given.round
+        AND prices.first_signer = given.first_signer`
+    const found = await this.pool.query<{ id: StatementId; holder: StatementId }>(findHolders, [
       network,
       rows.map(({ attestation }) => attestation.id),
       statements.map(({ pair }) => pair),
@@ -307,7 +212,7 @@ export class PostgresPriceTable implements PriceTable, DayTable, RoundsTable, St
         outcomes.set(attestation.id, { kind: holder === attestation.id ? 'present' : 'slot-taken' })
     }
     const losing = rows.filter(({ attestation }) => outcomes.get(attestation.id)?.kind === 'slot-taken')
-    if (losing.length > 0) await this.#pool.query(INSERT_EQUIVOCATIONS, [network, ...rowParameters(losing)])
+    if (losing.length > 0) await this.pool.query(INSERT_EQUIVOCATIONS, [network, ...rowParameters(losing)])
     return rows.filter(({ attestation }) => !holders.has(attestation.id))
   }
 }
