@@ -1,5 +1,6 @@
 import type { OwnObservations } from './consensus/co-signer.ts'
 import { UNISWAP } from '../protocol/uniswap-v3.ts'
+import { withTimeout } from '../lib/async.ts'
 import type { Components } from '../lib/components.ts'
 import { type RetryPace, retryDelayMs } from '../lib/back-off.ts'
 import type { Observation } from '../protocol/price.ts'
@@ -62,21 +63,16 @@ export class OwnPrices implements OwnObservations {
     const { clock } = this.#components
     const leftMs = untilMs - clock.now().wallMs
     if (leftMs <= 0) return { reason: `there was no time left to ask for ${pair}` }
-    const timeout = new AbortController()
-    const cancelTimeout = clock.after(leftMs, () => timeout.abort())
     // Statements of the other pairs usually follow.
     const ofBase = pairs.filter((each) => baseOf(each) === baseOf(pair))
-    const need = { pairs: () => ofBase, retry: RETRY, spacingMs: SPACING_MS, signal: timeout.signal }
-    try {
-      for await (const _ of queue.answers(need)) {
+    return withTimeout({ clock, ms: leftMs }, async (signal) => {
+      for await (const _ of queue.answers({ pairs: () => ofBase, retry: RETRY, spacingMs: SPACING_MS, signal })) {
         const observation = queue.nearest(pair, at)
         if (observation !== undefined) return observation
       }
-    } finally {
-      cancelTimeout()
-    }
-    if (this.#isStopping) return { reason: 'this node is stopping' }
-    return { reason: queue.faultOf(pair) ?? `no answer for ${pair} in time` }
+      if (this.#isStopping) return { reason: 'this node is stopping' }
+      return { reason: queue.faultOf(pair) ?? `no answer for ${pair} in time` }
+    })
   }
 
   /** Answers all that wait, and ends the requests. */

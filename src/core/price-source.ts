@@ -14,6 +14,9 @@ export interface PriceSource {
   fetch(pairs: readonly string[], signal: AbortSignal, round?: Round): Promise<SourceAnswer>
 }
 
+/** The price of a pair, or why there is none. */
+export type PairAnswer = Observation | SourceAnswer['faults'][number]
+
 export interface SourceAnswer {
   readonly observations: readonly Observation[]
   readonly faults: readonly { readonly pair: string; readonly reason: string }[]
@@ -37,11 +40,7 @@ export class SourceError extends CodedError<SourceErrorCode> {
   /** How long the server asks clients to wait, milliseconds; undefined when it does not say. */
   readonly retryAfterMs: number | undefined
 
-  constructor(
-    code: SourceErrorCode,
-    message: string,
-    options?: ErrorOptions & { readonly retryAfterMs?: number | undefined },
-  ) {
+  constructor(code: SourceErrorCode, message: string, options?: ErrorOptions & Pick<SourceAnswer, 'retryAfterMs'>) {
     super(code, message, options)
     this.retryAfterMs = options?.retryAfterMs
   }
@@ -58,9 +57,8 @@ export function baseOf(pair: string): string {
   return pair.slice(0, pair.indexOf('-'))
 }
 
-/** Pairs by their base currency, since one request can serve all pairs of one. */
-export function pairsByBase(pairs: readonly string[]): ReadonlyMap<string, readonly string[]> {
-  return Map.groupBy(pairs, baseOf)
+export function answerOf(pairs: readonly PairAnswer[]): SourceAnswer {
+  return { observations: pairs.filter((each) => 'price' in each), faults: pairs.filter((each) => 'reason' in each) }
 }
 
 /** Asks the source for `pairs`. Never throws: an error is a fault of every pair. */
@@ -73,11 +71,10 @@ export async function fetchPrices(
   try {
     return await priceSource.fetch(pairs, signal, round)
   } catch (error) {
-    const isSourceError = error instanceof SourceError
-    if (!isSourceError && !signal.aborted)
-      logger.error('The price feed failed unexpectedly: please report this', { error })
-    const reason = isSourceError ? error.message : 'The price feed failed unexpectedly'
-    const retryAfterMs = isSourceError ? error.retryAfterMs : undefined
-    return { observations: [], faults: pairs.map((pair) => ({ pair, reason })), retryAfterMs }
+    if (error instanceof SourceError) {
+      return { ...answerOf(pairs.map((pair) => ({ pair, reason: error.message }))), retryAfterMs: error.retryAfterMs }
+    }
+    if (!signal.aborted) logger.error('The price feed failed unexpectedly: please report this', { error })
+    return answerOf(pairs.map((pair) => ({ pair, reason: 'The price feed failed unexpectedly' })))
   }
 }

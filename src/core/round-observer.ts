@@ -5,7 +5,7 @@ import { counted } from '../lib/text.ts'
 import type { Observation } from '../protocol/price.ts'
 import { type Round, roundAt } from '../protocol/statement.ts'
 import type { OwnPrices } from './own-prices.ts'
-import { type SourceAnswer, type PairsByRound, pairsByBase } from './price-source.ts'
+import { type PairsByRound, baseOf } from './price-source.ts'
 
 const FIRST_RETRY_MS = 1_000
 const LONGEST_RETRY_MS = 30_000
@@ -14,19 +14,12 @@ const LONGEST_RETRY_PART = 4
 /** Timers do not notice when the wall clock jumps, so it is checked this often. */
 const CLOCK_CHECK_MS = 30_000
 
-export interface RoundObserverComponents extends Pick<Components, 'clock' | 'logger' | 'counters'> {
+interface RoundObserverComponents extends Pick<Components, 'clock' | 'logger' | 'counters'> {
   readonly prices: Pick<OwnPrices, 'queueOf'>
   /** Called with each price to propose: once for each pair and round, and again when the clock was set. */
   readonly onObservation: (observation: Observation, round: Round) => void
   /** Called for each pair that an attempt left without a price. */
   readonly onFailure?: (failure: { readonly pair: string; readonly round: Round; readonly reason: string }) => void
-}
-
-/** Pairs of one base currency, which are requested together. */
-interface RoundPairs {
-  readonly base: string
-  readonly pairs: readonly string[]
-  readonly round: Round
 }
 
 /**
@@ -42,7 +35,8 @@ export class RoundObserver {
   readonly #constants: PairsByRound
   /** Failed attempts in a row, by base currency. */
   readonly #failures = new Map<string, number>()
-  #running: { readonly stopping: AbortController; readonly ended: Promise<void> } | undefined
+  #stopping = new AbortController()
+  #running: Promise<void> | undefined
 
   constructor(components: RoundObserverComponents, constants: PairsByRound) {
     this.#components = components
@@ -51,14 +45,14 @@ export class RoundObserver {
 
   start(): void {
     if (this.#running !== undefined) return
-    const stopping = new AbortController()
-    this.#running = { stopping, ended: this.#run(stopping.signal) }
+    this.#stopping = new AbortController()
+    this.#running = this.#run(this.#stopping.signal)
   }
 
   /** Resolves when no request is running any more. */
   async stop(): Promise<void> {
-    this.#running?.stopping.abort()
-    await this.#running?.ended
+    this.#stopping.abort()
+    await this.#running
     this.#running = undefined
   }
 
@@ -79,9 +73,10 @@ export class RoundObserver {
       }
       previous = round
       const over = new AbortController()
-      for (const [base, pairs] of pairsByBase(this.#constants.at(round).pairs)) {
+      // One request can serve all pairs of a base currency.
+      for (const [base, pairs] of Map.groupBy(this.#constants.at(round).pairs, baseOf)) {
         // Not awaited before the next round, which a feed that hangs must not delay.
-        const request = this.#observe({ base, pairs, round }, { over: over.signal, stopping })
+        const request = this.#observe(base, pairs, round, over.signal)
           .catch((error: unknown) => logger.error(`Observing prices failed in round ${round}`, { error }))
           .finally(() => requests.delete(request))
         requests.add(request)
@@ -105,12 +100,8 @@ export class RoundObserver {
   }
 
   /** Requests prices until every pair has one for this round, or the round is over. */
-  async #observe(
-    of: RoundPairs,
-    { over, stopping }: { readonly over: AbortSignal; readonly stopping: AbortSignal },
-  ): Promise<void> {
-    const { counters, logger, prices } = this.#components
-    const { base, pairs, round } = of
+  async #observe(base: string, pairs: readonly string[], round: Round, over: AbortSignal): Promise<void> {
+    const { counters, logger, prices, onObservation, onFailure } = this.#components
     const missing = new Set(pairs)
     const capMs = Math.min(LONGEST_RETRY_MS, this.#constants.intervalMs / LONGEST_RETRY_PART)
     const answers = prices.queueOf(base, round).answers({
@@ -119,47 +110,40 @@ export class RoundObserver {
       spacingMs: 0,
       signal: over,
     })
-    let isFirst = true
+    let level: 'warn' | 'debug' = 'warn'
     for await (const answer of answers) {
       for (const observation of answer.observations) {
         const { pair, observedAtMs } = observation
         if (roundAt(observedAtMs, this.#constants.intervalMs) !== round) {
           counters.add('gp_observations_late_total', { pair })
         } else if (missing.delete(pair)) {
-          this.#components.onObservation(observation, round)
+          onObservation(observation, round)
         }
       }
       if (this.#currentRound() !== round) break
+      if (missing.size === 0) this.#logRecovery(base, pairs)
       // None of a pair that a request did not include, because it was sent before this round.
       const faults = answer.faults.filter(({ pair }) => missing.has(pair))
-      if (missing.size === 0) this.#logRecovery(of)
-      else if (faults.length > 0) {
-        this.#reportFailure(of, { faults, retryInMs: Math.ceil(answer.retryInMs), isFirst })
-        isFirst = false
-      }
+      if (faults.length === 0) continue
+
+      this.#failures.set(base, (this.#failures.get(base) ?? 0) + 1)
+      for (const { pair, reason } of faults) onFailure?.({ pair, round, reason })
+      const failed = faults.map(({ pair }) => pair)
+      const reasons = [...new Set(faults.map(({ reason }) => reason))].join('; ')
+      const retryInMs = Math.ceil(answer.retryInMs)
+      const again = `asking again in ${(retryInMs / 1000).toFixed(1)} s`
+      const message = `${reasons}. No price for ${failed.join(', ')} in round ${round} yet; ${again}`
+      logger[level](message, { pairs: failed, round, retryInMs })
+      level = 'debug'
     }
-    if (stopping.aborted || this.#currentRound() === round) return
+    if (this.#stopping.signal.aborted || this.#currentRound() === round) return
     for (const pair of missing) {
       counters.add('gp_rounds_missed_total', { pair })
       logger.info(`Round ${round} ended without a price for ${pair}: this node proposed none`, { pair })
     }
   }
 
-  #reportFailure(
-    { base, round }: RoundPairs,
-    { faults, retryInMs, isFirst }: { faults: SourceAnswer['faults']; retryInMs: number; isFirst: boolean },
-  ): void {
-    const { logger, onFailure } = this.#components
-    this.#failures.set(base, (this.#failures.get(base) ?? 0) + 1)
-    for (const { pair, reason } of faults) onFailure?.({ pair, round, reason })
-    const pairs = faults.map(({ pair }) => pair)
-    const reasons = [...new Set(faults.map(({ reason }) => reason))].join('; ')
-    const again = `asking again in ${(retryInMs / 1000).toFixed(1)} s`
-    const message = `${reasons}. No price for ${pairs.join(', ')} in round ${round} yet; ${again}`
-    logger[isFirst ? 'warn' : 'debug'](message, { pairs, round, retryInMs })
-  }
-
-  #logRecovery({ base, pairs }: RoundPairs): void {
+  #logRecovery(base: string, pairs: readonly string[]): void {
     const failures = this.#failures.get(base)
     if (failures === undefined) return
     this.#failures.delete(base)

@@ -1,13 +1,7 @@
 import { parseJson, visibleJson } from '../lib/text.ts'
 import type { Exchange } from './exchanges.ts'
-import {
-  type Observation,
-  type Price,
-  type PriceTextFault,
-  isPriceTextFault,
-  truncatePrice,
-} from '../protocol/price.ts'
-import { type SourceAnswer, SourceError, baseOf } from '../core/price-source.ts'
+import { type Price, isPriceTextFault, truncatePrice } from '../protocol/price.ts'
+import { type PairAnswer, type SourceAnswer, SourceError, answerOf, baseOf } from '../core/price-source.ts'
 
 /** An exchange that repeats an older price does not work. */
 const STALE_AFTER_MS = 5 * 60_000
@@ -25,7 +19,7 @@ export function fillIn(template: string, pair: string, { symbols }: Pick<Exchang
     .replace('{quote}', symbolOf(quote).toLowerCase())
 }
 
-const FAULTS: Readonly<Record<Exclude<PriceTextFault, 'too-precise'>, string>> = {
+const FAULTS: Readonly<Record<Exclude<ReturnType<typeof truncatePrice>, Price>, string>> = {
   'not-decimal': 'is not plain decimal text',
   zero: 'is zero to 18 decimal places',
   'too-large': 'is 10^18 or more',
@@ -64,11 +58,11 @@ export function readAnswer(body: string, asked: Asked): SourceAnswer {
   if (named !== undefined && named !== base) {
     throw new SourceError('unexpected-shape', `${of} was asked for ${base} and answered for ${quoted(named)}`)
   }
-  const read = pairs.map((pair): Observation | SourceAnswer['faults'][number] => {
+  const read = pairs.map((pair): PairAnswer => {
     const price = priceIn(answer, pair, asked)
     return typeof price === 'string' ? { pair, reason: `${of} ${price}` } : { pair, price, observedAtMs }
   })
-  return { observations: read.filter((each) => 'price' in each), faults: read.filter((each) => 'reason' in each) }
+  return answerOf(read)
 }
 
 /** The price of a pair, or what the exchange gave instead. */
@@ -96,8 +90,8 @@ export function readErrorMessage(body: string): string | undefined {
 /** @throws {SourceError} when the answer has no place for a price, as Kraken reports errors with status 200 */
 function checkShape(body: string, answer: unknown, { exchange, of, pairs: [pair = ''] }: Asked): void {
   const last = exchange.price.split('.').at(-1) ?? ''
-  const parent = valueAt(answer, fillIn(exchange.price, pair, exchange).split('.').slice(0, -1).join('.'))
-  if (typeof parent === 'object' && parent !== null && Array.isArray(parent) === isPosition(last)) return
+  const place = placeOf(answer, fillIn(exchange.price, pair, exchange))
+  if (place !== undefined && Array.isArray(place.parent) === isPosition(last)) return
   const message = readErrorMessage(body)
   if (message !== undefined) {
     throw new SourceError('error-answer', `${of} answered with the error ${message}: check GP_PAIRS if this goes on`)
@@ -125,16 +119,19 @@ function isPosition(step: string): boolean {
   return /^-?\d+$/.test(step)
 }
 
-/** @param path - as in {@link Exchange}; an empty one leads to the value itself */
-function valueAt(value: unknown, path: string): unknown {
-  return path === '' ? value : path.split('.').reduce(member, value)
+/** Where the value at a path as in {@link Exchange} is: the list or object that has it, and its position or name there. */
+export function placeOf(answer: unknown, path: string): { readonly parent: object; readonly key: string } | undefined {
+  const last = path.lastIndexOf('.')
+  const parent = last === -1 ? answer : valueAt(answer, path.slice(0, last))
+  const step = path.slice(last + 1)
+  if (typeof parent !== 'object' || parent === null) return undefined
+  if (!Array.isArray(parent)) return { parent, key: step === '*' ? (Object.keys(parent)[0] ?? step) : step }
+  return isPosition(step) ? { parent, key: step.startsWith('-') ? `${parent.length + Number(step)}` : step } : undefined
 }
 
-function member(value: unknown, step: string): unknown {
-  if (typeof value !== 'object' || value === null) return undefined
-  if (Array.isArray(value)) return isPosition(step) ? (value.at(Number(step)) as unknown) : undefined
-  const name = step === '*' ? (Object.keys(value)[0] ?? step) : step
-  return Object.hasOwn(value, name) ? (value as Readonly<Record<string, unknown>>)[name] : undefined
+function valueAt(answer: unknown, path: string): unknown {
+  const place = placeOf(answer, path)
+  return place && Object.getOwnPropertyDescriptor(place.parent, place.key)?.value
 }
 
 const SHOWN_CHARACTERS = 60

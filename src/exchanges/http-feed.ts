@@ -2,8 +2,8 @@ import { unlessAborted, withTimeout } from '../lib/async.ts'
 import type { Components } from '../lib/components.ts'
 import type { Counters, Histograms } from '../lib/measurements.ts'
 import type { Exchange } from './exchanges.ts'
-import { fillIn, readAnswer, readErrorMessage } from './exchange-answer.ts'
-import { sendRequest, statusError } from './http-request.ts'
+import { fillIn, readAnswer } from './exchange-answer.ts'
+import { sendRequest } from './http-request.ts'
 import { type SourceAnswer, SourceError, type PriceSource, baseOf } from '../core/price-source.ts'
 
 /** For a whole request, including redirects and the last byte of the body. */
@@ -28,25 +28,24 @@ export function createHttpFeed(
 ): PriceSource {
   const { clock } = components
   const { source, exchange, timeoutMs = TIMEOUT_MS } = options
-  const { host } = new URL(exchange.url)
+  const server = `${source} (${new URL(exchange.url).host})`
   let notBeforeMs = Number.NEGATIVE_INFINITY
 
   async function ask(url: string, pairs: readonly string[], signal: AbortSignal): Promise<SourceAnswer> {
     const leftMs = notBeforeMs - clock.now().monoMs
     if (leftMs > 0) {
-      const message = `${source} (${host}) asked us to wait, for another ${Math.ceil(leftMs / 1000)} s`
+      const message = `${server} asked us to wait, for another ${Math.ceil(leftMs / 1000)} s`
       throw new SourceError('rate-limited', message, { retryAfterMs: leftMs })
     }
-    const send = (limit: AbortSignal) => sendRequest(url, { source, timeoutMs }, limit)
-    const { response, server } = await unlessAborted(withTimeout({ clock, ms: timeoutMs, signal }, send), signal)
-    const { wallMs, monoMs } = clock.now()
-    if (response.status >= 200 && response.status <= 299) {
-      return readAnswer(response.data, { exchange, of: server.name, pairs, observedAtMs: wallMs })
+    const send = (limit: AbortSignal) => sendRequest(url, { source, timeoutMs, clock }, limit)
+    try {
+      const { body, of } = await unlessAborted(withTimeout({ clock, ms: timeoutMs, signal }, send), signal)
+      return readAnswer(body, { exchange, of, pairs, observedAtMs: clock.now().wallMs })
+    } catch (error) {
+      const waitMs = error instanceof SourceError ? error.retryAfterMs : undefined
+      notBeforeMs = Math.max(notBeforeMs, clock.now().monoMs + (waitMs ?? 0))
+      throw error
     }
-    const message = readErrorMessage(response.data)
-    const error = statusError(response, server, { message, nowMs: wallMs })
-    notBeforeMs = Math.max(notBeforeMs, monoMs + (error.retryAfterMs ?? 0))
-    throw error
   }
 
   return {
@@ -55,9 +54,7 @@ export function createHttpFeed(
       const pairsByUrl = Map.groupBy(pairs, (pair) => fillIn(exchange.url, pair, exchange))
       const requests = [...pairsByUrl].map(async ([url, some]): Promise<SourceAnswer> => {
         try {
-          return await measured(components, { server: `${source} (${host})`, pairs: some, signal }, () =>
-            ask(url, some, signal),
-          )
+          return await measured(components, { server, pairs: some, signal }, () => ask(url, some, signal))
         } catch (error) {
           // An exchange that does not have one pair may have the others.
           if (pairsByUrl.size === 1 || !(error instanceof SourceError)) throw error

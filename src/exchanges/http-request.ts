@@ -3,7 +3,10 @@ import { Agent as HttpsAgent } from 'node:https'
 import process from 'node:process'
 import { type AxiosError, type AxiosResponse, create as createAxios, isAxiosError } from 'axios'
 import { SourceError } from '../core/price-source.ts'
+import type { Clock } from '../lib/clock.ts'
 import { isLoopback } from '../lib/loopback.ts'
+import { DAY_MS } from '../lib/moment.ts'
+import { readErrorMessage } from './exchange-answer.ts'
 
 const http = createAxios({
   headers: { 'User-Agent': 'gossip-price', Accept: 'application/json' },
@@ -32,6 +35,8 @@ interface Server {
   readonly host: string
   /** Undefined when it was asked directly. */
   readonly proxy: Proxy | undefined
+  /** The host that was asked last, when it is another one. */
+  readonly redirectedTo: string | undefined
 }
 
 /**
@@ -39,72 +44,68 @@ interface Server {
  *
  * @param source - the name of the server in messages
  * @param signal - aborts when `timeoutMs` are over. The timeout of axios would start again with every byte
- * @returns the response, whatever its status
- * @throws {SourceError} without a complete response
+ * @returns the body of a successful response, and how a sentence about its server begins
+ * @throws {SourceError} without one
  */
 export async function sendRequest(
   url: string,
-  { source, timeoutMs }: { readonly source: string; readonly timeoutMs: number },
+  { source, timeoutMs, clock }: { readonly source: string; readonly timeoutMs: number; readonly clock: Clock },
   signal: AbortSignal,
-): Promise<{ readonly response: AxiosResponse<string>; readonly server: Server }> {
-  const { host } = new URL(url)
-  const isLocal = isLoopback(new URL(url))
-  const { agents, proxyOf } = createAgents(signal)
-  const describeServer = (): Server => {
-    const proxy = isLocal ? undefined : proxyOf(new URL(url))
-    const via = proxy === undefined ? '' : ` through the proxy ${proxy.address} of ${proxy.variable}`
-    return { name: `${source} (${host}${via})`, host, proxy }
-  }
+): Promise<{ readonly body: string; readonly of: string }> {
+  const parsed = new URL(url)
+  const { host, hostname } = parsed
+  const isLocal = isLoopback(parsed)
+  const connected = new Set<string>()
   let redirectedTo: string | undefined
-  try {
-    const response = await http.get<string>(url, {
-      ...agents,
-      ...(isLocal && { proxy: false }),
-      signal,
-      beforeRedirect(to, _response, from) {
-        if (from.url.startsWith('https:') && to['protocol'] !== 'https:') throw new Error('redirect without encryption')
-        const target = new URL(String(to['href'])).host
-        redirectedTo = target === host ? undefined : target
-      },
-    })
-    return { response, server: describeServer() }
-  } catch (error) {
-    const server = describeServer()
-    const { name, proxy } = server
-    if (proxy?.isHttp === false) {
-      const hint = `${proxy.variable} must be the URL of an HTTP proxy, as http://HOST:PORT`
-      // Without the cause, which may show the password in the variable.
-      throw new SourceError('unreachable', `${name} cannot be asked: ${hint}`)
-    }
-    if (signal.aborted) {
-      const hint = 'check the connection of this machine if this goes on'
-      throw new SourceError('timeout', `${name} gave no complete answer in ${timeoutMs / 1000} s: ${hint}`)
-    }
-    throw isAxiosError(error) ? requestError(error, server, redirectedTo) : error
+  const request = http.get<string>(url, {
+    httpAgent: createAgent(HttpAgent, connected, signal),
+    httpsAgent: createAgent(HttpsAgent, connected, signal),
+    ...(isLocal && { proxy: false }),
+    signal,
+    beforeRedirect(to, _response, from) {
+      if (from.url.startsWith('https:') && to['protocol'] !== 'https:') throw new Error('redirect without encryption')
+      const target = new URL(String(to['href'])).host
+      redirectedTo = target === host ? undefined : target
+    },
+  })
+  const response = await request.catch((error: unknown) => ({ error }))
+
+  // axios uses the proxy of the environment unless NO_PROXY excludes the server.
+  const proxy = isLocal || connected.has(hostname.replace(/^\[|\]$/g, '')) ? undefined : environmentProxy(parsed)
+  const via = proxy === undefined ? '' : ` through the proxy ${proxy.address} of ${proxy.variable}`
+  const name = `${source} (${host}${via})`
+  const server = { name, host, proxy, redirectedTo }
+  if (!('error' in response)) {
+    if (response.status >= 200 && response.status <= 299) return { body: response.data, of: name }
+    throw statusError(response, server, clock.now().wallMs)
   }
+  if (proxy?.isHttp === false) {
+    const hint = `${proxy.variable} must be the URL of an HTTP proxy, as http://HOST:PORT`
+    // Without the cause, which may show the password in the variable.
+    throw new SourceError('unreachable', `${name} cannot be asked: ${hint}`)
+  }
+  if (signal.aborted) {
+    const hint = 'check the connection of this machine if this goes on'
+    throw new SourceError('timeout', `${name} gave no complete answer in ${timeoutMs / 1000} s: ${hint}`)
+  }
+  throw isAxiosError(response.error) ? requestError(response.error, server) : response.error
 }
 
 /**
- * Agents for one request, which know whether it went through a proxy: axios uses the proxy of the environment unless
- * NO_PROXY excludes the server.
+ * An agent for one request, which adds the hosts that it connects to to `connected`.
  *
  * @param signal - closes the connections: axios leaves one open to a proxy that does not answer
  */
-function createAgents(signal: AbortSignal) {
-  const hosts = new Set<string>()
+function createAgent(Agent: typeof HttpAgent, connected: Set<string>, signal: AbortSignal): HttpAgent {
   // Minutes pass between requests: a connection that was kept would be closed by then.
   const options = { keepAlive: false, signal }
-  const agents = { httpAgent: new HttpAgent(options), httpsAgent: new HttpsAgent(options) }
-  for (const agent of Object.values<HttpAgent>(agents)) {
-    const connect = agent.createConnection.bind(agent)
-    agent.createConnection = (to, callback) => {
-      hosts.add(String(to.host))
-      return connect(to, callback)
-    }
+  const agent = new Agent(options)
+  const connect = agent.createConnection.bind(agent)
+  agent.createConnection = (to, callback) => {
+    connected.add(String(to.host))
+    return connect(to, callback)
   }
-  const proxyOf = (url: URL): Proxy | undefined =>
-    hosts.has(url.hostname.replace(/^\[|\]$/g, '')) ? undefined : environmentProxy(url)
-  return { agents, proxyOf }
+  return agent
 }
 
 /** Looks for the variable in the order in which axios does. */
@@ -123,22 +124,14 @@ function environmentProxy(url: URL): Proxy | undefined {
   }
 }
 
-/**
- * Explains an answer whose status is not 2xx.
- *
- * @param about - `message`: the error message in the answer, quoted
- */
-export function statusError(
-  response: AxiosResponse<string>,
-  { name, proxy }: Server,
-  about: { readonly message: string | undefined; readonly nowMs: number },
-): SourceError {
-  const { status, headers } = response
+/** Explains an answer whose status is not 2xx. */
+function statusError({ status, headers, data }: AxiosResponse<string>, server: Server, nowMs: number): SourceError {
+  const { name, proxy } = server
   if (status === 407 && proxy !== undefined) {
     const hint = `write them into ${proxy.variable}, as http://USER:PASSWORD@HOST:PORT`
     return new SourceError('unreachable', `${describeProxy(proxy)} asks for a user and a password (HTTP 407): ${hint}`)
   }
-  const retryAfterMs = readRetryAfter({ retryAfter: headers['retry-after'], date: headers['date'] }, about.nowMs)
+  const retryAfterMs = readRetryAfter({ retryAfter: headers['retry-after'], date: headers['date'] }, nowMs)
   const wait = retryAfterMs === undefined ? '' : `, and asks us to wait ${Math.ceil(retryAfterMs / 1000)} s`
   if (status === 429) {
     const message = `${name} limits the rate of requests (HTTP 429)${wait}: other programs may ask from this address`
@@ -146,16 +139,13 @@ export function statusError(
   }
   const side = proxy === undefined ? 'its side' : 'its side, or the proxy does not reach it'
   const hint = status >= 500 ? `the fault is on ${side}` : 'check GP_PAIRS and GP_PRICEURL'
-  const message = `${name} answered HTTP ${status}${about.message === undefined ? '' : ` ${about.message}`}${wait}: ${hint}`
+  const said = readErrorMessage(data)
+  const message = `${name} answered HTTP ${status}${said === undefined ? '' : ` ${said}`}${wait}: ${hint}`
   return new SourceError('http-status', message, { retryAfterMs })
 }
 
-/**
- * Explains a request without an answer.
- *
- * @param redirectedTo - the host that did not answer, when it is not the one that was asked first
- */
-function requestError(error: AxiosError, server: Server, redirectedTo: string | undefined): SourceError {
+/** Explains a request without an answer. */
+function requestError(error: AxiosError, server: Server): SourceError {
   // Not the axios error itself, which holds the whole request with its credentials.
   const options = error.cause === undefined ? {} : { cause: error.cause }
   const { name } = server
@@ -164,24 +154,14 @@ function requestError(error: AxiosError, server: Server, redirectedTo: string | 
     return new SourceError('unexpected-shape', `${name} answered with too much data: check GP_PRICEURL`)
   }
   const code = error.code ?? 'no code'
-  if (code === 'ERR_FR_TOO_MANY_REDIRECTS') {
-    return new SourceError('http-status', `${name} redirects too often: check GP_PAIRS and GP_PRICEURL`, options)
+  if (code === 'ERR_FR_TOO_MANY_REDIRECTS' || code === 'ERR_FR_REDIRECTION_FAILURE') {
+    const how = code === 'ERR_FR_TOO_MANY_REDIRECTS' ? 'too often' : 'to an unsafe address'
+    return new SourceError('http-status', `${name} redirects ${how}: check GP_PAIRS and GP_PRICEURL`, options)
   }
-  if (code === 'ERR_FR_REDIRECTION_FAILURE') {
-    return new SourceError(
-      'http-status',
-      `${name} redirects to an unsafe address: check GP_PAIRS and GP_PRICEURL`,
-      options,
-    )
-  }
-  return new SourceError('unreachable', describeConnectionError(code, server, redirectedTo), options)
+  return new SourceError('unreachable', describeConnectionError(code, server), options)
 }
 
-function describeConnectionError(
-  code: string,
-  { name, host, proxy }: Server,
-  redirectedTo: string | undefined,
-): string {
+function describeConnectionError(code: string, { name, host, proxy, redirectedTo }: Server): string {
   const target = redirectedTo ?? host
   const why = redirectedTo === undefined ? `(${code})` : `(${code}), where ${host} redirects us`
   if (/CERT|SELF_SIGNED|TLS/.test(code)) {
@@ -205,7 +185,7 @@ function describeProxy({ address, variable }: Proxy): string {
 }
 
 /** A longer wait is a mistake of the server, and timers hold no more than 24.8 days. */
-const LONGEST_WAIT_MS = 24 * 60 * 60 * 1000
+const LONGEST_WAIT_MS = DAY_MS
 const HTTP_DATE = /^[A-Z][a-z]{2}, \d{2} [A-Z][a-z]{2} \d{4} \d{2}:\d{2}:\d{2} GMT$/
 
 /**

@@ -1,10 +1,35 @@
-import { type ServerResponse, createServer } from 'node:http'
+import { createServer } from 'node:http'
 import type { Clock } from '../lib/clock.ts'
 import { type HttpServer, serveAt } from '../lib/http-server.ts'
 import type { Logger } from '../lib/logger.ts'
-import { EXCHANGE_NAMES, type ExchangeName } from './exchanges.ts'
-import { type Failure, changed, simulatedAnswer } from './simulated-exchanges.ts'
-import { simulatedRates } from './simulated-prices.ts'
+import { baseOf } from '../core/price-source.ts'
+import { fillIn, placeOf } from './exchange-answer.ts'
+import { EXCHANGES, EXCHANGE_NAMES, type Exchange, type ExchangeName } from './exchanges.ts'
+import { SIMULATED_CURRENCIES, simulatedRates } from './simulated-prices.ts'
+
+/** How an exchange can fail: it closes connections, never answers, repeats an old price, or is 10 % too high. */
+export const FAILURES = ['down', 'slow', 'stale', 'wrong'] as const
+export type Failure = (typeof FAILURES)[number]
+
+const STALE_MS = 60 * 60_000
+
+/** What nodes of commit 5586858 request. */
+const EARLIER: Partial<Record<ExchangeName, Exchange>> = {
+  bitstamp: {
+    url: 'https://www.bitstamp.net/api/v2/ticker/{base}{quote}/',
+    price: 'last',
+    time: 'timestamp',
+    example: { last: '3021.4', timestamp: '1735689599' },
+  },
+}
+
+/** What an answer depends on. */
+interface Situation {
+  readonly seed: string
+  /** Wall clock, milliseconds since the Unix epoch. */
+  readonly timeMs: number
+  readonly failure: Failure | undefined
+}
 
 interface Options {
   /** Servers with the same seed serve the same prices. */
@@ -35,8 +60,11 @@ export async function startSimulatedPriceServer(
     const failure = target === '/livez' ? undefined : failures.get(exchange)
     if (failure === 'down') return request.destroy()
     if (failure === 'slow') return undefined
-    const at = { seed, timeMs: clock.now().wallMs, failure }
-    const { status, body } = answerTo({ method: request.method, exchange, target }, response, at)
+    const isGet = request.method === 'GET'
+    if (!isGet) response.setHeader('allow', 'GET')
+    const { status, body } = isGet
+      ? answerTo(exchange, target, { seed, timeMs: clock.now().wallMs, failure })
+      : failed(405, 'method_not_allowed', 'Only GET is supported')
     response.writeHead(status, { 'content-type': 'application/json', 'cache-control': 'no-store' })
     return response.end(JSON.stringify(body))
   })
@@ -48,22 +76,12 @@ export async function startSimulatedPriceServer(
 /** An exchange, and what is asked of it. */
 const PATH = new RegExp(`^(?:/(${EXCHANGE_NAMES.join('|')})(?=/))?(.*)$`)
 
-function answerTo(
-  { method, exchange, target }: { readonly method: string | undefined; exchange: ExchangeName; target: string },
-  response: ServerResponse,
-  at: { readonly seed: string; readonly timeMs: number; readonly failure: Failure | undefined },
-): { readonly status: number; readonly body: unknown } {
-  if (method !== 'GET') {
-    response.setHeader('allow', 'GET')
-    return failed(405, 'method_not_allowed', 'Only GET is supported')
-  }
+function answerTo(exchange: ExchangeName, target: string, at: Situation): { status: number; body: unknown } {
   const { pathname, searchParams } = URL.parse(target, 'http://localhost') ?? new URL('http://localhost')
   if (pathname === '/livez') return { status: 200, body: { status: 'ok' } }
   if (exchange !== 'coinbase') {
-    const answer = simulatedAnswer(exchange, target, at)
-    return answer === undefined
-      ? failed(404, 'not_found', `${exchange} has no ${target}`)
-      : { status: 200, body: answer }
+    const body = simulatedAnswer(exchange, target, at)
+    return body === undefined ? failed(404, 'not_found', `${exchange} has no ${target}`) : { status: 200, body }
   }
   if (pathname !== '/v2/exchange-rates') return failed(404, 'not_found', 'Ask for /v2/exchange-rates?currency=ETH')
   const [currency = '', ...others] = searchParams.getAll('currency')
@@ -71,10 +89,52 @@ function answerTo(
     const message = 'Name one currency, as ?currency=ETH: 1 to 16 capital letters or digits'
     return failed(400, 'invalid_request', message)
   }
-  const rates = Object.entries(simulatedRates(currency, at)).map(([quote, rate]) => [quote, changed(rate, at.failure)])
-  return { status: 200, body: { data: { currency, rates: Object.fromEntries(rates) } } }
+  return { status: 200, body: { data: { currency, rates: ratesOf(currency, at) } } }
 }
 
 function failed(status: number, id: string, message: string): { readonly status: number; readonly body: object } {
   return { status, body: { errors: [{ id, message }] } }
+}
+
+/** Answers a request for a path and query as `exchange` does; undefined when it has no such address. */
+export function simulatedAnswer(exchange: ExchangeName, target: string, at: Situation): unknown {
+  return answerIn(EXCHANGES[exchange], target, at) ?? answerIn(EARLIER[exchange], target, at)
+}
+
+function answerIn(format: Exchange | undefined, target: string, at: Situation): unknown {
+  if (format === undefined) return undefined
+  const pairs = SIMULATED_CURRENCIES.flatMap((base) => SIMULATED_CURRENCIES.map((quote) => `${base}-${quote}`))
+  const { host } = new URL(format.url)
+  // More than one where an answer has the prices of several pairs.
+  const asked = pairs.filter((pair) => fillIn(format.url, pair, format).endsWith(`${host}${target}`))
+  const [first] = asked
+  if (first === undefined) return undefined
+  const base = baseOf(first)
+  const rates = ratesOf(base, at)
+  const answer = structuredClone(format.example)
+  for (const pair of asked)
+    replace(answer, fillIn(format.price, pair, format), () => rates[pair.slice(base.length + 1)])
+  if (format.base !== undefined) replace(answer, format.base, () => base)
+  const timeMs = at.failure === 'stale' ? at.timeMs - STALE_MS : at.timeMs
+  if (format.time !== undefined) replace(answer, format.time, (sample) => timeLike(sample, timeMs))
+  return answer
+}
+
+/** As an exchange gives them, which may fail. */
+function ratesOf(base: string, at: Situation): Readonly<Record<string, string>> {
+  const rates = simulatedRates(base, at)
+  if (at.failure !== 'wrong') return rates
+  return Object.fromEntries(Object.entries(rates).map(([quote, rate]) => [quote, (Number(rate) * 1.1).toFixed(2)]))
+}
+
+/** In the unit and type of `sample`. */
+function timeLike(sample: unknown, timeMs: number): unknown {
+  if (typeof sample === 'string') return String(Math.floor(timeMs / 1_000))
+  return Number(sample) < 1e11 ? timeMs / 1_000 : timeMs
+}
+
+function replace(answer: unknown, path: string, valueFor: (sample: unknown) => unknown): void {
+  const place = placeOf(answer, path)
+  if (place === undefined) throw new Error(`the example of an exchange has no ${path}`)
+  Reflect.set(place.parent, place.key, valueFor(Reflect.get(place.parent, place.key)))
 }

@@ -9,7 +9,14 @@ import { type Observation, type Price, formatPrice } from '../protocol/price.ts'
 import { type Round, roundAt } from '../protocol/statement.ts'
 import { createChainFeed } from './chain-feed.ts'
 import { type HttpFeedComponents, TIMEOUT_MS, createHttpFeed } from './http-feed.ts'
-import { type SourceAnswer, SourceError, type PriceSource, fetchPrices } from '../core/price-source.ts'
+import {
+  type PairAnswer,
+  type PriceSource,
+  type SourceAnswer,
+  SourceError,
+  answerOf,
+  fetchPrices,
+} from '../core/price-source.ts'
 
 /** The latest price of one pair from one exchange. */
 export interface SourcePrice {
@@ -24,8 +31,10 @@ export interface SourcePrice {
   readonly problem: string | undefined
 }
 
-/** What an exchange answered for one pair. */
-type Answer = Observation | { readonly reason: string }
+interface SourcePrices extends PriceSource {
+  /** By pair and exchange, in the order of the configuration. */
+  latest(): readonly SourcePrice[]
+}
 
 /**
  * The prices of the configured exchanges: with several, the median of those that answer in time. All are asked at once and
@@ -34,116 +43,81 @@ type Answer = Observation | { readonly reason: string }
  * An exchange without a price, or with one that is far from the others, is left out. There is a price only while more than
  * half of the exchanges remain.
  */
-export class SourcePrices implements PriceSource {
-  readonly #logger: Logger
-  readonly #exchanges: ReadonlyMap<string, PriceSource>
-  readonly #maxDeviation: bigint
-  /** By pair and exchange, in the order of the configuration. */
-  readonly #latest: Map<string, SourcePrice>
+export function combineSources(
+  { logger, exchanges }: { readonly logger: Logger; readonly exchanges: ReadonlyMap<string, PriceSource> },
+  { pairs: configured, maxDeviation }: Pick<NetworkConstants, 'pairs' | 'maxDeviation'>,
+): SourcePrices {
+  let latest: readonly SourcePrice[] = configured.flatMap((pair) =>
+    [...exchanges.keys()].map((name) => ({
+      name,
+      pair,
+      price: undefined,
+      observedAtMs: undefined,
+      problem: undefined,
+    })),
+  )
 
-  /** @param components - `exchanges`, by name */
-  constructor(
-    { logger, exchanges }: { readonly logger: Logger; readonly exchanges: ReadonlyMap<string, PriceSource> },
-    { pairs, maxDeviation }: Pick<NetworkConstants, 'pairs' | 'maxDeviation'>,
-  ) {
-    this.#logger = logger
-    this.#exchanges = exchanges
-    this.#maxDeviation = maxDeviation
-    const none = { price: undefined, observedAtMs: undefined, problem: undefined }
-    this.#latest = new Map(
-      pairs.flatMap((pair) =>
-        [...exchanges.keys()].map((name) => [keyOf(name, pair), { name, pair, ...none }] as const),
-      ),
-    )
-  }
-
-  latest(): readonly SourcePrice[] {
-    return [...this.#latest.values()]
-  }
-
-  async fetch(pairs: readonly string[], signal: AbortSignal, round?: Round): Promise<SourceAnswer> {
-    const answers = await Promise.all(
-      [...this.#exchanges].map(async ([name, priceSource]) => {
-        return [name, await fetchPrices({ priceSource, logger: this.#logger }, pairs, signal, round)] as const
-      }),
-    )
-    signal.throwIfAborted()
-    const [only, ...others] = answers
-    if (only !== undefined && others.length === 0) {
-      // The caller reports the faults of the only exchange.
-      const [name, answer] = only
-      for (const pair of pairs) this.#note(name, pair, answerFor(pair, answer))
-      return answer
-    }
-    const combined = pairs.map((pair) =>
-      this.#combine(pair, new Map(answers.map(([from, each]) => [from, answerFor(pair, each)]))),
-    )
-    return {
-      observations: combined.filter((each) => 'price' in each),
-      faults: combined.filter((each) => 'reason' in each),
-    }
-  }
-
-  #combine(pair: string, answers: ReadonlyMap<string, Answer>): Observation | SourceAnswer['faults'][number] {
-    const middle = median([...answers.values()].flatMap((answer) => ('price' in answer ? answer.price : [])))
+  function combine(pair: string, answers: ReadonlyMap<string, PairAnswer>): PairAnswer {
+    const middle = median([...answers.values()].filter((answer) => 'price' in answer))
     const used: Observation[] = []
     const problems: string[] = []
     for (const [name, answer] of answers) {
-      const problem = 'reason' in answer ? answer.reason : this.#distanceFault(name, answer, middle)
-      this.#report(name, pair, problem)
-      this.#note(name, pair, answer, problem)
+      const problem = 'reason' in answer ? answer.reason : distanceFault(name, answer, middle)
+      note(name, answer, problem)
       if (problem !== undefined) problems.push(problem)
       else if ('price' in answer) used.push(answer)
     }
-    const price = median(used.map((each) => each.price))
-    if (price !== undefined && used.length * 2 > answers.size) {
+    const price = median(used)
+    const needed = Math.floor(answers.size / 2) + 1
+    if (price !== undefined && used.length >= needed) {
       return { pair, price, observedAtMs: Math.max(...used.map(({ observedAtMs }) => observedAtMs)) }
     }
-    const needed = Math.floor(answers.size / 2) + 1
     const count = `${used.length} of ${answers.size} exchanges gave a usable price of ${pair}, and ${needed} are needed`
     return { pair, reason: `Only ${count}: ${problems.join('; ')}` }
   }
 
-  #distanceFault(name: string, { pair, price }: Observation, middle: Price | undefined): string | undefined {
-    const maxDeviation = this.#maxDeviation
+  function distanceFault(name: string, { pair, price }: Observation, middle: Price | undefined): string | undefined {
     if (middle === undefined || !deviates(price, { price: middle, maxDeviation })) return undefined
     const away = `${formatDeviation(price, middle)} from the median ${formatPrice(middle)}`
     return `${name} gave ${formatPrice(price)} for ${pair}, ${away}`
   }
 
-  #note(name: string, pair: string, answer: Answer, problem?: string): void {
-    const key = keyOf(name, pair)
-    const before = this.#latest.get(key)
-    if (before === undefined) return
-    this.#latest.set(
-      key,
-      'reason' in answer
-        ? { ...before, problem: answer.reason }
-        : { name, pair, price: answer.price, observedAtMs: answer.observedAtMs, problem },
-    )
+  /** Keeps an answer. Logs when one of several exchanges is left out, and when it is used again. */
+  function note(name: string, answer: PairAnswer, problem: string | undefined): void {
+    const { pair } = answer
+    const before = latest.find((each) => each.name === name && each.pair === pair)
+    latest = latest.map((each) => (each === before ? { ...each, ...('price' in answer && answer), problem } : each))
+    if (exchanges.size === 1 || (before?.problem === undefined) === (problem === undefined)) return
+    if (problem === undefined) logger.info(`${name} counts again for ${pair}`, { source: name, pair })
+    else logger.warn(`Left out for ${pair}: ${problem}`, { source: name, pair })
   }
 
-  /** Logs when an exchange is left out, and when it is used again. */
-  #report(name: string, pair: string, problem: string | undefined): void {
-    const wasUsed = this.#latest.get(keyOf(name, pair))?.problem === undefined
-    if (wasUsed === (problem === undefined)) return
-    if (problem === undefined) this.#logger.info(`${name} counts again for ${pair}`, { source: name, pair })
-    else this.#logger.warn(`Left out for ${pair}: ${problem}`, { source: name, pair })
+  return {
+    latest: () => latest,
+    async fetch(pairs, signal, round) {
+      const requests = [...exchanges].map(async ([name, priceSource]) => {
+        return [name, await fetchPrices({ priceSource, logger }, pairs, signal, round)] as const
+      })
+      const answers = await Promise.all(requests)
+      signal.throwIfAborted()
+      const combined = pairs.map((pair) =>
+        combine(pair, new Map(answers.map(([name, answer]) => [name, answerFor(pair, answer)]))),
+      )
+      // The caller reports the faults of the only exchange, and waits if it asks for that.
+      const [only, ...others] = answers
+      return only !== undefined && others.length === 0 ? only[1] : answerOf(combined)
+    },
   }
 }
 
-function keyOf(name: string, pair: string): string {
-  return `${pair} ${name}`
-}
-
-function answerFor(pair: string, result: SourceAnswer): Answer {
-  const observation = result.observations.find((each) => each.pair === pair)
-  return observation ?? result.faults.find((each) => each.pair === pair) ?? { reason: `there is no answer for ${pair}` }
+function answerFor(pair: string, { observations, faults }: SourceAnswer): PairAnswer {
+  const answer = [...observations, ...faults].find((each) => each.pair === pair)
+  return answer ?? { pair, reason: `there is no answer for ${pair}` }
 }
 
 /** Of an even number of prices, the mean of the middle two, cut off after the 18th decimal; undefined of none. */
-export function median(prices: readonly Price[]): Price | undefined {
-  const sorted = prices.toSorted((a, b) => (a < b ? -1 : a > b ? 1 : 0))
+function median(observations: readonly Observation[]): Price | undefined {
+  const sorted = observations.map(({ price }) => price).toSorted((a, b) => Number(a - b))
   const [low, high] = [sorted[Math.ceil(sorted.length / 2) - 1], sorted[Math.floor(sorted.length / 2)]]
   return low === undefined || high === undefined ? undefined : (((low + high) / 2n) as Price)
 }
@@ -171,14 +145,14 @@ export function createSourcePrices(
   const feeds = exchanges.map(
     ([source, exchange]) => [source, createHttpFeed(components, { source, exchange, timeoutMs })] as const,
   )
-  return new SourcePrices({ logger: components.logger, exchanges: new Map(feeds) }, options)
+  return combineSources({ logger: components.logger, exchanges: new Map(feeds) }, options)
 }
 
 /** The prices of the source of each round: another source has feeds of its own. */
 export function createCurrentPrices(
   components: HttpFeedComponents,
   options: Configured & { readonly pool?: PoolReader | undefined; readonly constants: ConstantsByRound },
-): PriceSource & Pick<SourcePrices, 'latest'> & { readonly faultOf: (now: NetworkConstants) => string | undefined } {
+): SourcePrices & { readonly faultOf: (now: NetworkConstants) => string | undefined } {
   const { sources, priceUrl, pool, constants } = options
   const namesOf = ({ source }: NetworkConstants): readonly string[] =>
     source === SIMULATED_SOURCE || source === signedSource(sources) ? sources : namesInSource(source)
@@ -195,7 +169,7 @@ export function createCurrentPrices(
   }
   const pricesOf = memoize((now: NetworkConstants) => {
     const only = (feed: PriceSource): SourcePrices =>
-      new SourcePrices({ logger: components.logger, exchanges: new Map([[now.source, feed]]) }, now)
+      combineSources({ logger: components.logger, exchanges: new Map([[now.source, feed]]) }, now)
     const fault = faultOf(now)
     if (fault !== undefined) return only({ fetch: () => Promise.reject(new SourceError('unknown-source', fault)) })
     if (now.source === UNISWAP.source && pool !== undefined) return only(createChainFeed(components, { ...now, pool }))

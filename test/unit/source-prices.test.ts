@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { beforeEach, describe, it } from 'node:test'
-import { SourcePrices } from '../../src/exchanges/source-prices.ts'
+import { combineSources } from '../../src/exchanges/source-prices.ts'
 import { formatPrice } from '../../src/protocol/price.ts'
 import { ManualClock } from '../helpers/manual-clock.ts'
 import { RecordingLogger } from '../helpers/recorders.ts'
@@ -19,7 +19,7 @@ describe('the prices of several exchanges', () => {
   /** One exchange for each price; those without one cannot be reached. */
   const sourcesOf = (...prices: readonly (string | undefined)[]) => {
     const feeds = new Map(NAMES.slice(0, prices.length).map((name) => [name, new ScriptedFeed(clock)]))
-    const sources = new SourcePrices({ logger, exchanges: feeds }, { pairs: ['ETH-USD'], maxDeviation: 10_000_000n })
+    const sources = combineSources({ logger, exchanges: feeds }, { pairs: ['ETH-USD'], maxDeviation: 10_000_000n })
     const give = (next: typeof prices): void => {
       for (const [index, feed] of [...feeds.values()].entries()) {
         const price = next[index]
@@ -92,7 +92,7 @@ describe('the price of a single exchange', () => {
     const feed = new ScriptedFeed(clock)
     const logger = new RecordingLogger()
     const feeds = new Map([['coinbase', feed]])
-    const sources = new SourcePrices({ logger, exchanges: feeds }, { pairs: ['ETH-USD'], maxDeviation: 0n })
+    const sources = combineSources({ logger, exchanges: feeds }, { pairs: ['ETH-USD'], maxDeviation: 0n })
     feed.next(failing('rate-limited', 30_000))
     const { faults, retryAfterMs } = await sources.fetch(['ETH-USD'], never)
     assert.deepEqual(faults, [{ pair: 'ETH-USD', reason: 'the source is rate-limited' }])
