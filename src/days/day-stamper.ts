@@ -1,8 +1,7 @@
 import { createHash, randomBytes } from 'node:crypto'
 import axios, { isAxiosError } from 'axios'
 import { withTimeout } from '../lib/async.ts'
-import type { Clock, Random } from '../lib/clock.ts'
-import type { Logger } from '../lib/logger.ts'
+import type { Components } from '../lib/components.ts'
 import { isLoopback } from '../lib/loopback.ts'
 import { DAY_MS, HOUR_MS } from '../lib/moment.ts'
 import { ScheduledTask } from '../lib/scheduled-task.ts'
@@ -28,10 +27,7 @@ export interface StampTable {
   saveStamp(stamp: NewStamp): Promise<void>
 }
 
-interface StamperOptions {
-  readonly clock: Clock
-  readonly random: Random
-  readonly logger: Logger
+interface StamperOptions extends Pick<Components, 'clock' | 'random' | 'logger'> {
   readonly table: StampTable
   /** All complete records, as this node has verified them. */
   readonly signedDays: () => readonly SignedDay[]
@@ -109,12 +105,15 @@ export class DayStamper {
 
   async #stampMissing(days: readonly SignedDay[]): Promise<void> {
     const { table, logger } = this.#options
-    for (const { record, signatures } of days) {
+    for (let rest = days; rest.length > 0;) {
       await this.#pause()
       // Only now, since another node may be stamping them, too.
       const stamps = await table.stampedDays()
       if (stamps.length > 0) this.#lastMs = Math.max(...stamps.map(({ timeMs }) => timeMs))
-      if (stamps.some(({ day }) => day === record.day)) continue
+      const [next, ...others] = rest.filter(({ record }) => stamps.every(({ day }) => day !== record.day))
+      if (next === undefined) return
+      rest = others
+      const { record, signatures } = next
       const text = JSON.stringify({ record, signatures: listSignatures(signatures) })
       const { authority, ...stamp } = await this.#askInTurn(encodeUtf8(text))
       await table.saveStamp({ ...stamp, day: record.day, text })

@@ -45,7 +45,7 @@ interface Setting {
 
 function createStamper(t: TestContext, { servers, trusted, behindMs = 0, stamps = [] }: Setting) {
   const [clock, logger] = [new ImpatientClock({ wallMs: Date.now() - behindMs }), new RecordingLogger()]
-  const node = { days: DAYS.slice(0, 1) as readonly SignedDay[] }
+  const node = { days: DAYS.slice(0, 1) as readonly SignedDay[], queries: 0 }
   const stamper = new DayStamper({
     clock,
     logger,
@@ -53,7 +53,7 @@ function createStamper(t: TestContext, { servers, trusted, behindMs = 0, stamps 
     servers: servers.map((url) => new URL(url)),
     roots: [toBase64(trusted.root)],
     signedDays: () => node.days,
-    table: { stampedDays: async () => stamps, saveStamp: async (stamp) => void stamps.push(stamp) },
+    table: { stampedDays: async () => (node.queries++, stamps), saveStamp: async (stamp) => void stamps.push(stamp) },
   })
   defer(t, () => stamper.stop())
   return { stamper, clock, logger, node, stamps, stamped: () => stamps.map(({ day }) => day - FIRST) }
@@ -91,6 +91,7 @@ describe('a node with a time-stamp server', { skip: WITHOUT_OPENSSL }, () => {
     other.node.days = DAYS
     await other.stamper.check()
     assert.equal(times.length, 8)
+    assert.equal(other.node.queries, 1)
   })
 
   it('tries a server that is down for days every hour, says so after three, and catches up', async (t) => {
