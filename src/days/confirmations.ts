@@ -5,9 +5,6 @@ import type { Announcement } from './day-agreement.ts'
 /** Records that one signer can confirm while no later one contains them. Honest ones confirm at most {@link HISTORY_DELAY}. */
 const CONFIRMATIONS_LIMIT = 2 * HISTORY_DELAY
 
-/** What a signer of today says of a complete record whose signers have left. */
-export type Confirmation = Announcement
-
 export interface SignersOfToday {
   /** Whether enough of them are signers today: former ones can still sign the days of their time. */
   readonly areOfPresent: (signers: Iterable<Address>) => boolean
@@ -15,29 +12,29 @@ export interface SignersOfToday {
 }
 
 /**
- * Tells records that honest signers have known in time from those that former signers may have signed today. Only records that
- * are in no `history` yet need this.
+ * What signers of today say of complete records whose signers have left. It tells records that honest signers have known in time
+ * from those that former signers may have signed today. Only records that are in no `history` yet need this.
  */
 export class Confirmations {
   readonly #today: SignersOfToday
-  readonly #bySigner = new Map<Address, readonly Confirmation[]>()
+  #all: readonly Announcement[] = []
 
   constructor(today: SignersOfToday) {
     this.#today = today
   }
 
   /** @returns whether it is new */
-  take(confirmation: Confirmation): boolean {
+  take(confirmation: Announcement): boolean {
     const { day, signer } = confirmation
-    const known = this.#bySigner.get(signer) ?? []
+    const known = this.#all.filter((each) => each.signer === signer)
     const isKnown = known.length >= CONFIRMATIONS_LIMIT || known.some((each) => each.day === day)
     if (isKnown || !this.#today.isPresent(signer)) return false
-    this.#bySigner.set(signer, [...known, confirmation])
+    this.#all = [...this.#all, confirmation]
     return true
   }
 
-  all(): readonly Confirmation[] {
-    return [...this.#bySigner.values()].flat()
+  all(): readonly Announcement[] {
+    return this.#all
   }
 
   /** Whether enough signers of today have signed or confirmed a record. */
@@ -52,14 +49,11 @@ export class Confirmations {
 
   /** Forgets those of days that need none any more. */
   forget(isDecided: (day: DayNumber) => boolean): void {
-    for (const [signer, confirmations] of this.#bySigner) {
-      const undecided = confirmations.filter(({ day }) => !isDecided(day))
-      this.#bySigner.set(signer, undecided)
-    }
+    this.#all = this.#all.filter(({ day }) => !isDecided(day))
   }
 
   #signersOf({ id, signatures }: SignedDay): readonly Address[] {
-    const confirmed = this.all().filter((each) => each.id === id)
+    const confirmed = this.#all.filter((each) => each.id === id)
     return [...new Set([...signatures.keys(), ...confirmed.map(({ signer }) => signer)])]
   }
 }

@@ -11,7 +11,7 @@ import {
   recordsRoot,
 } from '../protocol/days/day-record.ts'
 import type { Signature } from '../protocol/statement.ts'
-import { type Confirmation, Confirmations, type SignersOfToday } from './confirmations.ts'
+import { Confirmations, type SignersOfToday } from './confirmations.ts'
 
 /** A signer signs a day for so many days after its end. */
 const OPEN_DAYS = HISTORY_DELAY - 1
@@ -202,7 +202,7 @@ export class DayAgreement {
   }
 
   /** @returns whether it is new */
-  takeConfirmation(confirmation: Confirmation): boolean {
+  takeConfirmation(confirmation: Announcement): boolean {
     return !this.#isDecided(confirmation.day) && this.#confirmations.take(confirmation)
   }
 
@@ -217,7 +217,7 @@ export class DayAgreement {
   /** Announcements, confirmations and incomplete records, for peers. */
   pending(today: DayNumber): {
     readonly announcements: readonly Announcement[]
-    readonly confirmations: readonly Confirmation[]
+    readonly confirmations: readonly Announcement[]
     readonly days: readonly SignedDay[]
   } {
     const open = this.wantedDays(today).flatMap((day) =>

@@ -1,7 +1,7 @@
+import type { RoundRange } from '../core/consensus/price-rows.ts'
 import type { TypedDataSigner } from '../keys/typed-data-signer.ts'
 import { oneAtATime } from '../lib/async.ts'
-import type { Clock, Random } from '../lib/clock.ts'
-import type { Logger } from '../lib/logger.ts'
+import type { Components } from '../lib/components.ts'
 import { ScheduledTask } from '../lib/scheduled-task.ts'
 import { PeerExchange } from '../p2p/sync/peer-exchange.ts'
 import type { RequestStreams } from '../p2p/sync/request-streams.ts'
@@ -24,18 +24,11 @@ import {
 import type { ConstantsByRound } from '../protocol/network.ts'
 import { rememberSigners } from '../protocol/remember-signers.ts'
 import type { Secp256k1 } from '../protocol/signature.ts'
-import { type Round, roundAt } from '../protocol/statement.ts'
+import { roundAt } from '../protocol/statement.ts'
 import { DayAgreement, type DayAgreementOptions, LOST_LIMIT } from './day-agreement.ts'
-import {
-  type DaysMessage,
-  RECORDS_LIMIT,
-  type SentDays,
-  type WantedDays,
-  decodeDays,
-  encodeDays,
-} from './days-message.ts'
-import { OpenDays, type StatementTable } from './open-days.ts'
-import { LACKS_HISTORY, type OverdueDay, lackConfirmation, lateAfterMs, missingSignatures } from './overdue-days.ts'
+import { type DaysMessage, type Json, RECORDS_LIMIT, type SentDays, decodeDays, encodeDays } from './days-message.ts'
+import { OpenDays, type StatementTable, roundsOf } from './open-days.ts'
+import { type OverdueDay, lateAfterMs, overdueReason } from './overdue-days.ts'
 
 /** How often a node computes the records of open days, and announces changes, milliseconds. */
 const COMPUTE_MS = 60_000
@@ -55,10 +48,10 @@ const RECORDS_SIZE_LIMIT = 25_165_824
 /** The records in the database of a node. */
 export interface DayTable extends StatementTable {
   /** All complete records of the network, as JSON without their rounds. */
-  signedDays(): Promise<readonly Readonly<Record<string, unknown>>[]>
+  signedDays(): Promise<readonly Json[]>
   /** The complete records of some days, as JSON with their rounds. */
-  storedDays(days: readonly DayNumber[]): Promise<readonly Readonly<Record<string, unknown>>[]>
-  saveDay(day: StoredDay, rounds: { readonly from: Round; readonly before: Round }): Promise<void>
+  storedDays(days: readonly DayNumber[]): Promise<readonly Json[]>
+  saveDay(day: StoredDay, rounds: RoundRange): Promise<void>
 }
 
 /** Which records a key has signed, on the disk of the node. */
@@ -68,10 +61,7 @@ export interface SignedDaysMemory {
   save(day: UnsignedDay): void
 }
 
-interface LedgerComponents {
-  readonly clock: Clock
-  readonly random: Random
-  readonly logger: Logger
+interface LedgerComponents extends Pick<Components, 'clock' | 'random' | 'logger'> {
   readonly curve: Secp256k1
   readonly key: TypedDataSigner
   readonly table: DayTable
@@ -115,7 +105,7 @@ export class DayLedger {
     this.#open = new OpenDays(components, this.#agreement)
     this.#exchange = new PeerExchange(components, {
       encode: encodeDays,
-      decode: (bytes) => decodeDays(curve, bytes, this.#wanted()),
+      decode: (bytes) => this.#decode(curve, bytes),
       messageFor: (other) => this.#messageFor(other),
       isNewTo: ({ complete }) => complete.length > 0,
       take: (message) => this.#take(message),
@@ -161,15 +151,13 @@ export class DayLedger {
     const { wallMs, monoMs } = clock.now()
     if (monoMs - this.#startedAtMs < STARTING_MS) return []
     const open = this.#agreement.openDays(this.#today)
-    const late = this.#open.unsigned.filter(
+    const { unsigned, lacksHistory } = this.#open
+    const late = unsigned.filter(
       (day) => open.includes(day) && wallMs >= this.#open.settledAt(day) + lateAfterMs(constants),
     )
     return late.map((day) => {
-      const unconfirmed = this.#agreement.unconfirmedBefore(day)
-      if (unconfirmed.length > 0) return { day, reason: lackConfirmation(unconfirmed, constants) }
-      if (this.#open.lacksHistory) return { day, reason: LACKS_HISTORY }
-      const cannotSign = signsFromMs() > this.#endOf(day) ? [key.address] : []
-      return { day, reason: missingSignatures(day, { agreement: this.#agreement, constants, cannotSign }) }
+      const cannotSign = signsFromMs() > this.#endOf(day) ? key.address : undefined
+      return { day, reason: overdueReason(day, { agreement: this.#agreement, constants, lacksHistory, cannotSign }) }
     })
   }
 
@@ -286,11 +274,7 @@ export class DayLedger {
       this.#agreement.takeConfirmation({ day: record.day, id, signer: key.address, signature })
       this.#exchange.sendSoon()
     }
-    this.#complete()
-  }
-
-  /** Takes what was completed, as far as its rounds are known. */
-  #complete(): void {
+    // Takes what was completed, as far as its rounds are known.
     for (const day of this.#open.days) {
       const signed = this.#agreement.get(day.record.day)
       if (signed?.record.prices === day.record.prices) this.#keep({ ...signed, rounds: day.rounds })
@@ -319,21 +303,18 @@ export class DayLedger {
   }
 
   async #save(): Promise<void> {
+    const { constants, table } = this.#components
     for (const [number, day] of this.#unsaved) {
       // A later one has passed it.
       if (this.#agreement.get(number) === undefined) this.#unsaved.delete(number)
-      else if (this.#agreement.isFinal(number, this.#today)) await this.#saveDay(day)
+      else if (this.#agreement.isFinal(number, this.#today)) {
+        await table.saveDay(day, roundsOf(number, constants))
+        this.#stored.set(number, day.id)
+        this.#unsaved.delete(number)
+        // Peers that have not computed it need its rounds.
+        this.#exchange.sendSoon()
+      }
     }
-  }
-
-  async #saveDay(day: StoredDay): Promise<void> {
-    const { constants, table } = this.#components
-    const number = day.record.day
-    await table.saveDay(day, { from: firstRoundOf(number, constants), before: firstRoundOf(number + 1, constants) })
-    this.#stored.set(number, day.id)
-    this.#unsaved.delete(number)
-    // Peers that have not computed it need its rounds.
-    this.#exchange.sendSoon()
   }
 
   async #messageFor(other: DaysMessage | undefined): Promise<SentDays> {
@@ -361,7 +342,7 @@ export class DayLedger {
   }
 
   /** As many of these records as fit into a message. */
-  async #read(days: readonly DayNumber[]): Promise<readonly Readonly<Record<string, unknown>>[]> {
+  async #read(days: readonly DayNumber[]): Promise<readonly Json[]> {
     const { table } = this.#components
     const records = []
     let size = 0
@@ -379,17 +360,14 @@ export class DayLedger {
     return records
   }
 
-  /** What peers can tell this node: it verifies nothing else. */
-  #wanted(): WantedDays {
-    const { constants } = this.#components
-    const open = new Set(this.#agreement.wantedDays(this.#today))
-    return {
-      network: constants.network,
-      isOpen: (day) => open.has(day),
+  /** Verifies nothing but what peers can tell this node. */
+  #decode(curve: Pick<Secp256k1, 'recover'>, bytes: Uint8Array): DaysMessage {
+    return decodeDays(curve, bytes, {
+      constants: this.#components.constants,
+      open: new Set(this.#agreement.wantedDays(this.#today)),
       lacks: (day) => !this.#has(day),
-      signersOf: (day) => signersOf(day, constants),
       isPresent: (signer) => this.#isPresent(signer),
-    }
+    })
   }
 
   async #take({ complete, earlier, announcements, confirmations, incomplete }: DaysMessage): Promise<void> {

@@ -12,19 +12,16 @@ import {
 import {
   type DayNumber,
   type DayRecord,
-  type DayRecordId,
-  type DaySigners,
   type SignedDay,
   announcementData,
   confirmationData,
+  signersOf,
 } from '../protocol/days/day-record.ts'
-import type { DataToSign } from '../protocol/eip712.ts'
 import { isHash, toHex } from '../protocol/hex.ts'
-import { PAIRS_LIMIT } from '../protocol/network.ts'
+import { type ConstantsByRound, PAIRS_LIMIT } from '../protocol/network.ts'
 import type { Secp256k1 } from '../protocol/signature.ts'
 import { isCount } from '../protocol/statement.ts'
 import { readSignature } from '../protocol/members/version-json.ts'
-import type { Confirmation } from './confirmations.ts'
 import type { Announcement, EarlierRecords } from './day-agreement.ts'
 
 export const DAYS_PROTOCOL = {
@@ -53,7 +50,7 @@ export interface DaysMessage {
   readonly earlier: EarlierRecords
   readonly announcements: readonly Announcement[]
   /** Nodes of commit 80a74b8d do not send them. */
-  readonly confirmations: readonly Confirmation[]
+  readonly confirmations: readonly Announcement[]
   /** Records without enough signatures. */
   readonly incomplete: readonly SignedDay[]
 }
@@ -80,13 +77,12 @@ function announcementJson({ day, id, signer, signature }: Announcement): Json {
 }
 
 /** What a node can use of the messages of its peers. */
-export interface WantedDays {
-  readonly network: string
-  /** Whether the record of a day can still be agreed on. */
-  readonly isOpen: (day: DayNumber) => boolean
+interface WantedDays {
+  readonly constants: ConstantsByRound
+  /** Days whose record can still be agreed on. */
+  readonly open: ReadonlySet<unknown>
   /** Whether the complete record of a day is not here yet. */
   readonly lacks: (day: DayNumber) => boolean
-  readonly signersOf: (day: DayNumber) => DaySigners
   /** Whether somebody is a signer today. */
   readonly isPresent: (signer: Address) => boolean
 }
@@ -99,23 +95,29 @@ export interface WantedDays {
  */
 export function decodeDays(curve: Pick<Secp256k1, 'recover'>, bytes: Uint8Array, wanted: WantedDays): DaysMessage {
   const json = JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(bytes)) as Json
-  const { network, isOpen, lacks, signersOf, isPresent } = wanted
+  const { constants, open, lacks, isPresent } = wanted
+  const { network } = constants
   if (json['network'] !== network) throw new Error('it is about another network')
   const bySigners = (item: Json): Json & { readonly signatures: readonly Json[] } => {
-    const { has } = signersOf(dayOf(item))
+    const { has } = signersOf(dayOf(item), constants)
     const signatures = items(item['signatures']).filter(({ signer }) => has(signer as Address))
     return { ...item, signatures: [...new Map(signatures.map((each) => [each['signer'], each])).values()] }
+  }
+  const readAnnouncement = (item: Json, dataOf: typeof announcementData): Announcement => {
+    const { day, id } = item as unknown as Announcement
+    if (!isCount(day) || !isHash(id)) throw new Error('an announcement is malformed')
+    return { day, id, ...valid(readSignature(curve, dataOf(network, day, id).digest, item)) }
   }
   // Whoever does not know a change of the members yet may take a complete record for an incomplete one, and gets it again.
   const complete = items(json['complete'], RECORDS_LIMIT)
     .filter((item) => lacks(dayOf(item)))
     .map(bySigners)
-    .filter((item) => item.signatures.length >= signersOf(dayOf(item)).needed)
+    .filter((item) => item.signatures.length >= signersOf(dayOf(item), constants).needed)
   const announcements = items(json['announcements']).filter(
-    ({ day, signer }) => isOpen(day as DayNumber) && signersOf(day as DayNumber).has(signer as Address),
+    ({ day, signer }) => open.has(day) && signersOf(day as DayNumber, constants).has(signer as Address),
   )
   const confirmations = items(json['confirmations'] ?? []).filter(({ signer }) => isPresent(signer as Address))
-  const incomplete = items(json['incomplete']).filter((item) => isOpen(dayOf(item)))
+  const incomplete = items(json['incomplete']).filter((item) => open.has(dayOf(item)))
   const earlier = complete.length === 0 ? [] : items(json['earlier'] ?? [], DAYS_LIMIT)
   const records = [...earlier, ...complete.map(({ record }) => record)].map((record) => readRecord(record, network))
   return {
@@ -124,12 +126,8 @@ export function decodeDays(curve: Pick<Secp256k1, 'recover'>, bytes: Uint8Array,
     needs: readDayNumbers(json['needs']),
     complete: complete.map((item) => readStoredDay(curve, item, network)),
     earlier: new Map(records.map((record) => [record.day, record])),
-    announcements: announcements.map((item) =>
-      readAnnouncement(curve, item, (day, id) => announcementData(network, day, id)),
-    ),
-    confirmations: confirmations.map((item) =>
-      readAnnouncement(curve, item, (day, id) => confirmationData(network, day, id)),
-    ),
+    announcements: announcements.map((item) => readAnnouncement(item, announcementData)),
+    confirmations: confirmations.map((item) => readAnnouncement(item, confirmationData)),
     incomplete: incomplete.map(bySigners).map((item) => {
       const day = readSignedDay(curve, item, network)
       // It is passed on to all peers.
@@ -139,7 +137,7 @@ export function decodeDays(curve: Pick<Secp256k1, 'recover'>, bytes: Uint8Array,
   }
 }
 
-type Json = Readonly<Record<string, unknown>>
+export type Json = Readonly<Record<string, unknown>>
 
 /** @throws when the record of a day has no number */
 function dayOf({ record }: Json): DayNumber {
@@ -152,14 +150,4 @@ function items(list: unknown, limit = ITEMS_LIMIT): readonly Json[] {
   const isValid = Array.isArray(list) && list.length <= limit
   if (!isValid || list.some((item) => typeof item !== 'object' || item === null)) throw new Error('a list is malformed')
   return list as Json[]
-}
-
-function readAnnouncement(
-  curve: Pick<Secp256k1, 'recover'>,
-  json: Json,
-  dataOf: (day: DayNumber, id: DayRecordId) => DataToSign,
-): Announcement {
-  const { day, id } = json as unknown as Announcement
-  if (!isCount(day) || !isHash(id)) throw new Error('an announcement is malformed')
-  return { day, id, ...valid(readSignature(curve, dataOf(day, id).digest, json)) }
 }

@@ -2,10 +2,11 @@ import type { RoundRange } from '../core/consensus/price-rows.ts'
 import type { Components } from '../lib/components.ts'
 import { ScheduledTask } from '../lib/scheduled-task.ts'
 import { counted, enumerated, utcText } from '../lib/text.ts'
-import { type DayNumber, dayText, firstRoundOf, startOfDay } from '../protocol/days/day-record.ts'
+import { type DayNumber, dayText, startOfDay } from '../protocol/days/day-record.ts'
 import type { ConstantsByRound } from '../protocol/network.ts'
 import type { Round } from '../protocol/statement.ts'
 import type { DayLedger } from './day-ledger.ts'
+import { roundsOf } from './open-days.ts'
 
 /** A round of which the table lacks prices of a pair that were signed. */
 export interface IncompleteRound {
@@ -41,7 +42,7 @@ export class IncompleteRounds {
   readonly #components: IncompleteRoundsComponents
   readonly #comparing: ScheduledTask
   #days: ReadonlyMap<DayNumber, readonly IncompleteRound[]> = new Map()
-  /** In ascending order. */
+  /** The newest first. */
   #withoutRecord: readonly DayNumber[] = []
   /** Whether the other days have been compared. */
   #isCompared = false
@@ -71,7 +72,7 @@ export class IncompleteRounds {
   describe(): string | undefined {
     const { constants } = this.#components
     if (this.#withoutRecord.length > 0) {
-      const names = this.#withoutRecord.toReversed().map((day) => dayText(day, constants.network))
+      const names = this.#withoutRecord.map((day) => dayText(day, constants.network))
       return (
         `the table signed_days lacks the records of ${enumerated(names)}, so that prices of these days and of earlier ones ` +
         'cannot be proven. Other nodes send them, or their signers sign them again: see that these are connected. Otherwise, ' +
@@ -100,7 +101,7 @@ export class IncompleteRounds {
     try {
       for (const day of [...new Set([...withoutRecord, ...all])].toSorted((a, b) => b - a)) {
         if (startOfDay(day, constants) < firstMs) break
-        const range = { from: firstRoundOf(day, constants), before: firstRoundOf(day + 1, constants) }
+        const range = roundsOf(day, constants)
         const rounds = withoutRecord.has(day) ? this.#allOf(range) : await table.incompleteRounds(day, range)
         if (rounds.length > 0) incomplete.set(day, rounds)
         count += rounds.length
@@ -117,7 +118,7 @@ export class IncompleteRounds {
     if (count >= ROUNDS_LIMIT) this.#isCompared = false
     const wasIncomplete = this.describe() !== undefined
     this.#days = incomplete
-    this.#withoutRecord = [...withoutRecord].toSorted((a, b) => a - b)
+    this.#withoutRecord = [...withoutRecord].toReversed()
     const description = this.describe()
     if (description !== undefined) this.#comparing.runWithin(REPEAT_MS)
     if (description !== undefined && !wasIncomplete) logger.warn(description)
@@ -127,8 +128,7 @@ export class IncompleteRounds {
   /** Without the record, nobody knows which of them have prices. */
   #allOf({ from, before }: RoundRange): readonly IncompleteRound[] {
     const { constants } = this.#components
-    return Array.from({ length: before - from }, (_, index) => (from + index) as Round).flatMap((round) =>
-      constants.at(round).pairs.map((pair) => ({ pair, round })),
-    )
+    const rounds = Array.from({ length: before - from }, (_, index) => (from + index) as Round)
+    return rounds.flatMap((round) => constants.at(round).pairs.map((pair) => ({ pair, round })))
   }
 }

@@ -1,14 +1,12 @@
 import { type RoundRange, TableUnavailableError } from '../core/consensus/price-rows.ts'
 import type { Components } from '../lib/components.ts'
 import { type StoredDay, readStoredDay, storedDayJson } from '../protocol/days/day-json.ts'
-import { type DayNumber, firstRoundOf } from '../protocol/days/day-record.ts'
+import type { DayNumber } from '../protocol/days/day-record.ts'
 import type { ConstantsByRound } from '../protocol/network.ts'
 import type { Secp256k1 } from '../protocol/signature.ts'
-import type { Round } from '../protocol/statement.ts'
 import type { DayTable } from './day-ledger.ts'
-import type { StatementsOfRound } from './open-days.ts'
-
-type Json = Readonly<Record<string, unknown>>
+import type { Json } from './days-message.ts'
+import { roundsOf } from './open-days.ts'
 
 /** The newest complete records, on the disk of the node. */
 export interface SavedDays {
@@ -31,27 +29,15 @@ interface LastingDaysComponents extends Pick<Components, 'logger'> {
  * The table of signed days, for a database that can lose what it has confirmed. Records are also on the disk of the node,
  * and written again; and no record is computed from rounds that lack statements.
  */
-export class LastingDays implements DayTable {
-  readonly #components: LastingDaysComponents
-
-  constructor(components: LastingDaysComponents) {
-    this.#components = components
-  }
-
-  /** Writes the records again that the table has lost, and returns all. */
-  async signedDays(): Promise<readonly Json[]> {
-    const { table, disk, constants } = this.#components
-    for (const text of disk.load()) {
-      const day = this.#read(text)
-      if (day === undefined) continue
-      const number = day.record.day
-      await table.saveDay(day, { from: firstRoundOf(number, constants), before: firstRoundOf(number + 1, constants) })
-    }
-    return table.signedDays()
-  }
-
-  #read(text: string): StoredDay | undefined {
-    const { curve, constants, logger } = this.#components
+export function createLastingDays({
+  curve,
+  table,
+  disk,
+  countMissing,
+  constants,
+  logger,
+}: LastingDaysComponents): DayTable {
+  function read(text: string): StoredDay | undefined {
     try {
       return readStoredDay(curve, JSON.parse(text) as Json, constants.network)
     } catch (error) {
@@ -60,27 +46,33 @@ export class LastingDays implements DayTable {
     }
   }
 
-  /** Peers get the newest ones also while the database is away. */
-  async storedDays(days: readonly DayNumber[]): Promise<readonly Json[]> {
-    const { table, disk } = this.#components
-    try {
-      return await table.storedDays(days)
-    } catch (error) {
-      const saved = days.flatMap<Json>((day) => disk.find(day) ?? [])
-      if (saved.length < days.length) throw error
-      return saved
-    }
-  }
+  return {
+    /** Writes the records again that the table has lost, and returns all. */
+    async signedDays() {
+      for (const text of disk.load()) {
+        const day = read(text)
+        if (day !== undefined) await table.saveDay(day, roundsOf(day.record.day, constants))
+      }
+      return table.signedDays()
+    },
 
-  async saveDay(day: StoredDay, rounds: RoundRange): Promise<void> {
-    await this.#components.table.saveDay(day, rounds)
-    this.#components.disk.save(day.record.day, storedDayJson(day))
-  }
+    /** Peers get the newest ones also while the database is away. */
+    storedDays: (days) =>
+      table.storedDays(days).catch((error: unknown) => {
+        const saved = days.flatMap<Json>((day) => disk.find(day) ?? [])
+        if (saved.length < days.length) throw error
+        return saved
+      }),
 
-  async statementsBetween(from: Round, before: Round): Promise<readonly StatementsOfRound[]> {
-    const { table, countMissing } = this.#components
-    const missing = await countMissing({ from, before })
-    if (missing === 0) return table.statementsBetween(from, before)
-    throw new TableUnavailableError('other', `The database lacks ${missing} signed prices, which are being written.`)
+    async saveDay(day, rounds) {
+      await table.saveDay(day, rounds)
+      disk.save(day.record.day, storedDayJson(day))
+    },
+
+    async statementsBetween(from, before) {
+      const missing = await countMissing({ from, before })
+      if (missing === 0) return table.statementsBetween(from, before)
+      throw new TableUnavailableError('other', `The database lacks ${missing} signed prices, which are being written.`)
+    },
   }
 }

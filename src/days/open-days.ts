@@ -1,3 +1,4 @@
+import type { RoundRange } from '../core/consensus/price-rows.ts'
 import { collectWindowEnd } from '../core/consensus/timing.ts'
 import type { Clock } from '../lib/clock.ts'
 import {
@@ -79,7 +80,7 @@ export class OpenDays {
     this.lacksHistory = false
     for (const day of days.toSorted((a, b) => a - b)) {
       if (wallMs < this.settledAt(day)) continue
-      const [from, before] = [firstRoundOf(day, constants), firstRoundOf(day + 1, constants)]
+      const { from, before } = roundsOf(day, constants)
       // Rounds can be longer than days.
       if (from === before) continue
       const statements = await table.statementsBetween(from, before)
@@ -87,18 +88,14 @@ export class OpenDays {
       if (statements.length === 0 && this.#agreement.days().every((each) => each > day)) continue
       unsigned.push(day)
       const isLate = wallMs >= this.settledAt(day + UNCONFIRMED_DAYS)
-      const histories = new Map<string, readonly DayRecord[]>()
-      for (const history of [
-        this.#agreement.recordsBefore(day),
-        isLate ? this.#agreement.confirmedBefore(day) : undefined,
-      ]) {
-        if (history !== undefined) histories.set(JSON.stringify([statements, history.map(recordId)]), history)
-      }
+      const possible = [this.#agreement.recordsBefore(day), isLate ? this.#agreement.confirmedBefore(day) : undefined]
+      const keyOf = (history: readonly DayRecord[]): string => JSON.stringify([statements, history.map(recordId)])
+      const histories = new Map(possible.filter((each) => each !== undefined).map((each) => [keyOf(each), each]))
       // Without one of them, its signers would give up that day.
       if (histories.size === 0) this.lacksHistory = true
       for (const [key, history] of histories) {
         const known = this.days.find((each) => each.record.day === day && each.key === key)
-        const rounds = known?.rounds ?? contentsOf(statements, { from, before, constants })
+        const rounds = known?.rounds ?? contentsOf(statements, day, constants)
         computed.push(known ?? { ...createDay({ network, day }, rounds, history), rounds, key })
       }
     }
@@ -107,11 +104,17 @@ export class OpenDays {
   }
 }
 
+export function roundsOf(day: DayNumber, constants: ConstantsByRound): RoundRange {
+  return { from: firstRoundOf(day, constants), before: firstRoundOf(day + 1, constants) }
+}
+
 /** All rounds of a day for each pair that the network has in them, also those without a price. */
 function contentsOf(
   statements: readonly StatementsOfRound[],
-  { from, before, constants }: { readonly from: Round; readonly before: Round; readonly constants: ConstantsByRound },
+  day: DayNumber,
+  constants: ConstantsByRound,
 ): readonly RoundContent[] {
+  const { from, before } = roundsOf(day, constants)
   const known = new Map(statements.map(({ pair, round, source, ids }) => [`${pair} ${round} ${source}`, ids]))
   return Array.from({ length: before - from }, (_, index) => (from + index) as Round).flatMap((round) => {
     const { pairs, source } = constants.at(round)

@@ -18,49 +18,37 @@ export function lateAfterMs(constants: ConstantsByRound): number {
   return Math.max(LEAST_LATE_MS, startOfDay(1, constants) / 24)
 }
 
-export const LACKS_HISTORY =
-  'this node lacks records of earlier days. Connect it to nodes that have them, or restore the table signed_days from a backup'
-
-/** @param days - whose records too few present signers have, as far as this node knows */
-export function lackConfirmation(days: readonly DayNumber[], { network }: ConstantsByRound): string {
-  const [first, last] = [days[0] as DayNumber, days.at(-1) as DayNumber].map((day) => dayText(day, network))
-  const names = first === last ? first : `${first} to ${last}`
-  return `only former signers have signed records of earlier days (${names}), and too few present ones have them. Start and update all nodes that have them, or restore their table signed_days from a backup and restart them. Otherwise, days are signed three days late, without these records, which then prove nothing any more`
+interface Situation {
+  readonly agreement: DayAgreement
+  readonly constants: ConstantsByRound
+  /** Whether an earlier record is missing, which that of the day has to contain. */
+  readonly lacksHistory: boolean
+  /** This node, if it is unable to sign the day. */
+  readonly cannotSign: Address | undefined
 }
 
-/** Why the signers have not agreed on a day. @param cannotSign - signers who are known to be unable to */
-export function missingSignatures(
-  day: DayNumber,
-  {
-    agreement,
-    constants,
-    cannotSign,
-  }: {
-    readonly agreement: DayAgreement
-    readonly constants: ConstantsByRound
-    readonly cannotSign: readonly Address[]
-  },
-): string {
+/** Why the signers have not agreed on a day, and what to do. */
+export function overdueReason(day: DayNumber, { agreement, constants, lacksHistory, cannotSign }: Situation): string {
+  const unconfirmed = agreement.unconfirmedBefore(day).map((each) => dayText(each, constants.network))
+  if (unconfirmed.length > 0) {
+    const days = unconfirmed.length === 1 ? unconfirmed[0] : `${unconfirmed[0]} to ${unconfirmed.at(-1)}`
+    return `only former signers have signed records of earlier days (${days}), and too few present ones have them. Start and update all nodes that have them, or restore their table signed_days from a backup and restart them. Otherwise, days are signed three days late, without these records, which then prove nothing any more`
+  }
+  if (lacksHistory) {
+    return 'this node lacks records of earlier days. Connect it to nodes that have them, or restore the table signed_days from a backup'
+  }
   const round = firstRoundOf(day + 1, constants)
   const { silent, differing } = agreement.missing(day, constants.at(round).signers.signersAt(round))
   const names = (signers: readonly Address[]): string =>
     signers.map((signer) => signerText(constants, signer)).join(', ')
-  const unable = silent.filter((signer) => cannotSign.includes(signer))
-  const others = silent.filter((signer) => !unable.includes(signer))
+  const unable = silent.filter((signer) => signer === cannotSign)
+  const others = silent.filter((signer) => signer !== cannotSign)
   const reasons = [
-    ...(others.length === 0
-      ? []
-      : [
-          `signatures of ${names(others)} are missing. Start these nodes, update old ones, and see that they reach their databases and peers`,
-        ]),
-    ...(differing.length === 0
-      ? []
-      : [
-          `the tables of ${names(differing)} have other prices than most. Update old nodes, and run gossip-price resync on these`,
-        ]),
-    ...(unable.length === 0
-      ? []
-      : [`${names(unable)} cannot sign it, since the signing history of this key begins later`]),
-  ]
+    others.length > 0 &&
+      `signatures of ${names(others)} are missing. Start these nodes, update old ones, and see that they reach their databases and peers`,
+    differing.length > 0 &&
+      `the tables of ${names(differing)} have other prices than most. Update old nodes, and run gossip-price resync on these`,
+    unable.length > 0 && `${names(unable)} cannot sign it, since the signing history of this key begins later`,
+  ].filter((reason) => reason !== false)
   return reasons.length === 0 ? 'the signers have signed different records of it' : reasons.join('; ')
 }

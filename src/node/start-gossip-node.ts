@@ -15,7 +15,7 @@ import { createCurrentPrices } from '../exchanges/source-prices.ts'
 import { toHex } from '../protocol/hex.ts'
 import { type ConstantsByRound, constantsAt, isSimulatedNetwork } from '../protocol/network.ts'
 import type { PriceStatement } from '../protocol/statement.ts'
-import { LastingDays } from '../days/lasting-days.ts'
+import { createLastingDays } from '../days/lasting-days.ts'
 import { IncompleteRounds } from '../days/incomplete-rounds.ts'
 import type { VersionChain } from '../protocol/members/version-chain.ts'
 import { createGossipNode } from './gossip-node.ts'
@@ -112,7 +112,7 @@ export async function startGossipNode(
     },
   })
   const ofDays = { ...forPart(components, 'days'), curve, constants }
-  const lastingDays = new LastingDays({
+  const lastingDays = createLastingDays({
     ...ofDays,
     table: table.table,
     disk: disk.completeDays(constants.network),

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { it } from 'node:test'
 import type { DayTable } from '../../src/days/day-ledger.ts'
-import { LastingDays } from '../../src/days/lasting-days.ts'
+import { createLastingDays } from '../../src/days/lasting-days.ts'
 import { NodeDisk } from '../../src/db/disk/node-disk.ts'
 import { type StoredDay, readStoredDay } from '../../src/protocol/days/day-json.ts'
 import { type DayNumber, createDay, dayData, firstRoundOf } from '../../src/protocol/days/day-record.ts'
@@ -43,7 +43,7 @@ it('writes signed days again that a database has lost, and computes none while i
   let isAway = false
   const completeDays = disk.completeDays(constants.network)
   const logger = new RecordingLogger()
-  const days = new LastingDays({
+  const days = createLastingDays({
     logger,
     curve: testCurve,
     table,
