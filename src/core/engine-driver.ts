@@ -1,6 +1,7 @@
 import type { ClockMonitor } from './consensus/clock-offset.ts'
 import type { CoSigner, Objection } from './consensus/co-signer.ts'
 import type { EngineEffect, EngineEvent, Engine } from './consensus/engine.ts'
+import type { Equivocation, EvidenceStore } from './consensus/equivocation.ts'
 import type { PendingRows } from './consensus/pending-rows.ts'
 import type { PriceRow, WriteOutcome } from './consensus/price-rows.ts'
 import type { Signer } from './consensus/signer.ts'
@@ -13,7 +14,6 @@ import type { ConstantsByRound } from '../protocol/network.ts'
 import type { Observation } from '../protocol/price.ts'
 import { type PriceStatement, type Round, type StatementId, roundAt } from '../protocol/statement.ts'
 import { statementId } from '../protocol/typed-data.ts'
-import type { EvidenceWriter } from './evidence-writer.ts'
 import type { NodeEvents } from './events.ts'
 
 /** Old rounds are forgotten when the statement of the new one has been sent, milliseconds. */
@@ -23,9 +23,12 @@ const FORGET_AFTER_MS = 1_000
  * for less time, and is corrected, does not keep it from signing.
  */
 const REMEMBERED_ROUNDS = 100
+const EVIDENCE_RETRY_MS = 60_000
+/** Proofs of equivocations that wait for the disk at the same time. */
+const RETRIED_LIMIT = 100
 
 /** What the effects of the engine are passed to, and where signatures of this node come from. */
-export interface DriverComponents extends Pick<Components, 'clock' | 'counters' | 'logger'> {
+interface DriverComponents extends Pick<Components, 'clock' | 'counters' | 'logger'> {
   readonly events: NodeEvents
   readonly engine: Engine
   readonly signer: Signer
@@ -36,7 +39,7 @@ export interface DriverComponents extends Pick<Components, 'clock' | 'counters' 
   readonly publisher: Pick<PricePublisher, 'publish'>
   readonly pendingRows: Pick<PendingRows, 'keep' | 'flush' | 'settle'>
   readonly writer: Pick<TableWriter, 'enqueue'>
-  readonly evidence: Pick<EvidenceWriter, 'store'>
+  readonly evidence: EvidenceStore
 }
 
 /** Passes events and the time to the engine, and does what it decides. */
@@ -48,6 +51,7 @@ export class EngineDriver {
   readonly #tasks = new Set<Promise<void>>()
   readonly #stopping = new AbortController()
   #cancelTick: (() => void) | undefined
+  #retriedProofs = 0
 
   constructor(components: DriverComponents, constants: ConstantsByRound) {
     this.#components = components
@@ -117,7 +121,7 @@ export class EngineDriver {
   }
 
   #perform(effect: EngineEffect): void {
-    const { publisher, pendingRows, writer, evidence } = this.#components
+    const { publisher, pendingRows, writer } = this.#components
     switch (effect.kind) {
       case 'consider':
         this.#run(this.#coSign(effect.id, effect.statement))
@@ -133,7 +137,7 @@ export class EngineDriver {
         writer.enqueue(effect.row)
         break
       case 'equivocation':
-        this.#run(evidence.store(effect.equivocation, this.#stopping.signal))
+        this.#run(this.#storeEvidence(effect.equivocation))
         break
       case 'held':
       case 'signature':
@@ -156,6 +160,24 @@ export class EngineDriver {
       if (error !== signal.reason) {
         logger.error('a statement was not considered for co-signing; please report this', { id, error })
       }
+    }
+  }
+
+  /** Stores a proof against a dishonest signer, and tries again while the disk fails. */
+  async #storeEvidence(equivocation: Equivocation): Promise<void> {
+    const { evidence, clock, logger } = this.#components
+    const { signal } = this.#stopping
+    for (let attempt = 1; !signal.aborted; attempt++) {
+      try {
+        return await evidence.keep(equivocation)
+      } catch (error) {
+        const cause = 'writing to GP_DATADIR failed; free disk space or repair the directory'
+        if (attempt === 1) logger.error(`the proof of an equivocation was not stored: ${cause}`, { error })
+        if (attempt === 1 && this.#retriedProofs === RETRIED_LIMIT) return
+      }
+      this.#retriedProofs += 1
+      await clock.sleep(EVIDENCE_RETRY_MS, signal).catch(() => undefined)
+      this.#retriedProofs -= 1
     }
   }
 

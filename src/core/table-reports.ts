@@ -1,5 +1,4 @@
 import type { PriceRow } from './consensus/price-rows.ts'
-import { RecentMap } from '../lib/recent-map.ts'
 import type { Attestation, StatementId } from '../protocol/statement.ts'
 
 /** A row that is known to be in the table, or to have lost its slot there. */
@@ -20,41 +19,3 @@ export type TableEvent =
   | { readonly kind: 'server' }
   | { readonly kind: 'committed' | 'disputed'; readonly rows: readonly KnownRow[] }
   | { readonly kind: 'unanswered'; readonly rows: readonly PriceRow[] }
-
-/** More than the table has of the last rounds, which it is asked for again and again: about two megabytes. */
-const KNOWN_LIMIT = 16_384
-
-/** Reports what a node learns about its table: each row once. */
-export class TableReports {
-  #onEvent: ((event: TableEvent) => void) | undefined
-  readonly #known = new RecentMap<StatementId, 'committed' | 'disputed'>({ limit: KNOWN_LIMIT })
-
-  constructor({ onEvent }: { readonly onEvent?: ((event: TableEvent) => void) | undefined }) {
-    this.#onEvent = onEvent
-  }
-
-  has(id: StatementId): boolean {
-    return this.#known.has(id)
-  }
-
-  /** Another server answers. */
-  forget(): void {
-    this.#known.clear()
-    this.emit({ kind: 'server' })
-  }
-
-  report(kind: 'committed' | 'disputed', rows: readonly KnownRow[]): void {
-    const news = rows.filter(({ id }) => this.#known.get(id) !== kind)
-    for (const { id } of news) this.#known.set(id, kind)
-    if (news.length > 0) this.emit({ kind, rows: news })
-  }
-
-  emit(event: TableEvent): void {
-    this.#onEvent?.(event)
-  }
-
-  /** Nothing is reported any more. */
-  stop(): void {
-    this.#onEvent = undefined
-  }
-}

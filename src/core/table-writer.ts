@@ -2,11 +2,12 @@ import { waitAtMost } from '../lib/async.ts'
 import type { PriceRow, PriceTable, RoundRange, TableContents, WriteOutcome } from './consensus/price-rows.ts'
 import { KEPT_MS, LOST_AT_ONCE, type PendingRows } from './consensus/pending-rows.ts'
 import { DAY_MS } from '../lib/moment.ts'
+import { RecentMap } from '../lib/recent-map.ts'
 import type { Hex } from '../protocol/hex.ts'
 import type { NetworkConstants } from '../protocol/network.ts'
 import { type Attestation, type Round, type StatementId, roundAt } from '../protocol/statement.ts'
 import { TableOutage, type TableOutageComponents } from './table-outage.ts'
-import { type KnownRow, type TableEvent, TableReports } from './table-reports.ts'
+import type { KnownRow, TableEvent } from './table-reports.ts'
 
 export interface TableWriterOptions extends TableOutageComponents {
   readonly table: PriceTable
@@ -42,6 +43,8 @@ export const QUESTION_INTERVAL_MS = 60_000
 const ASK_DELAY_MS = 400
 /** The current round, and those whose rows may still be on their way into the table. */
 export const RECENT_ROUNDS = 3
+/** More than the table has of the last rounds, which it is asked for again and again: about two megabytes. */
+const REPORTED_LIMIT = 16_384
 
 /**
  * Writes rows to the table, each when it is this node's turn, and retries for as long as the table is unavailable.
@@ -56,7 +59,7 @@ export class TableWriter {
   readonly #startedAtWallMs: number
   /** Rows stay here until the table has answered for them. */
   readonly #pending = new Map<StatementId, PendingRow>()
-  readonly #reports: TableReports
+  readonly #reported = new RecentMap<StatementId, 'committed' | 'disputed'>({ limit: REPORTED_LIMIT })
   readonly #outage: TableOutage
   #state: 'new' | 'started' | 'stopping' | 'stopped' = 'new'
   /** What the last answer said of the server; undefined before the first one. */
@@ -77,7 +80,6 @@ export class TableWriter {
   constructor(options: TableWriterOptions) {
     this.#options = options
     this.#outage = new TableOutage(options)
-    this.#reports = new TableReports(options)
     this.#startedAtWallMs = options.clock.now().wallMs
     options.table.watch?.(() => this.ask())
   }
@@ -91,13 +93,10 @@ export class TableWriter {
     this.#wake()
   }
 
-  /** Takes a row to write at this node's turn. Nothing is written before {@link start}. */
-  enqueue(row: PriceRow): void {
-    if (!this.#pending.has(row.attestation.id)) this.#add(row, { isLost: false })
-  }
-
-  #add(row: PriceRow, { isLost }: Pick<PendingRow, 'isLost'>): void {
+  /** Takes a row to write at this node's turn; `isLost`: the table had it. Nothing is written before {@link start}. */
+  enqueue(row: PriceRow, { isLost } = { isLost: false }): void {
     const { attestation, lastSignedAtMs } = row
+    if (this.#pending.has(attestation.id)) return
     const { monoMs, wallMs } = this.#options.clock.now()
     const turnDelayMs = this.#options.turnDelayMs?.(attestation) ?? 0
     // Rows that an earlier process left have been pending since then.
@@ -127,7 +126,7 @@ export class TableWriter {
       this.#settle(rows, (id) => outcomes.get(id))
       return outcomes
     } catch (error) {
-      this.#reports.emit({ kind: 'unanswered', rows })
+      if (!this.#hasStopped) this.#options.onEvent?.({ kind: 'unanswered', rows })
       throw error
     }
   }
@@ -140,15 +139,13 @@ export class TableWriter {
    */
   async countMissing(rounds: RoundRange): Promise<number> {
     await this.#compare(rounds)
-    const { from, before } = rounds
-    return Array.from(this.#pending.values(), ({ row }) => row.attestation.statement.round).filter(
-      (round) => round >= from && round < before,
-    ).length
+    return [...this.#pending.values()].map(roundOf).filter((round) => round >= rounds.from && round < rounds.before)
+      .length
   }
 
   /** Whether the table has a statement, as far as its last answers say. */
   has(id: StatementId): boolean {
-    return this.#reports.has(id)
+    return this.#reported.has(id)
   }
 
   /** Names the server that takes the rows, as {@link TableContents} does; undefined while there is none. */
@@ -191,7 +188,6 @@ export class TableWriter {
     this.#sleep.abort()
     await waitAtMost(clock, STOP_TIMEOUT_MS, this.#running)
     this.#state = 'stopped'
-    this.#reports.stop()
     const rows = this.#pending.size
     if (rows === 0) return
     logger.info('stopped with rows that are not in the table; they are on the disk, and written after the next start', {
@@ -254,10 +250,10 @@ export class TableWriter {
   #due(): readonly PendingRow[] {
     const untilMs = this.#state === 'started' ? this.#nowMs : Number.POSITIVE_INFINITY
     const due = Array.from(this.#pending.values()).filter(({ turnAtMs }) => turnAtMs <= untilMs)
-    const [first, ...others] = due.slice(0, BATCH_SIZE)
-    if (first === undefined) return []
-    const { round } = first.row.attestation.statement
-    return [first, ...others.filter(({ row }) => Math.abs(row.attestation.statement.round - round) < this.#roundsOfDay)]
+    const [first] = due
+    return due
+      .slice(0, BATCH_SIZE)
+      .filter((each) => first && Math.abs(roundOf(each) - roundOf(first)) < this.#roundsOfDay)
   }
 
   /** Answers of the table are ignored then. */
@@ -277,7 +273,7 @@ export class TableWriter {
   async #writeDue(due: readonly PendingRow[]): Promise<void> {
     // Others may have written them, unless this node has the first turn.
     if (this.#state === 'started' && due.some(({ turnDelayMs }) => turnDelayMs > 0)) {
-      const rounds = due.map(({ row }) => row.attestation.statement.round)
+      const rounds = due.map(roundOf)
       await this.#compare({ from: Math.min(...rounds) as Round, before: (Math.max(...rounds) + 1) as Round })
     }
     const rows = due.map(({ row }) => row).filter(({ attestation }) => this.#pending.has(attestation.id))
@@ -304,8 +300,8 @@ export class TableWriter {
     const { committed, disputed } = await this.#compare({ from, before })
     this.#askedBefore = before
     const known = (id: StatementId): KnownRow => ({ id, attestation: this.#options.attestationOf?.(id) })
-    this.#reports.report('committed', Array.from(committed, known))
-    this.#reports.report('disputed', Array.from(disputed, known))
+    this.#report('committed', Array.from(committed, known))
+    this.#report('disputed', Array.from(disputed, known))
     if (this.#mustAsk && this.#outage.reason !== undefined) {
       const nowMs = this.#nowMs
       for (const pending of this.#pending.values()) pending.turnAtMs = nowMs + pending.turnDelayMs
@@ -341,7 +337,7 @@ export class TableWriter {
     this.#settle(found, (id) => ({ kind: committed.has(id) ? 'present' : 'slot-taken' }))
     const time = { network, fromMs: rounds.from * intervalMs, untilMs: rounds.before * intervalMs }
     const lost = writtenRows?.lost(time, new Set([...committed, ...disputed])) ?? []
-    for (const row of lost) if (!this.#pending.has(row.attestation.id)) this.#add(row, { isLost: true })
+    for (const row of lost) this.enqueue(row, { isLost: true })
     // Otherwise, only a write shows whether the table takes rows.
     if (this.#pending.size === 0) this.#outage.noteSuccess(0)
     return { ...contents, lost }
@@ -355,7 +351,15 @@ export class TableWriter {
     const before = this.#nextRound as Round
     const from = Math.max(0, before - (KEPT_MS / DAY_MS) * this.#roundsOfDay) as Round
     this.#uncompared = { from, before }
-    this.#reports.forget()
+    this.#reported.clear()
+    this.#options.onEvent?.({ kind: 'server' })
+  }
+
+  /** Reports each row once. */
+  #report(kind: 'committed' | 'disputed', rows: readonly KnownRow[]): void {
+    const news = rows.filter(({ id }) => this.#reported.get(id) !== kind)
+    for (const { id } of news) this.#reported.set(id, kind)
+    if (news.length > 0 && !this.#hasStopped) this.#options.onEvent?.({ kind, rows: news })
   }
 
   #reportRestored(): void {
@@ -390,9 +394,13 @@ export class TableWriter {
         logger.error('what follows a write failed; please report this', { id, error })
       }
     }
-    this.#reports.report('committed', present)
-    this.#reports.report('disputed', disputed)
+    this.#report('committed', present)
+    this.#report('disputed', disputed)
   }
+}
+
+function roundOf({ row }: PendingRow): Round {
+  return row.attestation.statement.round
 }
 
 function earliest(rows: Iterable<PendingRow>, timeOf: (row: PendingRow) => number): number {

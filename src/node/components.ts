@@ -13,7 +13,7 @@ import type { Hex } from '../protocol/hex.ts'
 import type { PriceHistory } from '../protocol/history.ts'
 import type { Secp256k1 } from '../protocol/signature.ts'
 import type { Metrics } from '../monitoring/metrics.ts'
-import type { EvidenceStore } from '../core/evidence-writer.ts'
+import type { EvidenceStore } from '../core/consensus/equivocation.ts'
 
 /** What every node uses. */
 export interface NodeComponents extends Components {

@@ -6,7 +6,6 @@ import { engineRules } from '../core/consensus/statement-state.ts'
 import { writeTurnDelayMs } from '../core/consensus/timing.ts'
 import { EngineDriver } from '../core/engine-driver.ts'
 import type { NodeActivity, NodeEvents } from '../core/events.ts'
-import { EvidenceWriter } from '../core/evidence-writer.ts'
 import { PricePublisher } from '../core/gossip/price-publisher.ts'
 import { PriceValidator } from '../core/gossip/price-validator.ts'
 import { SignatureVerifier } from '../core/gossip/signature-verifier.ts'
@@ -151,7 +150,7 @@ export async function createGossipNode<Network extends PeerNetwork>(
     },
   })
 
-  const evidence = new EvidenceWriter({ ...common, evidence: backends.evidence })
+  const { evidence } = backends
   const { clockMonitor, refuser } = notices
   const driver = new EngineDriver(
     { ...common, events, engine, signer, clockMonitor, publisher, coSigner, refuser, pendingRows, writer, evidence },

@@ -9,7 +9,6 @@ import { createLocalSigner } from '../../src/keys/typed-data-signer.ts'
 import { engineRules } from '../../src/core/consensus/statement-state.ts'
 import { Emitter } from '../../src/lib/emitter.ts'
 import { EngineDriver } from '../../src/core/engine-driver.ts'
-import { EvidenceWriter } from '../../src/core/evidence-writer.ts'
 import { Refuser } from '../../src/p2p/notices/refuser.ts'
 import { logStatements } from '../../src/monitoring/statement-log.ts'
 import type { NodeActivity } from '../../src/core/events.ts'
@@ -131,16 +130,12 @@ export function createDriver(
           onDisk.push(store.signaturesOf(row.attestation.id))
         },
       },
-      evidence: new EvidenceWriter({
-        evidence: {
-          keep: async (equivocation) => {
-            if (disk.refuses !== undefined) throw disk.refuses
-            evidence.push(equivocation)
-          },
+      evidence: {
+        keep: async (equivocation) => {
+          if (disk.refuses !== undefined) throw disk.refuses
+          evidence.push(equivocation)
         },
-        clock,
-        logger,
-      }),
+      },
       clock,
       counters,
       events,

@@ -135,7 +135,7 @@ const driver = new EngineDriver(
     refuser: { refuse: () => Promise.resolve() },
     pendingRows,
     writer,
-    evidence: { store: () => Promise.resolve() },
+    evidence: { keep: () => Promise.resolve() },
     clock,
     counters,
     events: new Emitter<NodeActivity>(logger),

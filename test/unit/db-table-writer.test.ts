@@ -2,8 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { RELEASE_DELAY_MS } from '../../src/core/consensus/pending-rows.ts'
 import { TableUnavailableError } from '../../src/core/consensus/price-rows.ts'
-import { type TableEvent, TableReports } from '../../src/core/table-reports.ts'
-import { BATCH_SIZE, TableWriter } from '../../src/core/table-writer.ts'
+import { BATCH_SIZE, QUESTION_INTERVAL_MS, TableWriter } from '../../src/core/table-writer.ts'
 import { DAY_MS } from '../../src/lib/moment.ts'
 import type { StatementId } from '../../src/protocol/statement.ts'
 import { priceRow } from '../helpers/price-rows.ts'
@@ -350,15 +349,15 @@ it('a table with another interval stops the writer, and is reported once', async
   assert.equal(clock.pending, 0)
 })
 
-it('each row is reported once, also in the largest networks', () => {
-  const reported: number[] = []
-  const onEvent = (event: TableEvent): void => void (event.kind === 'committed' && reported.push(event.rows.length))
-  const reports = new TableReports({ onEvent })
+it('each row is reported once, also in the largest networks', async () => {
+  const { table, writer, clock, events } = createTestWriter()
   // Three rounds of 64 pairs and signers.
-  const all = Array.from({ length: 3 * 64 * 64 }, (_, index) => ({
-    id: `0x${index}` as StatementId,
-    attestation: undefined,
-  }))
-  for (let answer = 0; answer < 2; answer++) reports.report('committed', all)
-  assert.deepEqual(reported, [all.length])
+  for (let index = 0; index < 3 * 64 * 64; index++) table.committed.add(`0x${index}` as StatementId)
+  writer.start()
+  await clock.advance(QUESTION_INTERVAL_MS - 1)
+  const asked = table.reads.length
+  await clock.advance(QUESTION_INTERVAL_MS)
+  assert.ok(table.reads.length > asked)
+  const reported = events.flatMap((event) => (event.kind === 'committed' ? event.rows.length : []))
+  assert.deepEqual(reported, [table.committed.size])
 })

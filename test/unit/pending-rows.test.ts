@@ -33,7 +33,15 @@ describe('revalidatePending', () => {
   })
 
   const { signers } = constants([alice, bob])
-  const changes: [string, Attestation, Partial<NetworkConstants>][] = [
+  const named = {
+    network: /GP_NETWORK/,
+    pair: /GP_PAIRS/,
+    source: /GP_SOURCE/,
+    round: /GP_FETCHPRICEINTERVAL/,
+    content: /differ from what was signed/,
+    quorum: /no quorum/,
+  }
+  const changes: [keyof typeof named, Attestation, Partial<NetworkConstants>][] = [
     ['network', quorum, { network: 'another' }],
     ['pair', quorum, { pairs: ['BTC-USD'] }],
     ['source', quorum, { source: 'elsewhere' }],
@@ -46,7 +54,9 @@ describe('revalidatePending', () => {
   ]
   for (const [fault, attestation, changed] of changes) {
     it(`rejects a row whose ${fault} does not match the current configuration: ${Object.keys(changed).join()}`, () => {
-      assert.equal(pendingRow(attestation, changed), fault)
+      const reason = pendingRow(attestation, changed)
+      assert.ok(typeof reason === 'string')
+      assert.match(reason, named[fault])
     })
   }
 })

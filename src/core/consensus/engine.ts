@@ -176,7 +176,7 @@ export class Engine {
   #settle(id: StatementId, outcome: WriteOutcome, step: Step): void {
     const state = this.#pool.get(id)
     if (state === undefined || state.isSettled) return
-    state.settle(phaseAfter(outcome))
+    state.settle(PHASE_AFTER[outcome.kind])
     this.#moved(state, step)
     // Not by the wall clock, which may have been set back since the collect window ended.
     if (!this.#pool.rounds.has(state)) this.#forget(state)
@@ -276,14 +276,5 @@ interface Step {
   readonly isRestoring: boolean
 }
 
-function phaseAfter(outcome: WriteOutcome): 'committed' | 'disputed' | 'parked' {
-  switch (outcome.kind) {
-    case 'written':
-    case 'present':
-      return 'committed'
-    case 'slot-taken':
-      return 'disputed'
-    case 'refused':
-      return 'parked'
-  }
-}
+/** The phase of a statement after each answer of the table. */
+const PHASE_AFTER = { written: 'committed', present: 'committed', 'slot-taken': 'disputed', refused: 'parked' } as const

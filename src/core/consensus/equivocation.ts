@@ -1,6 +1,6 @@
 import type { Address } from '../../protocol/address.ts'
 import { type Secp256k1, recoverSigner } from '../../protocol/signature.ts'
-import type { PriceStatement, Signature, StatementId, Slot } from '../../protocol/statement.ts'
+import { type PriceStatement, type Signature, type Slot, type StatementId, slotOf } from '../../protocol/statement.ts'
 import { statementId } from '../../protocol/typed-data.ts'
 
 /** A statement with one signature over it. */
@@ -16,6 +16,11 @@ export interface Equivocation {
   readonly slot: Slot
   /** In ascending order of their ids, so that all nodes store the same. */
   readonly statements: readonly [SignedStatement, SignedStatement]
+}
+
+/** Stores proofs against dishonest signers. */
+export interface EvidenceStore {
+  keep(equivocation: Equivocation): void | Promise<void>
 }
 
 /** The order of the two does not matter. */
@@ -38,15 +43,11 @@ export function equivocationFault(
   { signer, slot, statements }: Equivocation,
 ): EquivocationFault | undefined {
   for (const { id, statement, signature } of statements) {
-    if (!isOf(slot, statement)) return 'other-slot'
+    if (slotOf(statement) !== slotOf(slot)) return 'other-slot'
     if (statementId(statement) !== id) return 'wrong-id'
     const recovered = recoverSigner(curve, { id, signature })
     if ('fault' in recovered) return 'bad-signature'
     if (recovered.signer !== signer) return 'other-signer'
   }
   return statements[0].id === statements[1].id ? 'same-statement' : undefined
-}
-
-function isOf(slot: Slot, { network, pair, round, proposer }: PriceStatement): boolean {
-  return network === slot.network && pair === slot.pair && round === slot.round && proposer === slot.proposer
 }

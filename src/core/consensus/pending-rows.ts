@@ -85,21 +85,16 @@ export class PendingRows {
   /** The rows that waited when the node ended, as far as the constants allow them now. */
   restore(constants: ConstantsByRound): readonly PriceRow[] {
     const { store, counters, logger } = this.#components
-    const rows: PriceRow[] = []
-    const faults: PendingRowFault[] = []
-    for (const pending of store.waiting()) {
-      const row = revalidatePending(pending, constants)
-      if (typeof row === 'string') faults.push(row)
-      else rows.push(row)
-    }
+    const checked = store.waiting().map((row) => revalidatePending(row, constants))
+    const rows = checked.filter((each) => typeof each !== 'string')
+    const faults = checked.filter((each) => typeof each === 'string')
     if (rows.length > 0) {
       counters.add('gp_outbox_restored_total', {}, rows.length)
       logger.info('rows that waited for Postgres when this node ended are written after a quiet period', {
         rows: rows.length,
       })
     }
-    for (const [fault, those] of Map.groupBy(faults, (each) => each)) {
-      const why = FAULTS[fault]
+    for (const [why, those] of Map.groupBy(faults, (each) => each)) {
       logger.warn(`rows on the disk of this node are not written, and stay there: ${why}`, { rows: those.length })
     }
     const parked = store.parked()
@@ -203,41 +198,31 @@ export class PendingRows {
   }
 }
 
-/** Why a row that was pending when the node ended cannot be written under the present configuration. */
-export type PendingRowFault = 'network' | 'pair' | 'source' | 'round' | 'content' | 'quorum'
-
 /**
  * Validates a row of the store under the present configuration.
  *
- * @returns the row without signatures of signers that are no longer allowed, or why it cannot be written
+ * @returns the row without signatures of signers that are no longer allowed, or why such rows cannot be written
  */
 export function revalidatePending(
   { attestation: { id, statement, signatures }, lastSignedAtMs }: PriceRow,
   constants: ConstantsByRound,
-): PriceRow | PendingRowFault {
+): PriceRow | string {
   const { network, intervalMs, signers } = constants
   const { proposer, round } = statement
   const { pairs, source, minimumSigners } = constants.at(round)
-  if (statement.network !== network) return 'network'
-  if (!pairs.includes(statement.pair)) return 'pair'
-  if (statement.source !== source) return 'source'
-  if (roundAt(statement.observedAt, intervalMs) !== round) return 'round'
-  if (statementId(statement) !== id) return 'content'
+  if (statement.network !== network) return 'they belong to another GP_NETWORK'
+  if (!pairs.includes(statement.pair)) return 'their pair is not in GP_PAIRS any more'
+  if (statement.source !== source) return 'they have another GP_SOURCE'
+  if (roundAt(statement.observedAt, intervalMs) !== round)
+    return 'their rounds have another length than GP_FETCHPRICEINTERVAL'
+  if (statementId(statement) !== id) return 'they differ from what was signed; check the disk, and please report this'
   const allowed = new Map(
     [...signatures]
       .filter(([signer]) => signers.allows(signer, round))
       // The proposer first: a maximum that was lowered since must not leave it out.
       .toSorted(([a], [b]) => Number(b === proposer) - Number(a === proposer)),
   )
-  if (!isQuorum(allowed, statement, minimumSigners)) return 'quorum'
+  if (!isQuorum(allowed, statement, minimumSigners))
+    return 'they have no quorum under the present GP_SIGNERS and GP_MINIMUMSIGNERCOUNT'
   return { attestation: { id, statement, signatures: allowed }, lastSignedAtMs }
-}
-
-const FAULTS: Readonly<Record<PendingRowFault, string>> = {
-  network: 'they belong to another GP_NETWORK',
-  pair: 'their pair is not in GP_PAIRS any more',
-  source: 'they have another GP_SOURCE',
-  round: 'their rounds have another length than GP_FETCHPRICEINTERVAL',
-  content: 'they differ from what was signed; check the disk, and please report this',
-  quorum: 'they have no quorum under the present GP_SIGNERS and GP_MINIMUMSIGNERCOUNT',
 }

@@ -22,7 +22,7 @@ export interface Validator {
   validate(data: Uint8Array, sender: Sender): ValidationResult | Promise<ValidationResult>
 }
 
-export interface InboxComponents extends Pick<Components, 'counters' | 'logger'> {
+interface InboxComponents extends Pick<Components, 'counters' | 'logger'> {
   readonly scores: PeerScores
   /** Is told of every result. */
   readonly incompatiblePeers: Pick<IncompatiblePeers, 'validated'>
@@ -57,7 +57,13 @@ export class Inbox {
   }
 
   start(): void {
-    this.#options.topic.start((data, from) => this.#receiveFromTopic(data, from))
+    const { topic } = this.#options
+    topic.start(async (data, from) => {
+      const result = await this.receive(data, from)
+      const copy = result.kind === 'ignore' ? result.encoding?.copy : undefined
+      if (copy !== undefined) await topic.publish(copy)
+      return result
+    })
   }
 
   stop(): void {
@@ -73,13 +79,6 @@ export class Inbox {
     counters.add('gp_messages_received_total', { topic: label, verdict: result.kind, code })
     incompatiblePeers.validated(from, { source: label, data, verdict: result })
     if (result.kind === 'reject') scores.penalize(from, result)
-    return result
-  }
-
-  async #receiveFromTopic(data: Uint8Array, from: string): Promise<ValidationResult> {
-    const result = await this.receive(data, from)
-    const copy = result.kind === 'ignore' ? result.encoding?.copy : undefined
-    if (copy !== undefined) await this.#options.topic.publish(copy)
     return result
   }
 
@@ -109,8 +108,7 @@ export class Inbox {
     const { scores, logger } = this.#components
     try {
       if (scores.isBanned(from)) return ignore('flood')
-      const result = await this.#read(data, from)
-      return (await this.#validateNormalized({ data, from }, result)) ?? result
+      return await this.#validateNormalized(data, from, await this.#read(data, from))
     } catch (error) {
       logger.error('a message could not be validated; please report this', { error })
       return ignore('internal-error')
@@ -131,17 +129,13 @@ export class Inbox {
    * Validates what standard protobuf libraries read in a message that was not accepted, if that is something else: who
    * forwards it means well. Older nodes would ban this node for it, so it is forwarded in the usual encoding.
    */
-  async #validateNormalized(
-    { data, from }: Pick<Message, 'data' | 'from'>,
-    first: ValidationResult,
-  ): Promise<ValidationResult | undefined> {
-    const { encoding } = this.#options.validator
+  async #validateNormalized(data: Uint8Array, from: string, first: ValidationResult): Promise<ValidationResult> {
     // A message field in several parts can be well formed and not be what was signed. Then its signer is unknown.
-    if (first.kind === 'accept' || (first.kind === 'ignore' && first.code !== 'signer-not-allowed')) return undefined
-    const read = normalize(encoding, data)
-    if (read === undefined || read.differences.size === 0) return undefined
+    if (first.kind === 'accept' || (first.kind === 'ignore' && first.code !== 'signer-not-allowed')) return first
+    const read = normalize(this.#options.validator.encoding, data)
+    if (read === undefined || read.differences.size === 0) return first
     const second = await this.#read(read.bytes, from)
-    if (second.kind === 'reject' || (first.kind === 'ignore' && second.kind === 'ignore')) return undefined
+    if (second.kind === 'reject' || (first.kind === 'ignore' && second.kind === 'ignore')) return first
     if (isNotValidated(second)) return second
     const copy = second.kind === 'accept' ? read.bytes : undefined
     return { kind: 'ignore', code: 'encoding', encoding: { differences: [...read.differences], copy } }

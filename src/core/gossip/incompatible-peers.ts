@@ -1,6 +1,6 @@
 import type { Components } from '../../lib/components.ts'
 import { RecentMap } from '../../lib/recent-map.ts'
-import { type BucketSetting, TokenBucket } from '../../lib/token-bucket.ts'
+import { type BucketSetting, TokenBuckets } from '../../lib/token-bucket.ts'
 import type { NetworkConstants } from '../../protocol/network.ts'
 import type { PeerScores } from './peer-scores.ts'
 import { type UnusualEncoding, type ValidationResult, isNotValidated } from './validation-result.ts'
@@ -12,9 +12,6 @@ const PEERS_LIMIT = 512
 const LISTED_LIMIT = 5
 /** New peer ids are free and must not fill the log. Peers of signers have as many warnings of their own. */
 const WARNINGS: BucketSetting = { capacity: 16, refillPerSecond: 1 / 60 }
-
-/** Codes of ignored messages that this node cannot read, or only just. */
-const INCOMPATIBLE: ReadonlySet<string> = new Set(['version', 'encoding'])
 
 /** What peers send: messages of a topic, by its label, or sync requests and responses. */
 const CONTENT = { prices: 'prices', status: 'statuses', refusals: 'refusals', sync: 'questions or answers' } as const
@@ -63,14 +60,13 @@ export class IncompatiblePeers {
     string,
     { readonly loggedCodes: Set<string>; readonly problems: Map<Source, Problem> }
   >({ limit: PEERS_LIMIT })
-  readonly #warnings: { readonly signerPeers: TokenBucket; readonly others: TokenBucket }
+  /** By whether a peer is that of a signer. */
+  readonly #warnings = new TokenBuckets<boolean>({ ...WARNINGS, limit: 2 })
   #suppressed = 0
 
   constructor(components: IncompatiblePeersComponents, rules: FaultRules) {
-    const { monoMs } = components.clock.now()
     this.#components = components
     this.#rules = rules
-    this.#warnings = { signerPeers: new TokenBucket(WARNINGS, monoMs), others: new TokenBucket(WARNINGS, monoMs) }
   }
 
   /** Records the result of a validation. */
@@ -79,7 +75,9 @@ export class IncompatiblePeers {
     message: { readonly source: Source; readonly data: Uint8Array; readonly verdict: ValidationResult },
   ): void {
     const { source, data, verdict } = message
-    if (verdict.kind === 'reject' || (verdict.kind === 'ignore' && INCOMPATIBLE.has(verdict.code))) {
+    // Those that this node cannot read, or only just.
+    const isUnusual = verdict.kind === 'ignore' && (verdict.code === 'version' || verdict.code === 'encoding')
+    if (verdict.kind === 'reject' || isUnusual) {
       this.faulty(peerId, { source, data, ...verdict })
     } else if (!isNotValidated(verdict)) {
       this.#records.get(peerId)?.problems.delete(source)
@@ -115,8 +113,7 @@ export class IncompatiblePeers {
 
   #warn(peerId: string, { code, text }: Pick<Problem, 'code' | 'text'>): boolean {
     const { clock, logger, peers, scores } = this.#components
-    const warnings = scores.isSignerPeer(peerId) ? this.#warnings.signerPeers : this.#warnings.others
-    if (!warnings.take(1, clock.now().monoMs)) {
+    if (!this.#warnings.take(scores.isSignerPeer(peerId), 1, clock.now().monoMs)) {
       this.#suppressed += 1
       return false
     }
@@ -129,17 +126,15 @@ export class IncompatiblePeers {
 }
 
 /** What is wrong with the messages of a peer, and what to do about it. */
-function describe(
-  { code, data, encoding }: Incompatibility,
-  { network, intervalMs, maximumSigners }: FaultRules,
-): string {
+function describe({ code, data = new Uint8Array(), encoding }: Incompatibility, rules: FaultRules): string {
+  const { network, intervalMs, maximumSigners } = rules
   switch (code) {
     case 'version':
-      return versionPhrase(data)
+      return versionPhrase(versionOfMessage(data))
     case 'encoding':
       return `encoded with ${encoding?.differences.join(', ')}, for which older nodes ban it: this node reads them and sends them on in the usual encoding; update the software that wrote them`
     case 'wrong-network':
-      return `of the network ${networkPhrase(data)}, and this is ${network}: set the same GP_NETWORK on both`
+      return `of the network ${networkPhrase(networkOfMessage(data))}, and this is ${network}: set the same GP_NETWORK on both`
     case 'bad-round':
       return `that this node rejects: the round does not follow from the time with rounds of ${intervalMs / 1_000} s, as here; set the same GP_FETCHPRICEINTERVAL on both`
     case 'too-many-signatures':
@@ -149,8 +144,7 @@ function describe(
   }
 }
 
-function versionPhrase(data: Uint8Array | undefined): string {
-  const version = data === undefined ? 0 : versionOfMessage(data)
+function versionPhrase(version: number): string {
   if (version === 0)
     return `without a wire version, and this node reads version ${WIRE_VERSION}: the software there must name the version`
   const outdated = version > WIRE_VERSION ? 'this node' : 'the node there'
@@ -158,8 +152,7 @@ function versionPhrase(data: Uint8Array | undefined): string {
 }
 
 /** Text of an unknown peer, for logs and terminals. */
-function networkPhrase(data: Uint8Array | undefined): string {
-  const name = data === undefined ? '' : networkOfMessage(data)
+function networkPhrase(name: string): string {
   return /^[\w.-]{1,64}$/.test(name) ? name : 'of another name'
 }
 

@@ -52,14 +52,6 @@ export interface PeerScoresComponents extends Pick<Components, 'clock' | 'counte
   readonly hangUp: (peerId: string) => void
 }
 
-/** What peers may still send under these limits. */
-interface Allowance {
-  readonly messages: TokenBuckets<string>
-  readonly unknownMessages: TokenBucket
-  /** For a signature that does not count. */
-  readonly wastedPoints: number
-}
-
 interface Ban {
   readonly untilMs: number
   readonly count: number
@@ -73,16 +65,10 @@ export class PeerScores {
   readonly #components: PeerScoresComponents
   readonly #limits: () => TrafficLimits
   /** A change of the limits is rare, and everybody begins anew with it. */
-  readonly #allowanceOf = memoize(({ messages, wastedSignatures }: TrafficLimits): Allowance => {
-    return {
-      messages: new TokenBuckets({ ...messages, limit: PEERS_LIMIT }),
-      unknownMessages: new TokenBucket(messages, this.#nowMs()),
-      wastedPoints: Math.min(
-        POINTS.capacity / wastedSignatures.capacity,
-        POINTS.refillPerSecond / wastedSignatures.refillPerSecond,
-      ),
-    }
-  })
+  readonly #allowanceOf = memoize(({ messages }: TrafficLimits) => ({
+    messages: new TokenBuckets<string>({ ...messages, limit: PEERS_LIMIT }),
+    unknownMessages: new TokenBucket(messages, this.#nowMs()),
+  }))
   readonly #unknownTime: TimeBudget
   readonly #unknownConnections: TokenBucket
   readonly #points = new TokenBuckets<string>({ ...POINTS, limit: PEERS_LIMIT })
@@ -143,14 +129,11 @@ export class PeerScores {
   }
 
   senderOf(peerId: string): Sender {
+    const cause = { reason: 'waste', why: 'it sends signatures that do not count' }
     return {
       peerId,
       budget: this.isSignerPeer(peerId) ? undefined : this.#unknownTime,
-      wasted: () =>
-        this.#penalize(peerId, this.#allowanceOf(this.#limits()).wastedPoints, {
-          reason: 'waste',
-          why: 'it sends signatures that do not count',
-        }),
+      wasted: () => this.#penalize(peerId, wastedPoints(this.#limits()), cause),
     }
   }
 
@@ -201,4 +184,9 @@ export class PeerScores {
   #nowMs(): number {
     return this.#components.clock.now().monoMs
   }
+}
+
+/** The penalty for a signature that does not count. */
+function wastedPoints({ wastedSignatures: { capacity, refillPerSecond } }: TrafficLimits): number {
+  return Math.min(POINTS.capacity / capacity, POINTS.refillPerSecond / refillPerSecond)
 }

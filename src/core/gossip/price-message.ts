@@ -1,6 +1,6 @@
 import { ADDRESS_BYTES, addressFromBytes } from '../../protocol/address.ts'
-import { equalBytes, fromHex } from '../../protocol/hex.ts'
-import { SIGNATURES_LIMIT } from '../../protocol/network.ts'
+import { equalBytes, fromHex, toHex } from '../../protocol/hex.ts'
+import { type NetworkConstants, SIGNATURES_LIMIT } from '../../protocol/network.ts'
 import { type Price, isPriceTextFault, priceFromInteger } from '../../protocol/price.ts'
 import { signatureFault } from '../../protocol/signature.ts'
 import {
@@ -47,11 +47,7 @@ export type WireAttestation = Readonly<typeof AttestationMessage.absent>
 export type WireMessage = Readonly<typeof PriceMessage.absent>
 
 /** What every attestation of a network must agree with. */
-export interface ShapeRules {
-  readonly network: string
-  readonly intervalMs: number
-  readonly maximumSigners: number
-}
+export type ShapeRules = Pick<NetworkConstants, 'network' | 'intervalMs' | 'maximumSigners'>
 
 /** An attestation whose fields are in range and whose signatures are well formed; nothing is verified yet. */
 export interface ShapedAttestation {
@@ -156,9 +152,7 @@ export function wireAttestation({ statement, signatures }: Attestation): WireAtt
 /** Reads an unsigned big-endian integer without leading zeros; undefined when it is no price. */
 export function priceFromBytes(data: Uint8Array): Price | undefined {
   if (data.length === 0 || data.length > PRICE_BYTES || data[0] === 0) return undefined
-  let value = 0n
-  for (const byte of data) value = (value << 8n) | BigInt(byte)
-  const price = priceFromInteger(value)
+  const price = priceFromInteger(BigInt(toHex(data)))
   return isPriceTextFault(price) ? undefined : price
 }
 

@@ -2,11 +2,7 @@ import type { Clock } from '../../lib/clock.ts'
 import type { ValidationResult } from './validation-result.ts'
 
 /** The topics of a network by their metric labels. The number is the protocol's version. */
-export function topicNames(network: string): {
-  readonly prices: string
-  readonly status: string
-  readonly refusals: string
-} {
+export function topicNames(network: string): Readonly<Record<'prices' | 'status' | 'refusals', string>> {
   const prices = `/gossip-price/1/${network}`
   return { prices, status: `${prices}/status`, refusals: `${prices}/refusals` }
 }
