@@ -1,5 +1,4 @@
-import type { Clock } from '../lib/clock.ts'
-import { isPublic } from '../p2p/addresses.ts'
+import { isLoopback, isPublic } from '../p2p/addresses.ts'
 
 /** Addresses are forgotten when nobody has answered there for so long, milliseconds… */
 export const DEAD_MS = 3_600_000
@@ -7,6 +6,8 @@ export const DEAD_MS = 3_600_000
 const REPLACEMENTS = 2
 /** Of several invitations. */
 const ADDRESSES_LIMIT = 16
+/** Members whose addresses an invitation has, beside those of the inviter. */
+const INVITED_MEMBERS = 3
 
 /** The addresses that a node dials to join its network. */
 export interface DialledAddresses {
@@ -23,34 +24,55 @@ export function addAddresses(known: readonly string[], added: readonly string[])
   return [...new Set([...added, ...known])].slice(0, ADDRESSES_LIMIT)
 }
 
-/** Finds out which addresses of old invitations are of no more use. */
-export class DeadAddresses {
-  readonly #clock: Clock
-  readonly #sinceMs = new Map<string, number>()
-
-  constructor({ clock }: { readonly clock: Clock }) {
-    this.#clock = clock
+/**
+ * Finds out which addresses of old invitations are of no more use. To be called regularly.
+ *
+ * @param outages - `sinceMs`: since when each address is unreachable, which this updates
+ * @returns the addresses to know from now on: `known` itself while none is dead
+ */
+export function replaceDeadAddresses(
+  known: readonly string[],
+  dialled: DialledAddresses,
+  { sinceMs, monoMs }: { readonly sinceMs: Map<string, number>; readonly monoMs: number },
+): readonly string[] {
+  const unreachable = dialled.unreachable()
+  for (const address of known) {
+    if (!unreachable.includes(address)) sinceMs.delete(address)
+    else if (!sinceMs.has(address)) sinceMs.set(address, monoMs)
   }
-
-  /** To be called regularly. @returns the addresses to know from now on: `known` itself while none is dead */
-  replace(known: readonly string[], dialled: DialledAddresses): readonly string[] {
-    const { monoMs } = this.#clock.now()
-    const unreachable = dialled.unreachable()
-    for (const address of known) {
-      if (!unreachable.includes(address)) this.#sinceMs.delete(address)
-      else if (!this.#sinceMs.has(address)) this.#sinceMs.set(address, monoMs)
-    }
-    const reached = dialled.reached()
-    const dead = known.filter((address) => {
-      const others = reached.filter((other) => isPublic(other) || !isPublic(address))
-      return others.length >= REPLACEMENTS && monoMs - (this.#sinceMs.get(address) ?? monoMs) >= DEAD_MS
-    })
-    if (dead.length === 0) return known
-    for (const address of dead) {
-      this.#sinceMs.delete(address)
-      dialled.forget(address)
-    }
-    const alive = known.filter((address) => !dead.includes(address))
-    return addAddresses(reached, alive)
+  const reached = dialled.reached()
+  const dead = known.filter((address) => {
+    const others = reached.filter((other) => isPublic(other) || !isPublic(address))
+    return others.length >= REPLACEMENTS && monoMs - (sinceMs.get(address) ?? monoMs) >= DEAD_MS
+  })
+  if (dead.length === 0) return known
+  for (const address of dead) {
+    sinceMs.delete(address)
+    dialled.forget(address)
   }
+  const alive = known.filter((address) => !dead.includes(address))
+  return addAddresses(reached, alive)
+}
+
+/**
+ * Multiaddrs of several nodes, best first, since an invitation has few addresses, and any node can disappear.
+ *
+ * @param nodes - those of this node, and of each member that is connected
+ * @param invitedBy - those of the invitation to this node, and then those of them at which nobody answers
+ */
+export function addressesToJoinBy(
+  { own, members }: { readonly own: readonly string[]; readonly members: readonly (readonly string[])[] },
+  invitedBy: readonly string[],
+  unreachable: readonly string[],
+): readonly string[] {
+  const alive = invitedBy.filter((address) => !unreachable.includes(address))
+  const [best = [], ...others] = [own, ...members].map((addresses) => publicFirst(addresses).slice(0, 1))
+  const known = publicFirst([...best, ...others.flat().slice(0, INVITED_MEMBERS), ...alive, ...own])
+  // For others, the loopback address is their own. On one machine there may be no other.
+  const reachable = known.filter((address) => !isLoopback(address))
+  return reachable.length === 0 ? known : reachable
+}
+
+function publicFirst(addresses: readonly string[]): readonly string[] {
+  return addresses.toSorted((a, b) => Number(isPublic(b)) - Number(isPublic(a)))
 }

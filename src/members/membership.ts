@@ -1,7 +1,6 @@
-import { isLoopback, isPublic } from '../p2p/addresses.ts'
 import type { Address } from '../protocol/address.ts'
 import type { Hex } from '../protocol/hex.ts'
-import { formatInvitation } from '../protocol/members/invitation.ts'
+import { type Invitation, formatInvitation } from '../protocol/members/invitation.ts'
 import {
   type Member,
   type NetworkChange,
@@ -16,9 +15,6 @@ import type { JoinRequest } from './join-requests.ts'
 import type { NetworkAgreement } from './network-agreement.ts'
 import { isBlocked } from './next-version.ts'
 import type { SavedNetwork } from './saved-network.ts'
-
-/** Members whose addresses an invitation has, beside those of the inviter. */
-const INVITED_MEMBERS = 3
 
 /** The members of a network and what they decide on, as one node knows it. Names are text that others chose. */
 export interface Membership {
@@ -79,26 +75,18 @@ export interface MembershipControl {
   dismiss(signers: readonly Address[]): Promise<void>
 }
 
-interface Surroundings extends Pick<Membership, 'own' | 'online' | 'requests'> {
+interface Surroundings extends Pick<Membership, 'online' | 'requests'> {
   readonly saved: SavedNetwork
   readonly round: Round
-  readonly addresses: KnownAddresses
-}
-
-/** Multiaddrs of nodes by which others can join. */
-interface KnownAddresses {
-  readonly own: readonly string[]
-  /** Of each member that is connected. */
-  readonly members: readonly (readonly string[])[]
-  /** Addresses of the invitation to this node at which nobody answers. */
-  readonly unreachable: readonly string[]
+  /** Multiaddrs by which others can join. */
+  readonly addresses: readonly string[]
 }
 
 export function describeMembership(
   agreement: NetworkAgreement,
-  { saved, own, online, requests, addresses, round }: Surroundings,
+  { saved, online, requests, addresses, round }: Surroundings,
 ): Membership {
-  const { chain, next, decisions } = agreement
+  const { own, chain, next, decisions } = agreement
   const { parent, founder, electors, needed } = next
   const newest = chain.at(-1)
   const configured = saved.root.kind === 'configured' ? saved.root.version : undefined
@@ -119,17 +107,13 @@ export function describeMembership(
     pending: pendingChanges(agreement),
     electors,
     needed,
-    invitation: invitationTo(saved, { newest: newest?.id, addresses }),
+    invitation: formatInvitation({ ...saved, pin: pinOf(saved, newest?.id), addresses }),
   }
 }
 
 /** What members have proposed. */
-export function pendingChanges({
-  pending,
-  next,
-  decisions,
-  repeatedChange,
-}: NetworkAgreement): readonly PendingChange[] {
+export function pendingChanges(agreement: NetworkAgreement): readonly PendingChange[] {
+  const { pending, next, decisions, repeatedChange } = agreement
   const latestFirst = pending.proposed.toSorted((a, b) => b.version.number - a.version.number)
   // The founder may have named other members before.
   const [latest] = latestFirst.map(({ version }) => changeOf(version))
@@ -142,42 +126,12 @@ export function pendingChanges({
     const approvals = pending.approvals.filter(({ approval }) => approval.change === id)
     const approvedBy = next.electors.filter((elector) => approvals.some(({ signer }) => signer === elector))
     const proposed = latestFirst.find(({ version }) => changeIdOf(version) === id)
-    return {
-      id,
-      change,
-      approvedBy,
-      comesFirst: repeatedChange === id,
-      signedBy: [...(proposed?.signatures.keys() ?? [])],
-    }
+    const signedBy = [...(proposed?.signatures.keys() ?? [])]
+    return { id, change, approvedBy, comesFirst: repeatedChange === id, signedBy }
   })
 }
 
-function invitationTo(
-  { network, root, addresses: invitedBy, networkKey }: SavedNetwork,
-  { newest, addresses }: { readonly newest: VersionId | undefined; readonly addresses: KnownAddresses },
-): string {
-  const version = newest ?? (root.kind === 'version' ? root.id : NO_VERSION)
-  return formatInvitation({
-    network,
-    pin: newest === undefined && root.kind === 'founder' ? { founder: root.founder } : { version },
-    addresses: addressesToJoinBy(addresses, invitedBy),
-    networkKey,
-  })
-}
-
-/** Several nodes, best first, since an invitation has few addresses, and any node can disappear. */
-export function addressesToJoinBy(
-  { own, members, unreachable }: KnownAddresses,
-  invitedBy: readonly string[],
-): readonly string[] {
-  const [best = [], ...others] = [own, ...members].map((addresses) => publicFirst(addresses).slice(0, 1))
-  const alive = invitedBy.filter((address) => !unreachable.includes(address))
-  const known = publicFirst([...best, ...others.flat().slice(0, INVITED_MEMBERS), ...alive, ...own])
-  // For others, the loopback address is their own. On one machine there may be no other.
-  const reachable = known.filter((address) => !isLoopback(address))
-  return reachable.length === 0 ? known : reachable
-}
-
-function publicFirst(addresses: readonly string[]): readonly string[] {
-  return addresses.toSorted((a, b) => Number(isPublic(b)) - Number(isPublic(a)))
+function pinOf({ root }: SavedNetwork, newest: VersionId | undefined): Invitation['pin'] {
+  if (newest === undefined && root.kind === 'founder') return { founder: root.founder }
+  return { version: newest ?? (root.kind === 'version' ? root.id : NO_VERSION) }
 }

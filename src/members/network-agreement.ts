@@ -46,7 +46,6 @@ export type SigningTask = { readonly decisions: OwnDecisions } & (
 )
 
 export interface AgreementOptions extends NetworkOrigin {
-  /** The signer of this node. */
   readonly own: Address
   readonly chain: VersionChain
   readonly decisions: OwnDecisions
@@ -61,7 +60,9 @@ export interface AgreementOptions extends NetworkOrigin {
  * Pure: what is received and the round go in, and {@link nextTask} says what to sign. Signatures must have been verified.
  */
 export class NetworkAgreement {
-  readonly #options: AgreementOptions
+  /** The signer of this node. */
+  readonly own: Address
+  readonly #origin: NetworkOrigin
   readonly #changes = new Map<Hex, NetworkChange>()
   /** The last approval of each member: by a new one it withdraws the one before. */
   readonly #approvals = new Map<Address, SignedApproval>()
@@ -73,7 +74,8 @@ export class NetworkAgreement {
   #isRetrying = false
 
   constructor(options: AgreementOptions) {
-    this.#options = options
+    this.own = options.own
+    this.#origin = options
     this.#chain = options.chain
     this.#next = new NextVersion(options, options.chain)
     this.#decisions = options.decisions
@@ -114,14 +116,14 @@ export class NetworkAgreement {
 
   /** Takes a chain that another node has. @returns why it is not used; undefined when it is, or is no better */
   takeChain(chain: VersionChain): string | undefined {
-    const fault = chainFault(chain, this.#options.root)
+    const fault = chainFault(chain, this.#origin.root)
     if (fault !== undefined) return fault
     const preferred = preferredChain(this.#chain, chain)
     if (preferred === undefined) return 'it contradicts a version that is complete here'
     if (preferred === this.#chain) return undefined
     const isLonger = preferred.length > this.#chain.length
     this.#chain = preferred
-    this.#next = new NextVersion(this.#options, preferred)
+    this.#next = new NextVersion(this.#origin, preferred)
     this.#approvals.clear()
     this.#proposed.clear()
     if (isLonger) {
@@ -155,9 +157,8 @@ export class NetworkAgreement {
     const change = this.#approved()
     const isUnderWay = [...this.#proposed.values()].some(({ version }) => this.#next.isInTime(version, round))
     if (isUnderWay || change === undefined) return
-    const { own } = this.#options
     // Others have to know what this node has signed since its approval.
-    const isKnown = this.#approvals.get(own)?.approval.signedNumber === this.#lastSigned.signedNumber
+    const isKnown = this.#approvals.get(this.own)?.approval.signedNumber === this.#lastSigned.signedNumber
     this.#isRetrying = !isKnown || this.#approvalsOf(change).length >= this.#next.needed
   }
 
@@ -168,13 +169,12 @@ export class NetworkAgreement {
 
   /** Takes the signature of this node for a task. */
   complete(task: SigningTask, signature: Signature): void {
-    const { own } = this.#options
     this.#decisions = task.decisions
     if (task.kind === 'approval') {
-      this.#takeApproval({ approval: task.approval, signer: own, signature })
+      this.#takeApproval({ approval: task.approval, signer: this.own, signature })
     } else {
       const { version, approvals } = task
-      this.#takeProposed({ id: versionId(version), version, approvals, signatures: new Map([[own, signature]]) })
+      this.#takeProposed({ id: versionId(version), version, approvals, signatures: new Map([[this.own, signature]]) })
     }
   }
 
@@ -207,8 +207,8 @@ export class NetworkAgreement {
     const merged = { ...offered, signatures }
     this.#proposed.set(offered.id, merged)
     this.#changes.set(changeIdOf(offered.version), changeOf(offered.version))
-    const numbers = [...this.#proposed.values()].toSorted((a, b) => a.version.number - b.version.number)
-    if (numbers.length > PROPOSED_LIMIT && numbers[0] !== undefined) this.#proposed.delete(numbers[0].id)
+    const [oldest] = [...this.#proposed.values()].toSorted((a, b) => a.version.number - b.version.number)
+    if (this.#proposed.size > PROPOSED_LIMIT && oldest !== undefined) this.#proposed.delete(oldest.id)
     if (this.#decidesOn(merged)) this.takeChain([...this.#chain, merged])
     return true
   }
@@ -219,7 +219,7 @@ export class NetworkAgreement {
    */
   #decidesOn({ version }: ProposedVersion): boolean {
     const { founder } = this.#next
-    return founder === undefined || (founder === this.#options.own && this.#approved() === changeIdOf(version))
+    return founder === undefined || (founder === this.own && this.#approved() === changeIdOf(version))
   }
 
   /** The change that the operator of this node approved; undefined when there is none, or it is not possible. */
@@ -237,9 +237,8 @@ export class NetworkAgreement {
    * knows after its disk was lost.
    */
   get #lastSigned(): Pick<Approval, 'signedNumber' | 'signedChange'> {
-    const { own } = this.#options
-    const returned = [...this.#proposed.values()].filter(({ signatures }) => signatures.has(own))
-    const { signedNumber = 0, signedChange = NO_VERSION } = this.#approvals.get(own)?.approval ?? {}
+    const returned = [...this.#proposed.values()].filter(({ signatures }) => signatures.has(this.own))
+    const { signedNumber = 0, signedChange = NO_VERSION } = this.#approvals.get(this.own)?.approval ?? {}
     return [this.#decisions.signed, ...returned.map(({ version }) => version)]
       .flatMap((version) => (version ? { signedNumber: version.number, signedChange: changeIdOf(version) } : []))
       .reduce((a, b) => (b.signedNumber > a.signedNumber ? b : a), { signedNumber, signedChange })
@@ -247,23 +246,22 @@ export class NetworkAgreement {
 
   /** The number of the last attempt that this node has approved, also before its disk was lost. */
   get #lastApproved(): number {
-    const returned = this.#approvals.get(this.#options.own)?.approval.number ?? 0
+    const returned = this.#approvals.get(this.own)?.approval.number ?? 0
     return Math.max(this.#decisions.approval?.number ?? 0, returned)
   }
 
   #versionToSign(round: Round): SigningTask | undefined {
-    const { own } = this.#options
     const { signed } = this.#decisions
     const { signedNumber } = this.#lastSigned
     for (const { id, version, approvals, signatures } of this.#proposed.values()) {
       const { number } = version
       const isApproved =
         this.#next.founder !== undefined
-          ? electorsOf(version).includes(own)
-          : this.#approved() === changeIdOf(version) && this.#next.electors.includes(own)
+          ? electorsOf(version).includes(this.own)
+          : this.#approved() === changeIdOf(version) && this.#next.electors.includes(this.own)
       // The version that was recorded before a crash may lack its signature.
       const isNext = number > signedNumber || (signed !== undefined && versionId(signed) === id)
-      if (signatures.has(own) || !isApproved || !isNext || number < this.#lastApproved) continue
+      if (signatures.has(this.own) || !isApproved || !isNext || number < this.#lastApproved) continue
       if (!this.#next.isInTime(version, round)) continue
       return { kind: 'version', version, approvals, decisions: { ...this.#decisions, signed: version } }
     }
@@ -272,22 +270,21 @@ export class NetworkAgreement {
 
   #versionToCreate(round: Round): SigningTask | undefined {
     const { approval } = this.#decisions
-    if (approval?.leader !== this.#options.own || approval.parent !== this.#next.parentId) return undefined
+    if (approval?.leader !== this.own || approval.parent !== this.#next.parentId) return undefined
     const { number, change: id } = approval
     const change = this.#changes.get(id)
     if (change === undefined || number <= this.#lastSigned.signedNumber) return undefined
     const approvals = this.#approvalsOf(id).filter((other) => other.approval.number === number)
     if (!this.#next.areEnough(approvals)) return undefined
-    const version = this.#next.create(change, { number, round })
+    const version = this.#next.create(change, number, round)
     return version && { kind: 'version', version, approvals, decisions: { ...this.#decisions, signed: version } }
   }
 
   #approvalToGive(): SigningTask | undefined {
-    const { own } = this.#options
     const { approval: last } = this.#decisions
     const change = this.#approved()
-    if (change === undefined || !this.#next.electors.includes(own)) return undefined
-    const given = this.#approvals.get(own)
+    if (change === undefined || !this.#next.electors.includes(this.own)) return undefined
+    const given = this.#approvals.get(this.own)
     // After a restart: exactly as it was.
     if (given === undefined && last?.parent === this.#next.parentId && last.change === change) {
       return { kind: 'approval', approval: last, decisions: this.#decisions }
@@ -302,7 +299,7 @@ export class NetworkAgreement {
     if (attempt !== undefined) return this.#approval(attempt.approval)
     if (given?.approval.change === change && !this.#isRetrying) return undefined
     this.#isRetrying = false
-    return this.#approval({ number: highest + 1, leader: own, change })
+    return this.#approval({ number: highest + 1, leader: this.own, change })
   }
 
   #approval({ number, leader, change }: Pick<Approval, 'number' | 'leader' | 'change'>): SigningTask {

@@ -17,11 +17,11 @@ import { type Round, roundAt } from '../protocol/statement.ts'
 import { type VersionChain, isSettled } from '../protocol/members/version-chain.ts'
 import { readChange } from '../protocol/members/version-json.ts'
 import { JoinRequests, joinRequestData } from './join-requests.ts'
-import { DeadAddresses, type DialledAddresses } from './known-addresses.ts'
+import { type DialledAddresses, addressesToJoinBy, replaceDeadAddresses } from './known-addresses.ts'
 import { type MembersMessage, decodeMembers, encodeMembers } from './members-message.ts'
 import { type Membership, type MembershipControl, describeMembership } from './membership.ts'
 import { type SigningTask, NetworkAgreement } from './network-agreement.ts'
-import { MembershipLog, type OpenDecisions, openDecisions } from './open-decisions.ts'
+import { type OpenDecisions, logDecisions, logVersion, openDecisions } from './open-decisions.ts'
 import { type SavedNetwork, isInvitedElsewhere } from './saved-network.ts'
 
 /** While members decide, a failed attempt is repeated, milliseconds: at a random time, so that they do not all begin one. */
@@ -30,6 +30,8 @@ const RETRY_MS = { from: 5_000, to: 15_000 }
 const PEERS_LIMIT = 512
 /** Time to verify requests to join, as for prices of unknown peers. */
 const REQUESTS_TIME = { burstMs: 400, share: 0.2 }
+/** In place of the signer of a bootstrap node. */
+const NO_SIGNER = `0x${'00'.repeat(20)}` as Address
 
 interface LedgerComponents extends Pick<Components, 'clock' | 'random' | 'logger'> {
   readonly curve: Secp256k1
@@ -61,15 +63,13 @@ export interface LedgerConnection {
  */
 export class NetworkLedger implements MembershipControl {
   readonly #components: LedgerComponents
-  /** Zeros on a bootstrap node. */
-  readonly #own: Address
   readonly #agreement: NetworkAgreement
   readonly #requests: JoinRequests
-  readonly #log: MembershipLog
+  readonly #logDecisions: ReturnType<typeof logDecisions>
   readonly #exchange: PeerExchange<MembersMessage>
   /** The signers of peers, as they say. */
   readonly #signersOfPeers = new RecentMap<string, Address | null>({ limit: PEERS_LIMIT })
-  readonly #deadAddresses: DeadAddresses
+  readonly #unreachableSinceMs = new Map<string, number>()
   readonly #repeating: ScheduledTask
   readonly #stopping = new AbortController()
   #saved: SavedNetwork
@@ -83,13 +83,11 @@ export class NetworkLedger implements MembershipControl {
 
   constructor(components: LedgerComponents, saved: SavedNetwork) {
     this.#components = components
-    this.#own = components.key?.address ?? (`0x${'00'.repeat(20)}` as Address)
     this.#saved = saved
-    this.#log = new MembershipLog(components.logger)
-    this.#deadAddresses = new DeadAddresses(components)
+    this.#logDecisions = logDecisions(components.logger)
     this.#requests = new JoinRequests(saved.dismissed)
-    const { root, chain, decisions, draft } = saved
-    this.#agreement = new NetworkAgreement({ root, chain, decisions, draft, own: this.#own })
+    const { root } = saved
+    this.#agreement = new NetworkAgreement({ ...saved, own: components.key?.address ?? NO_SIGNER })
     const curve = rememberSigners(components.curve)
     const budget = new TimeBudget(components, REQUESTS_TIME)
     const pin = components.invitation?.pin
@@ -118,8 +116,7 @@ export class NetworkLedger implements MembershipControl {
 
   /** What the operator of this node has not decided yet. */
   openDecisions(): OpenDecisions {
-    const requests = this.#requests.unanswered(this.#agreement.next.parent)
-    return openDecisions(this.#agreement, { own: this.#own, requests })
+    return openDecisions(this.#agreement, this.#requests.unanswered(this.#agreement.next.parent))
   }
 
   /** Begins to exchange versions with the peers of a connection, in place of an earlier one. */
@@ -144,8 +141,9 @@ export class NetworkLedger implements MembershipControl {
 
   /** Resolves when a peer was asked for newer versions, or there can be none. */
   async waitForNews(): Promise<void> {
-    const others = this.chain.length === 0 ? [] : this.#agreement.next.electors.filter((one) => one !== this.#own)
-    await this.#until(() => this.#hasAsked || others.length === 0)
+    const { own, next } = this.#agreement
+    const isAlone = this.chain.length === 0 || next.electors.every((elector) => elector === own)
+    await this.#until(() => this.#hasAsked || isAlone)
   }
 
   /** Waits until there are addresses for an invitation. */
@@ -154,24 +152,21 @@ export class NetworkLedger implements MembershipControl {
     const connection = this.#connection as LedgerConnection
     const { next } = this.#agreement
     const online = connection.online()
+    const nodes = { own: connection.addresses(), members: next.electors.map((elector) => online.get(elector) ?? []) }
     return describeMembership(this.#agreement, {
       saved: this.#saved,
-      own: this.#own,
       // There are no statuses before the first version.
       online: next.founder === undefined ? [...online.keys()] : this.#connectedSigners(),
       requests: this.#requests.unanswered(next.parent),
-      addresses: {
-        own: connection.addresses(),
-        members: next.electors.map((elector) => online.get(elector) ?? []),
-        unreachable: connection.dialled.unreachable(),
-      },
+      addresses: addressesToJoinBy(nodes, this.#saved.addresses, connection.dialled.unreachable()),
       round: this.#round(),
     })
   }
 
   async approve(change: NetworkChange): Promise<void> {
-    if (!this.#agreement.next.electors.includes(this.#own)) {
-      throw new Error(`the signer of this node, ${this.#own}, is no member: a member has to add it first`)
+    const { own, next } = this.#agreement
+    if (!next.electors.includes(own)) {
+      throw new Error(`the signer of this node, ${own}, is no member: a member has to add it first`)
     }
     const read = readChange(change)
     if ('fault' in read) throw new Error(`this change is not possible: ${read.fault}`)
@@ -221,7 +216,7 @@ export class NetworkLedger implements MembershipControl {
     const newest = chain.at(-1)
     if (newest !== undefined && chain !== before) {
       const last = before.at(-1)?.version ?? (root.kind === 'configured' ? root.version : undefined)
-      this.#log.noteVersion(last, newest, this.#own)
+      logVersion(this.#components.logger, newest, { before: last, own: this.#agreement.own })
     }
     this.#noteChange()
   }
@@ -290,13 +285,13 @@ export class NetworkLedger implements MembershipControl {
     const hasNews = await this.#run(async () => {
       const before = this.chain
       await this.#takeVersions(message.versions)
-      const online = [this.#own, ...this.#connectedSigners()]
+      const online = [this.#agreement.own, ...this.#connectedSigners()]
       const news = [
         this.#agreement.takePending(message.pending),
         ...message.requests.map((request) => this.#requests.take(request, this.#agreement.next.parent, online)),
       ]
       await this.#save()
-      this.#log.noteDecisions(this.openDecisions(), this.#agreement.next.parent)
+      this.#logDecisions(this.openDecisions(), this.#agreement.next.parent)
       return (await this.#sign()) || news.includes(true) || this.chain !== before
     })
     if (hasNews) this.#exchange.sendSoon()
@@ -340,7 +335,8 @@ export class NetworkLedger implements MembershipControl {
 
   async #forgetAddresses(): Promise<void> {
     const { addresses: known } = this.#saved
-    const addresses = this.#connection && this.#deadAddresses.replace(known, this.#connection.dialled)
+    const outages = { sinceMs: this.#unreachableSinceMs, monoMs: this.#components.clock.now().monoMs }
+    const addresses = this.#connection && replaceDeadAddresses(known, this.#connection.dialled, outages)
     if (addresses === undefined || addresses === known) return
     this.#saved = { ...this.#saved, addresses }
     await this.#components.save(this.#saved)

@@ -42,18 +42,15 @@ export interface ProposedVersion extends SignedVersion {
  * Whether a version begins so late that members do not sign it: whoever leads a change chooses its first round, and no later
  * change can take effect before it.
  */
-function beginsTooLate(
-  { firstRound, interval }: Pick<NetworkVersion, 'firstRound' | 'interval'>,
-  { parent, round }: { readonly parent: Pick<NetworkVersion, 'firstRound'> | undefined; readonly round: Round },
-): boolean {
+function beginsTooLate(version: NetworkVersion, parent: NetworkVersion | undefined, round: Round): boolean {
   const earliest = Math.max(round + NOTICE_ROUNDS + 1, (parent?.firstRound ?? 0) + 1)
-  return firstRound > earliest + Math.ceil(POSTPONED_MS / interval)
+  return version.firstRound > earliest + Math.ceil(POSTPONED_MS / version.interval)
 }
 
 /** Whether the newest version prevents all changes, since dishonest members have signed one that begins too late. */
 export function isBlocked(chain: VersionChain, round: Round): boolean {
   const [before, newest] = [chain.at(-2), chain.at(-1)]
-  return newest !== undefined && beginsTooLate(newest.version, { parent: before?.version, round })
+  return newest !== undefined && beginsTooLate(newest.version, before?.version, round)
 }
 
 /** The rules for the version that follows a chain: who decides on it, what it can be, and what permits it. */
@@ -93,10 +90,7 @@ export class NextVersion {
   }
 
   /** The version that makes a change, if it is created in `round`. */
-  create(
-    change: NetworkChange,
-    { number, round }: { readonly number: number; readonly round: Round },
-  ): NetworkVersion | undefined {
+  create(change: NetworkChange, number: number, round: Round): NetworkVersion | undefined {
     const { parent } = this
     if (parent === undefined) return undefined
     const earliest = round + (this.founder === undefined ? NOTICE_ROUNDS + 1 : 1)
@@ -107,7 +101,7 @@ export class NextVersion {
   /** Whether a version can still be signed: nodes must know it before it begins, which must be soon. */
   isInTime(version: NetworkVersion, round: Round): boolean {
     const isKnownBefore = version.firstRound >= round + (this.founder === undefined ? NOTICE_ROUNDS : 1)
-    return isKnownBefore && !beginsTooLate(version, { parent: this.parent, round })
+    return isKnownBefore && !beginsTooLate(version, this.parent, round)
   }
 
   /** Whether a version may be signed, since enough members have approved it. */

@@ -3,7 +3,7 @@ import type { Gauges } from '../lib/measurements.ts'
 import { counted, utcText } from '../lib/text.ts'
 import type { Address } from '../protocol/address.ts'
 import { type NetworkVersion, changeOf } from '../protocol/members/network-version.ts'
-import type { SignedVersion } from '../protocol/members/version-chain.ts'
+import { type SignedVersion, electorsOf } from '../protocol/members/version-chain.ts'
 import type { JoinRequest } from './join-requests.ts'
 import { type PendingChange, pendingChanges } from './membership.ts'
 import type { NetworkAgreement } from './network-agreement.ts'
@@ -17,11 +17,8 @@ export interface OpenDecisions {
 
 export const NO_OPEN_DECISIONS: OpenDecisions = { requests: [], changes: [] }
 
-/** @param own - the signer of this node */
-export function openDecisions(
-  agreement: NetworkAgreement,
-  { own, requests }: { readonly own: Address; readonly requests: readonly JoinRequest[] },
-): OpenDecisions {
+export function openDecisions(agreement: NetworkAgreement, requests: readonly JoinRequest[]): OpenDecisions {
+  const { own } = agreement
   if (!agreement.next.electors.includes(own)) return NO_OPEN_DECISIONS
   const proposed = pendingChanges(agreement).filter(({ approvedBy }) => approvedBy.length > 0)
   const named = new Set(proposed.flatMap(({ change }) => change.members.map(({ signer }) => signer)))
@@ -49,44 +46,37 @@ export function decisionTexts({ requests, changes }: OpenDecisions): readonly st
   ]
 }
 
-/** Tells the operator of a node what others ask for, and how the network changes. */
-export class MembershipLog {
-  readonly #logger: Logger
-  #logged: ReadonlySet<string> = new Set()
-
-  constructor(logger: Logger) {
-    this.#logger = logger
-  }
-
-  /** To be called with all open decisions whenever there may be new ones; each is logged once. */
-  noteDecisions({ requests, changes }: OpenDecisions, current: NetworkVersion | undefined): void {
-    const before = current && changeOf(current)
-    const messages = new Map<string, string>([
-      ...requests.map((each) => [each.signer, `${memberText(each)} asks to join the network`] as const),
-      ...changes.map(({ id, change }) => {
-        const lines = changeLines(before, change).join('; ')
-        return [id, `a change of the network was proposed, and you have not approved it: ${lines}`] as const
-      }),
-    ])
-    for (const [key, message] of messages) {
-      if (!this.#logged.has(key)) this.#logger.info(`${message}. See gossip-price members`)
+/** @returns to be called with all open decisions whenever there may be new ones; each is logged once */
+export function logDecisions(logger: Logger): (decisions: OpenDecisions, current: NetworkVersion | undefined) => void {
+  let logged: ReadonlySet<string> = new Set()
+  return ({ requests, changes }, current) => {
+    const logOnce = (key: string, message: string): void => {
+      if (!logged.has(key)) logger.info(`${message}. See gossip-price members`)
     }
-    this.#logged = new Set(messages.keys())
-  }
-
-  /** @param before - undefined before the first version */
-  noteVersion(before: NetworkVersion | undefined, { id, version }: SignedVersion, own: Address): void {
-    const after = changeOf(version)
-    const begins = utcText(version.firstRound * version.interval)
-    const isMember = (change: typeof after): boolean => change.members.some(({ signer }) => signer === own)
-    const lines = before === undefined ? [] : changeLines(changeOf(before), after)
-    const text =
-      lines.length === 0
-        ? `the network has ${counted(after.members.length, 'member')} and a quorum of ${after.minimum}, from ${begins} on`
-        : `the network changes at ${begins}: ${lines.join('; ')}`
-    this.#logger.info(text, { version: id })
-    if (before !== undefined && isMember(changeOf(before)) && !isMember(after)) {
-      this.#logger.warn(`the members have removed this node, ${own}: it signs no prices from ${begins} on`)
+    for (const request of requests) logOnce(request.signer, `${memberText(request)} asks to join the network`)
+    for (const { id, change } of changes) {
+      const lines = changeLines(current && changeOf(current), change).join('; ')
+      logOnce(id, `a change of the network was proposed, and you have not approved it: ${lines}`)
     }
+    logged = new Set([...requests.map(({ signer }) => signer), ...changes.map(({ id }) => id)])
+  }
+}
+
+/** Tells the operator of the signer `own` how the network changes. `before` is undefined for the first version. */
+export function logVersion(
+  logger: Logger,
+  { id, version }: SignedVersion,
+  { before, own }: { readonly before: NetworkVersion | undefined; readonly own: Address },
+): void {
+  const after = changeOf(version)
+  const begins = utcText(version.firstRound * version.interval)
+  const lines = before === undefined ? [] : changeLines(changeOf(before), after)
+  const text =
+    lines.length === 0
+      ? `the network has ${counted(after.members.length, 'member')} and a quorum of ${after.minimum}, from ${begins} on`
+      : `the network changes at ${begins}: ${lines.join('; ')}`
+  logger.info(text, { version: id })
+  if (before !== undefined && electorsOf(before).includes(own) && !electorsOf(version).includes(own)) {
+    logger.warn(`the members have removed this node, ${own}: it signs no prices from ${begins} on`)
   }
 }

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { DEAD_MS, DeadAddresses, type DialledAddresses } from '../../src/members/known-addresses.ts'
+import { DEAD_MS, type DialledAddresses, replaceDeadAddresses } from '../../src/members/known-addresses.ts'
 import { ManualClock } from '../helpers/manual-clock.ts'
 
 const at = (name: string): string => `/dns4/${name}.example.com/tcp/8000`
@@ -10,14 +10,14 @@ const PRIVATE = '/ip4/10.0.0.7/tcp/8000'
 /** A node that was invited with `OLD` and `OSLO`, where only `OLD` does not answer. */
 function createNode(reached: readonly string[]) {
   const clock = new ManualClock()
-  const dead = new DeadAddresses({ clock })
+  const sinceMs = new Map<string, number>()
   const forgotten: string[] = []
   const dialled: DialledAddresses = {
     unreachable: () => [OLD],
     reached: () => reached,
     forget: (address) => void forgotten.push(address),
   }
-  return { clock, forgotten, replace: () => dead.replace([OLD, OSLO], dialled) }
+  return { clock, forgotten, replace: () => replaceDeadAddresses([OLD, OSLO], dialled, { sinceMs, ...clock.now() }) }
 }
 
 test('an address at which nobody answers for long is replaced by those of other nodes', async () => {

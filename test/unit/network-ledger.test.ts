@@ -6,8 +6,7 @@ import { loadSecp256k1 } from '../../src/keys/native-secp256k1.ts'
 import { SecretValue } from '../../src/lib/secret-value.ts'
 import { JoinRequests, joinRequestData } from '../../src/members/join-requests.ts'
 import { type MembersMessage, encodeMembers } from '../../src/members/members-message.ts'
-import { DEAD_MS } from '../../src/members/known-addresses.ts'
-import { addressesToJoinBy } from '../../src/members/membership.ts'
+import { DEAD_MS, addressesToJoinBy } from '../../src/members/known-addresses.ts'
 import { NO_DECISIONS } from '../../src/members/network-agreement.ts'
 import { NetworkLedger } from '../../src/members/network-ledger.ts'
 import {
@@ -534,9 +533,9 @@ test('an invitation names several connected members, and no address at which nob
     unreachable: [addressAt('10.0.0.8')],
   }
   assert.deepEqual(
-    new Set(addressesToJoinBy(known, [addressAt('10.0.0.8'), addressAt('10.0.0.9')])),
+    new Set(addressesToJoinBy(known, [addressAt('10.0.0.8'), addressAt('10.0.0.9')], known.unreachable)),
     new Set(['/dns4/oslo.example.com/tcp/8000', ...['10.0.0.1', '10.0.0.3', '10.0.0.9', '198.18.0.1'].map(addressAt)]),
   )
-  const local = { own: [addressAt('127.0.0.1')], members: [], unreachable: [] }
-  assert.deepEqual(new Set(addressesToJoinBy(local, [])), new Set(local.own))
+  const local = { own: [addressAt('127.0.0.1')], members: [] }
+  assert.deepEqual(new Set(addressesToJoinBy(local, [], [])), new Set(local.own))
 })

@@ -90,7 +90,7 @@ test('a version begins after two whole rounds, the first one of a founder in the
     [founder, 1],
   ] as const) {
     const next = new NextVersion(origin, [])
-    const created = next.create(changeOf(version), { number: 1, round: 100 as Round })
+    const created = next.create(changeOf(version), 1, 100 as Round)
     assert.ok(created)
     assert.equal(created.firstRound, 100 + noticeRounds)
     const latest = 100 + (noticeRounds === 1 ? 0 : 1)
@@ -100,5 +100,5 @@ test('a version begins after two whole rounds, the first one of a founder in the
   assert.equal(new NextVersion(founder, []).needed, 1)
   const late = { ...version, firstRound: 200 as Round }
   const afterLate = new NextVersion({ root: { kind: 'configured', version: late } }, [])
-  assert.equal(afterLate.create(changeOf(version), { number: 2, round: 100 as Round })?.firstRound, 201)
+  assert.equal(afterLate.create(changeOf(version), 2, 100 as Round)?.firstRound, 201)
 })
