@@ -3,7 +3,7 @@ import { Engine } from '../src/core/consensus/engine.ts'
 import { STATEMENTS_PER_SLOT } from '../src/core/consensus/statement-pool.ts'
 import { Inbox } from '../src/core/gossip/inbox.ts'
 import type { PeerScores } from '../src/core/gossip/peer-scores.ts'
-import { type MessageRules, PriceValidator } from '../src/core/gossip/price-validator.ts'
+import { type MessageRules, createPriceValidator } from '../src/core/gossip/price-validator.ts'
 import { SignatureVerifier } from '../src/core/gossip/signature-verifier.ts'
 import { WIRE_VERSION, versionOfMessage } from '../src/core/gossip/header.ts'
 import {
@@ -131,7 +131,7 @@ function openInbox(): (input: Uint8Array) => Promise<string> {
     },
     child: () => logger,
   }
-  const validator = new PriceValidator(
+  const validator = createPriceValidator(
     {
       pool: engine.pool,
       verifier: new SignatureVerifier({ curve, yieldToEventLoop: () => Promise.resolve() }),

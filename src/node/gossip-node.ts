@@ -7,7 +7,7 @@ import { writeTurnDelayMs } from '../core/consensus/timing.ts'
 import { EngineDriver } from '../core/engine-driver.ts'
 import type { NodeActivity, NodeEvents } from '../core/events.ts'
 import { PricePublisher } from '../core/gossip/price-publisher.ts'
-import { PriceValidator } from '../core/gossip/price-validator.ts'
+import { createPriceValidator } from '../core/gossip/price-validator.ts'
 import { SignatureVerifier } from '../core/gossip/signature-verifier.ts'
 import { waitForPeers } from '../core/gossip/topics.ts'
 import { OwnPrices } from '../core/own-prices.ts'
@@ -111,7 +111,7 @@ export async function createGossipNode<Network extends PeerNetwork>(
 
   // Receive: the statements and signatures of others.
   const lateSignatures = new LateSignatures({ events, pool, clock, signerOf: (peerId) => directory.signerOf(peerId) })
-  const validator = new PriceValidator(
+  const validator = createPriceValidator(
     {
       pool,
       verifier,

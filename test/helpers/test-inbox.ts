@@ -1,6 +1,6 @@
 import { Engine } from '../../src/core/consensus/engine.ts'
 import { Inbox } from '../../src/core/gossip/inbox.ts'
-import { PriceValidator, type PriceValidatorComponents } from '../../src/core/gossip/price-validator.ts'
+import { createPriceValidator, type PriceValidatorComponents } from '../../src/core/gossip/price-validator.ts'
 import { SignatureVerifier } from '../../src/core/gossip/signature-verifier.ts'
 import type { Topic } from '../../src/core/gossip/topics.ts'
 import type { TrafficLimits } from '../../src/core/gossip/traffic-limits.ts'
@@ -71,7 +71,7 @@ export function createTestInbox(
   const engine = new Engine(engineRulesOf(rules))
   const deliveries: Delivery[] = []
   const allowed = ALLOWED.map(({ address }) => ({ address, fromRound: undefined, toRound: undefined }))
-  const validator = new PriceValidator(
+  const validator = createPriceValidator(
     {
       pool: engine.pool,
       verifier: new SignatureVerifier({ curve, yieldToEventLoop }),

@@ -67,26 +67,18 @@ interface Finding {
 }
 
 /** Validates messages of prices, cheap checks before expensive ones. */
-export class PriceValidator implements Validator {
-  readonly bytesLimit = MESSAGE_BYTES_LIMIT
-  readonly encoding = PriceMessage
-  readonly #components: PriceValidatorComponents
-  readonly #rules: MessageRules
+export function createPriceValidator(components: PriceValidatorComponents, rules: MessageRules): Validator {
+  const { pool, verifier, clock, deliver, signersOf, onLate } = components
 
-  constructor(components: PriceValidatorComponents, rules: MessageRules) {
-    this.#components = components
-    this.#rules = rules
-  }
-
-  async validate(data: Uint8Array, sender: Sender): Promise<ValidationResult> {
-    const attestations = readAttestations(data, this.#rules)
+  async function validate(data: Uint8Array, sender: Sender): Promise<ValidationResult> {
+    const attestations = readAttestations(data, rules)
     if ('fault' in attestations) return reject(attestations.fault)
 
     const valid: Attestation[] = []
     const left: IgnoreCode[] = []
     const progress: Progress = { sender, ids: new Set(), newInSlot: new Map() }
     for (const each of attestations) {
-      const { attestation, code } = await this.#check(each, progress)
+      const { attestation, code } = await check(each, progress)
       if (code !== undefined) {
         if (isRejectCode(code)) return reject(code)
         left.push(code)
@@ -94,24 +86,22 @@ export class PriceValidator implements Validator {
       if (attestation !== undefined) valid.push(attestation)
     }
     const result = resultOfParts({ isNew: valid.length > 0, left })
-    if (valid.length > 0) this.#components.deliver(valid, { reemit: result.kind !== 'accept' })
-    return result.kind === 'accept' && this.#hasSignedAll(sender.peerId, progress.ids) ? acceptFromAuthor : result
+    if (valid.length > 0) deliver(valid, { reemit: result.kind !== 'accept' })
+    return result.kind === 'accept' && hasSignedAll(sender.peerId, progress.ids) ? acceptFromAuthor : result
   }
 
   /** A node publishes each statement that it signs. */
-  #hasSignedAll(peerId: string, ids: ReadonlySet<StatementId>): boolean {
-    const { pool, signersOf } = this.#components
+  function hasSignedAll(peerId: string, ids: ReadonlySet<StatementId>): boolean {
     const signers = signersOf(peerId)
     return [...ids].every((id) => signers.some((signer) => pool.get(id)?.signatures.has(signer) === true))
   }
 
   /** Does all that can be done without verifying a signature. */
-  async #check({ statement, signatures }: ShapedAttestation, progress: Progress): Promise<Finding> {
-    const { pool, clock, onLate } = this.#components
-    const { pairs, source } = this.#rules.at(statement.round)
+  async function check({ statement, signatures }: ShapedAttestation, progress: Progress): Promise<Finding> {
+    const { pairs, source } = rules.at(statement.round)
     if (!pairs.includes(statement.pair)) return { code: 'unknown-pair' }
     if (statement.source !== source) return { code: 'unknown-source' }
-    if (!this.#rules.signers.allows(statement.proposer, statement.round)) return { code: 'signer-not-allowed' }
+    if (!rules.signers.allows(statement.proposer, statement.round)) return { code: 'signer-not-allowed' }
 
     const id = statementId(statement)
     if (progress.ids.has(id)) return { code: 'duplicate-statement' }
@@ -131,15 +121,14 @@ export class PriceValidator implements Validator {
     }
     if (held === undefined && !takesPlace(statement, pool, progress)) return { code: 'slot-full' }
     if (holders[0] !== undefined && holders[0] !== statement.proposer) return { code: 'proposer-signature' }
-    return this.#verify({ id, statement, signatures, holders }, progress.sender)
+    return verify({ id, statement, signatures, holders }, progress.sender)
   }
 
   /** @param attestation - `holders`: who made those of the signatures that are held */
-  async #verify(
+  async function verify(
     { id, statement, signatures, holders }: ShapedAttestation & { id: StatementId; holders: (Address | undefined)[] },
     sender: Sender,
   ): Promise<Finding> {
-    const { verifier } = this.#components
     const found = new Map<Address, Signature>()
     const seen = new Set(holders)
     let left: IgnoreCode | undefined
@@ -155,7 +144,7 @@ export class PriceValidator implements Validator {
       if (index === 0 && signer !== statement.proposer) return { code: 'proposer-signature' }
       if (seen.has(signer)) return { code: 'duplicate-signer' }
       seen.add(signer)
-      const code = this.#notCounted(signer, id, statement)
+      const code = notCounted(signer, id, statement)
       if (code === undefined) {
         found.set(signer, signature)
         continue
@@ -169,12 +158,13 @@ export class PriceValidator implements Validator {
   }
 
   /** Why a valid signature does not count; undefined when it does. */
-  #notCounted(signer: Address, id: StatementId, { round }: PriceStatement): IgnoreCode | undefined {
-    const { pool } = this.#components
-    if (!this.#rules.signers.allows(signer, round)) return 'signer-not-allowed'
+  function notCounted(signer: Address, id: StatementId, { round }: PriceStatement): IgnoreCode | undefined {
+    if (!rules.signers.allows(signer, round)) return 'signer-not-allowed'
     if (pool.get(id)?.signedBy(signer) !== undefined) return 'second-signature'
     return pool.takesSigner(round, signer) ? undefined : 'round-full'
   }
+
+  return { bytesLimit: MESSAGE_BYTES_LIMIT, encoding: PriceMessage, validate }
 }
 
 /** Whether a slot takes one more statement, after those that came before in the same message. */

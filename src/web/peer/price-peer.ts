@@ -14,7 +14,7 @@ import { Inbox } from '../../core/gossip/inbox.ts'
 import type { PeerAddresses, SavedPeers } from '../../p2p/known-peers.ts'
 import { PeerManager } from '../../p2p/peer-manager.ts'
 import { PeerScores } from '../../core/gossip/peer-scores.ts'
-import { PriceValidator } from '../../core/gossip/price-validator.ts'
+import { createPriceValidator } from '../../core/gossip/price-validator.ts'
 import { SignatureVerifier, TimeBudget } from '../../core/gossip/signature-verifier.ts'
 import { HistorySync } from '../../p2p/sync/history-sync.ts'
 import { PeerSync } from '../../p2p/sync/peer-sync.ts'
@@ -128,7 +128,7 @@ export async function startPricePeer(options: PricePeerOptions): Promise<void> {
     {
       topic: createTopic({ ...components, host }, name),
       label: 'prices',
-      validator: new PriceValidator(
+      validator: createPriceValidator(
         {
           clock,
           verifier,
