@@ -9,8 +9,6 @@ const STATEMENTS_LIMIT = 1_024
 /** Where anybody may sign, one statement can have any number of late signers. */
 const SIGNERS_LIMIT = 256
 
-const NOBODY: ReadonlyMap<Address, number> = new Map()
-
 interface LateSignaturesComponents {
   readonly events: NodeEvents
   readonly pool: Pick<PoolView, 'get'>
@@ -45,7 +43,7 @@ export class LateSignatures {
 
   /** When late signatures of a statement came, wall clock in milliseconds, by signer. */
   of(id: StatementId): ReadonlyMap<Address, number> {
-    return this.#signedAtMs.get(id) ?? NOBODY
+    return this.#signedAtMs.get(id) ?? new Map()
   }
 
   #add(id: StatementId, signer: Address): void {

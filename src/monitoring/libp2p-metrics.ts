@@ -1,19 +1,15 @@
 import type { MetricsRegister } from '@chainsafe/libp2p-gossipsub/metrics'
 import type { ComponentLogger, Metrics } from '@libp2p/interface'
 import { prometheusMetrics } from '@libp2p/prometheus-metrics'
-import { Gauge, Histogram, type Registry } from 'prom-client'
+import { Gauge, type GaugeConfiguration, Histogram, type HistogramConfiguration, type Registry } from 'prom-client'
+import type { Labels } from '../lib/measurements.ts'
 
 /** Connections, dials and bytes by protocol, for the option `metrics` of libp2p. */
 export function libp2pMetrics(registry: Registry): (components: { readonly logger: ComponentLogger }) => Metrics {
   return prometheusMetrics({ registry, collectDefaultMetrics: false })
 }
 
-interface MetricConfig {
-  readonly name: string
-  readonly help: string
-  readonly labelNames?: readonly string[]
-  readonly buckets?: readonly number[]
-}
+type Values = readonly number[]
 
 /** For the option `metricsRegister` of gossipsub. */
 export function gossipsubMetrics(registry: Registry): MetricsRegister {
@@ -21,35 +17,24 @@ export function gossipsubMetrics(registry: Registry): MetricsRegister {
   // them in the order of registration: so all collectors run with the first gauge.
   const collectors: (() => void)[] = []
   let isFirst = true
-  const collect = (): void => {
-    for (const each of collectors) each()
-  }
-  const optionsOf = ({ name, help, labelNames = [] }: MetricConfig) => ({
-    name,
-    help,
-    labelNames: [...labelNames],
-    registers: [registry],
-  })
+  const collect = (): void => collectors.forEach((each) => each())
+  const registers = [registry]
   const register = {
-    gauge(config: MetricConfig) {
-      const gauge = new Gauge({ ...optionsOf(config), ...(isFirst && { collect }) })
+    gauge(config: GaugeConfiguration<string>) {
+      const gauge = new Gauge({ ...config, registers, ...(isFirst && { collect }) })
       isFirst = false
       return Object.assign(gauge, {
         addCollect: (collector: (metric: unknown) => void) => void collectors.push(() => collector(gauge)),
       })
     },
-    histogram(config: MetricConfig) {
-      return new Histogram({ ...optionsOf(config), ...(config.buckets && { buckets: [...config.buckets] }) })
-    },
-    avgMinMax(config: MetricConfig) {
+    histogram: (config: HistogramConfiguration<string>) => new Histogram({ ...config, registers }),
+    avgMinMax(config: GaugeConfiguration<string>) {
       const [average, least, most] = ['avg', 'min', 'max'].map(
-        (suffix) => new Gauge({ ...optionsOf(config), name: `${config.name}_${suffix}` }),
+        (suffix) => new Gauge({ ...config, registers, name: `${config.name}_${suffix}` }),
       )
       return {
-        set(labelsOrValues: Readonly<Record<string, string>> | readonly number[], labelledValues?: readonly number[]) {
-          const [labels, values = []] = isValues(labelsOrValues)
-            ? [{}, labelsOrValues]
-            : [labelsOrValues, labelledValues]
+        set(...given: readonly [Values] | readonly [Labels, Values]) {
+          const [labels, values] = given.length === 1 ? [{}, given[0]] : given
           if (values.length === 0) return
           average?.set(labels, values.reduce((sum, value) => sum + value, 0) / values.length)
           least?.set(labels, Math.min(...values))
@@ -60,8 +45,4 @@ export function gossipsubMetrics(registry: Registry): MetricsRegister {
   }
   // Its types tie the arguments of each metric to its labels, which prom-client checks when it runs.
   return register as unknown as MetricsRegister
-}
-
-function isValues(value: object): value is readonly number[] {
-  return Array.isArray(value)
 }

@@ -6,15 +6,12 @@ import { REDACTED, redactUrls } from '../lib/secret-value.ts'
 import { visibleJson } from '../lib/text.ts'
 import { type FormatOptions, type LogRecord, formatRecord } from './log-format.ts'
 
-export interface LoggerOptions {
+/** Text has no colours by default. */
+export interface LoggerOptions extends Partial<FormatOptions> {
   /** The lowest level to write. */
   readonly level: LogLevel
   /** `auto`: text on a terminal and JSON otherwise. */
   readonly format: LogFormat
-  /** Whether text has colours. @default false */
-  readonly colour?: boolean
-  /** Before each line of text. */
-  readonly prefix?: FormatOptions['prefix']
 }
 
 export interface FlushableLogger extends Logger {
@@ -37,7 +34,7 @@ export function createLogger(
   { stream, clock }: { readonly stream: Writable; readonly clock: Clock },
   { level, format, colour = false, prefix }: LoggerOptions,
 ): FlushableLogger {
-  const isText = format === 'text' || (format === 'auto' && isTerminal(stream))
+  const isText = format === 'text' || (format === 'auto' && 'isTTY' in stream && stream.isTTY === true)
   let isClosed = false
   let dropped = 0
   stream.on('error', () => {
@@ -81,10 +78,6 @@ export function createLogger(
       await waitAtMost(clock, FLUSH_TIMEOUT_MS, promise)
     },
   }
-}
-
-function isTerminal(stream: Writable): boolean {
-  return 'isTTY' in stream && stream.isTTY === true
 }
 
 const SECRET_NAME = /password(?!_?file)|passphrase|private_?key|secret|network_?key|mnemonic/i

@@ -3,7 +3,7 @@ export interface DeclaredMetric {
   readonly kind: 'counter' | 'gauge' | 'histogram'
   /** One sentence without a full stop. */
   readonly help: string
-  readonly labels?: readonly string[]
+  readonly labels: readonly string[]
   /** Upper bounds, ascending; of histograms. */
   readonly buckets?: readonly number[]
 }
@@ -141,7 +141,7 @@ export function undeclared(
   const declared = Object.hasOwn(METRICS, name) ? METRICS[name] : undefined
   if (declared === undefined) return `metric ${name} is not declared`
   if (declared.kind !== use.kind) return `metric ${name} is a ${declared.kind}, not a ${use.kind}`
-  const wanted = (declared.labels ?? []).toSorted().join(',')
+  const wanted = declared.labels.toSorted().join(',')
   const given = Object.keys(use.labels).toSorted().join(',')
   return wanted === given ? undefined : `metric ${name} has the labels (${wanted}), not (${given})`
 }

@@ -24,52 +24,48 @@ export function createMetrics(
   { strict = false }: { readonly strict?: boolean } = {},
 ): Metrics {
   const registry = new Registry()
-  const counters = new Map<string, Counter>()
-  const gauges = new Map<string, Gauge>()
-  const histograms = new Map<string, Histogram>()
+  const instruments = new Map<string, Counter | Gauge | Histogram>()
   const series = new Map<string, Set<string>>()
   const reported = new Set<string>()
   const readers = new Map<string, () => number | readonly Reading[] | undefined>()
 
-  for (const [name, { kind, help, labels = [], buckets = [] }] of Object.entries(METRICS)) {
+  for (const [name, { kind, help, labels, buckets = [] }] of Object.entries(METRICS)) {
     const common = { name, help, labelNames: [...labels], registers: [registry] }
-    if (kind === 'counter') counters.set(name, new Counter(common))
-    else if (kind === 'histogram') histograms.set(name, new Histogram({ ...common, buckets: [...buckets] }))
-    else gauges.set(name, new Gauge({ ...common, collect: () => collect(name) }))
+    if (kind === 'counter') instruments.set(name, new Counter(common))
+    else if (kind === 'histogram') instruments.set(name, new Histogram({ ...common, buckets: [...buckets] }))
+    else instruments.set(name, new Gauge({ ...common, collect: () => collect(name) }))
   }
 
-  /** The labels to count with; undefined when there is nothing to count. */
-  function admit(name: string, kind: DeclaredMetric['kind'], labels: Labels): Labels | undefined {
+  function record(name: string, kind: DeclaredMetric['kind'], { value, labels = {} }: Reading): void {
     const fault = undeclared(name, { kind, labels })
     if (fault !== undefined) {
       if (strict) throw new RangeError(fault)
       if (!reported.has(fault) && reported.size < SERIES_LIMIT) logger.error(`${fault}: please report this`)
       reported.add(fault)
-      return undefined
+      return
     }
+    const instrument = instruments.get(name)
+    if (instrument instanceof Counter) instrument.inc(admit(name, labels), value)
+    else if (instrument instanceof Gauge) instrument.set(admit(name, labels), value)
+    else instrument?.observe(admit(name, labels), value)
+  }
+
+  /** The labels to count with. */
+  function admit(name: string, labels: Labels): Labels {
     const known = series.get(name) ?? new Set()
-    series.set(name, known)
     const key = JSON.stringify(Object.entries(labels).toSorted(([a], [b]) => (a < b ? -1 : 1)))
-    if (known.has(key)) return labels
-    if (known.size < SERIES_LIMIT) {
-      known.add(key)
-      return labels
-    }
-    return Object.fromEntries(Object.keys(labels).map((label) => [label, OTHER]))
+    if (known.size < SERIES_LIMIT) series.set(name, known.add(key))
+    return known.has(key) ? labels : Object.fromEntries(Object.keys(labels).map((label) => [label, OTHER]))
   }
 
   function collect(name: string): void {
-    const gauge = gauges.get(name)
-    gauge?.reset()
+    instruments.get(name)?.reset()
     // A gauge without labels is back at 0 after that, which would be a reading.
-    gauge?.remove({})
+    instruments.get(name)?.remove({})
     series.delete(name)
     try {
       const found = readers.get(name)?.() ?? []
-      for (const { value, labels = {} } of typeof found === 'number' ? [{ value: found }] : found) {
-        const admitted = admit(name, 'gauge', labels)
-        if (admitted !== undefined) gauge?.set(admitted, value)
-      }
+      for (const reading of typeof found === 'number' ? [{ value: found }] : found) record(name, 'gauge', reading)
     } catch (error) {
       logger.error(`metric ${name} could not be read: please report this`, { error })
     }
@@ -79,22 +75,12 @@ export function createMetrics(
     registry,
     contentType: registry.contentType,
     text: () => registry.metrics(),
-    counters: {
-      add(name, labels = {}, amount = 1) {
-        const admitted = admit(name, 'counter', labels)
-        if (admitted !== undefined) counters.get(name)?.inc(admitted, amount)
-      },
-    },
+    counters: { add: (name, labels = {}, value = 1) => record(name, 'counter', { value, labels }) },
+    histograms: { observe: (name, value, labels = {}) => record(name, 'histogram', { value, labels }) },
     gauges: {
       watch(name, read) {
-        if (!gauges.has(name)) throw new RangeError(`metric ${name} is not declared as a gauge`)
+        if (METRICS[name]?.kind !== 'gauge') throw new RangeError(`metric ${name} is not declared as a gauge`)
         readers.set(name, read)
-      },
-    },
-    histograms: {
-      observe(name, value, labels = {}) {
-        const admitted = admit(name, 'histogram', labels)
-        if (admitted !== undefined) histograms.get(name)?.observe(admitted, value)
       },
     },
   }

@@ -17,66 +17,50 @@ const LEAST_FREE_BYTES = 1_048_576
  * writing once a minute, or each time while something is wrong. SQLite goes on for a while on a full disk, in the space
  * that its journal has already.
  */
-export class NodeDiskWatch {
-  readonly #components: Pick<Components, 'clock' | 'logger'>
-  readonly #disk: Pick<NodeDisk, 'file' | 'tryToWrite'>
-  readonly #stopping = new AbortController()
+export function createDiskWatch(
+  { clock, logger }: Pick<Components, 'clock' | 'logger'>,
+  disk: Pick<NodeDisk, 'file' | 'tryToWrite'>,
+): { fault(): string | undefined; start(): void; stop(): Promise<void> } {
+  const { file } = disk
+  const stopping = new AbortController()
   /** On the monotonic clock. */
-  #writeAtMs = Number.NEGATIVE_INFINITY
-  #fault: string | undefined
-  #running: Promise<void> | undefined
+  let writeAtMs = Number.NEGATIVE_INFINITY
+  let fault: string | undefined
+  let running: Promise<void> | undefined
 
-  constructor(components: Pick<Components, 'clock' | 'logger'>, disk: Pick<NodeDisk, 'file' | 'tryToWrite'>) {
-    this.#components = components
-    this.#disk = disk
-  }
-
-  /** What the last check found, in a sentence; undefined when it found nothing wrong. */
-  fault(): string | undefined {
-    return this.#fault
-  }
-
-  /** Checks at once, and then regularly; idempotent. */
-  start(): void {
-    this.#running ??= this.#run()
-  }
-
-  /** Ends a check that is under way; idempotent. */
-  async stop(): Promise<void> {
-    this.#stopping.abort()
-    await this.#running
-  }
-
-  async #run(): Promise<void> {
-    const { clock, logger } = this.#components
-    const { signal } = this.#stopping
+  async function run(signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
-      const fault = await this.#findFault()
+      const found = await findFault().catch((error: unknown) => explain(error, file).message)
       if (signal.aborted) return
-      if (fault === undefined && this.#fault !== undefined) logger.info('the disk of GP_DATADIR can be written again')
-      if (fault !== undefined && fault !== this.#fault) {
-        logger.error(`${fault}. What is not on the disk is not signed`)
-      }
-      this.#fault = fault
+      if (found === undefined && fault !== undefined) logger.info('the disk of GP_DATADIR can be written again')
+      if (found !== undefined && found !== fault) logger.error(`${found}. What is not on the disk is not signed`)
+      fault = found
       await clock.sleep(CHECK_EVERY_MS, signal).catch(() => undefined)
     }
   }
 
-  async #findFault(): Promise<string | undefined> {
-    const { file } = this.#disk
-    try {
-      const { blocks, bavail, bsize } = await statfs(file)
-      // Some file systems do not know their size.
-      if (blocks > 0 && bavail * bsize < LEAST_FREE_BYTES) return diskFull(file)
-      await access(dirname(file), constants.W_OK)
-      const nowMs = this.#components.clock.now().monoMs
-      if (nowMs >= this.#writeAtMs || this.#fault !== undefined) {
-        this.#disk.tryToWrite()
-        this.#writeAtMs = nowMs + WRITE_EVERY_MS
-      }
-      return undefined
-    } catch (error) {
-      return explain(error, file).message
+  async function findFault(): Promise<string | undefined> {
+    const { blocks, bavail, bsize } = await statfs(file)
+    // Some file systems do not know their size.
+    if (blocks > 0 && bavail * bsize < LEAST_FREE_BYTES) return diskFull(file)
+    await access(dirname(file), constants.W_OK)
+    const nowMs = clock.now().monoMs
+    if (nowMs >= writeAtMs || fault !== undefined) {
+      disk.tryToWrite()
+      writeAtMs = nowMs + WRITE_EVERY_MS
     }
+    return undefined
+  }
+
+  return {
+    /** What the last check found, in a sentence; undefined when it found nothing wrong. */
+    fault: (): string | undefined => fault,
+    /** Checks at once, and then regularly; idempotent. */
+    start: (): void => void (running ??= run(stopping.signal)),
+    /** Ends a check that is under way; idempotent. */
+    async stop(): Promise<void> {
+      stopping.abort()
+      await running
+    },
   }
 }

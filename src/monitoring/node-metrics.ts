@@ -18,17 +18,12 @@ export function measureNode(gauges: Gauges, topics: Topics, view: NodeView): voi
   gauges.watch('gp_build_info', () => [{ value: 1, labels: { version: VERSION } }])
   gauges.watch('gp_ready', () => (view.readiness().length === 0 ? 1 : 0))
   gauges.watch('gp_peers', () => view.peers().peers.length)
-  gauges.watch('gp_topic_peers', () =>
-    Object.entries(topics).map(([topic, each]) => ({ value: each.peers(), labels: { topic } })),
-  )
-  gauges.watch('gp_mesh_peers', () =>
-    Object.entries(topics).map(([topic, each]) => ({ value: each.meshPeers(), labels: { topic } })),
-  )
+  const named = Object.entries(topics)
+  gauges.watch('gp_topic_peers', () => named.map(([topic, each]) => ({ value: each.peers(), labels: { topic } })))
+  gauges.watch('gp_mesh_peers', () => named.map(([topic, each]) => ({ value: each.meshPeers(), labels: { topic } })))
   gauges.watch('gp_nodes', () => {
-    const { nodes } = view.describe()
-    return ['here', 'behind', 'gone'].map((state) => {
-      return { value: nodes.filter((node) => node.state === state).length, labels: { state } }
-    })
+    const byState = Map.groupBy(view.describe().nodes, ({ state }): string => state)
+    return ['here', 'behind', 'gone'].map((state) => ({ value: byState.get(state)?.length ?? 0, labels: { state } }))
   })
   gauges.watch('gp_clock_offset_seconds', () => {
     const { clockOffsetMs } = view.describe()
@@ -36,7 +31,7 @@ export function measureNode(gauges: Gauges, topics: Topics, view: NodeView): voi
   })
 }
 
-interface GossipNodeMetricsOptions extends Pick<Components, 'counters' | 'gauges' | 'histograms' | 'clock'> {
+interface MetricsOptions extends Pick<Components, 'counters' | 'gauges' | 'histograms' | 'clock'> {
   readonly constants: ConstantsByRound
 }
 
@@ -44,7 +39,7 @@ interface GossipNodeMetricsOptions extends Pick<Components, 'counters' | 'gauges
 export function measureGossipNode(
   node: Pick<MonitoredNode, 'engine' | 'tableFault' | 'writer'>,
   view: Pick<NodeView, 'describe' | 'overdueDays'>,
-  { gauges, clock, constants }: GossipNodeMetricsOptions,
+  { gauges, clock, constants }: MetricsOptions,
 ): void {
   const { signers, intervalMs } = constants
   gauges.watch('gp_interval_seconds', () => intervalMs / 1_000)
@@ -82,15 +77,16 @@ export function measureGossipNode(
 /** Counts what becomes of statements. */
 export function measureStatements(
   { events, own }: { readonly events: MonitoredNode['events']; readonly own: string },
-  { counters, gauges, histograms, clock, constants }: GossipNodeMetricsOptions,
+  options: MetricsOptions,
 ): void {
+  const { counters, gauges, histograms, clock, constants } = options
   const { signers, intervalMs } = constants
   const newestMs = new Map<string, number>()
   gauges.watch('gp_last_committed_timestamp_seconds', () =>
     Array.from(newestMs, ([pair, ms]) => ({ value: ms / 1_000, labels: { pair } })),
   )
-  const notePrice = measurePairTimes({ gauges, clock, constants }, 'gp_last_price_timestamp_seconds')
-  const noteQuorum = measurePairTimes({ gauges, clock, constants }, 'gp_last_quorum_timestamp_seconds')
+  const notePrice = measurePairTimes(options, 'gp_last_price_timestamp_seconds')
+  const noteQuorum = measurePairTimes(options, 'gp_last_quorum_timestamp_seconds')
   let started: NetworkConstants | undefined
   const startCounters = (): void => {
     const { wallMs } = clock.now()
@@ -136,10 +132,7 @@ export function measureStatements(
  * @param name - of the gauge, in seconds since the Unix epoch
  * @returns takes note that it has happened to a pair
  */
-function measurePairTimes(
-  { gauges, clock, constants }: Pick<GossipNodeMetricsOptions, 'gauges' | 'clock' | 'constants'>,
-  name: string,
-): (pair: string) => void {
+function measurePairTimes({ gauges, clock, constants }: MetricsOptions, name: string): (pair: string) => void {
   const seconds = new Map<string, number>()
   const note = (pair: string): void => void seconds.set(pair, clock.now().wallMs / 1_000)
   // A pair that was removed is not measured any more: nobody is to be alerted.

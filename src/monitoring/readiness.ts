@@ -14,17 +14,7 @@ const OLD_ROW_MS = 300_000
 
 /** Why a node cannot do its work now. */
 export interface ReadinessFault {
-  readonly code:
-    | 'peers'
-    | 'mesh'
-    | 'signers'
-    | 'price'
-    | 'clock'
-    | 'disk'
-    | 'signer'
-    | 'shared-key'
-    | 'table'
-    | 'waiting-row'
+  readonly code: 'peers' | 'mesh' | 'signers' | keyof ReturnType<typeof ownFaults>
   /** A change of it makes another fault. Measured values change all the time, and are only in the reason. */
   readonly about?: string | number
   readonly reason: string
@@ -47,35 +37,35 @@ export interface ReadinessOptions {
 
 /** Returns a function that checks whether a gossip node can do its work; it returns nothing when it can. */
 export function createReadinessCheck(options: ReadinessOptions): () => readonly ReadinessFault[] {
-  const { node, diskFault, signingFault, sourceFault, clock, constants } = options
-  const startedAtMs = clock.now().monoMs
-  return () => {
-    const { monoMs, wallMs } = clock.now()
-    const faults = [...peerFaults(options, monoMs - startedAtMs > GRACE_MS)]
+  const startedAtMs = options.clock.now().monoMs
+  return () => [
+    ...peerFaults(options, options.clock.now().monoMs - startedAtMs > GRACE_MS),
+    ...Object.entries(ownFaults(options, startedAtMs)).flatMap(([code, reason]) =>
+      reason ? [{ code: code as ReadinessFault['code'], reason, ...(code === 'table' && { about: reason }) }] : [],
+    ),
+  ]
+}
 
-    const note = (code: ReadinessFault['code'], reason: string | false | undefined): void => {
-      if (typeof reason === 'string') faults.push({ code, reason })
-    }
-    const lastPriceAtMs = node.lastPriceAtMs()
-    const sincePriceMs = monoMs - (lastPriceAtMs ?? startedAtMs)
-    const lastWallMs = lastPriceAtMs === undefined ? undefined : wallMs - sincePriceMs
-    const { source } = constantsAt(constants, wallMs)
-    const isPriceMissing = sincePriceMs > priceLimitMs(constants, lastWallMs) + sourceDelayMs(source)
-    const missing = `no price has come from ${sourceText(source)} since ${utcText(wallMs - sincePriceMs)}`
-    note('price', sourceFault() ?? (isPriceMissing && missing))
-    note('clock', node.clockFault())
-    note('disk', diskFault())
-    const signing = signingFault()
-    note('signer', signing && `this node signs nothing: the remote signer ${signing}`)
-    note('shared-key', node.signer.fault())
-    const table = node.tableFault()
-    if (table !== undefined) {
-      faults.push({ code: 'table', about: table, reason: `the table cannot be written: ${table}` })
-    }
-    const oldestRowMs = node.writer.oldestMs() ?? 0
-    const isOld = oldestRowMs > OLD_ROW_MS
-    note('waiting-row', isOld && `a row has waited for the table since ${utcText(wallMs - oldestRowMs)}`)
-    return faults
+/** The reason for each code that has nothing to do with peers; false or undefined where nothing is wrong. */
+function ownFaults(options: ReadinessOptions, startedAtMs: number) {
+  const { node, diskFault, signingFault, sourceFault, clock, constants } = options
+  const { monoMs, wallMs } = clock.now()
+  const lastPriceAtMs = node.lastPriceAtMs()
+  const sincePriceMs = monoMs - (lastPriceAtMs ?? startedAtMs)
+  const lastWallMs = lastPriceAtMs === undefined ? undefined : wallMs - sincePriceMs
+  const { source } = constantsAt(constants, wallMs)
+  const isPriceMissing = sincePriceMs > priceLimitMs(constants, lastWallMs) + sourceDelayMs(source)
+  const missing = `no price has come from ${sourceText(source)} since ${utcText(wallMs - sincePriceMs)}`
+  const [signing, table] = [signingFault(), node.tableFault()]
+  const oldestRowMs = node.writer.oldestMs() ?? 0
+  return {
+    price: sourceFault() ?? (isPriceMissing && missing),
+    clock: node.clockFault(),
+    disk: diskFault(),
+    signer: signing && `this node signs nothing: the remote signer ${signing}`,
+    'shared-key': node.signer.fault(),
+    table: table !== undefined && `the table cannot be written: ${table}`,
+    'waiting-row': oldestRowMs > OLD_ROW_MS && `a row has waited for the table since ${utcText(wallMs - oldestRowMs)}`,
   }
 }
 

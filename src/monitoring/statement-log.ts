@@ -1,18 +1,14 @@
 import type { Components } from '../lib/components.ts'
-import type { EngineEffect, EngineEvent } from '../core/consensus/engine.ts'
+import type { EngineEffect } from '../core/consensus/engine.ts'
 import { type Equivocation, isByProposer } from '../core/consensus/equivocation.ts'
 import type { WriteOutcome } from '../core/consensus/price-rows.ts'
 import type { Signer } from '../core/consensus/signer.ts'
 import { type ConstantsByRound, signerText } from '../protocol/network.ts'
 import { formatPrice } from '../protocol/price.ts'
-import type { SignedRefusal } from '../protocol/refusal.ts'
 import type { Attestation, PriceStatement } from '../protocol/statement.ts'
-import type { NodeActivity, NodeEvents } from '../core/events.ts'
+import type { NodeEvents } from '../core/events.ts'
 import type { ReachFault } from './reachability.ts'
 import { absencesText, refusalText } from './refusal-text.ts'
-
-type Named = Pick<Attestation, 'id' | 'statement'>
-type Moved = Extract<EngineEffect, { kind: 'moved' }>
 
 /** Which signers are online is known from statuses: for this long after a start nobody is reported as missing, milliseconds. */
 const START_MS = 15_000
@@ -30,96 +26,85 @@ interface StatementLogOptions extends Pick<Components, 'clock' | 'counters' | 'l
 
 /** Logs and counts what becomes of statements. */
 export function logStatements(options: StatementLogOptions): void {
-  const log = new StatementLog(options)
-  options.events.subscribe((activity) => log.handle(activity))
-}
+  const { events, signer: own, reachFault, constants, clock, counters, logger } = options
+  const startedAtMs = clock.now().monoMs
+  const describe = ({ pair, price, proposer }: PriceStatement): string =>
+    `${pair} ${formatPrice(price)} by ${signerText(constants, proposer, 8)}`
 
-class StatementLog {
-  readonly #options: StatementLogOptions
-  readonly #startedAtMs: number
-
-  constructor(options: StatementLogOptions) {
-    this.#options = options
-    this.#startedAtMs = options.clock.now().monoMs
-  }
-
-  handle(activity: NodeActivity): void {
-    if (activity.kind === 'engine') this.#engine(activity.event, activity.effects)
-    if (activity.kind === 'row') this.#settled(activity.attestation, activity.outcome)
-  }
-
-  #engine(event: EngineEvent, effects: readonly EngineEffect[]): void {
-    const { signer, counters } = this.#options
-    if (event.kind === 'signed') this.#signed(event)
-    if (event.kind === 'received' && event.attestation.signatures.has(signer.address)) {
-      if (signer.isForeign(event.attestation)) counters.add('gp_foreign_signatures_total')
+  events.subscribe((activity) => {
+    if (activity.kind === 'row') onSettled(activity.attestation, activity.outcome)
+    if (activity.kind !== 'engine') return
+    const { event, effects } = activity
+    if (event.kind === 'signed') onSigned(event)
+    if (event.kind === 'received' && event.attestation.signatures.has(own.address)) {
+      if (own.isForeign(event.attestation)) counters.add('gp_foreign_signatures_total')
     }
     for (const effect of effects) {
-      if (effect.kind === 'moved') this.#moved(effect)
-      if (effect.kind === 'refused') this.#refused(effect.refusal)
-      if (effect.kind === 'equivocation') this.#equivocated(effect.equivocation)
+      if (effect.kind === 'moved') onMoved(effect)
+      if (effect.kind === 'equivocation') onEquivocation(effect.equivocation)
+      if (effect.kind === 'refused' && effect.refusal.signer !== own.address) {
+        const { signer, refusal } = effect.refusal
+        logger.debug(`${signerText(constants, signer)} does not co-sign a statement: ${refusal.reason}`, {
+          id: refusal.statement,
+        })
+      }
     }
-  }
+  })
 
-  #signed({ id, statement }: Named): void {
-    const { logger, counters, signer } = this.#options
+  function onSigned({ id, statement }: Pick<Attestation, 'id' | 'statement'>): void {
     const { pair, round, proposer } = statement
-    if (proposer === signer.address) {
-      logger.info(`proposed ${this.#describe(statement)}`, { round, id })
+    if (proposer === own.address) {
+      logger.info(`proposed ${describe(statement)}`, { round, id })
       counters.add('gp_statements_proposed_total', { pair })
     } else {
-      logger.debug(`co-signed ${this.#describe(statement)}`, { id, proposer })
+      logger.debug(`co-signed ${describe(statement)}`, { id, proposer })
       counters.add('gp_statements_co_signed_total', { pair })
     }
   }
 
-  #refused({ refusal, signer }: SignedRefusal): void {
-    if (signer === this.#options.signer.address) return
-    this.#options.logger.debug(
-      `${signerText(this.#options.constants, signer)} does not co-sign a statement: ${refusal.reason}`,
-      { id: refusal.statement },
-    )
-  }
-
-  #moved({ id, to, held: { statement, signatures, refusals } }: Moved): void {
-    const { logger, counters, constants } = this.#options
+  function onMoved({
+    id,
+    to,
+    held: { statement, signatures, refusals },
+  }: Extract<EngineEffect, { kind: 'moved' }>): void {
     counters.add('gp_statements_moved_total', { to })
     if (to !== 'expired') {
-      logger.debug(`${to}: ${this.#describe(statement)}`, { id, signers: signatures.size })
+      logger.debug(`${to}: ${describe(statement)}`, { id, signers: signatures.size })
       return
     }
+    const fault = clock.now().monoMs - startedAtMs < START_MS ? undefined : reachFault()
+    const refused = Array.from(refusals.values(), ({ signer, refusal }) => {
+      return { did: refusalText(refusal, statement), name: signerText(constants, signer, 10) }
+    })
+    const advice = fault === undefined ? 'check that enough nodes run and observe the same price' : ''
+    // Connection problems explain more than refusals: they come first.
+    const why = [fault?.reason, absencesText(refused), advice].filter(Boolean).join('; ')
     logger.warn(
-      `no quorum for ${this.#describe(statement)}: ${signatures.size} of ${constants.at(statement.round).minimumSigners} signers; ${this.#whyNoQuorum(refusals, statement)}`,
+      `no quorum for ${describe(statement)}: ${signatures.size} of ${constants.at(statement.round).minimumSigners} signers; ${why}`,
       { id, signers: [...signatures.keys()], refusedBy: [...refusals.keys()] },
     )
   }
 
   /** One node of several writes a row; the others find it in the table. */
-  #settled({ id, statement, signatures }: Attestation, outcome: WriteOutcome): void {
-    const { logger } = this.#options
-    const what = this.#describe(statement)
+  function onSettled({ id, statement, signatures }: Attestation, outcome: WriteOutcome): void {
+    const what = describe(statement)
     const facts = { id, signers: signatures.size }
     switch (outcome.kind) {
       case 'written':
-        logger.info(`committed ${what}`, facts)
-        break
+        return logger.info(`committed ${what}`, facts)
       case 'present':
-        logger.debug(`committed by another node: ${what}`, facts)
-        break
+        return logger.debug(`committed by another node: ${what}`, facts)
       case 'slot-taken':
-        logger.error(
+        return logger.error(
           `disputed slot: ${what} reached a quorum, but another statement of the slot is in the table`,
           facts,
         )
-        break
       case 'refused':
-        logger.error(`the database refuses ${what} for good: ${outcome.reason}`, facts)
-        break
+        return logger.error(`the database refuses ${what} for good: ${outcome.reason}`, facts)
     }
   }
 
-  #equivocated(equivocation: Equivocation): void {
-    const { logger, counters, signer: own, constants } = this.#options
+  function onEquivocation(equivocation: Equivocation): void {
     const { signer, slot, statements } = equivocation
     counters.add('gp_equivocations_total')
     const [first, second] = statements.map(({ statement }) => formatPrice(statement.price))
@@ -131,20 +116,5 @@ class StatementLog {
         : `equivocation: ${signerText(constants, signer)} ${what}; see the proof with gossip-price evidence list, and remove the signer with gossip-price members remove, or from GP_SIGNERS, unless its operator can explain it`,
       { signer, proposer: slot.proposer, ids: statements.map(({ id }) => id) },
     )
-  }
-
-  /** Connection problems explain more than refusals: they come first. */
-  #whyNoQuorum(refusals: Moved['held']['refusals'], statement: PriceStatement): string {
-    const { clock, constants, reachFault } = this.#options
-    const fault = clock.now().monoMs - this.#startedAtMs < START_MS ? undefined : reachFault()
-    const refused = Array.from(refusals.values(), ({ signer, refusal }) => {
-      return { did: refusalText(refusal, statement), name: signerText(constants, signer, 10) }
-    })
-    const advice = fault === undefined ? ['check that enough nodes run and observe the same price'] : []
-    return [fault?.reason ?? '', absencesText(refused), ...advice].filter(Boolean).join('; ')
-  }
-
-  #describe({ pair, price, proposer }: PriceStatement): string {
-    return `${pair} ${formatPrice(price)} by ${signerText(this.#options.constants, proposer, 8)}`
   }
 }

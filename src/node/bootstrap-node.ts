@@ -3,7 +3,7 @@ import { SignatureVerifier } from '../core/gossip/signature-verifier.ts'
 import { createTimeSlice } from '../lib/async.ts'
 import { forPart } from '../lib/components.ts'
 import { receiveStatuses } from '../p2p/notices/status-receiver.ts'
-import { BootstrapView } from '../views/bootstrap-view.ts'
+import { createBootstrapView } from '../views/bootstrap-view.ts'
 import { serveNode } from './http-server.ts'
 import { openLibp2pNetwork } from './libp2p-network.ts'
 import { measureNode } from '../monitoring/node-metrics.ts'
@@ -35,7 +35,7 @@ export async function startBootstrapNode(
   const verifier = new SignatureVerifier({ curve, yieldToEventLoop: createTimeSlice(clock, nextTurn) })
   const receiver = receiveStatuses(components, { constants, directory, verifier, createInbox })
   shutdown.add('topic of status', () => receiver.inbox.stop())
-  const view = new BootstrapView({
+  const view = createBootstrapView({
     receiver,
     directory,
     peerList,

@@ -5,7 +5,7 @@ import { EvidenceFolder, evidenceDirectory } from '../db/disk/evidence.ts'
 import { DayLedger } from '../days/day-ledger.ts'
 import { DayStamper, type StampTable } from '../days/day-stamper.ts'
 import { forPart } from '../lib/components.ts'
-import { NodeDiskWatch } from '../monitoring/node-disk-watch.ts'
+import { createDiskWatch } from '../monitoring/node-disk-watch.ts'
 import { NodeDisk } from '../db/disk/node-disk.ts'
 import { createPostgresPriceReader } from '../db/read/postgres-price-reader.ts'
 import { quorumAt, withQuorum } from '../db/disk/sqlite-quorums.ts'
@@ -22,7 +22,7 @@ import { createGossipNode } from './gossip-node.ts'
 import { serveNode } from './http-server.ts'
 import { openLibp2pNetwork } from './libp2p-network.ts'
 import { measureGossipNode, measureNode, measureStatements } from '../monitoring/node-metrics.ts'
-import { GossipNodeView } from '../views/gossip-node-view.ts'
+import { createGossipNodeView } from '../views/gossip-node-view.ts'
 import { openKey } from './open-key.ts'
 import { enterNetwork } from './open-network.ts'
 import { checkRpc, openPool } from './open-pool.ts'
@@ -146,10 +146,10 @@ export async function startGossipNode(
     incompleteRounds?.compareSoon()
   })
 
-  const diskWatch = new NodeDiskWatch(common, disk)
+  const diskWatch = createDiskWatch(common, disk)
   shutdown.add('disk check', () => diskWatch.stop())
   const decisions = (): OpenDecisions => ledger?.openDecisions() ?? NO_OPEN_DECISIONS
-  const view = new GossipNodeView({
+  const view = createGossipNodeView({
     node,
     peerList: network.peerList,
     clock,

@@ -1,88 +1,76 @@
-import type { NodeView } from '../api/node-view.ts'
 import { roundedOrNull } from '../api/price-json.ts'
 import type { ApiJson } from '../api/schemas.ts'
 import type { NodeDirectory } from '../p2p/notices/node-directory.ts'
-import type { ReceivedStatus, StatusReceiver } from '../p2p/notices/status-receiver.ts'
-import type { StatementId } from '../protocol/statement.ts'
-import { NetworkView, type NetworkViewOptions, type OwnPart } from './network-view.ts'
+import type { StatusReceiver } from '../p2p/notices/status-receiver.ts'
+import { type NetworkViewOptions, type RunningView, createNetworkView } from './network-view.ts'
 import { SeenNodes } from './seen-nodes.ts'
 
 /** After a start a node has this long to find others, milliseconds. */
 const START_MS = 60_000
+const ALONE = {
+  state: 'behind',
+  behindBecause: 'It is connected to no other node but bootstrap nodes, and so exchanges no prices.',
+} as const
 
-interface BootstrapViewOptions extends Omit<NetworkViewOptions, 'seen'> {
+interface BootstrapViewOptions extends NetworkViewOptions {
   readonly receiver: StatusReceiver
   readonly directory: NodeDirectory
 }
 
 /** What a bootstrap node shows through its API: the network, as its nodes describe themselves. It holds no statements. */
-export class BootstrapView extends NetworkView implements NodeView {
-  readonly #receiver: StatusReceiver
-  readonly #seen: SeenNodes
-  /** Without a signer set anybody may sign, as far as this node knows. */
-  readonly #isOpen: boolean
+export function createBootstrapView(options: BootstrapViewOptions): RunningView {
+  const { receiver, directory, peerList, clock, constants } = options
+  // Without a signer set anybody may sign, as far as this node knows.
+  const { open } = constants.signers
+  // A peer may sign with any number of keys, and is remembered once.
+  const seen = new SeenNodes({ directory, peerList, clock, keyOf: open ? ({ status }) => status.peerId : undefined })
+  const signerOf: NodeDirectory['signerOf'] = (peerId) =>
+    directory.nodes().find(({ status }) => status.peerId === peerId)?.signer
 
-  constructor(options: BootstrapViewOptions) {
-    const { receiver, directory, peerList, clock, constants } = options
-    const { open } = constants.signers
-    const seen = new SeenNodes({
-      directory,
-      connections: () => peerList.connections(),
-      clock,
-      // A peer may sign with any number of keys, and is remembered once.
-      keyOf: open ? ({ status }) => status.peerId : undefined,
-      own: () => undefined,
-    })
-    const signerOf: NodeDirectory['signerOf'] = (peerId) =>
-      directory.nodes().find(({ status }) => status.peerId === peerId)?.signer
-    super({ ...options, seen, directory: open ? { signerOf } : directory })
-    this.#receiver = receiver
-    this.#seen = seen
-    this.#isOpen = open
-    receiver.events.subscribe((status) => this.#handle(status))
-  }
-
-  statements(): readonly [] {
-    return []
-  }
-
-  why(id: StatementId): ApiJson<'Story'> {
-    const sentence = 'A bootstrap node holds no statements: ask one that signs or observes.'
-    return { id, phase: 'unknown', sentences: [sentence], missing: [], wouldPass: null }
-  }
-
-  whyRound(): never {
-    throw new Error('a bootstrap node has no rounds')
-  }
-
-  protected ownPart(): OwnPart {
-    return {
-      role: 'bootstrap',
-      nodes: this.#nodes(),
-      outage: null,
-      nextPrice: null,
-      requests: [],
-      clockOffsetMs: roundedOrNull(this.#receiver.clockMonitor.othersAheadMs()),
-      sources: [],
-    }
-  }
-
-  #nodes(): readonly ApiJson<'Node'>[] {
-    const nodes = this.#seen.nodes()
+  function shownNodes(): readonly ApiJson<'Node'>[] {
+    const nodes = seen.nodes()
     const linked = linkedPeers(nodes)
     return nodes.map((node) => {
       const isStarted = node.uptimeMs !== null && node.uptimeMs > START_MS
       const isAlone = nodes.length > 1 && node.state === 'here' && !linked.has(node.peerId) && isStarted
-      const behindBecause = 'It is connected to no other node but bootstrap nodes, and so exchanges no prices.'
-      const shown = isAlone ? { state: 'behind' as const, behindBecause } : {}
-      return Object.assign({}, node, shown, { listed: node.listed || this.#isOpen })
+      return Object.assign({}, node, isAlone ? ALONE : {}, { listed: node.listed || open })
     })
   }
 
-  #handle({ signed, listed }: ReceivedStatus): void {
-    const signer = this.#seen.update(signed, { listed: listed || this.#isOpen })?.signer
-    const node = this.#nodes().find((each) => each.signer === signer)
-    if (node !== undefined) this.publish({ kind: 'node', data: node })
+  const view = createNetworkView(options, {
+    directory: open ? { signerOf } : directory,
+    seen,
+    // It waits for nobody.
+    readinessFaults: () => [],
+    ownPart: () => ({
+      self: null,
+      role: 'bootstrap',
+      nodes: shownNodes(),
+      outage: null,
+      nextPrice: null,
+      requests: [],
+      clockOffsetMs: roundedOrNull(receiver.clockMonitor.othersAheadMs()),
+      sources: [],
+      stampRoots: [],
+    }),
+  })
+  receiver.events.subscribe(({ signed, listed }) => {
+    seen.update(signed, { listed: listed || open })
+    const node = shownNodes().find(({ signer }) => signer === signed.signer)
+    if (node !== undefined) view.publish({ kind: 'node', data: node })
+  })
+  return {
+    ...view,
+    signedDays: () => [],
+    overdueDays: () => [],
+    statements: () => [],
+    why(id) {
+      const sentence = 'A bootstrap node holds no statements: ask one that signs or observes.'
+      return { id, phase: 'unknown', sentences: [sentence], missing: [], wouldPass: null }
+    },
+    whyRound() {
+      throw new Error('a bootstrap node has no rounds')
+    },
   }
 }
 

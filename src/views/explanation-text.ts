@@ -25,7 +25,7 @@ interface Circumstances {
 export function statementTexts(
   { phase, statement }: Pick<Story, 'phase' | 'statement'>,
   constants: ConstantsByRound,
-  { row, causes = [], ...circumstances }: Circumstances,
+  { row, causes = [], quietEndsInMs = 0, tableFault }: Circumstances,
 ): readonly string[] {
   if (statement === undefined) {
     const reasons = 'it never arrived, it is longer ago than this node remembers, or this node was restarted since'
@@ -35,41 +35,27 @@ export function statementTexts(
   const nameOf = (signer: string): string => signerText(constants, signer as Address)
   const quorum = minimum === undefined ? '' : `, and a quorum takes ${minimum}`
   const endsAt = utcText(collectWindowEnd(round as Round, constants.intervalMs))
+  const outlook = {
+    collecting: `It has no quorum yet. Without one it expires at ${endsAt}.`,
+    quorum: `It has a quorum: its row is due in ${seconds(quietEndsInMs)}, or later if somebody signs meanwhile.`,
+    closed: quietEndsInMs > 0 ? `Its set is closed: its row is due in ${seconds(quietEndsInMs)}.` : dueText(tableFault),
+    disputed: 'It counts for no price: another statement of its slot reached a quorum too. Do not rely on either.',
+    parked: 'It has a quorum, and the database refuses its row for good: the log of this node has the reason.',
+    expired: `It had no quorum when collecting ended, at ${endsAt}: it cannot reach one any more, and later rounds have prices of their own.`,
+  }
   return [
     `${pair} at ${price}, proposed by ${nameOf(proposer)} in round ${round}, observed at ${utcText(Date.parse(observedTime))}.`,
     `${signers.length} ${signers.length === 1 ? 'signer has' : 'signers have'} signed${quorum}: ${signers.map(nameOf).join(', ')}.`,
     ...causes,
-    ...outlookTexts(phase, { ...circumstances, endsAt }),
+    ...(phase === 'committed' || phase === 'unknown' ? [] : [outlook[phase]]),
     ...rowTexts(phase, row),
   ]
 }
 
-function outlookTexts(
-  phase: Story['phase'],
-  { endsAt, quietEndsInMs = 0, tableFault }: Omit<Circumstances, 'row'> & { readonly endsAt: string },
-): readonly string[] {
-  switch (phase) {
-    case 'collecting':
-      return [`It has no quorum yet. Without one it expires at ${endsAt}.`]
-    case 'quorum':
-      return [`It has a quorum: its row is due in ${seconds(quietEndsInMs)}, or later if somebody signs meanwhile.`]
-    case 'closed':
-      if (quietEndsInMs > 0) return [`Its set is closed: its row is due in ${seconds(quietEndsInMs)}.`]
-      return tableFault === undefined
-        ? ['Its set is closed, and its row is being written, by this node or by another whose turn is sooner.']
-        : [asSentence(`its row is due, and the table cannot be written: ${tableFault}`)]
-    case 'disputed':
-      return ['It counts for no price: another statement of its slot reached a quorum too. Do not rely on either.']
-    case 'parked':
-      return ['It has a quorum, and the database refuses its row for good: the log of this node has the reason.']
-    case 'expired':
-      return [
-        `It had no quorum when collecting ended, at ${endsAt}: it cannot reach one any more, and later rounds have prices of their own.`,
-      ]
-    case 'committed':
-    case 'unknown':
-      return []
-  }
+function dueText(tableFault: string | undefined): string {
+  return tableFault === undefined
+    ? 'Its set is closed, and its row is being written, by this node or by another whose turn is sooner.'
+    : asSentence(`its row is due, and the table cannot be written: ${tableFault}`)
 }
 
 /** What the table has of it. */
@@ -95,8 +81,10 @@ const CONNECTIONS = {
   indirect: 'reached through other nodes',
 } as const
 
+type AbsenceReason = 'late' | 'silent' | 'not-connected' | 'never-heard'
+
 /** What is known of a signer whose signature is missing. */
-export interface Absence {
+interface Absence {
   /** Undefined if its node has sent no status. */
   readonly node: ApiJson<'Node'> | undefined
   readonly isOwn: boolean
@@ -109,14 +97,8 @@ export interface Absence {
 }
 
 /** Why a signer that did not refuse has not signed: a code, and the end of a sentence about it. */
-export function absenceText({
-  node,
-  isOwn,
-  lateAtMs,
-  proposer,
-  nowMs,
-  hasIncompatiblePeers,
-}: Absence): readonly [reason: 'late' | 'silent' | 'not-connected' | 'never-heard', text: string] {
+export function absenceText(absence: Absence): readonly [reason: AbsenceReason, text: string] {
+  const { node, isOwn, lateAtMs, proposer, nowMs, hasIncompatiblePeers } = absence
   if (lateAtMs !== undefined) {
     const at = utcText(lateAtMs)
     return ['late', `signed late: its signature arrived at ${at}, when the set had closed, and is not in the row`]
@@ -170,25 +152,16 @@ const ENDS: Readonly<Partial<Record<Story['phase'], string>>> = {
   parked: 'the database refuses it',
 }
 
-/**
- * Why a pair has no price in a round.
- *
- * @param statements - of the pair and round that are known
- * @param own - why this node proposed no price; undefined if it did, or does not propose any
- * @param isTableAway - whether the table cannot be written now
- */
-export function failureText(
-  statements: readonly Pick<Story, 'phase' | 'missing'>[],
-  {
-    own,
-    nameOf,
-    isTableAway,
-  }: {
-    readonly own: string | undefined
-    readonly nameOf: (signer: string) => string
-    readonly isTableAway: boolean
-  },
-): string {
+interface FailureOptions {
+  /** Why this node proposed no price; undefined if it did, or does not propose any. */
+  readonly own: string | undefined
+  readonly nameOf: (signer: string) => string
+  /** Whether the table cannot be written now. */
+  readonly isTableAway: boolean
+}
+
+/** Why a pair has no price in a round. @param statements - of the pair and round that are known */
+export function failureText(statements: readonly Story[], { own, nameOf, isTableAway }: FailureOptions): string {
   const ended = statements.map(({ phase }) => ENDS[phase]).find((text) => text !== undefined)
   if (ended !== undefined) return ended
   if (statements.some(({ phase }) => phase === 'quorum' || phase === 'closed'))

@@ -2,16 +2,14 @@ import type { PricePage } from '../db/read/price-reader.ts'
 import { timeText } from '../api/price-json.ts'
 import type { ApiJson } from '../api/schemas.ts'
 import { sourceDelayMs } from '../core/consensus/timing.ts'
-import type { IncompleteRound } from '../days/incomplete-rounds.ts'
-import type { Clock } from '../lib/clock.ts'
+import type { IncompleteRounds } from '../days/incomplete-rounds.ts'
 import { RecentMap } from '../lib/recent-map.ts'
 import { asSentence, counted, utcText } from '../lib/text.ts'
-import type { MonitoredNode } from '../monitoring/monitored-node.ts'
 import type { Address } from '../protocol/address.ts'
-import { type ConstantsByRound, signerText } from '../protocol/network.ts'
-import type { Round } from '../protocol/statement.ts'
+import { signerText } from '../protocol/network.ts'
+import type { PriceStatement, Round } from '../protocol/statement.ts'
 import { failureText } from './explanation-text.ts'
-import type { StatementExplanations } from './statement-explanation.ts'
+import type { StatementExplanations, StatementExplanationsOptions } from './statement-explanation.ts'
 
 /** Rounds that can be explained. */
 const ROUNDS_LIMIT = 1_024
@@ -23,20 +21,16 @@ interface RoundNotes {
   /** Why this node had no price, or did not propose it, by pair. */
   readonly faults: Map<string, string>
   /** The most peers of the network that were connected at once; undefined when that was never checked. */
-  mostPeers: number | undefined
+  mostPeers?: number
   /** Why a quorum was out of reach during the whole round; undefined when it was not. */
-  reachFault: string | undefined
+  reachFault?: string | undefined
 }
 
-interface RoundExplanationsOptions {
+interface RoundExplanationsOptions extends Pick<StatementExplanationsOptions, 'clock' | 'constants' | 'own'> {
+  readonly node: Pick<StatementExplanationsOptions['node'], 'tableFault'>
   readonly statements: Pick<StatementExplanations, 'idsOf' | 'explain'>
-  /** Those of which the table lacks signed prices. */
-  readonly incompleteRounds: () => readonly IncompleteRound[]
-  readonly node: Pick<MonitoredNode, 'tableFault'>
-  readonly clock: Clock
-  readonly constants: ConstantsByRound
-  /** The signer of this node. */
-  readonly own: Address
+  /** Those of which the table lacks signed prices; undefined if the node signs no days. */
+  readonly incompleteRounds: Pick<IncompleteRounds, 'rounds'> | undefined
 }
 
 type Stories = readonly ApiJson<'Story'>[]
@@ -52,18 +46,16 @@ export class RoundExplanations {
     this.#startedAtMs = options.clock.now().wallMs
   }
 
-  noteStatement(round: Round): void {
-    this.#notesOf(round).arrived += 1
+  noteStatement({ round, pair, proposer }: Pick<PriceStatement, 'round' | 'pair' | 'proposer'>): void {
+    const notes = this.#notesOf(round)
+    notes.arrived += 1
+    // This node has proposed a price after all.
+    if (proposer === this.#options.own) notes.faults.delete(pair)
   }
 
   /** @param reason - why this node proposes no price of `pair` */
   noteNotProposed(round: Round, pair: string, reason: string): void {
     this.#notesOf(round).faults.set(pair, reason)
-  }
-
-  /** This node has proposed a price after all. */
-  noteProposed(round: Round, pair: string): void {
-    this.#rounds.get(round)?.faults.delete(pair)
   }
 
   /** Takes note of the connections of this node at some time of the round. */
@@ -79,14 +71,14 @@ export class RoundExplanations {
   explain(round: Round, page: PricePage | undefined): ApiJson<'RoundStory'> {
     const { clock, constants, statements: explanations, incompleteRounds } = this.#options
     const notes = this.#rounds.get(round)
-    const [startMs, endMs] = [round, round + 1].map((each) => each * constants.intervalMs) as [number, number]
+    const [startMs, endMs] = [round * constants.intervalMs, (round + 1) * constants.intervalMs]
     const remembered = explanations.idsOf(round)
     const rows = new Map(page?.prices.map((row) => [row.attestation.id, row]))
     const isComplete = page !== undefined && page.next === undefined
     const statements = Array.from(new Set([...remembered, ...rows.keys()]), (id) =>
       explanations.explain(id, rows.get(id) ?? (isComplete ? 'no row' : 'no table')),
     )
-    const incomplete = incompleteRounds().flatMap((each) => (each.round === round ? [each.pair] : []))
+    const incomplete = incompleteRounds?.rounds().flatMap((each) => (each.round === round ? [each.pair] : [])) ?? []
     const inTable =
       page === undefined
         ? 'The database does not answer now, so there may be committed prices.'
@@ -128,7 +120,7 @@ export class RoundExplanations {
   #notesOf(round: Round): RoundNotes {
     let notes = this.#rounds.get(round)
     if (notes === undefined) {
-      notes = { arrived: 0, faults: new Map(), mostPeers: undefined, reachFault: undefined }
+      notes = { arrived: 0, faults: new Map() }
       this.#rounds.set(round, notes)
     }
     return notes
@@ -154,6 +146,7 @@ export class RoundExplanations {
       const reason = faults.get(pair)
       return reason === undefined ? [] : [`This node proposed no price of ${pair}: ${reason}.`]
     })
+    const peers = mostPeers === 0 ? 'no other node' : `at most ${counted(mostPeers ?? 0, 'other node')}`
     const isEarly = nowMs < startMs + sourceDelayMs(constants.at(round).source)
     return [
       ...head,
@@ -161,7 +154,7 @@ export class RoundExplanations {
       // The explanation of a statement says it itself.
       ...(arrived === 0 && reachFault !== undefined ? [asSentence(reachFault)] : []),
       ...(signers.allows(own, round) ? notProposed : ['This node is an observer: it proposes no prices.']),
-      ...(mostPeers === undefined ? [] : [peersText(mostPeers)]),
+      ...(mostPeers === undefined ? [] : [`This node was connected to ${peers} of the network.`]),
     ]
   }
 }
@@ -171,9 +164,4 @@ function countText(arrived: number, statements: Stories): string {
   const counts = [...Map.groupBy(statements, ({ phase }) => phase)].map(([phase, those]) => `${those.length} ${phase}`)
   const forgotten = arrived - statements.length
   return `${counted(arrived, 'statement')} of it arrived: ${[...counts, ...(forgotten > 0 ? [`${forgotten} forgotten`] : [])].join(', ')}.`
-}
-
-function peersText(most: number): string {
-  if (most === 0) return 'This node was connected to no other node of the network.'
-  return `This node was connected to at most ${counted(most, 'other node')} of the network.`
 }

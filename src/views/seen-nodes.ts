@@ -5,12 +5,11 @@ import type { Clock } from '../lib/clock.ts'
 import { RecentMap } from '../lib/recent-map.ts'
 import { reachedPeers } from '../monitoring/reachability.ts'
 import type { KnownNode, NodeDirectory } from '../p2p/notices/node-directory.ts'
-import type { PeerConnection } from '../p2p/connected-peers.ts'
+import type { PeerList } from '../p2p/connected-peers.ts'
 import { roundAt } from '../protocol/statement.ts'
-import type { AgreedConstants, NodeReport, NodeStatus, SignedStatus } from '../protocol/status.ts'
+import type { AgreedConstants, NodeStatus, SignedStatus } from '../protocol/status.ts'
 
 type SeenNode = ApiJson<'Node'>
-type NodeConnection = NonNullable<SeenNode['connection']>
 
 /** A node, and what its newest status says; this node is described as if it had just sent itself one. */
 interface DescribedNode extends Pick<KnownNode, 'signer' | 'listed' | 'receivedAtMs'> {
@@ -25,19 +24,16 @@ const MISSED_INTERVALS = 1.5
 /** A row follows its quorum by at most so many quiet periods. */
 const QUIET_PERIODS = 3
 
-type Timing = Pick<AgreedConstants, 'intervalMs' | 'quietPeriodMs'>
-
 export interface SeenNodesOptions {
   readonly directory: NodeDirectory
-  /** Connections of this node, by peer id. */
-  readonly connections: () => ReadonlyMap<string, PeerConnection>
+  readonly peerList: Pick<PeerList, 'connections'>
   readonly clock: Clock
   /** What identifies a node that is offline. @default its signer */
   readonly keyOf?: ((signed: SignedStatus) => string) | undefined
   /** Of the network now. @default what each node reports */
-  readonly timing?: (() => Timing) | undefined
-  /** This node; undefined when it sends no statuses. */
-  readonly own: () => DescribedNode | undefined
+  readonly timing?: () => Pick<AgreedConstants, 'intervalMs' | 'quietPeriodMs'>
+  /** This node, if it sends statuses. */
+  readonly own?: () => DescribedNode
 }
 
 /** The nodes of the network, online or not long offline, as their newest statuses describe them. */
@@ -55,11 +51,11 @@ export class SeenNodes {
 
   /** Takes a valid status. @returns the node, unless it is this one */
   update({ signer, status, signature }: SignedStatus, { listed }: { readonly listed: boolean }): SeenNode | undefined {
-    const own = this.#options.own()
+    const own = this.#options.own?.()
     if (signer === own?.signer) return undefined
     const node = { signer, status, signature, listed, receivedAtMs: this.#options.clock.now().monoMs }
     if (listed) this.#last.set(this.#keyOf(node), node)
-    return this.#show(node, this.#newestRowMs(own), this.#connections())
+    return this.#show([node], own)[0]
   }
 
   /** A connection of this node has begun or ended. */
@@ -77,26 +73,13 @@ export class SeenNodes {
 
   /** As {@link nodes}, with those that have been offline for longer, as far as this node remembers. */
   all(): readonly SeenNode[] {
-    const own = this.#options.own()
+    const own = this.#options.own?.()
     const online = this.#options.directory.nodes().filter(({ signer }) => signer !== own?.signer)
     const keys = new Set(online.flatMap((node) => [node.signer, this.#keyOf(node)]))
     const offline = [...this.#last.values()].filter((node) => !keys.has(node.signer) && !keys.has(this.#keyOf(node)))
     const bySigner = new Map([...offline, ...online].map((node) => [node.signer, node]))
     const sorted = [...bySigner.values()].toSorted((a, b) => (a.signer < b.signer ? -1 : 1))
-    const [newestMs, connectionTo] = [this.#newestRowMs(own), this.#connections()]
-    const others = sorted.map((node) => this.#show(node, newestMs, connectionTo))
-    return own === undefined ? others : [this.#show(own, newestMs, () => null), ...others]
-  }
-
-  #connections(): (peerId: string) => NodeConnection {
-    const own = this.#options.connections()
-    let reached: ReadonlySet<string> | undefined
-    return (peerId) => {
-      const connection = own.get(peerId)
-      if (connection !== undefined) return connection
-      reached ??= reachedPeers(own.keys(), this.#options.directory.nodes())
-      return reached.has(peerId) ? 'indirect' : 'none'
-    }
+    return this.#show(own === undefined ? sorted : [own, ...sorted], own)
   }
 
   /**
@@ -116,32 +99,43 @@ export class SeenNodes {
     return newestFirst[Math.ceil(nodes.length / 2) - 1]
   }
 
-  #show(
-    node: DescribedNode,
-    newestMs: number | undefined,
-    connectionTo: (peerId: string) => SeenNode['connection'],
-  ): SeenNode {
-    const { signer, status, listed, receivedAtMs } = node
-    const { directory, clock } = this.#options
+  #show(nodes: readonly DescribedNode[], own: DescribedNode | undefined): readonly SeenNode[] {
+    const { directory, peerList, clock } = this.#options
     const { monoMs, wallMs } = clock.now()
-    const heardAgoMs = monoMs - receivedAtMs
-    const lostAtMs = this.#lostAtMs.get(status.peerId) ?? -Infinity
-    const isLost = lostAtMs >= receivedAtMs
-    const isOffline = heardAgoMs > (isLost ? MISSED_INTERVALS * directory.intervalMs() : directory.goneAfterMs())
-    const behindBecause = isOffline ? undefined : this.#whyBehind(node, heardAgoMs, newestMs)
-    return {
-      signer,
-      peerId: status.peerId,
-      agent: status.agent,
-      listed,
-      connection: connectionTo(status.peerId),
-      heardAgoMs: Math.round(heardAgoMs),
-      lostTime: isLost ? timeText(wallMs - (monoMs - lostAtMs)) : null,
-      sentTime: timeText(status.sentAt),
-      ...reportJson(status.report),
-      state: isOffline ? 'gone' : behindBecause === undefined ? 'here' : 'behind',
-      behindBecause: behindBecause ?? null,
+    const newestMs = this.#newestRowMs(own)
+    const connections = peerList.connections()
+    let reached: ReadonlySet<string> | undefined
+    const throughOthers = (peerId: string): 'indirect' | 'none' => {
+      reached ??= reachedPeers(connections.keys(), directory.nodes())
+      return reached.has(peerId) ? 'indirect' : 'none'
     }
+    return nodes.map((node) => {
+      const { peerId, agent, sentAt, report } = node.status
+      const heardAgoMs = monoMs - node.receivedAtMs
+      const lostAtMs = this.#lostAtMs.get(peerId) ?? -Infinity
+      const isLost = lostAtMs >= node.receivedAtMs
+      const isOffline = heardAgoMs > (isLost ? MISSED_INTERVALS * directory.intervalMs() : directory.goneAfterMs())
+      const behindBecause = isOffline ? undefined : this.#whyBehind(node, heardAgoMs, newestMs)
+      return {
+        signer: node.signer,
+        peerId,
+        agent,
+        listed: node.listed,
+        connection: node === own ? null : (connections.get(peerId) ?? throughOthers(peerId)),
+        heardAgoMs: Math.round(heardAgoMs),
+        lostTime: isLost ? timeText(wallMs - (monoMs - lostAtMs)) : null,
+        sentTime: timeText(sentAt),
+        uptimeMs: report.uptimeMs,
+        peers: report.peers,
+        clockOffsetMs: roundedOrNull(report.clockOffsetMs),
+        received: report.received,
+        outbox: report.outbox,
+        lastCommittedTime: report.lastCommittedAtMs === undefined ? null : timeText(report.lastCommittedAtMs),
+        historyRoot: report.historyRoot ?? null,
+        state: isOffline ? 'gone' : behindBecause === undefined ? 'here' : 'behind',
+        behindBecause: behindBecause ?? null,
+      }
+    })
   }
 
   /**
@@ -164,17 +158,5 @@ export class SeenNodes {
     return lastCommittedAtMs === undefined
       ? `It knows of no row in its table since it started, ${rounds} rounds before the newest row of the others.`
       : `Its newest row is ${rounds} rounds older than that of the others.`
-  }
-}
-
-function reportJson({ uptimeMs, peers, clockOffsetMs, received, outbox, lastCommittedAtMs, historyRoot }: NodeReport) {
-  return {
-    uptimeMs,
-    peers,
-    clockOffsetMs: roundedOrNull(clockOffsetMs),
-    received,
-    outbox,
-    lastCommittedTime: lastCommittedAtMs === undefined ? null : timeText(lastCommittedAtMs),
-    historyRoot: historyRoot ?? null,
   }
 }

@@ -129,10 +129,8 @@ export class StatementExplanations {
   }
 
   /** Who has not signed: first those that said why. */
-  #missing(
-    { id, statement, signatures, refusals }: HeldStatement,
-    hasIncompatiblePeers: boolean,
-  ): readonly ApiJson<'Refusal'>[] {
+  #missing(held: HeldStatement, hasIncompatiblePeers: boolean): readonly ApiJson<'Refusal'>[] {
+    const { id, statement, signatures, refusals } = held
     const { constants, own, nodes, node: self, clock } = this.#options
     const late = self.lateSignatures.of(id)
     const expected = constants.signers.open
@@ -170,10 +168,8 @@ export class StatementExplanations {
     if (!open && willing < lacking) {
       return `${needed}, but ${willing === 0 ? 'nobody' : `only ${counted(willing, 'signer')}`} can still sign: it will expire.`
     }
-    const untilMs = Math.min(
-      statement.observedAt + CO_SIGN_PAST_MS,
-      collectWindowEnd(statement.round, constants.intervalMs),
-    )
+    const endsAtMs = collectWindowEnd(statement.round, constants.intervalMs)
+    const untilMs = Math.min(statement.observedAt + CO_SIGN_PAST_MS, endsAtMs)
     const leftMs = untilMs - clock.now().wallMs
     return leftMs > 0
       ? `${needed}: ${open ? 'anybody' : counted(willing, 'signer')} can sign for ${seconds(leftMs)} more.`

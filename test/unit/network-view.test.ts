@@ -11,7 +11,7 @@ import { PEER, seenNode } from '../helpers/test-api.ts'
 import { ManualClock } from '../helpers/manual-clock.ts'
 import { alice, bob } from '../helpers/statements.ts'
 import { CONSTANTS } from '../helpers/test-notices.ts'
-import { TestView } from '../helpers/test-view.ts'
+import { createTestView } from '../helpers/test-view.ts'
 import { HOSTILE_NAMES, TEST_CHAIN, firstVersion, nextVersion } from '../helpers/version-chains.ts'
 
 const CHECK_MS = 5_000
@@ -27,7 +27,7 @@ function eventOf(...faults: readonly ReadinessFault[]): NodeEvent {
 
 function createView() {
   const clock = new ManualClock()
-  const view = new TestView(clock)
+  const view = createTestView(clock)
   return { clock, view, published: view.published }
 }
 
@@ -93,7 +93,7 @@ describe('nodes of a network', () => {
 
 describe('network view', () => {
   it('describes the network by its constants', () => {
-    const { constants, ...network } = new TestView(new ManualClock()).describe()
+    const { constants, ...network } = createTestView(new ManualClock()).describe()
     assert.equal(constants?.maxDeviationPercent, '1')
     assert.ok(!('network' in constants) && !('maxDeviation' in constants))
     const { pin, private: isPrivate, self, signers, version, names } = network
@@ -105,7 +105,7 @@ describe('network view', () => {
   })
 
   it('describes a private network by its newest version, with the connections that others report', () => {
-    const view = new TestView(new ManualClock(), { versions: () => TEST_CHAIN, isPrivate: true })
+    const view = createTestView(new ManualClock(), { versions: () => TEST_CHAIN, isPrivate: true })
     view.shown = () => [seenNode({ peers: ['other'] }), seenNode({ peerId: 'gone', state: 'gone' })]
     const { pin, private: isPrivate, version, names, links } = view.describe()
     const newest = TEST_CHAIN.at(-1) ?? assert.fail()
@@ -122,7 +122,7 @@ describe('network view', () => {
     const second = nextVersion(first, { firstRound: 1, pairs: ['BTC-USD', 'ETH-EUR', 'ETH-USD'] }, [alice])
     const chain = [first, second]
     const constants = constantsByRound({ chain: () => chain, configured: undefined })
-    const view = new TestView(new ManualClock(), { versions: () => chain, constants })
+    const view = createTestView(new ManualClock(), { versions: () => chain, constants })
     assert.deepEqual(view.describe().constants?.pairs, ['ETH-USD', 'BTC-USD', 'ETH-EUR'])
   })
 

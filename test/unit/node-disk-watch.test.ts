@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { type TestContext, describe, it } from 'node:test'
-import { NodeDiskWatch } from '../../src/monitoring/node-disk-watch.ts'
+import { createDiskWatch } from '../../src/monitoring/node-disk-watch.ts'
 import { defer } from '../helpers/defer.ts'
 import { ManualClock } from '../helpers/manual-clock.ts'
 import { RecordingLogger } from '../helpers/recorders.ts'
@@ -15,7 +15,7 @@ async function startWatch(t: TestContext, disk: { tryToWrite(): void }) {
   await writeFile(file, '')
   const clock = new ManualClock()
   const logger = new RecordingLogger()
-  const watch = new NodeDiskWatch({ clock, logger }, { file, tryToWrite: () => disk.tryToWrite() })
+  const watch = createDiskWatch({ clock, logger }, { file, tryToWrite: () => disk.tryToWrite() })
   defer(t, () => watch.stop())
   const isDone = (): Promise<unknown> => until(() => clock.pending === 1, 'the check is done')
   watch.start()

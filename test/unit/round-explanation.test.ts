@@ -36,14 +36,14 @@ function createRounds(
         ...(typeof row === 'object' ? { phase: 'committed', price: priceJson(row) } : { phase: 'expired' }),
       }),
     },
-    incompleteRounds: () => incomplete,
+    incompleteRounds: { rounds: () => incomplete },
     node: { tableFault: () => undefined },
     clock,
     constants: fixedConstants({ ...constants([alice, bob]), source }),
     own: own.address,
   })
-  const receive = (round: Round): void => {
-    rounds.noteStatement(round)
+  const receive = (round: Round, by = bob): void => {
+    rounds.noteStatement({ round, pair, proposer: by.address })
     remembered.set(round, [...(remembered.get(round) ?? []), id])
   }
   const now = (): Round => roundAt(clock.now().wallMs, INTERVAL_MS)
@@ -126,8 +126,7 @@ describe('RoundExplanations', () => {
   it('removes a proposal failure once the price is proposed', () => {
     const { rounds, receive, now, why } = createRounds()
     rounds.noteNotProposed(now(), 'ETH-USD', 'nobody answers')
-    receive(now())
-    rounds.noteProposed(now(), 'ETH-USD')
+    receive(now(), alice)
     assert.doesNotMatch(why(), /proposed no price/)
     assert.match(why(), /1 statement of it arrived: 1 expired\./)
   })

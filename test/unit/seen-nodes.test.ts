@@ -9,7 +9,7 @@ import { ManualClock } from '../helpers/manual-clock.ts'
 import { CONSTANTS, signStatus } from '../helpers/test-notices.ts'
 import { FIRST_REPORT, report } from '../helpers/signed-notices.ts'
 import { INTERVAL_MS, OBSERVED_AT, alice, bob, carol, dave, testSigners } from '../helpers/statements.ts'
-import { TestView } from '../helpers/test-view.ts'
+import { createTestView } from '../helpers/test-view.ts'
 
 /** The view of alice's node, with helpers that receive statuses of other nodes. */
 function createSeen(timing = CONSTANTS) {
@@ -19,7 +19,7 @@ function createSeen(timing = CONSTANTS) {
   const connections = new Map<string, 'direct' | 'relayed'>()
   const nodes = new SeenNodes({
     directory,
-    connections: () => connections,
+    peerList: { connections: () => connections },
     clock,
     timing: () => timing,
     own() {
@@ -28,7 +28,7 @@ function createSeen(timing = CONSTANTS) {
       return { signer: alice.address, listed: true, receivedAtMs: monoMs, status }
     },
   })
-  const view = new TestView(clock)
+  const view = createTestView(clock)
   view.shown = () => nodes.nodes()
   const receive = (signer = bob, nodeReport: NodeReport = FIRST_REPORT, listed = true): ApiJson<'Node'> | undefined => {
     const { wallMs } = clock.now()
@@ -240,7 +240,7 @@ describe('SeenNodes of a node that publishes no status', () => {
   it('lists only the other nodes and detects which one is behind, without a signer set', () => {
     const clock = new ManualClock()
     const directory = new NodeDirectory({ clock }, { open: false })
-    const nodes = new SeenNodes({ directory, connections: () => new Map(), clock, own: () => undefined })
+    const nodes = new SeenNodes({ directory, peerList: { connections: () => new Map() }, clock })
     const rounds = [0, 0, 3]
     for (const [index, signer] of [bob, carol, dave].entries()) {
       const signed = signStatus(signer, { report: reached(rounds[index] ?? 0), peerId: signer.address })

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { SignatureVerifier } from '../../src/core/gossip/signature-verifier.ts'
 import { receiveStatuses } from '../../src/p2p/notices/status-receiver.ts'
-import { BootstrapView } from '../../src/views/bootstrap-view.ts'
+import { createBootstrapView } from '../../src/views/bootstrap-view.ts'
 import { Inbox } from '../../src/core/gossip/inbox.ts'
 import { NodeDirectory } from '../../src/p2p/notices/node-directory.ts'
 import type { Topic, ValidateMessage } from '../../src/core/gossip/topics.ts'
@@ -69,7 +69,7 @@ function createReceiver(signers: readonly TestSigner[]) {
     disconnect: () => undefined,
     stop: () => undefined,
   }
-  const view = new BootstrapView({
+  const view = createBootstrapView({
     receiver,
     directory,
     peerList,
