@@ -3,8 +3,8 @@ import type { SecretValue } from '../lib/secret-value.ts'
 import { utcText } from '../lib/text.ts'
 import { type Price, formatPrice, parsePrice } from '../protocol/price.ts'
 import { type Round, possibleSeconds } from '../protocol/statement.ts'
-import type { FalseRow } from '../verify/row-fault.ts'
 import type { RawRow, RowName } from '../verify/rows.ts'
+import type { FalseRow } from '../verify/validate-row.ts'
 import { computePrices } from './computed-prices.ts'
 
 /** A row of the source `uniswap-v3`. */

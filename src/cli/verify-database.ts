@@ -1,155 +1,146 @@
+import type { ApiJson } from '../api/schemas.ts'
 import type { NetworkPrices } from '../db/read/network-prices.ts'
-import { createRowReader } from '../verify/row-reader.ts'
 import { loadSecp256k1 } from '../keys/native-secp256k1.ts'
-import { systemClock } from '../lib/clock.ts'
-import { type DayRecordId, startOfDay } from '../protocol/days/day-record.ts'
+import { EXIT } from '../node/process.ts'
+import { type DayNumber, type DayRecordId, startOfDay } from '../protocol/days/day-record.ts'
+import { isHash } from '../protocol/hex.ts'
 import type { DatedRecord } from '../protocol/stamps/verify-stamps.ts'
-import { type FalseRow, isChanged } from '../verify/row-fault.ts'
+import { isCount, isName } from '../protocol/statement.ts'
+import type { RowReader } from '../verify/row-reader.ts'
+import { type SignedRecords, readRecords, withoutProven } from '../verify/signed-records.ts'
+import { type FalseRow, isChanged } from '../verify/validate-row.ts'
 import type { ValidationData } from '../verify/validation-data.ts'
 import { ValidationPool, threadsFor } from '../verify/validation-pool.ts'
-import { type SignedRecords, readRecords, withoutProven } from '../verify/signed-records.ts'
-import { verifyDays } from '../verify/verify-days.ts'
+import { type DaysOfNetwork, verifyDays } from '../verify/verify-days.ts'
 import { verifyTables } from '../verify/verify-tables.ts'
-import { queryDatabase, readPrices } from './database.ts'
-import { createDayFaultList, readNodeDays } from './day-listing.ts'
+import { queryDatabase, readPrices, readRows } from './database.ts'
 import { CommandError } from './failure.ts'
+import { findNode } from './node-api.ts'
 import { createProgressBar } from './progress-bar.ts'
-import { createCommandLogger } from './run.ts'
 import { widthOf } from './terminal.ts'
 import type { VerifyFlags } from './verify.ts'
 import { type ChainRow, chainRowOf, compareWithChain } from './verify-chain.ts'
-import {
-  type Verified,
-  falseRowJson,
-  falseRowLines,
-  falseRowsHeading,
-  summaryJson,
-  summaryText,
-} from './verify-listing.ts'
+import { type DaysOfNode, FindingList, type Verified, summaryJson, summaryText } from './verify-listing.ts'
 import { type PastComparison, dateDays } from './verify-stamps.ts'
 
-/** Verifies all rows and signed days, and prints what is false. @returns whether nothing is */
+interface Verification extends VerifyFlags, Pick<Verified, 'expected' | 'node'> {
+  readonly past: PastComparison
+}
+
+/** Verifies all rows and signed days, and prints what is false. The exit code is 1 if something is. */
 export async function verifyDatabase(
   flags: VerifyFlags,
   expected: ValidationData,
   past: PastComparison,
-): Promise<boolean> {
-  const { url, pin, json = false } = flags
+): Promise<void> {
   // Before the table is read, which may be that of the node.
-  const node = url === undefined ? undefined : await readNodeDays(url)
-  if (node !== undefined && 'fault' in node && pin === undefined) throw new CommandError(node.fault)
-  const verified = await queryDatabase(flags, (database) => verifyAt(database, flags, { expected, node, past }))
-  const isTrue = verified.result.falseRows + verified.days.faults === 0
-  if (isTrue && verified.chain?.fault !== undefined) throw new CommandError(verified.chain.fault)
-  process.stdout.write(json ? summaryJson(verified) : summaryText(verified, widthOf(process.stdout)))
-  return isTrue
+  const node = flags.url === undefined ? undefined : await readNodeDays(flags.url)
+  if (node?.fault !== undefined && flags.pin === undefined) throw new CommandError(node.fault)
+  const verified = await queryDatabase(flags, (url) =>
+    readRows(url, (source) => verifyAt(url, source, { ...flags, expected, node, past })),
+  )
+  if (verified.falseRows + verified.dayFaults > 0) process.exitCode = EXIT.failed
+  else if (verified.chain?.fault !== undefined) throw new CommandError(verified.chain.fault)
+  process.stdout.write(flags.json === true ? summaryJson(verified) : summaryText(verified, widthOf(process.stdout)))
 }
 
-async function verifyAt(
-  url: string,
-  { from, to, rpc, json = false }: VerifyFlags,
-  {
-    expected,
-    node,
-    past,
-  }: Pick<Verified, 'expected'> & Pick<Verified['days'], 'node'> & { readonly past: PastComparison },
-): Promise<Verified> {
+/** The signed days that the node at `url` has; or why there are none, if it is of an earlier version. @throws {CommandError} */
+async function readNodeDays(url: string): Promise<DaysOfNode> {
+  const node = await findNode({ url })
+  const path = '/v1/prices/signed-days'
+  // Earlier versions take the path for that of a price with a wrong id.
+  if ([400, 404].includes((await node.text(path)).status)) {
+    return { fault: `${url} has no list of signed days: it is a bootstrap node, or of an earlier version` }
+  }
+  const { network, days } = await node.get<ApiJson<'SignedDays'>>(path)
+  if (isName(network) && Array.isArray(days) && days.every(({ day, id }) => isCount(day) && isHash(id))) {
+    return { network, days: days.map(({ day, id }) => ({ day: day as DayNumber, id: id as DayRecordId })) }
+  }
+  throw new CommandError(`the answer of ${url}${path} is no list of signed days`)
+}
+
+async function verifyAt(url: string, source: RowReader, verification: Verification): Promise<Verified> {
+  const { from, to, rpc, json = false, expected, node, past } = verification
   const range = { fromMs: from, toMs: to, network: expected.network }
-  const startMs = systemClock.now().monoMs
-  const source = createRowReader({ logger: createCommandLogger() }, { url })
+  const startMs = performance.now()
   const bar = createProgressBar(process.stderr)
-  const width = widthOf(process.stdout)
-  let pool: ValidationPool | undefined
+  const list = new FindingList({ json, width: widthOf(process.stdout) })
+  const print = (text: string): void => {
+    bar.clear()
+    process.stdout.write(text)
+  }
+  const changedRows = new Set<string>()
+  const onFalse = (found: FalseRow): void => {
+    if (found.row.id !== null && isChanged(found)) changedRows.add(found.row.id)
+    print(list.row(found))
+  }
+  const threads = threadsFor(await source.blocks())
+  const { curve, fault } = loadSecp256k1()
+  if (fault !== undefined) {
+    process.stderr.write(`signatures are verified without libsecp256k1, about 30 times slower: ${fault.reason}\n`)
+  }
+  const pool = new ValidationPool({ threads, expected })
   try {
-    const threads = threadsFor(await source.blocks())
-    const { curve, fault } = loadSecp256k1()
-    if (fault !== undefined) {
-      process.stderr.write(`signatures are verified without libsecp256k1, about 30 times slower: ${fault.reason}\n`)
-    }
-    const validation = new ValidationPool({ threads, expected })
-    pool = validation
-    const records = await readRecords({ source: source.days, curve, expected, range })
-    let isFirst = true
-    const advice = new Set<string>()
-    const changedRows = new Set<string>()
+    const records = await readRecords({ source: source.days, curve, expected })
     const chainRows: ChainRow[] = []
-    const onFalse = (found: FalseRow): void => {
-      bar.clear()
-      if (found.row.id !== null && isChanged(found)) changedRows.add(found.row.id)
-      if (isFirst && !json) process.stdout.write(falseRowsHeading(width))
-      isFirst = false
-      if (expected.signers !== undefined && found.faults.some(({ code }) => code === 'below-threshold')) {
-        advice.add(
-          'if signers have left or joined, name the present ones, and former ones as ADDRESS@-ROUND, with their last round',
-        )
-      }
-      process.stdout.write(json ? falseRowJson(found) : falseRowLines(found, width))
-    }
-    const result = await verifyTables({
+    const tables = await verifyTables({
       source,
       async validate(page) {
         if (rpc !== undefined) chainRows.push(...page.flatMap(chainRowOf))
-        return withoutProven(await validation.validate(page), page, records)
+        return withoutProven(await pool.validate(page), page, records)
       },
       range,
       // Two pages wait for each thread, so that none waits for the database.
       ahead: 2 * threads,
       onFalse,
-      onProgress({ rows, blocks, blocksInAll }) {
-        bar.at(blocks / blocksInAll, (elapsedMs) => {
-          if (blocks >= blocksInAll) return 'looking for rows that are missing or contradict each other'
-          const rate = Math.round((1_000 * rows) / elapsedMs).toLocaleString('en')
-          return `${rows.toLocaleString('en')} rows, ${rate}/s`
-        })
-      },
+      onProgress: (rows, part) => bar.at(part, (elapsedMs) => progressText(rows, part, elapsedMs)),
     })
     const chain = rpc && (await compareWithChain(chainRows, rpc))
     chain?.differing.forEach(onFalse)
-    const falseRows = result.falseRows + (chain?.differing.length ?? 0)
-    const list = createDayFaultList({ json, width })
-    const networks =
-      records &&
-      (await verifyDays(records, {
-        source: source.days,
-        range,
-        changedRows,
-        node: node !== undefined && 'fault' in node ? undefined : node,
-        onFault(found) {
-          bar.clear()
-          if (found.code === 'missing-rows') {
-            advice.add(
-              'running nodes write missing rows of the last 14 days again within two minutes; gossip-price resync copies ' +
-                'earlier ones from nodes with another database',
-            )
-          }
-          if (found.code === 'missing-record')
-            advice.add('running nodes write missing records of days again, or copy them from others')
-          process.stdout.write(list.add(found))
-        },
-      }))
-    bar.clear()
-    process.stdout.write(list.end())
+
+    if (node?.network !== undefined && records?.every(({ network }) => network !== node.network) === true) {
+      throw new Error(`the node is of ${node.network}, and no such prices were verified: name a node of their network`)
+    }
+    const networks: DaysOfNetwork[] = []
+    for (const each of records ?? []) {
+      const ofNode = node?.network === each.network ? node.days : []
+      const options = { source: source.days, range, changedRows, ofNode }
+      networks.push(await verifyDays(each, { ...options, onFault: (found) => print(list.day(found)) }))
+    }
+    print(list.end())
+
     const stamps = new Map<string, readonly DatedRecord[]>()
-    for (const each of records ?? []) stamps.set(each.network, await verifyStamps(url, each, { range, past }))
-    const days = { networks, faults: list.count() + past.report(), node, stamps }
-    const seconds = (systemClock.now().monoMs - startMs) / 1_000
-    return { result: { ...result, falseRows }, advice: [...advice], days, chain, expected, range, seconds }
+    for (const each of records ?? []) stamps.set(each.network, await verifyStamps(url, each, verification))
+    const days = { dayFaults: list.counts.dayFaults + past.report(), networks: records && networks, stamps, node }
+    return {
+      ...tables,
+      ...list.counts,
+      ...days,
+      chain,
+      expected,
+      range,
+      seconds: (performance.now() - startMs) / 1_000,
+    }
   } finally {
     bar.clear()
-    await pool?.close()
-    await source.close()
+    await pool.close()
   }
+}
+
+function progressText(rows: number, part: number, elapsedMs: number): string {
+  if (part >= 1) return 'looking for rows that are missing or contradict each other'
+  return `${rows.toLocaleString('en')} rows, ${Math.round((1_000 * rows) / elapsedMs).toLocaleString('en')}/s`
 }
 
 /** Verifies the stamps of the signed days in a range. */
 async function verifyStamps(
   url: string,
   records: SignedRecords,
-  { range: { fromMs = -Infinity, toMs = Infinity }, past }: Pick<Verified, 'range'> & { readonly past: PastComparison },
+  { from = -Infinity, to = Infinity, past }: Verification,
 ): Promise<readonly DatedRecord[]> {
   const { network, rules } = records
   const days = records.days
-    .filter((day) => startOfDay(day, rules) < toMs && startOfDay(day + 1, rules) > fromMs)
+    .filter((day) => startOfDay(day, rules) < to && startOfDay(day + 1, rules) > from)
     .map((day) => ({ day, id: records.idOf(day) as DayRecordId }))
   const read = (prices: NetworkPrices) => dateDays(days, prices.of(network).stamps, { rules, trust: past.trust })
   const dated = days.length === 0 ? [] : await readPrices({ database: url, network }, read)

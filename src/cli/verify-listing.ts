@@ -1,20 +1,37 @@
-import { counted, printable } from '../lib/text.ts'
+import { counted, printable, utcText } from '../lib/text.ts'
+import { type DayNumber, dayText } from '../protocol/days/day-record.ts'
+import type { DatedRecord, RecordToDate } from '../protocol/stamps/verify-stamps.ts'
 import { isStatementId } from '../protocol/statement.ts'
-import type { FalseRow } from '../verify/row-fault.ts'
 import type { RowName, RowRange } from '../verify/rows.ts'
+import type { DayFault } from '../verify/signed-records.ts'
+import type { FalseRow } from '../verify/validate-row.ts'
 import type { ValidationData } from '../verify/validation-data.ts'
-import type { VerificationResult } from '../verify/verify-tables.ts'
-import { type VerifiedDays, daysJson, daysNotes } from './day-listing.ts'
+import type { DaysOfNetwork } from '../verify/verify-days.ts'
+import type { VerifiedTables } from '../verify/verify-tables.ts'
 import { jsonLine, wrapToWidth } from './terminal.ts'
+import { stampNotes } from './verify-stamps.ts'
 
-/** A verification that has come to its end. */
-export interface Verified {
-  readonly result: VerificationResult
-  /** What to do about the findings. */
-  readonly advice: readonly string[]
-  readonly days: VerifiedDays
+/** The signed days that a node has; or why there are none. */
+export interface DaysOfNode {
+  readonly network?: string
+  readonly days?: readonly RecordToDate[]
+  readonly fault?: string
+}
+
+/** A verification of a database that has come to its end. */
+export interface Verified extends VerifiedTables {
+  readonly falseRows: number
+  readonly dayFaults: number
+  /** Of all findings, in their order. */
+  readonly codes: ReadonlySet<string>
+  /** Undefined if the records cannot be read. */
+  readonly networks: readonly DaysOfNetwork[] | undefined
+  /** Since when the records are certain, by network. */
+  readonly stamps: ReadonlyMap<string, readonly DatedRecord[]>
+  /** With `--url`. */
+  readonly node: DaysOfNode | undefined
   /** With `--rpc`: how many rows were computed again, and why not all. */
-  readonly chain?: { readonly compared: number; readonly fault: string | undefined } | undefined
+  readonly chain: { readonly compared: number; readonly fault: string | undefined } | undefined
   readonly expected: ValidationData
   readonly range: RowRange
   readonly seconds: number
@@ -23,81 +40,133 @@ export interface Verified {
 const ID_WIDTH = 66
 const TABLE_WIDTH = 'equivocations'.length
 const LONGEST_ID = 80
+/** Findings of days are listed up to this number; a deleted year has 50,000. */
+const LISTED_FAULTS = 20
+/** Unsigned days that are listed. */
+const LISTED_DAYS = 5
 
-/**
- * The widths are fixed: a line is printed when its row is found, whatever comes after.
- *
- * @param width - cells of the terminal, where what is false stands below each row; or Infinity
- */
-export function falseRowsHeading(width: number): string {
-  if (width < Infinity) return 'False rows, with id, table and reasons:\n'
-  return `${'row'.padEnd(ID_WIDTH)}  ${'table'.padEnd(TABLE_WIDTH)}  reason\n`
-}
+/** Counts findings, and turns each into text as soon as it is found. So the widths of columns are fixed. */
+export class FindingList {
+  readonly counts = { falseRows: 0, dayFaults: 0, codes: new Set<string>() }
+  readonly #layout: { readonly json: boolean; readonly width: number }
+  /** The first and the last one. */
+  readonly #unlisted: DayFault[] = []
 
-/**
- * A line for everything that is false about a row; below the row's name where lines have no room for both.
- *
- * @param width - cells of the terminal, or Infinity
- */
-export function falseRowLines({ row, faults }: FalseRow, width: number): string {
-  const name = `${nameOfRow(row).padEnd(ID_WIDTH)}  ${row.table.padEnd(TABLE_WIDTH)}`
-  if (width < Infinity) {
-    const words = faults.flatMap(({ message }) => wrapToWidth(`  ${message}`, { width, indent: '    ' }))
-    return [name.trimEnd(), ...words].map((line) => `${line}\n`).join('')
+  /** @param layout - `width`: cells of the terminal, or Infinity */
+  constructor(layout: { readonly json: boolean; readonly width: number }) {
+    this.#layout = layout
   }
-  return faults.map(({ message }) => `${name}  ${message}\n`).join('')
+
+  /** A line for everything that is false about a row; on a terminal, below the name of the row. */
+  row({ row, faults }: FalseRow): string {
+    const { json, width } = this.#layout
+    const isFirst = ++this.counts.falseRows === 1
+    for (const { code } of faults) this.counts.codes.add(code)
+    if (json) return jsonLine({ kind: 'false-row', ...row, faults })
+    const name = `${nameOfRow(row).padEnd(ID_WIDTH)}  ${row.table.padEnd(TABLE_WIDTH)}`
+    if (width < Infinity) {
+      const heading = isFirst ? 'False rows, with id, table and reasons:\n' : ''
+      return `${heading}${name.trimEnd()}\n${faults.map(({ message }) => wrapped(`  ${message}`, width, '    ')).join('')}`
+    }
+    const heading = isFirst ? `${'row'.padEnd(ID_WIDTH)}  ${'table'.padEnd(TABLE_WIDTH)}  reason\n` : ''
+    return heading + faults.map(({ message }) => `${name}  ${message}\n`).join('')
+  }
+
+  /** A line for each of the first findings of days. */
+  day(fault: DayFault): string {
+    const { json, width } = this.#layout
+    const isListed = ++this.counts.dayFaults <= LISTED_FAULTS
+    this.counts.codes.add(fault.code)
+    if (json) return faultJson(fault)
+    if (isListed) return wrapped(faultText(fault), width)
+    this.#unlisted.splice(1, 1, fault)
+    return ''
+  }
+
+  /** One line for the other findings of days. */
+  end(): string {
+    const [first, last = first] = this.#unlisted.map(placeOf)
+    if (first === undefined) return ''
+    const more = counted(this.counts.dayFaults - LISTED_FAULTS, 'more finding')
+    return wrapped(`${more}, from ${first} to ${last}: --json lists all`, this.#layout.width)
+  }
 }
 
-export function falseRowJson({ row, faults }: FalseRow): string {
-  return jsonLine({ kind: 'false-row', ...row, faults })
+function wrapped(text: string, width: number, indent = '  '): string {
+  return `${wrapToWidth(text, { width, indent }).join('\n')}\n`
 }
 
-export function summaryJson({ result, days, chain, expected, range, seconds }: Verified): string {
-  const { rows, falseRows } = result
-  const { fromMs, toMs, network } = range
-  const { signers, minimumSigners, versions } = expected
+/** Its id, cut where it is longer than any can be, and with its place where that is not enough. */
+function nameOfRow({ id, place }: RowName): string {
+  if (id !== null && isStatementId(id)) return id
+  return id === null ? `without an id, at ${place}` : `${printable(id.slice(0, LONGEST_ID))} at ${place}`
+}
+
+function placeOf({ network, day, content }: DayFault): string {
+  return content === undefined ? dayText(day, network) : utcText(content.startMs)
+}
+
+function faultText({ network, day, message, content }: DayFault): string {
+  if (content === undefined) return `${printable(network)}, record of ${dayText(day, network)}: ${printable(message)}`
+  const { pair, round, startMs } = content
+  return `${printable(network)}, ${printable(pair)}, round ${round} at ${utcText(startMs)}: ${message}`
+}
+
+function faultJson({ code, network, day, message, content }: DayFault): string {
+  const { startMs, ...rows } = content ?? { startMs: undefined }
+  const time = startMs === undefined ? {} : { time: utcText(startMs) }
+  return jsonLine({ kind: 'signed-day', code, network, day: dayText(day, network), message, ...rows, ...time })
+}
+
+export function summaryJson(verified: Verified): string {
+  const { rows, falseRows, dayFaults, networks = [], stamps, chain, range, seconds } = verified
+  const { signers, minimumSigners, versions } = verified.expected
+  const [from, to] = [range.fromMs, range.toMs].map((ms) => (ms === undefined ? ms : new Date(ms).toISOString()))
+  const signedDays = networks.map(({ network, signed, unsigned, lateRows }) => {
+    const [first, newest] = [signed[0], signed.at(-1)].map((day) => (day === undefined ? null : dayText(day, network)))
+    const stamped = stamps.get(network)?.filter(({ stamp, isLate }) => stamp !== undefined && !isLate).length ?? 0
+    return { network, signed: signed.length, first, newest, unsigned: unsigned.length, lateRows, stamped }
+  })
   return jsonLine({
     kind: 'summary',
-    true: falseRows + days.faults === 0,
+    true: falseRows + dayFaults === 0,
     rows,
     falseRows,
-    dayFaults: days.faults,
-    signedDays: daysJson(days),
-    ...(chain !== undefined && { computedRows: chain.compared, computeFault: chain.fault }),
-    ...(fromMs !== undefined && { from: new Date(fromMs).toISOString() }),
-    ...(toMs !== undefined && { to: new Date(toMs).toISOString() }),
-    ...(network !== undefined && { network }),
+    dayFaults,
+    signedDays,
+    computedRows: chain?.compared,
+    computeFault: chain?.fault,
+    from,
+    to,
+    network: range.network,
     signersChecked: (signers ?? versions) !== undefined,
     thresholdChecked: (minimumSigners ?? versions) !== undefined,
-    ...(versions !== undefined && { version: versions.at(-1)?.id }),
+    version: versions?.at(-1)?.id,
     seconds: Math.round(seconds * 1_000) / 1_000,
   })
 }
 
-export function summaryText({ result, advice, days, chain, expected, seconds }: Verified, width: number): string {
-  const { rows, falseRows, clashesCut } = result
-  const disputes = rows.equivocations === 0 ? '' : ` and ${rows.equivocations.toLocaleString('en')} of equivocations`
-  const all = `${counted(rows.prices, 'row')} of prices${disputes}`
-  const time = `${seconds.toFixed(1)} s`
-  const findings = falseRows + days.faults
+/** What to do about findings, by their codes. */
+const ADVICE: Readonly<Record<string, string>> = {
+  'below-threshold':
+    'if signers have left or joined, name the present ones, and former ones as ADDRESS@-ROUND, with their last round',
+  'missing-rows':
+    'running nodes write missing rows of the last 14 days again within two minutes; gossip-price resync copies earlier ones from nodes with another database',
+  'missing-record': 'running nodes write missing records of days again, or copy them from others',
+}
+
+export function summaryText(verified: Verified, width: number): string {
+  const { rows, falseRows, dayFaults, codes, clashesCut, chain, expected, seconds } = verified
+  const findings = falseRows + dayFaults
   if (rows.prices + rows.equivocations + findings === 0) return 'no rows: nothing was verified\n'
-  const verdict =
-    findings === 0
-      ? `${all} verified in ${time}: all are valid`
-      : `${all} verified in ${time}: ${counted(findings, 'finding')} above`
-  const more = clashesCut ? ['more rows contradict each other than are listed'] : []
-  const computed = chain && (chain.fault ?? `${counted(chain.compared, 'row')} computed again from the chain`)
-  return [
-    verdict,
-    ...(computed === undefined ? [] : [computed]),
-    ...more,
-    ...advice,
-    ...unchecked(expected),
-    ...daysNotes(days),
-  ]
-    .flatMap((line) => wrapToWidth(line, { width, indent: '  ' }))
-    .map((line) => `${line}\n`)
-    .join('')
+  const disputes = rows.equivocations === 0 ? '' : ` and ${rows.equivocations.toLocaleString('en')} of equivocations`
+  const verdict = findings === 0 ? 'all are valid' : `${counted(findings, 'finding')} above`
+  const lines = [`${counted(rows.prices, 'row')} of prices${disputes} verified in ${seconds.toFixed(1)} s: ${verdict}`]
+  if (chain !== undefined) lines.push(chain.fault ?? `${counted(chain.compared, 'row')} computed again from the chain`)
+  if (clashesCut) lines.push('more rows contradict each other than are listed')
+  const advised = [...codes].filter((code) => code !== 'below-threshold' || expected.signers !== undefined)
+  lines.push(...advised.flatMap((code) => ADVICE[code] ?? []), ...unchecked(expected), ...daysNotes(verified))
+  return lines.map((line) => wrapped(line, width)).join('')
 }
 
 /** What a reader might take for checked, and was not. */
@@ -112,8 +181,32 @@ function unchecked({ signers, minimumSigners, versions }: ValidationData): reado
   return [...(signers === undefined ? [set] : []), ...(minimumSigners === undefined ? [quorum] : [])]
 }
 
-/** Its id, cut where it is longer than any can be, and with its place where that is not enough. */
-function nameOfRow({ id, place }: RowName): string {
-  if (id !== null && isStatementId(id)) return id
-  return id === null ? `without an id, at ${place}` : `${printable(id.slice(0, LONGEST_ID))} at ${place}`
+/** What signed days show, and what they do not, a sentence each. */
+function* daysNotes({ networks, node, stamps }: Verified): Generator<string> {
+  if (networks === undefined) {
+    yield 'missing rows are not noticed: this role cannot read the table signed_days, or gossip-price migrate has not run'
+    return
+  }
+  for (const { network, signed, unsigned, lateRows } of networks) {
+    const [first, newest, dated = []] = [signed[0], signed.at(-1), stamps.get(network)]
+    if (first === undefined || newest === undefined) {
+      yield `no day of ${network} is signed: missing rows are not noticed`
+      continue
+    }
+    const text = (day: DayNumber): string => dayText(day, network)
+    yield `newest signed day of ${network}: ${text(newest)}; first of ${signed.length}: ${text(first)}`
+    yield 'rows that are missing from other days, such as today, are not noticed'
+    if (unsigned.length > 0) {
+      const days = unsigned.slice(0, LISTED_DAYS).map(text).join(', ')
+      yield `${counted(unsigned.length, 'day')} between them not signed: ${days}${unsigned.length > LISTED_DAYS ? ', …' : ''}`
+    }
+    if (lateRows > 0) yield `${counted(lateRows, 'row')} of signed days count for no price: disputed, or written later`
+    if (node === undefined) {
+      yield 'whoever deletes rows can also delete the newest records: compare them with those of a node by --url'
+    } else if (node.network === network && !node.days?.some(({ day }) => day === newest)) {
+      yield 'the node does not have the newest one yet'
+    }
+    if (dated.length > 0) yield* stampNotes(dated).map(printable)
+  }
+  if (node?.fault !== undefined) yield `signed days were not compared: ${node.fault}`
 }

@@ -108,7 +108,7 @@ export function register(command: Command): void {
           return
         }
         const trusted = flags.pin === undefined ? options : await readPinnedVersions(flags.pin, flags)
-        if (!(await verifyDatabase(flags, trusted, past))) process.exitCode = EXIT.failed
+        await verifyDatabase(flags, trusted, past)
       } catch (error) {
         throw error instanceof ConfigError ? error : new NotVerifiedError(error)
       }

@@ -14,8 +14,7 @@ import { chainFault } from '../protocol/members/version-chain.ts'
 import { readChain, signedVersionJson, validSignatures } from '../protocol/members/version-json.ts'
 import type { Secp256k1 } from '../protocol/signature.ts'
 import { listSignatures, possibleSeconds } from '../protocol/statement.ts'
-import { rulesOf } from './signed-records.ts'
-import type { ValidationData } from './validation-data.ts'
+import { type ValidationData, rulesOf } from './validation-data.ts'
 
 /**
  * Verifies signed days as files, wherever they come from. Each file is made again from what was verified, so that nothing in it

@@ -3,35 +3,65 @@ import { TableUnavailableError } from '../core/consensus/price-rows.ts'
 import type { Logger } from '../lib/logger.ts'
 import type { Counters } from '../lib/measurements.ts'
 import type { VersionId } from '../protocol/members/network-version.ts'
+import type { DayNumber } from '../protocol/days/day-record.ts'
 import type { Round, StatementId } from '../protocol/statement.ts'
-import {
-  type Blocks,
-  type ChangesQuery,
-  type ListedRecord,
-  ROW_TABLES,
-  type RawRow,
-  type RowChanges,
-  type RowClash,
-  type RowName,
-  type RowOfDay,
-  type RowRange,
-  type RowTable,
-} from './rows.ts'
 import { LIST_DAYS, MAY_READ_DAYS, READ_DAY, READ_ROWS_OF_DAY } from '../db/write/day-sql.ts'
 import { describeDatabase } from '../db/connection/database-target.ts'
 import { ConnectionPool } from '../db/connection/connection-pool.ts'
-import {
-  FIND_CHANGES,
-  FIND_CLASHES,
-  FIND_HIDDEN,
-  READ_SIZES,
-  SEE_ALL_ROWS,
-  findRowsById,
-  readRows,
-} from './row-reader-sql.ts'
 import { READ_VERSIONS } from '../db/write/version-sql.ts'
+import { CLASHES, FIND_CHANGES, READ_SIZES, ROW_TABLES, findClashes, findRowsById, readRows } from './rows.ts'
+import type { RawRow, RowName, RowRange, RowTable } from './rows.ts'
+import type { FalseRow } from './validate-row.ts'
 
 export type RowReader = ReturnType<typeof createRowReader>
+
+/** Blocks of the disk from `from` to `to` − 1. */
+export interface Blocks {
+  readonly from: number
+  readonly to: number
+}
+
+export interface ChangesQuery {
+  /** The `mark` of an earlier check: rows that were written or changed since then. @default none */
+  readonly since?: string | undefined
+  /** The first block to read of each table. */
+  readonly from: Readonly<Record<RowTable, number>>
+  /** Most rows of each table. */
+  readonly limit: number
+}
+
+export interface RowChanges {
+  /** Names this check for the next one: see {@link ChangesQuery.since}. */
+  readonly mark: string
+  /** Names the running server and the tables: marks of another origin mean nothing. */
+  readonly origin: string
+  /** How many blocks each table has. */
+  readonly blocks: Readonly<Record<RowTable, number>>
+  /** The newest first, and when there are more than the limit, only those. */
+  readonly rows: readonly RawRow[]
+}
+
+/** Where the record of a day lies, and its columns that nobody signs. */
+export interface ListedRecord {
+  /** Null for a network without records. */
+  readonly place: string | null
+  readonly network: string
+  readonly day: DayNumber
+  readonly id: string
+  readonly firstRound: Round
+  readonly endRound: Round
+  /** What the table `networks` has, milliseconds; null for nothing. */
+  readonly intervalMs: number | null
+}
+
+/** A row of `prices`. */
+export interface RowOfDay {
+  readonly id: string
+  readonly pair: string
+  readonly round: Round
+  /** Whether the views leave it out. */
+  readonly excluded: boolean
+}
 
 interface RowReaderOptions {
   /** Connection string of a Postgres, 15 or newer, and a role that may read the tables. */
@@ -49,10 +79,9 @@ export function createRowReader(
   { url, answerTimeoutMs = Infinity }: RowReaderOptions,
 ) {
   const database = describeDatabase(url)
-  const pool = new ConnectionPool(
-    { logger },
-    { url, size: 1, statementTimeoutMs: answerTimeoutMs, setting: SEE_ALL_ROWS },
-  )
+  // With this setting, row-level security causes an error instead of hiding rows.
+  const setting = 'row_security = off'
+  const pool = new ConnectionPool({ logger }, { url, size: 1, statementTimeoutMs: answerTimeoutMs, setting })
 
   const count = (statement: string): void => counters?.add('gp_sql_statements_total', { statement })
 
@@ -91,23 +120,22 @@ export function createRowReader(
     },
 
     /** What no row shows by itself, up to `limit` rows of each kind. */
-    async clashes(limit: number, range: RowRange): Promise<readonly RowClash[]> {
+    async clashes(limit: number, range: RowRange): Promise<readonly FalseRow[]> {
       count('audit_clashes')
-      const found: (RowName & Pick<RowClash, 'code'>)[] = []
-      for (const statement of [FIND_CLASHES, ...((await mayReadDays()) ? [FIND_HIDDEN] : [])]) {
-        found.push(...(await pool.query<RowName & Pick<RowClash, 'code'>>(statement, [...rangeValues(range), limit])))
-      }
-      return found.map(({ code, ...row }) => ({ row, code }))
+      const statement = findClashes(await mayReadDays())
+      const found = await pool.query<RowName & { code: keyof typeof CLASHES }>(statement, [
+        ...rangeValues(range),
+        limit,
+      ])
+      return found.map(({ code, ...row }) => ({ row, faults: [{ code, message: CLASHES[code].message }] }))
     },
 
     /** One check of both tables. */
     async changes({ since, from, limit }: ChangesQuery): Promise<RowChanges> {
       count('audit_look')
       const places = ROW_TABLES.map((table) => `(${from[table]},0)`)
-      const found = await pool.query<Look>(FIND_CHANGES, [since ?? null, ...places, limit])
-      const [look] = found as [Look]
-      const rows = found.flatMap(({ mark: _mark, origin: _origin, sizes: _sizes, ...row }) => (isRow(row) ? [row] : []))
-      return { mark: look.mark, origin: look.origin, blocks: blocksOf(look), rows }
+      const [look] = (await pool.query(FIND_CHANGES, [since ?? null, ...places, limit])) as [RowChanges & Sizes]
+      return { ...look, blocks: blocksOf(look) }
     },
 
     /** The rows with this id, of `prices` first. One at most where the tables have their constraints. */
@@ -140,13 +168,6 @@ export function createRowReader(
 
 interface Sizes {
   readonly sizes: Readonly<Record<RowTable, { readonly blocks: number; readonly plain: boolean }>>
-}
-
-/** A row that was found, or only the look itself. */
-type Look = Partial<RawRow> & Sizes & Pick<RowChanges, 'mark' | 'origin'>
-
-function isRow(row: Partial<RawRow>): row is RawRow {
-  return row.table !== undefined && row.table !== null
 }
 
 function rangeValues({ fromMs, toMs, network }: RowRange): readonly unknown[] {

@@ -1,10 +1,14 @@
-import type { DayNumber } from '../protocol/days/day-record.ts'
-import type { Round } from '../protocol/statement.ts'
+import { time } from '../db/write/price-sql.ts'
+
+/**
+ * Rows, and the statements that read them without relying on the table: they are found by their position and not by an index.
+ * $1 to $3 are the {@link RowRange}: first moment, end (milliseconds or null), network or null.
+ */
 
 /** The tables that hold statements with a quorum of signatures. */
-export type RowTable = 'prices' | 'equivocations'
+export const ROW_TABLES = ['prices', 'equivocations'] as const
 
-export const ROW_TABLES = ['prices', 'equivocations'] as const satisfies readonly RowTable[]
+export type RowTable = (typeof ROW_TABLES)[number]
 
 /** What identifies a row in messages. */
 export interface RowName {
@@ -14,28 +18,43 @@ export interface RowName {
   readonly id: string | null
 }
 
-/**
- * A row as the database has it, without trusting its schema: whatever type a column has, it comes as text, and any of
- * them may be null.
- */
-export interface RawRow extends RowName {
-  readonly price: string | null
-  readonly firstSigner: string | null
+/** Longer than any true value; more of a false one is not worth the memory. */
+const LONGEST = { value: 200, signData: 32_768 }
+
+const text = (column: string, longest = LONGEST.value): string => `left(${column}::text, ${longest})`
+
+/** Since the Unix epoch, as a decimal number; `Infinity` and `-Infinity` are possible. */
+const milliseconds = (moment: string): string => `trim_scale(extract(epoch FROM ${moment}) * 1000)::text`
+
+const COLUMNS = {
+  id: text('id'),
+  price: text('price'),
+  firstSigner: text('first_signer'),
   /** JSON. */
-  readonly signData: string | null
-  readonly network: string | null
-  readonly pair: string | null
-  readonly round: string | null
-  readonly source: string | null
-  /** Milliseconds since the Unix epoch, as a decimal number; `Infinity` and `-Infinity` are possible. */
-  readonly observedMs: string | null
-  readonly signerCount: string | null
-  /** As {@link RawRow.observedMs}. */
-  readonly lastSignedMs: string | null
+  signData: text('sign_data', LONGEST.signData),
+  network: text('network'),
+  pair: text('pair'),
+  round: text('round'),
+  source: text('source'),
+  observedMs: milliseconds('observed_time'),
+  signerCount: text('signer_count'),
+  lastSignedMs: milliseconds('lastsigned_time'),
   /** `true` when created_time is a moment and neither null nor infinite. */
-  readonly createdFinite: string | null
+  createdFinite: 'isfinite(created_time)::text',
   /** The intervals that the table `networks` has for the row's network, milliseconds, by spaces; null for none. */
-  readonly intervalMs: string | null
+  intervalMs: `(
+    SELECT string_agg(trim_scale(interval_seconds * 1000)::text, ' ')
+    FROM public.networks
+    WHERE networks.network = rows.network
+  )`,
+}
+
+/** A row without trust in its schema: whatever type a column has, it comes as text, and any of them may be null. */
+export type RawRow = RowName & Readonly<Record<keyof typeof COLUMNS, string | null>>
+
+function selectRows(table: RowTable): string {
+  const columns = Object.entries(COLUMNS).map(([name, value]) => `${value} AS "${name}"`)
+  return `SELECT '${table}' AS table, ctid::text AS place, ${columns.join(', ')} FROM public.${table} AS rows`
 }
 
 /** Which rows are read; all when left out. */
@@ -48,64 +67,121 @@ export interface RowRange {
   readonly network?: string | undefined
 }
 
-/** Blocks of the disk from `from` to `to` − 1. */
-export interface Blocks {
-  readonly from: number
-  readonly to: number
-}
-
-export interface ChangesQuery {
-  /** The `mark` of an earlier check: rows that were written or changed since then. @default none */
-  readonly since?: string | undefined
-  /** The first block to read of each table. */
-  readonly from: Readonly<Record<RowTable, number>>
-  /** Most rows of each table. */
-  readonly limit: number
-}
-
-export interface RowChanges {
-  /** Names this check for the next one: see {@link ChangesQuery.since}. */
-  readonly mark: string
-  /** Names the running server and the tables: marks of another origin mean nothing. */
-  readonly origin: string
-  /** How many blocks each table has. */
-  readonly blocks: Readonly<Record<RowTable, number>>
-  /** The newest first, and when there are more than the limit, only those. */
-  readonly rows: readonly RawRow[]
-}
+// Rows without a time or network are in every range, so that they are found to be false.
+const IN_RANGE = `
+  ($1::bigint IS NULL OR observed_time IS NULL OR NOT isfinite(observed_time) OR observed_time >= ${time('$1')})
+  AND ($2::bigint IS NULL OR observed_time IS NULL OR NOT isfinite(observed_time) OR observed_time < ${time('$2')})
+  AND ($3::text IS NULL OR rows.network IS NULL OR rows.network = $3)`
 
 /**
- * A row that another row makes false:
- * - `slot-taken`: a further row of `prices` has its slot
- * - `id-taken`: a further row of `equivocations` has its id
- * - `undisputed`: a row of `equivocations`, and `prices` has no row of its slot
- * - `committed-too`: a row of `equivocations` that is in `prices` as well
- * - `hidden`, `not-hidden`: a row of an unsigned day that the views leave out although its slot is not disputed, or show
- *   although it is
+ * The rows that lie from $4 up to $5, both `(block,item)`. Unless they are null: up to $7 of those that were written or changed
+ * since the look $6; see {@link FIND_CHANGES}.
  */
-export interface RowClash {
-  readonly row: RowName
-  readonly code: 'slot-taken' | 'id-taken' | 'undisputed' | 'committed-too' | 'hidden' | 'not-hidden'
-}
+export const readRows = (table: RowTable): string => `
+${selectRows(table)}
+WHERE ctid >= $4::tid AND ctid < $5::tid
+  AND ($6::xid8 IS NULL OR age(xmin) BETWEEN 0 AND age($6::xid8::xid))
+  AND ${IN_RANGE}
+LIMIT $7::integer`
 
-/** Where the record of a day lies, and its columns that nobody signs. */
-export interface ListedRecord {
-  /** Null for a network without records. */
-  readonly place: string | null
-  readonly network: string
-  readonly day: DayNumber
-  readonly id: string
-  readonly firstRound: Round
-  readonly endRound: Round
-  /** What the table `networks` has, milliseconds; null for nothing. */
-  readonly intervalMs: number | null
-}
+export const findRowsById = (table: RowTable): string => `${selectRows(table)} WHERE id = $1`
 
-/** A row of `prices`. */
-export interface RowOfDay {
-  readonly id: string
-  readonly pair: string
-  readonly round: Round
-  /** Whether the views leave it out. */
-  readonly excluded: boolean
+/**
+ * How many blocks each table has, and whether all its rows lie in them: those of a view, a partitioned table or one with
+ * descendants lie elsewhere.
+ */
+export const READ_SIZES = `
+SELECT json_object_agg(relname, json_build_object(
+  'blocks', pg_relation_size(oid) / current_setting('block_size')::integer,
+  'plain', relkind = 'r' AND NOT EXISTS (SELECT FROM pg_inherits WHERE inhparent = pg_class.oid)
+)) AS sizes
+FROM pg_class
+WHERE oid IN ('public.prices'::regclass, 'public.equivocations'::regclass)`
+
+const changesOf = (table: RowTable, from: string): string => `(
+  ${selectRows(table)}
+  -- The first condition keeps the first look from reading the whole table.
+  WHERE $1::xid8 IS NOT NULL AND ctid >= ${from}::tid AND age(xmin) BETWEEN 0 AND (SELECT since FROM look)
+  ORDER BY age(xmin), ctid DESC
+  LIMIT $4::integer
+)`
+
+/**
+ * The rows of both tables that were written or changed since the look $1, from the places $2 and $3 on, the first $4 of each.
+ * Rows have the id of the transaction that wrote them, which shows that it had not begun, or not ended, at the time of the look.
+ * A frozen row has no age.
+ */
+export const FIND_CHANGES = `
+WITH look AS MATERIALIZED (
+  SELECT
+    pg_snapshot_xmin(pg_current_snapshot())::text AS mark,
+    concat_ws(' ', pg_postmaster_start_time(), 'public.prices'::regclass::oid, 'public.equivocations'::regclass::oid)
+      AS origin,
+    age($1::xid8::xid) AS since
+),
+changed AS (${changesOf('prices', '$2')} UNION ALL ${changesOf('equivocations', '$3')})
+SELECT mark, origin, (${READ_SIZES}), (SELECT coalesce(json_agg(changed), '[]') FROM changed) AS rows
+FROM look`
+
+const hasSlot = (table: RowTable): string => `EXISTS (
+  SELECT FROM public.${table} AS other
+  WHERE (other.network, other.pair, other.round, other.first_signer)
+    = (rows.network, rows.pair, rows.round, rows.first_signer)
+)`
+const isRepeated = (table: RowTable, columns: string): string =>
+  `(${columns}) IN (SELECT ${columns} FROM public.${table} GROUP BY ${columns} HAVING count(*) > 1)`
+const IS_EXCLUDED = 'EXISTS (SELECT FROM public.excluded_statements WHERE excluded_statements.id = rows.id)'
+/** Of signed days, the records say what counts. */
+const IS_UNSIGNED = `NOT EXISTS (
+  SELECT FROM public.signed_days
+  WHERE signed_days.network = rows.network AND rows.round >= first_round AND rows.round < end_round
+)`
+
+/** How other rows make a row false. */
+export const CLASHES = {
+  'slot-taken': {
+    table: 'prices',
+    where: isRepeated('prices', 'network, pair, round, first_signer'),
+    message: 'another row has the same network, pair, round and first_signer',
+  },
+  'id-taken': {
+    table: 'equivocations',
+    where: isRepeated('equivocations', 'id'),
+    message: 'another row of equivocations has the same id',
+  },
+  undisputed: {
+    table: 'equivocations',
+    where: `NOT ${hasSlot('prices')}`,
+    message: 'equivocations has it, and prices has no row of its slot that it could dispute',
+  },
+  'committed-too': {
+    table: 'equivocations',
+    where: 'EXISTS (SELECT FROM public.prices WHERE prices.id = rows.id)',
+    message: 'equivocations has it, and prices has the same id',
+  },
+  hidden: {
+    table: 'prices',
+    where: `${IS_EXCLUDED} AND NOT ${hasSlot('equivocations')} AND ${IS_UNSIGNED}`,
+    message: 'excluded_statements has it, so that the views leave it out, and its slot is not disputed',
+  },
+  'not-hidden': {
+    table: 'prices',
+    where: `${hasSlot('equivocations')} AND NOT ${IS_EXCLUDED} AND ${IS_UNSIGNED}`,
+    message: 'its slot is disputed, and excluded_statements does not have it, so that the views show it',
+  },
+} as const
+
+/** The first $4 rows of each kind of {@link CLASHES}. @param hasDays - whether the role may read signed days */
+export function findClashes(hasDays: boolean): string {
+  const kinds = Object.entries(CLASHES).filter(([, { where }]) => hasDays || !where.includes(IS_UNSIGNED))
+  const statements = kinds.map(
+    ([code, { table, where }]) => `(
+  SELECT '${code}' AS code, '${table}' AS table, ctid::text AS place, ${COLUMNS.id} AS id
+  FROM public.${table} AS rows
+  WHERE ${where} AND ${IN_RANGE}
+  ORDER BY network, pair, round, first_signer, rows.id, ctid
+  LIMIT $4::integer
+)`,
+  )
+  return statements.join(' UNION ALL ')
 }

@@ -15,13 +15,11 @@ import {
 } from '../protocol/days/day-record.ts'
 import type { Hex } from '../protocol/hex.ts'
 import type { Secp256k1 } from '../protocol/signature.ts'
-import { createSignerSet } from '../protocol/signer-set.ts'
 import type { Round } from '../protocol/statement.ts'
-import { constantsByRound } from '../protocol/members/version-chain.ts'
-import type { FalseRow, RowFaultCode } from './row-fault.ts'
-import type { RowReader } from './row-reader.ts'
-import type { ListedRecord, RawRow, RowRange } from './rows.ts'
-import type { ValidationData } from './validation-data.ts'
+import type { ListedRecord, RowReader } from './row-reader.ts'
+import type { RawRow } from './rows.ts'
+import type { FalseRow, RowFaultCode } from './validate-row.ts'
+import { type ValidationData, rulesOf } from './validation-data.ts'
 
 /** What differs from the signed record of a day. */
 export interface DayFault {
@@ -39,7 +37,6 @@ export interface RecordOptions {
   readonly source: RowReader['days']
   readonly curve: Pick<Secp256k1, 'recover'>
   readonly expected: ValidationData
-  readonly range: RowRange
 }
 
 /** Rows of one day mostly lie next to each other. */
@@ -48,8 +45,6 @@ const REMEMBERED_DAYS = 8
 /** What makes a row false only because others have signed it than a reader expects. */
 const SIGNER_FAULTS: ReadonlySet<RowFaultCode> = new Set(['signer-not-allowed', 'below-threshold'])
 
-type PlacedDay = ListedRecord & { readonly place: string }
-
 /**
  * Reads the records of each network, and verifies which of them count. Their rounds are not in memory.
  *
@@ -57,7 +52,7 @@ type PlacedDay = ListedRecord & { readonly place: string }
  * @throws {TableUnavailableError}
  */
 export async function readRecords(options: RecordOptions): Promise<readonly SignedRecords[] | undefined> {
-  const listed = await options.source.list(options.range.network)
+  const listed = await options.source.list(options.expected.network)
   if (listed === undefined) return undefined
   const networks = Array.from(Map.groupBy(listed, ({ network }) => network).values(), async (days) => {
     const records = new SignedRecords(options, days[0] as ListedRecord)
@@ -100,14 +95,14 @@ export class SignedRecords {
   readonly #proven = new Set<DayNumber>()
   readonly #ids = new RecentMap<DayNumber, ReadonlySet<string>>({ limit: REMEMBERED_DAYS })
 
-  constructor(options: RecordOptions, { network, intervalMs }: Pick<ListedRecord, 'network' | 'intervalMs'>) {
+  constructor(options: RecordOptions, { network, intervalMs }: ListedRecord) {
     this.#options = options
     this.network = network
     this.rules = rulesOf(options.expected, network, intervalMs ?? Number.NaN)
   }
 
   async read(listed: readonly ListedRecord[]): Promise<void> {
-    for (const day of listed.filter((each): each is PlacedDay => each.place !== null)) await this.#readRecord(day)
+    for (const day of listed) await this.#readRecord(day)
     this.#findProven()
     this.#verifyHistory()
     this.faults.sort((a, b) => a.day - b.day)
@@ -150,7 +145,8 @@ export class SignedRecords {
     this.faults.push({ code, network: this.network, day, message })
   }
 
-  async #readRecord({ place, day, id, firstRound, endRound }: PlacedDay): Promise<void> {
+  async #readRecord({ place, day, id, firstRound, endRound }: ListedRecord): Promise<void> {
+    if (place === null) return
     const json = await this.#options.source.record(place)
     try {
       const signed = readSignedDay(this.#options.curve, json, this.network)
@@ -214,15 +210,4 @@ export class SignedRecords {
     const message = `its history is not that of the records in the table up to ${last}: one of them was replaced`
     this.#note('false-record', first.record.day, message)
   }
-}
-
-/** @param listedMs - the length of a round, if the reader has not named one */
-export function rulesOf(
-  { versions, signers = [], minimumSigners = 1, intervalMs }: ValidationData,
-  network: string,
-  listedMs: number,
-): DayRules {
-  if (versions !== undefined) return constantsByRound({ chain: () => versions })
-  const constants = { signers: createSignerSet(signers), minimumSigners }
-  return { network, intervalMs: intervalMs ?? listedMs, at: () => constants }
 }

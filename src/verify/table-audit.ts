@@ -5,10 +5,9 @@ import { unlessAborted } from '../lib/async.ts'
 import { retryDelayMs } from '../lib/back-off.ts'
 import { RecentMap } from '../lib/recent-map.ts'
 import type { Secp256k1 } from '../protocol/signature.ts'
-import { type FalseRow, describeClash } from './row-fault.ts'
-import type { RowReader } from './row-reader.ts'
-import { type Blocks, ROW_TABLES, type RawRow, type RowTable } from './rows.ts'
-import { type ExpectedRules, findFalseRows } from './validate-row.ts'
+import type { Blocks, RowReader } from './row-reader.ts'
+import { ROW_TABLES, type RawRow, type RowTable } from './rows.ts'
+import { type ExpectedRules, type FalseRow, findFalseRows } from './validate-row.ts'
 
 export interface TableAuditComponents extends Pick<Components, 'clock' | 'random' | 'logger'> {
   readonly curve: Secp256k1
@@ -68,14 +67,13 @@ interface Range extends Blocks {
  * then continues.
  */
 export class TableAudit {
+  /** Rows that were validated since the start. */
+  validated = 0
   readonly #components: TableAuditComponents
   readonly #options: TableAuditOptions
   readonly #reported = new RecentMap<string, true>({ limit: MOST_REMEMBERED })
   readonly #stopping = new AbortController()
   #running: Promise<void> | undefined
-  #validated = 0
-  #failures = 0
-  #hasWarned = false
 
   /** Blocks that are still to be validated; the last range first, each from its end. */
   readonly #ranges: Range[] = []
@@ -107,11 +105,6 @@ export class TableAudit {
     await this.#running
   }
 
-  /** Rows that were validated since the start. */
-  get validated(): number {
-    return this.#validated
-  }
-
   get #nowMs(): number {
     return this.#components.clock.now().monoMs
   }
@@ -119,22 +112,23 @@ export class TableAudit {
   async #run(): Promise<void> {
     const { random, logger } = this.#components
     const { signal } = this.#stopping
+    let failures = 0
+    let hasWarned = false
     while (!signal.aborted) {
       try {
         await this.#step()
-        this.#failures = 0
-        this.#hasWarned = false
+        failures = 0
+        hasWarned = false
       } catch (error) {
         if (signal.aborted) return
         logger.debug('rows could not be read for the audit', { error })
         // A database that is away comes back by itself; anything else somebody has to repair.
         const isAway = error instanceof TableUnavailableError && error.code === 'unreachable'
-        if (!isAway && !this.#hasWarned) {
-          this.#hasWarned = true
+        if (!isAway && !hasWarned) {
+          hasWarned = true
           logger.warn(`the table is not audited: ${messageOf(error)}`)
         }
-        await this.#pause(retryDelayMs(random, { ...UNAVAILABLE, failures: this.#failures }))
-        this.#failures += 1
+        await this.#pause(retryDelayMs(random, { ...UNAVAILABLE, failures: failures++ }))
       }
     }
   }
@@ -218,7 +212,7 @@ export class TableAudit {
     const clashes = await this.#answer(this.#components.source.clashes(MOST_CLASHES, {}))
     this.#clashesEarliestMs = this.#nowMs + CLASHES_EVERY_MS
     this.#clashesAtMs = Number.POSITIVE_INFINITY
-    this.#report(clashes.map(describeClash))
+    this.#report(clashes)
   }
 
   /** @param rowMs - the longest time for a row, milliseconds */
@@ -231,7 +225,7 @@ export class TableAudit {
         this.#report(found)
         if (found.length === 0) this.#components.onTrue?.(row)
       }
-      this.#validated += some.length
+      this.validated += some.length
       await this.#pause(some.length * Math.min(1_000 / rowsPerSecond, rowMs))
       this.#stopping.signal.throwIfAborted()
     }

@@ -1,15 +1,56 @@
-import { parseJson } from '../lib/text.ts'
+import { parseJson, printable } from '../lib/text.ts'
 import { type Address, isAddress } from '../protocol/address.ts'
 import { type Hex, fromHex } from '../protocol/hex.ts'
 import { parsePrice } from '../protocol/price.ts'
-import { type PriceRules, invalidMembers, priceFaults } from '../protocol/price-rules.ts'
-import { type Secp256k1, recoverSigner } from '../protocol/signature.ts'
+import { type PriceFault, type PriceRules, invalidMembers, priceFaults } from '../protocol/price-rules.ts'
+import { type Secp256k1, type SignatureFault, recoverSigner } from '../protocol/signature.ts'
 import { type Attestation, type PriceStatement, type StatementId, isStatementId } from '../protocol/statement.ts'
 import { statementId } from '../protocol/typed-data.ts'
-import { type FalseRow, type RowFault, type RowFaultCode, SIGNATURE_FAULTS, shown } from './row-fault.ts'
-import type { RawRow } from './rows.ts'
+import type { CLASHES, RawRow, RowName } from './rows.ts'
 
-export interface RowOptions {
+/** What can be false about a row. */
+export type RowFaultCode =
+  | PriceFault['code']
+  | keyof typeof CLASHES
+  | 'id-format'
+  | 'price-format'
+  | 'proposer-format'
+  | 'network-format'
+  | 'pair-format'
+  | 'round-format'
+  | 'source-format'
+  | 'time-format'
+  | 'writing-time'
+  | 'unknown-network'
+  | 'wrong-id'
+  | 'sign-data'
+  | 'signer-format'
+  | 'signature-format'
+  | 'wrong-signer'
+  | 'signer-order'
+  | 'wrong-count'
+  | 'other-price'
+
+/** One thing that is false about a row. */
+interface RowFault {
+  readonly code: RowFaultCode
+  /** In words, in one line; whatever the row holds, it moves no cursor. */
+  readonly message: string
+}
+
+/** A row, and all that was found to be false about it. */
+export interface FalseRow {
+  readonly row: RowName
+  /** At least one. */
+  readonly faults: readonly RowFault[]
+}
+
+/** Whether the content of the row is not the one that its id and signatures are of, whomever a reader trusts. */
+export function isChanged({ faults }: FalseRow): boolean {
+  return faults.some(({ code }) => code === 'wrong-id' || code === 'wrong-signer' || code.endsWith('-format'))
+}
+
+interface RowOptions {
   readonly curve: Secp256k1
   /** Without it a row only has to prove who signed it. */
   readonly expected?: ExpectedRules | undefined
@@ -202,4 +243,22 @@ function checkSigners(entries: readonly SignDataEntry[], row: RawRow, note: Note
   if (row.signerCount !== `${entries.length}`) {
     note('wrong-count', `signer_count is ${shown(row.signerCount)}, and sign_data has ${entries.length}`)
   }
+}
+
+const SIGNATURE_FAULTS: Readonly<Record<SignatureFault | 'unrecoverable', string>> = {
+  'signature-length': 'is not of 65 bytes',
+  'signature-v': 'ends with a v that is neither 27 nor 28',
+  'signature-range': 'has an r or s that is out of range',
+  'high-s': 'has its s in the upper half of the order, so that it is a copy of another spelling',
+  unrecoverable: 'is one that no key can make',
+}
+
+const LONGEST_SHOWN = 80
+
+/** A value of a column, for a sentence: quoted, cut, and without anything that a terminal would obey. */
+function shown(value: unknown): string {
+  if (value === null || value === undefined) return 'NULL'
+  const text = typeof value === 'string' ? value : JSON.stringify(value)
+  const cut = text.length > LONGEST_SHOWN ? `${text.slice(0, LONGEST_SHOWN)}…` : text
+  return printable(JSON.stringify(cut))
 }

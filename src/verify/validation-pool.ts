@@ -2,8 +2,8 @@ import { availableParallelism } from 'node:os'
 import { join } from 'node:path'
 import { Worker } from 'node:worker_threads'
 import { PACKAGE_DIRECTORY } from '../version.ts'
-import type { FalseRow } from './row-fault.ts'
 import type { RawRow, RowTable } from './rows.ts'
+import type { FalseRow } from './validate-row.ts'
 import type { ValidationData } from './validation-data.ts'
 
 const WORKER = join(PACKAGE_DIRECTORY, 'dist/validation-worker.js')

@@ -1,8 +1,9 @@
 import { counted } from '../lib/text.ts'
-import { type DayNumber, type DayRecordId, type RoundContent, firstRoundOf } from '../protocol/days/day-record.ts'
+import { type DayNumber, type RoundContent, daysBetween, firstRoundOf } from '../protocol/days/day-record.ts'
+import type { RecordToDate } from '../protocol/stamps/verify-stamps.ts'
 import type { Round } from '../protocol/statement.ts'
-import type { RowReader } from './row-reader.ts'
-import type { RowOfDay, RowRange } from './rows.ts'
+import type { RowOfDay, RowReader } from './row-reader.ts'
+import type { RowRange } from './rows.ts'
 import type { DayFault, SignedRecords } from './signed-records.ts'
 
 /** The signed days of a network. */
@@ -16,18 +17,13 @@ export interface DaysOfNetwork {
   readonly lateRows: number
 }
 
-/** The signed days that a node has. */
-export interface DaysOfNode {
-  readonly network: string
-  readonly days: readonly { readonly day: DayNumber; readonly id: DayRecordId }[]
-}
-
 export interface DayVerificationOptions {
   readonly source: RowReader['days']
   readonly range: RowRange
   /** Ids of rows whose content is not the one that was signed. */
   readonly changedRows: ReadonlySet<string>
-  readonly node?: DaysOfNode | undefined
+  /** The signed days that a node of the network has. */
+  readonly ofNode?: readonly RecordToDate[] | undefined
   readonly onFault: (fault: DayFault) => void
 }
 
@@ -36,22 +32,8 @@ export interface DayVerificationOptions {
  * also change the records, and the list of excluded rows. Only the rounds of one day are in memory at a time.
  *
  * @throws {TableUnavailableError}
- * @throws also when the node is of another network
  */
-export async function verifyDays(
-  networks: readonly SignedRecords[],
-  options: DayVerificationOptions,
-): Promise<readonly DaysOfNetwork[]> {
-  const { node } = options
-  if (node !== undefined && !networks.some(({ network }) => network === node.network)) {
-    throw new Error(`the node is of ${node.network}, and no such prices were verified: name a node of their network`)
-  }
-  const results: DaysOfNetwork[] = []
-  for (const records of networks) results.push(await verifyNetwork(records, options))
-  return results
-}
-
-async function verifyNetwork(records: SignedRecords, options: DayVerificationOptions): Promise<DaysOfNetwork> {
+export async function verifyDays(records: SignedRecords, options: DayVerificationOptions): Promise<DaysOfNetwork> {
   const { network, rules, days } = records
   const faulty = new Set<DayNumber>()
   const note = (fault: Omit<DayFault, 'network'>): void => {
@@ -59,8 +41,7 @@ async function verifyNetwork(records: SignedRecords, options: DayVerificationOpt
     options.onFault({ ...fault, network })
   }
   records.faults.forEach(note)
-  const ofNode = options.node?.network === network ? options.node.days : []
-  for (const { day, id } of ofNode.toSorted((a, b) => a.day - b.day)) {
+  for (const { day, id } of options.ofNode?.toSorted((a, b) => a.day - b.day) ?? []) {
     const known = records.idOf(day)
     if (known === id || faulty.has(day)) continue
     if (known === undefined) note({ code: 'missing-record', day, message: 'the node has it, and the table does not' })
@@ -68,11 +49,9 @@ async function verifyNetwork(records: SignedRecords, options: DayVerificationOpt
   }
   let lateRows = 0
   for (const day of days) lateRows += await compareRows(records, day, options)
-  const [first = 0, last = -1] = [days[0], days.at(-1)]
-  const all = Array.from({ length: last - first + 1 }, (_, index) => (first + index) as DayNumber)
   // Rounds can be longer than days.
   const hasRounds = (day: DayNumber): boolean => firstRoundOf(day, rules) < firstRoundOf(day + 1, rules)
-  const unsigned = all.filter((day) => !days.includes(day) && !faulty.has(day) && hasRounds(day))
+  const unsigned = daysBetween(days).filter((day) => !faulty.has(day) && hasRounds(day))
   return { network, signed: days, unsigned, lateRows }
 }
 

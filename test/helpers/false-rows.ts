@@ -1,6 +1,6 @@
 import type { PriceRow } from '../../src/core/consensus/price-rows.ts'
 import { rowParameters } from '../../src/db/write/stored-row.ts'
-import type { RowFaultCode } from '../../src/verify/row-fault.ts'
+import type { RowFaultCode } from '../../src/verify/validate-row.ts'
 import type { RowTable } from '../../src/verify/rows.ts'
 import type { TestDatabase } from './postgres.ts'
 import { priceRow } from './price-rows.ts'

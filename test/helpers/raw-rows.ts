@@ -1,9 +1,8 @@
 import { loadSecp256k1 } from '../../src/keys/native-secp256k1.ts'
 import { toHex } from '../../src/protocol/hex.ts'
 import type { Attestation } from '../../src/protocol/statement.ts'
-import type { RowFaultCode } from '../../src/verify/row-fault.ts'
 import type { RawRow } from '../../src/verify/rows.ts'
-import { type ExpectedRules, validateRow } from '../../src/verify/validate-row.ts'
+import { type RowFaultCode, type ExpectedRules, validateRow } from '../../src/verify/validate-row.ts'
 import { INTERVAL_MS, alice, attestBy, bob, carol, statement } from './statements.ts'
 
 const { curve } = loadSecp256k1()

@@ -1,5 +1,7 @@
 import { TableUnavailableError } from '../../src/core/consensus/price-rows.ts'
-import type { RawRow, RowChanges, RowClash, ChangesQuery, RowTable } from '../../src/verify/rows.ts'
+import type { ChangesQuery, RowChanges } from '../../src/verify/row-reader.ts'
+import type { RawRow, RowTable } from '../../src/verify/rows.ts'
+import type { FalseRow } from '../../src/verify/validate-row.ts'
 
 /** Tables in memory, with some rows per block. */
 export class RowsInMemory {
@@ -9,7 +11,7 @@ export class RowsInMemory {
   /** Whether the database is unavailable. */
   away = false
   failure: TableUnavailableError | undefined
-  clashing: readonly RowClash[] = []
+  clashing: readonly FalseRow[] = []
   /** Names the server and the tables. */
   origin = 'one'
   #version = 0
@@ -60,7 +62,7 @@ export class RowsInMemory {
     return rows.filter((row) => (this.#versions.get(row) ?? 0) > Number(since ?? -1)).slice(0, limit)
   }
 
-  async clashes(): Promise<readonly RowClash[]> {
+  async clashes(): Promise<readonly FalseRow[]> {
     this.#note('clashes')
     return this.clashing
   }

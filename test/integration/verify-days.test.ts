@@ -99,9 +99,9 @@ async function verify(database: TestDatabase, options: Partial<DayVerificationOp
     const signers = SIGNERS.map(({ address }) => ({ address, fromRound: undefined, toRound: undefined }))
     const { expected = { signers, minimumSigners: 3 }, range = {}, changedRows = new Set() } = options
     const source = reader.days
-    const records = (await readRecords({ source, curve: CURVE, expected, range })) ?? assert.fail()
+    const records = (await readRecords({ source, curve: CURVE, expected })) ?? assert.fail()
     const onFault = (fault: DayFault): unknown => faults.push(fault)
-    const networks = await verifyDays(records, { source, range, changedRows, onFault })
+    const networks = await Promise.all(records.map((each) => verifyDays(each, { source, range, changedRows, onFault })))
     const found = faults.map(({ code, day, content }) => [
       code,
       day - FIRST,

@@ -2,9 +2,8 @@ import assert from 'node:assert/strict'
 import { type TestContext, describe, it } from 'node:test'
 import { type RowReader, createRowReader } from '../../src/verify/row-reader.ts'
 import { loadSecp256k1 } from '../../src/keys/native-secp256k1.ts'
-import type { FalseRow } from '../../src/verify/row-fault.ts'
 import type { RawRow, RowRange } from '../../src/verify/rows.ts'
-import { type ExpectedRules, findFalseRows } from '../../src/verify/validate-row.ts'
+import { type FalseRow, type ExpectedRules, findFalseRows } from '../../src/verify/validate-row.ts'
 import { type ValidationData, expectedOf } from '../../src/verify/validation-data.ts'
 import { ValidationPool } from '../../src/verify/validation-pool.ts'
 import { verifyTables } from '../../src/verify/verify-tables.ts'
@@ -56,7 +55,7 @@ describe('verifying the tables', () => {
   it('finds no invalid row in tables written by nodes, including a disputed slot', async (t) => {
     const { reader } = await databaseWith(t, [...rowsToFalsify(), priceRow({ price: price('77') })])
     const { found, result } = await verify(reader, { expected: EXPECTED })
-    assert.deepEqual([found, result.falseRows], [[], 0])
+    assert.deepEqual(found, [])
     assert.deepEqual(result.rows, { prices: FALSE_ROW_CASES.length + 1, equivocations: 1 })
   })
 
@@ -102,7 +101,7 @@ describe('verifying the tables', () => {
     await addRow(database, 'equivocations', duplicate)
     await addRow(database, 'equivocations', duplicate)
     await addRow(database, 'equivocations', priceRow({ pair: 'BTC-USD' }))
-    const { found, result } = await verify(reader)
+    const { found } = await verify(reader)
     const codes = found.map(({ faults }) => faults.map(({ code }) => code).join(' '))
     assert.deepEqual(
       Object.entries(Object.groupBy(codes, (code) => code)).map(([code, all]) => [code, all?.length]),
@@ -113,7 +112,7 @@ describe('verifying the tables', () => {
         ['committed-too', 1],
       ],
     )
-    assert.equal(result.falseRows, 6)
+    assert.equal(found.length, 6)
   })
 
   it('finds rows of unsigned days that excluded_statements hides or shows by mistake', async (t) => {
@@ -234,9 +233,10 @@ describe('verifying the tables', () => {
     await verifyTables({
       source: reader,
       validate: (page) => pool.validate(page),
+      range: {},
       ahead: 4,
       onFalse: (each) => found.push(each),
-      onProgress: ({ blocks, blocksInAll }) => progress.push(blocks / blocksInAll),
+      onProgress: (_, part) => progress.push(part),
     })
     assert.equal(found.length, 13)
     assert.deepEqual(found, (await verify(reader, { expected: EXPECTED })).found)

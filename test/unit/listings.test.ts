@@ -3,9 +3,8 @@ import { describe, it } from 'node:test'
 import pc from 'picocolors'
 import type { ApiJson } from '../../src/api/schemas.ts'
 import { createRepeatFilter } from '../../src/cli/cluster.ts'
-import { createDayFaultList } from '../../src/cli/day-listing.ts'
 import { ROUND_LIST, ROW_LIST, createFormat } from '../../src/cli/price-formats.ts'
-import { falseRowJson, falseRowLines, falseRowsHeading } from '../../src/cli/verify-listing.ts'
+import { FindingList } from '../../src/cli/verify-listing.ts'
 import { explanationLines } from '../../src/cli/why.ts'
 import type { CommittedRow, CommittedRound } from '../../src/db/read/price-reader.ts'
 import { type Address, parseAddress } from '../../src/protocol/address.ts'
@@ -16,7 +15,7 @@ import { formatPrice, isPriceTextFault, parsePrice, priceFromInteger } from '../
 import { recoverSigner } from '../../src/protocol/signature.ts'
 import type { PriceStatement, Round } from '../../src/protocol/statement.ts'
 import { statementId } from '../../src/protocol/typed-data.ts'
-import type { FalseRow } from '../../src/verify/row-fault.ts'
+import type { FalseRow } from '../../src/verify/validate-row.ts'
 import type { DayFault } from '../../src/verify/signed-records.ts'
 
 const KEY = new Uint8Array(32).fill(7)
@@ -141,7 +140,7 @@ describe('price row as JSON', () => {
     assert.match(createFormat(ROW_LIST, { width: Infinity })([unsafe]), / A\\u\{9b\}2J\\u\{202e\} /)
     assert.match(createFormat(ROW_LIST, { json: true, width: 80 })([unsafe]), /"A\\u009b2J\\u202e"/)
     const name = { table: 'prices', id: '\u009b', place: '(0,1)' } as const
-    assert.match(falseRowJson({ row: name, faults: [] }), /"id":"\\u009b"/)
+    assert.match(new FindingList({ json: true, width: 80 }).row({ row: name, faults: [] }), /"id":"\\u009b"/)
   })
 })
 
@@ -156,16 +155,15 @@ const FOUND: FalseRow = {
 
 describe('list of invalid rows', () => {
   it('has one line per fault with aligned columns when the width is unlimited', () => {
-    const [heading = '', first = '', second = ''] = (falseRowsHeading(Infinity) + falseRowLines(FOUND, Infinity)).split(
-      '\n',
-    )
+    const listing = new FindingList({ json: false, width: Infinity }).row(FOUND)
+    const [heading = '', first = '', second = ''] = listing.split('\n')
     assert.equal(heading.indexOf('reason'), first.indexOf('the columns'))
     assert.equal(heading.indexOf('reason'), second.indexOf('2 signers'))
     assert.equal(heading.indexOf('table'), first.indexOf('prices'))
   })
 
   it('shows the faults below each row on a terminal, as described in the header', () => {
-    const listing = falseRowsHeading(80) + falseRowLines(FOUND, 40)
+    const listing = new FindingList({ json: false, width: 40 }).row(FOUND)
     assert.deepEqual(listing.split('\n'), [
       'False rows, with id, table and reasons:',
       `${ROW_ID}  prices`,
@@ -198,17 +196,17 @@ function falseDay(day: number): DayFault {
 
 describe('list of false signed days', () => {
   it('names rounds, and summarises what is beyond the first twenty', () => {
-    const list = createDayFaultList({ json: false, width: Infinity })
-    const lines = Array.from({ length: 50 }, (_, day) => list.add(falseDay(day)))
+    const list = new FindingList({ json: false, width: Infinity })
+    const lines = Array.from({ length: 50 }, (_, day) => list.day(falseDay(day)))
     assert.equal(lines[1], 'gossip-price, ETH-USD, round 144 at 1970-01-02T00:00:00Z: 4 rows missing\n')
     assert.equal(lines.filter((line) => line !== '').length, 20)
     assert.match(list.end(), /^30 .* from 1970-01-21T00:00:00Z to 1970-02-19T00:00:00Z: --json .*\n$/)
   })
 
   it('names the rounds of a day in a network of simulated prices', () => {
-    const list = createDayFaultList({ json: false, width: Infinity })
+    const list = new FindingList({ json: false, width: Infinity })
     const record = { code: 'missing-record', network: 'test-simulated', day: 2 as DayNumber, message: 'gone' } as const
-    assert.match(list.add(record), /^test-simulated, .* rounds 120 to 179: gone\n$/)
+    assert.match(list.day(record), /^test-simulated, .* rounds 120 to 179: gone\n$/)
     assert.equal(list.end(), '')
   })
 })

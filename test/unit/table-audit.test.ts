@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { type TestContext, describe, it } from 'node:test'
 import { TableUnavailableError } from '../../src/core/consensus/price-rows.ts'
-import type { FalseRow } from '../../src/verify/row-fault.ts'
+import type { FalseRow } from '../../src/verify/validate-row.ts'
 import type { RawRow } from '../../src/verify/rows.ts'
 import { TableAudit, type TableAuditOptions } from '../../src/verify/table-audit.ts'
 import { createKeyedHashCurve } from '../helpers/keyed-hash-curve.ts'
@@ -171,7 +171,9 @@ describe('TableAudit', () => {
     await clock.advance(MINUTE_MS)
     assert.deepEqual(codes(), [])
     source.add(falseRow({ table: 'equivocations' }))
-    source.clashing = [{ row: { table: 'prices', place: '(0,1)', id: null }, code: 'slot-taken' }]
+    source.clashing = [
+      { row: { table: 'prices', place: '(0,1)', id: null }, faults: [{ code: 'slot-taken', message: 'taken' }] },
+    ]
     await clock.advance(2 * HOUR_MS)
     assert.deepEqual(new Set(codes()), new Set(['slot-taken', 'wrong-id']))
   })

@@ -4,9 +4,8 @@ import { type Hex, hashTypedData, keccak256, recoverAddress, stringToHex } from 
 import { loadSecp256k1 } from '../../src/keys/native-secp256k1.ts'
 import { fromHex, toHex } from '../../src/protocol/hex.ts'
 import { nobleSecp256k1 } from '../../src/protocol/noble-secp256k1.ts'
-import type { RowFaultCode } from '../../src/verify/row-fault.ts'
 import type { RawRow } from '../../src/verify/rows.ts'
-import { attestationOfRow, validateRow } from '../../src/verify/validate-row.ts'
+import { type RowFaultCode, attestationOfRow, validateRow } from '../../src/verify/validate-row.ts'
 import { expectedOf } from '../../src/verify/validation-data.ts'
 import { attestFast, codesOf, rawRow } from '../helpers/raw-rows.ts'
 import {

@@ -12,11 +12,11 @@ it('days without a round are not missing among signed ones', async () => {
     rules: { network: 'test-network', intervalMs: 2 * 86_400_000, at: () => assert.fail('it needs no signers') },
     roundsOf: async () => [],
   }
-  const [days] = await verifyDays([records as SignedRecords], {
+  const days = await verifyDays(records as SignedRecords, {
     source: { list: async () => [], record: async () => ({}), rows: async () => [] },
     range: {},
     changedRows: new Set(),
     onFault: () => assert.fail('there are no faults'),
   })
-  assert.deepEqual(days?.unsigned, [6])
+  assert.deepEqual(days.unsigned, [6])
 })

@@ -98,6 +98,13 @@ export function firstRoundOf(day: number, constants: Rounds): Round {
   return Math.ceil(startOfDay(day, constants) / constants.intervalMs) as Round
 }
 
+/** The days between the first and the last of these that are not among them. @param days - in ascending order */
+export function daysBetween(days: readonly DayNumber[]): readonly DayNumber[] {
+  const [first = 0, known] = [days[0], new Set(days)]
+  const all = Array.from({ length: (days.at(-1) ?? 0) - first }, (_, index) => (first + index) as DayNumber)
+  return all.filter((day) => !known.has(day))
+}
+
 /** The day in words: its date in UTC, or its rounds in a network of simulated prices. */
 export function dayText(day: DayNumber, network: string): string {
   if (!isSimulatedNetwork(network)) return utcText(day * DAY_MS).slice(0, 10)
