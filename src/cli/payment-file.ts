@@ -18,7 +18,7 @@ import { CommandError } from './failure.ts'
 import { findNode } from './node-api.ts'
 import { readSettings } from './run.ts'
 import type { ValueFlags } from './value.ts'
-import { type TrustFlags, readTrusted, thresholdOf } from './trust-flags.ts'
+import { type TrustFlags, readTrusted, withThreshold } from './trust-flags.ts'
 
 /** What the network signs, where its prices are, and its signed versions, if it has any. */
 type ValueSource = Pick<ValueRequest, 'pairs' | 'client' | 'chain'> & { readonly versions: readonly unknown[] }
@@ -125,8 +125,6 @@ function onProblem({ node, code, message }: NodeProblem): void {
 
 function trustOf({ pin, ...flags }: TrustFlags): Omit<PriceOptions, 'nodes'> {
   if (pin !== undefined) return { pin }
-  const trusted = readTrusted(flags)
-  const { network, signers = [], intervalMs } = trusted
-  const minimum = thresholdOf(trusted)
+  const { network, signers = [], minimumSigners: minimum, intervalMs } = withThreshold(readTrusted(flags))
   return { signers: signers.map(formatSigner), minimum, ...(network && { network }), ...(intervalMs && { intervalMs }) }
 }

@@ -1,4 +1,5 @@
 import { loadSecp256k1 } from '../keys/native-secp256k1.ts'
+import { parseJson } from '../lib/text.ts'
 import type { VersionId } from '../protocol/members/network-version.ts'
 import { pinnedChain } from '../protocol/members/pinned-chain.ts'
 import type { SignedVersion, VersionChain } from '../protocol/members/version-chain.ts'
@@ -7,6 +8,7 @@ import { queryDatabase, readRows } from './database.ts'
 import { CommandError } from './failure.ts'
 import type { DatabaseFlags } from './flags.ts'
 import { findNode } from './node-api.ts'
+import { withThreshold } from './trust-flags.ts'
 
 interface PinFlags extends DatabaseFlags {
   /** The name that the network must have. */
@@ -37,12 +39,12 @@ export async function readPinnedVersions(pin: VersionId, flags: PinFlags): Promi
 }
 
 /** @param json - a list of signed versions: nothing of it is trusted */
-export function versionsFrom(json: unknown, pin: VersionId): ReturnType<typeof pinnedChain> {
+function versionsFrom(json: unknown, pin: VersionId): ReturnType<typeof pinnedChain> {
   return pinnedChain(loadSecp256k1().curve, Array.isArray(json) ? json : [], pin)
 }
 
 /** What a reader trusts by pinned versions. @throws {CommandError} when they are not of the network that was named */
-export function trustOf(versions: VersionChain, network: string | undefined, pin: VersionId): ValidationData {
+function trustOf(versions: VersionChain, network: string | undefined, pin: VersionId): ValidationData {
   const { network: found, interval: intervalMs } = (versions[0] as SignedVersion).version
   if (network === undefined || network === found) return { network: found, intervalMs, versions }
   throw new CommandError(
@@ -72,4 +74,23 @@ export function pinnedVersionsOfFiles(
       )
     })
   }
+}
+
+/**
+ * Whose signatures count in an archive.
+ *
+ * @param versions - its file with the versions of the network
+ * @throws {CommandError} when nobody is trusted
+ * @throws {RangeError} when the versions do not lead to the pinned one
+ */
+export function trustIn(versions: string | undefined, trusted: ValidationData, pin?: VersionId): ValidationData {
+  if (pin === undefined) {
+    if (trusted.signers !== undefined) return withThreshold(trusted)
+    throw new CommandError(
+      'name who signs the prices with --signers, as in GP_SIGNERS, or the fingerprint of the network with --pin',
+    )
+  }
+  const chain = versionsFrom(parseJson(versions ?? ''), pin)
+  if ('fault' in chain) throw new RangeError(`they do not lead to ${pin}: ${chain.fault}`)
+  return trustOf(chain, trusted.network, pin)
 }

@@ -4,9 +4,11 @@ import { createReceipt, receiptName } from '../api/receipt.ts'
 import type { PriceReader } from '../db/read/price-reader.ts'
 import { loadSecp256k1 } from '../keys/native-secp256k1.ts'
 import { codeOf } from '../lib/error-code.ts'
+import type { PriceDayProof } from '../protocol/days/day-proof.ts'
+import { formatPrice } from '../protocol/price.ts'
 import { pastPriceData, priceCalldata } from '../protocol/proofs/price-calldata.ts'
-import { type Attestation, type StatementId, isStatementId } from '../protocol/statement.ts'
-import { createPriceProof } from '../verify/price-proof.ts'
+import { type Attestation, type StatementId, isStatementId, listSignatures } from '../protocol/statement.ts'
+import { priceTypedData } from '../protocol/typed-data.ts'
 import type { RowTable } from '../verify/rows.ts'
 import { attestationOfRow, validateRow } from '../verify/validate-row.ts'
 import { CommandError } from './failure.ts'
@@ -43,69 +45,77 @@ interface ProveFlags extends DatabaseFlags, FeedFlags {
 
 /** `gossip-price prove`: a row with its signatures, for others to verify. */
 export function register(command: Command): void {
-  withDatabaseFlags(
-    withFeedFlags(command.argument('<id>', STATEMENT_HELP, parseStatementName))
-      .option('--calldata', 'print the data of a transaction that submits the price to a feed contract')
-      .addOption(new Option('--html', 'write a file that shows the price and verifies itself').conflicts('calldata'))
-      .addOption(
-        new Option('--past', 'print the proof of a price of a signed day for a contract').conflicts([
-          'calldata',
-          'html',
-        ]),
-      )
-      .option('--json', 'no effect: the proof is JSON')
-      .addHelpText('after', helpText(HELP)),
-  ).action(async (name: string, flags: ProveFlags) => {
-    const [id, row, url] = await queryDatabase(flags, async (database) => {
-      const network = name === 'latest' ? await networkOf(flags, database) : flags.network
-      const found = isStatementId(name) ? name : await findId(database, name, { ...flags, network })
-      const rows = await readRows(database, (reader) => reader.byId(found))
-      return [found, rows.at(0), database] as const
-    })
-    if (row === undefined) throw new CommandError(`no row has the id ${id}: gossip-price prices --json lists ids`)
-    const faults = validateRow(row, loadSecp256k1())
-    if (faults.length > 0) {
-      const found = faults.map(({ message }) => message).join('; ')
-      throw new CommandError(`the row ${id} of ${row.table} is invalid: ${found}`)
-    }
-    process.stdout.write(`${await prove(attestationOfRow(row), { table: row.table, url }, flags)}\n`)
+  withFeedFlags(command.argument('<id>', STATEMENT_HELP, parseStatementName))
+    .option('--calldata', 'print the data of a transaction that submits the price to a feed contract')
+    .addOption(new Option('--html', 'write a file that shows the price and verifies itself').conflicts('calldata'))
+    .addOption(
+      new Option('--past', 'print the proof of a price of a signed day for a contract').conflicts(['calldata', 'html']),
+    )
+    .option('--json', 'no effect: the proof is JSON')
+    .addHelpText('after', helpText(HELP))
+  withDatabaseFlags(command).action(async (name: string, flags: ProveFlags) => {
+    process.stdout.write(`${await queryDatabase(flags, (url) => prove(url, name, flags))}\n`)
   })
 }
 
-/** The proof of a row in the requested form, or the name of the file that has it. @param row - its table and database */
-async function prove(
-  attestation: Attestation,
-  { table, url }: { readonly table: RowTable; readonly url: string },
-  { html, calldata, past }: ProveFlags,
-): Promise<string> {
-  if (calldata === true) return priceCalldata(attestation)
-  const { network } = attestation.statement
+/** The proof of a row in the requested form, or the name of the file that has it. */
+async function prove(url: string, name: string, flags: ProveFlags): Promise<string> {
+  const id = isStatementId(name) ? name : await findId(url, name, flags)
+  const [row] = await readRows(url, (reader) => reader.byId(id))
+  if (row === undefined) throw new CommandError(`no row has the id ${id}: gossip-price prices --json lists ids`)
+  const faults = validateRow(row, loadSecp256k1()).map(({ message }) => message)
+  if (faults.length > 0) throw new CommandError(`the row ${id} of ${row.table} is invalid: ${faults.join('; ')}`)
+  const attestation = attestationOfRow(row)
+  if (flags.calldata === true) return priceCalldata(attestation)
   const proveBy = async (reader?: PriceReader): Promise<string> => {
-    if (html === true) return writeReceipt(attestation, reader)
+    if (flags.html === true) return writeReceipt(attestation, reader)
     const signedDay = await reader?.dayProof(attestation)
-    if (past !== true) return JSON.stringify(createPriceProof(attestation, table, signedDay), undefined, 2)
+    if (flags.past !== true) return JSON.stringify(createPriceProof(attestation, row.table, signedDay), undefined, 2)
     const data = pastPriceData(attestation, signedDay)
     if (typeof data === 'object') throw new CommandError(data.fault)
     return data
   }
   // No record of a day has disputed statements.
-  if (table !== 'prices') return proveBy()
+  if (row.table !== 'prices') return proveBy()
+  const { network } = attestation.statement
   return readPrices({ database: url, network }, (prices) => proveBy(prices.of(network)))
 }
 
-/** The id that begins with `name`, or that of the latest price. */
-async function findId(url: string, name: string, { network, pair }: FeedFlags): Promise<StatementId> {
-  return readPrices({ database: url, network }, async (prices) =>
-    name === 'latest' ? (await latestPrice(prices, pair)).id : onlyId(name, await prices.idsFrom(name)),
-  )
+/** The id that begins with `name`, or that of the latest price. @throws {CommandError} when there is none, or several */
+async function findId(url: string, name: string, flags: ProveFlags): Promise<StatementId> {
+  const network = name === 'latest' ? await networkOf(flags, url) : flags.network
+  return readPrices({ database: url, network }, async (prices) => {
+    if (name === 'latest') return (await latestPrice(prices, flags.pair)).id
+    const ids = await prices.idsFrom(name)
+    if (ids[0] === undefined)
+      throw new CommandError(`no row has an id that begins with ${name}: see gossip-price prices`)
+    if (ids.length > 1)
+      throw new CommandError(`several ids begin with ${name}, give more digits:\n  ${ids.join('\n  ')}`)
+    return ids[0]
+  })
 }
 
-/** @throws {CommandError} when no id begins with these digits, or several do */
-function onlyId(digits: string, ids: readonly StatementId[]): StatementId {
-  const [id, ...others] = ids
-  if (id === undefined) throw new CommandError(`no row has an id that begins with ${digits}: see gossip-price prices`)
-  if (others.length === 0) return id
-  throw new CommandError(`several ids begin with ${digits}, give more digits:\n  ${ids.join('\n  ')}`)
+/**
+ * A row that proves itself to anybody with an Ethereum library: the digest of `typedData` (EIP-712) is `id`, and each
+ * signature over it recovers to its signer. What stands before `typedData` repeats it for people.
+ *
+ * @param signedDay - what the record of its day says of it, if the day is signed
+ */
+export function createPriceProof(attestation: Attestation, table: RowTable, signedDay?: PriceDayProof) {
+  const { id, statement, signatures } = attestation
+  return {
+    kind: 'price-proof',
+    version: 1,
+    id,
+    table,
+    network: statement.network,
+    pair: statement.pair,
+    price: formatPrice(statement.price),
+    observedTime: new Date(statement.observedAt).toISOString(),
+    typedData: priceTypedData(statement),
+    signatures: listSignatures(signatures),
+    signedDay,
+  }
 }
 
 /**

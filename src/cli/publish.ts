@@ -7,16 +7,22 @@ import { EXIT } from '../node/process.ts'
 import { type DayFile, type DayIndex, DAY_INDEX, VERSIONS, dayFile, daysOf } from '../protocol/days/day-files.ts'
 import { readRecord } from '../protocol/days/day-json.ts'
 import { type DayNumber, type DayRecordId, dayText, recordId, startOfDay } from '../protocol/days/day-record.ts'
-import { isCompleteDay } from '../protocol/days/verify-day.ts'
 import { fromBase64 } from '../protocol/hex.ts'
 import { STAMP_LIST, stampFiles, stampListText, stampsInFiles } from '../protocol/stamps/day-stamps.ts'
 import { asFault, dateRecord, isDamaged } from '../protocol/stamps/verify-stamps.ts'
-import { ArchiveVerifier, type VerifiedFile, readIndex, versionsText } from '../verify/archive.ts'
+import {
+  ArchiveVerifier,
+  type VerifiedFile,
+  describeDays,
+  isComplete,
+  readIndex,
+  versionsText,
+} from '../verify/archive.ts'
 import { ArchiveDirectory } from './archive-directory.ts'
-import { describeDays, trustIn } from './archive-trust.ts'
 import { CommandError } from './failure.ts'
 import { helpText, parseNodeUrl } from './flags.ts'
 import { type NodeApi, findNode } from './node-api.ts'
+import { trustIn } from './pinned-versions.ts'
 import { createProgressBar } from './progress-bar.ts'
 import { type TrustFlags, readTrusted, withTrustFlags } from './trust-flags.ts'
 
@@ -52,26 +58,31 @@ export function register(command: Command): void {
  * something is missing.
  */
 async function publishArchive(directory: string, { url, pin, ...flags }: PublishFlags): Promise<void> {
-  const trust = { pin, trusted: readTrusted(flags) }
-  const { curve } = loadSecp256k1()
+  const named = readTrusted(flags)
   const archive = new ArchiveDirectory(directory)
   const node = await findNode({ url })
   const faults: string[] = []
   try {
     const versions = (await read(node, VERSIONS))?.toString()
-    const trusted = trustIn(versions, trust)
+    const trusted = trustIn(versions, named, pin)
     const listed = (await read(node, DAY_INDEX))?.toString()
     if (listed === undefined) {
       const reason = 'no day is signed yet, or it is a bootstrap node or of an earlier version'
       throw new CommandError(`${node.url} has no ${DAY_INDEX}: ${reason}`)
     }
     const index = readIndex(listed, trusted.network)
-    const verifier = new ArchiveVerifier(index.network, { curve, trusted })
+    const verifier = new ArchiveVerifier(index.network, trusted)
     const { unproven } = verifier.indexText(index)
     await requireSameDays(archive, index)
     const publication = { archive, node, verifier, index, faults }
-    let written = await writeDays(publication)
-    if (versions !== undefined) await archive.write(VERSIONS, versionsText(versions, { curve, trusted }))
+    const [numbers, bar] = [daysOf(index), createProgressBar(process.stderr)]
+    let written = 0
+    for (const [done, day] of numbers.entries()) {
+      written += await writeDay(day, publication)
+      bar.at((done + 1) / numbers.length, () => dayText(day, index.network))
+    }
+    bar.clear()
+    if (versions !== undefined) await archive.write(VERSIONS, versionsText(versions, trusted))
     const { days } = await archive.days(index.network)
     const pairs = index.pairs.filter((pair) => days.some((file) => file.pair === pair))
     await archive.write(DAY_INDEX, verifier.indexText({ ...index, pairs }).text)
@@ -80,11 +91,16 @@ async function publishArchive(directory: string, { url, pin, ...flags }: Publish
     process.stdout.write(
       `${printable(directory)}: ${text}; ${counted(written, 'new file')}\nNot in the files: ${gaps.join('; ')}\n`,
     )
-    faults.push(...lateFaults(index))
+    const newest = newestOf(index.days)
+    if (systemClock.now().wallMs > startOfDay(newest + 1 + LATE_DAYS, index)) {
+      faults.push(
+        `the newest signed day is ${dayText(newest, index.network)}: gossip-price status --url of a node says why`,
+      )
+    }
   } catch (error) {
-    if (!(error instanceof RangeError)) throw error
-    throw new CommandError(`the files of ${node.url} are not what your signers have signed: ${error.message}`, {
-      cause: error,
+    const cause = asFault(error)
+    throw new CommandError(`the files of ${node.url} are not what your signers have signed: ${cause.message}`, {
+      cause,
     })
   }
   for (const fault of faults) process.stderr.write(`gossip-price: ${printable(fault)}\n`)
@@ -124,52 +140,33 @@ interface Publication {
   readonly faults: string[]
 }
 
-/** Writes the files of all days that are missing or damaged. @returns how many */
-async function writeDays({ archive, node, verifier, index, faults }: Publication): Promise<number> {
+/** Writes the files of a day that are missing or damaged. @returns how many */
+async function writeDay(day: DayNumber, { archive, node, verifier, index, faults }: Publication): Promise<number> {
   const { network, pairs, days } = index
-  const own = new Set((await archive.days(network)).days.map(({ path }) => path))
-  const numbers = daysOf(index)
-  const bar = createProgressBar(process.stderr)
-  let written = 0
-  for (const [done, day] of numbers.entries()) {
-    const id = days[day]
-    const files = pairs.map((pair) => ({ pair, path: dayFile(pair, day, network) }))
-    const texts = new Map<string, string>()
-    for (const { path } of files) if (own.has(path)) texts.set(path, (await archive.read(path))?.toString() ?? '')
-    if (files.every(({ path }) => isIntact(texts.get(path), id, network))) continue
-    const verified: VerifiedFile[] = []
-    const isComplete = (): boolean => verified[0] !== undefined && isCompleteDay(verified[0].record.prices, verified)
-    /** Takes a file, and writes it unless it is there. @returns why it is not what was signed */
-    const take = async ({ pair, path }: (typeof files)[number], text: string): Promise<string | undefined> => {
-      try {
-        const file = await verifier.file(pair, day, text)
-        if (file.id !== id) return 'its record is not the one that was signed'
-        verified.push(file)
-        if (texts.get(path) === file.text) return undefined
-        await archive.write(path, file.text)
-        written++
-        return undefined
-      } catch (error) {
-        return asFault(error).message
-      }
-    }
-    const lacking: typeof files = []
-    for (const file of files) {
-      const text = texts.get(file.path)
-      if (text === undefined || (await take(file, text)) !== undefined) lacking.push(file)
-    }
-    for (const file of lacking) {
-      // The network did not have the other pairs on that day.
-      if (isComplete()) break
-      const text = (await read(node, file.path))?.toString()
-      const fault = text === undefined ? undefined : await take(file, text)
-      if (fault !== undefined) faults.push(`${node.url}/${file.path} is not what was signed: ${fault}`)
-    }
-    if (!isComplete()) faults.push(`${node.url} lacks a pair of ${dayText(day, network)}: name another node`)
-    bar.at((done + 1) / numbers.length, () => dayText(day, network))
+  const pathOf = (pair: string): string => dayFile(pair, day, network)
+  const own = new Map<string, string | undefined>()
+  for (const pair of pairs) own.set(pair, (await archive.read(pathOf(pair)))?.toString())
+  if (pairs.every((pair) => isIntact(own.get(pair), days[day], network))) return 0
+  const verified: VerifiedFile[] = []
+  /** Takes the file of a pair, and writes it unless it is there. @returns why it is not what was signed */
+  const take = async (pair: string, text: string | undefined): Promise<string | undefined> => {
+    if (text === undefined) return undefined
+    const file = await verifier.file(pair, day, text).catch(asFault)
+    if (file instanceof RangeError) return file.message
+    if (recordId(file.record) !== days[day]) return 'its record is not the one that was signed'
+    verified.push(file)
+    if (file.text !== own.get(pair)) await archive.write(pathOf(pair), file.text)
+    return undefined
   }
-  bar.clear()
-  return written
+  for (const [pair, text] of own) await take(pair, text)
+  for (const pair of pairs.filter((each) => !verified.some((file) => file.pair === each))) {
+    // The network did not have the other pairs on that day.
+    if (isComplete(verified)) break
+    const fault = await take(pair, (await read(node, pathOf(pair)))?.toString())
+    if (fault !== undefined) faults.push(`${node.url}/${pathOf(pair)} is not what was signed: ${fault}`)
+  }
+  if (!isComplete(verified)) faults.push(`${node.url} lacks a pair of ${dayText(day, network)}: name another node`)
+  return verified.filter(({ pair, text }) => text !== own.get(pair)).length
 }
 
 /**
@@ -216,13 +213,6 @@ function isIntact(text: string | undefined, id: DayRecordId | undefined, network
   } catch {
     return false
   }
-}
-
-function lateFaults({ network, intervalMs, days }: DayIndex): readonly string[] {
-  const newest = newestOf(days)
-  const lateMs = startOfDay(newest + 1 + LATE_DAYS, { network, intervalMs })
-  if (systemClock.now().wallMs <= lateMs) return []
-  return [`the newest signed day is ${dayText(newest, network)}: gossip-price status --url of a node says why`]
 }
 
 const ATTEMPTS = 5

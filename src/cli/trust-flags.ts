@@ -36,7 +36,7 @@ export function readTrusted({ network, signers, threshold, interval }: TrustFlag
   }
 }
 
-/** How many signers make a quorum, unless `--threshold` says so. */
-export function thresholdOf({ signers, minimumSigners }: ValidationData): number {
-  return minimumSigners ?? (signers === undefined ? 1 : 3)
+/** Adds how many signers make a quorum, unless `--threshold` says so. */
+export function withThreshold(trusted: ValidationData): ValidationData & { readonly minimumSigners: number } {
+  return { ...trusted, minimumSigners: trusted.minimumSigners ?? (trusted.signers === undefined ? 1 : 3) }
 }

@@ -1,5 +1,4 @@
 import type { ApiJson } from '../api/schemas.ts'
-import type { NetworkPrices } from '../db/read/network-prices.ts'
 import { loadSecp256k1 } from '../keys/native-secp256k1.ts'
 import { EXIT } from '../node/process.ts'
 import { type DayNumber, type DayRecordId, startOfDay } from '../protocol/days/day-record.ts'
@@ -9,35 +8,27 @@ import { isCount, isName } from '../protocol/statement.ts'
 import type { RowReader } from '../verify/row-reader.ts'
 import { type SignedRecords, readRecords, withoutProven } from '../verify/signed-records.ts'
 import { type FalseRow, isChanged } from '../verify/validate-row.ts'
-import type { ValidationData } from '../verify/validation-data.ts'
 import { ValidationPool, threadsFor } from '../verify/validation-pool.ts'
 import { type DaysOfNetwork, verifyDays } from '../verify/verify-days.ts'
 import { verifyTables } from '../verify/verify-tables.ts'
 import { queryDatabase, readPrices, readRows } from './database.ts'
 import { CommandError } from './failure.ts'
 import { findNode } from './node-api.ts'
+import { readPinnedVersions } from './pinned-versions.ts'
 import { createProgressBar } from './progress-bar.ts'
 import { widthOf } from './terminal.ts'
-import type { VerifyFlags } from './verify.ts'
+import type { Verification } from './verify.ts'
 import { type ChainRow, chainRowOf, compareWithChain } from './verify-chain.ts'
 import { type DaysOfNode, FindingList, type Verified, summaryJson, summaryText } from './verify-listing.ts'
-import { type PastComparison, dateDays } from './verify-stamps.ts'
-
-interface Verification extends VerifyFlags, Pick<Verified, 'expected' | 'node'> {
-  readonly past: PastComparison
-}
 
 /** Verifies all rows and signed days, and prints what is false. The exit code is 1 if something is. */
-export async function verifyDatabase(
-  flags: VerifyFlags,
-  expected: ValidationData,
-  past: PastComparison,
-): Promise<void> {
+export async function verifyDatabase(flags: Verification): Promise<void> {
+  const trusted = flags.pin === undefined ? flags.trusted : await readPinnedVersions(flags.pin, flags)
   // Before the table is read, which may be that of the node.
   const node = flags.url === undefined ? undefined : await readNodeDays(flags.url)
   if (node?.fault !== undefined && flags.pin === undefined) throw new CommandError(node.fault)
   const verified = await queryDatabase(flags, (url) =>
-    readRows(url, (source) => verifyAt(url, source, { ...flags, expected, node, past })),
+    readRows(url, (source) => verifyAt(url, source, { ...flags, trusted }, node)),
   )
   if (verified.falseRows + verified.dayFaults > 0) process.exitCode = EXIT.failed
   else if (verified.chain?.fault !== undefined) throw new CommandError(verified.chain.fault)
@@ -59,8 +50,8 @@ async function readNodeDays(url: string): Promise<DaysOfNode> {
   throw new CommandError(`the answer of ${url}${path} is no list of signed days`)
 }
 
-async function verifyAt(url: string, source: RowReader, verification: Verification): Promise<Verified> {
-  const { from, to, rpc, json = false, expected, node, past } = verification
+async function verifyAt(url: string, source: RowReader, flags: Verification, node?: DaysOfNode): Promise<Verified> {
+  const { from, to, rpc, json = false, trusted: expected, past } = flags
   const range = { fromMs: from, toMs: to, network: expected.network }
   const startMs = performance.now()
   const bar = createProgressBar(process.stderr)
@@ -110,7 +101,7 @@ async function verifyAt(url: string, source: RowReader, verification: Verificati
     print(list.end())
 
     const stamps = new Map<string, readonly DatedRecord[]>()
-    for (const each of records ?? []) stamps.set(each.network, await verifyStamps(url, each, verification))
+    for (const each of records ?? []) stamps.set(each.network, await verifyStamps(url, each, flags))
     const days = { dayFaults: list.counts.dayFaults + past.report(), networks: records && networks, stamps, node }
     return {
       ...tables,
@@ -139,11 +130,11 @@ async function verifyStamps(
   { from = -Infinity, to = Infinity, past }: Verification,
 ): Promise<readonly DatedRecord[]> {
   const { network, rules } = records
-  const days = records.days
-    .filter((day) => startOfDay(day, rules) < to && startOfDay(day + 1, rules) > from)
-    .map((day) => ({ day, id: records.idOf(day) as DayRecordId }))
-  const read = (prices: NetworkPrices) => dateDays(days, prices.of(network).stamps, { rules, trust: past.trust })
-  const dated = days.length === 0 ? [] : await readPrices({ database: url, network }, read)
+  const days = records.days.filter((day) => startOfDay(day, rules) < to && startOfDay(day + 1, rules) > from)
+  const ids = Object.fromEntries(days.map((day) => [day, records.idOf(day) as DayRecordId]))
+  const read = () =>
+    readPrices({ database: url, network }, (prices) => past.date(ids, prices.of(network).stamps, rules))
+  const dated = days.length === 0 ? [] : await read()
   await past.add(`${network} in the database`, dated, rules)
   return dated
 }

@@ -4,7 +4,7 @@ import { VARIABLES } from '../config/variables.ts'
 import { loadSecp256k1 } from '../keys/native-secp256k1.ts'
 import { counted, enumerated, printable, utcText } from '../lib/text.ts'
 import { EXIT } from '../node/process.ts'
-import { DAY_INDEX } from '../protocol/days/day-files.ts'
+import { type DayIndex, DAY_INDEX, daysOf } from '../protocol/days/day-files.ts'
 import { type DayNumber, type DayRules, dayText } from '../protocol/days/day-record.ts'
 import { stampRoots } from '../protocol/stamps/authorities.ts'
 import { STAMPS, type StampSource, findStamps } from '../protocol/stamps/day-stamps.ts'
@@ -51,6 +51,16 @@ export class PastComparison {
     this.#flags = flags
     const others = file === undefined ? [] : parseOption('--stamp-roots', file, VARIABLES.stampRoots)
     this.trust = { subtle: crypto.subtle, roots: stampRoots(others), curve: loadSecp256k1().curve }
+  }
+
+  /** Verifies the stamps that a database or an archive has of some records. @param ids - of the records, by day */
+  async date(ids: DayIndex['days'], source: StampSource, rules: DayRules): Promise<readonly DatedRecord[]> {
+    const stamps = await findStamps(daysOf({ days: ids }), source)
+    const records = Object.entries(ids).map(([name, id]) => {
+      const day = Number(name) as DayNumber
+      return { day, id, stamp: stamps.get(day) }
+    })
+    return dateRecords(records, rules, this.trust)
   }
 
   /** Takes records that count for the reader. */
@@ -125,10 +135,8 @@ export class PastComparison {
       warn(`${directory}: no time-stamp of ${enumerated(names)} counts: ${reason}`)
     }
     // Nobody has signed the index: its ids count as far as a stamp contains them.
-    const others = Object.entries(await source.history()).flatMap(([day, id]) =>
-      days.includes(+day as DayNumber) ? [] : { day: +day as DayNumber, id },
-    )
-    const dated = await dateDays(others, source, { rules, trust: this.trust })
+    const others = Object.entries(await source.history()).filter(([day]) => !days.includes(Number(day) as DayNumber))
+    const dated = await this.date(Object.fromEntries(others), source, rules)
     const covered = dated.filter(({ stamp }) => stamp !== undefined)
     this.#note(directory, own, network)
     this.#note(join(directory, DAY_INDEX), covered, network)
@@ -136,18 +144,6 @@ export class PastComparison {
     this.#kept.set(network, kept)
     return kept
   }
-}
-
-/** Verifies the stamps that a database or an archive has of some records. */
-export async function dateDays(
-  records: readonly Pick<DatedRecord, 'day' | 'id'>[],
-  source: StampSource,
-  { rules, trust }: { readonly rules: DayRules; readonly trust: StampReader },
-): Promise<readonly DatedRecord[]> {
-  const days = records.map(({ day }) => day)
-  const stamps = await findStamps(days, source)
-  const withStamps = records.map(({ day, id }) => ({ day, id, stamp: stamps.get(day) }))
-  return dateRecords(withStamps, rules, trust)
 }
 
 /** Since when these records are certain, a phrase each. */

@@ -1,7 +1,8 @@
 import { statSync } from 'node:fs'
-import { type Command, Option } from 'commander'
+import type { Command } from 'commander'
 import { ConfigError } from '../config/problem.ts'
 import { EXIT } from '../node/process.ts'
+import type { ValidationData } from '../verify/validation-data.ts'
 import { type RpcFlags, rpcOption } from './computed-prices.ts'
 import { CommandError, NotVerifiedError } from './failure.ts'
 import {
@@ -13,16 +14,21 @@ import {
   withDatabaseFlags,
   withTimeFlags,
 } from './flags.ts'
-import { readPinnedVersions } from './pinned-versions.ts'
 import { type TrustFlags, readTrusted, withTrustFlags } from './trust-flags.ts'
 import { verifyArchive } from './verify-archive.ts'
 import { verifyDatabase } from './verify-database.ts'
 import { verifyFiles } from './verify-files.ts'
 import { PastComparison, type StampFlags } from './verify-stamps.ts'
 
-export interface VerifyFlags extends DatabaseFlags, TimeFlags, TrustFlags, StampFlags, RpcFlags {
+interface VerifyFlags extends DatabaseFlags, TimeFlags, TrustFlags, StampFlags, RpcFlags {
   readonly url?: string
   readonly table?: readonly string[]
+}
+
+export interface Verification extends VerifyFlags {
+  /** What the flags say, without the versions that follow from `--pin`. */
+  readonly trusted: ValidationData
+  readonly past: PastComparison
 }
 
 const HELP = `
@@ -59,58 +65,46 @@ or GP_* are invalid.`
 /** `gossip-price verify`: verifies every row again. */
 export function register(command: Command): void {
   command.argument('[file...]', 'proofs or receipts, or the directory of an archive')
-  withDatabaseFlags(
-    withTrustFlags(withTimeFlags(command).option('--network <name>', 'rows of one network only'))
-      .option(
-        '--url <url>',
-        'URL of a node to compare signed days with, and to read the versions of --pin from',
-        parseNodeUrl,
-      )
-      .addOption(
-        new Option(
-          '--table <file>',
-          'compare a table of gossip-price value with its proof; repeat it for others',
-        ).argParser((file: string, before: readonly string[] | undefined) => [...(before ?? []), file]),
-      )
-      .option(
-        '--stamps <directory>',
-        'time-stamps or an archive that you have kept: report days that have another record now',
-      )
-      .option('--stamp-roots <file>', 'certificates (PEM) of time-stamp authorities other than Sectigo and DigiCert')
-      .addOption(rpcOption('compute each row of the source uniswap-v3 again'))
-      .option('--json', 'one JSON object a line: every false row and signed day, and a summary last')
-      .addHelpText('after', helpText(HELP)),
-  )
+  withTimeFlags(command).option('--network <name>', 'rows of one network only')
+  withTrustFlags(command)
+    .option(
+      '--url <url>',
+      'URL of a node to compare signed days with, and to read the versions of --pin from',
+      parseNodeUrl,
+    )
+    .option(
+      '--table <file>',
+      'compare a table of gossip-price value with its proof; repeat it for others',
+      (file: string, before: readonly string[] = []) => [...before, file],
+    )
+    .option(
+      '--stamps <directory>',
+      'time-stamps or an archive that you have kept: report days that have another record now',
+    )
+    .option('--stamp-roots <file>', 'certificates (PEM) of time-stamp authorities other than Sectigo and DigiCert')
+    .addOption(rpcOption('compute each row of the source uniswap-v3 again'))
+    .option('--json', 'one JSON object a line: every false row and signed day, and a summary last')
+    .addHelpText('after', helpText(HELP))
+  withDatabaseFlags(command)
     // A mistyped option must not look like a false row.
     .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : EXIT.notVerified))
-    .action(async (files: readonly string[], flags: VerifyFlags) => {
-      try {
-        requireRange(flags)
-        if (flags.rpc !== undefined && files.length > 0) {
-          throw new CommandError('--rpc is for a database: compare the price in a file with prices --at TIME --rpc')
-        }
-        const { json = false } = flags
-        const options = readTrusted(flags)
-        const past = new PastComparison(flags)
-        const directory = files.find((file) => statSync(file, { throwIfNoEntry: false })?.isDirectory() === true)
-        if (directory !== undefined) {
-          if (files.length > 1) throw new CommandError(`${directory} is a directory: name no other files with it`)
-          await verifyArchive(directory, { trusted: options, pin: flags.pin, json, past })
-          past.report()
-          return
-        }
-        if (files.length > 0) {
-          if (flags.url !== undefined && flags.pin === undefined) {
-            throw new CommandError('--url names the node that has the versions for --pin: add --pin')
-          }
-          await verifyFiles(files, { ...flags, json }, { trusted: options, past })
-          past.report()
-          return
-        }
-        const trusted = flags.pin === undefined ? options : await readPinnedVersions(flags.pin, flags)
-        await verifyDatabase(flags, trusted, past)
-      } catch (error) {
+    .action((files: readonly string[], flags: VerifyFlags) =>
+      verify(files, flags).catch((error: unknown) => {
         throw error instanceof ConfigError ? error : new NotVerifiedError(error)
-      }
-    })
+      }),
+    )
+}
+
+async function verify(files: readonly string[], flags: VerifyFlags): Promise<void> {
+  requireRange(flags)
+  if (flags.rpc !== undefined && files.length > 0) {
+    throw new CommandError('--rpc is for a database: compare the price in a file with prices --at TIME --rpc')
+  }
+  const verification = { ...flags, trusted: readTrusted(flags), past: new PastComparison(flags) }
+  if (files.length === 0) return verifyDatabase(verification)
+  const directory = files.find((file) => statSync(file, { throwIfNoEntry: false })?.isDirectory() === true)
+  if (directory === undefined) await verifyFiles(files, verification)
+  else if (files.length === 1) await verifyArchive(directory, verification)
+  else throw new CommandError(`${directory} is a directory: name no other files with it`)
+  verification.past.report()
 }

@@ -1,18 +1,27 @@
-import { type DayIndex, dayFileText, dayIndexText, historyOf, readDayIndex } from '../protocol/days/day-files.ts'
+import { loadSecp256k1 } from '../keys/native-secp256k1.ts'
+import { counted, enumerated } from '../lib/text.ts'
+import {
+  type DayIndex,
+  dayFileText,
+  dayIndexText,
+  daysOf,
+  historyOf,
+  readDayIndex,
+} from '../protocol/days/day-files.ts'
 import { readRecord } from '../protocol/days/day-json.ts'
 import { ONLY_FORMER_SIGNERS, signersFault } from '../protocol/days/day-proof.ts'
 import {
   type DayNumber,
   type DayRecord,
-  type DayRecordId,
   type DayRules,
+  dayText,
+  daysBetween,
   recordId,
   recordsRoot,
 } from '../protocol/days/day-record.ts'
-import { type ListedDay, type PairOfDay, isWholeDay, verifyDay } from '../protocol/days/verify-day.ts'
+import { type ListedDay, type PairOfDay, isCompleteDay, isWholeDay, verifyDay } from '../protocol/days/verify-day.ts'
 import { chainFault } from '../protocol/members/version-chain.ts'
 import { readChain, signedVersionJson, validSignatures } from '../protocol/members/version-json.ts'
-import type { Secp256k1 } from '../protocol/signature.ts'
 import { listSignatures, possibleSeconds } from '../protocol/statement.ts'
 import { type ValidationData, rulesOf } from './validation-data.ts'
 
@@ -21,18 +30,16 @@ import { type ValidationData, rulesOf } from './validation-data.ts'
  * can be anything else. All functions throw a RangeError when a file was changed or damaged.
  */
 
-interface ArchiveOptions {
-  readonly curve: Pick<Secp256k1, 'recover'>
-  /** Whose signatures count. @default anybody's */
-  readonly trusted: ValidationData
-}
-
 export interface VerifiedFile extends PairOfDay {
   readonly text: string
-  readonly id: DayRecordId
   readonly record: DayRecord
   /** Whether the pair has all rounds of the day. */
   readonly isWhole: boolean
+}
+
+/** Whether these files have all prices of their day. */
+export function isComplete(files: readonly VerifiedFile[]): boolean {
+  return files[0] !== undefined && isCompleteDay(files[0].record.prices, files)
 }
 
 /** Reads the text of an index, which {@link ArchiveVerifier.indexText} verifies. */
@@ -44,19 +51,19 @@ export function readIndex(text: string, network?: string): DayIndex {
 /** The files of days, and the index that proves them. */
 export class ArchiveVerifier {
   readonly #network: string
-  readonly #options: ArchiveOptions
+  readonly #trusted: ValidationData
   /** The length of a round. Without that of a reader, it is the one of the first file: nobody has signed that of the index. */
   #intervalMs: number | undefined
 
-  constructor(network: string, options: ArchiveOptions) {
+  constructor(network: string, trusted: ValidationData) {
     this.#network = network
-    this.#options = options
-    this.#intervalMs = options.trusted.intervalMs
+    this.#trusted = trusted
+    this.#intervalMs = trusted.intervalMs
   }
 
   /** Whose signatures count. */
   rules(index: DayIndex): DayRules {
-    return rulesOf(this.#options.trusted, this.#network, this.#intervalMs ?? index.intervalMs)
+    return rulesOf(this.#trusted, this.#network, this.#intervalMs ?? index.intervalMs)
   }
 
   /**
@@ -65,7 +72,7 @@ export class ArchiveVerifier {
    * @returns its text, and the days that it does not prove yet, since most of their signers have left
    */
   indexText(index: DayIndex): { readonly text: string; readonly unproven: readonly DayNumber[] } {
-    const { curve } = this.#options
+    const { curve } = loadSecp256k1()
     const [{ days }, intervalMs] = [index, this.#intervalMs ?? index.intervalMs]
     const rules = this.rules(index)
     const unproven: DayNumber[] = []
@@ -108,20 +115,14 @@ export class ArchiveVerifier {
       const { price, observedAt, source, proposer } = statement
       return { round, ids, price: { price: `${price}`, observedAt: `${observedAt}`, source, proposer } }
     })
-    return {
-      text: dayFileText({ record, pairPath, rounds: made }),
-      id: recordId(record),
-      record,
-      pair,
-      rounds: made,
-      isWhole: this.#intervalMs === undefined || isWholeDay(day, rounds, { network, intervalMs: this.#intervalMs }),
-    }
+    const isWhole = this.#intervalMs === undefined || isWholeDay(day, rounds, { network, intervalMs: this.#intervalMs })
+    return { text: dayFileText({ record, pairPath, rounds: made }), record, pair, rounds: made, isWhole }
   }
 }
 
 /** Makes the file with the versions of the network again. */
-export function versionsText(text: string, { curve, trusted }: ArchiveOptions): string {
-  const chain = readChain(curve, parseJson(text))
+export function versionsText(text: string, trusted: ValidationData): string {
+  const chain = readChain(loadSecp256k1().curve, parseJson(text))
   if ('fault' in chain) throw new RangeError(chain.fault)
   const newest = chain.at(-1)
   if (newest === undefined) return '[]'
@@ -139,6 +140,30 @@ export function versionsText(text: string, { curve, trusted }: ArchiveOptions): 
     if (count < minimumSigners) throw new RangeError(`${count} of your signers have signed the newest version`)
   }
   return JSON.stringify(chain.map(signedVersionJson))
+}
+
+/**
+ * Which days an archive has, and what it cannot prove, a phrase each.
+ *
+ * @param unproven - days whose record only former signers have signed
+ */
+export function describeDays(
+  { network, pairs, days }: DayIndex,
+  unproven: readonly DayNumber[],
+): { readonly text: string; readonly gaps: readonly string[] } {
+  const numbers = daysOf({ days })
+  const [last = 0 as DayNumber, unsigned] = [numbers.at(-1), daysBetween(numbers)]
+  const nameOf = (day: DayNumber): string => dayText(day, network)
+  const gaps = [`prices after ${nameOf(last)}`]
+  if (unproven.length > 0) {
+    const names = enumerated(unproven.toSorted((a, b) => a - b).map(nameOf))
+    gaps.unshift(`${names}, which former members have signed, until a later record contains them`)
+  }
+  if (unsigned.length > 0) gaps.unshift(`${enumerated(unsigned.map(nameOf))}, without a signed record`)
+  return {
+    text: `${counted(numbers.length, 'day')} of ${enumerated(pairs)} in ${network}, until ${nameOf(last)}`,
+    gaps,
+  }
 }
 
 function parseJson(text: string): unknown {

@@ -9,8 +9,19 @@ import { LIST_DAYS, MAY_READ_DAYS, READ_DAY, READ_ROWS_OF_DAY } from '../db/writ
 import { describeDatabase } from '../db/connection/database-target.ts'
 import { ConnectionPool } from '../db/connection/connection-pool.ts'
 import { READ_VERSIONS } from '../db/write/version-sql.ts'
-import { CLASHES, FIND_CHANGES, READ_SIZES, ROW_TABLES, findClashes, findRowsById, readRows } from './rows.ts'
-import type { RawRow, RowName, RowRange, RowTable } from './rows.ts'
+import {
+  type RawRow,
+  type RowName,
+  type RowRange,
+  type RowTable,
+  CLASHES,
+  FIND_CHANGES,
+  READ_SIZES,
+  ROW_TABLES,
+  findClashes,
+  findRowsById,
+  readRows,
+} from './rows.ts'
 import type { FalseRow } from './validate-row.ts'
 
 export type RowReader = ReturnType<typeof createRowReader>

@@ -10,7 +10,7 @@ import { type Hex, type TypedDataDefinition, hashTypedData, recoverTypedDataAddr
 import { roundAt } from '../../src/protocol/statement.ts'
 import type { SignedVersion } from '../../src/protocol/members/version-chain.ts'
 import { signedVersionJson } from '../../src/protocol/members/version-json.ts'
-import { createPriceProof } from '../../src/verify/price-proof.ts'
+import { createPriceProof } from '../../src/cli/prove.ts'
 import { FALSE_ROW_CASES, rowsToFalsify, dropConstraints } from '../helpers/false-rows.ts'
 import { type TestDatabase, createTestDatabase } from '../helpers/postgres.ts'
 import { priceFiles } from '../helpers/price-files.ts'
