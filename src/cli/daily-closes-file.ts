@@ -6,11 +6,11 @@ import { systemClock } from '../lib/clock.ts'
 import { DAY_MS, dayAt } from '../lib/moment.ts'
 import { enumerated } from '../lib/text.ts'
 import type { DayProof, ListedDayProof } from '../protocol/days/day-proof.ts'
-import { type DayNumber, HISTORY_DELAY, hasRecord } from '../protocol/days/day-record.ts'
+import { type DayNumber, HISTORY_DELAY } from '../protocol/days/day-record.ts'
 import { isSimulatedNetwork } from '../protocol/network.ts'
 import { formatPrice } from '../protocol/price.ts'
 import type { ListedPrice, PriceText } from '../protocol/proofs/price-list.ts'
-import { type CloseProof, type ClosesProof, readCloses } from '../protocol/proofs/verify-daily-closes.ts'
+import { type CloseProof, type ClosesProof, readCloses, recordsAround } from '../protocol/proofs/verify-daily-closes.ts'
 import { findStamps, listStamps } from '../protocol/stamps/day-stamps.ts'
 import { type Attestation, type StatementId, listSignatures } from '../protocol/statement.ts'
 import { CommandError } from './failure.ts'
@@ -35,15 +35,12 @@ export async function writeCloses(prices: NetworkPrices, flags: FeedFlags & Time
   const reader = prices.of(network)
   const listed = await (isSimulated ? listSimulated(reader, network, flags) : listDays(reader, pair, flags))
   const proof = withoutUnsigned(await proveCloses(reader, listed, newest))
-  const options = {
-    nowMs: systemClock.now().wallMs,
-    versions: await reader.versions(),
-    assets: await readReceiptAssets(),
-  }
+  const [versions, assets] = [await reader.versions(), await readReceiptAssets()]
+  const page = createClosesPage(proof, { nowMs: systemClock.now().wallMs, versions, assets })
   const [first, last] = [proof.days[0]?.day, proof.days.at(-1)?.day].map((day) => dayAt((day ?? 0) * DAY_MS))
   const isYear = first?.endsWith('-01-01') === true && last === first.replace('01-01', '12-31')
   const range = isSimulated ? 'simulated' : isYear ? first.slice(0, 4) : `${first}-to-${last}`
-  return writeHere(`${pair.toLowerCase()}-${range}.html`, createClosesPage(proof, options))
+  return writeHere(`${pair.toLowerCase()}-${range}.html`, page)
 }
 
 /**
@@ -66,18 +63,17 @@ function isUnproven({ shown }: ListedPrice): boolean {
   return shown === 'unproven' || shown === 'signed'
 }
 
-interface DayOfCloses {
-  readonly day: DayNumber
-  /** Undefined if the day is not signed. */
-  readonly proof: DayProof | undefined
-  /** Two later records that prove that the day has none. */
-  readonly unsigned: readonly DayProof[]
-  /** The last price of the pair, which can be among those of others. */
-  readonly closes: readonly StatementId[]
+/** Both ends belong to it. */
+interface DayRange {
+  readonly first: number
+  readonly last: number
+  readonly records: readonly DayProof[]
+  /** The last prices of days without a record. */
+  readonly closeIds?: ReadonlyMap<number, StatementId | null>
 }
 
-/** The days of the range that have ended, in ascending order. */
-async function listDays(reader: PriceReader, pair: string, flags: TimeFlags): Promise<readonly DayOfCloses[]> {
+/** The days of the range that have ended. */
+async function listDays(reader: PriceReader, pair: string, flags: TimeFlags): Promise<DayRange> {
   const [from] = daysOf(flags, '--html')
   const today = Math.floor(systemClock.now().wallMs / DAY_MS)
   const end = Math.min(today, flags.to === undefined ? today : flags.to / DAY_MS)
@@ -90,15 +86,11 @@ async function listDays(reader: PriceReader, pair: string, flags: TimeFlags): Pr
   const last = end - 1 + 2 * HISTORY_DELAY
   const records = await reader.dayRecords({ first, last, limit: last - first + 1 })
   const closeIds = new Map(daily.map(({ day, closeId }) => [Date.parse(day) / DAY_MS, closeId]))
-  return withRecords(records, { first, last: end - 1 }, closeIds)
+  return { first, last: end - 1, records, closeIds }
 }
 
 /** The newest signed days of a network whose days have 60 rounds. */
-async function listSimulated(
-  reader: PriceReader,
-  network: string,
-  { from, to }: TimeFlags,
-): Promise<readonly DayOfCloses[]> {
+async function listSimulated(reader: PriceReader, network: string, { from, to }: TimeFlags): Promise<DayRange> {
   if (from !== undefined || to !== undefined) {
     throw new CommandError(`${network} is simulated: its days have 60 rounds. Leave out the range`)
   }
@@ -107,37 +99,24 @@ async function listSimulated(
   if (first === undefined || last === undefined) {
     throw new CommandError(`no day of ${network} is signed yet: a day has 60 rounds there`)
   }
-  return withRecords(records, { first: Math.max(first, last - DAYS_LIMIT + 1), last })
-}
-
-/** @param closeIds - the last prices of days without a record */
-function withRecords(
-  records: readonly DayProof[],
-  { first, last }: { readonly first: number; readonly last: number },
-  closeIds: ReadonlyMap<number, StatementId | null> = new Map(),
-): readonly DayOfCloses[] {
-  return Array.from({ length: last - first + 1 }, (_, index) => {
-    const day = (first + index) as DayNumber
-    const proof = records.find(({ record }) => record.day === day)
-    const unsigned = proof === undefined ? proveUnsigned(day, records) : []
-    return { day, proof, unsigned, closes: proof?.record.closes ?? [closeIds.get(day) ?? []].flat() }
-  })
-}
-
-/** @param records - newest first */
-function proveUnsigned(day: DayNumber, records: readonly DayProof[]): readonly DayProof[] {
-  const before = records.find(({ record }) => record.day < day + HISTORY_DELAY)
-  const after = records.findLast(({ record }) => record.day >= day + HISTORY_DELAY)
-  if (before === undefined || after === undefined) return []
-  return hasRecord(day, before.record, after.record) === false ? [before, after] : []
+  return { first: Math.max(first, last - DAYS_LIMIT + 1), last, records }
 }
 
 /** @param newest - a price that present signers have signed */
 async function proveCloses(
   reader: PriceReader,
-  days: readonly DayOfCloses[],
+  { first, last, records, closeIds }: DayRange,
   { statement: { network, pair }, signatures: present }: Attestation,
 ): Promise<ClosesProof> {
+  const days = Array.from({ length: last - first + 1 }, (_, index) => {
+    const day = (first + index) as DayNumber
+    const proof = records.find(({ record }) => record.day === day)
+    // The last price of the pair can be among those of others.
+    if (proof !== undefined) return { day, proof, unsigned: [], closes: proof.record.closes }
+    const { exists, around } = recordsAround(day, records)
+    const unsigned = exists === false && around.length === 2 ? around : []
+    return { day, proof, unsigned, closes: [closeIds?.get(day) ?? []].flat() }
+  })
   const ids = new Set(days.flatMap(({ closes }) => closes))
   const found = new Map((await reader.pricesOf([...ids])).map(({ attestation }) => [attestation.id, attestation]))
   if (found.size < ids.size) {
@@ -148,7 +127,7 @@ async function proveCloses(
   const listed = ({ record, historyPath, signed: by }: DayProof): ListedDayProof => {
     return { record, historyPath, signedBy: signed.indexOf(by) }
   }
-  const proveClose = ({ day, proof, unsigned, closes }: DayOfCloses): CloseProof => {
+  const proven = days.map(({ day, proof, unsigned, closes }): CloseProof => {
     const prices = closes.flatMap((id) => found.get(id) ?? [])
     const close = prices.find(({ statement }) => statement.pair === pair)
     if (proof !== undefined) {
@@ -156,19 +135,17 @@ async function proveCloses(
       const others = prices.map((each) => Object.assign({ pair: each.statement.pair }, textOf(each)))
       return { day, close: null, proof: listed(proof), others }
     }
-    const absence = unsigned.length === 0 ? {} : { unsigned: unsigned.map(listed) }
-    if (close === undefined) return { day, close: null, ...absence }
+    const absence = unsigned.length === 0 ? undefined : unsigned.map(listed)
+    if (close === undefined) return { day, close: null, unsigned: absence }
     // Nobody can tell whether former signers have signed it in time.
     const signatures = listSignatures(close.signatures).filter(({ signer }) => present.has(signer))
     const isProven =
       present.has(close.statement.proposer) && signatures.length >= Math.min(QUORUM, close.signatures.size)
-    return { day, ...absence, ...(isProven ? { close: textOf(close), signatures } : { close: null, isUnproven: true }) }
-  }
-  const stamps = await findStamps(
-    proofs.map(({ record }) => record.day),
-    reader.stamps,
-  )
-  return { network, pair, signed, days: days.map(proveClose), ...listStamps(stamps) }
+    if (!isProven) return { day, unsigned: absence, close: null, isUnproven: true }
+    return { day, unsigned: absence, close: textOf(close), signatures }
+  })
+  const recorded = proofs.map(({ record }) => record.day)
+  return { network, pair, signed, days: proven, ...listStamps(await findStamps(recorded, reader.stamps)) }
 }
 
 function textOf({ statement }: Attestation): PriceText {

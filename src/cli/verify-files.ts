@@ -10,7 +10,6 @@ import { type FileReader, type ValidFile, judgeFile } from '../protocol/proofs/j
 import { LARGEST_PROOF_MB, NoPriceError, readDocuments } from '../protocol/proofs/other-files.ts'
 import { codeHashes } from '../protocol/proofs/page-parts.ts'
 import { ROLE_TEXTS } from '../protocol/proofs/verify-price.ts'
-import { statementId } from '../protocol/typed-data.ts'
 import { expectedOf } from '../verify/validation-data.ts'
 import { CommandError, describeFailure } from './failure.ts'
 import { pinnedVersionsOfFiles } from './pinned-versions.ts'
@@ -141,7 +140,7 @@ function describePrice({ price, verdict, rules }: ValidFile & { readonly kind: '
   const signedDay = role && { role, signers: recordSigners }
   return {
     text: `${pair} ${text} at ${observedTime} in ${network}${proven}`,
-    json: { id: statementId(price.statement), network, pair, price: text, observedTime, signers, signedDay, note },
+    json: { id: price.id, network, pair, price: text, observedTime, signers, signedDay, note },
   }
 }
 
@@ -150,11 +149,11 @@ function describeList({ kind, list, verdict, rules }: Exclude<ValidFile, { reado
   const { fewest, results, notes } = verdict
   const found = prices.flatMap(({ at, rule, texts: [, price], prices: [first] }, index) => {
     if (first === undefined) return []
-    const statement = rule === 'mean' ? null : first.statement
+    const own = rule === 'mean' ? null : first
     return {
-      id: statement && statementId(statement),
+      id: own && own.id,
       price,
-      observedTime: statement && new Date(statement.observedAt).toISOString(),
+      observedTime: own && new Date(own.statement.observedAt).toISOString(),
       signedDay: results[index] === 'proven',
       at: typeof at === 'number' ? new Date(at).toISOString() : at,
       rule,

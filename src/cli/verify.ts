@@ -75,7 +75,7 @@ export function register(command: Command): void {
     .option(
       '--table <file>',
       'compare a table of gossip-price value with its proof; repeat it for others',
-      (file: string, before: readonly string[] = []) => [...before, file],
+      (file: string, before: readonly string[] | undefined) => [...(before ?? []), file],
     )
     .option(
       '--stamps <directory>',

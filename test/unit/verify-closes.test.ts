@@ -7,7 +7,7 @@ import { toHex } from '../../src/protocol/hex.ts'
 import { createSignerSet } from '../../src/protocol/signer-set.ts'
 import { type Attestation, listSignatures } from '../../src/protocol/statement.ts'
 import { type PriceList, judgeList } from '../../src/protocol/proofs/price-list.ts'
-import { readPriceList } from '../../src/protocol/proofs/read-price-list.ts'
+import { readPriceList } from '../../src/protocol/proofs/html-file.ts'
 import { type ClosesProof, readCloses } from '../../src/protocol/proofs/verify-daily-closes.ts'
 import { signDay } from '../helpers/signed-days.ts'
 import {
@@ -105,7 +105,7 @@ function month(): { readonly proof: ClosesProof; readonly noon: readonly Attesta
 
 /** Reads a file that shows these texts. */
 function readFile(json: string, shown: readonly string[]): PriceList | undefined {
-  return readPriceList((id) => (id === 'closes' ? json : undefined), shown)?.list
+  return readPriceList('closes', json, shown).list
 }
 
 /** What an honest file shows. */

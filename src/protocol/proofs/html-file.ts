@@ -1,13 +1,13 @@
-import { HOUR_MS } from '../../lib/moment.ts'
-import { parseIsoTime, shortId } from '../../lib/text.ts'
-import { dayLabel } from '../days/day-record.ts'
+import { DAY_MS, HOUR_MS, type ZoneOffset } from '../../lib/moment.ts'
+import { asSentence, parseIsoTime, shortId } from '../../lib/text.ts'
+import { signersFault } from '../days/day-proof.ts'
+import { type DayRules, dayLabel } from '../days/day-record.ts'
 import { versionId } from '../members/network-version.ts'
 import { type SignedVersionJson, readVersion } from '../members/version-json.ts'
 import { isSimulatedNetwork } from '../network.ts'
 import { formatPrice, parsePrice } from '../price.ts'
-import { statementId } from '../typed-data.ts'
+import { type DatedRecord, type StampReader, dateRecords, describeStamps } from '../stamps/verify-stamps.ts'
 import { type PriceList, signersIn } from './price-list.ts'
-import { readPriceList } from './read-price-list.ts'
 import {
   readableMembers,
   readableMoments,
@@ -16,6 +16,8 @@ import {
   readableSource,
   readableTime,
 } from './readable-text.ts'
+import { readCloses } from './verify-daily-closes.ts'
+import { type MomentsProof, readMoments } from './verify-moments.ts'
 import { type SignedPrice, readSignedPrice } from './verify-price.ts'
 
 /** The price or prices of an HTML file, with valid signatures and hashes. */
@@ -44,7 +46,8 @@ export type HtmlFile = HtmlPrices & {
  */
 export function readHtmlFile(html: string): HtmlFile | undefined {
   const textOf = (id: string): string | undefined => textsIn(html, `id="${id}"`)[0]
-  const prices = readPriceList(textOf, textsIn(html, 'class="shown"')) ?? readReceipt(html)
+  const kind = (['closes', 'moments'] as const).find((id) => textOf(id) !== undefined)
+  const prices = kind ? readPriceList(kind, textOf(kind) ?? '', textsIn(html, 'class="shown"')) : readReceipt(html)
   if (prices === undefined) return undefined
   const { network } = prices.kind === 'price' ? prices.price.statement : prices.list
   if (isSimulatedNetwork(network) && !SIMULATED.test(html)) {
@@ -70,6 +73,47 @@ export function readHtmlFile(html: string): HtmlFile | undefined {
   }
   const proven = prices.kind === 'price' ? prices : { ...prices, list: provenPart(html, prices.list) }
   return { ...proven, network, versions, signed }
+}
+
+/**
+ * Reads the proofs of several prices, and compares what their file shows with what was signed.
+ *
+ * @param shown - the texts of all elements of the class `shown`; undefined for proofs without a page
+ * @throws {RangeError} when it was changed or damaged
+ */
+export function readPriceList(kind: HtmlList['kind'], json: string, shown?: readonly string[]): HtmlList {
+  try {
+    const proof: unknown = JSON.parse(json)
+    const list = kind === 'closes' ? readCloses(proof) : readMoments(proof)
+    const difference = shown && differenceOf(list, shown)
+    if (shown === undefined || difference === undefined) return { kind, list }
+    const offsets = kind === 'moments' ? offsetsShown(proof as MomentsProof, shown) : []
+    const former = offsets.length === 0 ? list : readMoments({ ...(proof as MomentsProof), offsets })
+    if (differenceOf(former, shown) === undefined) return { kind, list: former }
+    throw new RangeError(difference)
+  } catch (error) {
+    throw error instanceof RangeError ? error : new RangeError('its proofs are malformed', { cause: error })
+  }
+}
+
+function differenceOf(list: PriceList, shown: readonly string[]): string | undefined {
+  const { pair, network, about, prices, formerNames } = list
+  const texts = [pair, network, ...about, ...prices.flatMap((price) => price.texts)]
+  const changed = texts.findIndex((text, index) => text !== shown[index] && formerNames?.get(text) !== shown[index])
+  if (changed >= 0) return `it shows "${shown[changed] ?? ''}" where "${texts[changed] ?? ''}" was signed`
+  return shown.length > texts.length ? 'it shows more than was signed' : undefined
+}
+
+/** The offsets of times in a file of commit d2fea960, which does not have them. Its time zone can have changed since. */
+function offsetsShown({ offsets, moments }: MomentsProof, shown: readonly string[]): readonly ZoneOffset[] {
+  if (offsets !== undefined) return []
+  return moments.flatMap((moment, index) => {
+    if (moment.rule !== undefined) return []
+    // After the pair, the network and the time zone, each moment has four texts.
+    const shownMs = parseIsoTime(`${shown[3 + 4 * index]?.replace(' ', 'T')}.000Z`)
+    const offset = shownMs && shownMs - Math.floor(moment.at / 1_000) * 1_000
+    return offset === undefined ? [] : { from: moment.at - DAY_MS, offset }
+  })
 }
 
 /** What files of commit 80a74b8d show below "What it does not prove". They have no records of days without a price. */
@@ -122,7 +166,7 @@ function readReceipt(html: string): HtmlPrices | undefined {
 /** By what they are. */
 type Texts = Readonly<Record<string, readonly string[]>>
 
-function textsOfPrice(html: string, { statement, signers, record }: SignedPrice): Texts {
+function textsOfPrice(html: string, { id, statement, signers, record }: SignedPrice): Texts {
   const { pair, price, round, observedAt, source, proposer } = statement
   const [amount, quote = ''] = [formatPrice(price), pair.split('-')[1]]
   const days = record === undefined ? [] : [record.day, record.signedDay]
@@ -132,7 +176,7 @@ function textsOfPrice(html: string, { statement, signers, record }: SignedPrice)
     time: textsIn(html, 'id="time"').flatMap((text) => text.split(' ').concat(text, localTimes(observedAt))),
     round: [String(round)],
     source: [source, readableSource([source]), readableSource(source.split('.'))],
-    id: [statementId(statement), shortId(statementId(statement))],
+    id: [id, shortId(id)],
     day: days.map((day) => dayLabel(day, statement)),
     signer: [proposer, ...signers, ...(record?.signers ?? [])],
     signature: textsIn(html, 'class="signature"').filter((text) => /^0x[0-9a-f]{130}$/.test(text)),
@@ -169,4 +213,26 @@ function textsOfFeed({ network, pair }: Pick<PriceList, 'network' | 'pair'>): Te
 function textsIn(html: string, attribute: string): readonly string[] {
   const elements = html.matchAll(new RegExp(`<[^<>]* ${attribute}(?: [^<>]*)?>([^<]*)<`, 'g'))
   return Array.from(elements, ([, text = '']) => text.trim())
+}
+
+/** The first price in a file, from which its network and the length of rounds follow. */
+export function firstPrice(file: HtmlPrices): SignedPrice | undefined {
+  return file.kind === 'price' ? file.price : file.list.prices.flatMap(({ prices }) => prices)[0]
+}
+
+/** Verifies the time-stamps in a file. @returns the records of its days, as far as they count for the reader */
+export function datePrices(file: HtmlPrices, rules: DayRules, trust: StampReader): Promise<readonly DatedRecord[]> {
+  const all =
+    file.kind === 'price' ? [file.price.record ?? []].flat() : file.list.prices.flatMap(({ provenBy }) => provenBy)
+  const counted = all.filter(({ signedDay, signers }) => signersFault({ day: signedDay }, signers, rules) === undefined)
+  return dateRecords(counted, rules, trust)
+}
+
+export const READABLE_STAMPS = { one: 'the prices', several: 'the prices', timeText: readableTime }
+
+/** What the page of a file says of its stamps. It has no text that the file could choose. */
+export function stampSentences(records: readonly DatedRecord[]): string {
+  const { texts, faults } = describeStamps(records, READABLE_STAMPS)
+  const fault = faults.length === 0 ? [] : ['a time-stamp in this file cannot be confirmed here']
+  return [...fault, ...texts].map(asSentence).join(' ')
 }

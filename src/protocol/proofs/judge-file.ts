@@ -6,12 +6,18 @@ import { SIMULATED_SUFFIX } from '../network.ts'
 import type { PriceFault, PriceRules, RulesOfRound } from '../price-rules.ts'
 import type { DatedRecord, StampReader } from '../stamps/verify-stamps.ts'
 import { type PriceTypedData, typedMembers } from '../typed-data.ts'
-import { datePrices, stampSentences } from './date-prices.ts'
-import { type HtmlList, type HtmlPrices, readHtmlFile } from './html-file.ts'
+import {
+  type HtmlList,
+  type HtmlPrices,
+  datePrices,
+  firstPrice,
+  readHtmlFile,
+  readPriceList,
+  stampSentences,
+} from './html-file.ts'
 import { foreignPart } from './page-parts.ts'
 import { type ListVerdict, judgeList } from './price-list.ts'
 import { INCOMPLETE, NoPriceError, describeOther } from './other-files.ts'
-import { readPriceList } from './read-price-list.ts'
 import type { MomentsProof } from './verify-moments.ts'
 import {
   type PriceVerdict,
@@ -99,7 +105,7 @@ export async function judgeFile(
 
 /** Whether prices with valid signatures count for a reader. */
 async function judge(prices: HtmlPrices, expected: RulesOfRound, stampTrust: StampReader): Promise<FileVerdict> {
-  const [any] = prices.kind === 'price' ? [prices.price] : prices.list.prices.flatMap((each) => each.prices)
+  const any = firstPrice(prices)
   if (any === undefined) return { fault: { code: 'no-price', message: 'it has no price' } }
   const { network } = any.statement
   const rules = expected(any.statement)
@@ -136,10 +142,7 @@ interface ProofJson extends Members<'network' | 'id' | 'priceInteger' | keyof Pr
 function readJson(text: string, meant: string | undefined): HtmlPrices | undefined {
   const json = parseJson(text)
   const { moments, days } = (json ?? {}) as Partial<MomentsProof>
-  if (Array.isArray(days)) {
-    const kind = moments === undefined ? 'closes' : 'moments'
-    return readPriceList((id) => (id === kind ? text : undefined), undefined)
-  }
+  if (Array.isArray(days)) return readPriceList(moments === undefined ? 'closes' : 'moments', text)
   const proof = readProof(json, meant)
   return proof && { kind: 'price', price: readSignedPrice(proof) }
 }

@@ -47,12 +47,16 @@ export interface PriceList extends Pick<ListProof, 'network' | 'pair'> {
 }
 
 /** A time or day of a file. */
-export interface ListedPrice {
+export interface ListedPrice extends FoundPrice {
   /** What the file shows of it: the time or day, the price, and the time of that. */
   readonly texts: readonly [at: string, price: string, ...others: string[]]
   /** The time, milliseconds since the Unix epoch, or the day. */
   readonly at: number | string
   readonly rule: 'moment' | 'close' | 'mean'
+}
+
+/** What a file proves of a time or day. */
+export interface FoundPrice {
   /** The price that counts, or those of which it is the mean; none without one. */
   readonly prices: readonly SignedPrice[]
   /** Whether this price counts, or there is none. `signed`: another one can count until the day is signed. */
@@ -105,7 +109,7 @@ export function signersIn({ prices }: PriceList): ReadonlySet<Address> {
   return new Set(signed.flatMap(({ signers }) => Array.from(signers)))
 }
 
-/** What a file proves of a time or day. */
+/** What it proves to a reader. */
 export type ListedResult = ListedPrice['shown'] | 'fault'
 
 /** Which prices of a file count for a reader. */
@@ -131,28 +135,27 @@ export function judgeList({ prices: listed, unprovenBefore = [] }: PriceList, ru
   const recordFault = memoize(({ signedDay, signers }: RecordOfPrice) =>
     rules === undefined ? 'no price shows the length of rounds' : signersFault({ day: signedDay }, signers, rules),
   )
-  const judged = listed.map(({ prices: own, shown, provenBy }): { result: ListedResult; reason?: string } => {
+  const judged = listed.map(({ texts: [at], prices: own, shown, provenBy }) => {
     const unproven = provenBy.map(recordFault).find((fault) => fault !== undefined)
-    const reason = own.map((price) => verdictOf(price).fault?.message).find((fault) => fault !== undefined)
+    const ofPrice = own.map((price) => verdictOf(price).fault?.message).find((fault) => fault !== undefined)
     // A later round without a price has to be proven, too.
-    if (reason !== undefined || (shown === 'proven' && unproven !== undefined)) {
-      return { result: 'fault', reason: reason ?? unproven ?? '' }
-    }
-    return { result: unproven === undefined ? shown : 'unproven' }
+    const reason = ofPrice ?? (shown === 'proven' ? unproven : undefined)
+    const counted = unproven === undefined ? shown : 'unproven'
+    return { at, reason, result: reason === undefined ? counted : ('fault' as const), own }
   })
-  const note = (text: string, is: (result: ListedResult | undefined, price: ListedPrice) => boolean) => {
-    return noteOf(
+  const note = (text: string, result: ListedResult): string | undefined =>
+    noteOf(
       text,
-      listed.filter((price, index) => is(judged[index]?.result, price)).map(({ texts: [at] }) => at),
+      judged.flatMap((each) => (each.result === result ? each.at : [])),
     )
-  }
-  const fault = note('prices that are not proven', (result) => result === 'fault')
+  const ofFormer = judged.flatMap(({ at, own }) => (own.some((price) => verdictOf(price).note !== undefined) ? at : []))
+  const fault = note('prices that are not proven', 'fault')
   const notes = [
     noteOf('it does not prove that these days had no price', unprovenBefore),
-    note('no price', (result) => result === 'no-price'),
-    note('the day has no signed record, so that nothing proves its last price', (result) => result === 'no-record'),
-    note('signed, but another price can count until the day is signed', (result) => result === 'signed'),
-    note(FORMER, (_, { prices: own }) => own.some((price) => verdictOf(price).note !== undefined)),
+    note('no price', 'no-price'),
+    note('the day has no signed record, so that nothing proves its last price', 'no-record'),
+    note('signed, but another price can count until the day is signed', 'signed'),
+    noteOf(FORMER, ofFormer),
   ]
   const verdicts = prices.map(verdictOf)
   const confirming = verdicts.map(({ role, signers, recordSigners }) => (role === undefined ? signers : recordSigners))
@@ -161,7 +164,7 @@ export function judgeList({ prices: listed, unprovenBefore = [] }: PriceList, ru
     signers: [...new Set(confirming.flat())],
     fewest: Math.min(...confirming.map(({ length }) => length)),
     fault: fault && `${fault} (${judged.find(({ reason }) => reason !== undefined)?.reason})`,
-    unproven: note('it does not prove the last price of these days', (result) => result === 'unproven'),
+    unproven: note('it does not prove the last price of these days', 'unproven'),
     notes: notes.filter((each) => each !== undefined),
   }
 }

@@ -5,6 +5,7 @@ import type { ProvenPrice } from '../days/verify-day.ts'
 import { formatPrice } from '../price.ts'
 import { type ListedSignature, type PriceStatement, type Round, isCount, possibleSeconds } from '../statement.ts'
 import {
+  type FoundPrice,
   type ListProof,
   type ListedPrice,
   type PriceList,
@@ -13,7 +14,7 @@ import {
   readPriceText,
   readRecords,
 } from './price-list.ts'
-import { type SignedPrice, readSignedPrice } from './verify-price.ts'
+import { readSignedPrice } from './verify-price.ts'
 
 /** The last price of each day of a pair with its proof, as files have it. */
 export interface ClosesProof extends ListProof {
@@ -44,11 +45,6 @@ interface ReadDay extends Omit<CloseProof, 'close'> {
   readonly close: ProvenPrice | undefined
 }
 
-/** What a file proves of a day. */
-interface FoundClose extends Pick<ListedPrice, 'shown' | 'provenBy'> {
-  readonly price?: SignedPrice
-}
-
 /**
  * Reads the closes of a file, and verifies all signatures and hashes.
  *
@@ -72,18 +68,13 @@ export function readCloses(json: unknown): PriceList {
   const prices = days.map((each: CloseProof, index): ListedPrice => {
     const day = { ...each, name: nameOf(each.day), pair, close: closes[index] }
     const own = records.get(each.day)
-    const { price, ...found } = own === undefined ? findUnsigned(day, [...records.values()]) : findSigned(day, own)
+    const found = own === undefined ? findUnsigned(day, [...records.values()]) : findSigned(day, own)
+    const price = found.prices[0]?.statement
     const texts =
       price === undefined
         ? ([each.isUnproven === true ? 'not signed' : 'no price', '–'] as const)
-        : ([formatPrice(price.statement.price), utcText(price.statement.observedAt).slice(11, 19)] as const)
-    return {
-      ...found,
-      at: day.name,
-      rule: 'close',
-      texts: [day.name, ...texts],
-      prices: price === undefined ? [] : [price],
-    }
+        : ([formatPrice(price.price), utcText(price.observedAt).slice(11, 19)] as const)
+    return { ...found, at: day.name, rule: 'close', texts: [day.name, ...texts] }
   })
   const about = [prices[0], prices.at(-1)].map((each) => each?.texts[0] ?? '')
   const formerNames = new Map(days.map(({ day }: CloseProof) => [nameOf(day), dayText(day, network)]))
@@ -91,36 +82,44 @@ export function readCloses(json: unknown): PriceList {
 }
 
 /** @param own - the record of the day */
-function findSigned({ name, pair, close, others = [] }: ReadDay, { record, by }: ReadRecord): FoundClose {
+function findSigned({ name, pair, close, others = [] }: ReadDay, { record, by }: ReadRecord): FoundPrice {
   if (close === undefined) {
     const ids = others.map((each) => each.pair !== pair && readPriceText(each, { ...record, pair: each.pair }).id)
-    if (ids.join() === record.closes.join()) return { shown: 'no-price', provenBy: [by] }
+    if (ids.join() === record.closes.join()) return { prices: [], shown: 'no-price', provenBy: [by] }
     throw new RangeError(`the record of ${name} does not show that it had no price`)
   }
   if (!record.closes.includes(close.id)) throw new RangeError(`the price of ${name} is not the last one in its record`)
-  return { price: { statement: close.statement, signers: [], record: by }, shown: 'proven', provenBy: [by] }
+  return { prices: [{ ...close, signers: [], record: by }], shown: 'proven', provenBy: [by] }
 }
 
 /** @param records - of other days; some of them can show that this day has none, or that the file conceals it */
-function findUnsigned({ day, name, close, signatures = [] }: ReadDay, records: readonly ReadRecord[]): FoundClose {
-  const settled = day + HISTORY_DELAY
-  const nearest = records.toSorted((a, b) => a.record.day - b.record.day)
-  const before = nearest.findLast(({ record }) => record.day < settled)
-  const after = nearest.find(({ record }) => record.day >= settled)
-  const exists = after && hasRecord(day, before?.record, after.record)
+function findUnsigned({ day, name, close, signatures = [] }: ReadDay, records: readonly ReadRecord[]): FoundPrice {
+  const { exists, around } = recordsAround(day, records)
   // Files of commit 80a74b8d have no records of days without a price.
   if (exists === true && close !== undefined) {
     throw new RangeError(`the record of ${name} is missing, which those of later days contain`)
   }
-  const provenBy = exists === false ? [before, after].flatMap((record) => record?.by ?? []) : []
+  const provenBy = exists === false ? around.map(({ by }) => by) : []
   const shown = exists === false ? 'no-record' : 'unproven'
-  if (close === undefined) return { shown, provenBy }
+  if (close === undefined) return { prices: [], shown, provenBy }
   const { statement } = close
   if (!isOfDay(statement, day)) throw new RangeError(`the price of ${name} is of another day`)
   // When the file was made, the day was perhaps not signed yet. Only other prices of the last round can then replace this one.
   const isLast = !isOfDay(statement, day, statement.round + 1)
-  const price = readSignedPrice({ ...close, signatures })
-  return { shown: shown === 'unproven' && isLast ? 'signed' : shown, provenBy, price }
+  const prices = [readSignedPrice({ ...close, signatures })]
+  return { prices, shown: shown === 'unproven' && isLast ? 'signed' : shown, provenBy }
+}
+
+/** Whether a day has a record, and those among these that show it: see {@link hasRecord}. */
+export function recordsAround<Proof extends Pick<ReadRecord, 'record'>>(
+  day: DayNumber,
+  records: readonly Proof[],
+): { readonly exists: boolean | undefined; readonly around: readonly Proof[] } {
+  const ascending = records.toSorted((a, b) => a.record.day - b.record.day)
+  const before = ascending.findLast(({ record }) => record.day < day + HISTORY_DELAY)
+  const after = ascending.find(({ record }) => record.day >= day + HISTORY_DELAY)
+  const around = [before, after].filter((each) => each !== undefined)
+  return { exists: after && hasRecord(day, before?.record, after.record), around }
 }
 
 /**

@@ -17,6 +17,7 @@ import type { Hex } from '../hex.ts'
 import { formatPrice, meanPrice } from '../price.ts'
 import { type ListedSignature, type PriceStatement, type Round, possibleSeconds, roundAt } from '../statement.ts'
 import {
+  type FoundPrice,
   type ListProof,
   type ListedPrice,
   type PriceList,
@@ -63,8 +64,17 @@ export type MomentProof = MomentRule & {
 
 /** A round of a signed day. */
 interface KnownRound {
-  readonly price: ProvenPrice | undefined
+  readonly price: SignedPrice | undefined
   readonly record: RecordOfPrice
+}
+
+/** What a file proves of its pair. */
+interface Feed extends Pick<ListProof, 'network' | 'pair'> {
+  readonly timeZone: TimeZone
+  readonly intervalMs: number
+  readonly rounds: ReadonlyMap<number, KnownRound>
+  /** The records of days of which all rounds are known. */
+  readonly complete: ReadonlyMap<number, RecordOfPrice>
 }
 
 /**
@@ -85,11 +95,13 @@ export function readMoments(json: unknown): PriceList {
   for (const day of days) {
     const { record, by } = readRecord(day)
     if (day.others !== undefined) complete.set(record.day, by)
-    for (const [round, price] of readRounds(day, { ...record, pair })) rounds.set(round, { price, record: by })
+    for (const [round, price] of readRounds(day, { ...record, pair })) {
+      rounds.set(round, { price: price && { ...price, signers: [], record: by }, record: by })
+    }
   }
   const clock = offsets === undefined || timeZone === 'UTC' ? timeZone : readOffsets(offsets, timeZone)
-  const reader = new MomentReader(rounds, complete, { network, pair, timeZone: clock })
-  const prices = moments.map((moment) => reader.read(moment))
+  const feed = { network, pair, timeZone: clock, intervalMs: intervalOf(rounds.values()), rounds, complete }
+  const prices = moments.map((moment) => readMoment(moment, feed))
   const zone = typeof clock === 'string' ? '' : offsetsText(clock)
   return { network, pair, about: [timeZone], prices, offsets: zone, payments }
 }
@@ -126,93 +138,66 @@ function readRounds(
   return read.map(({ round, price }) => [round, price])
 }
 
-type Texts = readonly [price: string, time: string, id: string]
-
-interface Feed extends Pick<MomentsProof, 'network' | 'pair'> {
-  readonly timeZone: TimeZone
+function readMoment(moment: MomentProof, feed: Feed): ListedPrice {
+  const { signedPrice } = moment
+  const rule = ruleOf(moment)
+  const findProven = rule.rule === 'mean' ? findMean : findLast
+  const found = signedPrice === undefined ? findProven(rule, feed) : readSigned(signedPrice, rule, feed)
+  if (rule.rule !== undefined) return { ...found, at: rule.day, rule: rule.rule, texts: [rule.day, ...found.texts] }
+  return { ...found, at: rule.at, rule: 'moment', texts: [localText(rule.at, feed.timeZone), ...found.texts] }
 }
 
-class MomentReader {
-  readonly #rounds: ReadonlyMap<number, KnownRound>
-  readonly #complete: ReadonlyMap<number, RecordOfPrice>
-  readonly #feed: Feed
-  readonly #intervalMs: number
+type Found = FoundPrice & { readonly texts: readonly [price: string, time: string, id: string] }
 
-  /** @param complete - the records of days of which all rounds are known */
-  constructor(rounds: ReadonlyMap<number, KnownRound>, complete: ReadonlyMap<number, RecordOfPrice>, feed: Feed) {
-    this.#rounds = rounds
-    this.#complete = complete
-    this.#feed = feed
-    this.#intervalMs = intervalOf(rounds.values())
-  }
-
-  read(moment: MomentProof): ListedPrice {
-    const { signedPrice } = moment
-    const rule = ruleOf(moment)
-    if (signedPrice === undefined) {
-      const range = roundsOf(rule, { intervalMs: this.#intervalMs, timeZone: this.#feed.timeZone })
-      return rule.rule === 'mean' ? this.#mean(rule, range) : this.#last(rule, range)
-    }
-    const price = readPriceText(signedPrice, this.#feed)
-    if (!this.#isPossible(price.statement, rule)) throw new RangeError('a price is of another time')
-    const signed = readSignedPrice({ ...price, signatures: signedPrice.signatures })
-    const shown = rule.rule === undefined ? 'signed' : 'unproven'
-    return { ...this.#line(rule, this.#textsOf(price)), prices: [signed], shown, provenBy: [] }
-  }
-
-  /** Whether a price can be the one that counts, as far as its time shows. */
-  #isPossible({ round, observedAt }: PriceStatement, rule: MomentRule): boolean {
-    if (rule.rule !== undefined) return rule.rule === 'close' && dayOf(observedAt, this.#feed.timeZone) === rule.day
-    const [, seconds] = possibleSeconds(round, observedAt)
-    return observedAt <= rule.at && observedAt >= rule.at - MOST_ROUNDS * 1_000 * seconds
-  }
-
-  /** The last price of some rounds: all later ones have none, or only one after the moment. */
-  #last(rule: MomentRule, { first, last }: MomentRounds): ListedPrice {
-    const endMs = rule.rule === undefined ? rule.at : Infinity
-    const provenBy = new Set<RecordOfPrice>()
-    for (let round = last; round >= first; round--) {
-      const { price, record } = this.#known(round)
-      provenBy.add(record)
-      if (price === undefined || price.statement.observedAt > endMs) continue
-      const prices = [signedBy(price, record)]
-      return { ...this.#line(rule, this.#textsOf(price)), prices, shown: 'proven', provenBy: [...provenBy] }
-    }
-    throw new RangeError('there is no price at one of its times')
-  }
-
-  #mean(rule: MomentRule, { first, last }: MomentRounds): ListedPrice {
-    const rounds = Array.from({ length: last + 1 - first }, (_, index) => this.#known(first + index))
-    const prices = rounds.flatMap(({ price, record }) => (price === undefined ? [] : [signedBy(price, record)]))
-    const mean = meanPrice(prices.map(({ statement }) => statement.price))
-    if (mean === undefined) throw new RangeError('a day has no price')
-    const provenBy = [...new Set(rounds.map(({ record }) => record))]
-    return { ...this.#line(rule, [formatPrice(mean), 'mean', '–']), prices, shown: 'proven', provenBy }
-  }
-
-  #line(rule: MomentRule, [price, time, id]: Texts): Pick<ListedPrice, 'at' | 'rule' | 'texts'> {
-    if (rule.rule !== undefined) return { at: rule.day, rule: rule.rule, texts: [rule.day, price, time, id] }
-    const texts = [localText(rule.at, this.#feed.timeZone), price, time, id] as const
-    return { at: rule.at, rule: 'moment', texts }
-  }
-
-  #textsOf({ id, statement: { price, observedAt } }: ProvenPrice): Texts {
-    return [formatPrice(price), localText(observedAt, this.#feed.timeZone), shortId(id)]
-  }
-
-  #known(round: number): KnownRound {
-    const day = dayOfRound(round as Round, { network: this.#feed.network, intervalMs: this.#intervalMs })
-    const record = this.#complete.get(day)
-    const known = this.#rounds.get(round) ?? (record && { price: undefined, record })
-    if (known === undefined) throw new RangeError(`round ${round} is missing, which can have another price`)
-    const { round: of = round, observedAt = round * this.#intervalMs } = known.price?.statement ?? {}
-    if (roundAt(observedAt, this.#intervalMs) !== of) throw new RangeError('its rounds have different lengths')
-    return known
-  }
+function readSigned(text: NonNullable<MomentProof['signedPrice']>, rule: MomentRule, feed: Feed): Found {
+  const price = readPriceText(text, feed)
+  if (!isPossible(price.statement, rule, feed)) throw new RangeError('a price is of another time')
+  const prices = [readSignedPrice({ ...price, signatures: text.signatures })]
+  return { texts: textsOf(price, feed), prices, shown: rule.rule === undefined ? 'signed' : 'unproven', provenBy: [] }
 }
 
-function signedBy({ statement }: ProvenPrice, record: RecordOfPrice): SignedPrice {
-  return { statement, signers: [], record }
+/** Whether a price can be the one that counts, as far as its time shows. */
+function isPossible({ round, observedAt }: PriceStatement, rule: MomentRule, { timeZone }: Feed): boolean {
+  if (rule.rule !== undefined) return rule.rule === 'close' && dayOf(observedAt, timeZone) === rule.day
+  const [, seconds] = possibleSeconds(round, observedAt)
+  return observedAt <= rule.at && observedAt >= rule.at - MOST_ROUNDS * 1_000 * seconds
+}
+
+/** The last price of some rounds: all later ones have none, or only one after the moment. */
+function findLast(rule: MomentRule, feed: Feed): Found {
+  const { first, last } = roundsOf(rule, feed)
+  const endMs = rule.rule === undefined ? rule.at : Infinity
+  const provenBy = new Set<RecordOfPrice>()
+  for (let round = last; round >= first; round--) {
+    const { price, record } = knownRound(round, feed)
+    provenBy.add(record)
+    if (price === undefined || price.statement.observedAt > endMs) continue
+    return { texts: textsOf(price, feed), prices: [price], shown: 'proven', provenBy: [...provenBy] }
+  }
+  throw new RangeError('there is no price at one of its times')
+}
+
+function findMean(rule: MomentRule, feed: Feed): Found {
+  const { first, last } = roundsOf(rule, feed)
+  const rounds = Array.from({ length: last + 1 - first }, (_, index) => knownRound(first + index, feed))
+  const prices = rounds.flatMap(({ price }) => price ?? [])
+  const mean = meanPrice(prices.map(({ statement }) => statement.price))
+  if (mean === undefined) throw new RangeError('a day has no price')
+  const provenBy = [...new Set(rounds.map(({ record }) => record))]
+  return { texts: [formatPrice(mean), 'mean', '–'], prices, shown: 'proven', provenBy }
+}
+
+function textsOf({ id, statement: { price, observedAt } }: ProvenPrice, { timeZone }: Feed): Found['texts'] {
+  return [formatPrice(price), localText(observedAt, timeZone), shortId(id)]
+}
+
+function knownRound(round: number, feed: Feed): KnownRound {
+  const record = feed.complete.get(dayOfRound(round as Round, feed))
+  const known = feed.rounds.get(round) ?? (record && { price: undefined, record })
+  if (known === undefined) throw new RangeError(`round ${round} is missing, which can have another price`)
+  const { round: of = round, observedAt = round * feed.intervalMs } = known.price?.statement ?? {}
+  if (roundAt(observedAt, feed.intervalMs) !== of) throw new RangeError('its rounds have different lengths')
+  return known
 }
 
 /** The price at a moment is not older: nobody can choose an early one after a gap. */
@@ -226,7 +211,7 @@ export interface MomentRounds {
 /** The rounds whose price can be the one that counts. */
 export function roundsOf(
   rule: MomentRule,
-  { intervalMs, timeZone }: { readonly intervalMs: number; readonly timeZone: TimeZone },
+  { intervalMs, timeZone }: Pick<Feed, 'intervalMs' | 'timeZone'>,
 ): MomentRounds {
   if (rule.rule === undefined) {
     const first = roundAt(Math.max(0, rule.at - MOST_ROUNDS * intervalMs), intervalMs)

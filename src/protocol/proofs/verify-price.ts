@@ -1,13 +1,15 @@
+import { parseJson } from '../../lib/text.ts'
 import type { Address } from '../address.ts'
 import { readRecord } from '../days/day-json.ts'
 import { type PriceDayProof, readSignedRecord, signersFault, verifyPriceDay } from '../days/day-proof.ts'
 import { type DayNumber, type DayRules, LAST_ROUND, recordId, signersOf } from '../days/day-record.ts'
+import type { ProvenPrice } from '../days/verify-day.ts'
 import { type PriceFault, type PriceRules, type StatementMembers, priceFaults, readStatement } from '../price-rules.ts'
 import { recoverAddress } from '../recover-address.ts'
 import { validSignatures } from '../members/version-json.ts'
 import { createSignerSet } from '../signer-set.ts'
 import type { RecordToDate } from '../stamps/verify-stamps.ts'
-import { type PriceStatement, type Round, type StatementId, possibleSeconds } from '../statement.ts'
+import { type PriceStatement, type Round, possibleSeconds } from '../statement.ts'
 import { statementId } from '../typed-data.ts'
 
 /** A price with its proof, as pages and files have it: not verified. */
@@ -36,8 +38,7 @@ export interface RecordOfPrice extends RecordToDate {
 }
 
 /** A price with valid signatures of anybody. */
-export interface SignedPrice {
-  readonly statement: PriceStatement
+export interface SignedPrice extends ProvenPrice {
   /** Each once. */
   readonly signers: readonly Address[]
   /** Undefined if nobody has delivered the record of its day. */
@@ -76,36 +77,19 @@ export function readSignedPrice({ id, statement: members, signatures, signedDay 
   if (signers.length === 0 && record === undefined) throw new RangeError('none of its signatures is valid')
   const [fault] = priceFaults(statement, undefined, {})
   if (fault !== undefined) throw new RangeError(fault.message)
-  return { statement, signers, record }
+  return { id: digest, statement, signers, record }
 }
 
-/**
- * Reads the record of the day of a price.
- *
- * @param signedDay - the member of its proof: nothing of it is trusted
- * @returns undefined if there is none
- * @throws {RangeError} when it was changed or damaged
- */
-export function readRecordOfPrice(
-  price: { readonly id: StatementId; readonly statement: PriceStatement },
-  signedDay: unknown,
-): RecordOfPrice | undefined {
+/** @throws {RangeError} when it was changed or damaged */
+function readRecordOfPrice(price: ProvenPrice, signedDay: unknown): RecordOfPrice | undefined {
   if (signedDay === undefined || signedDay === null || signedDay === '') return undefined
-  if (typeof signedDay === 'string') return readRecordOfPrice(price, parseJson(signedDay))
-  const { record, signed: json, stamp } = signedDay as PriceDayProof
+  const proof = typeof signedDay === 'string' ? parseJson(signedDay) : signedDay
+  if (proof === undefined) throw new RangeError('the record of its day is malformed')
+  const { record, signed: json, stamp } = (proof ?? {}) as PriceDayProof
   const { record: signed, signers } = readSignedRecord({ recover: recoverAddress }, json, price.statement.network)
-  const role = verifyPriceDay(signed, price, signedDay)
+  const role = verifyPriceDay(signed, price, proof)
   const id = recordId(readRecord(record, signed.network))
   return { role, day: record.day, id, stamp, signedDay: signed.day, signers }
-}
-
-/** @throws {RangeError} */
-function parseJson(text: string): object {
-  try {
-    return Object(JSON.parse(text)) as object
-  } catch {
-    throw new RangeError('the record of its day is malformed')
-  }
 }
 
 /**

@@ -12,7 +12,7 @@ import {
   readableTime,
 } from '../../protocol/proofs/readable-text.ts'
 import type { PriceStatement } from '../../protocol/statement.ts'
-import { MARKS } from '../receipt/price-list-receipt.ts'
+import { MARKS } from '../receipt/receipt-verdict.ts'
 
 /** What the page says of a file. */
 export interface FileDescription {

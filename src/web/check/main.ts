@@ -5,7 +5,7 @@ import { takeTurns } from '../../lib/turns.ts'
 import { asSentence, counted, enumerated } from '../../lib/text.ts'
 import { type FileReader, type FileVerdict, type ValidFile, judgeFile } from '../../protocol/proofs/judge-file.ts'
 import { LARGEST_PROOF_MB, NoPriceError, readDocuments } from '../../protocol/proofs/other-files.ts'
-import { READABLE_STAMPS } from '../../protocol/proofs/date-prices.ts'
+import { READABLE_STAMPS } from '../../protocol/proofs/html-file.ts'
 import { stampRoots } from '../../protocol/stamps/authorities.ts'
 import { describeStamps } from '../../protocol/stamps/verify-stamps.ts'
 import type { Round } from '../../protocol/statement.ts'
@@ -16,13 +16,8 @@ import { isTableFile, tableComparison } from './table-comparison.ts'
 
 /** The script of the page that checks files. The signers are those of the page, and never those of a file. */
 
-const {
-  network,
-  client,
-  versions,
-  pageCode,
-  stampRoots: roots,
-} = JSON.parse(byId('network', HTMLElement).textContent) as CheckPageData
+const page = JSON.parse(byId('network', HTMLElement).textContent) as CheckPageData
+const { network, client, versions, pageCode } = page
 const known = { network, members: newestVersion(versions)?.members ?? [], isOpen: client === null }
 
 /** @param added - versions that a file has: those that members of the page's have signed count, so that the page stays valid */
@@ -33,10 +28,10 @@ function trustWith(added: readonly unknown[]): ReturnType<typeof readTrust> {
 
 const reader: FileReader = {
   pageCode,
-  stampTrust: { subtle: crypto.subtle, roots: stampRoots(roots), takeTurn: takeTurns() },
+  stampTrust: { subtle: crypto.subtle, roots: stampRoots(page.stampRoots), takeTurn: takeTurns() },
   expectedWith(added) {
     // Versions that contradict each other are left out.
-    const trust = [trustWith(added), trustWith([])].find((each) => 'rulesAt' in each)
+    const trust = [trustWith(added), trustWith([])].find(({ mistake }) => mistake === undefined)
     if (trust === undefined) throw new Error('the page does not know its own network')
     const rulesAt = (round: Round) => ({ intervalMs: client?.intervalMs, ...trust.rulesAt(round) })
     return { network, expected: (price) => (price.network === network ? rulesAt(price.round) : undefined) }

@@ -1,13 +1,18 @@
 import { takeTurns } from '../../lib/turns.ts'
-import { datePrices, stampSentences } from '../../protocol/proofs/date-prices.ts'
-import { type HtmlPrices, type SignedTexts, readHtmlFile } from '../../protocol/proofs/html-file.ts'
+import {
+  type HtmlPrices,
+  type SignedTexts,
+  datePrices,
+  firstPrice,
+  readHtmlFile,
+  stampSentences,
+} from '../../protocol/proofs/html-file.ts'
 import { readableNumber, readableTime } from '../../protocol/proofs/readable-text.ts'
 import { type ReaderRules, dayRules } from '../../protocol/proofs/verify-price.ts'
 import { stampRoots } from '../../protocol/stamps/authorities.ts'
 import { byId, setText } from '../dashboard/dom.ts'
-import { compareList } from './price-list-receipt.ts'
-import { type Verdict, comparePrice } from './receipt-verdict.ts'
-import { NOBODY, readTrust } from './trust.ts'
+import { type Verdict, compareList, comparePrice } from './receipt-verdict.ts'
+import { readTrust } from './trust.ts'
 
 /** The script of a receipt. It verifies the texts that the page shows: there is no second copy of them. */
 
@@ -49,7 +54,7 @@ const stampReader = { subtle: crypto.subtle, roots: stampRoots(), takeTurn: take
 
 /** Shows since when the prices are certain. For a year, this takes some seconds. */
 async function showStamps(file: HtmlPrices, rulesAt: ReaderRules): Promise<void> {
-  const [any] = file.kind === 'price' ? [file.price] : file.list.prices.flatMap(({ prices }) => prices)
+  const any = firstPrice(file)
   if (any === undefined || rulesAt === latestRules) return
   latestRules = rulesAt
   const line = byId('stamps', HTMLElement)
@@ -70,10 +75,9 @@ try {
   const minimum = document.getElementById('minimum')
   const update = (): void => {
     const minimumSigners = minimum instanceof HTMLInputElement ? minimum.valueAsNumber || 1 : 1
-    const read = readTrust(list.value, minimumSigners, file)
-    const known = 'mistake' in read ? NOBODY : read
+    const known = readTrust(list.value, minimumSigners, file)
     const verdict = file.kind === 'price' ? comparePrice(file.price, known) : compareList(file.list, known)
-    show('mistake' in read ? read.mistake : verdict)
+    show(known.mistake ?? verdict)
     void showStamps(file, known.rulesAt)
     // Only a fingerprint confirms names.
     byId('claim', HTMLElement).hidden = verdict.state === 'good' && known.listed === 'member'

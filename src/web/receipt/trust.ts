@@ -16,18 +16,15 @@ export interface ReaderTrust {
   readonly whose: string
   /** What a trusted signer is. */
   readonly listed: string
-}
-
-/** Why that is not known. */
-interface Mistake {
-  readonly mistake: Verdict
+  /** Why what the reader has typed names nobody. */
+  readonly mistake?: Verdict
 }
 
 /** Before the reader has named anybody. */
-export const NOBODY: ReaderTrust = { rulesAt: () => ({}), isOpen: true, whose: '', listed: '' }
+const NOBODY: ReaderTrust = { rulesAt: () => ({}), isOpen: true, whose: '', listed: '' }
 
 /** The network of a file, and its signed versions, which are not trusted before the reader has their fingerprint. */
-export interface FileNetwork {
+interface FileNetwork {
   readonly network: string
   readonly versions: readonly unknown[]
 }
@@ -37,7 +34,7 @@ export interface FileNetwork {
  *
  * @param minimumSigners - how many of a list must sign
  */
-export function readTrust(text: string, minimumSigners: number, file: FileNetwork): ReaderTrust | Mistake {
+export function readTrust(text: string, minimumSigners: number, file: FileNetwork): ReaderTrust {
   const [fingerprint] = /0x[0-9a-f]{64}(?![0-9a-z])/.exec(text.toLowerCase()) ?? []
   if (fingerprint !== undefined) return trustedVersions(fingerprint as VersionId, file)
   const entries: SignerEntry[] = []
@@ -45,7 +42,7 @@ export function readTrust(text: string, minimumSigners: number, file: FileNetwor
     const entry = parseSigner(word)
     if ('expected' in entry) {
       const title = 'There is a mistake in your list'
-      return { mistake: { state: 'open', title, text: `${word} should be ${entry.expected}.` } }
+      return { ...NOBODY, mistake: { state: 'open', title, text: `${word} should be ${entry.expected}.` } }
     }
     entries.push(entry)
   }
@@ -54,11 +51,11 @@ export function readTrust(text: string, minimumSigners: number, file: FileNetwor
   return { rulesAt: () => ({ signers, minimumSigners }), isOpen: false, whose: 'your', listed: 'on your list' }
 }
 
-function trustedVersions(fingerprint: VersionId, { network, versions }: FileNetwork): ReaderTrust | Mistake {
+function trustedVersions(fingerprint: VersionId, { network, versions }: FileNetwork): ReaderTrust {
   const chain = pinnedChain({ recover: recoverAddress }, versions, fingerprint)
   if ('fault' in chain || chain[0]?.version.network !== network) {
     const text = `If a member of ${network} has told you this fingerprint, the file is false, or older than the last change of the network: ask for a new one.`
-    return { mistake: { state: 'bad', title: '✕ The network of this file has another fingerprint', text } }
+    return { ...NOBODY, mistake: { state: 'bad', title: '✕ The network of this file has another fingerprint', text } }
   }
   return { rulesAt: rulesByRound(chain), isOpen: false, whose: "the network's", listed: 'member' }
 }
