@@ -29,11 +29,8 @@ export interface Announcement {
   readonly signature: Signature
 }
 
-/** What a signer has to sign now. */
-export type DayTask =
-  | { readonly kind: 'announce'; readonly day: UnsignedDay }
-  /** The decision has to be on the disk before the signature is used. */
-  | { readonly kind: 'sign'; readonly day: UnsignedDay }
+/** What a signer has to sign now. With `sign`, the decision has to be on the disk before the signature is used. */
+type DayTask = { readonly kind: 'announce' | 'sign'; readonly day: UnsignedDay }
 
 export interface DayAgreementOptions extends SignersOfToday {
   readonly own: Address

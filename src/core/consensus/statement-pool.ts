@@ -27,9 +27,6 @@ export interface PoolView extends Omit<Pool, 'rounds' | 'equivocations' | 'get' 
   get(id: StatementId): StatementView | undefined
 }
 
-/** A statement whose round is still being collected. */
-export type CollectedStatement = Pick<HeldStatement, 'id' | 'phase' | 'signatures'>
-
 interface HeldInSlot {
   readonly states: Set<StatementState>
   /** Who is known to have signed two statements of the slot. */
@@ -143,11 +140,9 @@ export class Pool {
   }
 
   /** Statements of rounds that are still being collected, except those that the table refused; in no order. */
-  *pending(now: Instant): Iterable<CollectedStatement> {
-    for (const state of this.#states.values()) {
-      if (state.phase === 'parked' || this.rounds.hasEnded(state.statement.round, now.wallMs)) continue
-      yield { id: state.id, phase: state.phase, signatures: state.signatures }
-    }
+  pending(now: Instant): readonly Pick<HeldStatement, 'id' | 'phase' | 'signatures'>[] {
+    const states = [...this.#states.values()].filter(({ phase }) => phase !== 'parked')
+    return states.filter(({ statement }) => !this.rounds.hasEnded(statement.round, now.wallMs))
   }
 
   heldIds(): Iterable<StatementId> {
@@ -221,11 +216,8 @@ class Rounds {
   }
 
   #of(round: Round): HeldInRound {
-    let held = this.#rounds.get(round)
-    if (held === undefined) {
-      held = { states: new Set(), signers: new Set() }
-      this.#rounds.set(round, held)
-    }
+    const held = this.#rounds.get(round) ?? { states: new Set(), signers: new Set() }
+    this.#rounds.set(round, held)
     return held
   }
 }
