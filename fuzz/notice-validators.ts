@@ -33,7 +33,7 @@ export const noticeValidators: Target = {
       inputs += 1
       const status = await node.receiveStatus(input, `peer ${inputs}`)
       const refusals = await node.receiveRefusals(input, `peer ${inputs}`)
-      node.seen.length = 0
+      node.taken.length = 0
       rule(node.logger.at('error').length === faults, 'no internal error is logged')
       rule(node.directory.nodes().length <= NODES_AT_MOST, 'the number of known nodes is limited')
       for (const { signer, signature, refusal } of node.refused.splice(0)) {

@@ -44,16 +44,11 @@ export interface MessageType<T> extends Type<T> {
    *
    * @throws {MalformedMessageError}
    */
-  decodeAny(
-    this: void,
-    bytes: Uint8Array,
-  ): { readonly message: T; readonly differences: ReadonlySet<EncodingDifference> }
-  /** The bytes that nodes write for what {@link decodeAny} reads. @throws {MalformedMessageError} */
-  normalize(this: void, bytes: Uint8Array): Normalized
+  decodeAny(this: void, bytes: Uint8Array): Decoded<T>
 }
 
-export interface Normalized {
-  readonly bytes: Uint8Array
+export interface Decoded<T> {
+  readonly message: T
   /** None when nodes of every version read the message as it was. */
   readonly differences: ReadonlySet<EncodingDifference>
 }
@@ -130,10 +125,21 @@ export const uint64: Type<bigint> = {
   write: (output, value) => output.uint64(value),
 }
 
-export const sint64: Type<bigint> = {
+/** A number beyond the safe integers is read as ±2^53, which is not safe either. */
+function toNumber(value: bigint | string): number {
+  return Math.max(-(2 ** 53), Math.min(2 ** 53, Number(value)))
+}
+
+export const uint64Number: Type<number> = {
   wireType: WireType.Varint,
-  absent: 0n,
-  read: (input) => BigInt(input.sint64()),
+  absent: 0,
+  read: (input) => toNumber(input.uint64()),
+  write: (output, value) => output.uint64(value),
+}
+
+export const sint64Number: Type<number> = {
+  ...uint64Number,
+  read: (input) => toNumber(input.sint64()),
   write: (output, value) => output.sint64(value),
 }
 
@@ -257,13 +263,6 @@ export function message<T extends object>(fields: { readonly [Name in keyof T]: 
     }
   }
 
-  function decodeAny(data: Uint8Array): { readonly message: T; readonly differences: ReadonlySet<EncodingDifference> } {
-    const differences = new Set<EncodingDifference>()
-    return { message: decode(data, differences), differences }
-  }
-
-  const encode = (value: T): Uint8Array<ArrayBuffer> => writeFields(new BinaryWriter(), value).finish()
-
   return {
     wireType: WireType.LengthDelimited,
     absent,
@@ -274,12 +273,11 @@ export function message<T extends object>(fields: { readonly [Name in keyof T]: 
       return readFields(input.nested(), input.isLenient ? before : absent)
     },
     write: (output, value) => writeFields(output.fork(), value).join(),
-    encode,
+    encode: (value) => writeFields(new BinaryWriter(), value).finish(),
     decode: (data) => decode(data, undefined),
-    decodeAny,
-    normalize(data) {
-      const { message: read, differences } = decodeAny(data)
-      return { bytes: encode(read), differences }
+    decodeAny(data) {
+      const differences = new Set<EncodingDifference>()
+      return { message: decode(data, differences), differences }
     },
   }
 }

@@ -2,7 +2,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises'
 import { SignatureVerifier } from '../core/gossip/signature-verifier.ts'
 import { createTimeSlice } from '../lib/async.ts'
 import { forPart } from '../lib/components.ts'
-import { receiveStatuses } from '../p2p/notices/status-receiver.ts'
+import { StatusReceiver } from '../p2p/notices/status-receiver.ts'
 import { createBootstrapView } from '../views/bootstrap-view.ts'
 import { serveNode } from './http-server.ts'
 import { openLibp2pNetwork } from './libp2p-network.ts'
@@ -33,8 +33,9 @@ export async function startBootstrapNode(
   )
   const { peerList, addresses } = peers
   const verifier = new SignatureVerifier({ curve, yieldToEventLoop: createTimeSlice(clock, nextTurn) })
-  const receiver = receiveStatuses(components, { constants, directory, verifier, createInbox })
-  shutdown.add('topic of status', () => receiver.inbox.stop())
+  const receiver = new StatusReceiver({ ...components, constants, directory, verifier })
+  const inbox = createInbox('status', receiver)
+  shutdown.add('topic of status', () => inbox.stop())
   const view = createBootstrapView({
     receiver,
     directory,
@@ -51,7 +52,7 @@ export async function startBootstrapNode(
 
   ledger?.connect(peers.members)
   view.start()
-  receiver.inbox.start()
+  inbox.start()
   peers.start()
   if (constants.signers.open) {
     logger.info('GP_SIGNERS is not set: each node is shown as it describes itself, and no status is forwarded')

@@ -5,15 +5,13 @@ import type { PoolView } from '../core/consensus/statement-pool.ts'
 import type { NodeEvents } from '../core/events.ts'
 import type { SignatureVerifier } from '../core/gossip/signature-verifier.ts'
 import { forPart } from '../lib/components.ts'
-import { OwnReport } from '../p2p/notices/own-report.ts'
-import { RefusalPublisher } from '../p2p/notices/refusal-publisher.ts'
+import { createReporter } from '../p2p/notices/own-report.ts'
 import { RefusalValidator } from '../p2p/notices/refusal-validator.ts'
 import { Refuser } from '../p2p/notices/refuser.ts'
 import { StatusPublisher } from '../p2p/notices/status-publisher.ts'
-import { receiveStatuses } from '../p2p/notices/status-receiver.ts'
+import { StatusReceiver } from '../p2p/notices/status-receiver.ts'
 import type { ConstantsByRound } from '../protocol/network.ts'
 import type { SignedRefusal } from '../protocol/refusal.ts'
-import type { StatementId } from '../protocol/statement.ts'
 import type { NodeReport, NodeStatus } from '../protocol/status.ts'
 import { AGENT_VERSION } from '../version.ts'
 import type { NodeBackends, NodeComponents } from './components.ts'
@@ -42,7 +40,7 @@ export interface Notices {
   readonly clockMonitor: ClockMonitor
   readonly refuser: Refuser
   /** What this node reports in its statuses. */
-  report(): NodeReport
+  readonly report: () => NodeReport
   start(): void
   stopWith(shutdown: Shutdown): void
 }
@@ -58,16 +56,11 @@ export function createNotices(components: NodeComponents, backends: NodeBackends
   const own = backends.key.address
   const noticeSigner = new NoticeSigner(backends.key)
 
-  const receiver = receiveStatuses(components, {
-    constants,
-    directory,
-    verifier,
-    createInbox,
-    own: { signer: own, instance, onSharedKey },
-  })
+  const ownKey = { signer: own, instance, onSharedKey }
+  const receiver = new StatusReceiver({ ...components, constants, directory, verifier, own: ownKey })
   receiver.events.subscribe((status) => events.emit(status))
   const { clockMonitor } = receiver
-  const report = new OwnReport({
+  const report = createReporter({
     events,
     clock,
     own,
@@ -79,34 +72,27 @@ export function createNotices(components: NodeComponents, backends: NodeBackends
     historyRoot: createHistoryRoot({ ...forPart(components, 'sync'), history }, { constants, historyMs }),
   })
   const statuses = new StatusPublisher(
-    {
-      ...gossip,
-      topic: topics.status,
-      noticeSigner,
-      intervalMs: () => directory.intervalMs(),
-      report: () => report.create(),
-    },
+    { ...gossip, topic: topics.status, noticeSigner, intervalMs: () => directory.intervalMs(), report },
     { peerId: peers.peerId, instance, constants, agent: AGENT_VERSION },
   )
 
-  const isCollecting = (id: StatementId): boolean => pool.get(id)?.phase === 'collecting'
-  const refusals = new RefusalPublisher({ ...gossip, topic: topics.refusals, isCollecting }, constants)
+  const refuser = new Refuser({ ...gossip, topic: topics.refusals, noticeSigner, pool, handle }, constants)
   const deliver = (received: readonly SignedRefusal[]): void => {
     for (const refusal of received) handle({ kind: 'refused', refusal })
   }
   const refusalValidator = new RefusalValidator({ pool, verifier, clock, deliver }, constants)
 
-  const inboxes = [receiver.inbox, createInbox('refusals', refusalValidator)]
+  const inboxes = [createInbox('status', receiver), createInbox('refusals', refusalValidator)]
   return {
     clockMonitor,
-    refuser: new Refuser({ noticeSigner, publisher: refusals, pool, handle, clock }, constants),
-    report: () => report.create(),
+    refuser,
+    report,
     start() {
       for (const inbox of inboxes) inbox.start()
       statuses.start()
     },
     stopWith(shutdown) {
-      shutdown.add('publisher of refusals', () => refusals.stop())
+      shutdown.add('publisher of refusals', () => refuser.stop())
       shutdown.add('publisher of statuses', () => statuses.stop())
       shutdown.add('topics of statuses and refusals', () => inboxes.forEach((inbox) => inbox.stop()))
     },

@@ -46,23 +46,12 @@ export function createSync(components: NodeComponents, parts: SyncDependencies):
   if (constants.signers.open && Number.isFinite(options.historyMs) && options.historyMs > 0) {
     common.logger.info('GP_HISTORY has no effect: an open network has no history to synchronise')
   }
-  const penalize: typeof scores.penalize = (peerId, fault) => {
+  const blame: typeof scores.penalize = (peerId, fault) => {
     incompatiblePeers.faulty(peerId, { source: 'sync', code: fault.code })
     scores.penalize(peerId, fault)
   }
-  const server = new SyncServer(
-    {
-      ...common,
-      history,
-      signersOf: (peerId) => directory.signersOf(peerId),
-      peers: {
-        isBanned: (peerId) => scores.isBanned(peerId),
-        penalizeRequest: (peerId) => scores.penalizeRequest(peerId),
-        penalize,
-      },
-    },
-    historyMs,
-  )
+  const signersOf = (peerId: string): readonly string[] => directory.signersOf(peerId)
+  const server = new SyncServer({ ...common, history, signersOf, scores, blame }, historyMs)
   streams.serve((request, peerId) => server.respond(request, peerId))
 
   const nameOf = (peerId: string): string => {
@@ -74,7 +63,7 @@ export function createSync(components: NodeComponents, parts: SyncDependencies):
     {
       ...common,
       streams,
-      blame: penalize,
+      blame,
       receive: parts.receive,
       history: history && new HistorySync({ ...common, history, verifier, budget }, historyMs),
       onServer: watchDatabaseCopies({ ...common, database: parts.backend.name, nameOf }),

@@ -55,24 +55,21 @@ export class ConnectedPeers {
   /** In order of peer ids. */
   peers(): readonly ConnectedPeer[] {
     const byPeer = Map.groupBy(this.#connections(), ({ remotePeer }) => remotePeer.toString())
-    const peers = [...byPeer].flatMap(([peerId, connections]): readonly ConnectedPeer[] => {
+    const peers = [...byPeer].map(([peerId, connections]): ConnectedPeer => {
+      const byAge = connections.toSorted((a, b) => a.timeline.open - b.timeline.open)
+      const [oldest] = byAge as [Connection]
       // While a relayed connection is replaced there are two: the direct one is used.
-      const [best] = connections.toSorted(
-        (a, b) => Number(b.direct) - Number(a.direct) || a.timeline.open - b.timeline.open,
-      )
-      if (best === undefined) return []
-      const { direction, direct, remoteAddr } = best
+      const { direction, direct, remoteAddr } = byAge.find((connection) => connection.direct) ?? oldest
       const { agentVersion, listenAddrs = [] } = this.#identified.get(peerId) ?? {}
-      const peer = {
+      return {
         peerId,
         // Any text can be sent, and this one reaches terminals and web pages.
         agent: agentVersion?.slice(0, AGENT_LENGTH).replaceAll(/[^ -~]/g, '?'),
         addresses: dialableAddresses({ direction, remote: String(remoteAddr), announced: listenAddrs.map(String) }),
-        connectedAtMs: Math.min(...connections.map(({ timeline }) => timeline.open)),
+        connectedAtMs: oldest.timeline.open,
         direction,
-        connection: direct ? ('direct' as const) : ('relayed' as const),
+        connection: direct ? 'direct' : 'relayed',
       }
-      return [peer]
     })
     return peers.toSorted((a, b) => (a.peerId < b.peerId ? -1 : 1))
   }

@@ -1,4 +1,4 @@
-import { STATUS_AHEAD_MS, STATUS_PAST_MS } from '../../src/p2p/notices/status-validator.ts'
+import { STATUS_AHEAD_MS, STATUS_PAST_MS } from '../../src/p2p/notices/status-receiver.ts'
 import type { IgnoreCode, RejectCode } from '../../src/core/gossip/validation-result.ts'
 import {
   REFUSALS_LIMIT,
@@ -15,7 +15,8 @@ import {
   type WireStatus,
   encodeStatusMessage,
 } from '../../src/p2p/notices/status-message.ts'
-import { fromHex } from '../../src/protocol/hex.ts'
+import type { Address } from '../../src/protocol/address.ts'
+import { fromHex, toHex } from '../../src/protocol/hex.ts'
 import { REPORT_PEERS_LIMIT } from '../../src/protocol/status.ts'
 import { attestFake, refusalOf } from './test-engine.ts'
 import { UNLISTED_SIGNER } from './test-inbox.ts'
@@ -76,30 +77,38 @@ const STATUSES: readonly NoticeCase[] = (
     { code: 'malformed', name: 'a truncated message', bytes: status({}).slice(0, -1) },
     { code: 'wrong-network', name: 'the name of another network', bytes: status({ network: 'another' }) },
     { code: 'bad-peer-id', name: 'a line break', bytes: status({ peerId: 'Qm\nabc' }) },
-    { code: 'bad-instance', name: '15 bytes', bytes: status({ instance: new Uint8Array(15) }) },
-    { code: 'bad-sequence', name: '2^53', bytes: status({ sequence: 2n ** 53n }) },
-    { code: 'bad-time', name: '2^53 ms', bytes: status({ sentAt: 2n ** 53n }) },
+    { code: 'bad-instance', name: '15 bytes', bytes: status({ instance: toHex(new Uint8Array(15)) }) },
+    { code: 'bad-sequence', name: '2^53', bytes: status({ sequence: 2 ** 53 }) },
+    { code: 'bad-time', name: '2^53 ms', bytes: status({ sentAt: 2 ** 53 }) },
     { code: 'bad-agent', name: 'an escape sequence', bytes: status({ agent: '\u001b[2J' }) },
     { code: 'bad-constants', name: 'no pairs', bytes: constants({ pairs: [] }) },
     { code: 'bad-constants', name: 'unsorted pairs', bytes: constants({ pairs: ['ETH-USD', 'BTC-USD'] }) },
-    { code: 'bad-constants', name: 'a maximum below the minimum', bytes: constants({ minimum: 3, maximum: 2 }) },
-    { code: 'bad-constants', name: 'a signer set hash of zeros', bytes: constants({ signers: new Uint8Array(32) }) },
-    { code: 'bad-uptime', name: '2^53 ms', bytes: reporting({ uptime: 2n ** 53n }) },
+    {
+      code: 'bad-constants',
+      name: 'a maximum below the minimum',
+      bytes: constants({ minimumSigners: 3, maximumSigners: 2 }),
+    },
+    {
+      code: 'bad-constants',
+      name: 'a signer set hash of zeros',
+      bytes: constants({ signersHash: toHex(new Uint8Array(32)) }),
+    },
+    { code: 'bad-uptime', name: '2^53 ms', bytes: reporting({ uptimeMs: 2 ** 53 }) },
     { code: 'bad-peers', name: 'a duplicate peer', bytes: reporting({ peers: ['Qm', 'Qm'] }) },
-    { code: 'bad-clock-offset', name: '−2^53 ms', bytes: reporting({ clockKnown: true, clockOffset: -(2n ** 53n) }) },
+    { code: 'bad-clock-offset', name: '−2^53 ms', bytes: reporting({ clockKnown: true, clockOffsetMs: -(2 ** 53) }) },
     {
       code: 'bad-clock-offset',
       name: 'an offset although the clock is unknown',
-      bytes: reporting({ clockOffset: 1n }),
+      bytes: reporting({ clockOffsetMs: 1 }),
     },
     {
       code: 'bad-received',
       name: 'a truncated address',
-      bytes: reporting({ received: [{ signer: new Uint8Array(19), statements: 1n, signatures: 1n }] }),
+      bytes: reporting({ received: [{ signer: toHex(new Uint8Array(19)) as Address, statements: 1, signatures: 1 }] }),
     },
-    { code: 'bad-outbox', name: '2^53 rows', bytes: reporting({ outbox: 2n ** 53n }) },
-    { code: 'bad-last-committed', name: '2^53 ms', bytes: reporting({ lastCommitted: 2n ** 53n }) },
-    { code: 'bad-history-root', name: 'zeros', bytes: reporting({ historyRoot: new Uint8Array(32) }) },
+    { code: 'bad-outbox', name: '2^53 rows', bytes: reporting({ outbox: 2 ** 53 }) },
+    { code: 'bad-last-committed', name: '2^53 ms', bytes: reporting({ lastCommittedAtMs: 2 ** 53 }) },
+    { code: 'bad-history-root', name: 'zeros', bytes: reporting({ historyRoot: toHex(new Uint8Array(32)) }) },
     {
       code: 'malformed',
       name: 'too many peers',

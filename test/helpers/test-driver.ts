@@ -17,6 +17,7 @@ import type { Observation } from '../../src/protocol/price.ts'
 import type { SignedRefusal } from '../../src/protocol/refusal.ts'
 import { createSignerSet } from '../../src/protocol/signer-set.ts'
 import type { Attestation, StatementId } from '../../src/protocol/statement.ts'
+import { silentTopic } from './silent-topic.ts'
 import { RULES } from './test-engine.ts'
 import { createKeyedHashCurve } from './keyed-hash-curve.ts'
 import { ManualClock } from './manual-clock.ts'
@@ -108,20 +109,25 @@ export function createDriver(
         },
         fixed,
       ),
-      refuser: new Refuser(
-        {
-          noticeSigner: new NoticeSigner(key),
-          publisher: {
-            publish: (refusal) => {
-              refusals.push(refusal)
-              onRefused?.(refusal)
-            },
+      refuser: Object.assign(
+        new Refuser(
+          {
+            noticeSigner: new NoticeSigner(key),
+            topic: silentTopic,
+            pool,
+            handle: (event) => driver.handle(event),
+            clock,
+            counters,
+            logger,
           },
-          pool,
-          handle: (event) => driver.handle(event),
-          clock,
+          rules,
+        ),
+        {
+          publish(refusal: SignedRefusal) {
+            refusals.push(refusal)
+            onRefused?.(refusal)
+          },
         },
-        rules,
       ),
       pendingRows,
       writer: {

@@ -2,7 +2,7 @@ import { Inbox } from '../../src/core/gossip/inbox.ts'
 import { NodeDirectory } from '../../src/p2p/notices/node-directory.ts'
 import { RefusalValidator } from '../../src/p2p/notices/refusal-validator.ts'
 import { SignatureVerifier } from '../../src/core/gossip/signature-verifier.ts'
-import { StatusValidator } from '../../src/p2p/notices/status-validator.ts'
+import { StatusReceiver } from '../../src/p2p/notices/status-receiver.ts'
 import type { ValidationResult } from '../../src/core/gossip/validation-result.ts'
 import { fromHex } from '../../src/protocol/hex.ts'
 import { agreedConstants, fixedConstants } from '../../src/protocol/network.ts'
@@ -14,7 +14,7 @@ import { ALLOWED, type TestInbox, SIGNER_PEER, createTestInbox } from './test-in
 import { createKeyedHashCurve } from './keyed-hash-curve.ts'
 import { FIRST_REPORT, noticeSigner } from './signed-notices.ts'
 import { silentTopic } from './silent-topic.ts'
-import { OBSERVED_AT, type TestSigner, alice, statement } from './statements.ts'
+import { OBSERVED_AT, type TestSigner, alice, statement, testSigner } from './statements.ts'
 
 const curve = createKeyedHashCurve()
 
@@ -72,11 +72,10 @@ export function signRefusalAgain(signer: TestSigner): SignedRefusal {
 
 export interface TestNotices extends TestInbox {
   readonly directory: NodeDirectory
-  readonly seen: SignedStatus[]
-  /** Those of them that were new. */
+  /** Statuses that were new. */
   readonly taken: SignedStatus[]
   /** Statuses that were used as clock samples. */
-  readonly clocks: SignedStatus[]
+  readonly clocks: Omit<SignedStatus, 'signature'>[]
   readonly refused: SignedRefusal[]
   receiveStatus(data: Uint8Array, from?: string): Promise<ValidationResult>
   receiveRefusals(data: Uint8Array, from?: string): Promise<ValidationResult>
@@ -86,9 +85,8 @@ export interface TestNotices extends TestInbox {
 export function createTestNotices(): TestNotices {
   const work = createTestInbox()
   const { engine, scores, clock, counters, logger } = work
-  const seen: SignedStatus[] = []
   const taken: SignedStatus[] = []
-  const clocks: SignedStatus[] = []
+  const clocks: Omit<SignedStatus, 'signature'>[] = []
   const refused: SignedRefusal[] = []
   const directory = new NodeDirectory({ clock }, { open: false })
   const verifier = new SignatureVerifier({
@@ -101,22 +99,18 @@ export function createTestNotices(): TestNotices {
     signers: createSignerSet(ALLOWED.map(({ address }) => ({ address, fromRound: undefined, toRound: undefined }))),
   }
   const components = { scores, incompatiblePeers: { validated: () => undefined }, counters, logger }
-  const statuses = new Inbox(components, {
-    topic: silentTopic,
-    label: 'status',
-    validator: new StatusValidator(
-      {
-        directory,
-        verifier,
-        clock,
-        onStatus: (signed) => void seen.push(signed),
-        onTaken: (signed) => void taken.push(signed),
-        onClock: (signed) => void clocks.push(signed),
-        self: { instance: SELF_INSTANCE },
-      },
-      rules,
-    ),
+  const receiver = new StatusReceiver({
+    clock,
+    counters,
+    logger,
+    directory,
+    verifier,
+    constants: OWN_CONSTANTS,
+    own: { signer: testSigner(99).address, instance: SELF_INSTANCE, onSharedKey: () => undefined },
   })
+  receiver.events.subscribe(({ signed }) => taken.push(signed))
+  receiver.clockMonitor.update = (signed) => void clocks.push(signed)
+  const statuses = new Inbox(components, { topic: silentTopic, label: 'status', validator: receiver })
   const refusals = new Inbox(components, {
     topic: silentTopic,
     label: 'refusals',
@@ -136,7 +130,6 @@ export function createTestNotices(): TestNotices {
   return {
     ...work,
     directory,
-    seen,
     taken,
     clocks,
     refused,

@@ -24,6 +24,8 @@ import {
   type WireReport,
   type WireStatus,
 } from '../../src/p2p/notices/status-message.ts'
+import type { Address } from '../../src/protocol/address.ts'
+import { fromHex, toHex } from '../../src/protocol/hex.ts'
 import { PAIRS_LIMIT } from '../../src/protocol/network.ts'
 import { REPORT_PEERS_LIMIT, REPORT_SIGNERS_LIMIT } from '../../src/protocol/status.ts'
 import { otherTypeOf, schemaOf } from '../helpers/message-schemas.ts'
@@ -36,16 +38,22 @@ const uint64 = fc.oneof(
   fc.bigInt({ min: 2n ** 53n - 3n, max: 2n ** 53n + 3n }),
   fc.constantFrom(0n, 2n ** 31n, 2n ** 32n - 1n, 2n ** 32n, 2n ** 63n, 2n ** 64n - 1n),
 )
-const int64 = fc.oneof(
-  fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }),
-  fc.constantFrom(0n, -1n, 1n, -(2n ** 31n), 2n ** 31n, -(2n ** 53n), -(2n ** 63n), 2n ** 63n - 1n),
-)
 const text = fc.oneof(
   fc.string({ maxLength: 64 }),
   fc.string({ unit: fc.anyCharacter, maxLength: 64 }),
   fc.constant('\uFEFFETH-USD'),
 )
 const bytes = (maxLength: number) => fc.uint8Array({ maxLength })
+const hex = (maxLength: number) => bytes(maxLength).map(toHex)
+/** Numbers of a status; status-shape.test.ts has larger ones. */
+const whole = fc.oneof(
+  fc.integer({ min: 0, max: Number.MAX_SAFE_INTEGER }),
+  fc.constantFrom(0, 2 ** 31, 2 ** 32 - 1, 2 ** 32, 2 ** 53),
+)
+const signedWhole = fc.oneof(
+  whole,
+  whole.map((number) => 0 - number),
+)
 const plain = { noNullPrototype: true } as const
 
 const anyAttestation: fc.Arbitrary<WireAttestation> = fc.record(
@@ -68,28 +76,31 @@ const anyWireConstants: fc.Arbitrary<WireConstants> = fc.record(
   {
     pairs: fc.array(text, { maxLength: 6 }),
     source: text,
-    interval: uint64,
-    quietPeriod: uint64,
-    minimum: uint32,
-    maximum: uint32,
-    deviation: uint64,
+    intervalMs: whole,
+    quietPeriodMs: whole,
+    minimumSigners: uint32,
+    maximumSigners: uint32,
+    maxDeviation: uint64,
     signerCount: uint32,
-    signers: bytes(40),
+    signersHash: hex(40),
   },
   plain,
 )
 const anyWireReport: fc.Arbitrary<WireReport> = fc.record(
   {
-    uptime: uint64,
+    uptimeMs: whole,
     peers: fc.array(text, { maxLength: 6 }),
     clockKnown: fc.boolean(),
-    clockOffset: int64,
-    received: fc.array(fc.record({ signer: bytes(24), statements: uint64, signatures: uint64 }, plain), {
-      maxLength: 4,
-    }),
-    outbox: uint64,
-    lastCommitted: uint64,
-    historyRoot: bytes(40),
+    clockOffsetMs: signedWhole,
+    received: fc.array(
+      fc.record({ signer: hex(24) as fc.Arbitrary<Address>, statements: whole, signatures: whole }, plain),
+      {
+        maxLength: 4,
+      },
+    ),
+    outbox: whole,
+    lastCommittedAtMs: whole,
+    historyRoot: hex(40),
   },
   plain,
 )
@@ -98,9 +109,9 @@ const anyWireStatus: fc.Arbitrary<WireStatus> = fc.record(
     version: uint32,
     network: text,
     peerId: text,
-    instance: bytes(20),
-    sequence: uint64,
-    sentAt: uint64,
+    instance: hex(20),
+    sequence: whole,
+    sentAt: whole,
     agent: text,
     constants: anyWireConstants,
     signature: bytes(70),
@@ -142,34 +153,34 @@ const fullStatus: WireStatus = {
   version: 1,
   network: 'gossip-price',
   peerId: '12D3KooWEyoppNCUx8Yx66oV9fJnriXwCcXwDDUA2kj6vnc6iDEp',
-  instance: new Uint8Array(16).fill(1),
-  sequence: 3n,
-  sentAt: 1_794_000_000_123n,
+  instance: toHex(new Uint8Array(16).fill(1)),
+  sequence: 3,
+  sentAt: 1_794_000_000_123,
   agent: 'gossip-price/0.1.0',
   constants: {
     pairs: ['BTC-USD', 'ETH-USD'],
     source: 'coinbase',
-    interval: 600_000n,
-    quietPeriod: 30_000n,
-    minimum: 3,
-    maximum: 16,
-    deviation: 10_000_000n,
+    intervalMs: 600_000,
+    quietPeriodMs: 30_000,
+    minimumSigners: 3,
+    maximumSigners: 16,
+    maxDeviation: 10_000_000n,
     signerCount: 4,
-    signers: new Uint8Array(32).fill(2),
+    signersHash: toHex(new Uint8Array(32).fill(2)),
   },
   signature: new Uint8Array(65).fill(3),
   report: {
-    uptime: 86_400_000n,
+    uptimeMs: 86_400_000,
     peers: ['12D3KooWone', '12D3KooWtwo'],
     clockKnown: true,
-    clockOffset: -12n,
+    clockOffsetMs: -12,
     received: [
-      { signer: new Uint8Array(20).fill(6), statements: 144n, signatures: 432n },
-      { signer: new Uint8Array(20).fill(7), statements: 0n, signatures: 7n },
+      { signer: toHex(new Uint8Array(20).fill(6)) as Address, statements: 144, signatures: 432 },
+      { signer: toHex(new Uint8Array(20).fill(7)) as Address, statements: 0, signatures: 7 },
     ],
-    outbox: 1n,
-    lastCommitted: 1_793_999_400_000n,
-    historyRoot: new Uint8Array(32).fill(8),
+    outbox: 1,
+    lastCommittedAtMs: 1_793_999_400_000,
+    historyRoot: toHex(new Uint8Array(32).fill(8)),
   },
 }
 const fullRefusals: WireRefusalMessage = {
@@ -198,6 +209,8 @@ interface Codec<T> {
   readonly inner: { readonly message: number; readonly uint64: number; readonly text: number }
   /** The byte fields of the message. */
   readonly kept: (message: T) => readonly Uint8Array[]
+  /** The message with the names and types of the schema. @default as it is */
+  readonly asInSchema?: (message: T) => unknown
   /** Its name in the schema. */
   readonly type: string
 }
@@ -214,6 +227,40 @@ const prices: Codec<WireMessage> = {
     attestations.flatMap(({ price, proposer, signatures }) => [price, proposer, ...signatures]),
   type: 'PriceMessage',
 }
+function statusAsInSchema({ instance, sequence, sentAt, constants, report, ...rest }: WireStatus): unknown {
+  return {
+    ...rest,
+    instance: fromHex(instance),
+    sequence: BigInt(sequence),
+    sentAt: BigInt(sentAt),
+    constants: {
+      pairs: constants.pairs,
+      source: constants.source,
+      interval: BigInt(constants.intervalMs),
+      quietPeriod: BigInt(constants.quietPeriodMs),
+      minimum: constants.minimumSigners,
+      maximum: constants.maximumSigners,
+      deviation: constants.maxDeviation,
+      signerCount: constants.signerCount,
+      signers: fromHex(constants.signersHash),
+    },
+    report: {
+      uptime: BigInt(report.uptimeMs),
+      peers: report.peers,
+      clockKnown: report.clockKnown,
+      clockOffset: BigInt(report.clockOffsetMs),
+      received: report.received.map(({ signer, statements, signatures }) => ({
+        signer: fromHex(signer),
+        statements: BigInt(statements),
+        signatures: BigInt(signatures),
+      })),
+      outbox: BigInt(report.outbox),
+      lastCommitted: BigInt(report.lastCommittedAtMs),
+      historyRoot: fromHex(report.historyRoot),
+    },
+  }
+}
+
 const status: Codec<WireStatus> = {
   any: anyWireStatus,
   full: fullStatus,
@@ -222,13 +269,8 @@ const status: Codec<WireStatus> = {
   limit: STATUS_BYTES_LIMIT,
   fields: 10,
   inner: { message: 8, uint64: 3, text: 2 },
-  kept: ({ instance, constants, signature, report }) => [
-    instance,
-    constants.signers,
-    signature,
-    report.historyRoot,
-    ...report.received.map(({ signer }) => signer),
-  ],
+  kept: ({ signature }) => [signature],
+  asInSchema: statusAsInSchema,
   type: 'StatusMessage',
 }
 const refusals: Codec<WireRefusalMessage> = {
@@ -253,7 +295,9 @@ const group = (field: number): number => (field << 3) | 3
 /** Decoding the longest message takes a few milliseconds; this limit detects quadratic or worse behaviour. */
 const TIME_LIMIT_MS = 2_000
 
-function suite<T>(name: string, { any, full, encode, decode, limit, fields, inner, kept, type }: Codec<T>): void {
+function suite<T>(name: string, codec: Codec<T>): void {
+  const { any, full, encode, decode, limit, fields, inner, kept, type, asInSchema = (message) => message } = codec
+
   /** The message, or undefined when the bytes are malformed; any other exception fails the test. */
   function decodeIfValid(data: Uint8Array): T | undefined {
     try {
@@ -374,7 +418,7 @@ function suite<T>(name: string, { any, full, encode, decode, limit, fields, inne
           })
           assert.deepEqual(
             read,
-            toOtherLibrary(message, (value) => Buffer.from(value)),
+            toOtherLibrary(asInSchema(message), (value) => Buffer.from(value)),
           )
         }),
         { numRuns: 60 },
@@ -385,7 +429,7 @@ function suite<T>(name: string, { any, full, encode, decode, limit, fields, inne
       fc.assert(
         fc.property(any, (message) => {
           const data = otherType
-            .encode(otherType.fromObject(toOtherLibrary(message, (value) => value) as object))
+            .encode(otherType.fromObject(toOtherLibrary(asInSchema(message), (value) => value) as object))
             .finish()
           assert.deepEqual(decode(data), message)
         }),
@@ -404,7 +448,7 @@ function suite<T>(name: string, { any, full, encode, decode, limit, fields, inne
         .encode(
           laterType.fromObject(
             withMore(
-              toOtherLibrary(full, (value) => value),
+              toOtherLibrary(asInSchema(full), (value) => value),
               more,
             ) as object,
           ),

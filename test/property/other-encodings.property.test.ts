@@ -17,7 +17,7 @@ import { alice, bob, carol, price, statement } from '../helpers/statements.ts'
 
 interface Case {
   readonly type: string
-  readonly encoding: Pick<MessageType<unknown>, 'normalize'>
+  readonly encoding: Pick<MessageType<unknown>, 'decodeAny' | 'encode'>
   readonly valid: Uint8Array
   readonly receive: (node: TestNotices, data: Uint8Array) => Promise<ValidationResult>
   /** The state of a node that results from the message. */
@@ -69,7 +69,7 @@ for (const [what, each] of Object.entries(CASES)) {
           const random = seededRandom(seed)
           const data = encodeUnusually(type, toFields(valid) as Record<string, unknown>, (limit) => random.below(limit))
           assert.deepEqual(toFields(data), toFields(valid))
-          assert.deepEqual(Buffer.from(encoding.normalize(data).bytes), Buffer.from(valid))
+          assert.deepEqual(Buffer.from(encoding.encode(encoding.decodeAny(data).message)), Buffer.from(valid))
 
           const node = createTestNotices()
           await node.receive(REFUSED)

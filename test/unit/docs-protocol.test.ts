@@ -5,7 +5,7 @@ import { type Hex, type TypedData, hashStruct, hashTypedData, keccak256, recover
 import { IGNORE_CODES, REJECT_SEVERITIES } from '../../src/core/gossip/validation-result.ts'
 import { readAttestations } from '../../src/core/gossip/price-message.ts'
 import { RefusalMessage, shapeRefusal } from '../../src/p2p/notices/refusal-message.ts'
-import { readStatus } from '../../src/p2p/notices/status-message.ts'
+import { StatusMessage, shapeStatus } from '../../src/p2p/notices/status-message.ts'
 import { fillIn } from '../../src/exchanges/exchange-answer.ts'
 import { EXCHANGES } from '../../src/exchanges/exchanges.ts'
 import { fromHex } from '../../src/protocol/hex.ts'
@@ -40,7 +40,7 @@ const DIGESTS: Readonly<Record<MessageVector['kind'], (bytes: Uint8Array) => str
     return 'fault' in read ? read.fault : statementId(read[0]?.statement ?? assert.fail('there is a statement'))
   },
   status: (bytes) => {
-    const read = readStatus(bytes, rules)
+    const read = shapeStatus(StatusMessage.decode(bytes))
     return 'fault' in read ? read.fault : statusData(read.status).digest
   },
   refusal: (bytes) => {

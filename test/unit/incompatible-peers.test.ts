@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { IncompatiblePeers, type PeerSummary } from '../../src/core/gossip/incompatible-peers.ts'
-import { SYNC_FAULTS } from '../../src/p2p/sync/sync-error.ts'
+import { SYNC_FAULTS } from '../../src/p2p/sync/sync-peer.ts'
 import { IGNORE_CODES, REJECT_CODES, accept, ignore, reject } from '../../src/core/gossip/validation-result.ts'
 import { RULES, attestFake as attest } from '../helpers/test-engine.ts'
 import { message } from '../helpers/test-inbox.ts'
@@ -60,7 +60,7 @@ describe('a peer with invalid or unsupported messages', () => {
       warned.map((verdict) => 'code' in verdict && verdict.code),
       ['version', 'encoding', ...REJECT_CODES],
     )
-    for (const code of ['oversize', 'malformed', ...Object.keys(SYNC_FAULTS)]) {
+    for (const code of Object.keys(SYNC_FAULTS)) {
       const { logger, watch } = createWatch()
       watch.faulty('peer', { source: 'sync', code })
       assert.match(logger.at('warn').join(), /^peer peer sends questions .*: /)

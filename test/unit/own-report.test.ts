@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { Emitter } from '../../src/lib/emitter.ts'
 import type { NodeActivity } from '../../src/core/events.ts'
-import { OwnReport } from '../../src/p2p/notices/own-report.ts'
+import { createReporter } from '../../src/p2p/notices/own-report.ts'
 import { StatusMessage, encodeStatusMessage, shapeStatus } from '../../src/p2p/notices/status-message.ts'
 import type { Address } from '../../src/protocol/address.ts'
 import type { Attestation } from '../../src/protocol/statement.ts'
@@ -26,7 +26,7 @@ function createReport({ peers = [] as readonly string[], offsetMs = undefined as
     root: undefined,
     newestObservedMs: undefined,
   }
-  const own = new OwnReport({
+  const own = createReporter({
     events,
     clock,
     own: alice.address,
@@ -51,32 +51,32 @@ const by = (...counts: readonly (readonly [Address, number, number])[]) =>
 
 describe('status report of a node', () => {
   it('contains no values that are unknown', () => {
-    assert.deepEqual(createReport().own.create(), FIRST_REPORT)
+    assert.deepEqual(createReport().own(), FIRST_REPORT)
   })
 
   it('contains uptime, number of pending rows and history root, with integer values', async () => {
     const { own, clock, known } = createReport()
     await clock.advance(1_234.5)
     Object.assign(known, { rows: 3, root: ROOT })
-    const { uptimeMs, outbox, historyRoot } = own.create()
+    const { uptimeMs, outbox, historyRoot } = own()
     assert.deepEqual([uptimeMs, outbox, historyRoot], [1_234, 3, ROOT])
   })
 
   it('contains the clock offset as an integer', () => {
-    const offsets = [12.4, -7.6, 0, -0.2].map((offsetMs) => createReport({ offsetMs }).own.create().clockOffsetMs)
+    const offsets = [12.4, -7.6, 0, -0.2].map((offsetMs) => createReport({ offsetMs }).own().clockOffsetMs)
     assert.deepEqual(offsets, [12, -8, 0, 0])
   })
 
   it('lists connected peers sorted and without duplicates, up to the limit', () => {
-    assert.deepEqual(createReport({ peers: ['Qb', 'Qa', 'Qb'] }).own.create().peers, ['Qa', 'Qb'])
+    assert.deepEqual(createReport({ peers: ['Qb', 'Qa', 'Qb'] }).own().peers, ['Qa', 'Qb'])
     const many = Array.from({ length: 40 }, (_, index) => `Q${99 - index}`)
-    const { peers } = createReport({ peers: many }).own.create()
+    const { peers } = createReport({ peers: many }).own()
     assert.deepEqual(peers, many.toReversed().slice(0, REPORT_PEERS_LIMIT))
   })
 
   it('lists peers of signers in preference to unknown peers', () => {
     const unknownPeers = Array.from({ length: 40 }, (_, index) => `Q${10 + index}`)
-    const { peers } = createReport({ peers: [...unknownPeers, 'signer2', 'signer1'] }).own.create()
+    const { peers } = createReport({ peers: [...unknownPeers, 'signer2', 'signer1'] }).own()
     assert.deepEqual(peers, [...unknownPeers.slice(0, REPORT_PEERS_LIMIT - 2), 'signer1', 'signer2'])
   })
 
@@ -85,7 +85,7 @@ describe('status report of a node', () => {
     receive(attest(statement({ proposer: bob.address }), bob, carol))
     receive(attest(statement({ proposer: bob.address, observedAt: OBSERVED_AT + INTERVAL_MS }), bob))
     receive(attest(statement({ proposer: alice.address }), alice, carol))
-    assert.deepEqual(own.create().received, by([bob.address, 2, 2], [carol.address, 0, 2]))
+    assert.deepEqual(own().received, by([bob.address, 2, 2], [carol.address, 0, 2]))
   })
 
   it('counts each statement and signature from the inbox once', async () => {
@@ -95,7 +95,7 @@ describe('status report of a node', () => {
     for (const signers of [[bob], [bob], [bob, carol], [bob, carol], [bob]])
       await node.receive(attest(signed, ...signers))
     for (const { attestations } of node.deliveries) attestations.forEach(receive)
-    assert.deepEqual(own.create().received, by([bob.address, 1, 1], [carol.address, 0, 1]))
+    assert.deepEqual(own().received, by([bob.address, 1, 1], [carol.address, 0, 1]))
   })
 
   it('lists the signers with the most signatures', () => {
@@ -109,7 +109,7 @@ describe('status report of a node', () => {
     }
     const expected = signers.slice(-REPORT_SIGNERS_LIMIT).map(({ address }) => address)
     assert.deepEqual(
-      own.create().received.map(({ signer }) => signer),
+      own().received.map(({ signer }) => signer),
       expected.toSorted(),
     )
   })
@@ -121,12 +121,12 @@ describe('status report of a node', () => {
     )
     assert.ok(older && newer)
     emitRow('disputed', newer)
-    assert.equal(own.create().lastCommittedAtMs, undefined)
+    assert.equal(own().lastCommittedAtMs, undefined)
     emitRow('committed', newer)
     emitRow('committed', older)
-    assert.equal(own.create().lastCommittedAtMs, OBSERVED_AT + INTERVAL_MS)
+    assert.equal(own().lastCommittedAtMs, OBSERVED_AT + INTERVAL_MS)
     known.newestObservedMs = OBSERVED_AT + 2 * INTERVAL_MS
-    assert.equal(own.create().lastCommittedAtMs, OBSERVED_AT + 2 * INTERVAL_MS, 'the value in the table')
+    assert.equal(own().lastCommittedAtMs, OBSERVED_AT + 2 * INTERVAL_MS, 'the value in the table')
   })
 
   it('is valid for other nodes', async () => {
@@ -134,7 +134,7 @@ describe('status report of a node', () => {
     const { own, clock, receive } = createReport({ peers, offsetMs: -0.2 })
     await clock.advance(0.7)
     for (const signer of testSigners(40)) receive(attest(statement({ proposer: bob.address }), signer))
-    const report = own.create()
+    const report = own()
     const wire = StatusMessage.decode(encodeStatusMessage(signStatus(alice, { report })))
     const shaped = shapeStatus(wire)
     assert.deepEqual('status' in shaped && shaped.status.report, report)

@@ -82,7 +82,7 @@ describe('StatusPublisher', () => {
     await node.clock.advance(30_000)
     assert.deepEqual(
       node.sent.map(({ status: { report: reported } }) => reported.outbox),
-      [1n, 2n, 3n],
+      [1, 2, 3],
     )
   })
 
@@ -138,7 +138,7 @@ describe('StatusPublisher', () => {
     await node.clock.advance(0)
     assert.deepEqual(
       node.sent.map(({ status: { sequence, sentAt } }) => [sequence, sentAt]),
-      [[BigInt(OBSERVED_AT), BigInt(OBSERVED_AT)]],
+      [[OBSERVED_AT, OBSERVED_AT]],
     )
   })
 
@@ -165,7 +165,7 @@ describe('StatusPublisher', () => {
       sequences.toSorted((a, b) => (a < b ? -1 : 1)),
     )
     assert.equal(new Set(sequences).size, 4)
-    const [first, , third] = node.sent.map(({ status: { sentAt } }) => Number(sentAt))
+    const [first, , third] = node.sent.map(({ status: { sentAt } }) => sentAt)
     assert.ok((third ?? 0) < (first ?? 0), 'the sending time follows the clock')
   })
 

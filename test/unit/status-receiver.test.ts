@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { SignatureVerifier } from '../../src/core/gossip/signature-verifier.ts'
-import { receiveStatuses } from '../../src/p2p/notices/status-receiver.ts'
+import { StatusReceiver } from '../../src/p2p/notices/status-receiver.ts'
 import { createBootstrapView } from '../../src/views/bootstrap-view.ts'
 import { Inbox } from '../../src/core/gossip/inbox.ts'
 import { NodeDirectory } from '../../src/p2p/notices/node-directory.ts'
@@ -38,20 +38,18 @@ function createReceiver(signers: readonly TestSigner[]) {
     onPeer: () => () => undefined,
     meshPeers: () => 0,
   }
-  const receiver = receiveStatuses(
-    { clock, counters, logger },
-    {
-      verifier: new SignatureVerifier({ curve: createKeyedHashCurve(), yieldToEventLoop: () => Promise.resolve() }),
-      constants: fixedConstants(constants),
-      directory,
-      createInbox: (label, validator) =>
-        new Inbox(
-          { scores, incompatiblePeers: { validated: () => undefined }, counters, logger },
-          { topic, label, validator },
-        ),
-    },
-  )
-  receiver.inbox.start()
+  const receiver = new StatusReceiver({
+    clock,
+    counters,
+    logger,
+    verifier: new SignatureVerifier({ curve: createKeyedHashCurve(), yieldToEventLoop: () => Promise.resolve() }),
+    constants: fixedConstants(constants),
+    directory,
+  })
+  new Inbox(
+    { scores, incompatiblePeers: { validated: () => undefined }, counters, logger },
+    { topic, label: 'status', validator: receiver },
+  ).start()
   const peerList = {
     connections: () => new Map(Array.from(connected, (peerId) => [peerId, 'direct' as const])),
     peerId: 'bootstrap',

@@ -15,6 +15,7 @@ import type { Address } from '../../src/protocol/address.ts'
 import { toHex } from '../../src/protocol/hex.ts'
 import { DEVIATION_SCALE } from '../../src/protocol/network.ts'
 import * as fc from '../helpers/fast-check.ts'
+import { otherTypeOf } from '../helpers/message-schemas.ts'
 import { FIRST_REPORT, anyStatus, constants, noticeSigner, report, status } from '../helpers/signed-notices.ts'
 import { alice } from '../helpers/statements.ts'
 
@@ -22,7 +23,7 @@ const signer = noticeSigner(alice)
 const signed = signer.signStatus(status())
 const valid = StatusMessage.decode(encodeStatusMessage(signed))
 
-const TOO_LARGE = BigInt(Number.MAX_SAFE_INTEGER) + 1n
+const TOO_LARGE = Number.MAX_SAFE_INTEGER + 1
 /** The maximum message size given in docs/protocol.md. */
 const LONGEST_BYTES = 6_274
 const HASH = new Uint8Array(32).fill(7)
@@ -87,8 +88,8 @@ const faults: Readonly<Record<string, readonly [Partial<WireStatus>, RejectCode]
   'no peer id': [{ peerId: '' }, 'bad-peer-id'],
   'a peer id of 129 characters': [{ peerId: 'Q'.repeat(129) }, 'bad-peer-id'],
   'a peer id with a line break': [{ peerId: 'Qm\n' }, 'bad-peer-id'],
-  'an instance of 15 bytes': [{ instance: new Uint8Array(15) }, 'bad-instance'],
-  'an instance of 17 bytes': [{ instance: new Uint8Array(17) }, 'bad-instance'],
+  'an instance of 15 bytes': [{ instance: toHex(new Uint8Array(15)) }, 'bad-instance'],
+  'an instance of 17 bytes': [{ instance: toHex(new Uint8Array(17)) }, 'bad-instance'],
   'a sequence above 2^53 − 1': [{ sequence: TOO_LARGE }, 'bad-sequence'],
   'a time above 2^53 − 1': [{ sentAt: TOO_LARGE }, 'bad-time'],
   'no agent': [{ agent: '' }, 'bad-agent'],
@@ -108,60 +109,77 @@ const faultyConstants: Readonly<Record<string, Partial<WireConstants>>> = {
   'pairs out of order': { pairs: ['ETH-USD', 'BTC-USD'] },
   'a pair twice': { pairs: ['ETH-USD', 'ETH-USD'] },
   'an invalid source name': { source: '-' },
-  'an interval of 0': { interval: 0n },
-  'an interval above 2^53 − 1': { interval: TOO_LARGE },
-  'a quiet period of 0': { quietPeriod: 0n },
-  'a quiet period above 2^53 − 1': { quietPeriod: TOO_LARGE },
-  'a minimum of 0': { minimum: 0 },
-  'a minimum above the maximum': { minimum: 17 },
-  'a maximum of 65': { maximum: 65 },
-  'a deviation above 100 %': { deviation: DEVIATION_SCALE + 1n },
+  'an interval of 0': { intervalMs: 0 },
+  'an interval above 2^53 − 1': { intervalMs: TOO_LARGE },
+  'a quiet period of 0': { quietPeriodMs: 0 },
+  'a quiet period above 2^53 − 1': { quietPeriodMs: TOO_LARGE },
+  'a minimum of 0': { minimumSigners: 0 },
+  'a minimum above the maximum': { minimumSigners: 17 },
+  'a maximum of 65': { maximumSigners: 65 },
+  'a deviation above 100 %': { maxDeviation: DEVIATION_SCALE + 1n },
   'a signer count above 65,535': { signerCount: 65_536 },
-  'a signer set hash of 31 bytes': { signers: HASH.subarray(1) },
-  'a signer set hash of 33 bytes': { signers: new Uint8Array(33).fill(7) },
-  'signers without a hash': { signers: new Uint8Array(32) },
+  'a signer set hash of 31 bytes': { signersHash: toHex(HASH.subarray(1)) },
+  'a signer set hash of 33 bytes': { signersHash: toHex(new Uint8Array(33).fill(7)) },
+  'signers without a hash': { signersHash: toHex(new Uint8Array(32)) },
   'a hash without signers': { signerCount: 0 },
 }
 
 /** Entries of two signers with received statements or signatures. */
-const ONE: WireReport['received'][number] = { signer: new Uint8Array(20).fill(1), statements: 1n, signatures: 0n }
-const TWO: WireReport['received'][number] = { signer: new Uint8Array(20).fill(2), statements: 0n, signatures: 1n }
+const ONE: WireReport['received'][number] = {
+  signer: toHex(new Uint8Array(20).fill(1)) as Address,
+  statements: 1,
+  signatures: 0,
+}
+const TWO: WireReport['received'][number] = {
+  signer: toHex(new Uint8Array(20).fill(2)) as Address,
+  statements: 0,
+  signatures: 1,
+}
 
 const faultyReports: Readonly<Record<string, readonly [Partial<WireReport>, RejectCode]>> = {
-  'an uptime above 2^53 − 1 ms': [{ uptime: TOO_LARGE }, 'bad-uptime'],
+  'an uptime above 2^53 − 1 ms': [{ uptimeMs: TOO_LARGE }, 'bad-uptime'],
   'a peer without a name': [{ peers: [''] }, 'bad-peers'],
   'a peer of 65 characters': [{ peers: ['Q'.repeat(65)] }, 'bad-peers'],
   'a peer with a line break': [{ peers: ['Qm\n'] }, 'bad-peers'],
   'peers out of order': [{ peers: ['Qn', 'Qm'] }, 'bad-peers'],
   'a peer twice': [{ peers: ['Qm', 'Qm'] }, 'bad-peers'],
-  'a clock ahead by more than 2^53 − 1 ms': [{ clockOffset: TOO_LARGE }, 'bad-clock-offset'],
-  'a clock behind by more than 2^53 − 1 ms': [{ clockOffset: -TOO_LARGE }, 'bad-clock-offset'],
-  'a clock offset that is marked as unknown': [{ clockKnown: false, clockOffset: 1n }, 'bad-clock-offset'],
-  'a signer of 19 bytes': [{ received: [{ ...ONE, signer: new Uint8Array(19).fill(1) }] }, 'bad-received'],
-  'a signer of 21 bytes': [{ received: [{ ...ONE, signer: new Uint8Array(21).fill(1) }] }, 'bad-received'],
+  'a clock ahead by more than 2^53 − 1 ms': [{ clockOffsetMs: TOO_LARGE }, 'bad-clock-offset'],
+  'a clock behind by more than 2^53 − 1 ms': [{ clockOffsetMs: -TOO_LARGE }, 'bad-clock-offset'],
+  'a clock offset that is marked as unknown': [{ clockKnown: false, clockOffsetMs: 1 }, 'bad-clock-offset'],
+  'a signer of 19 bytes': [
+    { received: [{ ...ONE, signer: toHex(new Uint8Array(19).fill(1)) as Address }] },
+    'bad-received',
+  ],
+  'a signer of 21 bytes': [
+    { received: [{ ...ONE, signer: toHex(new Uint8Array(21).fill(1)) as Address }] },
+    'bad-received',
+  ],
   'more statements than 2^53 − 1': [{ received: [{ ...ONE, statements: TOO_LARGE }] }, 'bad-received'],
   'more signatures than 2^53 − 1': [{ received: [{ ...ONE, signatures: TOO_LARGE }] }, 'bad-received'],
-  'a signer without statements and signatures': [{ received: [ONE, { ...TWO, signatures: 0n }] }, 'bad-received'],
+  'a signer without statements and signatures': [{ received: [ONE, { ...TWO, signatures: 0 }] }, 'bad-received'],
   'signers out of order': [{ received: [TWO, ONE] }, 'bad-received'],
   'a signer twice': [{ received: [ONE, { ...TWO, signer: ONE.signer }] }, 'bad-received'],
   'more pending rows than 2^53 − 1': [{ outbox: TOO_LARGE }, 'bad-outbox'],
-  'a row observed after 2^53 − 1 ms': [{ lastCommitted: TOO_LARGE }, 'bad-last-committed'],
-  'a root of 31 bytes': [{ historyRoot: HASH.subarray(1) }, 'bad-history-root'],
-  'a root of 33 bytes': [{ historyRoot: new Uint8Array(33).fill(7) }, 'bad-history-root'],
-  'a root of zeros, which is reserved for a missing root': [{ historyRoot: new Uint8Array(32) }, 'bad-history-root'],
+  'a row observed after 2^53 − 1 ms': [{ lastCommittedAtMs: TOO_LARGE }, 'bad-last-committed'],
+  'a root of 31 bytes': [{ historyRoot: toHex(HASH.subarray(1)) }, 'bad-history-root'],
+  'a root of 33 bytes': [{ historyRoot: toHex(new Uint8Array(33).fill(7)) }, 'bad-history-root'],
+  'a root of zeros, which is reserved for a missing root': [
+    { historyRoot: toHex(new Uint8Array(32)) },
+    'bad-history-root',
+  ],
 }
 
 describe('shapeStatus: valid reports', () => {
   it('accepts a report without any known values', () => {
     const nothing: WireReport = {
-      uptime: 0n,
+      uptimeMs: 0,
       peers: [],
       clockKnown: false,
-      clockOffset: 0n,
+      clockOffsetMs: 0,
       received: [],
-      outbox: 0n,
-      lastCommitted: 0n,
-      historyRoot: new Uint8Array(),
+      outbox: 0,
+      lastCommittedAtMs: 0,
+      historyRoot: toHex(new Uint8Array()),
     }
     const shaped = shapeOf({ report: nothing })
     assert.ok('status' in shaped)
@@ -169,7 +187,7 @@ describe('shapeStatus: valid reports', () => {
   })
 
   it('distinguishes a clock offset of 0 from an unknown one', () => {
-    const shaped = shapeOf({ report: { ...valid.report, clockKnown: true, clockOffset: 0n } })
+    const shaped = shapeOf({ report: { ...valid.report, clockKnown: true, clockOffsetMs: 0 } })
     assert.equal('status' in shaped && shaped.status.report.clockOffsetMs, 0)
   })
 })
@@ -193,16 +211,30 @@ describe('shapeStatus: invalid statuses', () => {
     })
   }
 
+  it('reads the largest 64-bit numbers as too large, also after it has encoded them again', () => {
+    const other = otherTypeOf('StatusMessage')
+    const fields = other.toObject(other.decode(encodeStatusMessage(signed)), { longs: String })
+    for (const [changes, fault] of [
+      [{ sequence: String(2n ** 64n - 1n) }, 'bad-sequence'],
+      [{ report: { clockKnown: true, clockOffset: String(2n ** 63n - 1n) } }, 'bad-clock-offset'],
+      [{ report: { clockKnown: true, clockOffset: String(-(2n ** 63n)) } }, 'bad-clock-offset'],
+    ] as const) {
+      const wire = StatusMessage.decode(other.encode(other.fromObject({ ...fields, ...changes })).finish())
+      assert.deepEqual(shapeStatus(wire), { fault })
+      assert.deepEqual(StatusMessage.decode(StatusMessage.encode(wire)), wire)
+    }
+  })
+
   it('returns the code of the first fault', () => {
     const order = ['peerId', 'instance', 'sequence', 'sentAt', 'agent', 'constants', 'report', 'signature'] as const
     const allInvalid: Pick<WireStatus, (typeof order)[number]> = {
       peerId: '',
-      instance: new Uint8Array(),
+      instance: toHex(new Uint8Array()),
       sequence: TOO_LARGE,
       sentAt: TOO_LARGE,
       agent: '',
       constants: { ...valid.constants, pairs: [] },
-      report: { ...valid.report, uptime: TOO_LARGE },
+      report: { ...valid.report, uptimeMs: TOO_LARGE },
       signature: new Uint8Array(),
     }
     const codes = order.map((_, validCount) => {

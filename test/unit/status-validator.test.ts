@@ -2,17 +2,22 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { NodeDirectory } from '../../src/p2p/notices/node-directory.ts'
 import { SignatureVerifier } from '../../src/core/gossip/signature-verifier.ts'
-import { StatusValidator } from '../../src/p2p/notices/status-validator.ts'
+import { StatusReceiver } from '../../src/p2p/notices/status-receiver.ts'
 import { encodeStatusMessage } from '../../src/p2p/notices/status-message.ts'
 import type { Address } from '../../src/protocol/address.ts'
 import { type Round, roundAt } from '../../src/protocol/statement.ts'
+import type { NodeStatus } from '../../src/protocol/status.ts'
 import { SIGNER_PEER, UNLISTED_SIGNER, createTestInbox } from '../helpers/test-inbox.ts'
 import { UNRECOVERABLE } from '../helpers/keyed-hash-curve.ts'
-import { SELF_INSTANCE, createTestNotices, signStatus } from '../helpers/test-notices.ts'
+import { CONSTANTS, OWN_CONSTANTS, SELF_INSTANCE, createTestNotices, signStatus } from '../helpers/test-notices.ts'
 import { useUpTimeBudget } from '../helpers/test-scores.ts'
-import { INTERVAL_MS, OBSERVED_AT, alice, bob, carol, dave, statement } from '../helpers/statements.ts'
+import { INTERVAL_MS, OBSERVED_AT, alice, bob, carol, dave } from '../helpers/statements.ts'
 
-describe('StatusValidator', () => {
+function withQuietPeriod(quietPeriodMs: number, signer: typeof alice, status: Partial<NodeStatus> = {}): Uint8Array {
+  return encodeStatusMessage(signStatus(signer, { ...status, constants: { ...CONSTANTS, quietPeriodMs } }))
+}
+
+describe('StatusReceiver', () => {
   it('registers the sending peer as the peer of an allowed signer', async () => {
     const node = createTestNotices()
     const data = encodeStatusMessage(signStatus(alice, { peerId: 'newcomer' }))
@@ -41,14 +46,14 @@ describe('StatusValidator', () => {
     assert.deepEqual(codes, ['signer-not-allowed', 'too-soon', 'budget', 'budget'])
   })
 
-  it('reports seen and accepted statuses separately, and only of allowed signers and connected peers', async () => {
+  it('compares the constants of statuses also when it does not take them, but only of allowed signers and connected peers', async () => {
     const node = createTestNotices()
-    await node.receiveStatus(encodeStatusMessage(signStatus(alice)))
-    await node.receiveStatus(encodeStatusMessage(signStatus(alice, { sequence: OBSERVED_AT + 1 })))
-    await node.receiveStatus(encodeStatusMessage(signStatus(UNLISTED_SIGNER)))
-    await node.receiveStatus(encodeStatusMessage(signStatus(UNLISTED_SIGNER, { peerId: 'unknown' })), 'unknown')
+    await node.receiveStatus(withQuietPeriod(1, alice))
+    await node.receiveStatus(withQuietPeriod(2, alice, { sequence: OBSERVED_AT + 1 }))
+    await node.receiveStatus(withQuietPeriod(3, UNLISTED_SIGNER))
+    await node.receiveStatus(withQuietPeriod(4, UNLISTED_SIGNER, { peerId: 'unknown' }), 'unknown')
     assert.deepEqual(
-      node.seen.map(({ signer }) => signer),
+      node.logger.at('warn').map((line) => line.slice(0, 42).toLowerCase()),
       [alice.address, alice.address, UNLISTED_SIGNER.address],
     )
     assert.deepEqual(
@@ -80,25 +85,20 @@ describe('StatusValidator', () => {
   })
 
   it('accepts signers of the previous, current and next round because clocks differ', async () => {
-    const { curve, clock, scores } = createTestInbox()
+    const { curve, clock, scores, counters, logger } = createTestInbox()
     const now = roundAt(OBSERVED_AT, INTERVAL_MS)
     const rounds = new Map([alice, bob, carol, dave].map(({ address }, index) => [address, now + index - 1]))
-    const validator = new StatusValidator(
-      {
-        directory: new NodeDirectory({ clock }, { open: false }),
-        verifier: new SignatureVerifier({ curve, yieldToEventLoop: () => Promise.resolve() }),
-        clock,
-        onStatus: () => undefined,
-        onTaken: () => undefined,
-        onClock: () => undefined,
-        self: { instance: SELF_INSTANCE },
+    const validator = new StatusReceiver({
+      directory: new NodeDirectory({ clock }, { open: false }),
+      verifier: new SignatureVerifier({ curve, yieldToEventLoop: () => Promise.resolve() }),
+      clock,
+      counters,
+      logger,
+      constants: {
+        ...OWN_CONSTANTS,
+        signers: { ...OWN_CONSTANTS.signers, allows: (signer: Address, round: Round) => rounds.get(signer) === round },
       },
-      {
-        network: statement().network,
-        intervalMs: INTERVAL_MS,
-        signers: { allows: (signer: Address, round: Round) => rounds.get(signer) === round },
-      },
-    )
+    })
     const kinds: string[] = []
     for (const signer of [alice, bob, carol, dave]) {
       const data = encodeStatusMessage(signStatus(signer, { peerId: signer.address }))
@@ -117,7 +117,7 @@ describe('StatusValidator', () => {
   })
 })
 
-describe('StatusValidator: clock samples', () => {
+describe('StatusReceiver: clock samples', () => {
   const DAY_MS = 86_400_000
   const old = (sequence: number): Uint8Array =>
     encodeStatusMessage(signStatus(alice, { sentAt: OBSERVED_AT - DAY_MS, sequence }))
@@ -143,14 +143,14 @@ describe('StatusValidator: clock samples', () => {
       [bob, OBSERVED_AT + DAY_MS, 'early'],
       [UNLISTED_SIGNER, OBSERVED_AT + DAY_MS, 'early'],
     ] as const) {
-      const data = encodeStatusMessage(signStatus(signer, { sentAt, peerId: 'sender' }))
+      const data = withQuietPeriod(1, signer, { sentAt, peerId: 'sender' })
       assert.deepEqual(await node.receiveStatus(data, 'sender'), { kind: 'ignore', code })
     }
     assert.deepEqual(
       node.clocks.map(({ signer }) => signer),
       [alice.address, bob.address],
     )
-    assert.deepEqual([node.seen, node.directory.nodes()], [[], []])
+    assert.deepEqual([node.logger.at('warn'), node.directory.nodes()], [[], []])
   })
 
   it('verifies each stale status once, within the time budget of unknown peers', async () => {
@@ -180,7 +180,7 @@ describe('StatusValidator: clock samples', () => {
   })
 })
 
-describe('StatusValidator: a signer that claims the peer ID and instance of another signer', () => {
+describe('StatusReceiver: a signer that claims the peer ID and instance of another signer', () => {
   it('does not block later statuses of the other signer', async () => {
     const node = createTestNotices()
     const claimed = { peerId: 'ofBob', instance: `0x${'b0'.repeat(16)}` } as const

@@ -4,7 +4,7 @@ import type { Topic } from './topics.ts'
 import { type ValidationResult, ignore, isNotValidated, reject } from './validation-result.ts'
 import { WIRE_VERSION, versionOfMessage } from './header.ts'
 import type { Components } from '../../lib/components.ts'
-import { MalformedMessageError, type MessageType, type Normalized } from '../../lib/protobuf.ts'
+import { type Decoded, MalformedMessageError, type MessageType } from '../../lib/protobuf.ts'
 
 /** Messages of a topic that wait for validation. */
 export const QUEUE_LIMIT = 256
@@ -17,7 +17,7 @@ export interface Validator {
   /** A message of the topic is at most this long, bytes. */
   readonly bytesLimit: number
   /** Reads encodings that the validator rejects and other protobuf libraries accept. */
-  readonly encoding: Pick<MessageType<unknown>, 'normalize'>
+  readonly encoding: Pick<MessageType<unknown>, 'decodeAny' | 'encode'>
   /** @throws {MalformedMessageError} when the bytes are no message of the topic */
   validate(data: Uint8Array, sender: Sender): ValidationResult | Promise<ValidationResult>
 }
@@ -132,19 +132,21 @@ export class Inbox {
   async #validateNormalized(data: Uint8Array, from: string, first: ValidationResult): Promise<ValidationResult> {
     // A message field in several parts can be well formed and not be what was signed. Then its signer is unknown.
     if (first.kind === 'accept' || (first.kind === 'ignore' && first.code !== 'signer-not-allowed')) return first
-    const read = normalize(this.#options.validator.encoding, data)
+    const { encoding } = this.#options.validator
+    const read = decodeAny(encoding, data)
     if (read === undefined || read.differences.size === 0) return first
-    const second = await this.#read(read.bytes, from)
+    const bytes = encoding.encode(read.message)
+    const second = await this.#read(bytes, from)
     if (second.kind === 'reject' || (first.kind === 'ignore' && second.kind === 'ignore')) return first
     if (isNotValidated(second)) return second
-    const copy = second.kind === 'accept' ? read.bytes : undefined
+    const copy = second.kind === 'accept' ? bytes : undefined
     return { kind: 'ignore', code: 'encoding', encoding: { differences: [...read.differences], copy } }
   }
 }
 
-function normalize(type: Pick<MessageType<unknown>, 'normalize'>, data: Uint8Array): Normalized | undefined {
+function decodeAny(type: Validator['encoding'], data: Uint8Array): Decoded<unknown> | undefined {
   try {
-    return type.normalize(data)
+    return type.decodeAny(data)
   } catch {
     return undefined
   }

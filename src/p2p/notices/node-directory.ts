@@ -57,35 +57,35 @@ export class NodeDirectory {
 
   /** Whether this very status is held; asked before its signer is known. */
   isHeld({ status, signature }: Pick<SignedStatus, 'status' | 'signature'>): boolean {
-    for (const signer of this.#signersByPeer.get(status.peerId) ?? []) {
+    return [...(this.#signersByPeer.get(status.peerId) ?? [])].some((signer) => {
       const known = this.#nodes.get(signer)
-      if (known !== undefined && known.status.sequence === status.sequence && equalBytes(known.signature, signature)) {
-        return true
-      }
-    }
-    return false
+      return known?.status.sequence === status.sequence && equalBytes(known.signature, signature)
+    })
   }
 
   /** Takes a status, or says why not. */
   take(signed: SignedStatus, { listed }: { readonly listed: boolean }): IgnoreCode | undefined {
-    this.#expire()
+    const nodes = this.nodes()
     const { signer, status } = signed
     const { monoMs } = this.#clock.now()
     // Keys cost nothing: an unlisted peer has one place, whatever it signs with.
-    const known = this.#nodes.get(signer) ?? (listed ? undefined : this.#unlistedOf(status.peerId))
+    const isReplaced = (node: KnownNode): boolean => !listed && !node.listed && node.status.peerId === status.peerId
+    const known = this.#nodes.get(signer) ?? nodes.find(isReplaced)
     if (known === undefined) {
-      if (this.#isFull(listed) && !this.#makeRoom()) return 'overload'
+      if (!this.#makeRoom(listed)) return 'overload'
     } else {
       const ahead = known.status.sequence - status.sequence
       // Numbers of another key, as an unlisted peer may have used before, mean nothing.
       if (known.signer === signer && ahead >= 0) return ahead === 0 ? 'known' : 'old-status'
-      if (this.#isTooSoon(known)) return 'too-soon'
+      if (monoMs - known.receivedAtMs < this.intervalMs() / 2) return 'too-soon'
       this.#forget(known, { keepsPeer: listed && known.status.peerId === status.peerId })
     }
-    const node = { ...signed, listed, receivedAtMs: monoMs }
-    this.#nodes.set(signer, node)
-    if (listed) this.#listed += 1
-    if (listed) this.#nameSignerPeer(node)
+    this.#nodes.set(signer, { ...signed, listed, receivedAtMs: monoMs })
+    if (!listed) return undefined
+    this.#listed += 1
+    this.#signersByPeer.set(status.peerId, (this.#signersByPeer.get(status.peerId) ?? new Set<Address>()).add(signer))
+    const peers = new Set([status.peerId, ...(this.#remembered.get(signer) ?? [])])
+    this.#remembered.set(signer, [...peers].slice(0, REMEMBERED_OF_ONE))
     return undefined
   }
 
@@ -127,7 +127,7 @@ export class NodeDirectory {
 
   /** How often a node of this network sends its status, milliseconds: by the number of signers online, which all know. */
   intervalMs(): number {
-    const nodes = this.#count({ listed: this.#options.isConnected === undefined })
+    const nodes = this.#options.isConnected === undefined ? this.#listed : this.#nodes.size - this.#listed
     return Math.max(STATUS_INTERVAL_MS, STATUS_INTERVAL_PER_NODE_MS * nodes)
   }
 
@@ -136,40 +136,18 @@ export class NodeDirectory {
     return INTERVALS_UNTIL_GONE * this.intervalMs()
   }
 
-  /** In an open network known signers keep their place: new ones cost nothing. */
-  #isFull(listed: boolean): boolean {
+  /**
+   * Whether there is room for another node. Where only connected peers are kept, one that has disconnected is removed for
+   * it. Otherwise known signers keep their place: in an open network new ones cost nothing.
+   */
+  #makeRoom(listed: boolean): boolean {
     const { open, isConnected } = this.#options
-    if (listed) return open && this.#count({ listed }) >= OPEN_LIMIT
-    return this.#count({ listed }) >= (isConnected === undefined ? UNLISTED_LIMIT : CONNECTED_LIMIT)
-  }
-
-  /** Removes a peer that has disconnected, where only connected peers are kept. */
-  #makeRoom(): boolean {
-    const { isConnected } = this.#options
-    if (isConnected === undefined) return false
-    const left = [...this.#nodes.values()].find(({ status }) => !isConnected(status.peerId))
+    const unlistedLimit = isConnected === undefined ? UNLISTED_LIMIT : CONNECTED_LIMIT
+    const isFull = listed ? open && this.#listed >= OPEN_LIMIT : this.#nodes.size - this.#listed >= unlistedLimit
+    if (!isFull) return true
+    const left = [...this.#nodes.values()].find(({ status }) => isConnected?.(status.peerId) === false)
     if (left !== undefined) this.#forget(left)
     return left !== undefined
-  }
-
-  #count({ listed }: { readonly listed: boolean }): number {
-    return listed ? this.#listed : this.#nodes.size - this.#listed
-  }
-
-  #unlistedOf(peerId: string): KnownNode | undefined {
-    for (const node of this.#nodes.values()) if (!node.listed && node.status.peerId === peerId) return node
-    return undefined
-  }
-
-  #isTooSoon({ receivedAtMs }: KnownNode): boolean {
-    return this.#clock.now().monoMs - receivedAtMs < this.intervalMs() / 2
-  }
-
-  #nameSignerPeer({ signer, status: { peerId } }: KnownNode): void {
-    const signers = this.#signersByPeer.get(peerId) ?? new Set()
-    this.#signersByPeer.set(peerId, signers.add(signer))
-    const earlier = this.#remembered.get(signer) ?? []
-    this.#remembered.set(signer, [peerId, ...earlier.filter((each) => each !== peerId)].slice(0, REMEMBERED_OF_ONE))
   }
 
   /** @param options - `keepsPeer`: whether its signer still names the same peer, and stays ahead of those that named it later */

@@ -1,4 +1,3 @@
-import type { TableEvent } from '../../core/table-reports.ts'
 import type { Clock } from '../../lib/clock.ts'
 import { RecentMap } from '../../lib/recent-map.ts'
 import type { PeerScores } from '../../core/gossip/peer-scores.ts'
@@ -12,7 +11,7 @@ import type { NodeEvents } from '../../core/events.ts'
 /** In an open network keys cost nothing: the signers that sent something last are counted. */
 const COUNTED_SIGNERS_LIMIT = 1_024
 
-export interface OwnReportOptions {
+interface OwnReportOptions {
   readonly events: NodeEvents
   readonly clock: Clock
   /** The signer of this node. */
@@ -27,73 +26,54 @@ export interface OwnReportOptions {
   readonly historyRoot: () => Hex | undefined
 }
 
-/** What this node reports of itself in its statuses. */
-export class OwnReport {
-  readonly #options: OwnReportOptions
-  readonly #startedAtMs: number
+/** @returns gives what this node reports of itself in its statuses */
+export function createReporter(options: OwnReportOptions): () => NodeReport {
+  const { events, clock, own, clockOffsetMs, pendingRows, history, historyRoot } = options
+  const startedAtMs = clock.now().monoMs
   /** What was received of each signer from others. */
-  readonly #received = new RecentMap<Address, ReceivedCount>({ limit: COUNTED_SIGNERS_LIMIT })
+  const received = new RecentMap<Address, ReceivedCount>({ limit: COUNTED_SIGNERS_LIMIT })
   /** When the newest row was observed that was committed while this node ran, milliseconds since the Unix epoch. */
-  #lastCommittedAtMs: number | undefined
+  let committedAtMs: number | undefined
 
-  constructor(options: OwnReportOptions) {
-    this.#options = options
-    this.#startedAtMs = options.clock.now().monoMs
-    options.events.subscribe((activity) => {
-      if (activity.kind === 'engine' && activity.event.kind === 'received') this.#count(activity.event.attestation)
-      if (activity.kind === 'table') this.#noteRows(activity.event)
-    })
+  /** @param attestation - with those signatures only that were not held before */
+  const count = ({ statement, signatures }: Attestation): void => {
+    for (const signer of signatures.keys()) {
+      if (signer === own) continue
+      const { statements, signatures: before } = received.get(signer) ?? { statements: 0, signatures: 0 }
+      // The proposer's signature comes with its statement, so a new one is a new statement.
+      const isProposer = signer === statement.proposer
+      received.set(signer, { signer, statements: statements + (isProposer ? 1 : 0), signatures: before + 1 })
+    }
   }
+  events.subscribe((activity) => {
+    if (activity.kind === 'engine' && activity.event.kind === 'received') count(activity.event.attestation)
+    const rows = activity.kind === 'table' && activity.event.kind === 'committed' ? activity.event.rows : []
+    for (const { attestation } of rows) committedAtMs = newest(committedAtMs, attestation?.statement.observedAt)
+  })
 
-  create(): NodeReport {
-    const { clock, clockOffsetMs, pendingRows, history, historyRoot } = this.#options
+  return () => {
     const offsetMs = clockOffsetMs()
     return {
-      uptimeMs: Math.floor(clock.now().monoMs - this.#startedAtMs),
-      peers: this.#peers(),
+      uptimeMs: Math.floor(clock.now().monoMs - startedAtMs),
+      peers: reportedPeers(options),
       // + 0 turns −0 into 0: that is what is signed.
       clockOffsetMs: offsetMs === undefined ? undefined : Math.round(offsetMs) + 0,
-      received: this.#mostReceived(),
+      received: [...received.values()]
+        .toSorted((a, b) => b.statements + b.signatures - (a.statements + a.signatures))
+        .slice(0, REPORT_SIGNERS_LIMIT)
+        .toSorted((a, b) => (a.signer < b.signer ? -1 : 1)),
       outbox: pendingRows(),
-      lastCommittedAtMs: newest(this.#lastCommittedAtMs, history?.newestObservedMs),
+      lastCommittedAtMs: newest(committedAtMs, history?.newestObservedMs),
       historyRoot: historyRoot(),
     }
   }
+}
 
-  #noteRows(event: TableEvent): void {
-    if (event.kind !== 'committed') return
-    for (const { attestation } of event.rows) {
-      this.#lastCommittedAtMs = newest(this.#lastCommittedAtMs, attestation?.statement.observedAt)
-    }
-  }
-
-  /** @param attestation - with those signatures only that were not held before */
-  #count({ statement, signatures }: Attestation): void {
-    for (const signer of signatures.keys()) {
-      if (signer === this.#options.own) continue
-      const { statements, signatures: before } = this.#received.get(signer) ?? { statements: 0, signatures: 0 }
-      // The proposer's signature comes with its statement, so a new one is a new statement.
-      const isProposer = signer === statement.proposer
-      this.#received.set(signer, { signer, statements: statements + (isProposer ? 1 : 0), signatures: before + 1 })
-    }
-  }
-
-  #mostReceived(): readonly ReceivedCount[] {
-    return [...this.#received.values()]
-      .toSorted((a, b) => b.statements + b.signatures - (a.statements + a.signatures))
-      .slice(0, REPORT_SIGNERS_LIMIT)
-      .toSorted((a, b) => (a.signer < b.signer ? -1 : 1))
-  }
-
-  /** Peers of signers first: anybody can create peer ids that sort before others. */
-  #peers(): readonly string[] {
-    const { connectedPeers, scores } = this.#options
-    const connected = [...new Set(connectedPeers())].toSorted()
-    const { ofSigners = [], other = [] } = Object.groupBy(connected, (peer) =>
-      scores.isSignerPeer(peer) ? 'ofSigners' : 'other',
-    )
-    return [...ofSigners, ...other].slice(0, REPORT_PEERS_LIMIT).toSorted()
-  }
+/** Peers of signers first: anybody can create peer ids that sort before others. */
+function reportedPeers({ connectedPeers, scores }: OwnReportOptions): readonly string[] {
+  const connected = [...new Set(connectedPeers())].toSorted()
+  const ofSigners = connected.filter((peer) => scores.isSignerPeer(peer))
+  return [...new Set([...ofSigners, ...connected])].slice(0, REPORT_PEERS_LIMIT).toSorted()
 }
 
 function newest(a: number | undefined, b: number | undefined): number | undefined {

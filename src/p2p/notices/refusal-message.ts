@@ -1,7 +1,7 @@
 import { equalBytes, fromHex, toHex } from '../../protocol/hex.ts'
-import { type Refusal, type SignedRefusal, isRefusalReason } from '../../protocol/refusal.ts'
+import { type SignedRefusal, isRefusalReason } from '../../protocol/refusal.ts'
 import { signatureFault } from '../../protocol/signature.ts'
-import type { Signature, StatementId } from '../../protocol/statement.ts'
+import type { StatementId } from '../../protocol/statement.ts'
 import type { RejectCode } from '../../core/gossip/validation-result.ts'
 import { HEADER, WIRE_VERSION } from '../../core/gossip/header.ts'
 import { priceFromBytes, priceToBytes } from '../../core/gossip/price-message.ts'
@@ -35,10 +35,7 @@ export type WireRefusal = Readonly<typeof OneRefusal.absent>
 export type WireRefusalMessage = Readonly<typeof RefusalMessage.absent>
 
 /** A refusal whose fields are in range and whose signature is well formed; it is not verified yet. */
-export interface ShapedRefusal {
-  readonly refusal: Refusal
-  readonly signature: Signature
-}
+export type ShapedRefusal = Omit<SignedRefusal, 'signer'>
 
 /** @param refusals - of the network, 1 to {@link REFUSALS_LIMIT}, or no node accepts the message */
 export function encodeRefusalMessage(

@@ -2,10 +2,8 @@ import type { PoolView } from '../../core/consensus/statement-pool.ts'
 import { collectWindowEnd } from '../../core/consensus/timing.ts'
 import type { MessageRules } from '../../core/gossip/price-validator.ts'
 import type { Clock } from '../../lib/clock.ts'
-import type { Address } from '../../protocol/address.ts'
 import { equalBytes } from '../../protocol/hex.ts'
 import type { SignedRefusal } from '../../protocol/refusal.ts'
-import type { Round, StatementId } from '../../protocol/statement.ts'
 import { refusalData } from '../../protocol/typed-data.ts'
 import type { Validator } from '../../core/gossip/inbox.ts'
 import type { Sender } from '../../core/gossip/peer-scores.ts'
@@ -56,7 +54,7 @@ export class RefusalValidator implements Validator {
 
     const valid: SignedRefusal[] = []
     for (const each of refusals) {
-      const found = await this.#check(each, { sender, before: valid })
+      const found = await this.#check(each, sender, valid)
       if (typeof found !== 'string') valid.push(found)
       else if (isRejectCode(found)) return reject(found)
       else left.push(found)
@@ -65,10 +63,11 @@ export class RefusalValidator implements Validator {
     return resultOfParts({ isNew: valid.length > 0, left })
   }
 
-  /** @param message - `before`: what was found valid in it so far */
+  /** @param before - what was found valid in the message so far */
   async #check(
     { refusal, signature }: ShapedRefusal,
-    { sender, before }: { readonly sender: Sender; readonly before: readonly SignedRefusal[] },
+    sender: Sender,
+    before: readonly SignedRefusal[],
   ): Promise<SignedRefusal | IgnoreCode | RejectCode> {
     const { pool, verifier, clock } = this.#components
     const id = refusal.statement
@@ -84,19 +83,15 @@ export class RefusalValidator implements Validator {
     const recovered = await verifier.recover(signed, sender.budget)
     if ('fault' in recovered) return recovered.fault
     const { signer } = recovered
-    const isRepeated = sameStatement.some((other) => other.signer === signer)
-    const code = isRepeated ? 'second-refusal' : this.#notCounted(signer, { id, round })
-    if (code === undefined) return { refusal, signer, signature }
-    if (verifier.remember(signed, signer)) sender.wasted()
-    return code
-  }
-
-  /** Why a valid refusal does not count; undefined when it does. */
-  #notCounted(signer: Address, { id, round }: { id: StatementId; round: Round }): IgnoreCode | undefined {
-    const { pool } = this.#components
-    if (!this.#rules.signers.allows(signer, round)) return 'signer-not-allowed'
-    const held = pool.get(id)
-    if (held?.refusals.has(signer) === true || held?.signedBy(signer) !== undefined) return 'second-refusal'
-    return pool.takesSigner(round, signer) ? undefined : 'round-full'
+    // The statement may have got more signatures and refusals in the meantime.
+    const now = pool.get(id)
+    const hasAnswered = now?.refusals.has(signer) === true || now?.signedBy(signer) !== undefined
+    const notCounted = (code: IgnoreCode): IgnoreCode => {
+      if (verifier.remember(signed, signer)) sender.wasted()
+      return code
+    }
+    if (!this.#rules.signers.allows(signer, round)) return notCounted('signer-not-allowed')
+    if (hasAnswered || sameStatement.some((other) => other.signer === signer)) return notCounted('second-refusal')
+    return pool.takesSigner(round, signer) ? { refusal, signer, signature } : notCounted('round-full')
   }
 }

@@ -2,32 +2,42 @@ import { type Objection, refusalFor } from '../../core/consensus/co-signer.ts'
 import type { EngineEvent } from '../../core/consensus/engine.ts'
 import type { NoticeSigner } from '../../core/consensus/notice-signer.ts'
 import type { PoolView } from '../../core/consensus/statement-pool.ts'
+import type { Topic } from '../../core/gossip/topics.ts'
 import { SigningError } from '../../keys/typed-data-signer.ts'
-import type { Clock } from '../../lib/clock.ts'
+import type { Components } from '../../lib/components.ts'
+import { partsOf } from '../../lib/lists.ts'
+import type { SignedRefusal } from '../../protocol/refusal.ts'
 import type { StatementId } from '../../protocol/statement.ts'
-import type { RefusalPublisher } from './refusal-publisher.ts'
+import { REFUSALS_LIMIT, encodeRefusalMessage } from './refusal-message.ts'
 
-interface RefuserComponents {
+/** Refusals wait until other nodes hold their statement, milliseconds, and share messages… */
+const REFUSAL_DELAY_MS = 1_000
+/** …and are repeated once while the statement is below quorum, for nodes that received it later. */
+const REFUSAL_REPEAT_MS = 20_000
+
+interface RefuserComponents extends Pick<Components, 'clock' | 'counters' | 'logger'> {
   readonly noticeSigner: Pick<NoticeSigner, 'signRefusal'>
-  readonly publisher: Pick<RefusalPublisher, 'publish'>
+  readonly topic: Pick<Topic, 'publish'>
   readonly pool: Pick<PoolView, 'get'>
   /** Passes an event to the engine. */
   readonly handle: (event: EngineEvent) => void
-  readonly clock: Clock
 }
 
-/** Tells the network why this node does not sign a statement, if there is room for another refusal. */
+/** Tells the network why this node does not co-sign statements. */
 export class Refuser {
   readonly #components: RefuserComponents
   readonly #network: string
+  readonly #stopping = new AbortController()
+  readonly #gathered: SignedRefusal[] = []
 
   constructor(components: RefuserComponents, { network }: { readonly network: string }) {
     this.#components = components
     this.#network = network
   }
 
+  /** Signs a refusal, and publishes it if its statement has room for another one. */
   async refuse(objection: Objection, id: StatementId): Promise<void> {
-    const { noticeSigner, publisher, pool, handle, clock } = this.#components
+    const { noticeSigner, pool, handle, clock } = this.#components
     const refusal = refusalFor(objection, { network: this.#network, statement: id, refusedAt: clock.now().wallMs })
     if (refusal === undefined) return
     const signed = await noticeSigner.signRefusal(refusal).catch((error: unknown) => {
@@ -37,6 +47,37 @@ export class Refuser {
     })
     if (signed === undefined) return
     handle({ kind: 'refused', refusal: signed })
-    if (pool.get(id)?.refusals.get(signed.signer) === signed) publisher.publish(signed)
+    if (pool.get(id)?.refusals.get(signed.signer) === signed) this.publish(signed)
+  }
+
+  publish(refusal: SignedRefusal): void {
+    this.#gathered.push(refusal)
+    // It fails when it is stopped, and else never.
+    if (this.#gathered.length === 1) this.#publishGathered().catch(() => undefined)
+  }
+
+  /** What is not sent yet is dropped. */
+  stop(): void {
+    this.#stopping.abort()
+  }
+
+  async #publishGathered(): Promise<void> {
+    const { clock, pool } = this.#components
+    await clock.sleep(REFUSAL_DELAY_MS, this.#stopping.signal)
+    const refusals = this.#gathered.splice(0)
+    this.#send(refusals, 0)
+    await clock.sleep(REFUSAL_REPEAT_MS, this.#stopping.signal)
+    const open = refusals.filter(({ refusal }) => pool.get(refusal.statement)?.phase === 'collecting')
+    this.#send(open, 1)
+  }
+
+  #send(refusals: readonly SignedRefusal[], attempt: number): void {
+    const { topic, counters, logger } = this.#components
+    for (const batch of partsOf(refusals, REFUSALS_LIMIT)) {
+      counters.add('gp_refusals_published_total', {}, batch.length)
+      topic
+        .publish(encodeRefusalMessage(batch, { network: this.#network, attempt }))
+        .catch((error: unknown) => logger.warn('refusals could not be published', { error }))
+    }
   }
 }

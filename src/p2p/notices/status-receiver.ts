@@ -1,65 +1,116 @@
 import { ClockMonitor, ClockOffset } from '../../core/consensus/clock-offset.ts'
+import type { NodeActivity } from '../../core/events.ts'
+import type { Validator } from '../../core/gossip/inbox.ts'
+import type { Sender } from '../../core/gossip/peer-scores.ts'
+import type { SignatureVerifier } from '../../core/gossip/signature-verifier.ts'
+import { type ValidationResult, accept, acceptFromAuthor, ignore, reject } from '../../core/gossip/validation-result.ts'
 import { type Components, forPart } from '../../lib/components.ts'
 import { Emitter } from '../../lib/emitter.ts'
-import type { Inbox, Validator } from '../../core/gossip/inbox.ts'
-import type { NodeDirectory } from './node-directory.ts'
-import type { SignatureVerifier } from '../../core/gossip/signature-verifier.ts'
-import { StatusValidator } from './status-validator.ts'
+import { TokenBuckets } from '../../lib/token-bucket.ts'
 import type { ConstantsByRound } from '../../protocol/network.ts'
-import type { SignedStatus } from '../../protocol/status.ts'
-import { type OwnKey, StatusWarnings } from './status-warnings.ts'
+import { type Round, roundAt } from '../../protocol/statement.ts'
+import { statusData } from '../../protocol/typed-data.ts'
+import type { NodeDirectory } from './node-directory.ts'
+import { STATUS_BYTES_LIMIT, StatusMessage, shapeStatus } from './status-message.ts'
+import { type OwnKey, createStatusWarnings } from './status-warnings.ts'
 
-interface StatusReceiverOptions {
+/** A status that is older than this, or this far ahead, is not taken, milliseconds. */
+export const STATUS_PAST_MS = 600_000
+export const STATUS_AHEAD_MS = 600_000
+/**
+ * Own statuses of an unknown peer that are verified whatever other unknown peers do: by one of these it becomes known. As
+ * often as a status is taken of it, and once more.
+ */
+const OWN_STATUSES = { capacity: 2, refillPerSecond: 1 / 7.5, limit: 4_096 }
+
+interface StatusReceiverComponents extends Pick<Components, 'clock' | 'counters' | 'logger'> {
   readonly constants: ConstantsByRound
   readonly directory: NodeDirectory
   readonly verifier: SignatureVerifier
-  readonly createInbox: (label: 'status', validator: Validator) => Inbox
   /** Undefined for a node without a key. */
   readonly own?: OwnKey | undefined
 }
 
-export interface ReceivedStatus {
-  readonly kind: 'status'
-  readonly signed: SignedStatus
-  /** Whether its signer is in the signer set. */
-  readonly listed: boolean
-}
+export type ReceivedStatus = Extract<NodeActivity, { readonly kind: 'status' }>
 
-export interface StatusReceiver {
-  readonly inbox: Inbox
+/**
+ * Validates statuses, and forwards those of signers. A node with neither a key nor a signer set cannot tell signers from
+ * invented ones: each peer is believed about itself only, and nothing is forwarded.
+ */
+export class StatusReceiver implements Validator {
+  readonly bytesLimit = STATUS_BYTES_LIMIT
+  readonly encoding = StatusMessage
+  /** Statuses that the directory has taken. */
   readonly events: Emitter<ReceivedStatus>
   /** Compares the clock of this machine with those of others. It warns only in a node with a key. */
   readonly clockMonitor: ClockMonitor
+  readonly #components: StatusReceiverComponents
+  readonly #offset: ClockOffset
+  readonly #warn: ReturnType<typeof createStatusWarnings>
+  readonly #knowsSigners: boolean
+  readonly #ownStatuses = new TokenBuckets<string>(OWN_STATUSES)
+
+  constructor(components: StatusReceiverComponents) {
+    const { constants, directory, own, logger } = components
+    this.#components = components
+    this.#knowsSigners = own !== undefined || !constants.signers.open
+    this.#offset = new ClockOffset(components, {
+      constants,
+      own: own?.signer,
+      lifetimeMs: () => directory.goneAfterMs(),
+    })
+    this.#warn = createStatusWarnings(forPart(components, 'network'), constants, own)
+    this.events = new Emitter(logger)
+    this.clockMonitor = new ClockMonitor({ ...forPart(components, 'clock'), offset: this.#offset })
+  }
+
+  async validate(data: Uint8Array, sender: Sender): Promise<ValidationResult> {
+    const { constants, directory, verifier, clock, own } = this.#components
+    const wire = StatusMessage.decode(data)
+    if (wire.network !== constants.network) return reject('wrong-network')
+    const shaped = shapeStatus(wire)
+    if ('fault' in shaped) return reject(shaped.fault)
+
+    const at = clock.now()
+    const { status, signature } = shaped
+    const distance = distanceOf(status.sentAt, at.wallMs)
+    if (status.instance === own?.instance || directory.isHeld(shaped)) return ignore(distance ?? 'known')
+    const isOfSender = status.peerId === sender.peerId
+    // As not validated: the peer's own copy is, when it comes.
+    if (!isOfSender && !this.#knowsSigners) return ignore(distance ?? 'budget')
+
+    const isIntroduction = isOfSender && this.#ownStatuses.take(sender.peerId, 1, at.monoMs)
+    const signed = { id: statusData(status).digest, signature }
+    const recovered = await verifier.recover(signed, isIntroduction ? undefined : sender.budget)
+    if ('fault' in recovered) {
+      if (distance !== undefined) return ignore(distance)
+      return recovered.fault === 'budget' ? ignore('budget') : reject(recovered.fault)
+    }
+    const { signer } = recovered
+    const checked = { status, signer, signature }
+    // Signers come and go with the rounds, and clocks differ.
+    const round = roundAt(at.wallMs, constants.intervalMs)
+    const near = [round - 1, round, round + 1] as Round[]
+    const listed = this.#knowsSigners && near.some((each) => constants.signers.allows(signer, each))
+    // The clock of this node may be wrong, so that of a status counts even when it is far away.
+    if (listed && own === undefined) this.#offset.take(checked, at)
+    else if (listed) this.clockMonitor.update(checked, at)
+    if (distance !== undefined || (!listed && !isOfSender)) {
+      // Not held against the sender: while a signer is added, some nodes allow it before others.
+      verifier.remember(signed, signer)
+      return ignore(distance ?? 'signer-not-allowed')
+    }
+    // Otherwise this node knows no constants that others could differ from.
+    if (this.#knowsSigners) this.#warn(checked, listed)
+    const notTaken = directory.take(checked, { listed })
+    if (notTaken !== undefined) return ignore(notTaken)
+    this.events.emit({ kind: 'status', signed: checked, listed })
+    if (!listed) return ignore('signer-not-allowed')
+    return isOfSender ? acceptFromAuthor : accept
+  }
 }
 
-/**
- * Receives statuses, and forwards those of signers. A node with neither a key nor a signer set cannot tell signers from
- * invented ones: each peer is believed about itself only, and nothing is forwarded.
- */
-export function receiveStatuses(
-  components: Pick<Components, 'clock' | 'counters' | 'logger'>,
-  { constants, directory, verifier, createInbox, own }: StatusReceiverOptions,
-): StatusReceiver {
-  const { network, intervalMs, signers } = constants
-  const knowsSigners = own !== undefined || !signers.open
-  const events = new Emitter<ReceivedStatus>(components.logger)
-  const offset = new ClockOffset(components, { constants, own: own?.signer, lifetimeMs: () => directory.goneAfterMs() })
-  const clockMonitor = new ClockMonitor({ ...forPart(components, 'clock'), offset })
-  const warnings = new StatusWarnings(forPart(components, 'network'), { ...own, constants })
-  const validator = new StatusValidator(
-    {
-      directory,
-      verifier,
-      clock: components.clock,
-      onStatus(signed, { listed }) {
-        // Otherwise this node knows no constants that others could differ from.
-        if (knowsSigners) warnings.check(signed, listed)
-      },
-      onTaken: (signed, { listed }) => events.emit({ kind: 'status', signed, listed }),
-      onClock: (signed, at) => (own === undefined ? void offset.take(signed, at) : clockMonitor.update(signed, at)),
-      self: { instance: own?.instance },
-    },
-    { network, intervalMs, signers: knowsSigners ? signers : undefined },
-  )
-  return { inbox: createInbox('status', validator), events, clockMonitor }
+function distanceOf(sentAt: number, wallMs: number): 'stale' | 'early' | undefined {
+  if (sentAt < wallMs - STATUS_PAST_MS) return 'stale'
+  return sentAt > wallMs + STATUS_AHEAD_MS ? 'early' : undefined
 }

@@ -125,7 +125,10 @@ export class HistorySync {
       const own = await history.days(range)
       if (rootOf(own) === root) return end('same')
 
-      const differing = this.#differing(own, await session.days(range))
+      const ownHashes = new Map(own.map(({ day, hash }) => [day, hash]))
+      const keyOf = ({ day, hash }: UtcDayHash): string => `${day} ${ownHashes.get(day) ?? ''} ${hash}`
+      const theirs = await session.days(range)
+      const differing = theirs.filter((day) => ownHashes.get(day.day) !== day.hash && !this.#fruitless.has(keyOf(day)))
       const startedMs = clock.now().monoMs
       const report = (daysDone: number, partOfDay = 0): void => {
         const [days, rows] = [differing.length, session.gained + session.taken.refused]
@@ -133,18 +136,18 @@ export class HistorySync {
         onProgress?.({ peerId: peer.peerId, elapsedMs, days, daysDone, part: (daysDone + partOfDay) / days, rows })
       }
       // A new node has current prices first.
-      for (const [done, { day, hash, hashes }] of differing.toReversed().entries()) {
-        const claim = `${day} ${hash}`
+      for (const [done, day] of differing.toReversed().entries()) {
+        const claim = `${day.day} ${day.hash}`
         if (!this.#claimed.has(claim)) {
           this.#claimed.add(claim)
           const before = session.gained
-          await session
-            .takeDay(day, range, (part) => report(done, part))
-            .catch((error: unknown) => {
-              this.#claimed.delete(claim)
-              throw error
-            })
-          if (session.gained === before) this.#fruitless.set(hashes, true)
+          try {
+            await session.takeDay(day.day, range, (part) => report(done, part))
+          } catch (error) {
+            this.#claimed.delete(claim)
+            throw error
+          }
+          if (session.gained === before) this.#fruitless.set(keyOf(day), true)
         }
         report(done + 1)
       }
@@ -159,13 +162,5 @@ export class HistorySync {
       this.#sessions -= 1
       if (this.#sessions === 0) this.#claimed.clear()
     }
-  }
-
-  /** The days of a peer that are worth comparing, each with its key in {@link #fruitless}. */
-  #differing(own: readonly UtcDayHash[], theirs: readonly UtcDayHash[]): (UtcDayHash & { readonly hashes: string })[] {
-    const ownHashes = new Map(own.map(({ day, hash }) => [day, hash]))
-    return theirs
-      .map(({ day, hash, leaves }) => ({ day, hash, leaves, hashes: `${day} ${ownHashes.get(day) ?? ''} ${hash}` }))
-      .filter(({ day, hash, hashes }) => ownHashes.get(day) !== hash && !this.#fruitless.has(hashes))
   }
 }

@@ -44,6 +44,8 @@ export class PeerSync {
   readonly #incompatible = new RecentMap<string, boolean>({ limit: PEERS_LIMIT })
   readonly #stopping = new AbortController()
   readonly #firstAnswer = Promise.withResolvers<void>()
+  /** Resolves when the pending statements of a peer are held here, too. */
+  readonly firstAnswer = this.#firstAnswer.promise
   #stopListening: (() => void) | undefined
   #historySessions = 0
   #hasWarned = false
@@ -51,11 +53,6 @@ export class PeerSync {
   constructor(components: PeerSyncComponents, { intervalMs }: { readonly intervalMs: number }) {
     this.#components = components
     this.#intervalMs = intervalMs
-  }
-
-  /** Resolves when the pending statements of a peer are held here, too. */
-  get firstAnswer(): Promise<void> {
-    return this.#firstAnswer.promise
   }
 
   /** Idempotent. */
@@ -128,9 +125,8 @@ export class PeerSync {
     const reason = (): Error => timeoutError(SESSION_TIMEOUT_MS, SESSION_TIME)
     const limit = { clock, ms: SESSION_TIMEOUT_MS, signal: this.#stopping.signal, reason }
     try {
-      const { taken, isComplete } = await withTimeout(limit, (signal) => this.#sync(peerId, signal))
+      const taken = await withTimeout(limit, (signal) => this.#sync(peerId, signal))
       counters.add('gp_sync_sessions_total', { outcome: taken === 0 ? 'same' : 'taken' })
-      if (!isComplete && taken > 0) this.#waiting.add(peerId)
     } catch (error) {
       const isExpected = error instanceof SyncError
       counters.add('gp_sync_sessions_total', { outcome: isExpected ? error.reason : 'internal-error' })
@@ -140,8 +136,8 @@ export class PeerSync {
     }
   }
 
-  /** @returns how many statements were taken over, and whether that is all that the time of a session allowed for */
-  async #sync(peerId: string, signal: AbortSignal): Promise<{ readonly taken: number; readonly isComplete: boolean }> {
+  /** @returns how many statements were taken over */
+  async #sync(peerId: string, signal: AbortSignal): Promise<number> {
     const { pending, clock, onServer } = this.#components
     const peer = new SyncPeer(this.#components, peerId, signal)
     const history = this.#historySessions < HISTORY_SESSIONS_AT_ONCE ? this.#components.history : undefined
@@ -151,12 +147,14 @@ export class PeerSync {
       const summary = await peer.request(request ?? { kind: 'summary', range: undefined, mark: undefined })
       onServer?.(peerId, summary.mark)
       const isSame = summary.pending === pendingDigest(pendingEntries(pending, clock.now()))
-      const taken = isSame ? 0 : await syncPending(this.#components, peer)
+      let taken = isSame ? 0 : await syncPending(this.#components, peer)
       this.#firstAnswer.resolve()
-      if (history === undefined || request === undefined) return { taken, isComplete: true }
+      if (history === undefined || request === undefined) return taken
       const result = await history.sync(peer, { opened: { range: request.range, summary } })
       this.#logResult(peerId, result)
-      return { taken: taken + result.written + result.disputed, isComplete: result.reason !== SESSION_TIME }
+      taken += result.written + result.disputed
+      if (result.reason === SESSION_TIME && taken > 0) this.#waiting.add(peerId)
+      return taken
     } finally {
       if (history !== undefined) this.#historySessions -= 1
     }

@@ -1,7 +1,7 @@
-import type { Components } from '../../lib/components.ts'
-import type { IdentifyResult, Libp2p, PeerId, Stream } from '@libp2p/interface'
+import type { Stream } from '@libp2p/interface'
 import { SYNC_PROTOCOL } from './sync-messages.ts'
 import { SyncError, type SyncErrorCode } from './sync-error.ts'
+import type { HostComponents } from '../host.ts'
 import { messageStream } from '../message-stream.ts'
 
 /** Gives the response to a request; undefined gives none, and the stream is reset. */
@@ -24,10 +24,6 @@ export const STREAMS_PER_CONNECTION = 8
 /** A stream that a peer opened is reset after this time, milliseconds: clients wait no longer either. */
 export const STREAM_TIMEOUT_MS = 10_000
 
-interface StreamComponents extends Pick<Components, 'clock' | 'counters' | 'logger'> {
-  readonly host: Libp2p
-}
-
 /** A protocol of requests and responses, with the longest of each in bytes. */
 interface RequestProtocol {
   readonly name: string
@@ -37,19 +33,19 @@ interface RequestProtocol {
 
 /** Requests over libp2p: a stream for each, with one frame in either direction. */
 export function createSyncStreams(
-  { host, clock, counters, logger }: StreamComponents,
+  { host, clock, counters, logger }: HostComponents<'clock' | 'counters' | 'logger'>,
   { name, requestLimit, responseLimit }: RequestProtocol = SYNC_PROTOCOL,
 ): RequestStreams {
   const servers = new Set<string>()
   const listeners = new Set<(peerId: string) => void>()
 
-  host.addEventListener('peer:identify', ({ detail }: CustomEvent<IdentifyResult>) => {
+  host.addEventListener('peer:identify', ({ detail }) => {
     const peerId = detail.peerId.toString()
     if (servers.has(peerId) || !detail.protocols.includes(name)) return
     servers.add(peerId)
     for (const listener of listeners) listener(peerId)
   })
-  host.addEventListener('peer:disconnect', ({ detail }: CustomEvent<PeerId>) => servers.delete(detail.toString()))
+  host.addEventListener('peer:disconnect', ({ detail }) => servers.delete(detail.toString()))
 
   async function respond(stream: Stream, peerId: string, handler: RequestHandler): Promise<void> {
     const cancel = clock.after(STREAM_TIMEOUT_MS, () =>

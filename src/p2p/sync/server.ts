@@ -46,7 +46,8 @@ export interface SyncServerComponents extends Pick<Components, 'clock' | 'counte
   readonly table: NamedServer
   /** The allowed signers whose statuses name this peer. */
   readonly signersOf: (peerId: string) => readonly string[]
-  readonly peers: Pick<PeerScores, 'isBanned' | 'penalize' | 'penalizeRequest'>
+  readonly scores: Pick<PeerScores, 'isBanned' | 'penalizeRequest'>
+  readonly blame: PeerScores['penalize']
 }
 
 /** Responds to the requests of peers. */
@@ -66,14 +67,14 @@ export class SyncServer {
 
   /** Never throws. @returns undefined when the peer is to get no response */
   async respond(bytes: Uint8Array, peerId: string): Promise<Uint8Array | undefined> {
-    const { counters, peers, constants } = this.#components
-    if (peers.isBanned(peerId)) return undefined
+    const { counters, scores, blame, constants } = this.#components
+    if (scores.isBanned(peerId)) return undefined
     const request = this.#admit(peerId) ?? decodeQuestion(bytes, constants)
     // Of what unknown peers do together none of them is guilty.
-    if (request === 'flood') peers.penalizeRequest(peerId)
+    if (request === 'flood') scores.penalizeRequest(peerId)
     if (request === 'malformed') {
       counters.add('gp_sync_answers_total', { question: 'any', outcome: request })
-      peers.penalize(peerId, { code: request, severity: REJECT_SEVERITIES[request] })
+      blame(peerId, { code: request, severity: REJECT_SEVERITIES[request] })
       return undefined
     }
     if (request === 'unknown-kind') return this.#encode('any', 'unknown-question')

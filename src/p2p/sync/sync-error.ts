@@ -1,17 +1,4 @@
 import { CodedError } from '../../lib/error-code.ts'
-import type { Severity } from '../../core/gossip/validation-result.ts'
-
-/**
- * What a peer can be blamed for in its responses, beside what is wrong with the statements themselves: those have the
- * codes of the topics.
- */
-export const SYNC_FAULTS = {
-  'wrong-answer': 'grave',
-  'bad-order': 'grave',
-  'bad-range': 'grave',
-  'not-asked': 'grave',
-  withheld: 'mild',
-} as const satisfies Readonly<Record<string, Severity>>
 
 export type SyncErrorCode =
   | 'not-connected'

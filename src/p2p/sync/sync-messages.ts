@@ -4,22 +4,7 @@ import type { UtcDay, UtcDayHash, HistoryLeaf, HistoryRange } from '../../protoc
 import type { StatementId } from '../../protocol/statement.ts'
 import { HEADER, versionOfMessage } from '../../core/gossip/header.ts'
 import { SIGNATURES_LIMIT } from '../../protocol/network.ts'
-import {
-  type Field,
-  MalformedMessageError,
-  type Type,
-  bool,
-  bytes,
-  converted,
-  field,
-  message,
-  optional,
-  repeated,
-  sparse,
-  string,
-  uint32,
-  uint64,
-} from '../../lib/protobuf.ts'
+import * as pb from '../../lib/protobuf.ts'
 
 /** The version of the sync protocol that this node speaks. */
 const SYNC_VERSION = 1
@@ -36,23 +21,24 @@ const LEAF_BYTES = 33
 const hash = hexOf<Hex>(32)
 const id = hexOf<StatementId>(32)
 const mark = hexOf<Hex>(16)
-const day = uint32 as unknown as Type<UtcDay>
-const time = converted(uint64, { absent: 0, read: readTime, write: BigInt })
-const Range = message<HistoryRange>({ fromDay: field(1, day), untilMs: field(2, time) })
-const Ids = message({ ids: repeated(1, id, IDS_LIMIT) })
+const day = pb.uint32 as unknown as pb.Type<UtcDay>
+const time = pb.converted(pb.uint64, { absent: 0, read: readTime, write: BigInt })
+const more = pb.sparse(2, pb.bool)
+const Range = pb.message<HistoryRange>({ fromDay: pb.field(1, day), untilMs: pb.field(2, time) })
+const Ids = pb.message({ ids: pb.repeated(1, id, IDS_LIMIT) })
 
 /** What one node asks another; see docs/protocol.md. */
 const QUESTIONS = {
   /** What is pending there, in one hash, and what is committed in `range`, in another. */
-  summary: optional(3, message({ range: optional(1, Range), mark: optional(2, mark) })),
+  summary: pb.optional(3, pb.message({ range: pb.optional(1, Range), mark: pb.optional(2, mark) })),
   /** The statements that are pending, those beyond `after`. */
-  pending: optional(4, message({ after: optional(1, id) })),
+  pending: pb.optional(4, pb.message({ after: pb.optional(1, id) })),
   /** Statements that are pending, with their signatures. */
-  content: optional(5, Ids),
-  days: optional(6, message({ range: field(1, Range) })),
-  leaves: optional(7, message({ range: field(1, Range), day: field(2, day), after: optional(3, id) })),
+  content: pb.optional(5, Ids),
+  days: pb.optional(6, pb.message({ range: pb.field(1, Range) })),
+  leaves: pb.optional(7, pb.message({ range: pb.field(1, Range), day: pb.field(2, day), after: pb.optional(3, id) })),
   /** Statements that are committed, with their signatures. */
-  attestations: optional(8, Ids),
+  attestations: pb.optional(8, Ids),
 }
 
 /** A pending statement as peers compare it: by who signed it, as long as others may still sign. */
@@ -63,35 +49,35 @@ export interface PendingEntry {
 }
 
 const Signers = joined(ADDRESS_BYTES, SIGNATURES_LIMIT, addressFromBytes, fromHex)
-const Pending = converted(message({ id: field(1, id), open: sparse(2, bool), signers: optional(3, Signers) }), {
+const Entry = pb.message({ id: pb.field(1, id), open: pb.sparse(2, pb.bool), signers: pb.optional(3, Signers) })
+const Pending = pb.converted(Entry, {
   absent: { id: id.absent, signers: undefined },
   read: ({ open, signers = [], ...entry }): PendingEntry => ({ ...entry, signers: open ? signers : undefined }),
   write: (entry) => ({ ...entry, open: entry.signers !== undefined }),
 })
-const Refused = converted(string, { absent: { code: '' }, read: (code) => ({ code }), write: ({ code }) => code })
-const Summary = message({
-  pending: field(1, hash),
+const Refused = pb.converted(pb.string, { absent: { code: '' }, read: (code) => ({ code }), write: ({ code }) => code })
+const Summary = pb.message({
+  pending: pb.field(1, hash),
   /** Whether the mark in the question was found in the database of the answering node. */
-  shared: sparse(2, bool),
-  mark: optional(3, mark),
+  shared: pb.sparse(2, pb.bool),
+  mark: pb.optional(3, mark),
   /** A range of history, and all of it in one hash: both, or neither. */
-  range: optional(4, Range),
-  root: optional(5, hash),
+  range: pb.optional(4, Range),
+  root: pb.optional(5, hash),
 })
-const Day = message<UtcDayHash>({ day: field(1, day), hash: field(2, hash), leaves: field(3, uint32) })
+const Day = pb.message<UtcDayHash>({ day: pb.field(1, day), hash: pb.field(2, hash), leaves: pb.field(3, pb.uint32) })
 const Leaves = joined(LEAF_BYTES, LEAVES_LIMIT, readLeaf, writeLeaf)
-const more = sparse(2, bool)
 
 /** What a node is told when it asks. */
 const ANSWERS = {
   /** Why there is no other answer; chosen by the answering node, so any text. */
-  refused: optional(3, Refused),
-  summary: optional(4, Summary),
-  pending: optional(5, message({ entries: repeated(1, Pending, PENDING_LIMIT), more })),
+  refused: pb.optional(3, Refused),
+  summary: pb.optional(4, Summary),
+  pending: pb.optional(5, pb.message({ entries: pb.repeated(1, Pending, PENDING_LIMIT), more })),
   /** Bytes of price messages. */
-  statements: optional(6, message({ messages: repeated(1, bytes, IDS_LIMIT) })),
-  days: optional(7, message({ days: repeated(1, Day, DAYS_LIMIT), more })),
-  leaves: optional(8, message({ leaves: field(1, Leaves), more })),
+  statements: pb.optional(6, pb.message({ messages: pb.repeated(1, pb.bytes, IDS_LIMIT) })),
+  days: pb.optional(7, pb.message({ days: pb.repeated(1, Day, DAYS_LIMIT), more })),
+  leaves: pb.optional(8, pb.message({ leaves: pb.field(1, Leaves), more })),
 }
 
 export type SyncQuestion = OneOf<typeof QUESTIONS>
@@ -107,7 +93,7 @@ function isComplete(answer: SyncAnswer): boolean {
 }
 
 /** The content of one of the fields, with the name of the field as its `kind`. */
-type OneOf<Fields extends Record<keyof Fields, Pick<Field<unknown>, 'absent'>>> = {
+type OneOf<Fields extends Record<keyof Fields, Pick<pb.Field<unknown>, 'absent'>>> = {
   [Kind in keyof Fields]: { readonly kind: Kind } & Readonly<NonNullable<Fields[Kind]['absent']>>
 }[keyof Fields]
 
@@ -124,11 +110,11 @@ interface Codec<Content> {
 }
 
 /** For messages that have the header and one of `fields`; of several, the first one counts. */
-function codecOf<Fields extends Record<keyof Fields, Pick<Field<unknown>, 'absent'>>>(
+function codecOf<Fields extends Record<keyof Fields, Pick<pb.Field<unknown>, 'absent'>>>(
   fields: Fields,
   isValid: (content: OneOf<Fields>) => boolean = () => true,
 ): Codec<OneOf<Fields>> {
-  const Message = message({ ...HEADER, ...(fields as object) })
+  const Message = pb.message({ ...HEADER, ...(fields as object) })
   return {
     encode: (content, { network }) => Message.encode({ version: SYNC_VERSION, network, [content.kind]: content }),
     decode(data, expected) {
@@ -140,7 +126,7 @@ function codecOf<Fields extends Record<keyof Fields, Pick<Field<unknown>, 'absen
         if (content !== undefined && !isValid(content)) return 'malformed'
         return network === expected.network ? (content ?? 'unknown-kind') : 'wrong-network'
       } catch (error) {
-        if (error instanceof MalformedMessageError) return 'malformed'
+        if (error instanceof pb.MalformedMessageError) return 'malformed'
         throw error
       }
     },
@@ -165,12 +151,12 @@ function writeLeaf({ id: text, disputed }: HistoryLeaf): Uint8Array {
 }
 
 /** Exactly so many bytes, as hexadecimal text; `0x` when the field is absent. */
-function hexOf<T extends Hex>(length: number): Type<T> {
+function hexOf<T extends Hex>(length: number): pb.Type<T> {
   const read = (content: Uint8Array): T => {
     if (content.length !== length) throw new RangeError(`${content.length} bytes where there should be ${length}`)
     return toHex(content) as T
   }
-  return converted(bytes, { absent: '0x' as T, read, write: fromHex })
+  return pb.converted(pb.bytes, { absent: '0x' as T, read, write: fromHex })
 }
 
 /** Values of `size` bytes each, one after another. */
@@ -179,11 +165,11 @@ function joined<T>(
   limit: number,
   read: (part: Uint8Array) => T,
   write: (value: T) => Uint8Array,
-): Type<readonly T[]> {
+): pb.Type<readonly T[]> {
   const readAll = (content: Uint8Array): readonly T[] => {
     const count = content.length / size
     if (!Number.isInteger(count) || count > limit) throw new RangeError(`not 0 to ${limit} times ${size} bytes`)
     return Array.from({ length: count }, (_, index) => read(content.subarray(index * size, (index + 1) * size)))
   }
-  return converted(bytes, { absent: [], read: readAll, write: (values) => Buffer.concat(values.map(write)) })
+  return pb.converted(pb.bytes, { absent: [], read: readAll, write: (values) => Buffer.concat(values.map(write)) })
 }

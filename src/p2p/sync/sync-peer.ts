@@ -2,10 +2,10 @@ import type { Components } from '../../lib/components.ts'
 import { unlessAborted, withTimeout } from '../../lib/async.ts'
 import { isAscending } from '../../lib/lists.ts'
 import type { PeerScores } from '../../core/gossip/peer-scores.ts'
-import { REJECT_SEVERITIES } from '../../core/gossip/validation-result.ts'
+import { REJECT_SEVERITIES, type Severity } from '../../core/gossip/validation-result.ts'
 import { type SyncAnswer, type SyncQuestion, decodeAnswer, encodeQuestion } from './sync-messages.ts'
 import type { RequestStreams } from './request-streams.ts'
-import { SYNC_FAULTS, SyncError, timeoutError } from './sync-error.ts'
+import { SyncError, timeoutError } from './sync-error.ts'
 
 /** A response is waited for no longer than this, milliseconds. */
 const REQUEST_TIMEOUT_MS = 10_000
@@ -26,7 +26,15 @@ export type ResponseTo<Kind extends SyncQuestion['kind']> = Extract<SyncAnswer, 
 /** Why a server refuses a request. */
 const REFUSALS = ['version', 'wrong-network', 'unknown-question', 'flood', 'overload', 'no-history', 'unavailable']
 
-const SEVERITIES = { ...REJECT_SEVERITIES, ...SYNC_FAULTS }
+/** What a peer can be blamed for in its responses. What is wrong with their statements has the codes of the topics. */
+export const SYNC_FAULTS = {
+  ...REJECT_SEVERITIES,
+  'wrong-answer': 'grave',
+  'bad-order': 'grave',
+  'bad-range': 'grave',
+  'not-asked': 'grave',
+  withheld: 'mild',
+} as const satisfies Readonly<Record<string, Severity>>
 
 export interface SyncPeerComponents extends Pick<Components, 'clock' | 'counters'> {
   readonly streams: Pick<RequestStreams, 'request'>
@@ -85,8 +93,8 @@ export class SyncPeer {
   }
 
   /** Blames the peer for a response. @returns the error to throw */
-  blame(code: keyof typeof SEVERITIES): SyncError {
-    this.#components.blame(this.peerId, { code, severity: SEVERITIES[code] })
+  blame(code: keyof typeof SYNC_FAULTS): SyncError {
+    this.#components.blame(this.peerId, { code, severity: SYNC_FAULTS[code] })
     return new SyncError('false', `the response is false: ${code}`, { reason: code })
   }
 

@@ -76,21 +76,16 @@ function describePlace(line: string, index: number): string {
   return `"${line.charAt(index)}" after "${line.slice(Math.max(0, index - 4), index)}"`
 }
 
+/** Names the wrong character, if there is only one. */
 function checksumFault(line: string): string {
-  const wrong = findMistyped(line)
-  if (wrong !== undefined) return `${describePlace(line, wrong)} is mistyped: compare it with the original`
-  return 'its end is missing, or several characters are wrong: copy the whole invitation again'
-}
-
-/** The index of the only wrong character; undefined when more than one is wrong. */
-function findMistyped(line: string): number | undefined {
   for (let index = START.length; index < line.length; index++) {
     for (const character of ALPHABET) {
       const corrected = `${line.slice(0, index)}${character}${line.slice(index + 1)}`
-      if (bech32m.decodeUnsafe(corrected, LONGEST) !== undefined) return index
+      if (bech32m.decodeUnsafe(corrected, LONGEST) === undefined) continue
+      return `${describePlace(line, index)} is mistyped: compare it with the original`
     }
   }
-  return undefined
+  return 'its end is missing, or several characters are wrong: copy the whole invitation again'
 }
 
 /** @returns undefined when `bytes` are no invitation */

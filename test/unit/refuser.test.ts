@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { RefusalPublisher } from '../../src/p2p/notices/refusal-publisher.ts'
+import { Refuser } from '../../src/p2p/notices/refuser.ts'
 import { REFUSALS_LIMIT, RefusalMessage, type WireRefusalMessage } from '../../src/p2p/notices/refusal-message.ts'
 import type { SignedRefusal } from '../../src/protocol/refusal.ts'
 import type { StatementId } from '../../src/protocol/statement.ts'
 import { ManualClock } from '../helpers/manual-clock.ts'
+import { createTestInbox } from '../helpers/test-inbox.ts'
 import { REFUSED, signRefusal } from '../helpers/test-notices.ts'
 import { RecordingCounters, RecordingLogger } from '../helpers/recorders.ts'
 import { bob } from '../helpers/statements.ts'
@@ -13,10 +14,9 @@ const REFUSAL_DELAY_MS = 1_000
 const REFUSAL_REPEAT_MS = 20_000
 
 interface TestPublisher {
-  readonly publisher: RefusalPublisher
+  readonly publisher: Refuser
   readonly clock: ManualClock
   readonly sent: WireRefusalMessage[]
-  readonly collecting: Set<StatementId>
   readonly counters: RecordingCounters
   readonly logger: RecordingLogger
   fails: boolean
@@ -25,10 +25,11 @@ interface TestPublisher {
 function createPublisher(): TestPublisher {
   const clock = new ManualClock()
   const sent: WireRefusalMessage[] = []
-  const collecting = new Set<StatementId>([REFUSED.id])
+  const { engine } = createTestInbox()
+  engine.handle({ kind: 'received', attestation: REFUSED, reemit: false }, clock.now())
   const counters = new RecordingCounters()
   const logger = new RecordingLogger()
-  const publisher = new RefusalPublisher(
+  const publisher = new Refuser(
     {
       topic: {
         publish(data) {
@@ -36,14 +37,16 @@ function createPublisher(): TestPublisher {
           return work.fails ? Promise.reject(new Error('no')) : Promise.resolve(1)
         },
       },
-      isCollecting: (id) => collecting.has(id),
+      pool: engine.pool,
+      noticeSigner: { signRefusal: () => assert.fail('nothing is signed') },
+      handle: () => assert.fail('nothing is signed'),
       clock,
       counters,
       logger,
     },
     { network: 'test-network' },
   )
-  const work: TestPublisher = { publisher, clock, sent, collecting, counters, logger, fails: false }
+  const work: TestPublisher = { publisher, clock, sent, counters, logger, fails: false }
   return work
 }
 
@@ -55,7 +58,7 @@ const many = (count: number): SignedRefusal[] =>
 const shape = ({ sent }: TestPublisher): { attempt: number; refusals: number }[] =>
   sent.map(({ attempt, refusals }) => ({ attempt, refusals: refusals.length }))
 
-describe('RefusalPublisher', () => {
+describe('Refuser: publishing', () => {
   it('publishes refusals in batches after a delay of one second', async () => {
     const node = createPublisher()
     const refusals = many(REFUSALS_LIMIT + 1)
