@@ -1,9 +1,17 @@
 import { TableUnavailableError } from '../../core/consensus/price-rows.ts'
 import { waited } from '../../lib/back-off.ts'
 import type { Components } from '../../lib/components.ts'
+import { partsOf } from '../../lib/lists.ts'
 import { RecentMap } from '../../lib/recent-map.ts'
 import type { Attestation, StatementId } from '../../protocol/statement.ts'
-import type { CommittedRow, CommittedRound, PriceReader, WrittenRow } from './price-reader.ts'
+import type {
+  CommittedRow,
+  CommittedRound,
+  PriceReader,
+  RoundOfNetwork,
+  TableChanges,
+  WrittenRow,
+} from './price-reader.ts'
 
 /** How often the table is looked at, milliseconds. A node also looks at once when it learns that there are new rows. */
 export const LOOK_EVERY_MS = { command: 1_000, node: 15_000 } as const
@@ -44,7 +52,8 @@ export class PriceFollower {
   readonly #stopping = new AbortController()
   #hint = new AbortController()
   #started: Promise<void> | undefined
-  #last: Look | undefined
+  /** What the last look found, and when it was on the monotonic clock. */
+  #last: (TableChanges & { readonly atMs: number }) | undefined
   /** Whether something may have been written of which the next first look does not tell. */
   #hasMissed = false
   /** How long it took. */
@@ -148,17 +157,18 @@ export class PriceFollower {
     const { monoMs: atMs } = clock.now()
     const last = this.#last
     const since = last && { nowMs: last.nowMs, agoMs: atMs - last.atMs }
-    const { nowMs, written, disputed } = await this.#read(prices.changes(since))
+    const changes = await this.#read(prices.changes(since))
     this.#tookMs = clock.now().monoMs - atMs
-    if (last !== undefined) {
-      const newOf = (kind: 'written' | 'disputed', rows: readonly WrittenRow[]): readonly WrittenRow[] =>
-        rows.filter((row) => !last[kind].has(row.id) && (pair ?? row.pair) === row.pair)
-      const found = newOf('written', written).filter(({ id }) => !this.#rows.has(id))
-      if (found.length > atMost) this.#forget()
-      else await this.#reportRows(found)
-      for (const row of newOf('disputed', disputed)) this.#note(row)
+    const newOf = (kind: 'written' | 'disputed'): readonly WrittenRow[] => {
+      // The first look only finds out what is there.
+      const known = new Set((last ?? changes)[kind].map(({ id }) => id))
+      return changes[kind].filter((row) => !known.has(row.id) && (pair ?? row.pair) === row.pair)
     }
-    this.#last = { nowMs, atMs, written: idsOf(written), disputed: idsOf(disputed) }
+    const found = newOf('written').filter(({ id }) => !this.#rows.has(id))
+    if (found.length > atMost) this.#forget()
+    else await this.#reportRows(found)
+    for (const row of newOf('disputed')) this.#note(row)
+    this.#last = { ...changes, atMs }
     if (!this.#hasMissed) return
     this.#hasMissed = false
     onReset('prices were written that are not reported')
@@ -166,8 +176,7 @@ export class PriceFollower {
 
   async #reportRows(rows: readonly WrittenRow[]): Promise<void> {
     const { prices, onRows } = this.#options
-    for (let from = 0; from < rows.length; from += READ_AT_ONCE) {
-      const some = rows.slice(from, from + READ_AT_ONCE)
+    for (const some of partsOf(rows, READ_AT_ONCE)) {
       const found = onRows === undefined ? [] : await this.#read(prices.pricesOf(some.map(({ id }) => id)))
       for (const row of some) {
         this.#rows.set(row.id, true)
@@ -192,8 +201,7 @@ export class PriceFollower {
 
   async #reportRounds(rounds: readonly WrittenRow[]): Promise<void> {
     const { prices, onRounds, onReset } = this.#options
-    for (let from = 0; from < rounds.length; from += READ_AT_ONCE) {
-      const some = rounds.slice(from, from + READ_AT_ONCE)
+    for (const some of partsOf(rounds, READ_AT_ONCE)) {
       const found = await this.#read(prices.roundsOf(some))
       const ids = new Map(found.map(({ price: { attestation } }) => [keyOf(attestation.statement), attestation.id]))
       const changed = found.filter(({ price: { attestation } }) => {
@@ -215,18 +223,6 @@ export class PriceFollower {
   }
 }
 
-interface Look {
-  /** When it was: on the clock of the database, and on the monotonic one. */
-  readonly nowMs: number
-  readonly atMs: number
-  readonly written: ReadonlySet<StatementId>
-  readonly disputed: ReadonlySet<StatementId>
-}
-
-function idsOf(rows: readonly WrittenRow[]): ReadonlySet<StatementId> {
-  return new Set(rows.map(({ id }) => id))
-}
-
-function keyOf({ network, pair, round }: Pick<WrittenRow, 'network' | 'pair' | 'round'>): string {
+function keyOf({ network, pair, round }: RoundOfNetwork): string {
   return `${network} ${pair} ${round}`
 }

@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto'
+import { hash } from 'node:crypto'
 import { oneAtATime } from '../../lib/async.ts'
 import type { Clock } from '../../lib/clock.ts'
 import type { Components } from '../../lib/components.ts'
@@ -25,6 +25,7 @@ import { RECENT_ROUNDS } from '../../core/table-writer.ts'
 /** Everything is read again after this time, milliseconds: others may have written rows of earlier rounds. */
 const REREAD_MS = 6 * 3_600_000
 const ANSWERS_LIMIT = 16
+const END_DAY = utcDayAt(DATE_LIMIT_MS)
 
 /** Days from `from` on and before `until`. */
 interface Days {
@@ -38,6 +39,7 @@ interface Days {
  * not specify is read again at the next request.
  */
 export class PostgresPriceHistory extends HistoryQueries implements PriceHistory {
+  newestObservedMs: number | undefined
   readonly #clock: Clock
   /** Days before {@link #leavesFrom}. */
   readonly #days = new Map<UtcDay, UtcDayHash>()
@@ -45,10 +47,9 @@ export class PostgresPriceHistory extends HistoryQueries implements PriceHistory
   #leaves: readonly DatedLeaf[] = []
   #fromDay = Number.POSITIVE_INFINITY
   #leavesFrom = Number.POSITIVE_INFINITY
-  #newestMs: number | undefined
   /** What must be read before the next answer. */
-  #stale: Days | 'all' | undefined = 'all'
-  #rereadAtMs = Number.POSITIVE_INFINITY
+  #stale: Days | undefined
+  #rereadAtMs = Number.NEGATIVE_INFINITY
   #isReading = false
   /** So that concurrent requests cause one read. */
   readonly #inTurn = oneAtATime()
@@ -74,14 +75,10 @@ export class PostgresPriceHistory extends HistoryQueries implements PriceHistory
     return isKnown && !this.#isCutOff(range) ? this.#daysIn(range) : undefined
   }
 
-  get newestObservedMs(): number | undefined {
-    return this.#newestMs
-  }
-
   /** Keeps the history in memory up to date with the table. */
   handle(event: TableEvent): void {
     if (event.kind === 'server') {
-      this.#stale = 'all'
+      this.#rereadAtMs = Number.NEGATIVE_INFINITY
       return
     }
     for (const { attestation } of event.rows) {
@@ -93,17 +90,15 @@ export class PostgresPriceHistory extends HistoryQueries implements PriceHistory
   }
 
   async #refresh(range: HistoryRange): Promise<void> {
-    if (this.#isOutdated(range)) this.#stale = 'all'
-    if (this.#stale === undefined) return
+    const stale = this.#stale
+    this.#stale = undefined
     this.#isReading = true
     try {
-      const stale = this.#stale
-      this.#stale = undefined
-      if (stale === 'all') await this.#readAll(range.fromDay)
-      else await this.#read(stale)
+      if (this.#isOutdated(range)) await this.#readAll(range.fromDay)
+      else if (stale !== undefined) await this.#read(stale)
     } catch (error) {
       // The database that answers next may be another one.
-      this.#stale = 'all'
+      this.#rereadAtMs = Number.NEGATIVE_INFINITY
       throw error
     } finally {
       this.#isReading = false
@@ -115,10 +110,11 @@ export class PostgresPriceHistory extends HistoryQueries implements PriceHistory
     const from = Math.min(fromDay, this.#fromDay)
     // Just after midnight peers still compare what ends yesterday.
     const leavesFrom = utcDayAt(wallMs) - 1
-    await this.#read({ from, until: utcDayAt(DATE_LIMIT_MS) }, leavesFrom)
+    // Before the read, during which another server may answer.
+    this.#rereadAtMs = monoMs + REREAD_MS
+    await this.#read({ from, until: END_DAY }, leavesFrom)
     this.#fromDay = from
     this.#leavesFrom = leavesFrom
-    this.#rereadAtMs = monoMs + REREAD_MS
   }
 
   async #read({ from, until }: Days, leavesFrom = this.#leavesFrom): Promise<void> {
@@ -128,7 +124,7 @@ export class PostgresPriceHistory extends HistoryQueries implements PriceHistory
     for (const day of read.days) this.#days.set(day.day, day)
     const others = this.#leaves.filter(({ observedMs }) => !isRead(utcDayAt(observedMs)))
     this.#leaves = [...others, ...read.leaves].toSorted((a, b) => (a.id < b.id ? -1 : 1))
-    if (read.newestMs !== undefined) this.#newestMs = Math.max(this.#newestMs ?? 0, read.newestMs)
+    if (read.newestMs !== undefined) this.newestObservedMs = Math.max(this.newestObservedMs ?? 0, read.newestMs)
     this.#answers.clear()
   }
 
@@ -160,10 +156,7 @@ export class PostgresPriceHistory extends HistoryQueries implements PriceHistory
 
   #add(id: StatementId, observedMs: number): void {
     const day = utcDayAt(observedMs)
-    if (this.#isReading || day < this.#leavesFrom) {
-      this.#touch({ from: day, until: day + 1 })
-      return
-    }
+    if (this.#isReading || day < this.#leavesFrom) return this.#touch({ from: day, until: day + 1 })
     const place = this.#leaves.findLastIndex((leaf) => leaf.id < id) + 1
     if (this.#leaves[place]?.id === id) return
     this.#leaves = this.#leaves.toSpliced(place, 0, { id, disputed: false, observedMs })
@@ -173,7 +166,7 @@ export class PostgresPriceHistory extends HistoryQueries implements PriceHistory
   /** Rows of others that this node does not know are of the last rounds: those before have attestations. */
   #touchRecent(): void {
     const fromMs = this.#clock.now().wallMs - DAY_MS - RECENT_ROUNDS * this.options.intervalMs
-    this.#touch({ from: utcDayAt(Math.max(0, fromMs)), until: utcDayAt(DATE_LIMIT_MS) })
+    this.#touch({ from: utcDayAt(Math.max(0, fromMs)), until: END_DAY })
   }
 
   #touchRound(round: Round): void {
@@ -183,10 +176,10 @@ export class PostgresPriceHistory extends HistoryQueries implements PriceHistory
 
   /** Days may have changed. They are read again together with those between them. */
   #touch({ from, until }: Days): void {
-    if (this.#stale === 'all' || until <= this.#fromDay || from >= utcDayAt(DATE_LIMIT_MS)) return
+    if (until <= this.#fromDay || from >= END_DAY) return
     this.#stale = {
       from: Math.max(this.#fromDay, Math.min(from, this.#stale?.from ?? from)),
-      until: Math.min(utcDayAt(DATE_LIMIT_MS), Math.max(until, this.#stale?.until ?? until)),
+      until: Math.min(END_DAY, Math.max(until, this.#stale?.until ?? until)),
     }
   }
 }
@@ -194,5 +187,5 @@ export class PostgresPriceHistory extends HistoryQueries implements PriceHistory
 /** SHA-256 over the leaves: the id, then 1 in a disputed slot and else 0, in ascending order of id. */
 function hashOf(leaves: readonly HistoryLeaf[]): Hex {
   const bytes = Buffer.from(leaves.map(({ id, disputed }) => id.slice(2) + (disputed ? '01' : '00')).join(''), 'hex')
-  return `0x${createHash('sha256').update(bytes).digest('hex')}`
+  return `0x${hash('sha256', bytes)}`
 }

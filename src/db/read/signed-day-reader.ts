@@ -4,6 +4,7 @@ import { messageOf } from '../../lib/error-code.ts'
 import { TableUnavailableError } from '../../core/consensus/price-rows.ts'
 import { loadSecp256k1 } from '../../keys/native-secp256k1.ts'
 import { oneAtATime } from '../../lib/async.ts'
+import { partsOf } from '../../lib/lists.ts'
 import type { Logger } from '../../lib/logger.ts'
 import { RecentMap } from '../../lib/recent-map.ts'
 import type { Address } from '../../protocol/address.ts'
@@ -165,8 +166,7 @@ export class SignedDayReader {
   /** All pairs that the network had on these signed days, also those that never had a price. */
   async signedPairs(days: readonly DayNumber[]): Promise<readonly string[]> {
     const unknown = days.filter((day) => !this.#pairs.has(day))
-    for (let start = 0; start < unknown.length; start += PAIRS_PAGE) {
-      const page = unknown.slice(start, start + PAIRS_PAGE)
+    for (const page of partsOf(unknown, PAIRS_PAGE)) {
       const rows = await this.#askOf<{ day: DayNumber; pairs: string[] }>('signed_days', sql.READ_PAIRS_OF_DAYS, [page])
       for (const { day, pairs } of rows) this.#pairs.set(day, pairs)
     }
