@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import { setImmediate as nextTurn } from 'node:timers/promises'
 import type { PriceRow, PriceTable } from '../../src/core/consensus/price-rows.ts'
 import type { NetworkDatabase } from '../../src/db/write/prepared-database.ts'
 import { PostgresPriceHistory } from '../../src/db/read/price-history.ts'
@@ -77,6 +78,19 @@ describe('the price history in Postgres', { timeout: 300_000 }, () => {
     assert.deepEqual([new Set(roots).size, statements()], [1, ['root_days']])
     assert.equal(rootOf(history.knownDays({ ...ALL, fromDay: TODAY }) ?? []), roots[0])
     assert.equal(history.newestObservedMs, OBSERVED_AT + 2 * INTERVAL_MS)
+  })
+
+  it('has a row that was committed during the first read, which did not see it', async (t) => {
+    const database = await createTestDatabase(t)
+    const { history, statements } = historyOf(database, { clock: new ManualClock() })
+    const rows = manyRows(1)
+    const reading = history.days(ALL)
+    await nextTurn()
+    assert.deepEqual(statements(), ['root_days'])
+    history.handle({ kind: 'committed', rows: rows.map(knownRow) })
+    assert.deepEqual(await reading, [])
+    await tableOf(database).write(rows)
+    assert.equal(await rootIn(history, ALL), await rootIn(historyOf(database).history, ALL))
   })
 
   it('needs no query for new rows from any writer', async (t) => {

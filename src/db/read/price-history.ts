@@ -107,18 +107,16 @@ export class PostgresPriceHistory extends HistoryQueries implements PriceHistory
 
   async #readAll(fromDay: UtcDay): Promise<void> {
     const { monoMs, wallMs } = this.#clock.now()
-    const from = Math.min(fromDay, this.#fromDay)
+    // All before the read, since events can come during it.
+    this.#fromDay = Math.min(fromDay, this.#fromDay)
     // Just after midnight peers still compare what ends yesterday.
-    const leavesFrom = utcDayAt(wallMs) - 1
-    // Before the read, during which another server may answer.
+    this.#leavesFrom = utcDayAt(wallMs) - 1
     this.#rereadAtMs = monoMs + REREAD_MS
-    await this.#read({ from, until: END_DAY }, leavesFrom)
-    this.#fromDay = from
-    this.#leavesFrom = leavesFrom
+    await this.#read({ from: this.#fromDay, until: END_DAY })
   }
 
-  async #read({ from, until }: Days, leavesFrom = this.#leavesFrom): Promise<void> {
-    const read = await this.readDays({ fromDay: from as UtcDay, untilMs: startOf(until as UtcDay) }, leavesFrom)
+  async #read({ from, until }: Days): Promise<void> {
+    const read = await this.readDays({ fromDay: from as UtcDay, untilMs: startOf(until as UtcDay) }, this.#leavesFrom)
     const isRead = (day: UtcDay): boolean => day >= from && day < until
     for (const day of this.#days.keys()) if (isRead(day)) this.#days.delete(day)
     for (const day of read.days) this.#days.set(day.day, day)
