@@ -5,10 +5,8 @@ import type { Counters } from '../lib/measurements.ts'
 import type { VersionId } from '../protocol/members/network-version.ts'
 import type { DayNumber } from '../protocol/days/day-record.ts'
 import type { Round, StatementId } from '../protocol/statement.ts'
-import { LIST_DAYS, MAY_READ_DAYS, READ_DAY, READ_ROWS_OF_DAY } from '../db/write/day-sql.ts'
-import { describeDatabase } from '../db/connection/database-target.ts'
+import { mayRead } from '../db/write/day-sql.ts'
 import { ConnectionPool } from '../db/connection/connection-pool.ts'
-import { READ_VERSIONS } from '../db/write/version-sql.ts'
 import {
   type RawRow,
   type RowName,
@@ -89,7 +87,6 @@ export function createRowReader(
   { logger, counters }: { readonly logger: Logger; readonly counters?: Counters },
   { url, answerTimeoutMs = Infinity }: RowReaderOptions,
 ) {
-  const database = describeDatabase(url)
   // With this setting, row-level security causes an error instead of hiding rows.
   const setting = 'row_security = off'
   const pool = new ConnectionPool({ logger }, { url, size: 1, statementTimeoutMs: answerTimeoutMs, setting })
@@ -101,20 +98,14 @@ export function createRowReader(
     if (table === undefined) return { prices: sizes.prices.blocks, equivocations: sizes.equivocations.blocks }
     throw new TableUnavailableError(
       'other',
-      `${table} in ${database} is not a table with all its rows in itself (a view, or one that has partitions or ` +
+      `${table} in ${pool.name} is not a table with all its rows in itself (a view, or one that has partitions or ` +
         'descendants): its rows cannot be verified. Name the database that the nodes write to.',
     )
   }
 
-  async function mayReadDays(): Promise<boolean> {
-    const [answer] = await pool.query<{ may: boolean }>(MAY_READ_DAYS, [])
-    return answer?.may === true
-  }
-
   return {
     /** How many blocks each table has now. Rows that are added lie in blocks that are added, or in the last ones. */
-    blocks: async (): Promise<Record<RowTable, number>> =>
-      blocksOf((await pool.query<Sizes>(READ_SIZES, []))[0] as Sizes),
+    blocks: async (): Promise<Record<RowTable, number>> => blocksOf(await pool.one(READ_SIZES)),
 
     /**
      * The rows of some blocks, in the order in which they lie there.
@@ -133,7 +124,7 @@ export function createRowReader(
     /** What no row shows by itself, up to `limit` rows of each kind. */
     async clashes(limit: number, range: RowRange): Promise<readonly FalseRow[]> {
       count('audit_clashes')
-      const statement = findClashes(await mayReadDays())
+      const statement = findClashes(await mayRead(pool, 'signed_days'))
       const found = await pool.query<RowName & { code: keyof typeof CLASHES }>(statement, [
         ...rangeValues(range),
         limit,
@@ -145,7 +136,7 @@ export function createRowReader(
     async changes({ since, from, limit }: ChangesQuery): Promise<RowChanges> {
       count('audit_look')
       const places = ROW_TABLES.map((table) => `(${from[table]},0)`)
-      const [look] = (await pool.query(FIND_CHANGES, [since ?? null, ...places, limit])) as [RowChanges & Sizes]
+      const look = await pool.one<RowChanges & Sizes>(FIND_CHANGES, [since, ...places, limit])
       return { ...look, blocks: blocksOf(look) }
     },
 
@@ -157,19 +148,54 @@ export function createRowReader(
     },
 
     /** All versions of the network that has this one, as the HTTP API has them; nothing about them is verified. */
-    versions: (id: VersionId): Promise<readonly unknown[]> => pool.query(READ_VERSIONS, [id]),
+    versions(id: VersionId): Promise<readonly unknown[]> {
+      const select = `
+        SELECT document AS version, signatures
+        FROM public.network_versions
+        WHERE network = (SELECT network FROM public.network_versions WHERE id = $1)
+        ORDER BY number`
+      return pool.query(select, [id])
+    },
 
     /** The records of signed days, and the rows to compare them with. */
     days: {
       /** By network and in order of day; undefined if the role may not read them, or the tables are of an earlier version. */
       async list(network: string | undefined): Promise<readonly ListedRecord[] | undefined> {
-        return (await mayReadDays()) ? pool.query<ListedRecord>(LIST_DAYS, [network ?? null]) : undefined
+        const select = `
+          SELECT
+            signed_days.ctid::text AS place,
+            network,
+            interval_seconds::float8 * 1000 AS "intervalMs",
+            day,
+            id,
+            first_round::float8 AS "firstRound",
+            end_round::float8 AS "endRound"
+          FROM public.networks FULL JOIN public.signed_days USING (network)
+          WHERE $1::text IS NULL OR network = $1
+          ORDER BY network, day`
+        return (await mayRead(pool, 'signed_days')) ? pool.query<ListedRecord>(select, [network]) : undefined
       },
       /** A record, with its signatures and rounds. */
-      record: async (place: string): Promise<QueryResultRow> => (await pool.query(READ_DAY, [place]))[0] ?? {},
+      async record(place: string): Promise<QueryResultRow> {
+        const select = `
+          SELECT document AS record, history_days AS "historyDays", signatures, rounds
+          FROM public.signed_days
+          WHERE ctid = $1::tid`
+        return (await pool.query(select, [place]))[0] ?? {}
+      },
       /** The rows of the rounds from `from` to before `before`. */
-      rows: (network: string, { from, before }: { from: Round; before: Round }): Promise<readonly RowOfDay[]> =>
-        pool.query<RowOfDay>(READ_ROWS_OF_DAY, [network, from, before]),
+      rows(network: string, { from, before }: { from: Round; before: Round }): Promise<readonly RowOfDay[]> {
+        const select = `
+          SELECT
+            id,
+            pair,
+            round::float8 AS round,
+            EXISTS (SELECT FROM public.excluded_statements WHERE excluded_statements.id = prices.id) AS excluded
+          FROM public.prices
+          WHERE network = $1 AND round >= $2 AND round < $3
+          ORDER BY round, pair`
+        return pool.query<RowOfDay>(select, [network, from, before])
+      },
     },
 
     /** Ends the connection; idempotent. */

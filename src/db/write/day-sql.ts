@@ -12,41 +12,6 @@ export async function mayRead(pool: ConnectionPool, table: OptionalTable): Promi
   return (await pool.one<{ may: boolean }>(question)).may
 }
 
-/** Whether this role may read the records, and the tables have them. */
-export const MAY_READ_DAYS = `
-SELECT coalesce(has_table_privilege(to_regclass('public.signed_days'), 'SELECT'), false) AS may`
-
-/** The records of the network $1, or of all; one line without a record for a network that has none. */
-export const LIST_DAYS = `
-SELECT
-  signed_days.ctid::text AS place,
-  network,
-  interval_seconds::float8 * 1000 AS "intervalMs",
-  day,
-  id,
-  first_round::float8 AS "firstRound",
-  end_round::float8 AS "endRound"
-FROM public.networks FULL JOIN public.signed_days USING (network)
-WHERE $1::text IS NULL OR network = $1
-ORDER BY network, day`
-
-/** The record that lies at $1, as {@link storedDayJson} has it. */
-export const READ_DAY = `
-SELECT document AS record, history_days AS "historyDays", signatures, rounds
-FROM public.signed_days
-WHERE ctid = $1::tid`
-
-/** All rows of the network $1 in the rounds from $2 to before $3, and which of them the views leave out. */
-export const READ_ROWS_OF_DAY = `
-SELECT
-  id,
-  pair,
-  round::float8 AS round,
-  EXISTS (SELECT FROM public.excluded_statements WHERE excluded_statements.id = prices.id) AS excluded
-FROM public.prices
-WHERE network = $1 AND round >= $2 AND round < $3
-ORDER BY round, pair`
-
 /** The days $2 of the network $1, as {@link storedDayJson} has them. */
 export const READ_STORED_DAYS = `-- name: read_stored_days
 SELECT document AS record, history_days AS "historyDays", signatures, rounds
