@@ -52,7 +52,7 @@ export async function createCheckPage(
       <body>
         <header>
           <p class="brand">${new Html(await readBuilt('dashboard/favicon.svg'))} gossip-price</p>
-          ${isSimulatedNetwork(network.network) ? html`<p class="simulated">simulated: worth nothing</p>` : []}
+          ${isSimulatedNetwork(network.network) && html`<p class="simulated">simulated: worth nothing</p>`}
         </header>
         <main>
           <h1>Is this price genuine?</h1>
@@ -68,7 +68,7 @@ export async function createCheckPage(
             <span class="soft">Files stay in your browser: this page cannot send anything.</span>
           </label>
         </main>
-        ${fingerprint === undefined ? [] : html`<footer>Fingerprint of the network: <code>${fingerprint}</code></footer>`}
+        ${fingerprint && html`<footer>Fingerprint of the network: <code>${fingerprint}</code></footer>`}
         ${dataElement('network', data)} ${new Html(`<script type="module">${script}</script>`)}
       </body>
     </html> `

@@ -12,7 +12,7 @@ import { signedVersionJson } from '../protocol/members/version-json.ts'
 import { STAMPS, STAMP_LIST, stampListText } from '../protocol/stamps/day-stamps.ts'
 import { EXPENSIVE } from './access-control.ts'
 import type { NodeView } from './node-view.ts'
-import type { Routes } from './route.ts'
+import { type Routes, withDefaults } from './route.ts'
 import { Problem } from './problem.ts'
 import { cached } from './static-files.ts'
 import { requireTable } from './table-queries.ts'
@@ -22,9 +22,8 @@ const FILE_ROUTE = { problems: [404, 503], allowsOtherOrigins: true, hasEtag: tr
 
 /** Signed days as files, so that caches and archives can serve them. */
 export function dayFileRoutes(prices: PriceReader | undefined, view: NodeView): Routes {
-  return {
+  return withDefaults(FILE_ROUTE, {
     [`/${DAY_INDEX}`]: {
-      ...FILE_ROUTE,
       summary: 'All signed days, with the signed records that prove them',
       content: { schema: 'DayIndex' },
       cost: EXPENSIVE,
@@ -38,7 +37,6 @@ export function dayFileRoutes(prices: PriceReader | undefined, view: NodeView): 
       },
     },
     '/v1/days/{pair}/{day}': {
-      ...FILE_ROUTE,
       summary: 'The price of each round of a signed day, which never changes. The index proves its record',
       content: { schema: 'DayFile' },
       async handle(request) {
@@ -53,7 +51,6 @@ export function dayFileRoutes(prices: PriceReader | undefined, view: NodeView): 
       },
     },
     [`/${STAMP_LIST}`]: {
-      ...FILE_ROUTE,
       summary: 'The days whose record has a time-stamp, oldest first',
       content: { schema: 'StampedDays' },
       async handle() {
@@ -62,7 +59,6 @@ export function dayFileRoutes(prices: PriceReader | undefined, view: NodeView): 
       },
     },
     [`/${STAMPS}/{stamp}`]: {
-      ...FILE_ROUTE,
       summary: 'The signed record of a day as it was stamped (.json), or its time-stamp (.tsr, RFC 3161)',
       content: { schema: 'SignedRecord' },
       async handle(request) {
@@ -76,7 +72,6 @@ export function dayFileRoutes(prices: PriceReader | undefined, view: NodeView): 
       },
     },
     [`/${VERSIONS}`]: {
-      ...FILE_ROUTE,
       summary: 'All versions of the network with their signatures, oldest first; none if it is configured by variables',
       content: { schema: 'NetworkVersions' },
       problems: [],
@@ -87,5 +82,5 @@ export function dayFileRoutes(prices: PriceReader | undefined, view: NodeView): 
         return cached(JSON.stringify(view.versions().map(signedVersionJson)), seconds)
       },
     },
-  }
+  })
 }

@@ -84,9 +84,8 @@ function operationSection(path: string, get: ReturnType<typeof operation>, examp
   const rows = parameters.map((each) => memberRow(each.name, each.schema, each.description))
   return html`<section id="${operationId}">
     <h2>GET ${path}</h2>
-    <p>${prose(summary)}${description === undefined ? '' : prose(`. ${description}`)}</p>
-    ${example === undefined ? '' : exampleParts(example)}
-    ${rows.length === 0 ? '' : [html`<h3>Parameters</h3>`, table(rows)]}
+    <p>${prose(summary)}${description && prose(`. ${description}`)}</p>
+    ${example && exampleParts(example)} ${rows.length > 0 && [html`<h3>Parameters</h3>`, table(rows)]}
     <h3>Response: ${content.map(([type]) => type).join(' or ')}</h3>
     ${content.map(([, { schema }]) => members(schema, { isOpen: true }))}
     ${Object.entries(events).map(([name, schema]) => details(name, schema))}
@@ -94,12 +93,12 @@ function operationSection(path: string, get: ReturnType<typeof operation>, examp
 }
 
 function exampleParts({ url, answer }: Example): Html {
-  const text = html`<pre tabindex="0" aria-label="Response to ${url}">${answer ?? ''}</pre>`
+  const text = html`<pre tabindex="0" aria-label="Response to ${url}">${answer}</pre>`
   return html`<h3>Example</h3>
     <p>
       <a href="${url}"><code>${url}</code></a>
     </p>
-    ${answer === undefined ? '' : text}`
+    ${answer !== undefined && text}`
 }
 
 /** The members of an object, or of the objects in a list, with theirs. */
@@ -131,7 +130,7 @@ function table(rows: readonly Html[]): Html {
 function details(event: string, schema: JsonSchema): Html {
   return html`<details>
     <summary>Event <code>${event}</code></summary>
-    <p>${resolve(schema).description ?? ''}</p>
+    <p>${resolve(schema).description}</p>
     ${members(schema)}
   </details>`
 }

@@ -7,7 +7,8 @@ export class Html {
   }
 }
 
-export type HtmlValue = string | Html | readonly HtmlValue[]
+/** False and undefined add nothing, so that `&&` can make a part depend on a condition. */
+export type HtmlValue = string | Html | false | undefined | readonly HtmlValue[]
 
 /** HTML from a template; all text that is put into it is escaped. */
 export function html(template: TemplateStringsArray, ...values: readonly HtmlValue[]): Html {
@@ -15,6 +16,7 @@ export function html(template: TemplateStringsArray, ...values: readonly HtmlVal
 }
 
 function textOf(value: HtmlValue): string {
+  if (value === false || value === undefined) return ''
   if (value instanceof Html) return value.text
   if (typeof value !== 'string') return value.map(textOf).join('')
   return value.replaceAll(/[&<>"]/g, (character) => `&#${character.charCodeAt(0)};`)

@@ -23,31 +23,19 @@ export function createClosesPage(proof: ClosesProof, options: PageOptions): stri
     isSimulatedNetwork(list.network) ? 'Simulated days' : MONTH.format(Date.parse(day)),
   )
   const columns = ['Day', currencyOf(list), 'Time']
+  const withoutPrice = html`<p class="before">
+      There is no price before <b>${readableMoments(days[0]?.texts[0] ?? '')}</b>.
+    </p>
+    <div hidden>${table(columns, before)}</div>`
+  const tables = Array.from(months, ([month, listed]) => table(columns, listed, month))
   return createListPage(list, {
     kind: 'Daily closing prices',
     what: 'at the end of each day',
     range: [first, last],
     about: html`All days and times are in UTC.
       <div hidden><span class="shown">${first}</span> <span class="shown">${last}</span></div>`,
-    content: html`
-      ${
-        before.length === 0
-          ? []
-          : html`<p class="before">There is no price before <b>${readableMoments(days[0]?.texts[0] ?? '')}</b>.</p>
-              <div hidden>${table(columns, before)}</div>`
-      }
-      <div class="months">
-        ${Array.from(months, ([month, listed]) =>
-          table(
-            columns,
-            listed,
-            html`<caption>
-              ${month}
-            </caption>`,
-          ),
-        )}
-      </div>
-    `,
+    content: html`${before.length > 0 && withoutPrice}
+      <div class="months">${tables}</div>`,
     data: { closes: proof },
     ...options,
   })
@@ -85,7 +73,7 @@ interface ListPage extends PageOptions, Pick<ReceiptPage, 'kind' | 'data'> {
 
 /** The script of the page compares all texts of the class `shown` with what was signed. */
 function createListPage(list: PriceList, { what, range, about, nowMs, ...page }: ListPage): string {
-  const { network, pair, prices } = list
+  const { network, pair, prices, offsets } = list
   const rules = [...new Set(prices.map(({ rule }) => RULES[rule]))]
   const isSimulated = isSimulatedNetwork(network)
   const [first, last] = range.map(readableMoments)
@@ -96,8 +84,8 @@ function createListPage(list: PriceList, { what, range, about, nowMs, ...page }:
     marks: [...Object.keys(page.data), ...(isSimulated ? ['simulated'] : [])],
     head: html`
       <h1>
-        ${isSimulated ? 'Simulated prices' : 'Prices'} of 1 <span>${pair.split('-')[0] ?? ''}</span> in
-        <span>${currencyOf(list)}</span> ${what} from <span>${first ?? ''}</span> to <span>${last ?? ''}</span>
+        ${isSimulated ? 'Simulated prices' : 'Prices'} of 1 <span>${pair.split('-')[0]}</span> in
+        <span>${currencyOf(list)}</span> ${what} from <span>${first}</span> to <span>${last}</span>
       </h1>
       <div class="about">
         <span class="shown">${pair}</span> in the network <span class="shown">${network}</span>. File made on
@@ -106,22 +94,18 @@ function createListPage(list: PriceList, { what, range, about, nowMs, ...page }:
     `,
     signers: [],
     recordSigners: signersIn(list),
-    warnings: isSimulated ? ['These prices are simulated. They are worth nothing.'] : [],
+    warnings: [isSimulated && 'These prices are simulated. They are worth nothing.'],
     proves: [
       ...rules,
       'No single signer can have added or changed a price later.',
-      ...(prices.some((each) => each.prices.length === 0) ? ['Days without a price had none.'] : []),
+      prices.some((each) => each.prices.length === 0) && 'Days without a price had none.',
     ],
     provesNot: [
       'That these were market prices.',
-      ...(prices.some(isOpen)
-        ? ['That the prices marked ○ are those that count: their day was not signed when this file was made.']
-        : []),
+      prices.some(isOpen) &&
+        'That the prices marked ○ are those that count: their day was not signed when this file was made.',
     ],
-    details:
-      list.offsets === ''
-        ? html``
-        : html`<p>Offsets of the time zone, which nobody signs: ${readableMoments(list.offsets)}</p>`,
+    details: offsets && html`<p>Offsets of the time zone, which nobody signs: ${readableMoments(offsets)}</p>`,
   })
 }
 
@@ -140,9 +124,12 @@ function currencyOf({ pair }: PriceList): string {
   return pair.split('-')[1] ?? ''
 }
 
-function table(columns: readonly string[], prices: PriceList['prices'], caption: Html | '' = ''): Html {
+function table(columns: readonly string[], prices: PriceList['prices'], month?: string): Html {
+  const caption = html`<caption>
+    ${month}
+  </caption>`
   return html`<table>
-    ${caption}
+    ${month && caption}
     <thead>
       <tr>
         ${columns.map((name) => html`<th scope="col">${name}</th>`)}
@@ -157,7 +144,7 @@ function table(columns: readonly string[], prices: PriceList['prices'], caption:
           <td hidden class="shown">${price}</td>
           <td>${readableNumber(price)}</td>
           ${others.map((text) => html`<td class="shown">${text}</td>`)}
-          <td class="result">${isOpen(listed) ? '○' : ''}</td>
+          <td class="result">${isOpen(listed) && '○'}</td>
         </tr>`
       })}
     </tbody>

@@ -1,24 +1,22 @@
 import type { PriceReader, RoundMark } from '../db/read/price-reader.ts'
 import { dayAt } from '../lib/moment.ts'
-import { type UnsignedDay, startOfDay } from '../protocol/days/day-record.ts'
+import { startOfDay } from '../protocol/days/day-record.ts'
 import { isSimulatedNetwork } from '../protocol/network.ts'
 import type { Round } from '../protocol/statement.ts'
-import { EXPENSIVE } from './access-control.ts'
 import { DAY_COLUMNS, PRICE_COLUMNS, ROUND_COLUMNS } from './csv.ts'
 import { ListResponses, priceCursor, readPriceCursor, readRoundCursor, roundCursor } from './list-responses.ts'
 import type { NodeView } from './node-view.ts'
 import { DEFAULT_LIMIT, type Parameters } from './parameters.ts'
 import { latestJson, priceJson, provedPriceJson, roundJson, timeText } from './price-json.ts'
 import { badParameter } from './problem.ts'
-import { type Routes, json } from './route.ts'
+import { type Routes, json, withDefaults } from './route.ts'
 import { TABLE_ROUTE, requireTable } from './table-queries.ts'
 
 /** Lists of prices. @param prices - undefined on a node without a table, where all routes are a 404 */
 export function priceRoutes(prices: PriceReader | undefined, view: NodeView): Routes {
   const lists = new ListResponses()
-  return {
+  return withDefaults(TABLE_ROUTE, {
     '/v1/prices/latest': {
-      ...TABLE_ROUTE,
       summary: 'The price now: the newest undisputed round of each pair',
       query: ['pair', 'proof', 'format'],
       content: { schema: 'Latest' },
@@ -33,7 +31,7 @@ export function priceRoutes(prices: PriceReader | undefined, view: NodeView): Ro
       query: ['pair'],
       content: { schema: 'Provisional' },
       problems: [404],
-      allowsOtherOrigins: true,
+      cost: 1,
       handle({ parameters: { pair } }) {
         requireTable(prices)
         const { network } = view
@@ -46,7 +44,6 @@ export function priceRoutes(prices: PriceReader | undefined, view: NodeView): Ro
       },
     },
     '/v1/rounds': {
-      ...TABLE_ROUTE,
       summary: 'The price of each round, newest first',
       query: ['pair', 'from', 'to', 'proof', 'format', 'limit', 'cursor'],
       content: { schema: 'RoundPage' },
@@ -65,7 +62,6 @@ export function priceRoutes(prices: PriceReader | undefined, view: NodeView): Ro
       }),
     },
     '/v1/rounds/signed': {
-      ...TABLE_ROUTE,
       summary:
         'The price of each round of signed days, newest day first, with the signed records that prove all of them',
       query: ['pair', 'from', 'to', 'limit', 'cursor'],
@@ -83,7 +79,6 @@ export function priceRoutes(prices: PriceReader | undefined, view: NodeView): Ro
       },
     },
     '/v1/prices/daily': {
-      ...TABLE_ROUTE,
       summary:
         'Open, high, low, close and mean of each day, newest first. A price belongs to the day in which its round begins',
       query: ['pair', 'from', 'to', 'timezone', 'hours', 'format'],
@@ -101,24 +96,19 @@ export function priceRoutes(prices: PriceReader | undefined, view: NodeView): Ro
       query: ['from', 'to'],
       content: { schema: 'SignedDays' },
       problems: [404],
-      cost: EXPENSIVE,
-      allowsOtherOrigins: true,
       handle({ parameters }) {
         requireTable(prices)
         const { fromMs = -Infinity, toMs = Infinity } = timeRange(parameters)
-        const starts = ({ record: { day } }: UnsignedDay): number => startOfDay(day, view)
-        const found = view.signedDays().filter((each) => starts(each) >= fromMs && starts(each) < toMs)
-        const startTime = (day: number): string => timeText(startOfDay(day, view))
-        const days = found
-          .toSorted((a, b) => b.record.day - a.record.day)
-          .map(({ id, record: { day } }) => ({ day, startTime: startTime(day), endTime: startTime(day + 1), id }))
-        const { day = 0, reason } = view.overdueDays().at(-1) ?? {}
-        const overdue = reason === undefined ? null : { startTime: startTime(day), endTime: startTime(day + 1), reason }
-        return json({ network: view.network, days, overdue })
+        const startOf = (day: number): number => startOfDay(day, view)
+        const timesOf = (day: number) => ({ startTime: timeText(startOf(day)), endTime: timeText(startOf(day + 1)) })
+        const all = Array.from(view.signedDays(), ({ id, record: { day } }) => ({ day, ...timesOf(day), id }))
+        const inRange = all.filter(({ day }) => startOf(day) >= fromMs && startOf(day) < toMs)
+        const last = view.overdueDays().at(-1)
+        const overdue = last === undefined ? null : { ...timesOf(last.day), reason: last.reason }
+        return json({ network: view.network, days: inRange.toSorted((a, b) => b.day - a.day), overdue })
       },
     },
     '/v1/prices': {
-      ...TABLE_ROUTE,
       summary: 'All committed statements, newest observed first',
       query: ['pair', 'from', 'to', 'proposer', 'proof', 'format', 'limit', 'cursor'],
       content: { schema: 'PricePage' },
@@ -133,7 +123,7 @@ export function priceRoutes(prices: PriceReader | undefined, view: NodeView): Ro
         }
       }),
     },
-  }
+  })
 }
 
 /** Where a page of rounds begins: after its cursor, and with rounds before `endRound`. */

@@ -1,6 +1,6 @@
 import type { CommittedRow, PriceReader } from '../db/read/price-reader.ts'
 import { pastPriceData, priceCalldata } from '../protocol/proofs/price-calldata.ts'
-import { type ApiRequest, HTML_TYPE, type Routes, json, plainText } from './route.ts'
+import { type ApiRequest, HTML_TYPE, type Routes, json, plainText, withDefaults } from './route.ts'
 import { missingPriceText, priceAtJson, provedPriceJson, timeText } from './price-json.ts'
 import { Problem } from './problem.ts'
 import { createReceipt, receiptName } from './receipt.ts'
@@ -15,9 +15,8 @@ export function proofRoutes(prices: PriceReader | undefined): Routes {
     return price
   }
 
-  return {
+  return withDefaults(TABLE_ROUTE, {
     '/v1/prices/at': {
-      ...TABLE_ROUTE,
       summary: 'The price at a moment, with its proof: the last one that was observed before or at it',
       query: ['pair', 'time', 'maxAgeMs'],
       required: ['pair', 'time'],
@@ -33,7 +32,6 @@ export function proofRoutes(prices: PriceReader | undefined): Routes {
       },
     },
     '/v1/prices/{id}': {
-      ...TABLE_ROUTE,
       summary: 'A committed statement with its proof',
       content: { schema: 'ProvedPrice' },
       async handle(request) {
@@ -43,7 +41,6 @@ export function proofRoutes(prices: PriceReader | undefined): Routes {
       },
     },
     '/v1/prices/{id}/calldata': {
-      ...TABLE_ROUTE,
       summary: 'The data of a transaction that submits a committed statement to a feed contract',
       content: { type: 'text/plain' },
       problems: [...TABLE_ROUTE.problems, 409],
@@ -55,7 +52,6 @@ export function proofRoutes(prices: PriceReader | undefined): Routes {
       },
     },
     '/v1/prices/{id}/past': {
-      ...TABLE_ROUTE,
       summary: 'The proof of the price of a round of a signed day, for GossipPrice.pastPrice in a contract',
       content: { type: 'text/plain' },
       problems: [...TABLE_ROUTE.problems, 409],
@@ -68,7 +64,6 @@ export function proofRoutes(prices: PriceReader | undefined): Routes {
       },
     },
     '/v1/prices/{id}/receipt': {
-      ...TABLE_ROUTE,
       summary: 'An HTML file that shows a committed statement, and verifies itself without a connection',
       content: { type: 'text/html' },
       async handle(request) {
@@ -80,5 +75,5 @@ export function proofRoutes(prices: PriceReader | undefined): Routes {
         return { type: HTML_TYPE, body, headers: { 'content-disposition': disposition } }
       },
     },
-  }
+  })
 }

@@ -6,7 +6,10 @@ import { type SignedVersionJson, readVersion } from '../protocol/members/version
 import type { PageCode } from '../protocol/proofs/page-parts.ts'
 import { readableMembers, readableSigners } from '../protocol/proofs/readable-text.ts'
 import type { ListedSignature } from '../protocol/statement.ts'
-import { Html, html } from './html.ts'
+import { Html, type HtmlValue, html } from './html.ts'
+
+/** Those that do not apply are false. */
+type Sentences = readonly (string | false)[]
 
 export interface ReceiptPage {
   /** What a ledger can cite. It also stands below each printed page. */
@@ -24,14 +27,14 @@ export interface ReceiptPage {
   /** Who has signed records that contain it. */
   readonly recordSigners: Iterable<Address>
   /** What everybody has to know who relies on it. */
-  readonly warnings: readonly string[]
+  readonly warnings: Sentences
   /** What the file proves, and what not, apart from what holds for all. */
-  readonly proves: readonly string[]
-  readonly provesNot: readonly string[]
+  readonly proves: Sentences
+  readonly provesNot: Sentences
   /** Several prices. */
   readonly content?: Html
   /** What only experts need, beside the signers. */
-  readonly details: Html
+  readonly details: HtmlValue
   /** Data that the page does not show, by the id of its element. */
   readonly data: Readonly<Record<string, unknown>>
   /** The signed versions of the network, oldest first, as the HTTP API has them; none if it has none. */
@@ -74,7 +77,7 @@ export function createReceiptPage(page: ReceiptPage): string {
           ${page.head}
           <p>Signed by <b>${names}</b><span id="claim">, according to this file</span>.</p>
           <section class="verdict" id="verdict">
-            ${page.warnings.map((text) => html`<p class="mark">${text}</p>`)}
+            ${page.warnings.map((text) => text && html`<p class="mark">${text}</p>`)}
             <div aria-live="polite">
               <h2 id="verdict-title">Not checked yet</h2>
               <p id="verdict-text">
@@ -97,19 +100,19 @@ export function createReceiptPage(page: ReceiptPage): string {
             <section>
               <h3>If it is genuine, it proves</h3>
               <ul>
-                ${page.proves.map((text) => html`<li>${text}</li>`)}
+                ${page.proves.map((text) => text && html`<li>${text}</li>`)}
                 <li>Each signer has agreed only to what was close to its own price: by default, within 1&nbsp;%.</li>
               </ul>
             </section>
             <section>
               <h3>It does not prove</h3>
               <ul>
-                ${page.provesNot.map((text) => html`<li>${text}</li>`)}
+                ${page.provesNot.map((text) => text && html`<li>${text}</li>`)}
                 <li>Who the signers are. Anybody can sign, under any name.</li>
               </ul>
             </section>
           </div>
-          ${page.content ?? []}
+          ${page.content}
           <details class="expert">
             <summary>Signatures and technical data</summary>
             ${signersSection('signers', page.signers, newest)}
@@ -171,10 +174,10 @@ function signersSection(
         // Released programs take all others of the class for signers of a price.
         const kind = signature === undefined ? 'signer confirmed' : 'signer'
         return html`<li>
-          <span class="name">${names.get(signer) ?? ''}</span>
+          <span class="name">${names.get(signer)}</span>
           <span class="${kind}">${signer}</span>
           <span class="result"></span>
-          ${signature === undefined ? '' : html`<span class="signature">${signature}</span>`}
+          ${signature && html`<span class="signature">${signature}</span>`}
         </li>`
       })}
     </ol>

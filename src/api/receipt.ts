@@ -24,10 +24,8 @@ export function receiptName({ pair, observedAt }: PriceStatement): string {
 }
 
 /** An HTML file that shows a price with its signatures. Its script reads the data from the elements with an id. */
-export async function createReceipt(
-  { id, statement, signatures }: Attestation,
-  context: ReceiptContext,
-): Promise<string> {
+export async function createReceipt(attestation: Attestation, context: ReceiptContext): Promise<string> {
+  const { id, statement, signatures } = attestation
   const { network, pair, price, round, observedAt, source, proposer } = statement
   const { disputed, signedDay, versions = [] } = context
   const [base = '', quote = ''] = pair.split('-')
@@ -35,6 +33,7 @@ export async function createReceipt(
   const exactTime = new Date(observedAt).toISOString().replace('T', ' ').replace('Z', ' UTC')
   const isSimulated = isSimulatedNetwork(network)
   const isProposal = signedDay !== undefined && priceOfRound(signedDay.ids) !== id
+  const isOpen = signedDay === undefined && !disputed
   const reference = `${network} ${shortId(id)}`
   return createReceiptPage({
     assets: await readReceiptAssets(),
@@ -53,11 +52,10 @@ export async function createReceipt(
     signers: listSignatures(signatures),
     recordSigners: signedDay?.signed.signatures.map(({ signer }) => signer) ?? [],
     warnings: [
-      ...(isSimulated ? ['This price is simulated. It is worth nothing.'] : []),
-      ...(disputed
-        ? ['This price is disputed: one signer has proposed another one for the same time. Do not rely on either.']
-        : []),
-      ...(isProposal ? ['This price was only proposed. Another one counted: ask for the receipt of that.'] : []),
+      isSimulated && 'This price is simulated. It is worth nothing.',
+      disputed &&
+        'This price is disputed: one signer has proposed another one for the same time. Do not rely on either.',
+      isProposal && 'This price was only proposed. Another one counted: ask for the receipt of that.',
     ],
     proves: [
       signedDay === undefined || isProposal
@@ -66,11 +64,8 @@ export async function createReceipt(
     ],
     provesNot: [
       'That this was the market price.',
-      ...(signedDay === undefined && !disputed
-        ? [
-            'That this price counts: signers can sign several for the same time. A receipt that is made after the end of the day proves which one.',
-          ]
-        : []),
+      isOpen &&
+        'That this price counts: signers can sign several for the same time. A receipt that is made after the end of the day proves which one.',
     ],
     details: html`
       <section>

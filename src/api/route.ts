@@ -57,6 +57,11 @@ export const HTML_TYPE = 'text/html; charset=utf-8'
 export const XLSX_TYPE = 'application/vnd.openxmlformats-officedocument.spreadsheetml.sheet'
 export const STREAM_PATH = '/v1/stream'
 
+/** Routes that have some members in common, unless they say otherwise. */
+export function withDefaults(defaults: Partial<Route>, routes: Routes): Routes {
+  return Object.fromEntries(Object.entries(routes).map(([path, route]) => [path, { ...defaults, ...route }]))
+}
+
 export function json(value: unknown): ApiResponse {
   return { type: JSON_TYPE, body: JSON.stringify(value) }
 }

@@ -3,7 +3,7 @@ import type { Membership } from '../members/membership.ts'
 import { type Named, addCommand, reachText } from '../members/network-text.ts'
 import { type Address, checksumAddress } from '../protocol/address.ts'
 import { parseInvitation } from '../protocol/members/invitation.ts'
-import { type Html, html } from './html.ts'
+import { type Html, type HtmlValue, html } from './html.ts'
 
 /**
  * The page of a node whose network has no members yet: how others join, who asks to, and how the founder adds them. Its
@@ -41,7 +41,7 @@ export function waitingRoomPage(membership: Membership): string {
           <p>${nextStep(membership)} This page then becomes the dashboard by itself.</p>
           <h2>Invitation</h2>
           ${invitationParts(invitation)}
-          ${named.length === 0 ? [] : [html`<h2>First members</h2>`, nodeTable(named, signature)]}
+          ${named.length > 0 && [html`<h2>First members</h2>`, nodeTable(named, signature)]}
           <h2>Who asks to join</h2>
           ${asking.length === 0 ? html`<p>Nobody ${named.length === 0 ? 'yet' : 'else'}.</p>` : nodeTable(asking, presence)}
           ${commandParts(membership, asking)}
@@ -60,16 +60,16 @@ function nextStep({ current, pending, online }: Membership): string {
     : 'This node asks to join. The founder sees that, and has to add it.'
 }
 
-function invitationParts(text: string): readonly Html[] {
+function invitationParts(text: string): HtmlValue {
   const invitation = parseInvitation(text)
   if ('fault' in invitation || invitation.networkKey !== undefined) {
     const secret = 'The invitation contains the key of the network, so no page shows it. This command prints it:'
-    return [command(secret, 'gossip-price network invite')]
+    return command(secret, 'gossip-price network invite')
   }
   const limit = reachText(invitation)
   return [
     command('Others join with this command, and can add --name with what to call them.', `gossip-price join ${text}`),
-    ...(limit === undefined ? [] : [html`<p class="notice">${asSentence(limit)}</p>`]),
+    limit && html`<p class="notice">${asSentence(limit)}</p>`,
   ]
 }
 
@@ -82,7 +82,7 @@ function command(explanation: string, text: string): Html {
 }
 
 /** The command by which the founder adds those who are connected, once they are enough. */
-function commandParts({ current, online }: Membership, asking: readonly Named[]): Html | readonly [] {
+function commandParts({ current, online }: Membership, asking: readonly Named[]): HtmlValue {
   if (current === undefined || asking.length === 0) return []
   const connected = asking.filter(({ signer }) => online.includes(signer))
   const missing = current.minimum - current.members.length - connected.length
