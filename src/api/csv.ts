@@ -1,4 +1,5 @@
 import type { Json } from './json-schema.ts'
+import { dayFields } from './price-schemas.ts'
 
 /** Columns of prices and of rounds; each is a member of their JSON. */
 export const PRICE_COLUMNS = [
@@ -16,20 +17,7 @@ export const PRICE_COLUMNS = [
   'disputed',
 ] as const
 export const ROUND_COLUMNS = ['time', 'pair', 'price', 'round', 'id', 'final', 'median'] as const
-export const DAY_COLUMNS: readonly string[] = [
-  'day',
-  'pair',
-  'open',
-  'high',
-  'low',
-  'close',
-  'mean',
-  'rounds',
-  'missing',
-  'final',
-  'closeId',
-  'signed',
-]
+export const DAY_COLUMNS: readonly string[] = Object.keys(dayFields)
 
 /** Comma-separated values. @see https://www.rfc-editor.org/rfc/rfc4180 */
 export function csvText(

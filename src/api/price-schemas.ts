@@ -145,6 +145,22 @@ const Round = object('The price of a round', {
   proof: proof.optional(),
 })
 
+/** The prices of a day, in the order of the columns of CSV and spreadsheets. */
+export const dayFields = {
+  day: new Schema<string>({ type: 'string', description: 'In the time zone', format: 'date' }),
+  pair,
+  open: decimal.orNull('The first price; null, like the others, for a day without a price'),
+  high: decimal.orNull('The highest price of a round; single proposals can be higher'),
+  low: decimal.orNull('The lowest price of a round; single proposals can be lower'),
+  close: decimal.orNull('The last price'),
+  mean: decimal.orNull('Of the prices of all rounds, rounded to 18 decimals'),
+  rounds: count('Number of rounds with a price'),
+  missing: count('Number of final rounds without a price'),
+  final: boolean.describe('Whether all rounds of the day are final; never for today'),
+  closeId: id.orNull('Of the statement with the last price; its proof is at /v1/prices/{id}'),
+  signed: boolean.describe('Whether the signers have signed which prices all rounds of the day have'),
+}
+
 /** JSON Schemas of committed prices. */
 export const PRICE_SCHEMAS = {
   Price,
@@ -177,20 +193,7 @@ export const PRICE_SCHEMAS = {
   }),
   Days: object({
     timezone: text('Where the days begin and end'),
-    days: object({
-      day: new Schema<string>({ type: 'string', description: 'In the time zone', format: 'date' }),
-      pair,
-      open: decimal.orNull('The first price; null, like the others, for a day without a price'),
-      high: decimal.orNull('The highest price of a round; single proposals can be higher'),
-      low: decimal.orNull('The lowest price of a round; single proposals can be lower'),
-      close: decimal.orNull('The last price'),
-      mean: decimal.orNull('Of the prices of all rounds, rounded to 18 decimals'),
-      rounds: count('Number of rounds with a price'),
-      missing: count('Number of final rounds without a price'),
-      final: boolean.describe('Whether all rounds of the day are final; never for today'),
-      closeId: id.orNull('Of the statement with the last price; its proof is at /v1/prices/{id}'),
-      signed: boolean.describe('Whether the signers have signed which prices all rounds of the day have'),
-    }).list('Newest first; all from the first price to today'),
+    days: object(dayFields).list('Newest first; all from the first price to today'),
     hours: string.optional('Those that were asked for, as 15:00-16:00'),
   }),
   SignedDays: object({
