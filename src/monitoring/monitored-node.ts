@@ -1,3 +1,4 @@
+import type { ClockMonitor } from '../core/consensus/clock-offset.ts'
 import type { Engine } from '../core/consensus/engine.ts'
 import type { Signer } from '../core/consensus/signer.ts'
 import type { TableWriter } from '../core/table-writer.ts'
@@ -13,18 +14,13 @@ export interface MonitoredNode {
   readonly events: NodeEvents
   readonly engine: Engine
   readonly signer: Signer
-  readonly writer: Pick<TableWriter, 'depth' | 'oldestMs' | 'outageMs'>
+  readonly writer: Pick<TableWriter, 'depth' | 'oldestMs' | 'outageMs' | 'fault'>
+  readonly clockMonitor: Pick<ClockMonitor, 'fault' | 'othersAheadMs'>
   readonly directory: NodeDirectory
   readonly topics: { readonly prices: Topic; readonly status: Topic; readonly refusals: Topic }
   readonly lateSignatures: Pick<LateSignatures, 'of'>
   /** What this node reports in its statuses. */
   report(): NodeReport
-  /** Why the table cannot be written now; undefined when it can, as far as is known. */
-  tableFault(): string | undefined
-  /** Why others would not sign what this node proposes; undefined when its clock is correct, as far as is known. */
-  clockFault(): string | undefined
-  /** How far the clocks of the others are ahead of this one, milliseconds; undefined when it is not known. */
-  clockOffsetMs(): number | undefined
   /** Why a quorum is out of reach; undefined while enough signers can exchange messages with this node. */
   reachFault(): ReachFault | undefined
   /** A sentence for each connected peer whose messages this node cannot read or rejected. */

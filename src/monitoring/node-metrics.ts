@@ -37,7 +37,7 @@ interface MetricsOptions extends Pick<Components, 'counters' | 'gauges' | 'histo
 
 /** Measures what only gossip nodes have. */
 export function measureGossipNode(
-  node: Pick<MonitoredNode, 'engine' | 'tableFault' | 'writer'>,
+  node: Pick<MonitoredNode, 'engine' | 'writer'>,
   view: Pick<NodeView, 'describe' | 'overdueDays'>,
   { gauges, clock, constants }: MetricsOptions,
 ): void {
@@ -69,7 +69,7 @@ export function measureGossipNode(
   watchSources('gp_source_price_timestamp_seconds', ({ time }) => (time === null ? null : Date.parse(time) / 1_000))
   watchSources('gp_source_left_out', ({ problem }) => (problem === null ? 0 : 1))
   gauges.watch('gp_missing_day_records', () => view.overdueDays().length)
-  gauges.watch('gp_table_available', () => (node.tableFault() === undefined ? 1 : 0))
+  gauges.watch('gp_table_available', () => (node.writer.fault() === undefined ? 1 : 0))
   gauges.watch('gp_outbox_rows', () => node.writer.depth())
   gauges.watch('gp_outbox_age_seconds', () => (node.writer.oldestMs() ?? 0) / 1_000)
 }

@@ -2,7 +2,7 @@ import { sourceDelayMs } from '../core/consensus/timing.ts'
 import type { Clock } from '../lib/clock.ts'
 import { counted, utcText } from '../lib/text.ts'
 import { sourceText } from '../exchanges/exchanges.ts'
-import { type ConstantsByRound, constantsAt } from '../protocol/network.ts'
+import { type ConstantsByRound, type NetworkConstants, constantsAt } from '../protocol/network.ts'
 import type { MonitoredNode } from './monitored-node.ts'
 
 /** After a start, connections may be missing for this time, and prices after that of a round, milliseconds. */
@@ -21,7 +21,7 @@ export interface ReadinessFault {
 }
 
 export interface ReadinessOptions {
-  readonly node: Pick<MonitoredNode, 'writer' | 'tableFault' | 'reachFault' | 'clockFault' | 'lastPriceAtMs'> & {
+  readonly node: Pick<MonitoredNode, 'writer' | 'clockMonitor' | 'reachFault' | 'lastPriceAtMs'> & {
     readonly signer: Pick<MonitoredNode['signer'], 'fault'>
     readonly topics: { readonly prices: Pick<MonitoredNode['topics']['prices'], 'peers' | 'meshPeers'> }
   }
@@ -29,8 +29,8 @@ export interface ReadinessOptions {
   readonly diskFault: () => string | undefined
   /** Why there are no signatures of this node now; undefined when there are, as far as is known. */
   readonly signingFault: () => string | undefined
-  /** Why the settings of this node allow no prices. */
-  readonly sourceFault: () => string | undefined
+  /** Why the settings of this node allow no prices with these constants. */
+  readonly sourceFault: (constants: NetworkConstants) => string | undefined
   readonly clock: Clock
   readonly constants: ConstantsByRound
 }
@@ -53,14 +53,14 @@ function ownFaults(options: ReadinessOptions, startedAtMs: number) {
   const lastPriceAtMs = node.lastPriceAtMs()
   const sincePriceMs = monoMs - (lastPriceAtMs ?? startedAtMs)
   const lastWallMs = lastPriceAtMs === undefined ? undefined : wallMs - sincePriceMs
-  const { source } = constantsAt(constants, wallMs)
-  const isPriceMissing = sincePriceMs > priceLimitMs(constants, lastWallMs) + sourceDelayMs(source)
-  const missing = `no price has come from ${sourceText(source)} since ${utcText(wallMs - sincePriceMs)}`
-  const [signing, table] = [signingFault(), node.tableFault()]
+  const current = constantsAt(constants, wallMs)
+  const isPriceMissing = sincePriceMs > priceLimitMs(constants, lastWallMs) + sourceDelayMs(current.source)
+  const missing = `no price has come from ${sourceText(current.source)} since ${utcText(wallMs - sincePriceMs)}`
+  const [signing, table] = [signingFault(), node.writer.fault()]
   const oldestRowMs = node.writer.oldestMs() ?? 0
   return {
-    price: sourceFault() ?? (isPriceMissing && missing),
-    clock: node.clockFault(),
+    price: sourceFault(current) ?? (isPriceMissing && missing),
+    clock: node.clockMonitor.fault(),
     disk: diskFault(),
     signer: signing && `this node signs nothing: the remote signer ${signing}`,
     'shared-key': node.signer.fault(),

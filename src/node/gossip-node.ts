@@ -244,11 +244,9 @@ export async function createGossipNode<Network extends PeerNetwork>(
     directory,
     topics,
     lateSignatures,
+    clockMonitor,
     reachFault,
     report: () => notices.report(),
-    tableFault: () => writer.fault(),
-    clockFault: () => clockMonitor.fault(),
-    clockOffsetMs: () => clockMonitor.othersAheadMs(),
     incompatiblePeers: () => incompatiblePeers.sentences(),
     lastPriceAtMs: () => driver.lastPriceAtMs,
     start() {

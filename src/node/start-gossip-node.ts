@@ -27,7 +27,6 @@ import { openKey } from './open-key.ts'
 import { enterNetwork } from './open-network.ts'
 import { checkRpc, openPool } from './open-pool.ts'
 import type { NodeComponents, RunningNode } from './components.ts'
-import { createReadinessCheck } from '../monitoring/readiness.ts'
 import { loadCurve } from './secp256k1.ts'
 import type { Shutdown } from './shutdown.ts'
 import { logFirstStart } from '../monitoring/start-log.ts'
@@ -163,15 +162,9 @@ export async function startGossipNode(
     openDecisions: decisions,
     isPrivate: config.networkKey !== undefined,
     sources: () => sources.latest(),
-    sourceFault: (round) => sources.faultOf(constants.at(round)),
-    readinessFaults: createReadinessCheck({
-      node,
-      diskFault: () => diskWatch.fault(),
-      signingFault: () => key.fault(),
-      sourceFault: () => sources.faultOf(constantsAt(constants, clock.now().wallMs)),
-      clock,
-      constants,
-    }),
+    sourceFault: sources.faultOf,
+    diskFault: () => diskWatch.fault(),
+    signingFault: () => key.fault(),
   })
   shutdown.add('view', () => view.stop())
   const measured = { ...components, constants }

@@ -13,21 +13,20 @@ import { BLOCKED_TEXT, notMemberTexts } from '../members/network-text.ts'
 import { isBlocked } from '../members/next-version.ts'
 import { type OpenDecisions, decisionTexts } from '../members/open-decisions.ts'
 import type { MonitoredNode } from '../monitoring/monitored-node.ts'
+import { type ReadinessOptions, createReadinessCheck } from '../monitoring/readiness.ts'
 import { formatPrice } from '../protocol/price.ts'
 import { startOfDay } from '../protocol/days/day-record.ts'
 import type { ConstantsByRound } from '../protocol/network.ts'
 import { type Round, roundAt } from '../protocol/statement.ts'
 import { AGENT_VERSION } from '../version.ts'
-import { type NetworkViewOptions, type NodeRole, type RunningView, createNetworkView } from './network-view.ts'
+import { type NetworkViewOptions, type RunningView, createNetworkView } from './network-view.ts'
 import { RoundExplanations } from './round-explanation.ts'
 import { SeenNodes } from './seen-nodes.ts'
 import { StatementExplanations, refusalJson } from './statement-explanation.ts'
 
-export interface GossipNodeViewOptions extends NetworkViewOptions, Pick<NodeRole, 'readinessFaults'> {
+export interface GossipNodeViewOptions extends NetworkViewOptions, ReadinessOptions {
   readonly node: MonitoredNode
   readonly sources: () => readonly SourcePrice[]
-  /** Why the settings of this node allow no prices in a round. */
-  readonly sourceFault: (round: Round) => string | undefined
   /** Both are undefined if the node signs no days. */
   readonly days: Pick<DayLedger, 'signedDays' | 'overdue'> | undefined
   readonly incompleteRounds: Pick<IncompleteRounds, 'rounds' | 'describe'> | undefined
@@ -40,7 +39,7 @@ export interface GossipNodeViewOptions extends NetworkViewOptions, Pick<NodeRole
 
 /** What a gossip node shows through its API. It subscribes to the node; nothing in the node depends on it. */
 export function createGossipNodeView(options: GossipNodeViewOptions): RunningView {
-  const { node, peerList, clock, constants, days, incompleteRounds, readinessFaults } = options
+  const { node, peerList, clock, constants, days, incompleteRounds } = options
   const { directory, engine } = node
   const own = node.signer.address
   const currentRound = (): Round => roundAt(clock.now().wallMs, constants.intervalMs)
@@ -62,7 +61,7 @@ export function createGossipNodeView(options: GossipNodeViewOptions): RunningVie
   const view = createNetworkView(options, {
     directory,
     seen,
-    readinessFaults,
+    readinessFaults: createReadinessCheck(options),
     ownPart() {
       const outageMs = node.writer.outageMs()
       const since = timeText(clock.now().wallMs - (outageMs ?? 0))
@@ -75,7 +74,7 @@ export function createGossipNodeView(options: GossipNodeViewOptions): RunningVie
         outage: outageMs === undefined ? null : { since, waitingRows: node.writer.depth() },
         nextPrice: { round: next, time: timeText(priceExpectedAt(next, constants.at(next))) },
         requests: requestTexts(options, currentRound()),
-        clockOffsetMs: roundedOrNull(node.clockOffsetMs()),
+        clockOffsetMs: roundedOrNull(node.clockMonitor.othersAheadMs()),
         sources: options.sources().map(sourceJson),
         stampRoots: options.stampRoots,
       }
@@ -120,7 +119,7 @@ export function createGossipNodeView(options: GossipNodeViewOptions): RunningVie
 function requestTexts(options: GossipNodeViewOptions, round: Round): readonly string[] {
   const { node, versions, openDecisions, incompleteRounds, stamper, sourceFault, constants } = options
   const newest = versions().at(-1)?.version
-  const source = sourceFault(newest?.firstRound ?? round)
+  const source = sourceFault(constants.at(newest?.firstRound ?? round))
   const byReason = Map.groupBy(options.days?.overdue() ?? [], ({ reason }) => reason)
   return [
     ...(isBlocked(versions(), round) ? [BLOCKED_TEXT] : []),

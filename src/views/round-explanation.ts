@@ -27,7 +27,7 @@ interface RoundNotes {
 }
 
 interface RoundExplanationsOptions extends Pick<StatementExplanationsOptions, 'clock' | 'constants' | 'own'> {
-  readonly node: Pick<StatementExplanationsOptions['node'], 'tableFault'>
+  readonly node: Pick<StatementExplanationsOptions['node'], 'writer'>
   readonly statements: Pick<StatementExplanations, 'idsOf' | 'explain'>
   /** Those of which the table lacks signed prices; undefined if the node signs no days. */
   readonly incompleteRounds: Pick<IncompleteRounds, 'rounds'> | undefined
@@ -103,7 +103,7 @@ export class RoundExplanations {
     const { constants, node } = this.#options
     const notes = this.#rounds.get(round)
     const nameOf = (signer: string): string => signerText(constants, signer as Address)
-    const isTableAway = node.tableFault() !== undefined
+    const isTableAway = node.writer.fault() !== undefined
     const wasOff = round * constants.intervalMs < this.#startedAtMs
     const unknown = `not known, since this node ${wasOff ? 'was started later' : 'remembers newer rounds only'}`
     return constants.at(round).pairs.flatMap((pair) => {

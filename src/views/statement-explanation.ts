@@ -36,7 +36,7 @@ interface Known extends Pick<Story, 'phase' | 'missing' | 'wouldPass'> {
 }
 
 export interface StatementExplanationsOptions {
-  readonly node: Pick<MonitoredNode, 'lateSignatures' | 'tableFault' | 'reachFault' | 'incompatiblePeers'>
+  readonly node: Pick<MonitoredNode, 'lateSignatures' | 'writer' | 'reachFault' | 'incompatiblePeers'>
   readonly pool: Pick<PoolView, 'get' | 'heldIds'>
   /** All nodes that this one remembers, and this one. */
   readonly nodes: () => readonly ApiJson<'Node'>[]
@@ -92,7 +92,10 @@ export class StatementExplanations {
             statement: { ...statement, ...proposalJson(row.attestation) },
             price: priceJson(row),
           }
-    return { ...fields, sentences: statementTexts(fields, constants, { ...known, row, tableFault: node.tableFault() }) }
+    return {
+      ...fields,
+      sentences: statementTexts(fields, constants, { ...known, row, tableFault: node.writer.fault() }),
+    }
   }
 
   /** Refusals and late signatures also arrive after the end. */

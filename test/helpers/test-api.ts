@@ -16,6 +16,7 @@ import type {
 } from '../../src/db/read/price-reader.ts'
 import { systemClock } from '../../src/lib/clock.ts'
 import { unmeasured } from '../../src/lib/measurements.ts'
+import type { MonitoredNode } from '../../src/monitoring/monitored-node.ts'
 import { formatPrice } from '../../src/protocol/price.ts'
 import type { DayStamp } from '../../src/protocol/days/day-proof.ts'
 import type { DayNumber, SignedDay } from '../../src/protocol/days/day-record.ts'
@@ -140,12 +141,17 @@ const NETWORK: ApiJson<'Network'> = {
 
 const NO_DATABASE = 'The database does not answer.'
 
+/** A writer without waiting rows. @param fault - why the table cannot be written */
+export function idleWriter(fault?: string): MonitoredNode['writer'] {
+  return { depth: () => 0, oldestMs: () => undefined, outageMs: () => undefined, fault: () => fault }
+}
+
 /** Those of a node that was started just now. */
 const EXPLANATIONS = new StatementExplanations({
   pool: { get: () => undefined, heldIds: () => [] },
   node: {
     lateSignatures: { of: () => new Map() },
-    tableFault: () => undefined,
+    writer: idleWriter(),
     reachFault: () => undefined,
     incompatiblePeers: () => [],
   },

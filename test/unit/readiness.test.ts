@@ -25,10 +25,9 @@ function createReadyNode(intervalMs = INTERVAL_MS, source = 'coinbase') {
   const node: ReadinessOptions['node'] = {
     topics: { prices: { peers: () => found.peers, meshPeers: () => found.mesh } },
     reachFault: () => (found.reach === undefined ? undefined : { about: found.reach, reason: found.reach }),
-    writer: { depth: () => 0, oldestMs: () => found.oldestMs, outageMs: () => undefined },
+    writer: { depth: () => 0, oldestMs: () => found.oldestMs, outageMs: () => undefined, fault: () => found.table },
     signer: { fault: () => found.sharedKey },
-    tableFault: () => found.table,
-    clockFault: () => found.clock,
+    clockMonitor: { fault: () => found.clock, othersAheadMs: () => undefined },
     lastPriceAtMs: () => found.priceAtMs,
   }
   const faults = createReadinessCheck({

@@ -7,7 +7,7 @@ import { failureText } from '../../src/views/explanation-text.ts'
 import { RoundExplanations } from '../../src/views/round-explanation.ts'
 import { fixedConstants } from '../../src/protocol/network.ts'
 import { type Round, type StatementId, roundAt } from '../../src/protocol/statement.ts'
-import { committed } from '../helpers/test-api.ts'
+import { committed, idleWriter } from '../helpers/test-api.ts'
 import { constants } from '../helpers/test-driver.ts'
 import { ManualClock } from '../helpers/manual-clock.ts'
 import { INTERVAL_MS, alice, attest, bob, statement, testSigner } from '../helpers/statements.ts'
@@ -37,7 +37,7 @@ function createRounds(
       }),
     },
     incompleteRounds: { rounds: () => incomplete },
-    node: { tableFault: () => undefined },
+    node: { writer: idleWriter() },
     clock,
     constants: fixedConstants({ ...constants([alice, bob]), source }),
     own: own.address,

@@ -18,7 +18,7 @@ import { constantsByRound } from '../../src/protocol/members/version-chain.ts'
 import { createMetrics } from '../../src/monitoring/metrics.ts'
 import { attest, constants } from '../helpers/test-driver.ts'
 import { refusalOf } from '../helpers/test-engine.ts'
-import { FakeNode, committed, seenNode } from '../helpers/test-api.ts'
+import { FakeNode, committed, idleWriter, seenNode } from '../helpers/test-api.ts'
 import { ManualClock } from '../helpers/manual-clock.ts'
 import { RecordingLogger } from '../helpers/recorders.ts'
 import {
@@ -61,7 +61,7 @@ function createExplained(rules = RULES, explained = statement(), byRound = fixed
     pool,
     node: {
       lateSignatures,
-      tableFault: () => 'nobody answers there.',
+      writer: idleWriter('nobody answers there.'),
       reachFault: () => (network.fault === undefined ? undefined : { about: '', reason: network.fault }),
       incompatiblePeers: () => network.incompatible,
     },
@@ -91,8 +91,7 @@ describe('StatementExplanations and statement metrics', () => {
     const text = [...sentences, ...missing.map(({ sentence }) => sentence)].join('\n')
     for (const [signer, name] of names) assert.ok(text.includes(`${signer} ${JSON.stringify(name)}`), name)
 
-    const writer = { depth: () => 0, oldestMs: () => undefined, outageMs: () => undefined }
-    const node = { engine, writer, tableFault: () => undefined }
+    const node = { engine, writer: idleWriter() }
     measureGossipNode(node, new FakeNode(), { clock, ...metrics, constants: byRound })
     // In the text format of Prometheus, quotes and backslashes are escaped as in JSON.
     for (const [signer, name] of names) {
