@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { ClockOffset } from '../../src/core/consensus/clock-offset.ts'
+import { ClockMonitor } from '../../src/core/consensus/clock-offset.ts'
 import { fixedConstants } from '../../src/protocol/network.ts'
 import { createSignerSet } from '../../src/protocol/signer-set.ts'
 import { ManualClock } from '../helpers/manual-clock.ts'
+import { RecordingCounters, RecordingLogger } from '../helpers/recorders.ts'
 import { signStatus } from '../helpers/test-notices.ts'
 import { CONSTANTS } from '../helpers/test-sync.ts'
 import { OBSERVED_AT, type TestSigner, testSigners } from '../helpers/statements.ts'
@@ -25,8 +26,8 @@ function createOffset({ signers = 5, minimumSigners = 3, open = false }: Options
   const entries = [own, ...others].slice(0, signers).map(({ address }) => {
     return { address, fromRound: undefined, toRound: undefined }
   })
-  const offset = new ClockOffset(
-    { clock },
+  const offset = new ClockMonitor(
+    { clock, counters: new RecordingCounters(), logger: new RecordingLogger() },
     {
       own: own.address,
       constants: fixedConstants({ ...CONSTANTS, minimumSigners, signers: createSignerSet(open ? [] : entries) }),

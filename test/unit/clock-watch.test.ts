@@ -1,10 +1,12 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { ClockMonitor, type Offset } from '../../src/core/consensus/clock-offset.ts'
+import { fixedConstants } from '../../src/protocol/network.ts'
 import { ManualClock } from '../helpers/manual-clock.ts'
 import { signStatus } from '../helpers/test-notices.ts'
 import { RecordingCounters, RecordingLogger } from '../helpers/recorders.ts'
-import { alice } from '../helpers/statements.ts'
+import { alice, bob } from '../helpers/statements.ts'
+import { CONSTANTS } from '../helpers/test-sync.ts'
 
 /** A monitor of a clock whose offset is set with `setOffset`; undefined when too few other signers are known. */
 function createMonitor() {
@@ -12,8 +14,10 @@ function createMonitor() {
   const logger = new RecordingLogger()
   const counters = new RecordingCounters()
   const measured: { offset: Offset | undefined; isNewest: boolean } = { offset: undefined, isNewest: true }
-  const offset = { take: () => measured.isNewest, offset: () => measured.offset }
-  const monitor = new ClockMonitor({ offset, clock, counters, logger })
+  const options = { own: bob.address, constants: fixedConstants(CONSTANTS), lifetimeMs: () => 45_000 }
+  const monitor = new ClockMonitor({ clock, counters, logger }, options)
+  monitor.take = () => measured.isNewest
+  monitor.offset = () => measured.offset
   const setOffset = (ms: number | undefined): void => {
     measured.offset = ms === undefined ? undefined : { ms, signers: 4 }
     monitor.update(signStatus(alice), clock.now())

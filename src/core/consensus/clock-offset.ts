@@ -1,5 +1,5 @@
 import type { Components } from '../../lib/components.ts'
-import type { Clock, Instant } from '../../lib/clock.ts'
+import type { Instant } from '../../lib/clock.ts'
 import type { Address } from '../../protocol/address.ts'
 import type { ConstantsByRound } from '../../protocol/network.ts'
 import { roundAt } from '../../protocol/statement.ts'
@@ -14,8 +14,8 @@ const NEAR_MS = 600_000
 const WARN_MS = 1_000
 const CORRECT_AGAIN_MS = 500
 
-export interface ClockOffsetOptions {
-  /** The signer of this node, if it has one: its own statuses are no second opinion. */
+interface ClockMonitorOptions {
+  /** The signer of this node, if it has one: its own statuses are no second opinion. Without one, nothing is logged. */
   readonly own: Address | undefined
   readonly constants: ConstantsByRound
   /** How long a status counts, milliseconds. */
@@ -36,28 +36,34 @@ interface Sample {
   readonly receivedAtMs: number
 }
 
-/** How far the clocks of the others are ahead of this machine's, milliseconds: this sign is reported and shown. */
-export function othersAheadMs({ ms }: Offset): number {
-  return 0 - ms
-}
-
 /**
- * Compares the wall clock of this machine with the newest status of every other signer. The time a status travels makes its
- * signer look late: tens of milliseconds as a rule, at most a second or two. In an open network, where anybody can create
- * signers, nothing is measured.
+ * Compares the wall clock of this machine with the newest status of every other signer, and warns when it differs. The time a
+ * status travels makes its signer look late: tens of milliseconds as a rule, at most a second or two. In an open network, where
+ * anybody can create signers, nothing is measured.
  */
-export class ClockOffset {
-  readonly #clock: Clock
-  readonly #options: ClockOffsetOptions
+export class ClockMonitor {
+  readonly #components: Pick<Components, 'clock' | 'counters' | 'logger'>
+  readonly #options: ClockMonitorOptions
   /** Kept for good, so that an older status that is replayed later never counts; at most one for each signer. */
   readonly #samples = new Map<Address, Sample>()
+  /** The offset in the last warning, milliseconds; undefined while the clock is correct. */
+  #warnedMs: number | undefined
+  #warnedUseless = false
 
-  constructor({ clock }: { readonly clock: Clock }, options: ClockOffsetOptions) {
-    this.#clock = clock
+  constructor(components: Pick<Components, 'clock' | 'counters' | 'logger'>, options: ClockMonitorOptions) {
+    this.#components = components
     this.#options = options
   }
 
-  /** @returns whether the status, whose signature must have been verified, is the newest of its signer */
+  /** @param signed - a status of an allowed signer whose signature was verified; `at`: when it arrived */
+  update(signed: Pick<SignedStatus, 'signer' | 'status'>, at: Instant): void {
+    const found = this.take(signed, at) && this.#options.own !== undefined ? this.offset() : undefined
+    if (found === undefined) return
+    if (Math.abs(found.ms) >= WARN_MS) this.#warn(found)
+    else if (Math.abs(found.ms) < CORRECT_AGAIN_MS) this.#correctAgain(found)
+  }
+
+  /** @returns whether the status is the newest of its signer */
   take({ signer, status }: Pick<SignedStatus, 'signer' | 'status'>, at: Instant): boolean {
     const { own, constants } = this.#options
     if (constants.signers.open || signer === own) return false
@@ -71,7 +77,7 @@ export class ClockOffset {
   /** How far this machine's clock is off now; undefined while too few statuses arrive. */
   offset(): Offset | undefined {
     const { constants } = this.#options
-    const round = roundAt(this.#clock.now().wallMs, constants.intervalMs)
+    const round = roundAt(this.#components.clock.now().wallMs, constants.intervalMs)
     const { minimumSigners } = constants.at(round)
     const offsets = this.#offsets()
     // With enough signers near for a quorum, those who are far away are no reason to doubt the clock.
@@ -85,48 +91,16 @@ export class ClockOffset {
 
   /** How far ahead this machine is of each signer, milliseconds. */
   #offsets(): number[] {
-    const { wallMs, monoMs } = this.#clock.now()
+    const { wallMs, monoMs } = this.#components.clock.now()
     const oldestMs = monoMs - this.#options.lifetimeMs()
     const fresh = [...this.#samples.values()].filter(({ receivedAtMs }) => receivedAtMs >= oldestMs)
     return fresh.map(({ wallMinusMonoMs }) => wallMs - monoMs - wallMinusMonoMs)
   }
-}
-
-/** Our own clock, with offset 0, makes an even number odd: it takes more than half of the others to contradict it. */
-function medianWithOwn(offsets: readonly number[]): number {
-  const sorted = (offsets.length % 2 === 0 ? [...offsets, 0] : [...offsets]).toSorted((a, b) => a - b)
-  return sorted[(sorted.length - 1) / 2] ?? 0
-}
-
-interface ClockMonitorComponents extends Pick<Components, 'clock' | 'counters' | 'logger'> {
-  readonly offset: Pick<ClockOffset, 'take' | 'offset'>
-}
-
-/** Warns when the wall clock of this machine differs from that of the other signers. */
-export class ClockMonitor {
-  readonly #components: ClockMonitorComponents
-  /** The offset in the last warning, milliseconds; undefined while the clock is correct. */
-  #warnedMs: number | undefined
-  #warnedUseless = false
-
-  constructor(components: ClockMonitorComponents) {
-    this.#components = components
-  }
-
-  /** @param signed - a status of an allowed signer whose signature was verified; `at`: when it arrived */
-  update(signed: Pick<SignedStatus, 'signer' | 'status'>, at: Instant): void {
-    const { offset } = this.#components
-    if (!offset.take(signed, at)) return
-    const found = offset.offset()
-    if (found === undefined) return
-    if (Math.abs(found.ms) >= WARN_MS) this.#warn(found)
-    else if (Math.abs(found.ms) < CORRECT_AGAIN_MS) this.#correctAgain(found)
-  }
 
   /** How far the clocks of the others are ahead of this machine's, milliseconds; undefined when it is not known. */
   othersAheadMs(): number | undefined {
-    const found = this.#components.offset.offset()
-    return found && othersAheadMs(found)
+    const found = this.offset()
+    return found && 0 - found.ms
   }
 
   /**
@@ -134,17 +108,14 @@ export class ClockMonitor {
    * as is known.
    */
   fault(observedAtMs: number = this.#components.clock.now().wallMs): string | undefined {
-    const found = this.#components.offset.offset()
-    if (found === undefined || !isUseless(found, { observedAtMs, wallMs: this.#components.clock.now().wallMs })) {
-      return undefined
-    }
+    const found = this.offset()
+    if (found === undefined || !this.#isUseless(found, observedAtMs)) return undefined
     return `${describe(found)}: nobody would sign what this node proposes`
   }
 
   #warn(found: Offset): void {
     const { clock, counters, logger } = this.#components
-    const { wallMs } = clock.now()
-    const useless = isUseless(found, { observedAtMs: wallMs, wallMs })
+    const useless = this.#isUseless(found, clock.now().wallMs)
     const hasChanged =
       this.#warnedMs === undefined ||
       Math.abs(found.ms - this.#warnedMs) >= Math.max(WARN_MS, Math.abs(this.#warnedMs) / 2)
@@ -156,7 +127,7 @@ export class ClockMonitor {
       ? 'Until it is correct this node proposes nothing, since nobody would sign it'
       : 'Prices observed by a clock that is 10 s ahead or 60 s behind are not signed'
     logger.warn(`${describe(found)}: check its time synchronisation. ${consequence}`, {
-      clockOffsetMs: Math.round(othersAheadMs(found)),
+      clockOffsetMs: Math.round(0 - found.ms),
     })
   }
 
@@ -164,18 +135,19 @@ export class ClockMonitor {
     if (this.#warnedMs === undefined) return
     this.#warnedMs = undefined
     this.#warnedUseless = false
-    this.#components.logger.info(
-      `the clock of this machine is correct again, by the median of ${found.signers} signers`,
-      { clockOffsetMs: Math.round(othersAheadMs(found)) },
-    )
+    const message = `the clock of this machine is correct again, by the median of ${found.signers} signers`
+    this.#components.logger.info(message, { clockOffsetMs: Math.round(0 - found.ms) })
+  }
+
+  #isUseless({ ms }: Offset, observedAtMs: number): boolean {
+    return coSignWindow(observedAtMs, this.#components.clock.now().wallMs - ms) !== 'open'
   }
 }
 
-function isUseless(
-  { ms }: Offset,
-  { observedAtMs, wallMs }: { readonly observedAtMs: number; readonly wallMs: number },
-): boolean {
-  return coSignWindow(observedAtMs, wallMs - ms) !== 'open'
+/** Our own clock, with offset 0, makes an even number odd: it takes more than half of the others to contradict it. */
+function medianWithOwn(offsets: readonly number[]): number {
+  const sorted = (offsets.length % 2 === 0 ? [...offsets, 0] : [...offsets]).toSorted((a, b) => a - b)
+  return sorted[(sorted.length - 1) / 2] ?? 0
 }
 
 function describe({ ms, signers }: Offset): string {

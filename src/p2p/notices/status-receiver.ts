@@ -1,4 +1,4 @@
-import { ClockMonitor, ClockOffset } from '../../core/consensus/clock-offset.ts'
+import { ClockMonitor } from '../../core/consensus/clock-offset.ts'
 import type { NodeActivity } from '../../core/events.ts'
 import type { Validator } from '../../core/gossip/inbox.ts'
 import type { Sender } from '../../core/gossip/peer-scores.ts'
@@ -45,7 +45,6 @@ export class StatusReceiver implements Validator {
   /** Compares the clock of this machine with those of others. It warns only in a node with a key. */
   readonly clockMonitor: ClockMonitor
   readonly #components: StatusReceiverComponents
-  readonly #offset: ClockOffset
   readonly #warn: ReturnType<typeof createStatusWarnings>
   readonly #knowsSigners: boolean
   readonly #ownStatuses = new TokenBuckets<string>(OWN_STATUSES)
@@ -54,14 +53,13 @@ export class StatusReceiver implements Validator {
     const { constants, directory, own, logger } = components
     this.#components = components
     this.#knowsSigners = own !== undefined || !constants.signers.open
-    this.#offset = new ClockOffset(components, {
+    this.clockMonitor = new ClockMonitor(forPart(components, 'clock'), {
       constants,
       own: own?.signer,
       lifetimeMs: () => directory.goneAfterMs(),
     })
     this.#warn = createStatusWarnings(forPart(components, 'network'), constants, own)
     this.events = new Emitter(logger)
-    this.clockMonitor = new ClockMonitor({ ...forPart(components, 'clock'), offset: this.#offset })
   }
 
   async validate(data: Uint8Array, sender: Sender): Promise<ValidationResult> {
@@ -93,8 +91,7 @@ export class StatusReceiver implements Validator {
     const near = [round - 1, round, round + 1] as Round[]
     const listed = this.#knowsSigners && near.some((each) => constants.signers.allows(signer, each))
     // The clock of this node may be wrong, so that of a status counts even when it is far away.
-    if (listed && own === undefined) this.#offset.take(checked, at)
-    else if (listed) this.clockMonitor.update(checked, at)
+    if (listed) this.clockMonitor.update(checked, at)
     if (distance !== undefined || (!listed && !isOfSender)) {
       // Not held against the sender: while a signer is added, some nodes allow it before others.
       verifier.remember(signed, signer)
