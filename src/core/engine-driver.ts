@@ -5,7 +5,6 @@ import type { Equivocation, EvidenceStore } from './consensus/equivocation.ts'
 import type { PendingRows } from './consensus/pending-rows.ts'
 import type { PriceRow, WriteOutcome } from './consensus/price-rows.ts'
 import type { Signer } from './consensus/signer.ts'
-import type { TableEvent } from './table-reports.ts'
 import type { TableWriter } from './table-writer.ts'
 import { LONGEST_TIMER_MS } from '../lib/async.ts'
 import type { Components } from '../lib/components.ts'
@@ -14,7 +13,7 @@ import type { ConstantsByRound } from '../protocol/network.ts'
 import type { Observation } from '../protocol/price.ts'
 import { type PriceStatement, type Round, type StatementId, roundAt } from '../protocol/statement.ts'
 import { statementId } from '../protocol/typed-data.ts'
-import type { NodeEvents } from './events.ts'
+import type { NodeEvents, TableEvent } from './events.ts'
 
 /** Old rounds are forgotten when the statement of the new one has been sent, milliseconds. */
 const FORGET_AFTER_MS = 1_000

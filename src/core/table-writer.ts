@@ -7,7 +7,7 @@ import type { Hex } from '../protocol/hex.ts'
 import type { NetworkConstants } from '../protocol/network.ts'
 import { type Attestation, type Round, type StatementId, roundAt } from '../protocol/statement.ts'
 import { TableOutage, type TableOutageComponents } from './table-outage.ts'
-import type { KnownRow, TableEvent } from './table-reports.ts'
+import type { KnownRow, TableEvent } from './events.ts'
 
 export interface TableWriterOptions extends TableOutageComponents {
   readonly table: PriceTable

@@ -5,7 +5,7 @@ import type {
   TableContents,
   WriteOutcome,
 } from '../../src/core/consensus/price-rows.ts'
-import type { TableEvent } from '../../src/core/table-reports.ts'
+import type { TableEvent } from '../../src/core/events.ts'
 import { PendingRows } from '../../src/core/consensus/pending-rows.ts'
 import { TableWriter, type TableWriterOptions } from '../../src/core/table-writer.ts'
 import type { Attestation, StatementId } from '../../src/protocol/statement.ts'

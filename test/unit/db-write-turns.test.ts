@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { type PriceRow, TableUnavailableError } from '../../src/core/consensus/price-rows.ts'
-import type { KnownRow } from '../../src/core/table-reports.ts'
+import type { KnownRow } from '../../src/core/events.ts'
 import type { StatementId } from '../../src/protocol/statement.ts'
 import { priceRow } from '../helpers/price-rows.ts'
 import { INTERVAL_MS, OBSERVED_AT, round } from '../helpers/statements.ts'

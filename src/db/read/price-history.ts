@@ -19,7 +19,7 @@ import {
 import type { Round, StatementId } from '../../protocol/statement.ts'
 import type { NetworkDatabase } from '../write/prepared-database.ts'
 import { type DatedLeaf, HistoryQueries } from './history-queries.ts'
-import type { TableEvent } from '../../core/table-reports.ts'
+import type { TableEvent } from '../../core/events.ts'
 import { RECENT_ROUNDS } from '../../core/table-writer.ts'
 
 /** Everything is read again after this time, milliseconds: others may have written rows of earlier rounds. */
