@@ -83,17 +83,15 @@ export interface NodeFlags {
   readonly dataDir?: string
 }
 
+const NODE_HELP = `
+Without --url it is the node at GP_HTTPADDR; where that is not set, the one that was started last in this directory, then the
+one at 127.0.0.1:8080.`
+
 export function withNodeFlags(command: Command): Command {
   return command
     .option('--url <url>', 'URL of the node, as http://127.0.0.1:8080', parseNodeUrl)
     .option('--data-dir <directory>', 'data directory of the cluster or node')
-    .addHelpText(
-      'after',
-      helpText(
-        'Without --url it is the node at GP_HTTPADDR; where that is not set, the one that was started last in this ' +
-          'directory, then the one at 127.0.0.1:8080.',
-      ),
-    )
+    .addHelpText('after', helpText(NODE_HELP))
 }
 
 /** The node that a command controls; it must run on this machine. */
@@ -111,17 +109,14 @@ export interface DatabaseFlags {
   readonly dataDir?: string
 }
 
+const DATABASE_HELP = `
+Without --database and GP_DATABASEURL, it is the database of the cluster or the node that was started in this directory.`
+
 export function withDatabaseFlags(command: Command): Command {
   return command
     .option('--database <url>', 'Postgres URL of the database')
     .option('--data-dir <directory>', 'data directory of the cluster or node that runs the database')
-    .addHelpText(
-      'after',
-      helpText(
-        'Without --database and GP_DATABASEURL, it is the database of the cluster or the node that was started in this ' +
-          'directory.',
-      ),
-    )
+    .addHelpText('after', helpText(DATABASE_HELP))
 }
 
 /** Whose prices are meant; by default those of all networks and pairs. */

@@ -4,7 +4,15 @@ import { counted, printable, shortId, utcText } from '../lib/text.ts'
 import { type Address, checksumAddress } from '../protocol/address.ts'
 import type { Member } from '../protocol/members/network-version.ts'
 import { BLOCKED_TEXT, type Named, addCommand, changeLines, valueLines, warningsOf } from '../members/network-text.ts'
-import { type Layout, type TextColumn, durationText, layOutTable, shortName, wrapToWidth } from './terminal.ts'
+import {
+  type Cell,
+  type Layout,
+  type TextColumn,
+  durationText,
+  layOutTable,
+  shortName,
+  wrapToWidth,
+} from './terminal.ts'
 
 type Listed = Omit<Membership, 'invitation'>
 
@@ -13,53 +21,52 @@ export function membersLines(membership: Listed, { paint, width }: Layout, nowMs
   const { state, own, current, members, requests, pending, version } = membership
   // This node has just answered.
   const online = new Set([...membership.online, own])
-  const table = <Row>(columns: readonly TextColumn<Row>[], rows: readonly Row[]): readonly string[] =>
-    rows.length === 0 ? [] : ['', ...layOutTable(columns, { rows, width, paint }).lines]
   const wrap = (text: string): readonly string[] => wrapToWidth(text, { width, indent: '  ' })
+  const table = <Row>(rows: readonly Row[], columns: readonly TextColumn<Row>[]): readonly string[] =>
+    rows.length === 0 ? [] : ['', ...layOutTable(columns, { rows, width, paint }).lines]
+  const mark = (isGood: boolean, text: string): Cell =>
+    isGood ? { text: `● ${text}`, paint: paint.green } : { text: `○ ${text}`, paint: paint.red }
+  const connection = ({ signer }: Named): string => (online.has(signer) ? 'connected' : 'not connected')
   const warnings = current === undefined || state === 'founding' ? [] : warningsOf(current)
-  const stateColumn = { heading: 'state', spare: 0 }
-  const presence = ([yes, no]: readonly [string, string]): TextColumn<{ readonly signer: Address }> => ({
-    ...stateColumn,
-    cell: ({ signer }) =>
-      online.has(signer) ? { text: `● ${yes}`, paint: paint.green } : { text: `○ ${no}`, paint: paint.red },
-  })
-  const memberPresence = presence(['online', 'offline'])
-  const memberState: TextColumn<Member> = {
-    ...stateColumn,
-    cell(member) {
-      const period = periodText(member, membership, nowMs)
-      return period === undefined ? memberPresence.cell(member) : { text: period, paint: paint.dim }
-    },
-  }
   const [named] = state === 'founding' ? pending : []
-  const signature: TextColumn<{ readonly signer: Address }> = {
-    ...stateColumn,
-    cell: ({ signer }) => {
-      if (named?.signedBy?.includes(signer) === true) return { text: '● signed', paint: paint.green }
-      const connected = online.has(signer) ? 'connected' : 'not connected'
-      return { text: `○ signature missing, ${connected}`, paint: paint.red }
-    },
+  const firstMembers = named?.change.members ?? []
+  const others = requests.filter(({ signer }) => !firstMembers.some((member) => member.signer === signer))
+
+  const memberState = (member: Member): Cell => {
+    const period = periodText(member, membership, nowMs)
+    const isOnline = online.has(member.signer)
+    return period === undefined ? mark(isOnline, isOnline ? 'online' : 'offline') : { text: period, paint: paint.dim }
   }
-  const isNamed = new Set(named?.change.members.map(({ signer }) => signer))
-  const others = requests.filter(({ signer }) => !isNamed.has(signer))
+  const signatureState = (member: Named): Cell => {
+    const hasSigned = named?.signedBy?.includes(member.signer) === true
+    return mark(hasSigned, hasSigned ? 'signed' : `signature missing, ${connection(member)}`)
+  }
+  const requestColumns: readonly TextColumn<JoinRequest>[] = [
+    ...columnsOf('asks to join', (request) => mark(online.has(request.signer), connection(request))),
+    { heading: 'asked', spare: 2, cell: ({ requestedAt }) => `${durationText(nowMs - requestedAt)} ago` },
+  ]
   return [
     ...wrap(headline(membership, online)),
     ...warnings.flatMap(wrap).map(paint.yellow),
-    ...table([addressColumn('member', own), nameColumn, memberState], latestEntries(members)),
+    ...table(latestEntries(members), columnsOf('member', memberState, own)),
     // Commands stay on one line, so that they can be copied: terminals wrap it themselves.
     ...nameHint(membership),
     ...beginningLines(membership, nowMs).flatMap(wrap),
-    ...(named === undefined
-      ? []
-      : table<Named>([addressColumn('first member', own), nameColumn, signature], named.change.members)),
+    ...table(firstMembers, columnsOf('first member', signatureState, own)),
     ...(named === undefined ? [] : foundingLines(membership, named).flatMap(wrap)),
-    ...table(
-      [addressColumn('asks to join'), nameColumn, presence(['connected', 'not connected']), askedColumn(nowMs)],
-      others,
-    ),
-    ...requestHints(membership, { others, online }),
+    ...table(others, requestColumns),
+    ...requestHints(membership, others, online),
     ...(state === 'founding' ? [] : pending.flatMap((change) => pendingLines(membership, change).flatMap(wrap))),
     ...(version === undefined ? [] : ['', `To verify its prices: gossip-price verify --pin ${version.id}`]),
+  ]
+}
+
+/** Address, name and state. @param own - the address that gets a mark */
+function columnsOf<Row extends Named>(heading: string, stateOf: (row: Row) => Cell, own?: Address): TextColumn<Row>[] {
+  return [
+    { heading, spare: 0, cell: ({ signer }) => `${signer === own ? '▸' : ' '} ${checksumAddress(signer)}` },
+    { heading: 'name', spare: 1, cell: ({ name }) => shortName(name) },
+    { heading: 'state', spare: 0, cell: stateOf },
   ]
 }
 
@@ -83,20 +90,6 @@ function headline(
   const rule = `a price needs ${counted(minimum, 'signature')}, a change ${counted(needed, 'approval')}`
   const origin = state === 'configured' ? ', configured by variables' : ''
   return `${network}${origin}: ${count} of ${counted(present.length, 'member')} online; ${rule}.`
-}
-
-const nameColumn: TextColumn<{ readonly name: string }> = {
-  heading: 'name',
-  spare: 1,
-  cell: ({ name }) => shortName(name),
-}
-
-function addressColumn(heading: string, own?: string): TextColumn<{ readonly signer: JoinRequest['signer'] }> {
-  return {
-    heading,
-    spare: 0,
-    cell: ({ signer }) => `${signer === own ? '▸' : ' '} ${checksumAddress(signer)}`,
-  }
 }
 
 /** When a member begins or ends; undefined while it may sign, without an end. */
@@ -144,27 +137,17 @@ function foundingLines({ current }: Listed, { change }: PendingChange): readonly
   return ['', rule, ...values, ...(current === undefined ? [] : [advice])]
 }
 
-function askedColumn(nowMs: number): TextColumn<JoinRequest> {
-  return { heading: 'asked', spare: 2, cell: ({ requestedAt }) => `${durationText(nowMs - requestedAt)} ago` }
-}
-
 /** A command that adds everybody who is connected, and one that dismisses the others. */
-function requestHints(
-  { electors, own, current }: Listed,
-  { others, online }: { readonly others: readonly JoinRequest[]; readonly online: ReadonlySet<Address> },
-): readonly string[] {
+function requestHints(membership: Listed, others: readonly Named[], online: ReadonlySet<Address>): readonly string[] {
+  const { electors, own, current } = membership
   if (others.length === 0) return []
   if (current === undefined || !electors.includes(own)) return ['', 'Only members can add others.']
   const added = others.filter(({ signer }) => online.has(signer))
-  const gone = others.filter(({ signer }) => !online.has(signer))
+  const gone = others.filter(({ signer }) => !online.has(signer)).map(({ signer }) => shortId(signer))
   return [
     '',
     ...(added.length === 0 ? [] : [`To add who is connected: ${addCommand(current, added)}`]),
-    ...(gone.length === 0
-      ? []
-      : [
-          `If the others will not return: gossip-price members dismiss ${gone.map(({ signer }) => shortId(signer)).join(' ')}`,
-        ]),
+    ...(gone.length === 0 ? [] : [`If the others will not return: gossip-price members dismiss ${gone.join(' ')}`]),
   ]
 }
 

@@ -8,14 +8,11 @@ import { helpText } from './flags.ts'
 import { httpAddressFile } from './local-nodes.ts'
 import { createProcessLogger, runUntilStopped } from './run.ts'
 
+const HELP = 'GP_BOOTSTRAP=true makes it a bootstrap node, through which others find each other.'
+
 /** `gossip-price node`: one node, bootstrap or gossip, until it is stopped. */
 export function register(command: Command): void {
-  command
-    .addHelpText(
-      'after',
-      helpText('GP_BOOTSTRAP=true makes it a bootstrap node, through which others find each other.'),
-    )
-    .action(() => runNode())
+  command.addHelpText('after', helpText(HELP)).action(() => runNode())
 }
 
 /** Runs a node until it is stopped. @param entry - how it enters a network that it does not know yet */
@@ -34,9 +31,7 @@ export async function runNode(entry?: Entry): Promise<void> {
   // A rejection that libp2p does not handle must not end the node.
   process.removeAllListeners('unhandledRejection')
   process.on('unhandledRejection', (error) => logger.error('unhandled rejection; please report this', { error }))
-  await runUntilStopped(logger, async ({ fail, reason }) => {
-    const stopping = new AbortController()
-    void reason.then(() => stopping.abort(new Error('the node is stopping')))
+  await runUntilStopped(logger, async ({ fail, signal }) => {
     // Only now, since libp2p takes long to load, and mistakes in the configuration should show at once.
     const { startNode } = await import('../node/start-node.ts')
     const { createMetrics } = await import('../monitoring/metrics.ts')
@@ -45,22 +40,9 @@ export async function runNode(entry?: Entry): Promise<void> {
     measureProcess(metrics.registry)
     const { counters, gauges, histograms } = metrics
     const onFailure = (error: unknown): void => logger.warn('cannot write http.json in GP_DATADIR', { error })
-    const node = await startNode(
-      {
-        clock: systemClock,
-        random: Math.random,
-        counters,
-        gauges,
-        histograms,
-        metrics,
-        logger,
-        onFatal: fail,
-        onHttp: (url) => httpAddressFile.write(config.dataDir, url).catch(onFailure),
-        stopping: stopping.signal,
-      },
-      config,
-      entry,
-    )
+    const onHttp = (url: string): Promise<void> => httpAddressFile.write(config.dataDir, url).catch(onFailure)
+    const components = { clock: systemClock, random: Math.random, counters, gauges, histograms, metrics, logger }
+    const node = await startNode({ ...components, onFatal: fail, onHttp, stopping: signal }, config, entry)
     process.send?.({ kind: 'ready', httpUrl: node.httpUrl })
     return {
       async stop() {

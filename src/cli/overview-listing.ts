@@ -1,15 +1,36 @@
-import { printable } from '../lib/text.ts'
+import type { ApiJson } from '../api/schemas.ts'
+import { clockError, enumerated, printable } from '../lib/text.ts'
 import { reportedSignerSet } from '../protocol/signer-set.ts'
 import { roundAt } from '../protocol/statement.ts'
-import { isUnconnected, nodeTable } from './node-table.ts'
-import { pendingLine, statementTable } from './statement-table.ts'
 import type { NetworkAnswer, Since9c81302 } from './node-api.ts'
-import { type Layout, durationText, shortAddress, wrapToWidth } from './terminal.ts'
-import type { ApiJson } from '../api/schemas.ts'
+import { pendingLine, statementTable } from './statement-table.ts'
+import {
+  type Cell,
+  type Layout,
+  type TextColumn,
+  durationText,
+  layOutTable,
+  shortAddress,
+  shortName,
+  wrapToWidth,
+} from './terminal.ts'
 
 /** For this time after its start, a node may have found too few others, milliseconds. */
 const STARTING_MS = 30_000
+/** A clock that is off by this much gets a colour. */
+const CLOCK_OFF_MS = 1_000
+const SHOWN_STATEMENTS = 12
+const LEGEND: Readonly<Record<string, string>> = {
+  node: '▸ the node that responds',
+  connection: 'connection: from that node',
+  clock: 'clock: compared with other nodes',
+  received: 'received: statements/signatures',
+  seen: 'seen: age of its latest status',
+  pending: 'pending: rows waiting for its database',
+  root: 'root: history root',
+}
 
+type Node = ApiJson<'Node'>
 export type LatestPrice = Since9c81302<ApiJson<'Latest'>['latest'][number], 'price' | 'time'>
 
 export interface Overview {
@@ -42,6 +63,7 @@ export function overviewLines(answers: Overview, layout: OverviewLayout): readon
   const [title = '', ...titleRest] = wrap(`${network.network}, as the ${who} sees it at ${url}, ${time}Z`)
   // The last answer of a node that does not respond may be outdated.
   const healthColour = problem !== undefined ? paint.dim : network.health.ready ? paint.green : paint.red
+  const prices = typeof latest === 'string' ? [latest] : latest.map((price) => priceText(price, nowMs))
   const nodes = nodeTable(network, layout)
   return [
     ...(network.simulated ? wrap('PRICES ARE SIMULATED: use them only for tests.', paint.yellow) : []),
@@ -50,9 +72,7 @@ export function overviewLines(answers: Overview, layout: OverviewLayout): readon
     ...(problem === undefined ? [] : wrap(problem, paint.red)),
     '',
     ...healthText(answers, nowMs).flatMap((line) => wrap(line, healthColour)),
-    ...(typeof latest === 'string' ? [latest] : latest.map((price) => priceText(price, nowMs))).flatMap((line) =>
-      wrap(`  ${line}`, paint.bold),
-    ),
+    ...prices.flatMap((line) => wrap(`  ${line}`, paint.bold)),
     ...(network.requests ?? []).flatMap((text) => wrap(`  ${text}`, paint.yellow)),
     ...(network.sources ?? []).flatMap(({ name, pair, problem: fault }) =>
       fault === null ? [] : wrap(`  No usable price of ${pair} from ${name}: ${fault}`, paint.yellow),
@@ -111,12 +131,111 @@ function priceText(latest: LatestPrice, nowMs: number): string {
   return `${pair} ${price},${signed} ${of} in round ${round}, observed ${durationText(nowMs - Date.parse(time))} ago`
 }
 
-const SHOWN_STATEMENTS = 12
-
 /** The newest pending statements. */
 function pendingTable(statements: readonly ApiJson<'Statement'>[], layout: Layout): readonly string[] {
   if (statements.length === 0) return ['No statement is pending.']
   const lines = statementTable(statements.slice(0, SHOWN_STATEMENTS).map(pendingLine), layout)
   const more = statements.length - SHOWN_STATEMENTS
   return [...lines, ...(more > 0 ? [layout.paint.dim(`and ${more} more`)] : [])]
+}
+
+/** A line for each node; `legend` explains the columns, and names those that were left out. */
+function nodeTable(
+  network: NetworkAnswer,
+  layout: OverviewLayout,
+): { readonly lines: readonly string[]; readonly legend: string } {
+  const { width, paint } = layout
+  const { nodes } = network
+  if (nodes.length === 0) return { lines: ['No status received.'], legend: '' }
+  const { lines, leftOut } = layOutTable(nodeColumns(network, layout), { rows: nodes, width, paint })
+  const texts = Object.entries(LEGEND).flatMap(([heading, text]) => (leftOut.includes(heading) ? [] : text))
+  const hidden = leftOut.length === 0 ? '' : ` A wider terminal also shows ${leftOut.join(', ')}.`
+  const notes = nodes.flatMap((node) => (node.behindBecause ? `${nameOf(node)}: ${node.behindBecause}` : []))
+  const unconnected = enumerated(nodes.filter(isUnconnected).map(nameOf))
+  if (unconnected !== '') {
+    notes.unshift(`${unconnected}: known but not connected; their statuses are received, their signatures are not.`)
+  }
+  const noteLines = notes.flatMap((note) => wrapToWidth(printable(`  ${note}`), { width, indent: '    ' }))
+  return { lines: [...lines, ...noteLines.map(paint.yellow)], legend: `${texts.join('; ')}.${hidden}` }
+}
+
+/** Whether only the status of a node arrives, which then says little about its health. */
+function isUnconnected({ connection, state }: Node): boolean {
+  return connection === 'none' && state !== 'gone'
+}
+
+function nodeColumns(network: NetworkAnswer, { paint, nowMs }: OverviewLayout): readonly TextColumn<Node>[] {
+  const { self, names = {} } = network
+  const states = {
+    here: { sign: '●', text: 'online', colour: paint.green },
+    behind: { sign: '◐', text: 'behind', colour: paint.yellow },
+    gone: { sign: '○', text: 'offline', colour: paint.red },
+  }
+  const yellow = (text: string): Cell => ({ text, paint: paint.yellow })
+  const isSelf = ({ signer }: Node): boolean => signer !== null && signer === self
+  return [
+    {
+      heading: 'node',
+      spare: 0,
+      cell: (node) => ({ text: `${isSelf(node) ? '▸' : ' '} ${nameOf(node)}`, paint: isSelf(node) && paint.bold }),
+    },
+    ...(Object.keys(names).length === 0
+      ? []
+      : [{ heading: 'name', spare: 1, cell: ({ signer }: Node) => shortName(names[signer]) }]),
+    {
+      heading: 'state',
+      spare: 0,
+      cell(node) {
+        const { sign, text, colour } = states[node.state]
+        return isUnconnected(node) ? yellow(`◌ ${text}`) : { text: `${sign} ${text}`, paint: colour }
+      },
+    },
+    {
+      heading: 'connection',
+      spare: 1,
+      cell(node) {
+        if (isSelf(node)) return { text: 'self', paint: paint.dim }
+        return isUnconnected(node) ? yellow('none') : node.connection
+      },
+    },
+    { heading: 'seen', align: 'right', spare: 0, cell: ({ heardAgoMs }) => durationText(heardAgoMs) },
+    { heading: 'signs', spare: 5, cell: ({ listed }) => (listed ? 'yes' : yellow('no')) },
+    {
+      heading: 'up',
+      align: 'right',
+      spare: 4,
+      cell: ({ uptimeMs }) => (uptimeMs === null ? null : durationText(uptimeMs)),
+    },
+    { heading: 'peers', align: 'right', spare: 3, cell: ({ peers }) => peers?.length },
+    {
+      heading: 'clock',
+      align: 'right',
+      spare: 3,
+      cell: ({ clockOffsetMs: offsetMs }) =>
+        offsetMs === null
+          ? null
+          : { text: clockError(offsetMs), paint: Math.abs(offsetMs) >= CLOCK_OFF_MS && paint.yellow },
+    },
+    { heading: 'received', align: 'right', spare: 4, cell: ({ received }) => receivedText(received) },
+    { heading: 'pending', align: 'right', spare: 2, cell: ({ outbox }) => (outbox ? yellow(`${outbox}`) : outbox) },
+    {
+      heading: 'committed',
+      align: 'right',
+      spare: 2,
+      cell: ({ lastCommittedTime: time }) => (time === null ? null : `${durationText(nowMs - Date.parse(time))} ago`),
+    },
+    { heading: 'root', spare: 6, cell: ({ historyRoot }) => historyRoot?.slice(2, 10) },
+    { heading: 'version', spare: 7, cell: ({ agent }) => agent.replace(/^gossip-price\//, '') },
+    { heading: 'peer', spare: 8, cell: ({ peerId }) => `…${peerId.slice(-8)}` },
+  ]
+}
+
+function nameOf({ signer, peerId }: Node): string {
+  return signer === null ? `peer …${peerId.slice(-6)}` : shortAddress(signer)
+}
+
+function receivedText(received: Node['received']): string | null {
+  if (received === null) return null
+  const sum = (what: 'statements' | 'signatures'): number => received.reduce((total, each) => total + each[what], 0)
+  return `${sum('statements')}/${sum('signatures')}`
 }

@@ -87,12 +87,8 @@ export async function createProgram(names: readonly string[] = Object.keys(COMMA
 function expandPaths(argv: readonly string[]): readonly string[] {
   return argv.map((argument) => {
     const [, before = '', path = ''] = /^((?:--[\w-]+=)?@?)(.*)$/s.exec(withoutInvisible(argument)) ?? []
-    return `${before}${expandHome(path, { warn })}`
+    return `${before}${expandHome(path)}`
   })
-}
-
-function warn(message: string): void {
-  process.stderr.write(`gossip-price: ${message}\n`)
 }
 
 /**

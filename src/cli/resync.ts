@@ -6,21 +6,20 @@ import { unmeasured } from '../lib/measurements.ts'
 import { readMoment } from '../lib/moment.ts'
 import { counted } from '../lib/text.ts'
 import { EXIT, watchForStop } from '../node/process.ts'
-import { type PeerResult, ResyncError, type ResyncReport, resync } from '../node/resync.ts'
+import { type PeerResult, type ResyncReport, resync } from '../node/resync.ts'
 import type { HistoryProgress } from '../p2p/sync/history-sync.ts'
 import { CommandError, describeFailure, exitCodeOf } from './failure.ts'
 import { helpText, parser } from './flags.ts'
 import { createProgressBar } from './progress-bar.ts'
 import { createCommandLogger } from './run.ts'
-import { jsonLine } from './terminal.ts'
+import { type JsonFlag, jsonLine, printLines } from './terminal.ts'
 
 /** Connections are closed within this time after Ctrl-C, milliseconds. */
 const STOP_DEADLINE_MS = 10_000
 
-interface ResyncFlags {
+interface ResyncFlags extends JsonFlag {
   /** Milliseconds since the Unix epoch, the beginning of a UTC day. */
   readonly from?: number
-  readonly json?: boolean
 }
 
 const HELP = `
@@ -52,14 +51,11 @@ async function resyncHistory(flags: ResyncFlags): Promise<void> {
     throw new CommandError('--from is in the future')
   const { stderr } = process
   const logger = createCommandLogger(config.logLevel === 'debug' ? 'debug' : 'warn')
-  const stopping = new AbortController()
-  const stop = new CommandError('stopped')
   const request = watchForStop(
     // The message about a stop is written below.
     { clock: systemClock, logger: { ...logger, info: () => undefined } },
-    { deadlineMs: STOP_DEADLINE_MS, stopWithParent: process.env['npm_lifecycle_event'] !== undefined },
+    { deadlineMs: STOP_DEADLINE_MS },
   )
-  void request.reason.then((reason) => stopping.abort(reason.kind === 'fatal' ? reason.error : stop))
 
   let bar = createProgressBar(stderr, { lines: true })
   const rows = { before: 0, ofPeer: 0 }
@@ -75,7 +71,7 @@ async function resyncHistory(flags: ResyncFlags): Promise<void> {
       config,
       {
         historyMs: flags.from === undefined ? config.historyMs : systemClock.now().wallMs - flags.from,
-        signal: stopping.signal,
+        signal: request.signal,
         onPeer(peerId, { done, all }) {
           rows.before += rows.ofPeer
           rows.ofPeer = 0
@@ -92,7 +88,8 @@ async function resyncHistory(flags: ResyncFlags): Promise<void> {
   } catch (error) {
     bar.clear()
     const count = (rows.before + rows.ofPeer).toLocaleString('en')
-    const failure = error === stop ? new CommandError(`stopped after ${count} rows; run it again to continue`) : error
+    const wasAsked = error === request.signal.reason && (await request.reason).kind === 'asked'
+    const failure = wasAsked ? new CommandError(`stopped after ${count} rows; run it again to continue`) : error
     stderr.write(describeFailure(failure, { stack: config.logLevel === 'debug' }))
     process.exitCode = exitCodeOf(error)
   }
@@ -112,49 +109,42 @@ function printReport(report: ResyncReport, { json }: ResyncFlags): void {
   for (const problem of problems) process.stderr.write(`gossip-price: ${problem}\n`)
   if (problems.length > 0) process.exitCode = EXIT.failed
   const sentence = summaryOf(report)
-  if (json !== true) process.stdout.write(`${sentence}\n`)
+  if (json !== true) printLines([sentence])
 }
 
 /** What is wrong with the result, a sentence each; the history agrees with that of all peers when there is nothing. */
 export function problemsOf({ peers }: ResyncReport): readonly string[] {
+  const problems = Array.from(peers).flatMap(([peerId, { outcome, reason }]) => {
+    if (outcome === 'lied') return [`peer ${peerId} gave a false response (${reason}) and got no further requests`]
+    return outcome === 'stopped' ? [`synchronising with peer ${peerId} stopped (${reason}): run it again`] : []
+  })
   const leftOut = Math.max(0, ...Array.from(peers.values(), (peer) => peer.leftOut))
-  const refused = sum(peers, 'refused')
-  return [
-    ...Array.from(peers).flatMap(([peerId, { outcome, reason }]) => {
-      if (outcome === 'lied') return [`peer ${peerId} gave a false response (${reason}) and got no further requests`]
-      return outcome === 'stopped' ? [`synchronising with peer ${peerId} stopped (${reason}): run it again`] : []
-    }),
-    ...(leftOut === 0
-      ? []
-      : [
-          `${counted(leftOut, 'statement')} had no quorum of the signers that this node knows: add those of earlier rounds to GP_SIGNERS, as ADDRESS@FROM-TO`,
-        ]),
-    ...(refused === 0 ? [] : [`${counted(refused, 'row')} could not be written: the database rejects them`]),
-  ]
+  if (leftOut > 0) {
+    const advice = 'add those of earlier rounds to GP_SIGNERS, as ADDRESS@FROM-TO'
+    problems.push(`${counted(leftOut, 'statement')} had no quorum of the signers that this node knows: ${advice}`)
+  }
+  const refused = sum(peers, (peer) => peer.refused)
+  if (refused > 0) problems.push(`${counted(refused, 'row')} could not be written: the database rejects them`)
+  return problems
 }
 
-/**
- * What was done, in a sentence.
- *
- * @throws {ResyncError} when no node served its history
- */
+/** What was done, in a sentence. @throws {CommandError} when no node served its history */
 export function summaryOf({ peers, history }: ResyncReport): string {
   const results = [...peers.values()]
   const agreeing = results.filter(({ outcome }) => outcome === 'same' || outcome === 'complete').length
-  if (agreeing === 0) throw noHistory(new Set(results.map(({ outcome }) => outcome)))
+  if (agreeing === 0) throw new CommandError(whyNoHistory(new Set(results.map(({ outcome }) => outcome))))
   const has = `the history has ${counted(history.rows, 'row')} in ${counted(history.days, 'day')}, the same as ${counted(agreeing, 'other node')}`
   const sources = results.filter((peer) => rowsOf(peer) > 0)
   if (sources.length === 0) return `no rows were missing: ${has}`
-  const rows = sources.reduce((total, peer) => total + rowsOf(peer), 0)
-  return `restored ${counted(rows, 'row')} from ${counted(sources.length, 'node')}; ${has}`
+  return `restored ${counted(sum(peers, rowsOf), 'row')} from ${counted(sources.length, 'node')}; ${has}`
 }
 
 /** The same for programs. */
 export function reportJson(report: ResyncReport): Readonly<Record<string, unknown>> {
   const { peers, history } = report
   return {
-    rows: sum(peers, 'written') + sum(peers, 'disputed'),
-    disputed: sum(peers, 'disputed'),
+    rows: sum(peers, rowsOf),
+    disputed: sum(peers, (peer) => peer.disputed),
     history,
     peers: Array.from(peers, ([peerId, peer]) => ({
       peer: peerId,
@@ -168,25 +158,18 @@ export function reportJson(report: ResyncReport): Readonly<Record<string, unknow
   }
 }
 
-function noHistory(outcomes: ReadonlySet<PeerResult['outcome']>): ResyncError {
-  if (outcomes.size === 0) {
-    return new ResyncError('no-peer', 'no node could be reached: check GP_BOOTSTRAPADDR, and whether one is running')
-  }
-  if (outcomes.has('lied') || outcomes.has('stopped')) {
-    return new ResyncError('no-history', 'no node sent its whole history')
-  }
-  return new ResyncError(
-    'no-history',
-    outcomes.has('shared')
-      ? 'all connected nodes use this same database: running nodes write lost rows of the last 14 days again by themselves, and earlier ones have to come from a backup'
-      : 'no connected node serves its history: check GP_HISTORY there',
-  )
+function whyNoHistory(outcomes: ReadonlySet<PeerResult['outcome']>): string {
+  if (outcomes.size === 0) return 'no node could be reached: check GP_BOOTSTRAPADDR, and whether one is running'
+  if (outcomes.has('lied') || outcomes.has('stopped')) return 'no node sent its whole history'
+  return outcomes.has('shared')
+    ? 'all connected nodes use this same database: running nodes write lost rows of the last 14 days again by themselves, and earlier ones have to come from a backup'
+    : 'no connected node serves its history: check GP_HISTORY there'
 }
 
 function rowsOf({ written, disputed }: PeerResult): number {
   return written + disputed
 }
 
-function sum(peers: ResyncReport['peers'], what: 'written' | 'disputed' | 'refused'): number {
-  return Array.from(peers.values()).reduce((total, peer) => total + peer[what], 0)
+function sum(peers: ResyncReport['peers'], countOf: (peer: PeerResult) => number): number {
+  return Array.from(peers.values()).reduce((total, peer) => total + countOf(peer), 0)
 }

@@ -56,18 +56,12 @@ export async function runUntilStopped(
   stopTimeoutMs = 10_000,
 ): Promise<never> {
   for (const stream of [process.stdout, process.stderr]) neverWaitFor(stream)
-  const request = watchForStop(
-    { clock: systemClock, logger: logger.child('process') },
-    // When npm is killed, its child processes go on.
-    { deadlineMs: stopTimeoutMs, stopWithParent: process.env['npm_lifecycle_event'] !== undefined },
-  )
+  const request = watchForStop({ clock: systemClock, logger: logger.child('process') }, { deadlineMs: stopTimeoutMs })
   // A start may take long to be interrupted, and can be killed at any moment.
   const timeout = request.reason.then(() => systemClock.sleep(stopTimeoutMs / 2))
-  let isStopping = false
-  void request.reason.then(() => (isStopping = true))
   const starting = start(request).catch((error: unknown) => {
     // Ctrl-C also reaches what the start waits for, such as the programs of Postgres.
-    if (isStopping) return undefined
+    if (request.signal.aborted) return undefined
     request.end()
     throw error
   })

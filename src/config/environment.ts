@@ -3,14 +3,11 @@ import { codeOf } from '../lib/error-code.ts'
 import { readPartialText } from '../lib/files.ts'
 import { nearest } from '../lib/nearest.ts'
 import { withoutInvisible } from '../lib/text.ts'
-import { expandHome } from './home-path.ts'
+import { type Warn, expandHome, warnOnce } from './home-path.ts'
 import { parseCertificates } from './parse-keys.ts'
 import { parseFile, parsePath, readErrorReason } from './parse.ts'
 import { ConfigError, type ConfigProblem } from './problem.ts'
 import { type Environment, VARIABLES, VARIABLE_NAMES, type Variable } from './variables.ts'
-
-/** Takes a warning about a value that can be used. */
-type Warn = (message: string) => void
 
 /**
  * The environment of this process, and below it the variables of the file `.env` in the working directory.
@@ -132,13 +129,4 @@ export function cleanValues(env: Environment, warn: Warn): Environment {
 function unquote(text: string): string {
   const [, quote = '', inside = ''] = /^(["'])(.*)\1(?:\s+#.*)?$/s.exec(text) ?? []
   return quote === '' || inside.includes(quote) ? text : inside
-}
-
-const written = new Set<string>()
-
-/** Commands read the environment more than once. */
-function warnOnce(message: string): void {
-  if (written.has(message)) return
-  written.add(message)
-  process.stderr.write(`gossip-price: ${message}\n`)
 }

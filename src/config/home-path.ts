@@ -6,6 +6,17 @@ import { quoteForShell } from '../lib/files.ts'
 /** How people write their home directory. Shells replace it, but not in files of variables. */
 const HOME = /^(?:~|\$HOME|\$\{HOME\}|\$env:USERPROFILE|%USERPROFILE%)(?=[\\/]|$)/i
 
+/** Takes a warning about a value that can be used. */
+export type Warn = (message: string) => void
+
+const warned = new Set<string>()
+
+/** Writes to standard error. Commands read the environment more than once. */
+export function warnOnce(message: string): void {
+  if (!warned.has(message)) process.stderr.write(`gossip-price: ${message}\n`)
+  warned.add(message)
+}
+
 /**
  * Replaces what stands for the home directory at the beginning of a path.
  *
@@ -13,7 +24,7 @@ const HOME = /^(?:~|\$HOME|\$\{HOME\}|\$env:USERPROFILE|%USERPROFILE%)(?=[\\/]|$
  */
 export function expandHome(
   path: string,
-  { written = path, warn }: { readonly written?: string; readonly warn: (message: string) => void },
+  { written = path, warn = warnOnce }: { readonly written?: string; readonly warn?: Warn } = {},
 ): string {
   const [home] = HOME.exec(path) ?? []
   const expanded = home === undefined ? path : join(homedir(), path.slice(home.length).replaceAll('\\', '/'))
@@ -27,7 +38,7 @@ const OWN_DATA = new Set(['node.sqlite', 'signing-key.json', 'peer-key', 'postgr
  * Data of commit 9c81302, which used paths as they were written, and created directories named `~`. Where one has data, it
  * stays in use, with a warning that says how to move it.
  */
-function findUnexpanded(written: string, expanded: string, warn: (message: string) => void): string | undefined {
+function findUnexpanded(written: string, expanded: string, warn: Warn): string | undefined {
   if (!isInUse(written)) return undefined
   const [from, to] = [resolve(written), resolve(expanded)]
   const parent = existsSync(dirname(to)) ? '' : `mkdir -p ${quoteForShell(dirname(to))} && `

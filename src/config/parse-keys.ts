@@ -5,7 +5,7 @@ import { type Address, parseAddress } from '../protocol/address.ts'
 import { fromHex, toHex } from '../protocol/hex.ts'
 import { type Invitation, parseInvitation } from '../protocol/members/invitation.ts'
 import { type SignerSet, createSignerSet, overlapping, parseSigner } from '../protocol/signer-set.ts'
-import { type ParseFault, NO_EMPTY_ITEM, type Parse, fault, orFile, parseFile } from './parse.ts'
+import { type ParseFault, NO_EMPTY_ITEM, type Parse, fault, orFile } from './parse.ts'
 
 /** A secp256k1 private key in hexadecimal, with or without 0x. */
 export const parsePrivateKey: Parse<SecretValue<Uint8Array>> = (text) => {
@@ -107,9 +107,8 @@ function itemsOfFile(content: string, file: string): readonly Item[] {
 
 /** The certificates in a PEM file, in base64. */
 export const parseCertificates: Parse<readonly string[]> = (text, files) => {
-  const file = parseFile(text.replace(/^@/, ''), files)
-  const parsed = 'value' in file ? parsePem(`@${file.value}`, files) : undefined
-  return parsed !== undefined && 'value' in parsed ? parsed : fault(PEM)
+  const parsed = parsePem(text.replace(/^@?/, '@'), files)
+  return 'value' in parsed ? parsed : fault(PEM)
 }
 
 const PEM = 'an existing file with certificates in PEM; openssl x509 -in FILE.crt -out FILE.pem converts others'

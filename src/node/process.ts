@@ -30,6 +30,8 @@ type StopReason = { readonly kind: 'asked' } | { readonly kind: 'fatal'; readonl
 export interface StopRequest {
   /** Resolves with the first reason to stop: a signal, the end of the process that started this one, or `fail`. */
   readonly reason: Promise<StopReason>
+  /** Aborted at the same time: with the error of `fail`, or with one that only says that the process is stopping. */
+  readonly signal: AbortSignal
   readonly fail: (error: Error) => void
   /** Watches no more: a process whose start failed must not live on for this alone. */
   readonly end: () => void
@@ -45,14 +47,16 @@ function hasTerminal(): boolean {
 
 /**
  * Watches for reasons to stop this process. From the first one on its time is counted: what has not ended after
- * `deadlineMs`, or when a second signal comes, is ended there and then. `stopWithParent`: the end of the process that
- * started this one is a reason, too.
+ * `deadlineMs`, or when a second signal comes, is ended there and then.
  */
 export function watchForStop(
   { clock, logger }: { readonly clock: Clock; readonly logger: Logger },
-  { deadlineMs, stopWithParent = false }: { readonly deadlineMs: number; readonly stopWithParent?: boolean },
+  { deadlineMs }: { readonly deadlineMs: number },
 ): StopRequest {
   const { promise: reason, resolve } = Promise.withResolvers<StopReason>()
+  const stopping = new AbortController()
+  // When npm is killed, its child processes go on.
+  const stopWithParent = process.env['npm_lifecycle_event'] !== undefined
   let stoppingSinceMs: number | undefined
 
   const stop = (why: StopReason): void => {
@@ -61,6 +65,7 @@ export function watchForStop(
       logger.error('stopping took too long: ending at once; what is on the disk is taken up at the next start')
       process.exit(EXIT.failed)
     })
+    stopping.abort(why.kind === 'fatal' ? why.error : new Error('stopped'))
     resolve(why)
   }
   const ask = (who: string): void => {
@@ -97,6 +102,7 @@ export function watchForStop(
   if (process.connected) process.once('disconnect', () => ask('the cluster that started this node is gone'))
   return {
     reason,
+    signal: stopping.signal,
     fail: (error) => {
       if (stoppingSinceMs === undefined) stop({ kind: 'fatal', error })
     },

@@ -6,7 +6,6 @@ import { TableWriter } from '../core/table-writer.ts'
 import { createTimeSlice } from '../lib/async.ts'
 import type { Clock } from '../lib/clock.ts'
 import { forPart } from '../lib/components.ts'
-import { CodedError } from '../lib/error-code.ts'
 import { readLastSettings } from '../members/network-settings.ts'
 import { SignatureVerifier } from '../core/gossip/signature-verifier.ts'
 import { type HistoryProgress, HistorySync, type HistorySyncResult, historyRange } from '../p2p/sync/history-sync.ts'
@@ -26,13 +25,6 @@ const POLL_PEERS_MS = 250
 /** Before a peer whose session stopped is asked again, milliseconds, and how often in a row without a row. */
 const RETRY_MS = 2_000
 const ATTEMPTS = 3
-
-type ResyncErrorCode = 'bootstrap' | 'no-version' | 'open-network' | 'off' | 'running' | 'no-peer' | 'no-history'
-
-/** History cannot be taken over. The message says why, and what to do instead. */
-export class ResyncError extends CodedError<ResyncErrorCode> {
-  override readonly name = 'ResyncError'
-}
 
 /** What came of one peer in the end, with all that was taken over from it. */
 export interface PeerResult extends Omit<HistorySyncResult, 'outcome'> {
@@ -62,7 +54,7 @@ export interface ResyncOptions {
  * Takes over committed history from the peers of a node that does not run, until it agrees with all that are connected.
  * What has come into the table stays there, however this ends.
  *
- * @throws {ResyncError} when that cannot be done; the reason of the signal
+ * @throws when that cannot be done, with a message that says what to do instead; the reason of the signal
  */
 export async function resync(
   components: NodeComponents,
@@ -74,7 +66,7 @@ export async function resync(
   const curve = loadCurve(common)
   const settings = await readLastSettings({ curve, clock }, configured)
   if (settings === undefined) {
-    throw new ResyncError('no-version', 'the members of the network have not signed its first version yet')
+    throw new Error('the members of the network have not signed its first version yet')
   }
   const { config, constants } = settings
   checkPossible(config, options)
@@ -119,15 +111,14 @@ export async function resync(
 }
 
 function checkPossible({ bootstrap, constants }: Config, { historyMs }: ResyncOptions): void {
-  if (bootstrap) throw new ResyncError('bootstrap', 'a bootstrap node has no database to fill: unset GP_BOOTSTRAP')
+  if (bootstrap) throw new Error('a bootstrap node has no database to fill: unset GP_BOOTSTRAP')
   if (constants.signers.open) {
-    throw new ResyncError(
-      'open-network',
+    throw new Error(
       `${constants.network} is an open network, where anybody could make a history: name its signers in GP_SIGNERS`,
     )
   }
   if (historyMs === 0) {
-    throw new ResyncError('off', 'GP_HISTORY is off: say with --from DATE how far back, or set it to all')
+    throw new Error('GP_HISTORY is off: say with --from DATE how far back, or set it to all')
   }
 }
 
@@ -137,8 +128,7 @@ function openDisk({ clock, logger }: NodeComponents, { dataDir, syncIntervalMs }
     return new NodeDisk({ clock, logger }, { directory: dataDir })
   } catch (cause) {
     if (!(cause instanceof NodeDiskError) || cause.code !== 'in-use') throw cause
-    throw new ResyncError(
-      'running',
+    throw new Error(
       `the node of ${dataDir} is running, and synchronises with a peer every ${syncIntervalMs / 1_000} s by itself (GP_SYNCINTERVAL); stop it to do that here`,
       { cause },
     )

@@ -21,7 +21,7 @@ const PROGRAM = `
     }
     console.log('timers have run')
   })
-  const { reason } = watchForStop({ clock, logger: { info: console.log } }, { deadlineMs: 0, stopWithParent: true })
+  const { reason } = watchForStop({ clock, logger: { info: console.log } }, { deadlineMs: 0 })
   console.log('started')
   await reason
   process.exit(7)
@@ -31,7 +31,8 @@ const PROGRAM = `
 it('a process without a terminal continues after SIGHUP and the end of npm, and stops at SIGTERM', async () => {
   const shell = `"$@" & echo $!; read -r _`
   const args = ['-c', shell, 'sh', process.execPath, '--input-type=module', '-e', PROGRAM]
-  const parent = spawn('sh', args, { stdio: ['pipe', 'pipe', 'ignore'] })
+  const env = { ...process.env, npm_lifecycle_event: 'node' }
+  const parent = spawn('sh', args, { env, stdio: ['pipe', 'pipe', 'ignore'] })
   const lines = createInterface({ input: parent.stdout })[Symbol.asyncIterator]()
   const pid = Number((await lines.next()).value)
   assert.equal((await lines.next()).value, 'started')
