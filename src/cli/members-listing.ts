@@ -64,9 +64,9 @@ export function membersLines(membership: Listed, { paint, width }: Layout, nowMs
 /** Address, name and state. @param own - the address that gets a mark */
 function columnsOf<Row extends Named>(heading: string, stateOf: (row: Row) => Cell, own?: Address): TextColumn<Row>[] {
   return [
-    { heading, spare: 0, cell: ({ signer }) => `${signer === own ? '▸' : ' '} ${checksumAddress(signer)}` },
+    { heading, cell: ({ signer }) => `${signer === own ? '▸' : ' '} ${checksumAddress(signer)}` },
     { heading: 'name', spare: 1, cell: ({ name }) => shortName(name) },
-    { heading: 'state', spare: 0, cell: stateOf },
+    { heading: 'state', cell: stateOf },
   ]
 }
 

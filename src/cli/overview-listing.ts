@@ -150,7 +150,9 @@ function nodeTable(
   const { lines, leftOut } = layOutTable(nodeColumns(network, layout), { rows: nodes, width, paint })
   const texts = Object.entries(LEGEND).flatMap(([heading, text]) => (leftOut.includes(heading) ? [] : text))
   const hidden = leftOut.length === 0 ? '' : ` A wider terminal also shows ${leftOut.join(', ')}.`
-  const notes = nodes.flatMap((node) => (node.behindBecause ? `${nameOf(node)}: ${node.behindBecause}` : []))
+  const notes = nodes.flatMap((node) =>
+    typeof node.behindBecause === 'string' ? `${nameOf(node)}: ${node.behindBecause}` : [],
+  )
   const unconnected = enumerated(nodes.filter(isUnconnected).map(nameOf))
   if (unconnected !== '') {
     notes.unshift(`${unconnected}: known but not connected; their statuses are received, their signatures are not.`)
@@ -176,7 +178,6 @@ function nodeColumns(network: NetworkAnswer, { paint, nowMs }: OverviewLayout): 
   return [
     {
       heading: 'node',
-      spare: 0,
       cell: (node) => ({ text: `${isSelf(node) ? '▸' : ' '} ${nameOf(node)}`, paint: isSelf(node) && paint.bold }),
     },
     ...(Object.keys(names).length === 0
@@ -184,7 +185,6 @@ function nodeColumns(network: NetworkAnswer, { paint, nowMs }: OverviewLayout): 
       : [{ heading: 'name', spare: 1, cell: ({ signer }: Node) => shortName(names[signer]) }]),
     {
       heading: 'state',
-      spare: 0,
       cell(node) {
         const { sign, text, colour } = states[node.state]
         return isUnconnected(node) ? yellow(`◌ ${text}`) : { text: `${sign} ${text}`, paint: colour }
@@ -198,7 +198,7 @@ function nodeColumns(network: NetworkAnswer, { paint, nowMs }: OverviewLayout): 
         return isUnconnected(node) ? yellow('none') : node.connection
       },
     },
-    { heading: 'seen', align: 'right', spare: 0, cell: ({ heardAgoMs }) => durationText(heardAgoMs) },
+    { heading: 'seen', align: 'right', cell: ({ heardAgoMs }) => durationText(heardAgoMs) },
     { heading: 'signs', spare: 5, cell: ({ listed }) => (listed ? 'yes' : yellow('no')) },
     {
       heading: 'up',

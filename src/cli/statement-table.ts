@@ -1,6 +1,6 @@
 import type { ApiJson } from '../api/schemas.ts'
 import { shortId } from '../lib/text.ts'
-import { type Layout, type Paint, type TextColumn, layOutTable } from './terminal.ts'
+import { type Cell, type Layout, type Paint, type TextColumn, layOutTable } from './terminal.ts'
 
 type Story = ApiJson<'Story'>
 type Pending = ApiJson<'Statement'>
@@ -14,32 +14,15 @@ interface Line extends Pick<Story, 'id' | 'phase' | 'statement'>, Partial<Pick<P
 /** A line for each statement: its price, who has signed, who has not, and what became of it. */
 export function statementTable(rows: readonly Line[], { width, paint }: Layout): readonly string[] {
   const columns: readonly TextColumn<Line>[] = [
-    { heading: 'statement', spare: 0, cell: ({ id }) => shortId(id) },
-    { heading: 'pair', spare: 0, cell: ({ statement }) => statement?.pair },
-    { heading: 'price', align: 'right', spare: 0, cell: ({ statement }) => statement?.price },
+    { heading: 'statement', cell: ({ id }) => shortId(id) },
+    { heading: 'pair', cell: ({ statement }) => statement?.pair },
+    { heading: 'price', align: 'right', cell: ({ statement }) => statement?.price },
     { heading: 'round', align: 'right', spare: 2, cell: ({ statement }) => statement?.round },
-    { heading: 'proposer', spare: 0, cell: ({ statement }) => statement && firstDigits(statement.proposer) },
-    {
-      heading: 'signed',
-      spare: 0,
-      cell({ statement }) {
-        if (statement === undefined) return undefined
-        const { signers, minimum = 0 } = statement
-        return signers.length < minimum
-          ? { text: `${signers.length} of ${minimum}`, paint: paint.yellow }
-          : { text: `${signers.length}`, paint: paint.green }
-      },
-    },
-    { heading: 'state', spare: 0, cell: (row) => ({ text: stateText(row), paint: phasePaint(paint, row.phase) }) },
+    { heading: 'proposer', cell: ({ statement }) => statement && firstDigits(statement.proposer) },
+    { heading: 'signed', cell: ({ statement }) => statement && signedCell(statement, paint) },
+    { heading: 'state', cell: (row) => ({ text: stateText(row), paint: phasePaint(paint, row.phase) }) },
     { heading: 'by', spare: 1, cell: ({ statement }) => statement?.signers.map(firstDigits).join(' ') },
-    {
-      heading: 'missing',
-      spare: 0,
-      cell({ missing }) {
-        const texts = missing.map(({ signer, reason }) => `${firstDigits(signer)}${reason ? ` (${reason})` : ''}`)
-        return { text: texts.join(', '), paint: paint.yellow }
-      },
-    },
+    { heading: 'missing', cell: ({ missing }) => ({ text: missing.map(missingText).join(', '), paint: paint.yellow }) },
   ]
   return layOutTable(columns, { rows, width, paint }).lines
 }
@@ -72,6 +55,16 @@ const COLOURS: Readonly<Partial<Record<Story['phase'], 'green' | 'yellow' | 'red
 export function phasePaint(paint: Paint, phase: Story['phase']): (text: string) => string {
   const colour = COLOURS[phase]
   return colour === undefined ? String : paint[colour]
+}
+
+function signedCell({ signers: { length }, minimum = 0 }: NonNullable<Line['statement']>, paint: Paint): Cell {
+  return length < minimum
+    ? { text: `${length} of ${minimum}`, paint: paint.yellow }
+    : { text: `${length}`, paint: paint.green }
+}
+
+function missingText({ signer, reason }: Line['missing'][number]): string {
+  return `${firstDigits(signer)}${reason ? ` (${reason})` : ''}`
 }
 
 function stateText({ phase, quietEndsInMs = null }: Line): string {

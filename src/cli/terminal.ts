@@ -144,8 +144,8 @@ export type Cell = string | number | null | undefined | PaintedText
 export interface TextColumn<Row> {
   readonly heading: string
   readonly align?: 'right' | undefined
-  /** Where there is no room for all columns, those with the highest number are left out first; 0 stays. */
-  readonly spare: number
+  /** Where there is no room for all columns, those with the highest number are left out first; 0 stays. @default 0 */
+  readonly spare?: number
   /** At least. */
   readonly width?: number
   cell(row: Row): Cell
@@ -163,7 +163,7 @@ interface SizedColumn<Row> extends TextColumn<Row> {
 /** Leaves out columns, by {@link TextColumn.spare}, until the others fit into `width`. */
 function columnsThatFit<Row>(columns: readonly SizedColumn<Row>[], width: number): readonly SizedColumn<Row>[] {
   const total = columns.reduce((sum, column) => sum + column.width + GAP.length, -GAP.length)
-  const most = Math.max(...columns.map(({ spare }) => spare))
+  const most = Math.max(...columns.map(({ spare = 0 }) => spare))
   const others = columns.filter(({ spare }) => spare !== most)
   return total <= width || most === 0 ? columns : columnsThatFit(others, width)
 }

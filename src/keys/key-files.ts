@@ -25,7 +25,7 @@ export interface KeyFiles {
 export async function readKeyFiles({ file, passwordFile }: KeyFiles, logger: Logger): Promise<PrivateKey | undefined> {
   const keystore = await readPrivateFile(file, logger)
   if (keystore === undefined) return undefined
-  const text = textOf(keystore, file)
+  const text = decodeText(keystore, file)
   const password = await readPassword({ file, passwordFile }, logger)
   for (const candidate of possiblePasswords(password)) {
     try {
@@ -34,7 +34,7 @@ export async function readKeyFiles({ file, passwordFile }: KeyFiles, logger: Log
       if (!(error instanceof KeyError) || error.code !== 'wrong-password') throw error
     }
   }
-  const isEmpty = firstLine(textOf(password, passwordFile)) === ''
+  const isEmpty = firstLine(decodeText(password, passwordFile)) === ''
   const which = isEmpty ? `the first line of ${passwordFile} is empty: an empty password` : 'the password'
   throw new KeyError('wrong-password', `${which} does not open ${file}, or the file is damaged`)
 }
@@ -57,7 +57,7 @@ export async function writeKeyFiles(
       if (!isExisting(error)) throw error
     })
   }
-  const password = firstLine(textOf(await readPassword({ file, passwordFile }, logger), passwordFile))
+  const password = firstLine(decodeText(await readPassword({ file, passwordFile }, logger), passwordFile))
   // An empty one is accepted for keystores of other programs only.
   if (password === '') {
     const message = `the first line of ${passwordFile} is empty: put a password there, or delete the file to have one generated`
@@ -91,16 +91,6 @@ function possiblePasswords(bytes: Uint8Array): ReadonlySet<string> {
 
 function firstLine(text: string): string {
   return /^[^\r\n]*/.exec(text)?.[0] ?? ''
-}
-
-/** @throws {KeyError} `unreadable` */
-function textOf(bytes: Uint8Array, file: string): string {
-  try {
-    return decodeText(bytes, file)
-  } catch (error) {
-    if (!(error instanceof TextError)) throw error
-    throw new KeyError('unreadable', error.message, { cause: error })
-  }
 }
 
 /**

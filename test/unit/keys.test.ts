@@ -259,13 +259,17 @@ describe('key files', () => {
   for (const [title, saved, code, message] of [
     ['a wrong password', Buffer.from('hunter3\n'), 'wrong-password', /key\.json/],
     ['an empty first line in the password file', Buffer.from('\nhunter2\n'), 'wrong-password', /password .*key\.json/],
-    ['a password in Windows-1252', Buffer.from('hünter2', 'latin1'), 'unreadable', /password .*Windows-1252/],
   ] as const) {
     it(`cannot be opened with ${title}, and the error describes the problem`, async (test) => {
       const { files } = await foreign(test, { password: 'hunter2', saved })
       await assert.rejects(readKeyFiles(files, logger), isKeyError(code, message))
     })
   }
+
+  it('cannot be opened with a password in Windows-1252, and the error describes the problem', async (test) => {
+    const { files } = await foreign(test, { password: 'hunter2', saved: Buffer.from('hünter2', 'latin1') })
+    await assert.rejects(readKeyFiles(files, logger), { name: 'TextError', message: /password .*Windows-1252/ })
+  })
 
   it('are not created with an empty password', async (test) => {
     const { file, passwordFile, privateKey } = await written(test)
