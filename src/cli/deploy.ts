@@ -2,7 +2,6 @@ import { type Command, Option } from 'commander'
 import { parseOption } from '../config/read-variables.ts'
 import { VARIABLES } from '../config/variables.ts'
 import { signedSource } from '../exchanges/exchanges.ts'
-import { systemClock } from '../lib/clock.ts'
 import { quoteForShell } from '../lib/files.ts'
 import { redactUrls } from '../lib/secret-value.ts'
 import { printable } from '../lib/text.ts'
@@ -45,19 +44,17 @@ async function runDeploy(flags: Flags): Promise<void> {
   const { pair, source, signers, json = false } = flags
   const heartbeatMs = options.required('heartbeat')
   const { deployFeed } = await loadPush()
-  const [feed, chainId] = await deployFeed(
-    { clock: systemClock, print: (line) => process.stderr.write(`${printable(line)}\n`) },
-    {
-      nodes: options.required('node'),
-      pin: options.optional('pin'),
-      signers: signers === undefined ? undefined : parseOption('--signers', signers, VARIABLES.signers),
-      pair,
-      source: source && signedSource(parseOption('--source', source, VARIABLES.source)),
-      heartbeatMs,
-      maxFee: options.optional('max-fee'),
-      ...(await options.payer(createCommandLogger())),
-    },
-  )
+  const [feed, chainId] = await deployFeed({
+    nodes: options.required('node'),
+    pin: options.optional('pin'),
+    signers: signers === undefined ? undefined : parseOption('--signers', signers, VARIABLES.signers),
+    pair,
+    source: source && signedSource(parseOption('--source', source, VARIABLES.source)),
+    heartbeatMs,
+    print: (line) => process.stderr.write(`${printable(line)}\n`),
+    maxFee: options.optional('max-fee'),
+    ...(await options.payer(createCommandLogger())),
+  })
   const given = SHARED.flatMap((name) => {
     const texts = name === 'chain-id' ? [`${chainId}`] : options.texts(name)
     // All but the host of a server can be secret.

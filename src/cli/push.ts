@@ -1,6 +1,5 @@
 import type { Command } from 'commander'
 import { parseHttpAddress } from '../config/parse-url.ts'
-import { systemClock } from '../lib/clock.ts'
 import { readTextFile } from '../lib/files.ts'
 import type { Logger } from '../lib/logger.ts'
 import { nearest } from '../lib/nearest.ts'
@@ -38,7 +37,7 @@ async function runPush({ feeds: file, listen, ...flags }: { feeds?: string; list
   const feeds = await Promise.all(readers.map((options) => readFeed(options, logger)))
   await runUntilStopped(logger, async ({ fail }) => {
     const { startPush } = await loadPush()
-    const push = await startPush({ clock: systemClock, logger, onFatal: fail }, { feeds, address })
+    const push = await startPush({ logger, onFatal: fail }, { feeds, address })
     if (push.url !== undefined) logger.info(`health at ${push.url}/readyz`)
     return push
   })

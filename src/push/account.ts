@@ -1,17 +1,19 @@
 import { Transaction } from 'micro-eth-signer'
+import { isQuantity } from '../chain/chain-client.ts'
 import type { PrivateKey } from '../keys/keystore.ts'
 import type { Clock } from '../lib/clock.ts'
 import type { SecretValue } from '../lib/secret-value.ts'
 import type { Address } from '../protocol/address.ts'
 import type { Hex } from '../protocol/hex.ts'
 import type { Block, Chain } from './chain.ts'
-import { isQuantity } from '../chain/chain-client.ts'
 import { SignedPushes } from './signed-pushes.ts'
 
 /** After this time, a transaction that is in no block is replaced, milliseconds: two or three blocks of Ethereum. */
 const PATIENCE_MS = 30_000
 /** How long the receipt of a transaction may be missing, milliseconds. */
 const RECEIPT_MS = 60_000
+/** Between requests while a transaction is pending, milliseconds. */
+export const PENDING_PAUSE_MS = 4_000
 /** A replacement never offers more than this multiple of the current fees, however often an earlier one was refused. */
 const LARGEST_MULTIPLE = 10n
 
@@ -167,11 +169,9 @@ export class Account<Wanted extends Push = Push> {
       if (other.data !== push.data) this.signedFor(other.to).release(other.order, used)
     }
     const receipt = receipts[place] as Readonly<Record<string, unknown>>
-    const [gas, price, rollupFee] = ['gasUsed', 'effectiveGasPrice', 'l1Fee'].map((name) =>
-      isQuantity(receipt[name]) ? BigInt(receipt[name]) : 0n,
-    ) as [bigint, bigint, bigint]
-    this.#rollupFee = rollupFee
-    this.lastFee = gas * price + rollupFee
+    const amountOf = (name: string): bigint => (isQuantity(receipt[name]) ? BigInt(receipt[name]) : 0n)
+    this.#rollupFee = amountOf('l1Fee')
+    this.lastFee = amountOf('gasUsed') * amountOf('effectiveGasPrice') + this.#rollupFee
     return { push, receipt, outcome: receipt['status'] === '0x1' ? 'taken' : 'reverted' }
   }
 
@@ -208,7 +208,8 @@ export class Account<Wanted extends Push = Push> {
     // It waits for something else than fees.
     if (sent !== undefined && wanted.limit > LARGEST_MULTIPLE * current.limit) return this.#repeat(sent)
 
-    const fees = capped(wanted, smallest(push.maxFee, balance - this.#rollupFee) / gas)
+    const limit = smallest(wanted.limit, smallest(push.maxFee, balance - this.#rollupFee) / gas)
+    const fees = { limit, tip: smallest(wanted.tip, limit) }
     // A newer price can wait for lower fees in the place of an earlier one.
     const isEnough = fees.limit >= least || (sent?.push.to === push.to && sent.push !== push)
     if (!isEnough || (sent !== undefined && !replaces(fees, sent))) {
@@ -279,11 +280,6 @@ function raised(current: Fees, sent: Fees, isStuck: boolean): Fees {
 
 function replaces({ limit, tip }: Fees, earlier: Fees): boolean {
   return limit * 8n >= earlier.limit * 9n && tip * 8n >= earlier.tip * 9n
-}
-
-function capped({ limit, tip }: Fees, affordable: bigint): Fees {
-  const capacity = smallest(limit, affordable)
-  return { limit: capacity, tip: smallest(tip, capacity) }
 }
 
 function smallest(a: bigint, b: bigint): bigint {

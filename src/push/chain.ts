@@ -62,7 +62,7 @@ export class Chain {
 
   /** Asks all servers. What is read next comes from the one that has this block. */
   async newestBlock(): Promise<Block> {
-    await this.#askAll(this.#servers, readServer)
+    await this.#waitFor(this.#servers.map(readServer))
     this.#chainId ??= this.#servers.find(({ chainId }) => chainId !== undefined)?.chainId
     const nowMs = this.#clock.now().monoMs
     const isRecent = (atMs = -Infinity): boolean => nowMs < atMs + TOLERANCE_MS
@@ -101,8 +101,9 @@ export class Chain {
 
   /** Sends a transaction to all servers. @returns why none accepted it, or undefined */
   async broadcast(raw: string): Promise<string | undefined> {
-    const refusals = await this.#askAll(this.#usable, ({ client }) => client.call('eth_sendRawTransaction', raw))
-    return refusals.includes(undefined) ? undefined : refusals[0]
+    const sent = this.#usable.map(({ client }) => client.call('eth_sendRawTransaction', raw))
+    const [first] = await this.#waitFor(sent)
+    return first?.message
   }
 
   #faultOfTime(timeMs: number): string | undefined {
@@ -129,27 +130,15 @@ export class Chain {
     return isBehind ? `${host} has no block after ${utcText(block.timeMs)}` : error
   }
 
-  /** Asks servers at once, and waits a little longer than for the first success. @returns the errors, in their order */
-  async #askAll(
-    servers: readonly Server[],
-    ask: (server: Server) => Promise<unknown>,
-  ): Promise<(string | undefined)[]> {
-    const errors: (string | undefined)[] = servers.map(({ client }) => `${client.host} does not answer in time`)
-    const asked = servers.map(async (server, index) => {
-      try {
-        await ask(server)
-        errors[index] = undefined
-      } catch (error) {
-        errors[index] = (error as ChainError).message
-        throw error
-      }
-    })
-    const others = Promise.any(asked).then(
-      () => this.#clock.sleep(OTHERS_MS),
-      () => undefined,
-    )
-    await Promise.race([Promise.allSettled(asked), others])
-    return errors
+  /** Waits for requests to servers, and only a little longer than for the first success. @returns the errors, if all fail */
+  async #waitFor(requests: readonly Promise<unknown>[]): Promise<readonly ChainError[]> {
+    try {
+      await Promise.any(requests)
+    } catch (error) {
+      return (error as AggregateError).errors as ChainError[]
+    }
+    await Promise.race([Promise.allSettled(requests), this.#clock.sleep(OTHERS_MS)])
+    return []
   }
 }
 

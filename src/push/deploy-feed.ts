@@ -1,6 +1,7 @@
 import { ChainClient, ChainError } from '../chain/chain-client.ts'
 import { latestPrice } from '../client/index.ts'
-import type { Clock } from '../lib/clock.ts'
+import { systemClock as clock } from '../lib/clock.ts'
+import { HOUR_MS } from '../lib/moment.ts'
 import { printable } from '../lib/text.ts'
 import { checksumAddress, parseAddress } from '../protocol/address.ts'
 import type { Hex } from '../protocol/hex.ts'
@@ -8,19 +9,12 @@ import { constantsOf } from '../protocol/members/network-version.ts'
 import { type Price, formatPrice } from '../protocol/price.ts'
 import type { SignerSet } from '../protocol/signer-set.ts'
 import { roundAt } from '../protocol/statement.ts'
-import { PENDING_PAUSE_MS } from './account-feeds.ts'
-import { Account, type Payer } from './account.ts'
+import { Account, PENDING_PAUSE_MS, type Payer } from './account.ts'
 import { Chain } from './chain.ts'
 import { deploymentData } from './feed-contract.ts'
 import { type FeedOptions, checkOptions } from './feed-state.ts'
 import { explain } from './feed-status.ts'
 import { type NetworkRules, PinnedNetwork, ask, feedSignersOf, versionsOf } from './network-members.ts'
-
-interface Components {
-  readonly clock: Clock
-  /** Shows a line to the user. */
-  readonly print: (line: string) => void
-}
 
 interface DeployOptions extends Payer, Pick<FeedOptions, 'nodes' | 'pin' | 'heartbeatMs' | 'maxFee'> {
   /** Of a network without versions. */
@@ -28,6 +22,8 @@ interface DeployOptions extends Payer, Pick<FeedOptions, 'nodes' | 'pin' | 'hear
   /** Undefined for that of the network. */
   readonly pair: string | undefined
   readonly source: string | undefined
+  /** Shows a line to the user. */
+  readonly print: (line: string) => void
 }
 
 /** What nodes say at `/v1/network`, as far as it matters here. */
@@ -38,15 +34,13 @@ interface NetworkJson {
   readonly version?: { readonly id: string } | null
 }
 
-const HOUR_MS = 3_600_000
 /** How long a deployment may be in no block, milliseconds. */
 const PATIENCE_MS = 600_000
 
 /** Deploys a feed that the key owns, if the nodes have a price that it would take. @returns its address and chain */
-export async function deployFeed(components: Components, options: DeployOptions): Promise<readonly [string, bigint]> {
-  const { clock, print } = components
-  const { nodes, heartbeatMs, key, rpc } = options
-  const present = await readNetwork(clock, options)
+export async function deployFeed(options: DeployOptions): Promise<readonly [string, bigint]> {
+  const { nodes, heartbeatMs, key, rpc, print } = options
+  const present = await readNetwork(options)
   const { network, pairs, intervalMs } = present
   const { pair = pairs.length === 1 ? pairs[0] : undefined, source = present.source } = options
   if (pair === undefined || !pairs.includes(pair)) throw new Error(`--pair must be ${printable(pairs.join(' or '))}`)
@@ -64,11 +58,11 @@ export async function deployFeed(components: Components, options: DeployOptions)
   if (price.source !== source) print(`Warning: the feed gets no price while the network has them from ${price.source}.`)
   const clients = rpc.map((url) => new ChainClient(url, clock))
   const chain = new Chain(clock, clients, options.chainId)
-  return [await create({ ...components, chain }, deploymentData({ ...rules, pair, source }), options), chain.id]
+  return [await create(chain, deploymentData({ ...rules, pair, source }), options), chain.id]
 }
 
 /** The present settings of a network, with the source that it keeps. The signers are never those that a node merely names. */
-async function readNetwork(clock: Clock, { nodes, pin, signers }: DeployOptions): Promise<NetworkRules> {
+async function readNetwork({ nodes, pin, signers }: DeployOptions): Promise<NetworkRules> {
   if (pin !== undefined) {
     const pinned = new PinnedNetwork({ clock, versionsOf }, pin)
     const fault = await pinned.read(nodes)
@@ -85,11 +79,7 @@ async function readNetwork(clock: Clock, { nodes, pin, signers }: DeployOptions)
 }
 
 /** Sends the transaction, with higher fees if necessary, and waits until it is in a block. @returns the new address */
-async function create(
-  { clock, print, chain }: Components & { readonly chain: Chain },
-  data: Hex,
-  { key, maxFee: given }: DeployOptions,
-): Promise<string> {
+async function create(chain: Chain, data: Hex, { key, maxFee: given, print }: DeployOptions): Promise<string> {
   const account = new Account({ clock, chain }, key)
   await chain.newestBlock()
   const maxFee = given ?? 10n * chain.traits.maxFee

@@ -1,12 +1,12 @@
 import { createContract, decodeError, deployContract, type parseAbi } from 'micro-eth-signer/abi.js'
 import compiled from '../../contracts/GossipPriceFeed.json' with { type: 'json' }
+import { ChainError } from '../chain/chain-client.ts'
 import { type Address, isAddress } from '../protocol/address.ts'
 import { hashText } from '../protocol/eip712.ts'
 import { type Hex, fromHex, toHex } from '../protocol/hex.ts'
 import type { Price } from '../protocol/price.ts'
 import type { Round } from '../protocol/statement.ts'
 import type { Chain } from './chain.ts'
-import { ChainError } from '../chain/chain-client.ts'
 
 /** Feeds of earlier versions have the same functions. */
 const ABI = compiled.abi as unknown as ReturnType<typeof parseAbi>

@@ -22,8 +22,6 @@ export interface FeedPush extends Push, PushText {
   readonly isUseful: () => boolean
 }
 
-export type PusherComponents = Omit<FeedComponents, 'account'> & { readonly account: Account<FeedPush> }
-
 /** So many of the largest fees are permitted in a day: more than the heartbeat of an hour needs. */
 const DAILY_FEES = 25n
 /** A push is sent so long before the heartbeat ends, milliseconds, that its block is not late. */
@@ -47,7 +45,7 @@ export class FeedPusher {
   /** Why the feed needs the newest price, since when, and the round that it had then. */
   due: { readonly reason: DueReason; readonly since: Instant; readonly after: Round | undefined } | undefined
 
-  constructor(components: PusherComponents, options: FeedOptions) {
+  constructor(components: FeedComponents, options: FeedOptions) {
     this.#components = components
     this.account = components.account
     this.state = new FeedState(components, options)
@@ -141,7 +139,7 @@ export class FeedPusher {
 
   #pricePush({ intervalMs, maxAgeMs }: FeedConstants, { minimum }: FeedSigners): FeedPush | undefined {
     const { price, options } = this.state
-    const due = this.due
+    const { due } = this
     if (price === undefined || due === undefined || this.#now.monoMs < due.since.monoMs + options.delayMs)
       return undefined
     const { round } = price

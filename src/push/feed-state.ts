@@ -8,6 +8,7 @@ import type { VersionId } from '../protocol/members/network-version.ts'
 import type { Account } from './account.ts'
 import type { Block, Chain } from './chain.ts'
 import { type FeedConstants, FeedContract, type FeedPrice, type OwnedSigners } from './feed-contract.ts'
+import type { FeedPush } from './feed-pusher.ts'
 import { PinnedNetwork, areSame, signersOfPrice, type versionsOf } from './network-members.ts'
 
 export interface FeedOptions {
@@ -31,7 +32,7 @@ export interface FeedComponents {
   readonly clock: Clock
   readonly logger: Logger
   readonly chain: Chain
-  readonly account: Account
+  readonly account: Account<FeedPush>
   readonly latestPrice: typeof latestPrice
   readonly versionsOf: typeof versionsOf
 }
@@ -99,10 +100,8 @@ export class FeedState {
 
   /** Whether the feed has other signers than the network, and this program replaces them. */
   get needsSigners(): boolean {
-    const missed = this.missedSigners
-    return (
-      missed !== undefined && missed.fault === undefined && this.signers?.owner === this.#components.account.address
-    )
+    const isOwner = this.signers?.owner === this.#components.account.address
+    return isOwner && this.missedSigners !== undefined && this.missedSigners.fault === undefined
   }
 
   get needsReading(): boolean {

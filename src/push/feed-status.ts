@@ -1,7 +1,7 @@
 import type { Instant } from '../lib/clock.ts'
 import { utcText } from '../lib/text.ts'
 import { type Price, formatPrice } from '../protocol/price.ts'
-import type { SendResult, Settled } from './account.ts'
+import type { Account, SendResult, Settled } from './account.ts'
 import { signersCalldata } from './feed-contract.ts'
 import type { FeedPusher } from './feed-pusher.ts'
 import type { FeedComponents, FeedState } from './feed-state.ts'
@@ -23,6 +23,8 @@ export interface PushText {
 
 /** `reverts`: the feed would not take it; `fails`: the servers do not say whether it would. Nothing was sent. */
 type Attempt = SendResult | 'reverts' | 'fails'
+/** With these, the price that is due was not sent. */
+const OBSTACLES = new Set<Attempt | undefined>(['fee-limit', 'day-limit', 'no-balance', 'reverts'])
 
 /** What happens with a feed, in sentences for operators: in the log and in `/readyz`. */
 export class FeedStatus {
@@ -61,14 +63,9 @@ export class FeedStatus {
     return ['sent', 'replaced', 'pending'].includes(this.#attempt?.result ?? '')
   }
 
-  /** Whether the price that is due was not sent. */
-  get #hasObstacle(): boolean {
-    return ['fee-limit', 'day-limit', 'no-balance', 'reverts'].includes(this.#attempt?.result ?? '')
-  }
-
   /** Notes that the feed needs no other price. */
   noteUpToDate(): void {
-    if (this.#hasObstacle) this.#attempt = undefined
+    if (OBSTACLES.has(this.#attempt?.result)) this.#attempt = undefined
   }
 
   /** Notes what happened with a transaction. @param failure - why it reverts or fails */
@@ -122,15 +119,13 @@ export class FeedStatus {
     const { monoMs } = this.#components.clock.now()
     const { faults, ageMs = 0, options } = this.#state
     // Servers and nodes fail for a moment now and then.
-    const lasting = Array.from(faults.values()).filter(
-      ({ sinceMs }) => !this.#hasStarted || monoMs >= sinceMs + LATE_MS,
-    )
+    const lasting = [...faults.values()].filter(({ sinceMs }) => !this.#hasStarted || monoMs >= sinceMs + LATE_MS)
     const problems = lasting.map(({ text }) => text).concat(this.#components.chain.fault ?? [])
     if (dueSince === undefined) {
       if (problems.length > 0) return problems
       if (!this.#hasStarted) return this.problems
       if (ageMs > options.heartbeatMs + LATE_MS) problems.push('the network has no newer price')
-    } else if (this.#attempt !== undefined && this.#hasObstacle) {
+    } else if (this.#attempt !== undefined && OBSTACLES.has(this.#attempt.result)) {
       problems.push(this.#attempt.text)
     } else if (monoMs >= dueSince.monoMs + options.delayMs + LATE_MS) {
       const { text = 'other feeds of its account are first' } = this.#attempt ?? {}
@@ -163,7 +158,7 @@ export class FeedStatus {
 export function explain(
   result: Attempt,
   { name, reason }: Pick<PushText, 'name'> & Partial<PushText>,
-  { account, failure }: Pick<FeedComponents, 'account'> & { readonly failure?: string },
+  { account, failure }: { readonly account: Account; readonly failure?: string },
 ): string {
   const { address, refusal, isPending } = account
   const texts: Readonly<Record<Attempt, string>> = {

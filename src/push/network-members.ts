@@ -1,4 +1,3 @@
-import type { Clock } from '../lib/clock.ts'
 import { utcText } from '../lib/text.ts'
 import type { Address } from '../protocol/address.ts'
 import type { Hex } from '../protocol/hex.ts'
@@ -11,6 +10,7 @@ import { recoverAddress } from '../protocol/recover-address.ts'
 import { rememberSigners } from '../protocol/remember-signers.ts'
 import type { Round } from '../protocol/statement.ts'
 import type { FeedConstants, FeedSigners } from './feed-contract.ts'
+import type { FeedComponents } from './feed-state.ts'
 
 const TIMEOUT_MS = 10_000
 const CURVE = rememberSigners({ recover: recoverAddress })
@@ -47,7 +47,7 @@ export async function versionsOf(nodes: readonly string[]): Promise<readonly (re
 export type NetworkRules = Omit<NetworkConstants, 'quietPeriodMs' | 'maxDeviation'>
 
 /** What a feed needs to take the prices of a network. */
-export interface NetworkSigners extends FeedSigners {
+interface NetworkSigners extends FeedSigners {
   /** In what it differs from the network. */
   readonly warning?: string
   /** Why it would never get a price. */
@@ -61,13 +61,9 @@ export function feedSignersOf(network: NetworkRules, round: Round): NetworkSigne
   const majority = Math.floor(signers.length / 2) + 1
   if (minimum >= majority) return { signers, minimum }
   const needs = `a feed needs signatures of ${majority} of the ${signers.length} signers, more than half`
-  return majority > maximum
-    ? { signers, minimum: majority, fault: `${needs}, and prices of the network have at most ${maximum}` }
-    : {
-        signers,
-        minimum: majority,
-        warning: `${needs}, so it gets no price that has only the ${minimum} of the network`,
-      }
+  const fault = `${needs}, and prices of the network have at most ${maximum}`
+  const warning = `${needs}, so it gets no price that has only the ${minimum} of the network`
+  return { signers, minimum: majority, ...(majority > maximum ? { fault } : { warning }) }
 }
 
 /** A version of the network, and the signers that a feed has with it. */
@@ -77,20 +73,18 @@ interface VersionSigners extends NetworkSigners {
   readonly sinceMs: number
 }
 
-function signersIn(version: NetworkVersion, round: Round): VersionSigners {
-  return { ...feedSignersOf(constantsOf(version), round), version, sinceMs: round * version.interval }
-}
-
-/** The rounds of a version with other signers: those that variables named at first can begin and end within it. */
-function changesIn({ firstRound, members }: NetworkVersion, endRound = Infinity): readonly Round[] {
+/** The signers of a version, and each change of them: those that variables named at first can begin and end within it. */
+function signersIn(version: NetworkVersion, endRound = Infinity): readonly VersionSigners[] {
+  const { firstRound, members, interval } = version
   const rounds = members.flatMap(({ fromRound, toRound }) => [fromRound, (toRound + 1) as Round])
-  return [firstRound, ...rounds.filter((round) => round > firstRound && round < endRound).toSorted((a, b) => a - b)]
+  const changes = rounds.filter((round) => round > firstRound && round < endRound).toSorted((a, b) => a - b)
+  const from = (round: Round) => ({ ...feedSignersOf(constantsOf(version), round), version, sinceMs: round * interval })
+  return [firstRound, ...changes].map(from)
 }
 
 /** The signers of a network by its signed versions, which lead to one that is pinned. */
 export class PinnedNetwork {
-  readonly #clock: Clock
-  readonly #versionsOf: typeof versionsOf
+  readonly #components: Pick<FeedComponents, 'clock' | 'versionsOf'>
   readonly #pin: VersionId
   #chain: VersionChain = []
   /** Whether each node had versions when they were last asked. */
@@ -98,15 +92,14 @@ export class PinnedNetwork {
   /** In ascending order; empty until nodes have had them. */
   versions: readonly VersionSigners[] = []
 
-  constructor(components: { readonly clock: Clock; readonly versionsOf: typeof versionsOf }, pin: VersionId) {
-    this.#clock = components.clock
-    this.#versionsOf = components.versionsOf
+  constructor(components: Pick<FeedComponents, 'clock' | 'versionsOf'>, pin: VersionId) {
+    this.#components = components
     this.#pin = pin
   }
 
   /** Reads new versions, which are signed some rounds before they begin. @returns why none of the nodes' counts */
   async read(nodes: readonly string[]): Promise<string | undefined> {
-    const lists = await this.#versionsOf(nodes)
+    const lists = await this.#components.versionsOf(nodes)
     const chain = pinnedChain(CURVE, lists.flat(), this.#pin, this.#chain)
     if ('fault' in chain) {
       const cause = lists.flat().length === 0 ? 'none responds, or their network has no versions' : chain.fault
@@ -114,14 +107,12 @@ export class PinnedNetwork {
     }
     this.#haveAllAnswered = lists.every(({ length }) => length > 0)
     this.#chain = chain
-    this.versions = chain.flatMap(({ version }, index) =>
-      changesIn(version, chain[index + 1]?.version.firstRound).map((round) => signersIn(version, round)),
-    )
+    this.versions = chain.flatMap(({ version }, index) => signersIn(version, chain[index + 1]?.version.firstRound))
     return undefined
   }
 
   get present(): VersionSigners | undefined {
-    return this.versions.findLast(({ sinceMs }) => sinceMs <= this.#clock.now().wallMs)
+    return this.versions.findLast(({ sinceMs }) => sinceMs <= this.#components.clock.now().wallMs)
   }
 
   /** The present signers, and since when a feed has had others; undefined if it has them. */
@@ -139,7 +130,7 @@ export class PinnedNetwork {
   get untilChangeMs(): number {
     const { present } = this
     const next = present && this.versions.find((each) => each.sinceMs > present.sinceMs && !areSame(each, present))
-    return (next?.sinceMs ?? Infinity) - this.#clock.now().wallMs
+    return (next?.sinceMs ?? Infinity) - this.#components.clock.now().wallMs
   }
 
   /** What the owner of a feed has to know of the versions, apart from their signers. */

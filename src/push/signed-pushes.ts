@@ -16,7 +16,7 @@ interface SignedFee {
 export class SignedPushes {
   #order = -1
   #nonce = -1n
-  #fees: readonly SignedFee[] = []
+  readonly #fees = new Map<bigint, SignedFee>()
 
   /** Each is signed with one nonce only, so that it is never paid for twice. Later ones have a higher order. */
   permits(order: number, nonce: bigint): boolean {
@@ -30,15 +30,14 @@ export class SignedPushes {
 
   /** The most that the transactions of the last 24 hours can cost, without those with `nonce`, wei. */
   feeOfDay(nowMs: number, nonce?: bigint): bigint {
-    this.#fees = this.#fees.filter(({ atMs }) => atMs > nowMs - DAY_MS)
-    return this.#fees.reduce((sum, each) => (each.nonce === nonce ? sum : sum + each.fee), 0n)
+    for (const each of this.#fees.values()) if (each.atMs <= nowMs - DAY_MS) this.#fees.delete(each.nonce)
+    return [...this.#fees.values()].reduce((sum, each) => (each.nonce === nonce ? sum : sum + each.fee), 0n)
   }
 
   add(order: number, { nonce, atMs, fee }: SignedFee): void {
     if (!this.permits(order, nonce)) throw new Error(`transaction ${order} was signed with another nonce`)
     this.#order = order
     this.#nonce = nonce
-    const earlier = this.#fees.filter((each) => each.nonce !== nonce)
-    this.#fees = [...earlier, { nonce, atMs, fee }]
+    this.#fees.set(nonce, { nonce, atMs, fee })
   }
 }
