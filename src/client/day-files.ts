@@ -100,8 +100,7 @@ export async function openDayFiles(
 }
 
 async function requestIndex(node: string, settings: Settings, signal?: AbortSignal): Promise<DayFiles | undefined> {
-  const { timeoutMs } = settings
-  const json = await requestJson(`${node}${DAY_INDEX}`, { signal, timeoutMs }).catch(unlessMissing)
+  const json = await requestJson(`${node}${DAY_INDEX}`, { ...settings, signal }).catch(unlessMissing)
   if ((json as Partial<DayIndex> | null | undefined)?.days === undefined) return undefined
   try {
     return new DayFiles(node, readDayIndex(json), settings)

@@ -37,11 +37,11 @@ export const priceAt = (async (pair: string, times: Api.Moment | readonly Api.Mo
   const known = moments.flatMap((timeMs) => timeMs ?? [])
   const newestMs = known.reduce((newest, timeMs) => Math.max(newest, timeMs), 0)
   const rounds = await openRounds(settings, { fromMs: newestMs - HOUR_MS, toMs: newestMs + 1 })
-  const { intervalMs } = rounds
+  const { intervalMs, signedDays } = rounds
   const maxAgeMs = options.maxAgeMs ?? 2 * intervalMs
   const { onProgress } = settings
   const ranges = known.map((timeMs) => rangeBefore(timeMs, maxAgeMs, intervalMs))
-  await rounds.signedDays.read(ranges, (part) => onProgress?.(part / 2))
+  await signedDays.read(ranges, (part) => onProgress?.(part / 2))
   const gaps: PriceError[] = []
   const { onMissing = (gap: PriceError) => gaps.push(gap) } = isList ? options : {}
   let done = 0

@@ -104,11 +104,12 @@ export class ProvenDays {
     return known()
   }
 
-  /** Reads again, also from nodes that did not respond in time. */
-  async readLate(rounds: Range): Promise<void> {
+  /** Reads again, also from nodes that did not respond in time. @returns what {@link findConcealed} then finds */
+  async readLate(rounds: Range, isSuspect: boolean): Promise<string | undefined> {
     this.#sources = [...this.#sources, ...this.#late]
     this.#late = []
     await this.read([rounds])
+    return this.findConcealed(rounds, isSuspect)
   }
 
   /** The days that have some of these rounds, in ascending order. */

@@ -159,8 +159,7 @@ export async function readRounds(
   const known = await signedDays.read([range], onProgress)
   let concealed = await signedDays.findConcealed(range, isArchive)
   if (concealed !== undefined || countRounds(signedDays.gapsIn(range)) > MANY_ROUNDS) {
-    await signedDays.readLate(range)
-    concealed = await signedDays.findConcealed(range, isArchive)
+    concealed = await signedDays.readLate(range, isArchive)
   }
   if (concealed !== undefined) {
     const message = `no node has all prices of the day from ${concealed}, although it has a signed record: request another node`
@@ -181,9 +180,8 @@ export async function readRounds(
   } catch (error) {
     settings.signal?.throwIfAborted()
     // Prices of former signers count only by signed days.
-    await signedDays.readLate(range)
-    await signedDays.findConcealed(range, true)
-    if (countRounds(signedDays.gapsIn(range)) === countRounds(gaps)) throw error
+    await signedDays.readLate(range, true)
+    if (countRounds(signedDays.gapsIn(range)) === all) throw error
     return readRounds(rounds, range, onProgress)
   }
   return found.flat().toSorted((a, b) => a.round - b.round)

@@ -1,5 +1,5 @@
 import { LONGEST_TIMER_MS } from '../lib/async.ts'
-import { type Hours, MOMENT_TEXT, readHours, readMoment, startOfDay } from '../lib/moment.ts'
+import { type Hours, MOMENT_TEXT, isKnownTimeZone, readHours, readMoment, startOfDay } from '../lib/moment.ts'
 import { nearest } from '../lib/nearest.ts'
 import { visibleJson } from '../lib/text.ts'
 import type { ConstantsByRound, NetworkConstants } from '../protocol/network.ts'
@@ -65,7 +65,7 @@ export function readSettings(pair: string, options: PriceOptions): Settings {
   if (!(timeoutMs > 0)) fail('timeoutMs', timeoutMs, 'a positive number')
   if (typeof provisional !== 'boolean') fail('provisional', provisional, 'true or false')
   if (afterRound !== undefined && !isCount(afterRound)) fail('afterRound', afterRound, 'the number of a round')
-  if (!isTimeZone(timeZone)) fail('timeZone', timeZone, 'a time zone, such as UTC or Europe/Berlin')
+  if (!isKnownTimeZone(timeZone)) fail('timeZone', timeZone, 'a time zone, such as UTC or Europe/Berlin')
   const hours = Array.isArray(givenHours) ? readHours(givenHours.join('-')) : undefined
   if (givenHours !== undefined && hours === undefined)
     fail('hours', givenHours, "two times, such as ['15:00', '16:00']")
@@ -73,16 +73,6 @@ export function readSettings(pair: string, options: PriceOptions): Settings {
   const trust = readTrust(options, pin)
   const limits = { maxAgeMs, timeoutMs: Math.min(timeoutMs, LONGEST_TIMER_MS), provisional, timeZone, hours }
   return { pair, nodes, ...limits, pin: pin as VersionId | undefined, trust, signal, onProblem, onProgress }
-}
-
-function isTimeZone(name: string): boolean {
-  // Without it, the first look at a time zone loads all of them.
-  if (name === 'UTC') return true
-  try {
-    return new Intl.DateTimeFormat('en', { timeZone: name }).resolvedOptions().timeZone !== ''
-  } catch {
-    return false
-  }
 }
 
 function failUnknown(name: string): never {

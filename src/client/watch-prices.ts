@@ -30,13 +30,12 @@ export const watchPrices: typeof Api.watchPrices = async function* watchPrices(p
   let newest = first ?? 0
   /** The oldest round that may have changed. */
   let changed = newest
-  let isDue = true
   /** Whether rounds were missed, all of which have to be read. */
   let isRange = afterRound !== undefined
+  /** Has the nodes asked again, after what is under way. */
   let wake: (() => void) | undefined
   const onRound = (round: number): void => {
     changed = Math.min(changed, round)
-    isDue = true
     wake?.()
   }
   end.signal.addEventListener('abort', () => wake?.())
@@ -48,13 +47,9 @@ export const watchPrices: typeof Api.watchPrices = async function* watchPrices(p
 
   try {
     while (!end.signal.aborted) {
-      if (!isDue) {
-        await new Promise<void>((resolve) => {
-          wake = resolve
-        })
-        continue
-      }
-      isDue = false
+      const woken = new Promise<void>((resolve) => {
+        wake = resolve
+      })
       const firstRound = first === undefined ? undefined : Math.max(first, Math.min(changed, newest))
       changed = Infinity
       const wasRange = isRange
@@ -70,7 +65,7 @@ export const watchPrices: typeof Api.watchPrices = async function* watchPrices(p
       if (!isComplete || hasFailed) {
         changed = Math.min(changed, firstRound ?? Infinity)
         await pause(RETRY_MS, end.signal)
-        isDue = true
+        wake?.()
         isRange ||= wasRange
         if (!isComplete) continue
       }
@@ -85,6 +80,7 @@ export const watchPrices: typeof Api.watchPrices = async function* watchPrices(p
         newest = Math.max(newest, round)
         yield price
       }
+      await woken
     }
   } finally {
     stop()

@@ -36,8 +36,13 @@ export const TIME_ZONE_TEXT = 'UTC or the name of an IANA time zone, as Asia/Tok
 
 /** Abbreviations are refused: IST is the time of India or of Israel, and CET has summer time or not. */
 export function isTimeZone(text: string): boolean {
+  return /^(?:UTC|[A-Za-z_]+\/[\w+/-]+)$/.test(text) && isKnownTimeZone(text)
+}
+
+/** Whether this runtime knows it, also as an abbreviation or offset. */
+export function isKnownTimeZone(text: string): boolean {
+  // Without it, the first look at a time zone loads all of them.
   if (text === 'UTC') return true
-  if (!/^[A-Za-z_]+\/[\w+/-]+$/.test(text)) return false
   try {
     return Intl.DateTimeFormat('en', { timeZone: text }) !== undefined
   } catch {
