@@ -3,6 +3,8 @@ import { createMomentsPage } from '../api/price-list-page.ts'
 import { readReceiptAssets } from '../api/receipt-assets.ts'
 import { printable } from '../lib/text.ts'
 import { EXIT } from '../node/process.ts'
+import { DATE_ORDERS } from '../payments/dates.ts'
+import { RULES } from '../payments/payments.ts'
 import type { Answers } from '../payments/questions.ts'
 import { byReason } from '../payments/summary.ts'
 import type { NamedBytes } from '../payments/table-file.ts'
@@ -46,9 +48,7 @@ export function register(command: Command): void {
     command
       .argument('<files...>', 'CSV or .xlsx tables')
       .option('--timezone <name>', 'time zone of the times in the file, as Europe/Berlin', parseTimeZone)
-      .addOption(
-        new Option('--rule <rule>', 'which price counts').choices(['moment', 'close', 'mean']).conflicts('check'),
-      )
+      .addOption(new Option('--rule <rule>', 'which price counts').choices(RULES).conflicts('check'))
       .option('--time <column>', 'heading or letter of the column with the times')
       .option('--amount <column>', 'of that with the amounts')
       .option('--out <column>', 'of that with what went out, if it has one of its own')
@@ -57,9 +57,7 @@ export function register(command: Command): void {
       .option('--types <types>', 'types or states of lines that are payments, as "deposit,sale"')
       .option('--sent <types>', 'those of lines that went out and have no minus, or none')
       .option('--sheet <names>', 'sheets of a workbook, as "May,June" (default: all with payments)')
-      .addOption(
-        new Option('--dates <order>', 'order of numbers in dates').choices(['day-first', 'month-first', 'year-first']),
-      )
+      .addOption(new Option('--dates <order>', 'order of numbers in dates').choices(DATE_ORDERS))
       .addOption(new Option('--decimal <mark>', 'decimal mark of amounts').choices(['point', 'comma']))
       .option('--pair <pair>', 'what is paid, and the currency of its value (default: that of the network)', parsePair)
       .addOption(new Option('--url <url...>', 'URLs of nodes or archives').argParser(parseUrls))

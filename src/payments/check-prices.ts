@@ -103,10 +103,8 @@ const TITLES: Readonly<Record<Rule, string>> = { moment: 'Price', close: 'Close'
 function checkLine({ row, amount, number, rounding, prices }: LedgerLine, areValues: boolean): CheckedLine {
   const price = areValues ? number / amount : number
   const line = { row, price, prices }
-  const within = (part: number): readonly Rule[] =>
-    RULES.filter((rule) => differenceOf(line, rule) <= part).toSorted(
-      (a, b) => differenceOf(line, a) - differenceOf(line, b),
-    )
+  const closestFirst = RULES.toSorted((a, b) => differenceOf(line, a) - differenceOf(line, b))
+  const within = (part: number): readonly Rule[] => closestFirst.filter((rule) => differenceOf(line, rule) <= part)
   // Where a price is the same but for its last digit, others that are only close explain nothing.
   const same = within((1.01 * rounding) / number)
   return { ...line, explainedBy: same.length > 0 ? same : within(TOLERANCE) }

@@ -96,43 +96,33 @@ export async function compareTables(files: readonly NamedBytes[], list: PriceLis
   const { payments: sealed } = list
   if (sealed === undefined)
     throw new TableError('this proof is of a version that does not know its table: ask for a new one')
-  const opened = await Promise.all(
-    files.map(async (file) => ({ name: file.name, tables: (await openTableFile(file)).tables })),
-  )
-  const sheets = opened.flatMap(({ name, tables }) =>
+  const opened = await Promise.all(files.map(async (file) => ({ file, ...(await openTableFile(file)) })))
+  const sheets = opened.flatMap(({ file, tables }) =>
     tables.flatMap(({ sheet, rows }) => {
       const place = rows.find((cells) => cells.some(isOfCodes))?.findIndex(isOfCodes)
-      return place === undefined
-        ? []
-        : { file: name, name: sheet === undefined ? name : `${name}, ${sheet}`, rows, place }
+      if (place === undefined) return []
+      const codes = rows.map((cells) => readCode(cells[place]))
+      return { file, name: sheet === undefined ? file.name : `${file.name}, ${sheet}`, rows, place, codes }
     }),
   )
-  const plain = files.find(({ name }) => !sheets.some(({ file }) => file === name))
+  const plain = files.find(({ name }) => !sheets.some(({ file }) => file.name === name))
   if (plain !== undefined) {
     return unrelated(`${plain.name} has no column "${CODE_HEADING}": choose the table whose name ends in -valued.`)
   }
-  const keys = [
-    ...new Set(sheets.flatMap(({ rows, place }) => rows.flatMap((cells) => readCode(cells[place])?.key ?? []))),
-  ]
-  const key = keys.find((each) => openTables(sealed, each) !== undefined)
+  const keys = new Set(sheets.flatMap(({ codes }) => codes.flatMap((code) => code?.key ?? [])))
+  const key = [...keys].find((each) => openTables(sealed, each) !== undefined)
   if (key === undefined) return unrelated('The table belongs to another proof: choose the one that was made with it.')
-  const proven = (openTables(sealed, key) ?? []).flatMap((table) =>
-    table.rows.map((row) => provenRow(row, table, list)),
-  )
+  const proven = (openTables(sealed, key) ?? []).flatMap((table) => provenRows(table, list))
   const missing = new Set(proven)
-  const compared = sheets.flatMap(({ name, rows, place }) => {
+  const compared: ComparedRow[] = sheets.flatMap(({ name, rows, place, codes }) => {
     const headingRow = rows.findIndex((cells) => textOf(cells[place]) === CODE_HEADING)
     const headings = rows[headingRow]?.map(textOf) ?? []
-    const own = rows
-      .map((cells) => readCode(cells[place]))
-      .map((code) => (code?.key === key ? proven[code.row] : undefined))
+    const own = codes.map((code) => (code?.key === key ? proven[code.row] : undefined))
     const { table } = own.find((row) => row !== undefined) ?? proven[0] ?? {}
     if (table === undefined) return []
     // Columns may have been moved, or inserted.
-    const columns = [
-      ...table.read,
-      ...table.added.map((heading, index) => ({ name: heading, place: place + 1 + index })),
-    ]
+    const added = table.added.map((heading, index) => ({ name: heading, place: place + 1 + index }))
+    const columns = [...table.read, ...added]
     const places = columns.map((column, index) => {
       const moved = headings.indexOf(column.name, index < table.read.length ? 0 : place)
       return headings[column.place] === column.name || moved === -1 ? column.place : moved
@@ -160,19 +150,14 @@ export async function compareTables(files: readonly NamedBytes[], list: PriceLis
       return { state: 'added', place: where, text }
     })
   })
-  const rows = [
-    ...compared,
-    ...Array.from(missing, ({ read: [place = ''], text }) => ({ state: 'missing', place, text }) satisfies ComparedRow),
-  ]
-  const counts = Array.from(
-    Map.groupBy(rows, ({ state }) => state),
-    ([state, same]) => `${same.length} ${state}`,
-  )
+  for (const { read, text } of missing) compared.push({ state: 'missing', place: read[0] ?? '', text })
+  const byState = Map.groupBy(compared, ({ state }) => state)
+  const counts = Array.from(byState, ([state, same]) => `${same.length} ${state}`)
   const unproven = proven.filter(({ isProven }) => !isProven).length
   const total = `${groupedText(sumOf(proven.map(({ added }) => added[1] ?? '0')))} ${list.pair.split('-')[1]}`
   return {
-    rows,
-    isRight: rows.every(({ state }) => state === 'right'),
+    rows: compared,
+    isRight: compared.every(({ state }) => state === 'right'),
     sentence: `The proof has ${counted(proven.length, 'payment')} worth ${total}${unproven === 0 ? '' : `, ${unproven} without a proven price`}. Rows of the table: ${enumerated(counts)}.`,
   }
 }
@@ -185,20 +170,17 @@ function unrelated(sentence: string): ComparedTables {
   return { rows: [], isRight: false, sentence }
 }
 
-function provenRow(
-  [moment, amount, read, others]: BoundRow,
-  table: BoundTable,
-  { pair, prices }: PriceList,
-): ProvenRow {
+function provenRows(table: BoundTable, { pair, prices }: PriceList): readonly ProvenRow[] {
   const [base = '', currency = ''] = pair.split('-')
   const places = placesOf(currency)
-  const [when = read[0] ?? '', price, ...single] = prices[moment]?.texts ?? []
-  const origin = prices[moment]?.rule === 'mean' ? [when, MEAN_ID] : single
-  const added =
-    price === undefined ? others : [price, valueOf(amount, parsePrice(price) as Price, places), ...origin, ...others]
-  const text = `${amount} ${base} at ${when}, worth ${groupedText(added[1] ?? '')} ${currency}`
-  const isProven = price !== undefined
-  return { table, read, added, isProven, text: isProven ? text : `${text}, whose price is not proven` }
+  return table.rows.map(([moment, amount, read, others]) => {
+    const [when = read[0] ?? '', price, ...single] = prices[moment]?.texts ?? []
+    const origin = prices[moment]?.rule === 'mean' ? [when, MEAN_ID] : single
+    const isProven = price !== undefined
+    const added = isProven ? [price, valueOf(amount, parsePrice(price) as Price, places), ...origin, ...others] : others
+    const text = `${amount} ${base} at ${when}, worth ${groupedText(added[1] ?? '')} ${currency}`
+    return { table, read, added, isProven, text: isProven ? text : `${text}, whose price is not proven` }
+  })
 }
 
 /** Whether a cell means the same as a text. Spreadsheets save what they show: fewer digits, and times without seconds. */

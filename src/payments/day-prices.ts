@@ -15,7 +15,7 @@ export interface FoundPrice {
   /** Exact decimal text. */
   readonly price: string
   /** Undefined for a mean, and if it is computed. */
-  readonly single: VerifiedPrice | undefined
+  readonly single?: VerifiedPrice
   /** The rounds that show that no other price counts. */
   readonly rounds: MomentRounds
   /** Of its last round, if nobody has signed it. */
@@ -103,7 +103,7 @@ export async function readDayPrices(
       return { value, price, single: last, rounds: { first: last.round, last: range.last } }
     }
     const value = meanPrice(prices.map((price) => price.value)) as Price
-    return { value, price: formatPrice(value), single: undefined, rounds: range }
+    return { value, price: formatPrice(value), rounds: range }
   }
   if (chain === undefined) return { days, find: findSigned }
 
@@ -122,7 +122,7 @@ export async function readDayPrices(
     const prices = rounds.flatMap((round) => round?.price ?? [])
     const [value, computed] = [meanPrice(prices), rounds.at(-1)]
     if (value === undefined || computed === undefined || prices.length < rounds.length) return signed
-    return { value, price: formatPrice(value), single: undefined, rounds: { first: 0, last: -1 }, computed }
+    return { value, price: formatPrice(value), rounds: { first: 0, last: -1 }, computed }
   }
   return { days, find }
 }

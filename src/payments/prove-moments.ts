@@ -25,14 +25,11 @@ export function proveMoments(
     const [first, next] = [day.start, day.end].map((time) => time.getTime() / day.intervalMs) as [number, number]
     if (day.proof !== undefined) for (let round = first; round < next; round++) dayOfRound.set(round, day)
   }
-  const needed = new Map<PricesOfDay, Set<number>>()
+  const needed = new Set<number>()
   const proofs = moments.flatMap(({ rule, found: { rounds, single } }): MomentProof | readonly [] => {
     const numbers = Array.from({ length: rounds.last - rounds.first + 1 }, (_, index) => rounds.first + index)
     if (numbers.every((round) => dayOfRound.has(round))) {
-      for (const round of numbers) {
-        const day = dayOfRound.get(round) as PricesOfDay
-        needed.set(day, (needed.get(day) ?? new Set()).add(round))
-      }
+      for (const round of numbers) needed.add(round)
       return rule
     }
     if (single === undefined || single.signatures.length === 0) return []
@@ -43,13 +40,14 @@ export function proveMoments(
   /** By their text, in the order of their places. */
   const signed = new Map<string, SignedRecord>()
   const stamps = new Map<DayNumber, StampProof>()
-  const proven = Array.from(needed, ([{ proof = '', leaves = new Uint8Array() }, rounds]) => {
+  const byDay = Map.groupBy(needed, (round) => dayOfRound.get(round) as PricesOfDay)
+  const proven = Array.from(byDay, ([{ proof = '', leaves = new Uint8Array() }, rounds]) => {
     const { signed: by, stamp, ...listed } = JSON.parse(proof) as ListedDay & Pick<PriceDayProof, 'signed' | 'stamp'>
     if (stamp !== undefined) stamps.set(listed.record.day, stamp)
     const record = plainRecord(by.record)
     const key = JSON.stringify(record)
     if (!signed.has(key)) signed.set(key, { record, signatures: by.signatures })
-    return proveRounds(listed, rounds, { leaves, signedBy: [...signed.keys()].indexOf(key) })
+    return proveRounds(listed, new Set(rounds), { leaves, signedBy: [...signed.keys()].indexOf(key) })
   })
   const priced = days.filter(({ prices }) => prices.length > 0)
   const network = priced[0]?.prices[0]?.network ?? ''

@@ -31,13 +31,10 @@ export async function readPaymentFiles(
   named: readonly NamedBytes[],
   { base, nowMs, answers = {} }: Pick<Sheet, 'base' | 'nowMs'> & { readonly answers?: Answers | undefined },
 ): Promise<readonly PaymentFile[]> {
-  const opened = await Promise.all(
-    named.map(async (each) => openSheets(each, named.length > 1, { base, nowMs, answers })),
-  )
-  const bySheet = answersBySheet(
-    opened.flatMap(({ sheets }) => sheets),
-    answers,
-  )
+  const options = { base, nowMs, answers }
+  const opened = await Promise.all(named.map(async (each) => openSheets(each, named.length > 1, options)))
+  const sheets = opened.flatMap((file) => file.sheets)
+  const bySheet = answersBySheet(sheets, answers)
   const files = opened.map((file) => readFile(file, bySheet))
   const tables = files.flatMap((file) => file.tables)
   requireAnswers(tables)
