@@ -94,7 +94,7 @@ export class TableWriter {
   }
 
   /** Takes a row to write at this node's turn; `isLost`: the table had it. Nothing is written before {@link start}. */
-  enqueue(row: PriceRow, { isLost } = { isLost: false }): void {
+  enqueue(row: PriceRow, { isLost }: Pick<PendingRow, 'isLost'> = { isLost: false }): void {
     const { attestation, lastSignedAtMs } = row
     if (this.#pending.has(attestation.id)) return
     const { monoMs, wallMs } = this.#options.clock.now()
@@ -139,8 +139,8 @@ export class TableWriter {
    */
   async countMissing(rounds: RoundRange): Promise<number> {
     await this.#compare(rounds)
-    return [...this.#pending.values()].map(roundOf).filter((round) => round >= rounds.from && round < rounds.before)
-      .length
+    const pending = Array.from(this.#pending.values(), roundOf)
+    return pending.filter((round) => round >= rounds.from && round < rounds.before).length
   }
 
   /** Whether the table has a statement, as far as its last answers say. */
@@ -250,10 +250,9 @@ export class TableWriter {
   #due(): readonly PendingRow[] {
     const untilMs = this.#state === 'started' ? this.#nowMs : Number.POSITIVE_INFINITY
     const due = Array.from(this.#pending.values()).filter(({ turnAtMs }) => turnAtMs <= untilMs)
-    const [first] = due
-    return due
-      .slice(0, BATCH_SIZE)
-      .filter((each) => first && Math.abs(roundOf(each) - roundOf(first)) < this.#roundsOfDay)
+    const [first, ...others] = due.slice(0, BATCH_SIZE)
+    if (first === undefined) return []
+    return [first, ...others.filter((each) => Math.abs(roundOf(each) - roundOf(first)) < this.#roundsOfDay)]
   }
 
   /** Answers of the table are ignored then. */

@@ -17,7 +17,7 @@ export interface SignersOfToday {
  */
 export class Confirmations {
   readonly #today: SignersOfToday
-  #all: readonly Announcement[] = []
+  readonly #bySigner = new Map<Address, readonly Announcement[]>()
 
   constructor(today: SignersOfToday) {
     this.#today = today
@@ -26,15 +26,15 @@ export class Confirmations {
   /** @returns whether it is new */
   take(confirmation: Announcement): boolean {
     const { day, signer } = confirmation
-    const known = this.#all.filter((each) => each.signer === signer)
+    const known = this.#bySigner.get(signer) ?? []
     const isKnown = known.length >= CONFIRMATIONS_LIMIT || known.some((each) => each.day === day)
     if (isKnown || !this.#today.isPresent(signer)) return false
-    this.#all = [...this.#all, confirmation]
+    this.#bySigner.set(signer, [...known, confirmation])
     return true
   }
 
   all(): readonly Announcement[] {
-    return this.#all
+    return [...this.#bySigner.values()].flat()
   }
 
   /** Whether enough signers of today have signed or confirmed a record. */
@@ -49,11 +49,14 @@ export class Confirmations {
 
   /** Forgets those of days that need none any more. */
   forget(isDecided: (day: DayNumber) => boolean): void {
-    this.#all = this.#all.filter(({ day }) => !isDecided(day))
+    for (const [signer, confirmations] of this.#bySigner) {
+      const undecided = confirmations.filter(({ day }) => !isDecided(day))
+      this.#bySigner.set(signer, undecided)
+    }
   }
 
   #signersOf({ id, signatures }: SignedDay): readonly Address[] {
-    const confirmed = this.#all.filter((each) => each.id === id)
+    const confirmed = this.all().filter((each) => each.id === id)
     return [...new Set([...signatures.keys(), ...confirmed.map(({ signer }) => signer)])]
   }
 }

@@ -76,7 +76,9 @@ export async function startSimulatedPriceServer(
 /** An exchange, and what is asked of it. */
 const PATH = new RegExp(`^(?:/(${EXCHANGE_NAMES.join('|')})(?=/))?(.*)$`)
 
-function answerTo(exchange: ExchangeName, target: string, at: Situation): { status: number; body: unknown } {
+type Reply = { readonly status: number; readonly body: unknown }
+
+function answerTo(exchange: ExchangeName, target: string, at: Situation): Reply {
   const { pathname, searchParams } = URL.parse(target, 'http://localhost') ?? new URL('http://localhost')
   if (pathname === '/livez') return { status: 200, body: { status: 'ok' } }
   if (exchange !== 'coinbase') {
@@ -92,7 +94,7 @@ function answerTo(exchange: ExchangeName, target: string, at: Situation): { stat
   return { status: 200, body: { data: { currency, rates: ratesOf(currency, at) } } }
 }
 
-function failed(status: number, id: string, message: string): { readonly status: number; readonly body: object } {
+function failed(status: number, id: string, message: string): Reply {
   return { status, body: { errors: [{ id, message }] } }
 }
 

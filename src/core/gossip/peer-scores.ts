@@ -52,6 +52,12 @@ export interface PeerScoresComponents extends Pick<Components, 'clock' | 'counte
   readonly hangUp: (peerId: string) => void
 }
 
+/** What peers may still send under these limits. */
+interface Allowance {
+  readonly messages: TokenBuckets<string>
+  readonly unknownMessages: TokenBucket
+}
+
 interface Ban {
   readonly untilMs: number
   readonly count: number
@@ -65,8 +71,8 @@ export class PeerScores {
   readonly #components: PeerScoresComponents
   readonly #limits: () => TrafficLimits
   /** A change of the limits is rare, and everybody begins anew with it. */
-  readonly #allowanceOf = memoize(({ messages }: TrafficLimits) => ({
-    messages: new TokenBuckets<string>({ ...messages, limit: PEERS_LIMIT }),
+  readonly #allowanceOf = memoize(({ messages }: TrafficLimits): Allowance => ({
+    messages: new TokenBuckets({ ...messages, limit: PEERS_LIMIT }),
     unknownMessages: new TokenBucket(messages, this.#nowMs()),
   }))
   readonly #unknownTime: TimeBudget
