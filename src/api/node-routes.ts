@@ -4,11 +4,11 @@ import { PAIRS_LIMIT, SIGNATURES_LIMIT } from '../protocol/network.ts'
 import type { Round } from '../protocol/statement.ts'
 import { EXPENSIVE } from './access-control.ts'
 import type { NodeView } from './node-view.ts'
-import { type Routes, json, plainText } from './route.ts'
+import { type Routes, json, plainText, withDefaults } from './route.ts'
 import { Problem } from './problem.ts'
 import { asUnavailable, findId, requireTable } from './table-queries.ts'
 
-/** All metrics, for Prometheus. */
+/** All metrics, in the text format of Prometheus. */
 export interface MetricsText {
   text(): Promise<string>
   readonly contentType: string
@@ -45,14 +45,14 @@ export function serviceRoutes(view: Pick<NodeView, 'readiness'>, metrics: Metric
 
 /** One of each signer with each pair is the most that a network usually has; there can be more signers. */
 const ROWS_PER_ROUND = PAIRS_LIMIT * SIGNATURES_LIMIT
+const NODE_ROUTE = { problems: [404] }
 
 /** What the node knows itself: pending statements, explanations, peers and nodes. */
 export function nodeRoutes(view: NodeView, prices: PriceReader | undefined): Routes {
-  return {
+  return withDefaults(NODE_ROUTE, {
     '/v1/statements': {
       summary: 'Statements that are not committed yet, and who has signed them',
       content: { schema: 'Statements' },
-      problems: [404],
       handle: () => json({ statements: view.statements() }),
     },
     '/v1/statements/{id}/why': {
@@ -74,7 +74,6 @@ export function nodeRoutes(view: NodeView, prices: PriceReader | undefined): Rou
     '/v1/rounds/{round}/why': {
       summary: 'Why a round has the prices that it has, or none',
       content: { schema: 'RoundStory' },
-      problems: [404],
       cost: EXPENSIVE,
       async handle({ parameters }) {
         const round = (parameters.round ?? 0) as Round
@@ -86,14 +85,12 @@ export function nodeRoutes(view: NodeView, prices: PriceReader | undefined): Rou
     '/v1/peers': {
       summary: 'The peers of this node',
       content: { schema: 'Peers' },
-      problems: [404],
       handle: () => json(view.peers()),
     },
     '/v1/network': {
       summary: 'The whole network as this node sees it',
       content: { schema: 'Network' },
-      problems: [404],
       handle: () => json(view.describe()),
     },
-  }
+  })
 }

@@ -1,28 +1,21 @@
 import { Counter, Gauge, Histogram, Registry } from 'prom-client'
+import type { MetricsText } from '../api/node-routes.ts'
 import type { Components } from '../lib/components.ts'
-import type { Logger } from '../lib/logger.ts'
 import type { Labels, Reading } from '../lib/measurements.ts'
 import { type DeclaredMetric, METRICS, undeclared } from './metric-table.ts'
 
 /** All that a node counts and measures, for Prometheus. */
-export interface Metrics extends Pick<Components, 'counters' | 'gauges' | 'histograms'> {
+export interface Metrics extends MetricsText, Pick<Components, 'counters' | 'gauges' | 'histograms'> {
   /** Where libp2p and gossipsub put what is theirs. */
   readonly registry: Registry
-  /** Everything in the text format of Prometheus. */
-  text(): Promise<string>
-  /** The content type of {@link Metrics.text}. */
-  readonly contentType: string
 }
 
 // Labels may hold remote values, as signers in an open network, which must not use up the memory.
 const SERIES_LIMIT = 1_000
 const OTHER = 'other'
 
-/** @param options - `strict`: throws at what is not declared, instead of logging it */
-export function createMetrics(
-  { logger }: { readonly logger: Logger },
-  { strict = false }: { readonly strict?: boolean } = {},
-): Metrics {
+/** What is not declared is not counted, and is logged once. */
+export function createMetrics({ logger }: Pick<Components, 'logger'>): Metrics {
   const registry = new Registry()
   const instruments = new Map<string, Counter | Gauge | Histogram>()
   const series = new Map<string, Set<string>>()
@@ -39,7 +32,6 @@ export function createMetrics(
   function record(name: string, kind: DeclaredMetric['kind'], { value, labels = {} }: Reading): void {
     const fault = undeclared(name, { kind, labels })
     if (fault !== undefined) {
-      if (strict) throw new RangeError(fault)
       if (!reported.has(fault) && reported.size < SERIES_LIMIT) logger.error(`${fault}: please report this`)
       reported.add(fault)
       return

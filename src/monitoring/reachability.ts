@@ -8,6 +8,7 @@ import { roundAt } from '../protocol/statement.ts'
 /** Signers that are named in a sentence; the others are counted. */
 const NAMED_LIMIT = 3
 
+const CHECK_BOOTSTRAP = 'check that GP_BOOTSTRAPADDR leads to a running node, and that no firewall is in between'
 const OPEN_A_PORT = 'open the port of one node to all others and set its GP_ANNOUNCEADDR to the public address'
 
 /** Why this node can exchange messages with fewer signers than a quorum takes. */
@@ -55,15 +56,10 @@ export function createReachCheck(options: ReachabilityOptions): () => ReachFault
     const absent = signers.signersAt(round).filter((signer) => signer !== own && !known.has(signer))
     const about = [connected.size > 0, hasTopicPeers, reached.length, unconnected.length, absent.length].join(' ')
     const because = (reason: string): ReachFault => ({ about, reason })
-    if (connected.size === 0) {
-      return because(
-        'this node is connected to no other: check that GP_BOOTSTRAPADDR leads to a running node, and that no firewall is in between',
-      )
-    }
+    if (connected.size === 0) return because(`this node is connected to no other: ${CHECK_BOOTSTRAP}`)
     if (!hasTopicPeers && reached.length > 0) {
-      return because(
-        `this node exchanges no messages with the ${counted(reached.length, 'signer')} it is connected to: if that lasts, their logs have the reason`,
-      )
+      const whom = `the ${counted(reached.length, 'signer')} it is connected to`
+      return because(`this node exchanges no messages with ${whom}: if that lasts, their logs have the reason`)
     }
     const count = reached.length === 0 ? 'no other' : counted(reached.length, 'other')
     const head = `this node can exchange messages with ${count}`

@@ -35,9 +35,7 @@ export function logStart({ logger, clock, signer, constants }: StartLogOptions):
   }
   if (!signers.allows(signer.address, round)) {
     const own = signers.entries.filter(({ address }) => address === signer.address)
-    const begins = own
-      .filter(({ fromRound = 0 }) => fromRound > round)
-      .map(({ fromRound = 0 }) => fromRound * intervalMs)
+    const begins = own.flatMap(({ fromRound = 0 }) => (fromRound > round ? fromRound * intervalMs : []))
     if (begins.length > 0) {
       logger.info(`${signer.address} becomes a signer of this network at ${utcText(Math.min(...begins))}`)
     } else {

@@ -3,16 +3,17 @@ import { systemClock } from '../../src/lib/clock.ts'
 import { type GossipHost, createHost } from '../../src/p2p/host.ts'
 import { topicNames } from '../../src/core/gossip/topics.ts'
 import { gossipsubMetrics, libp2pMetrics } from '../../src/monitoring/libp2p-metrics.ts'
-import { type Metrics, createMetrics } from '../../src/monitoring/metrics.ts'
+import type { Metrics } from '../../src/monitoring/metrics.ts'
 import { measureProcess } from '../../src/monitoring/process-metrics.ts'
 import { RecordingLogger } from './recorders.ts'
+import { strictMetrics } from './strict-metrics.ts'
 
 export const MEASURED_TOPICS = topicNames('test-network')
 
 /** A host whose registry has all metrics of a node. It listens on the loopback address. */
 export async function startMeasuredHost(): Promise<{ readonly metrics: Metrics; readonly host: GossipHost }> {
   const logger = new RecordingLogger()
-  const metrics = createMetrics({ logger }, { strict: true })
+  const metrics = strictMetrics(logger)
   measureProcess(metrics.registry)
   const host = await createHost(
     { clock: systemClock, logger },

@@ -12,11 +12,12 @@ import type { RunningNode } from '../../src/node/components.ts'
 import { startNode } from '../../src/node/start-node.ts'
 import type { Address } from '../../src/protocol/address.ts'
 import { nobleSecp256k1 } from '../../src/protocol/noble-secp256k1.ts'
-import { type Metrics, createMetrics } from '../../src/monitoring/metrics.ts'
+import type { Metrics } from '../../src/monitoring/metrics.ts'
 import { type CoinbaseMock, startCoinbaseMock } from './coinbase-mock.ts'
 import { defer } from './defer.ts'
 import { RecordingCounters, RecordingLogger } from './recorders.ts'
 import { TIMEOUT_MS, until } from './until.ts'
+import { strictMetrics } from './strict-metrics.ts'
 
 const ANY_PORT = '/ip4/127.0.0.1/tcp/0'
 /** The number of log lines per node in the error of a timeout. */
@@ -175,7 +176,7 @@ export class NodeNetwork {
   async #start(name: string, own: Environment): Promise<ObservedNode> {
     const logger = new RecordingLogger()
     const counters = new RecordingCounters()
-    const metrics = createMetrics({ logger }, { strict: true })
+    const metrics = strictMetrics(logger)
     const fatal: Error[] = []
     const env = { ...this.#env, GP_DATADIR: join(this.#root, name), ...own }
     const node = await startNode(

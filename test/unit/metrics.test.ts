@@ -6,9 +6,7 @@ import { createMetrics } from '../../src/monitoring/metrics.ts'
 import { measureProcess } from '../../src/monitoring/process-metrics.ts'
 import { ROOT, textOf } from '../helpers/documents.ts'
 import { RecordingCounters, RecordingLogger } from '../helpers/recorders.ts'
-
-const strict = (): ReturnType<typeof createMetrics> =>
-  createMetrics({ logger: new RecordingLogger() }, { strict: true })
+import { strictMetrics } from '../helpers/strict-metrics.ts'
 
 /** Returns the samples of one metric without its help text. */
 async function linesOf(metrics: ReturnType<typeof createMetrics>, name: string): Promise<string[]> {
@@ -18,7 +16,7 @@ async function linesOf(metrics: ReturnType<typeof createMetrics>, name: string):
 
 describe('metrics', () => {
   it('include counters with labels in the Prometheus text format', async () => {
-    const metrics = strict()
+    const metrics = strictMetrics()
     metrics.counters.add('gp_rows_total', { outcome: 'written' })
     metrics.counters.add('gp_rows_total', { outcome: 'written' }, 2)
     metrics.counters.add('gp_rows_total', { outcome: 'present' })
@@ -30,14 +28,14 @@ describe('metrics', () => {
   })
 
   it('without a value are omitted, except for counters without labels, which start at 0', async () => {
-    const metrics = strict()
+    const metrics = strictMetrics()
     assert.deepEqual(await linesOf(metrics, 'gp_equivocations_total'), ['gp_equivocations_total 0'])
     assert.deepEqual(await linesOf(metrics, 'gp_clock_offset_seconds'), [])
     assert.deepEqual(await linesOf(metrics, 'gp_last_quorum_timestamp_seconds'), [])
   })
 
   it('read gauges whenever they are collected', async () => {
-    const metrics = strict()
+    const metrics = strictMetrics()
     metrics.gauges.watch('gp_peers', () => 3)
     assert.deepEqual(await linesOf(metrics, 'gp_peers'), ['gp_peers 3'])
     let topics = ['a', 'b']
@@ -52,7 +50,7 @@ describe('metrics', () => {
 
   it('whose callback fails or returns undefined are omitted without affecting others', async () => {
     const logger = new RecordingLogger()
-    const metrics = createMetrics({ logger }, { strict: true })
+    const metrics = strictMetrics(logger)
     metrics.gauges.watch('gp_clock_offset_seconds', () => undefined)
     metrics.gauges.watch('gp_peers', () => {
       throw new Error('no')
@@ -65,7 +63,7 @@ describe('metrics', () => {
   })
 
   it('include histograms with the declared buckets', async () => {
-    const metrics = strict()
+    const metrics = strictMetrics()
     metrics.histograms.observe('gp_quorum_seconds', 4, { pair: 'ETH-USD' })
     const lines = await linesOf(metrics, 'gp_quorum_seconds')
     assert.ok(lines.includes('gp_quorum_seconds_bucket{le="5",pair="ETH-USD"} 1'))
@@ -74,7 +72,7 @@ describe('metrics', () => {
   })
 
   it('are limited to 1,000 label combinations, and further ones are counted as other', async () => {
-    const metrics = strict()
+    const metrics = strictMetrics()
     for (let number = 0; number < 1_500; number++) {
       metrics.counters.add('gp_late_signatures_total', { signer: `0x${number}` })
     }
@@ -84,7 +82,7 @@ describe('metrics', () => {
   })
 
   it('include those of the process', async () => {
-    const metrics = strict()
+    const metrics = strictMetrics()
     measureProcess(metrics.registry)
     const text = await metrics.text()
     assert.match(text, /^nodejs_eventloop_lag_p99_seconds /m)
@@ -102,13 +100,13 @@ describe('an undeclared metric or label', () => {
     ['__proto__', {}],
   ]
 
-  it('causes a RangeError in strict mode and in test counters', () => {
+  it('causes a RangeError in the metrics and counters of tests', () => {
     for (const [name, labels] of WRONG) {
-      assert.throws(() => strict().counters.add(name, labels), RangeError)
+      assert.throws(() => strictMetrics().counters.add(name, labels), RangeError)
       assert.throws(() => new RecordingCounters().add(name, labels), RangeError)
     }
-    assert.throws(() => strict().gauges.watch('gp_rows_total', () => 1), RangeError)
-    assert.throws(() => strict().histograms.observe('gp_peers', 1), RangeError)
+    assert.throws(() => strictMetrics().gauges.watch('gp_rows_total', () => 1), RangeError)
+    assert.throws(() => strictMetrics().histograms.observe('gp_peers', 1), RangeError)
   })
 
   it('is logged once as an error in production', () => {

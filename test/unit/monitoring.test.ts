@@ -4,10 +4,9 @@ import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { describe, it } from 'node:test'
 import { METRICS } from '../../src/monitoring/metric-table.ts'
-import { createMetrics } from '../../src/monitoring/metrics.ts'
 import { ROOT, textOf } from '../helpers/documents.ts'
-import { RecordingLogger } from '../helpers/recorders.ts'
 import { temporaryDirectory } from '../helpers/temporary-directory.ts'
+import { strictMetrics } from '../helpers/strict-metrics.ts'
 
 interface Dashboard {
   readonly panels: readonly {
@@ -89,7 +88,7 @@ describe('alert rules', () => {
 
 describe('metrics of this project', () => {
   it('pass the promtool metric checks', { skip }, async () => {
-    const metrics = createMetrics({ logger: new RecordingLogger() }, { strict: true })
+    const metrics = strictMetrics()
     for (const [name, { kind, labels = [] }] of Object.entries(METRICS)) {
       const values = Object.fromEntries(labels.map((label) => [label, 'any']))
       if (kind === 'counter') metrics.counters.add(name, values)

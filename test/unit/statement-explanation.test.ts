@@ -15,7 +15,6 @@ import { fixedConstants } from '../../src/protocol/network.ts'
 import { createSignerSet } from '../../src/protocol/signer-set.ts'
 import { roundAt } from '../../src/protocol/statement.ts'
 import { constantsByRound } from '../../src/protocol/members/version-chain.ts'
-import { createMetrics } from '../../src/monitoring/metrics.ts'
 import { attest, constants } from '../helpers/test-driver.ts'
 import { refusalOf } from '../helpers/test-engine.ts'
 import { FakeNode, committed, idleWriter, seenNode } from '../helpers/test-api.ts'
@@ -33,6 +32,7 @@ import {
   testSigner,
 } from '../helpers/statements.ts'
 import { HOSTILE_NAMES, TEST_CHAIN } from '../helpers/version-chains.ts'
+import { strictMetrics } from '../helpers/strict-metrics.ts'
 
 const RULES = constants([alice, bob, carol, dave, testSigner(5)])
 
@@ -48,7 +48,7 @@ function createExplained(rules = RULES, explained = statement(), byRound = fixed
   const events = new Emitter<NodeActivity>(new RecordingLogger())
   const activities: NodeActivity[] = []
   events.subscribe((activity) => activities.push(activity))
-  const metrics = createMetrics({ logger: new RecordingLogger() }, { strict: true })
+  const metrics = strictMetrics()
   measureStatements({ events, own: alice.address }, { clock, ...metrics, constants: byRound })
   const nodes = new Map<string, ApiJson<'Node'>>()
   const set = ({ address: signer }: TestSigner, overrides: Partial<ApiJson<'Node'>> = {}): void =>
