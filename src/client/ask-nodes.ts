@@ -168,7 +168,8 @@ interface Page {
 
 function readPage(json: unknown): Page {
   const { prices, next = null } = (json ?? {}) as Partial<Page>
-  if (Array.isArray(prices) && (next === null || typeof next === 'string')) return { prices, next }
+  const isList = Array.isArray(prices) && !prices.includes(null)
+  if (isList && (next === null || typeof next === 'string')) return { prices, next }
   throw new DataFault('invalid', 'it returned no list of prices: is it a gossip-price node?')
 }
 

@@ -67,6 +67,15 @@ describe('prices', () => {
     await assert.rejects(settle(latestPrice('ETH-USD', optionsFor('busy'))), { code: 'unreachable', message: /429/ })
   })
 
+  it('takes a list with null in the place of a price for invalid', async (t) => {
+    t.mock.method(globalThis, 'fetch', async () => Response.json({ prices: [null], next: null }))
+    const message = 'it returned no list of prices: is it a gossip-price node?'
+    await assert.rejects(prices('ETH-USD', START_TEXT, undefined, optionsFor('broken')), {
+      code: 'invalid',
+      problems: [{ node: 'http://broken/', code: 'invalid', message }],
+    })
+  })
+
   it('continues where a request has failed', async (t) => {
     const settle = simulateNodes(t, { restarted: { rows, fails: (request) => [2, 3, 4, 6].includes(request) } }, NOW)
     const found = await settle(prices('ETH-USD', START_TEXT, undefined, optionsFor('restarted')))
