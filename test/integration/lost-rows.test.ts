@@ -33,7 +33,7 @@ const SECOND = rowOf(1_500, { price: 7n as Price })
 async function startNode(t: TestContext, database: TestDatabase) {
   const logger = new RecordingLogger()
   const clock = systemClock
-  const components = { clock, random: Math.random, logger, onFatal: assert.fail, ...createMetrics({ logger }, {}) }
+  const components = { clock, random: Math.random, logger, onFatal: assert.fail, ...createMetrics({ logger }) }
   const shutdown = new Shutdown({ clock, allMs: 10_000, stepMs: 10_000 })
   database.defer(() => shutdown.run(components))
   const disk = new NodeDisk(components, { directory: await temporaryDirectory(t) })
