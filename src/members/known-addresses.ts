@@ -1,4 +1,5 @@
 import { isLoopback, isPublic } from '../p2p/addresses.ts'
+import type { PeerManager } from '../p2p/peer-manager.ts'
 
 /** Addresses are forgotten when nobody has answered there for so long, milliseconds… */
 export const DEAD_MS = 3_600_000
@@ -10,14 +11,7 @@ const ADDRESSES_LIMIT = 16
 const INVITED_MEMBERS = 3
 
 /** The addresses that a node dials to join its network. */
-export interface DialledAddresses {
-  /** Those at which nobody answers now. */
-  unreachable(): readonly string[]
-  /** Where this node has reached the peers that are connected. */
-  reached(): readonly string[]
-  /** Dials an address no more. */
-  forget(address: string): void
-}
+export type DialledAddresses = Pick<PeerManager, 'unreachable' | 'reached' | 'forget'>
 
 /** Adds addresses. The newest come first, since a node tries them in this order. */
 export function addAddresses(known: readonly string[], added: readonly string[]): readonly string[] {

@@ -169,18 +169,15 @@ function readApprovals(
   const ofNext = items(json, 'approvals').filter(({ parent }) => parent === next.parentId)
   const bySigner = new Map(ofNext.map((approval) => [approval['signer'], approval]))
   return next.electors.flatMap((elector) => {
-    const approval = bySigner.get(elector)
-    return approval === undefined ? [] : [readApproval(curve, approval, network)]
+    const item = bySigner.get(elector)
+    if (item === undefined) return []
+    const { parent, number, leader, change, signedNumber, signedChange } = item as unknown as Approval
+    const areValid =
+      [parent, change, signedChange].every(isHash) && [number, signedNumber].every(isCount) && isAddress(leader)
+    if (!areValid) throw new Error('an approval is malformed')
+    const approval = { network, parent, number, leader, change, signedNumber, signedChange }
+    return { approval, ...valid(readSignature(curve, approvalData(approval).digest, item)) }
   })
-}
-
-function readApproval(curve: Curve, json: Json, network: string): SignedApproval {
-  const { parent, number, leader, change, signedNumber, signedChange } = json as unknown as Approval
-  const areValid =
-    [parent, change, signedChange].every(isHash) && [number, signedNumber].every(isCount) && isAddress(leader)
-  if (!areValid) throw new Error('an approval is malformed')
-  const approval = { network, parent, number, leader, change, signedNumber, signedChange }
-  return { approval, ...valid(readSignature(curve, approvalData(approval).digest, json)) }
 }
 
 function readJoinRequest(curve: Curve, json: Json, network: string): SignedJoinRequest {

@@ -1,6 +1,6 @@
 import type { Address } from '../protocol/address.ts'
 import type { Hex } from '../protocol/hex.ts'
-import { type Invitation, formatInvitation } from '../protocol/members/invitation.ts'
+import { formatInvitation } from '../protocol/members/invitation.ts'
 import {
   type Member,
   type NetworkChange,
@@ -88,10 +88,13 @@ export function describeMembership(
 ): Membership {
   const { own, chain, next, decisions } = agreement
   const { parent, founder, electors, needed } = next
+  const { root } = saved
   const newest = chain.at(-1)
-  const configured = saved.root.kind === 'configured' ? saved.root.version : undefined
+  const configured = root.kind === 'configured' ? root.version : undefined
   const valid = chain.findLast(({ version }) => version.firstRound <= round)?.version ?? configured
   const first = parent && { ...changeOf(parent), members: [{ signer: own, name: saved.name }] }
+  const id = newest?.id ?? NO_VERSION
+  const pin = newest === undefined && root.kind !== 'configured' ? root : ({ kind: 'version', id } as const)
   return {
     network: saved.network,
     state: newest !== undefined ? 'agreed' : founder !== undefined ? 'founding' : 'configured',
@@ -107,7 +110,7 @@ export function describeMembership(
     pending: pendingChanges(agreement),
     electors,
     needed,
-    invitation: formatInvitation({ ...saved, pin: pinOf(saved, newest?.id), addresses }),
+    invitation: formatInvitation({ ...saved, pin, addresses }),
   }
 }
 
@@ -129,9 +132,4 @@ export function pendingChanges(agreement: NetworkAgreement): readonly PendingCha
     const signedBy = [...(proposed?.signatures.keys() ?? [])]
     return { id, change, approvedBy, comesFirst: repeatedChange === id, signedBy }
   })
-}
-
-function pinOf({ root }: SavedNetwork, newest: VersionId | undefined): Invitation['pin'] {
-  if (newest === undefined && root.kind === 'founder') return { founder: root.founder }
-  return { version: newest ?? (root.kind === 'version' ? root.id : NO_VERSION) }
 }

@@ -51,7 +51,7 @@ interface LedgerComponents extends Pick<Components, 'clock' | 'random' | 'logger
 export interface LedgerConnection {
   readonly streams: RequestStreams
   /** Multiaddrs of this node. */
-  readonly addresses: () => readonly string[]
+  readonly addresses: readonly string[]
   /** Signers whose nodes are online, with the multiaddrs of those that are connected. */
   readonly online: () => ReadonlyMap<Address, readonly string[]>
   readonly dialled: DialledAddresses
@@ -90,8 +90,7 @@ export class NetworkLedger implements MembershipControl {
     this.#agreement = new NetworkAgreement({ ...saved, own: components.key?.address ?? NO_SIGNER })
     const curve = rememberSigners(components.curve)
     const budget = new TimeBudget(components, REQUESTS_TIME)
-    const pin = components.invitation?.pin
-    const pins = [...(root.kind === 'version' ? [root.id] : []), ...(pin && 'version' in pin ? [pin.version] : [])]
+    const pins = [root, components.invitation?.pin].flatMap((pin) => (pin?.kind === 'version' ? pin.id : []))
     this.#exchange = new PeerExchange(components, {
       encode: encodeMembers,
       decode: (bytes) => {
@@ -152,7 +151,7 @@ export class NetworkLedger implements MembershipControl {
     const connection = this.#connection as LedgerConnection
     const { next } = this.#agreement
     const online = connection.online()
-    const nodes = { own: connection.addresses(), members: next.electors.map((elector) => online.get(elector) ?? []) }
+    const nodes = { own: connection.addresses, members: next.electors.map((elector) => online.get(elector) ?? []) }
     return describeMembership(this.#agreement, {
       saved: this.#saved,
       // There are no statuses before the first version.

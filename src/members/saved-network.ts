@@ -126,10 +126,8 @@ export async function findNetwork({ config, curve, own, entry }: FindOptions): P
 /** Whether an invitation can be to this network. Of a version that is not known here, only peers can tell. */
 function canBeSame({ network, root, chain }: SavedNetwork, { network: name, pin }: Invitation): boolean {
   if (network !== name) return false
-  if ('version' in pin) return true
-  return root.kind === 'founder'
-    ? root.founder === pin.founder
-    : chainFault(chain, { kind: 'founder', ...pin }) === undefined
+  if (pin.kind === 'version') return true
+  return root.kind === 'founder' ? root.founder === pin.founder : chainFault(chain, pin) === undefined
 }
 
 /**
@@ -141,8 +139,7 @@ export function isInvitedElsewhere(
   { pin }: Invitation,
   { chain, other }: { readonly chain: VersionChain; readonly other: VersionChain },
 ): boolean {
-  if (!('version' in pin) || chain.some(({ id }) => id === pin.version)) return false
-  return chainFault(other, { kind: 'version', id: pin.version }) === undefined
+  return pin.kind === 'version' && chain.every(({ id }) => id !== pin.id) && chainFault(other, pin) === undefined
 }
 
 /** For a data directory that belongs to another network than the one to join or to create. */
@@ -179,9 +176,7 @@ export function foundNetwork(
 
 /** What a node begins with that was invited. */
 export function acceptInvitation({ pin, ...invitation }: Invitation, name: string): SavedNetwork {
-  const root =
-    'founder' in pin ? ({ kind: 'founder', ...pin } as const) : ({ kind: 'version', id: pin.version } as const)
-  return { ...NOTHING_YET, ...invitation, root, name }
+  return { ...NOTHING_YET, ...invitation, root: pin, name }
 }
 
 /** What a node of a network that is configured by variables begins with. */

@@ -99,16 +99,9 @@ export async function openLibp2pNetwork(
     addresses,
     members: {
       streams: createSyncStreams(on('members'), MEMBERS_PROTOCOL),
-      addresses: () => addresses,
+      addresses,
       online: () => new Map(),
-      dialled: {
-        unreachable: () => peerManager.unreachable(),
-        reached() {
-          const peers = peerList.peers().filter((peer) => peer.direction === 'outbound' && peer.connection === 'direct')
-          return peers.flatMap((peer) => peer.addresses.slice(0, 1))
-        },
-        forget: (address) => peerManager.forget(address),
-      },
+      dialled: peerManager,
     },
     openTopic: (name) => createTopic({ ...on('gossip'), audienceOf }, name),
     syncStreams: createSyncStreams(on('sync')),

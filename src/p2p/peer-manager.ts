@@ -92,6 +92,14 @@ export class PeerManager {
       .map(({ address }) => address)
   }
 
+  /** Where this node has reached the peers that are connected. */
+  reached(): readonly string[] {
+    return this.#components.host.services.connectedPeers
+      .peers()
+      .filter(({ direction, connection }) => direction === 'outbound' && connection === 'direct')
+      .flatMap(({ addresses }) => addresses.slice(0, 1))
+  }
+
   /** Dials a bootstrap address no more. */
   forget(address: string): void {
     this.#bootstraps = this.#bootstraps.filter((bootstrap) => bootstrap.address !== address)

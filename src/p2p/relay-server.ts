@@ -3,7 +3,7 @@ import type { Connection, Stream } from '@libp2p/interface'
 import { bytes, field, message, optional, repeated, uint32, uint64 } from '../lib/protobuf.ts'
 import { type BucketSetting, TokenBuckets } from '../lib/token-bucket.ts'
 import { equalBytes } from '../protocol/hex.ts'
-import type { GossipHost, HostComponents } from './host.ts'
+import type { HostComponents } from './host.ts'
 import { joinStreams } from './join-streams.ts'
 import { messageStream } from './message-stream.ts'
 
@@ -65,7 +65,6 @@ const StopRequest = message({ type: field(1, uint32), peer: field(2, Peer) })
 const StopResponse = message({ status: optional(4, uint32) })
 
 type Reservation = typeof Reservation.absent
-type RelayComponents = HostComponents<'clock' | 'logger'>
 
 interface RelayedConnection {
   readonly peers: readonly [string, string]
@@ -79,11 +78,20 @@ interface RelayedConnection {
  *
  * @param isKnown - whether a peer belongs to a known signer; others have low limits
  */
-export async function serveAsRelay(components: RelayComponents, isKnown: (peerId: string) => boolean): Promise<void> {
-  const { host, clock, logger } = components
+export async function serveAsRelay(
+  { host, clock, logger }: HostComponents<'clock' | 'logger'>,
+  isKnown: (peerId: string) => boolean,
+): Promise<void> {
   const connections = new Set<RelayedConnection>()
   const requests = new TokenBuckets<string>(REQUESTS_OF_ONE)
   const traffic = new TokenBuckets<string>({ ...UNKNOWN_RATE, limit: PAIRS_LIMIT })
+
+  /** The protocols of a peer that belongs to a network of this software; none of others. */
+  async function protocolsOf({ remotePeer }: Connection, signal: AbortSignal): Promise<readonly string[]> {
+    const { protocols = [] } =
+      (await host.services.connectedPeers.waitUntilIdentified(String(remotePeer), signal)) ?? {}
+    return protocols.some((protocol) => protocol.startsWith(OUR_PROTOCOLS)) ? protocols : []
+  }
 
   /** Answers a request; resolves when the connection that was asked for has ended. */
   async function serve(stream: Stream, source: Connection): Promise<void> {
@@ -96,7 +104,7 @@ export async function serveAsRelay(components: RelayComponents, isKnown: (peerId
       await stream.close({ signal })
     }
     const { type, peer } = HopRequest.decode((await messages.read({ signal })).subarray())
-    const isMember = source.direct && (await protocolsOf(host, source, signal)).length > 0
+    const isMember = source.direct && (await protocolsOf(source, signal)).length > 0
     if (!isMember) return answer(RELAY_STATUS.permissionDenied)
     if (type === HOP_TYPE.reserve) {
       const expire = BigInt(Math.floor((clock.now().wallMs + RESERVATION_MS) / 1_000))
@@ -115,14 +123,16 @@ export async function serveAsRelay(components: RelayComponents, isKnown: (peerId
     }
     connections.add(connection)
     try {
-      const other = await open(components, { source, target }, signal)
-      if (typeof other === 'number') return await answer(other)
-      try {
-        await writeStatus(RELAY_STATUS.ok)
-      } catch (error) {
+      const speaksRelay = (await protocolsOf(target, signal)).includes(RELAY_V2_STOP_CODEC)
+      if (!speaksRelay) return await answer(RELAY_STATUS.noReservation)
+      const other = await open(target, source, signal).catch((error: unknown) => {
+        logger.debug('a peer cannot be connected to another one', { peer: peers[1], error })
+      })
+      if (other === undefined) return await answer(RELAY_STATUS.connectionFailed)
+      await writeStatus(RELAY_STATUS.ok).catch((error: unknown) => {
         other.abort(toError(error))
         throw error
-      }
+      })
       // A peer that has just connected is unknown until the status of its signer arrives.
       const limit = traffic.of(peers.toSorted().join(' '), clock.now().monoMs)
       await joinStreams(clock, [messages.unwrap(), other], () => (peers.every(isKnown) ? undefined : limit))
@@ -140,16 +150,10 @@ export async function serveAsRelay(components: RelayComponents, isKnown: (peerId
   await host.handle(RELAY_V2_HOP_CODEC, handle, limits)
 }
 
-/** Asks the target to accept the connection: the stream to it, or the reason why there is none. */
-async function open(
-  { host, logger }: RelayComponents,
-  { source, target }: Readonly<Record<'source' | 'target', Connection>>,
-  signal: AbortSignal,
-): Promise<Stream | RelayStatus> {
-  if (!(await protocolsOf(host, target, signal)).includes(RELAY_V2_STOP_CODEC)) return RELAY_STATUS.noReservation
-  let stream: Stream | undefined
+/** Asks `target` to accept a connection of `source`. @returns the stream to it */
+async function open(target: Connection, source: Connection, signal: AbortSignal): Promise<Stream> {
+  const stream = await target.newStream(RELAY_V2_STOP_CODEC, { signal, maxOutboundStreams: RELAY_STREAMS_LIMIT })
   try {
-    stream = await target.newStream(RELAY_V2_STOP_CODEC, { signal, maxOutboundStreams: RELAY_STREAMS_LIMIT })
     const messages = messageStream(stream, RELAY_MESSAGE_LIMIT)
     const id = source.remotePeer.toMultihash().bytes
     await messages.write(StopRequest.encode({ type: STOP_CONNECT, peer: { id } }), { signal })
@@ -157,21 +161,9 @@ async function open(
     if (status === RELAY_STATUS.ok) return messages.unwrap()
     throw new Error(`the peer does not accept the relayed connection: status ${status}`)
   } catch (error) {
-    logger.debug('a peer cannot be connected to another one', { peer: target.remotePeer.toString(), error })
-    stream?.abort(toError(error))
-    return RELAY_STATUS.connectionFailed
+    stream.abort(toError(error))
+    throw error
   }
-}
-
-/** The protocols of a peer that belongs to a network of this software; none of others. */
-async function protocolsOf(
-  host: GossipHost,
-  { remotePeer }: Connection,
-  signal: AbortSignal,
-): Promise<readonly string[]> {
-  const { connectedPeers } = host.services
-  const { protocols = [] } = (await connectedPeers.waitUntilIdentified(remotePeer.toString(), signal)) ?? {}
-  return protocols.some((protocol) => protocol.startsWith(OUR_PROTOCOLS)) ? protocols : []
 }
 
 /** Whether one more connection is within the limits of the relay and of both peers. */

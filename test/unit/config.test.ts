@@ -274,7 +274,7 @@ describe('a valid value', () => {
   it('an invitation to a simulated network replaces its name', () => {
     const join = formatInvitation({
       network: 'x-simulated',
-      pin: { founder: alice.address },
+      pin: { kind: 'founder', founder: alice.address },
       addresses: [],
       networkKey: undefined,
     })

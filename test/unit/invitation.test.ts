@@ -9,7 +9,7 @@ const [{ address: founder } = assert.fail()] = testSigners(1)
 
 const invitation: Invitation = {
   network: 'acme-eth',
-  pin: { founder },
+  pin: { kind: 'founder', founder },
   addresses: ['/ip4/198.51.100.7/tcp/8000', '/dns4/lagos.example.com/tcp/443/wss'],
   networkKey: undefined,
 }
@@ -26,7 +26,7 @@ describe('an invitation', () => {
     assert.deepEqual(parseInvitation(text), invitation)
     const secret: Invitation = {
       ...invitation,
-      pin: { version: `0x${'5a'.repeat(32)}` as VersionId },
+      pin: { kind: 'version', id: `0x${'5a'.repeat(32)}` as VersionId },
       networkKey: new Uint8Array(32).fill(7),
     }
     assert.deepEqual(parseInvitation(formatInvitation(secret)), secret)

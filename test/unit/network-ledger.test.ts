@@ -84,7 +84,7 @@ class Members {
     this.#handlers.delete(name)
     ledger.connect({
       streams: this.#streams(name),
-      addresses: () => [`/ip4/10.0.0.${index}/tcp/8000`],
+      addresses: [`/ip4/10.0.0.${index}/tcp/8000`],
       online: () => new Map(),
       dialled: { unreachable: () => [], reached: () => [], forget: () => undefined },
     })
@@ -355,7 +355,7 @@ describe('the ledger of a network', () => {
     await members.founded()
     const invitation = parseInvitation((await members.membership(1)).invitation)
     if ('fault' in invitation) assert.fail(invitation.fault)
-    assert.ok('version' in invitation.pin)
+    assert.equal(invitation.pin.kind, 'version')
     const joined = members.start(4, acceptInvitation(invitation, 'lagos'))
     await members.clock.advance(1_000)
     assert.deepEqual((await joined.membership()).version, (await members.membership(0)).version)
@@ -399,13 +399,13 @@ describe('the ledger of a network', () => {
     const first = firstVersion([[alice, 'alice']], { network, minimum: 1 })
     const invitation = {
       network,
-      pin: { version: version.id },
+      pin: { kind: 'version' as const, id: version.id },
       addresses: ['/ip4/10.0.0.1/tcp/1'],
       networkKey: undefined,
     }
     const known = {
       ...invitation,
-      pin: { version: first.id },
+      pin: { kind: 'version' as const, id: first.id },
       addresses: [...invitation.addresses, '/ip4/10.0.0.2/tcp/2'],
     }
     let reports = 0
@@ -463,7 +463,7 @@ test('a full disk is logged as what it is', async () => {
       request: async () => assert.fail('there is no peer'),
       serve: () => undefined,
     },
-    addresses: () => [],
+    addresses: [],
     online: () => new Map(),
     dialled: {
       unreachable: () => [addressAt('10.0.0.8')],

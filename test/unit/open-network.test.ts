@@ -23,7 +23,7 @@ import { TEST_CHAIN, firstVersion } from '../helpers/version-chains.ts'
 const [FIRST = assert.fail()] = TEST_CHAIN
 const INVITATION: Invitation = {
   network: 'test-network',
-  pin: { version: FIRST.id },
+  pin: { kind: 'version', id: FIRST.id },
   addresses: ['/ip4/127.0.0.1/tcp/8000'],
   networkKey: undefined,
 }
@@ -60,7 +60,7 @@ test('a node takes its constants from the versions of its network, and names var
 test('a new invitation adds its addresses, and one to another network of the same name is refused', async (t) => {
   const dataDir = await temporaryDirectory(t)
   const founder = alice.address
-  const saved = acceptInvitation({ ...INVITATION, pin: { founder } }, '')
+  const saved = acceptInvitation({ ...INVITATION, pin: { kind: 'founder', founder } }, '')
   await writeNetwork(dataDir, { ...saved, chain: TEST_CHAIN })
   const openInvited = (invitation: Partial<Invitation>) =>
     open({ GP_DATADIR: dataDir, GP_JOIN: formatInvitation({ ...INVITATION, ...invitation }) })
@@ -72,7 +72,7 @@ test('a new invitation adds its addresses, and one to another network of the sam
 
   const stranger = generatePrivateKey().address
   const isOther = /belongs to a node of the network test-network that 0x.* founded/
-  await assert.rejects(openInvited({ pin: { founder: stranger } }), isOther)
+  await assert.rejects(openInvited({ pin: { kind: 'founder', founder: stranger } }), isOther)
   await assert.rejects(openInvited({ network: 'zurich' }), isOther)
 })
 
@@ -104,7 +104,10 @@ test('a restored key neither joins nor founds another network of the same name',
   await assert.rejects(open({ GP_DATADIR: dataDir, GP_NETWORK: 'test-network' }, { ownKeystore, entry }), isOther)
 
   const another = firstVersion([[alice, 'alice']], { minimum: 1 })
-  const other = { ...acceptInvitation({ ...INVITATION, pin: { version: another.id } }, ''), chain: [another] }
+  const other = {
+    ...acceptInvitation({ ...INVITATION, pin: { kind: 'version', id: another.id } }, ''),
+    chain: [another],
+  }
   await writeNetwork(dataDir, { ...other, chain: [] })
   await assert.rejects(requireSameNetwork(ownKeystore, other, dataDir), isOther)
   assert.equal(await readNetwork(curve, dataDir), undefined, 'the next invitation counts')

@@ -26,7 +26,12 @@ it('the waiting room shows the founder the command that adds who is connected, o
 
 it('the waiting room shows no key of a private network, and names as text', () => {
   const invitation = (networkKey?: Uint8Array): string =>
-    formatInvitation({ network: 'acme-eth', pin: { founder: own }, addresses: ['/ip4/8.8.8.8/tcp/8000'], networkKey })
+    formatInvitation({
+      network: 'acme-eth',
+      pin: { kind: 'founder', founder: own },
+      addresses: ['/ip4/8.8.8.8/tcp/8000'],
+      networkKey,
+    })
   const [open, secret] = [invitation(), invitation(new Uint8Array(32))]
   assert.ok(waitingRoomPage({ ...founder, invitation: open }).includes(open))
   assert.ok(!waitingRoomPage({ ...founder, invitation: secret }).includes(secret))

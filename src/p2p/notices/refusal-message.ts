@@ -42,19 +42,15 @@ export function encodeRefusalMessage(
   refusals: readonly SignedRefusal[],
   { network, attempt = 0 }: { readonly network: string; readonly attempt?: number },
 ): Uint8Array {
-  return RefusalMessage.encode({ version: WIRE_VERSION, network, attempt, refusals: refusals.map(wireRefusal) })
-}
-
-function wireRefusal({ refusal, signature }: SignedRefusal): WireRefusal {
-  const { statement, reason, ownPrice, signedInstead, refusedAt } = refusal
-  return {
-    statement: fromHex(statement),
-    reason,
-    ownPrice: ownPrice === undefined ? bytes.absent : priceToBytes(ownPrice),
-    signedInstead: fromHex(signedInstead ?? '0x'),
-    refusedAt: BigInt(refusedAt),
+  const wire = refusals.map(({ refusal, signature }): WireRefusal => ({
+    statement: fromHex(refusal.statement),
+    reason: refusal.reason,
+    ownPrice: refusal.ownPrice === undefined ? bytes.absent : priceToBytes(refusal.ownPrice),
+    signedInstead: fromHex(refusal.signedInstead ?? '0x'),
+    refusedAt: BigInt(refusal.refusedAt),
     signature,
-  }
+  }))
+  return RefusalMessage.encode({ version: WIRE_VERSION, network, attempt, refusals: wire })
 }
 
 /**

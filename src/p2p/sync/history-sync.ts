@@ -37,9 +37,6 @@ export function historyRange(
 
 /** How far a session is in which histories differ. */
 export interface HistoryProgress {
-  readonly peerId: string
-  /** Since the session began to compare days, milliseconds. */
-  readonly elapsedMs: number
   /** Days that differ, and how many of them are done. */
   readonly days: number
   readonly daysDone: number
@@ -109,7 +106,7 @@ export class HistorySync {
    * at a time share the days. Never throws for what a peer or the table does.
    */
   async sync(peer: SyncPeer, { opened, onProgress }: SessionOptions = {}): Promise<HistorySyncResult> {
-    const { history, table, clock, logger } = this.#components
+    const { history, table, logger } = this.#components
     const session = new HistorySession(this.#components, peer)
     const end = (outcome: HistorySyncResult['outcome'], reason?: string): HistorySyncResult => {
       return { ...session.taken, outcome, reason }
@@ -129,11 +126,9 @@ export class HistorySync {
       const keyOf = ({ day, hash }: UtcDayHash): string => `${day} ${ownHashes.get(day) ?? ''} ${hash}`
       const theirs = await session.days(range)
       const differing = theirs.filter((day) => ownHashes.get(day.day) !== day.hash && !this.#fruitless.has(keyOf(day)))
-      const startedMs = clock.now().monoMs
       const report = (daysDone: number, partOfDay = 0): void => {
         const [days, rows] = [differing.length, session.gained + session.taken.refused]
-        const elapsedMs = clock.now().monoMs - startedMs
-        onProgress?.({ peerId: peer.peerId, elapsedMs, days, daysDone, part: (daysDone + partOfDay) / days, rows })
+        onProgress?.({ days, daysDone, part: (daysDone + partOfDay) / days, rows })
       }
       // A new node has current prices first.
       for (const [done, day] of differing.toReversed().entries()) {

@@ -1,17 +1,18 @@
 import { multiaddr } from '@multiformats/multiaddr'
 import { bech32m } from '@scure/base'
-import { ADDRESS_BYTES, type Address, addressFromBytes } from '../address.ts'
+import { ADDRESS_BYTES, addressFromBytes } from '../address.ts'
 import type { Fault } from '../../lib/fault.ts'
 import { encodeUtf8 } from '../../lib/text.ts'
 import { fromHex, toHex } from '../hex.ts'
 import type { VersionId } from './network-version.ts'
+import type { TrustRoot } from './version-chain.ts'
 import { isName } from '../statement.ts'
 
 /** What a node needs to join a network. With a `networkKey`, it is secret. */
 export interface Invitation {
   readonly network: string
   /** What the versions of the network are trusted by: who founds it, or one of them. */
-  readonly pin: { readonly founder: Address } | { readonly version: VersionId }
+  readonly pin: Exclude<TrustRoot, { readonly kind: 'configured' }>
   /** Multiaddrs of nodes of the network. */
   readonly addresses: readonly string[]
   /** The key of a private network. */
@@ -38,9 +39,9 @@ const HAS_NETWORK_KEY = 2
  * and the length and bytes of each address. Peer ids at the end of addresses are left out: nodes can be dialled without.
  */
 export function formatInvitation({ network, pin, addresses, networkKey }: Invitation): string {
-  const flags = ('version' in pin ? PINS_VERSION : 0) | (networkKey === undefined ? 0 : HAS_NETWORK_KEY)
+  const flags = (pin.kind === 'version' ? PINS_VERSION : 0) | (networkKey === undefined ? 0 : HAS_NETWORK_KEY)
   const name = encodeUtf8(network)
-  const pinned = fromHex('version' in pin ? pin.version : pin.founder)
+  const pinned = fromHex(pin.kind === 'version' ? pin.id : pin.founder)
   const dialled = [...new Set(addresses.map(invitedAddress))].slice(0, ADDRESSES_LIMIT)
   const hosts = dialled.map((address) => multiaddr(address).bytes)
   const bytes = [flags, name.length, ...name, ...pinned, ...(networkKey ?? [])]
@@ -100,10 +101,10 @@ function decode(bytes: Uint8Array): Invitation | undefined {
   try {
     const [flags = 0] = take(1)
     const network = new TextDecoder().decode(takeText())
-    const pin =
+    const pin: Invitation['pin'] =
       (flags & PINS_VERSION) === 0
-        ? { founder: addressFromBytes(take(ADDRESS_BYTES)) }
-        : { version: toHex(take(VERSION_ID_BYTES)) as VersionId }
+        ? { kind: 'founder', founder: addressFromBytes(take(ADDRESS_BYTES)) }
+        : { kind: 'version', id: toHex(take(VERSION_ID_BYTES)) as VersionId }
     const networkKey = (flags & HAS_NETWORK_KEY) === 0 ? undefined : take(NETWORK_KEY_BYTES).slice()
     const addresses: string[] = []
     while (offset < bytes.length) addresses.push(multiaddr(takeText()).toString())
