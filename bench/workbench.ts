@@ -8,7 +8,7 @@ import { Client } from 'pg'
 import { startEmbeddedPostgres } from '../src/db/embedded/embedded-postgres.ts'
 import { systemClock } from '../src/lib/clock.ts'
 import type { Logger } from '../src/lib/logger.ts'
-import { findPorts } from '../src/cli/cluster/ports.ts'
+import { findPorts } from '../src/lib/free-port.ts'
 import { type Version, runCommand } from './node-process.ts'
 
 /** What all sections share: the versions to measure, one Postgres, and a temporary directory. */

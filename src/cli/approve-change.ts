@@ -41,7 +41,7 @@ export async function approveChange(
   const before = await node.membership()
   const { change, notes } = propose(before)
   const id = changeId(change)
-  const lines = [...linesOf(before, change), ...sameQuorum(before, change)]
+  const lines = linesOf(before, change)
   const isFounding = before.state === 'founding' && change.members.length >= change.minimum
   const ended = before.pending
     .filter((other) => before.state !== 'founding' && other.id !== id && other.approvedBy.includes(before.own))
@@ -79,13 +79,9 @@ function linesOf(membership: Membership, change: NetworkChange): readonly string
   const isAdopted = state === 'configured' && current !== undefined && changeId(current) === changeId(change)
   const lines = changeLines(isAdopted ? undefined : current, change)
   if (lines.length === 0) throw new CommandError('this changes nothing')
-  return lines
-}
-
-/** Says what a price needs where members come or go, and that stays. */
-function sameQuorum({ state, current }: Membership, { members, minimum }: NetworkChange): readonly string[] {
-  const isSame = state !== 'founding' && current?.minimum === minimum && current.members.length !== members.length
-  return isSame ? [`quorum, the signatures that a price needs: ${minimum}, as before`] : []
+  // What a price needs is also said where members come or go, and that stays.
+  const isSame = current?.minimum === change.minimum && current.members.length !== change.members.length
+  return isSame ? [...lines, `quorum, the signatures that a price needs: ${change.minimum}, as before`] : lines
 }
 
 async function isConfirmed(question: string): Promise<boolean> {

@@ -1,6 +1,8 @@
 import { once } from 'node:events'
 import { createServer } from 'node:net'
 
+const HIGHEST_PORT = 65_535
+
 /** Returns `port`, or by default any, if nobody listens there on 127.0.0.1 at this moment. */
 export async function freePort(port = 0): Promise<number | undefined> {
   const server = createServer()
@@ -12,4 +14,25 @@ export async function freePort(port = 0): Promise<number | undefined> {
   } finally {
     await new Promise((resolve) => server.close(resolve))
   }
+}
+
+/**
+ * Finds `count` consecutive ports of the loopback address that are free, and returns the first.
+ *
+ * @param from - the lowest port to try
+ * @throws when there are none
+ */
+export async function findPorts(count: number, from = 8_000): Promise<number> {
+  for (let first = from; first + count - 1 <= HIGHEST_PORT;) {
+    const busy = await findBusyPort(count, first)
+    if (busy === undefined) return first
+    first = busy + 1
+  }
+  throw new Error(`there are no ${count} free ports side by side from ${from} on`)
+}
+
+/** The highest of `count` ports from `first` on that is in use; undefined when all are free. */
+export async function findBusyPort(count: number, first: number): Promise<number | undefined> {
+  for (let port = first + count - 1; port >= first; port--) if ((await freePort(port)) === undefined) return port
+  return undefined
 }

@@ -1,6 +1,6 @@
 import { once } from 'node:events'
 import { createServer } from 'node:net'
-import { findPorts } from '../../src/cli/cluster/ports.ts'
+import { findPorts } from '../../src/lib/free-port.ts'
 
 /** Below the ephemeral range of Linux, which starts at 32,768. */
 const FIRST_PORT = 10_000

@@ -18,7 +18,7 @@ import { fetchPrices } from '../../core/price-source.ts'
 import { startSimulatedPriceServer } from '../../exchanges/simulated-price-server.ts'
 import { type ClusterOptions, isSimulated, nodeNames, planProcesses } from './cluster-plan.ts'
 import { type NodeProcess, type ProcessComponents, startProcess } from './node-process.ts'
-import { findBusyPort, findPorts } from './ports.ts'
+import { findBusyPort, findPorts } from '../../lib/free-port.ts'
 import { codeOf } from '../../lib/error-code.ts'
 
 interface ClusterComponents extends ProcessComponents {
