@@ -32,7 +32,8 @@ export function configuredDatabase({ database }: DatabaseFlags): string | undefi
  * @throws {CommandError} when there is no database; and what `query` throws
  */
 export async function queryDatabase<T>(flags: DatabaseFlags, query: (url: string) => Promise<T>): Promise<T> {
-  const configured = flags.dataDir === undefined ? configuredDatabase(flags) : undefined
+  // `--data-dir` overrides the variable, but not the option.
+  const configured = flags.database !== undefined || flags.dataDir === undefined ? configuredDatabase(flags) : undefined
   if (configured !== undefined) return query(configured)
   const directories = directoriesOf(flags)
   const found = await connectionFile.find(directories)

@@ -39,6 +39,7 @@ describe('gossip-price prices', () => {
       runCli(['prices', '--limit', '2', '--database', database.url], { directory }),
       runCli(['prices', '--limit', '2'], { directory, env: { GP_DATABASEURL: database.url } }),
       runCli(['prices', '--limit', '2', '--data-dir', '.'], { directory }),
+      runCli(['prices', '--limit', '2', '--database', database.url, '--data-dir', 'other'], { directory }),
     ])
     for (const { exitCode, stdout, stderr } of printed) {
       assert.deepEqual([exitCode, stderr], [0, ''])
