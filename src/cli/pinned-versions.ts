@@ -1,8 +1,8 @@
 import { loadSecp256k1 } from '../keys/native-secp256k1.ts'
 import { parseJson } from '../lib/text.ts'
 import type { VersionId } from '../protocol/members/network-version.ts'
-import { pinnedChain } from '../protocol/members/pinned-chain.ts'
-import type { SignedVersion, VersionChain } from '../protocol/members/version-chain.ts'
+import { type ChainFault, pinnedChain } from '../protocol/members/pinned-chain.ts'
+import type { SignedVersion } from '../protocol/members/version-chain.ts'
 import type { ValidationData } from '../verify/validation-data.ts'
 import { queryDatabase, readRows } from './database.ts'
 import { CommandError } from './failure.ts'
@@ -28,28 +28,26 @@ export async function readPinnedVersions(pin: VersionId, flags: PinFlags): Promi
     url === undefined
       ? await queryDatabase(flags, (database) => readRows(database, (reader) => reader.versions(pin)))
       : await (await findNode({ url })).get<unknown>('/v1/network/versions')
-  const chain = versionsFrom(items, pin)
-  if ('fault' in chain) {
-    const place = url ?? 'the database'
-    if (chain.rivals !== undefined) throw new CommandError(`in ${place}, ${chain.fault}`)
-    const advice = url === undefined ? ', or name a node that has them with --url' : ''
-    throw new CommandError(`the versions in ${place} do not lead to ${pin}: ${chain.fault}. Check the hash${advice}`)
-  }
-  return trustOf(chain, network, pin)
+  const found = trustOf(items, pin, network)
+  if (!('fault' in found)) return found
+  const place = url ?? 'the database'
+  if (found.rivals !== undefined) throw new CommandError(`in ${place}, ${found.fault}`)
+  const advice = url === undefined ? ', or name a node that has them with --url' : ''
+  throw new CommandError(`the versions in ${place} do not lead to ${pin}: ${found.fault}. Check the hash${advice}`)
 }
 
-/** @param json - a list of signed versions: nothing of it is trusted */
-function versionsFrom(json: unknown, pin: VersionId): ReturnType<typeof pinnedChain> {
-  return pinnedChain(loadSecp256k1().curve, Array.isArray(json) ? json : [], pin)
-}
-
-/** What a reader trusts by pinned versions. @throws {CommandError} when they are not of the network that was named */
-function trustOf(versions: VersionChain, network: string | undefined, pin: VersionId): ValidationData {
-  const { network: found, interval: intervalMs } = (versions[0] as SignedVersion).version
-  if (network === undefined || network === found) return { network: found, intervalMs, versions }
-  throw new CommandError(
-    `${pin} is a fingerprint of the network ${found}, not of ${network}: correct --network or --pin`,
-  )
+/**
+ * What a reader trusts by the versions that follow from a pinned one.
+ *
+ * @param json - a list of signed versions: nothing of it is trusted
+ * @throws {CommandError} when they are not of the network that was named
+ */
+function trustOf(json: unknown, pin: VersionId, network: string | undefined): ValidationData | ChainFault {
+  const versions = pinnedChain(loadSecp256k1().curve, Array.isArray(json) ? json : [], pin)
+  if ('fault' in versions) return versions
+  const { network: own, interval: intervalMs } = (versions[0] as SignedVersion).version
+  if (network === undefined || network === own) return { network: own, intervalMs, versions }
+  throw new CommandError(`${pin} is a fingerprint of the network ${own}, not of ${network}: correct --network or --pin`)
 }
 
 /**
@@ -64,8 +62,8 @@ export function pinnedVersionsOfFiles(
   const isNamed = [flags.url, flags.database, flags.dataDir].some((flag) => flag !== undefined)
   let elsewhere: Promise<ValidationData> | undefined
   return async (items) => {
-    const chain = isNamed ? undefined : versionsFrom(items, pin)
-    if (chain !== undefined && !('fault' in chain)) return trustOf(chain, flags.network, pin)
+    const found = isNamed ? undefined : trustOf(items, pin, flags.network)
+    if (found !== undefined && !('fault' in found)) return found
     elsewhere ??= readPinnedVersions(pin, flags)
     return elsewhere.catch((error: unknown) => {
       if (isNamed || items.length === 0) throw error
@@ -90,7 +88,7 @@ export function trustIn(versions: string | undefined, trusted: ValidationData, p
       'name who signs the prices with --signers, as in GP_SIGNERS, or the fingerprint of the network with --pin',
     )
   }
-  const chain = versionsFrom(parseJson(versions ?? ''), pin)
-  if ('fault' in chain) throw new RangeError(`they do not lead to ${pin}: ${chain.fault}`)
-  return trustOf(chain, trusted.network, pin)
+  const found = trustOf(parseJson(versions ?? ''), pin, trusted.network)
+  if ('fault' in found) throw new RangeError(`they do not lead to ${pin}: ${found.fault}`)
+  return found
 }

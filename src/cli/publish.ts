@@ -13,6 +13,7 @@ import { asFault, dateRecord, isDamaged } from '../protocol/stamps/verify-stamps
 import {
   ArchiveVerifier,
   type VerifiedFile,
+  type VerifiedIndex,
   describeDays,
   isComplete,
   readIndex,
@@ -21,9 +22,10 @@ import {
 import { ArchiveDirectory } from './archive-directory.ts'
 import { CommandError } from './failure.ts'
 import { helpText, parseNodeUrl } from './flags.ts'
-import { type NodeApi, findNode } from './node-api.ts'
+import { NodeApi } from './node-api.ts'
 import { trustIn } from './pinned-versions.ts'
 import { createProgressBar } from './progress-bar.ts'
+import { printLines } from './terminal.ts'
 import { type TrustFlags, readTrusted, withTrustFlags } from './trust-flags.ts'
 
 /** Days after which a newer one should be signed. */
@@ -37,112 +39,106 @@ missing.
 
 Check the whole directory with gossip-price verify DIRECTORY.`
 
-interface PublishFlags extends TrustFlags {
-  readonly url: string
-}
-
 /** `gossip-price publish`: keeps the signed days of a network as files. */
 export function register(command: Command): void {
-  withTrustFlags(
-    command
-      .argument('<directory>', 'where the files are, or will be')
-      .requiredOption('--url <url>', 'URL of a node, or of another archive', parseNodeUrl)
-      .option('--network <name>', 'the network that it must be'),
-  )
+  command
+    .argument('<directory>', 'where the files are, or will be')
+    .requiredOption('--url <url>', 'URL of a node, or of another archive', parseNodeUrl)
+    .option('--network <name>', 'the network that it must be')
+  withTrustFlags(command)
     .addHelpText('after', helpText(HELP))
-    .action(publishArchive)
+    .action(async (directory: string, flags: TrustFlags & { readonly url: string }) => {
+      const node = new NodeApi(flags.url)
+      const faults = await publish(directory, node, flags).catch((cause: unknown) => {
+        const { message } = asFault(cause)
+        throw new CommandError(`the files of ${node.url} are not what your signers have signed: ${message}`, { cause })
+      })
+      for (const fault of faults) process.stderr.write(`gossip-price: ${printable(fault)}\n`)
+      if (faults.length > 0) process.exitCode = EXIT.failed
+    })
 }
 
 /**
- * Reads the signed days that a directory lacks, verifies them, and writes them as files, the index last. The exit code is 1 if
- * something is missing.
+ * Reads the signed days that a directory lacks, verifies them, and writes them as files, the index last.
+ *
+ * @returns what is missing
  */
-async function publishArchive(directory: string, { url, pin, ...flags }: PublishFlags): Promise<void> {
+async function publish(directory: string, node: NodeApi, flags: TrustFlags): Promise<readonly string[]> {
   const named = readTrusted(flags)
-  const archive = new ArchiveDirectory(directory)
-  const node = await findNode({ url })
-  const faults: string[] = []
-  try {
-    const versions = (await read(node, VERSIONS))?.toString()
-    const trusted = trustIn(versions, named, pin)
-    const listed = (await read(node, DAY_INDEX))?.toString()
-    if (listed === undefined) {
-      const reason = 'no day is signed yet, or it is a bootstrap node or of an earlier version'
-      throw new CommandError(`${node.url} has no ${DAY_INDEX}: ${reason}`)
-    }
-    const index = readIndex(listed, trusted.network)
-    const verifier = new ArchiveVerifier(index.network, trusted)
-    const { unproven } = verifier.indexText(index)
-    await requireSameDays(archive, index)
-    const publication = { archive, node, verifier, index, faults }
-    const [numbers, bar] = [daysOf(index), createProgressBar(process.stderr)]
-    let written = 0
-    for (const [done, day] of numbers.entries()) {
-      written += await writeDay(day, publication)
-      bar.at((done + 1) / numbers.length, () => dayText(day, index.network))
-    }
-    bar.clear()
-    if (versions !== undefined) await archive.write(VERSIONS, versionsText(versions, trusted))
-    const { days } = await archive.days(index.network)
-    const pairs = index.pairs.filter((pair) => days.some((file) => file.pair === pair))
-    await archive.write(DAY_INDEX, verifier.indexText({ ...index, pairs }).text)
-    written += await writeStamps(publication)
-    const { text, gaps } = describeDays({ ...index, pairs }, unproven)
-    process.stdout.write(
-      `${printable(directory)}: ${text}; ${counted(written, 'new file')}\nNot in the files: ${gaps.join('; ')}\n`,
-    )
-    const newest = newestOf(index.days)
-    if (systemClock.now().wallMs > startOfDay(newest + 1 + LATE_DAYS, index)) {
-      faults.push(
-        `the newest signed day is ${dayText(newest, index.network)}: gossip-price status --url of a node says why`,
-      )
-    }
-  } catch (error) {
-    const cause = asFault(error)
-    throw new CommandError(`the files of ${node.url} are not what your signers have signed: ${cause.message}`, {
-      cause,
-    })
+  const versions = (await read(node, VERSIONS))?.toString()
+  const trusted = trustIn(versions, named, flags.pin)
+  const text = (await read(node, DAY_INDEX))?.toString()
+  if (text === undefined) {
+    const reason = 'no day is signed yet, or it is a bootstrap node or of an earlier version'
+    throw new CommandError(`${node.url} has no ${DAY_INDEX}: ${reason}`)
   }
-  for (const fault of faults) process.stderr.write(`gossip-price: ${printable(fault)}\n`)
-  if (faults.length > 0) process.exitCode = EXIT.failed
+  const listed = readIndex(text, trusted.network)
+  const { network } = listed
+  const [archive, verifier] = [new ArchiveDirectory(directory), new ArchiveVerifier(network, trusted)]
+  verifier.verifyIndex(listed)
+  await requireSameDays(archive, listed)
+
+  const faults: string[] = []
+  const publication = { archive, node, verifier, faults }
+  const [numbers, bar] = [daysOf(listed), createProgressBar(process.stderr)]
+  let written = 0
+  for (const [done, day] of numbers.entries()) {
+    written += await writeDay(day, listed, publication)
+    bar.at((done + 1) / numbers.length, () => dayText(day, network))
+  }
+  bar.clear()
+  if (versions !== undefined) await archive.write(VERSIONS, versionsText(versions, trusted))
+  const { days } = await archive.days(network)
+  const pairs = listed.pairs.filter((pair) => days.some((file) => file.pair === pair))
+  const index = verifier.verifyIndex({ ...listed, pairs })
+  await archive.write(DAY_INDEX, index.text)
+  written += await writeStamps(index, publication)
+
+  const { summary, gaps } = describeDays(index)
+  const result = `${printable(directory)}: ${summary}; ${counted(written, 'new file')}`
+  printLines([result, `Not in the files: ${gaps.join('; ')}`])
+  const newest = newestOf(listed)
+  if (systemClock.now().wallMs <= startOfDay(newest + 1 + LATE_DAYS, listed)) return faults
+  return [
+    ...faults,
+    `the newest signed day is ${dayText(newest, network)}: gossip-price status --url of a node says why`,
+  ]
 }
 
 /** @throws {CommandError} when the directory has days of another network, or newer or other ones than the node */
-async function requireSameDays(archive: ArchiveDirectory, { network, days }: DayIndex): Promise<void> {
+async function requireSameDays(archive: ArchiveDirectory, index: DayIndex): Promise<void> {
+  const { network, days } = index
   const own = await archive.index()
   if (own === undefined) return
-  const [place, newest, ownNewest] = [archive.pathOf(''), newestOf(days), newestOf(own.days)]
+  const [place, newest, ownNewest] = [archive.pathOf(''), newestOf(index), newestOf(own)]
   if (own.network !== network) {
     throw new CommandError(`${place} has days of ${own.network}, not of ${network}: name another directory`)
   }
   const other = daysOf(own).find((day) => (days[day] ?? own.days[day]) !== own.days[day])
   if (other !== undefined) {
-    const day = dayText(other, network)
-    throw new CommandError(
-      `the node has another signed record of ${day} than ${place}: run gossip-price verify ${place}`,
-    )
+    const fault = `the node has another signed record of ${dayText(other, network)} than ${place}`
+    throw new CommandError(`${fault}: run gossip-price verify ${place}`)
   }
   if (newest >= ownNewest) return
   const [behind, ahead] = [newest, ownNewest].map((day) => dayText(day, network))
   throw new CommandError(`the newest signed day of the node is ${behind}, and ${place} has ${ahead}: name another node`)
 }
 
-function newestOf(days: DayIndex['days']): DayNumber {
-  return Math.max(...daysOf({ days })) as DayNumber
+function newestOf(index: DayIndex): DayNumber {
+  return Math.max(...daysOf(index)) as DayNumber
 }
 
 interface Publication {
   readonly archive: ArchiveDirectory
   readonly node: NodeApi
   readonly verifier: ArchiveVerifier
-  readonly index: DayIndex
   /** Gets what is wrong with the files of the node. */
   readonly faults: string[]
 }
 
 /** Writes the files of a day that are missing or damaged. @returns how many */
-async function writeDay(day: DayNumber, { archive, node, verifier, index, faults }: Publication): Promise<number> {
-  const { network, pairs, days } = index
+async function writeDay(day: DayNumber, { network, pairs, days }: DayIndex, publication: Publication): Promise<number> {
+  const { archive, node, verifier, faults } = publication
   const pathOf = (pair: string): string => dayFile(pair, day, network)
   const own = new Map<string, string | undefined>()
   for (const pair of pairs) own.set(pair, (await archive.read(pathOf(pair)))?.toString())
@@ -175,10 +171,10 @@ async function writeDay(day: DayNumber, { archive, node, verifier, index, faults
  *
  * @returns how many files
  */
-async function writeStamps({ archive, node, verifier, index, faults }: Publication): Promise<number> {
-  const { network, days } = index
+async function writeStamps(index: VerifiedIndex, { archive, node, faults }: Publication): Promise<number> {
+  const { network, days, rules } = index
   const [own, source] = [archive.stamps(network), stampsInFiles((path) => read(node, path), index)]
-  const [rules, reader] = [verifier.rules(index), { subtle: crypto.subtle, roots: [], curve: loadSecp256k1().curve }]
+  const reader = { subtle: crypto.subtle, roots: [], curve: loadSecp256k1().curve }
   let written = 0
   for (const day of await source.days()) {
     const id = days[day]

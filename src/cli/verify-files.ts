@@ -13,26 +13,23 @@ import { ROLE_TEXTS } from '../protocol/proofs/verify-price.ts'
 import { expectedOf } from '../verify/validation-data.ts'
 import { CommandError, describeFailure } from './failure.ts'
 import { pinnedVersionsOfFiles } from './pinned-versions.ts'
-import { jsonLine } from './terminal.ts'
+import { printResult } from './terminal.ts'
 import { withThreshold } from './trust-flags.ts'
 import type { Verification } from './verify.ts'
 import { stampJson, stampNotes } from './verify-stamps.ts'
 
-/** What is said of a file, as text and as JSON. */
-interface Output {
-  readonly lines: readonly string[]
+/** What is said of the prices in a file, as text and as members of JSON. */
+interface PriceOutput {
+  readonly text: string
   readonly json: object
 }
-
-/** What is said of its prices. */
-type PriceOutput = Pick<Output, 'json'> & { readonly text: string }
 
 /**
  * Verifies the prices in each file, and prints a line for it, or for each line of a list. The exit code is 1 if one is invalid, or
  * 2 if one has none, or shows something that it does not prove.
  */
 export async function verifyFiles(files: readonly string[], flags: Verification): Promise<void> {
-  const { url, pin, table, trusted, past } = flags
+  const { url, pin, trusted, past } = flags
   if (url !== undefined && pin === undefined) {
     throw new CommandError('--url names the node that has the versions for --pin: add --pin')
   }
@@ -45,21 +42,18 @@ export async function verifyFiles(files: readonly string[], flags: Verification)
       return { expected: expectedOf(rules), network: rules.network }
     },
   }
-  const print = ({ lines, json }: Output): void => {
-    process.stdout.write(flags.json === true ? jsonLine(json) : lines.map((line) => `${printable(line)}\n`).join(''))
-  }
   let isOfOthers = false
   const verifyText = async (file: string, content: string): Promise<void> => {
     const verdict = await judgeFile(content, reader)
     if (verdict.fault === undefined) {
       await past.add(file, verdict.dated, verdict.dayRules)
-      return print(describeValid(file, verdict, table && (await verifyTables(table, verdict))))
+      return printValid(file, verdict, flags)
     }
     const { code, message } = verdict.fault
     const fault = code === 'other-network' ? `${message}: correct --network, or ask for another file` : message
     process.exitCode = EXIT.failed
     isOfOthers ||= code === 'below-threshold' || code === 'proposer-missing'
-    print({ lines: [`${file}: INVALID: ${fault}`], json: { file, valid: false, fault } })
+    printResult(flags, { file, valid: false, fault }, [printable(`${file}: INVALID: ${fault}`)])
   }
   for (const name of files) {
     const whole = name === '-' ? 'input' : name
@@ -107,7 +101,8 @@ async function verifyTables(names: readonly string[], verdict: ValidFile): Promi
 }
 
 /** Says what a file proves. The exit code is 2 if it shows more. */
-function describeValid(file: string, verdict: ValidFile, tables: ComparedTables | undefined): Output {
+async function printValid(file: string, verdict: ValidFile, flags: Verification): Promise<void> {
+  const tables = flags.table && (await verifyTables(flags.table, verdict))
   const { text, json } = verdict.kind === 'price' ? describePrice(verdict) : describeList(verdict)
   const { dated, foreign } = verdict
   const ofList = verdict.kind === 'price' ? undefined : verdict
@@ -123,10 +118,8 @@ function describeValid(file: string, verdict: ValidFile, tables: ComparedTables 
     wrong.map((row) => `  ${row.state.toUpperCase()}: ${row.place}: ${row.text}`),
     foreign === undefined ? [] : (ofList?.list.prices ?? []).map(({ texts }) => `  ${texts.join('  ')}`),
   ]
-  return {
-    lines: lines.flat().flatMap((line) => line.split('\n')),
-    json: { file, valid: fault === undefined, fault, ...json, stamps: dated.map(stampJson), tables },
-  }
+  const result = { file, valid: fault === undefined, fault, ...json, stamps: dated.map(stampJson), tables }
+  printResult(flags, result, lines.flat().join('\n').split('\n').map(printable))
 }
 
 function describePrice({ price, verdict, rules }: ValidFile & { readonly kind: 'price' }): PriceOutput {

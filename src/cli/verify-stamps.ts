@@ -19,7 +19,7 @@ import {
 } from '../protocol/stamps/verify-stamps.ts'
 import { ArchiveDirectory } from './archive-directory.ts'
 import { CommandError } from './failure.ts'
-import { jsonLine } from './terminal.ts'
+import { printLines, printResult } from './terminal.ts'
 
 export interface StampFlags {
   /** A directory with stamps that somebody has kept. */
@@ -91,14 +91,11 @@ export class PastComparison {
       const [{ network, name }] = records
       const fault = `the signers of ${network} have signed ${records.length} records of ${name}`
       const listed = records.map((each) => Object.assign({ file: each.place }, stampJson(each)))
-      const lines = [`ANOTHER PAST: ${fault}`, ...records.map(describeRecord)].map((line) => `${printable(line)}\n`)
-      process.stdout.write(
-        json ? jsonLine({ kind: 'another-past', valid: false, fault, records: listed }) : lines.join(''),
-      )
+      const lines = [`ANOTHER PAST: ${fault}`, ...records.map(describeRecord)].map(printable)
+      printResult({ json }, { kind: 'another-past', valid: false, fault, records: listed }, lines)
     }
     const more = conflicts.length - SHOWN_DAYS
-    if (!json && more > 0)
-      process.stdout.write(`ANOTHER PAST of ${counted(more, 'later day')}, too: --json lists them\n`)
+    if (!json && more > 0) printLines([`ANOTHER PAST of ${counted(more, 'later day')}, too: --json lists them`])
     return conflicts.length
   }
 
@@ -121,18 +118,17 @@ export class PastComparison {
       )
     }
     const own: DatedRecord[] = []
-    const faults: { readonly day: DayNumber; readonly fault: RangeError }[] = []
+    const faults = new Map<DayNumber, string>()
     for (const day of days) {
       const stamp = (await source.read(day)) ?? { text: '', token: '' }
       const found = await readStamp(stamp, rules, this.trust).catch(asFault)
       if ('isSigned' in found && found.isSigned) own.push(found)
       const fault = found instanceof RangeError ? found : found.fault
-      if (fault !== undefined) faults.push({ day, fault })
+      if (fault !== undefined) faults.set(day, fault.message)
     }
-    for (const [reason, same] of Map.groupBy(faults, ({ fault }) => fault.message)) {
-      const names = same.map(({ day }) => dayText(day, network))
+    for (const [reason, same] of Map.groupBy(faults.keys(), (day) => faults.get(day))) {
       process.exitCode ??= EXIT.notVerified
-      warn(`${directory}: no time-stamp of ${enumerated(names)} counts: ${reason}`)
+      warn(`${directory}: no time-stamp of ${enumerated(same.map((day) => dayText(day, network)))} counts: ${reason}`)
     }
     // Nobody has signed the index: its ids count as far as a stamp contains them.
     const others = Object.entries(await source.history()).filter(([day]) => !days.includes(Number(day) as DayNumber))

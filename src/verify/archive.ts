@@ -37,12 +37,20 @@ export interface VerifiedFile extends PairOfDay {
   readonly isWhole: boolean
 }
 
+export interface VerifiedIndex extends DayIndex {
+  readonly text: string
+  /** Whose signatures count. */
+  readonly rules: DayRules
+  /** The days that it does not prove yet, since most of their signers have left. */
+  readonly unproven: readonly DayNumber[]
+}
+
 /** Whether these files have all prices of their day. */
 export function isComplete(files: readonly VerifiedFile[]): boolean {
   return files[0] !== undefined && isCompleteDay(files[0].record.prices, files)
 }
 
-/** Reads the text of an index, which {@link ArchiveVerifier.indexText} verifies. */
+/** Reads the text of an index, which {@link ArchiveVerifier.verifyIndex} verifies. */
 export function readIndex(text: string, network?: string): DayIndex {
   const json = parseJson(text)
   return readDayIndex(json, network ?? networkIn(json))
@@ -61,33 +69,25 @@ export class ArchiveVerifier {
     this.#intervalMs = trusted.intervalMs
   }
 
-  /** Whose signatures count. */
-  rules(index: DayIndex): DayRules {
-    return rulesOf(this.#trusted, this.#network, this.#intervalMs ?? index.intervalMs)
-  }
-
-  /**
-   * Makes an index again.
-   *
-   * @returns its text, and the days that it does not prove yet, since most of their signers have left
-   */
-  indexText(index: DayIndex): { readonly text: string; readonly unproven: readonly DayNumber[] } {
+  /** Makes an index again. */
+  verifyIndex(listed: DayIndex): VerifiedIndex {
     const { curve } = loadSecp256k1()
-    const [{ days }, intervalMs] = [index, this.#intervalMs ?? index.intervalMs]
-    const rules = this.rules(index)
+    const intervalMs = this.#intervalMs ?? listed.intervalMs
+    const rules = rulesOf(this.#trusted, this.#network, intervalMs)
     const unproven: DayNumber[] = []
-    const signed = index.signed.map(({ record, signatures: listed }, place) => {
-      const signatures = validSignatures(curve, recordId(record), listed)
+    const signed = listed.signed.map(({ record, signatures: all }, place) => {
+      const signatures = validSignatures(curve, recordId(record), all)
       const fault = signersFault(record, signatures.keys(), rules)
       if (fault === ONLY_FORMER_SIGNERS && place > 0) unproven.push(record.day)
       else if (fault !== undefined) throw new RangeError(fault)
-      if (days[record.day] !== recordId(record)) throw new RangeError('it has another id for a signed record')
+      if (listed.days[record.day] !== recordId(record)) throw new RangeError('it has another id for a signed record')
       return { record, signatures: listSignatures(signatures) }
     })
-    if (signed[0]?.record.history !== recordsRoot(historyOf(index))) {
+    if (signed[0]?.record.history !== recordsRoot(historyOf(listed))) {
       throw new RangeError('its days are not those that the newest record contains')
     }
-    return { text: dayIndexText({ ...index, intervalMs, signed }), unproven }
+    const index = { ...listed, intervalMs, signed }
+    return { ...index, text: dayIndexText(index), rules, unproven }
   }
 
   /** Verifies the file of a pair. Whether its record counts depends on the index. */
@@ -142,28 +142,16 @@ export function versionsText(text: string, trusted: ValidationData): string {
   return JSON.stringify(chain.map(signedVersionJson))
 }
 
-/**
- * Which days an archive has, and what it cannot prove, a phrase each.
- *
- * @param unproven - days whose record only former signers have signed
- */
-export function describeDays(
-  { network, pairs, days }: DayIndex,
-  unproven: readonly DayNumber[],
-): { readonly text: string; readonly gaps: readonly string[] } {
-  const numbers = daysOf({ days })
-  const [last = 0 as DayNumber, unsigned] = [numbers.at(-1), daysBetween(numbers)]
-  const nameOf = (day: DayNumber): string => dayText(day, network)
-  const gaps = [`prices after ${nameOf(last)}`]
-  if (unproven.length > 0) {
-    const names = enumerated(unproven.toSorted((a, b) => a - b).map(nameOf))
-    gaps.unshift(`${names}, which former members have signed, until a later record contains them`)
-  }
-  if (unsigned.length > 0) gaps.unshift(`${enumerated(unsigned.map(nameOf))}, without a signed record`)
-  return {
-    text: `${counted(numbers.length, 'day')} of ${enumerated(pairs)} in ${network}, until ${nameOf(last)}`,
-    gaps,
-  }
+/** Which days an archive has, and what it cannot prove, a phrase each. */
+export function describeDays(index: VerifiedIndex): { readonly summary: string; readonly gaps: readonly string[] } {
+  const { network, pairs, unproven } = index
+  const namesOf = (days: readonly DayNumber[]): string => enumerated(days.map((day) => dayText(day, network)))
+  const days = daysOf(index)
+  const [newest, unsigned, ofFormer] = [days.slice(-1), daysBetween(days), unproven.toReversed()].map(namesOf)
+  const gaps = [`prices after ${newest}`]
+  if (ofFormer !== '') gaps.unshift(`${ofFormer}, which former members have signed, until a later record contains them`)
+  if (unsigned !== '') gaps.unshift(`${unsigned}, without a signed record`)
+  return { summary: `${counted(days.length, 'day')} of ${enumerated(pairs)} in ${network}, until ${newest}`, gaps }
 }
 
 function parseJson(text: string): unknown {

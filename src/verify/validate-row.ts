@@ -8,27 +8,21 @@ import { type Attestation, type PriceStatement, type StatementId, isStatementId 
 import { statementId } from '../protocol/typed-data.ts'
 import type { CLASHES, RawRow, RowName } from './rows.ts'
 
+/** Values that can be malformed. */
+type RowValue = 'id' | 'price' | 'proposer' | 'network' | 'pair' | 'round' | 'source' | 'time' | 'signer' | 'signature'
+
 /** What can be false about a row. */
 export type RowFaultCode =
   | PriceFault['code']
   | keyof typeof CLASHES
-  | 'id-format'
-  | 'price-format'
-  | 'proposer-format'
-  | 'network-format'
-  | 'pair-format'
-  | 'round-format'
-  | 'source-format'
-  | 'time-format'
+  | `${RowValue}-format`
+  | 'wrong-id'
+  | 'wrong-signer'
+  | 'wrong-count'
   | 'writing-time'
   | 'unknown-network'
-  | 'wrong-id'
   | 'sign-data'
-  | 'signer-format'
-  | 'signature-format'
-  | 'wrong-signer'
   | 'signer-order'
-  | 'wrong-count'
   | 'other-price'
 
 /** One thing that is false about a row. */
@@ -90,7 +84,7 @@ export function validateRow(row: RawRow, { curve, expected }: RowOptions): reado
     checkSigners(entries, row, note)
   }
   if (statement === undefined) return faults
-  const rules = rulesOf(row, statement, { expected, note })
+  const rules = rulesOf(row, expected?.(statement) ?? {}, note)
   const signers = entries?.map(({ signer }) => signer).filter(isAddress)
   for (const { code, message } of priceFaults(statement, signers, rules)) {
     // Noted above, and also for rows that have no statement.
@@ -176,17 +170,12 @@ function isEntry(value: unknown): value is SignDataEntry {
 }
 
 /** What is expected of a row. The length of a round comes from the table `networks`, which may be false itself. */
-function rulesOf(
-  { intervalMs: text }: RawRow,
-  statement: PriceStatement,
-  { expected, note }: { readonly expected: ExpectedRules | undefined; readonly note: Note },
-): PriceRules {
-  const rules = expected?.(statement) ?? {}
+function rulesOf({ intervalMs: text, network }: RawRow, rules: PriceRules, note: Note): PriceRules {
   const intervalMs = integer(text) ?? 0
   if (intervalMs > 0 && intervalMs === (rules.intervalMs ?? intervalMs)) return { ...rules, intervalMs }
   const found = text === null ? 'has no row for it' : `says ${shown(text)} milliseconds`
   const known = rules.intervalMs === undefined ? 'not known' : `${rules.intervalMs} milliseconds`
-  note('unknown-network', `the interval of network ${statement.network} is ${known}: the table networks ${found}`)
+  note('unknown-network', `the interval of network ${network} is ${known}: the table networks ${found}`)
   return rules
 }
 
