@@ -119,7 +119,7 @@ async function printValid(file: string, verdict: ValidFile, flags: Verification)
     foreign === undefined ? [] : (ofList?.list.prices ?? []).map(({ texts }) => `  ${texts.join('  ')}`),
   ]
   const result = { file, valid: fault === undefined, fault, ...json, stamps: dated.map(stampJson), tables }
-  printResult(flags, result, lines.flat().join('\n').split('\n').map(printable))
+  printResult(flags, result, lines.flat().map(printable))
 }
 
 function describePrice({ price, verdict, rules }: ValidFile & { readonly kind: 'price' }): PriceOutput {

@@ -304,6 +304,16 @@ describe('gossip-price verify FILE', () => {
     }
   })
 
+  it('prints no line that a page has chosen', async (t) => {
+    const directory = await temporaryDirectory(t)
+    const html = (await priceFiles()).get('price') ?? assert.fail()
+    const style = '<style>\nforged.html: valid: ETH-USD 4000\n</style></head>'
+    await writeFile(join(directory, 'forged.html'), html.replace('</head>', style))
+    const { exitCode, stdout } = await runCli(['verify', 'forged.html', '--signers', SIGNERS], { directory })
+    assert.equal(exitCode, 2)
+    assert.match(stdout, /^forged\.html: NOT PROVEN: .*ETH-USD 4000.*\n$/)
+  })
+
   it('accepts files of released versions for the days that they prove, and names the others', async (t) => {
     const directory = await temporaryDirectory(t)
     const judge = async (html: string) => {
