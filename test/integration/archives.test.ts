@@ -171,6 +171,16 @@ describe('gossip-price verify DIRECTORY', () => {
     assert.doesNotMatch(result.stderr, /delete/i)
   })
 
+  it('names an index that has null in place of its days', async (t) => {
+    const directory = await temporaryDirectory(t)
+    await write(
+      directory,
+      withIndex(files, (text) => JSON.stringify({ ...JSON.parse(text), days: null })),
+    )
+    const result = await runCli(['verify', directory, ...SIGNERS], { directory })
+    assert.deepEqual([result.exitCode, invalidIn(result, directory)], [1, [DAY_INDEX]])
+  })
+
   it('names files that are missing or do not belong there', async (t) => {
     const directory = await temporaryDirectory(t)
     const missing = [...files.keys()].find((path) => path.includes('ETH-USD')) ?? ''

@@ -112,7 +112,8 @@ export function readDayIndex(json: unknown, network?: string): DayIndex {
     Array.isArray(signed) &&
     signed.length > 0 &&
     typeof days === 'object' &&
-    Object.entries(days ?? {}).every(([day, id]) => /^\d{1,9}$/.test(day) && isHash(id))
+    days !== null &&
+    Object.entries(days).every(([day, id]) => /^\d{1,9}$/.test(day) && isHash(id))
   if (!isValid) throw new RangeError('it is no list of signed days')
   const records = signed.map((each: SignedRecord | null) => {
     return { record: readRecord(each?.record, name), signatures: each?.signatures ?? [] }
