@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto'
-import type { ConnectOptions } from '../src/node/components.ts'
+import type { ConnectOptions } from '../src/node/peers.ts'
 import type { ValidateMessage } from '../src/core/gossip/topics.ts'
 import { ignore, isFromAuthor, isNotValidated } from '../src/core/gossip/validation-result.ts'
 import type { GossipNetwork } from './gossip-network.ts'

@@ -1,7 +1,8 @@
 import type { PriceHistory } from '../src/protocol/history.ts'
 import { createLocalSigner } from '../src/keys/typed-data-signer.ts'
 import type { Random } from '../src/lib/clock.ts'
-import type { NodeBackends } from '../src/node/components.ts'
+import type { NodeBackends } from '../src/node/gossip-node.ts'
+import type { ConnectOptions, PeerNetwork } from '../src/node/peers.ts'
 import type { Topic } from '../src/core/gossip/topics.ts'
 import { type ConnectionComponents, createSimulatedTable } from './database-connection.ts'
 import type { Database } from './database.ts'
@@ -18,8 +19,12 @@ export interface BackendComponents {
   readonly random: Random
 }
 
+interface Backends extends Omit<NodeBackends, 'network'> {
+  readonly connect: (options: ConnectOptions) => Promise<PeerNetwork>
+}
+
 /** The simulated environment of a process. */
-export function openBackends(process: NodeProcess, { world, observer, random }: BackendComponents): NodeBackends {
+export function openBackends(process: NodeProcess, { world, observer, random }: BackendComponents): Backends {
   const { scheduler, prices, curve, network, router, scenario } = world
   const { clock, machine } = process
   const isAlive = (): boolean => process.isAlive
@@ -33,7 +38,6 @@ export function openBackends(process: NodeProcess, { world, observer, random }: 
     onWrite: (rows) => observer.onWrite(process, rows),
   }
   return {
-    curve,
     key: createLocalSigner(curve, machine.key),
     signingHistory: signOnceOn(handle),
     pendingRows: pendingRowsOn(handle, (row) => observer.onStored(process, row)),
@@ -46,7 +50,6 @@ export function openBackends(process: NodeProcess, { world, observer, random }: 
       history: historyOf(machine.database),
     },
     instance: `0x${Array.from({ length: 32 }, () => Math.floor(random() * 16).toString(16)).join('')}`,
-    nextTurn: () => Promise.resolve(),
     connect: async (options) => {
       const member = network.join({
         ...options,

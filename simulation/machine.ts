@@ -1,8 +1,11 @@
+import { SignatureVerifier } from '../src/core/gossip/signature-verifier.ts'
 import type { PrivateKey } from '../src/keys/keystore.ts'
+import { createTimeSlice } from '../src/lib/async.ts'
 import type { Random } from '../src/lib/clock.ts'
 import { unmeasured } from '../src/lib/measurements.ts'
 import { createGossipNode } from '../src/node/gossip-node.ts'
 import type { NodeComponents } from '../src/node/components.ts'
+import { joinPeers } from '../src/node/peers.ts'
 import { Shutdown } from '../src/node/shutdown.ts'
 import type { Database } from './database.ts'
 import { Disk, KilledError, type WriteFault } from './disk.ts'
@@ -189,15 +192,14 @@ export class Machine {
   }
 
   async #startNode(process: NodeProcess): Promise<void> {
-    const node = await createGossipNode(
-      process.components,
-      openBackends(process, { world: this.#world, observer: this.#observer, random: this.#random }),
-      {
-        constants: this.#world.constants,
-        sync: { syncIntervalMs: SYNC_INTERVAL_MS, historyMs: Number.POSITIVE_INFINITY },
-        shutdown: process.shutdown,
-      },
-    )
+    const { curve, constants } = this.#world
+    const { components, clock, shutdown } = process
+    const verifier = new SignatureVerifier({ curve, yieldToEventLoop: createTimeSlice(clock, () => Promise.resolve()) })
+    const context = { ...components, curve, verifier, constants, shutdown }
+    const backends = openBackends(process, { world: this.#world, observer: this.#observer, random: this.#random })
+    const network = await joinPeers(context, backends.connect, { isBootstrap: false })
+    const config = { allowedPeers: [], syncIntervalMs: SYNC_INTERVAL_MS, historyMs: Number.POSITIVE_INFINITY }
+    const node = createGossipNode(context, { ...backends, network }, config)
     const { engine } = node
     const handle = engine.handle.bind(engine)
     engine.handle = (event, now) => {

@@ -1,21 +1,18 @@
+import { setImmediate as nextTurn } from 'node:timers/promises'
+import type { Config } from '../config/config.ts'
+import { SignatureVerifier } from '../core/gossip/signature-verifier.ts'
+import { loadSecp256k1 } from '../keys/native-secp256k1.ts'
+import { createTimeSlice } from '../lib/async.ts'
 import type { Components } from '../lib/components.ts'
-import type { PendingRowStore } from '../core/consensus/pending-rows.ts'
 import type { PriceTable } from '../core/consensus/price-rows.ts'
-import type { SigningHistory } from '../core/consensus/signer.ts'
 import type { TableEvent } from '../core/events.ts'
-import type { TypedDataSigner } from '../keys/typed-data-signer.ts'
-import type { PeerList } from '../p2p/connected-peers.ts'
-import type { AccessPolicy } from '../p2p/connection-gater.ts'
-import type { RequestStreams } from '../p2p/sync/request-streams.ts'
-import type { Topic } from '../core/gossip/topics.ts'
-import type { PriceSource } from '../core/price-source.ts'
-import type { Hex } from '../protocol/hex.ts'
 import type { PriceHistory } from '../protocol/history.ts'
+import type { ConstantsByRound } from '../protocol/network.ts'
 import type { Secp256k1 } from '../protocol/signature.ts'
 import type { Metrics } from '../monitoring/metrics.ts'
-import type { EvidenceStore } from '../core/consensus/equivocation.ts'
+import type { Shutdown } from './shutdown.ts'
 
-/** What every node uses. */
+/** What every node is started with. */
 export interface NodeComponents extends Components {
   /** For `/metrics` and the metrics of libp2p; undefined for none. */
   readonly metrics?: Pick<Metrics, 'registry' | 'text' | 'contentType'> | undefined
@@ -27,24 +24,34 @@ export interface NodeComponents extends Components {
   readonly stopping?: AbortSignal | undefined
 }
 
-/**
- * What a gossip node uses of the outside world. A running node has SQLite, Postgres, an exchange and libp2p behind it; the
- * simulator runs the same node on simulated ones.
- */
-export interface NodeBackends<Network extends PeerNetwork = PeerNetwork> {
+/** What all parts of a node share from its start on. */
+export interface NodeContext extends NodeComponents {
+  readonly config: Config
   readonly curve: Secp256k1
-  readonly key: TypedDataSigner
-  readonly signingHistory: SigningHistory
-  readonly pendingRows: PendingRowStore
-  readonly evidence: EvidenceStore
-  readonly priceSource: PriceSource
-  readonly table: TableBackend
-  /** Identifies this process among all that ever sign with its key: 0x and 32 random hexadecimal digits. */
-  readonly instance: Hex
-  /** Resolves when the event loop has handled other events. */
-  readonly nextTurn: () => Promise<unknown>
-  /** Joins the peer-to-peer network; nothing is sent or received before {@link PeerNetwork.start}. */
-  connect(options: ConnectOptions): Promise<Network>
+  readonly verifier: SignatureVerifier
+  /** What is opened first is closed last. */
+  readonly shutdown: Shutdown
+}
+
+/** The same once the network is known, for the parts that the simulator runs, too. */
+export interface NetworkContext extends Omit<NodeContext, 'config'> {
+  readonly constants: ConstantsByRound
+}
+
+/** The arithmetic of signatures, as fast as this machine has it; which one it is, is said. */
+export function loadCurve({
+  clock,
+  logger,
+  counters,
+}: Pick<Components, 'clock' | 'logger' | 'counters'>): Pick<NodeContext, 'curve' | 'verifier'> {
+  const { curve, fault } = loadSecp256k1()
+  const { implementation } = curve
+  counters.add('gp_secp256k1_loaded_total', { implementation })
+  if (fault === undefined) logger.info(`signatures are verified by ${implementation}`)
+  else if (fault.code === 'not-loaded') {
+    logger.info(`signatures are verified by ${implementation}, slower than libsecp256k1: ${fault.reason}`)
+  } else logger.warn(`libsecp256k1 gives wrong answers here (${fault.reason}): ${implementation} is used instead`)
+  return { curve, verifier: new SignatureVerifier({ curve, yieldToEventLoop: createTimeSlice(clock, nextTurn) }) }
 }
 
 /** The table that a node writes to. */
@@ -58,27 +65,6 @@ export interface TableBackend {
   readonly history?: PriceHistory | undefined
   /** Must be called with every event of the table's writer. */
   readonly onEvent?: ((event: TableEvent) => void) | undefined
-}
-
-export interface ConnectOptions {
-  /** Decides which peers may connect. */
-  readonly access: AccessPolicy
-  /** The peers that receive what a peer publishes, as far as is known. */
-  readonly audienceOf: (peerId: string) => readonly string[]
-}
-
-export interface PeerNetwork {
-  /** This node's own. */
-  readonly peerId: string
-  openTopic(name: string): Topic
-  /** Requests to peers, beside gossip. */
-  readonly syncStreams?: RequestStreams
-  connectedPeers(): readonly string[]
-  /** What is known of the connected peers beside their ids. */
-  readonly peerList?: Pick<PeerList, 'peers'>
-  hangUp(peerId: string): void
-  /** Starts to look for peers. */
-  start(): void
 }
 
 export interface RunningNode {

@@ -34,8 +34,6 @@ export function lockNodeDirectory({ logger }: { readonly logger: Logger }, direc
   throw new ConfigError([{ variable: 'GP_DATADIR', value: directory, expected }])
 }
 
-type ProvisionComponents = Pick<Components, 'clock' | 'logger'>
-
 /**
  * Makes what a signing node needs in its data directory before its first start, unless it is there: a key, and with it
  * the memory of what the key has signed. Made together, they let the node sign at once; a key found without a memory
@@ -44,26 +42,22 @@ type ProvisionComponents = Pick<Components, 'clock' | 'logger'>
  * @returns the signer's address
  */
 export async function provisionSigner(
-  components: ProvisionComponents,
+  components: Pick<Components, 'clock' | 'logger'>,
   { directory }: { readonly directory: string },
 ): Promise<Address> {
+  const source = { kind: 'data-dir', directory } as const
+  let disk: NodeDisk | undefined
   try {
-    return await makeSigner(components, directory)
-  } catch (error) {
-    const runs = error instanceof NodeDiskError && error.code === 'in-use'
-    const key = runs ? await findSigningKey({ kind: 'data-dir', directory }, components.logger) : undefined
-    if (key === undefined) throw error
-    return key.address
-  }
-}
-
-async function makeSigner(components: ProvisionComponents, directory: string): Promise<Address> {
-  const disk = new NodeDisk(components, { directory })
-  try {
-    const { address, isNew } = await loadSigningKey({ kind: 'data-dir', directory }, components.logger)
+    disk = new NodeDisk(components, { directory })
+    const { address, isNew } = await loadSigningKey(source, components.logger)
     disk.signingHistory(address, { isNew })
     return address
+  } catch (error) {
+    const runs = error instanceof NodeDiskError && error.code === 'in-use'
+    const key = runs ? await findSigningKey(source, components.logger) : undefined
+    if (key === undefined) throw error
+    return key.address
   } finally {
-    disk.close()
+    disk?.close()
   }
 }

@@ -1,19 +1,20 @@
+import type { Config } from '../config/config.ts'
 import { CoSigner } from '../core/consensus/co-signer.ts'
 import { Engine } from '../core/consensus/engine.ts'
-import { PendingRows } from '../core/consensus/pending-rows.ts'
-import { Signer } from '../core/consensus/signer.ts'
+import type { EvidenceStore } from '../core/consensus/equivocation.ts'
+import { type PendingRowStore, PendingRows } from '../core/consensus/pending-rows.ts'
+import { Signer, type SigningHistory } from '../core/consensus/signer.ts'
 import { engineRules } from '../core/consensus/statement-state.ts'
 import { writeTurnDelayMs } from '../core/consensus/timing.ts'
 import { EngineDriver } from '../core/engine-driver.ts'
 import type { NodeActivity, NodeEvents } from '../core/events.ts'
 import { PricePublisher } from '../core/gossip/price-publisher.ts'
 import { createPriceValidator } from '../core/gossip/price-validator.ts'
-import { SignatureVerifier } from '../core/gossip/signature-verifier.ts'
 import { waitForPeers } from '../core/gossip/topics.ts'
 import { OwnPrices } from '../core/own-prices.ts'
+import type { PriceSource } from '../core/price-source.ts'
 import { RoundObserver } from '../core/round-observer.ts'
 import { STOP_TIMEOUT_MS, TableWriter } from '../core/table-writer.ts'
-import { createTimeSlice } from '../lib/async.ts'
 import { forPart } from '../lib/components.ts'
 import { Emitter } from '../lib/emitter.ts'
 import { LateSignatures } from '../monitoring/late-signatures.ts'
@@ -21,30 +22,30 @@ import type { MonitoredNode } from '../monitoring/monitored-node.ts'
 import { createReachCheck } from '../monitoring/reachability.ts'
 import { logStart } from '../monitoring/start-log.ts'
 import { logStatements } from '../monitoring/statement-log.ts'
-import { type ConstantsByRound, constantsAt } from '../protocol/network.ts'
-import type { NodeBackends, NodeComponents, PeerNetwork } from './components.ts'
-import { createNotices } from './notices.ts'
-import { joinPeers } from './peers.ts'
-import type { Shutdown } from './shutdown.ts'
-import { type SyncOptions, createSync } from './sync.ts'
+import { constantsAt } from '../protocol/network.ts'
+import type { NetworkContext } from './components.ts'
+import { type NoticeBackends, createNotices } from './notices.ts'
+import { createSync } from './sync.ts'
 
 /** After a start, the first proposal waits this long for a quorum of peers, milliseconds. */
 const FIRST_PROPOSAL_TIMEOUT_MS = 10_000
 const WRITER_STOP_MS = STOP_TIMEOUT_MS + 500
 
-export interface GossipNodeOptions {
-  readonly constants: ConstantsByRound
-  /** The only peers that this node connects to, by their ids. @default any */
-  readonly allowedPeers?: readonly string[] | undefined
-  readonly sync: SyncOptions
+/**
+ * What a gossip node uses of the outside world. A running node has SQLite, Postgres, an exchange and libp2p behind it; the
+ * simulator runs the same node on simulated ones.
+ */
+export interface NodeBackends extends NoticeBackends {
+  readonly signingHistory: SigningHistory
+  readonly pendingRows: PendingRowStore
+  readonly evidence: EvidenceStore
+  readonly priceSource: PriceSource
   /** Resolves when the constants are known to be current. @default they are */
   readonly ready?: (() => Promise<void>) | undefined
-  readonly shutdown: Shutdown
 }
 
 /** A node that signs, co-signs, collects and commits prices. */
-export interface GossipNode<Network> extends MonitoredNode {
-  readonly network: Network
+export interface GossipNode extends MonitoredNode {
   readonly writer: TableWriter
   readonly settle: EngineDriver['settle']
   start(): void
@@ -54,37 +55,30 @@ export interface GossipNode<Network> extends MonitoredNode {
  * Creates a gossip node; it does nothing before it is started. Its parts stand in the order in which prices pass them, and
  * {@link EngineDriver} passes them from one to the next.
  */
-export async function createGossipNode<Network extends PeerNetwork>(
-  components: NodeComponents,
-  backends: NodeBackends<Network>,
-  { constants, allowedPeers, sync, ready, shutdown }: GossipNodeOptions,
-): Promise<GossipNode<Network>> {
-  const common = forPart(components, 'node')
-  const { clock, logger } = common
+export function createGossipNode(
+  context: NetworkContext,
+  backends: NodeBackends,
+  { allowedPeers, syncIntervalMs, historyMs }: Pick<Config, 'allowedPeers' | 'syncIntervalMs' | 'historyMs'>,
+): GossipNode {
+  const common = forPart(context, 'node')
+  const { clock, logger, constants, shutdown } = common
+  const { network, evidence, ready } = backends
+  const { peers, directory, incompatiblePeers, topics } = network
   const own = backends.key.address
   const events: NodeEvents = new Emitter<NodeActivity>(logger)
   const engine = new Engine(engineRules(constants))
   const { pool } = engine
-  const network = await joinPeers(components, (options) => backends.connect(options), { constants, isBootstrap: false })
-  const { peers, directory, incompatiblePeers, topics } = network
-  const verifier = new SignatureVerifier({
-    curve: backends.curve,
-    yieldToEventLoop: createTimeSlice(clock, backends.nextTurn),
-  })
-  const notices = createNotices(components, backends, {
-    constants,
-    network,
+  const notices = createNotices(context, backends, {
     pool,
-    verifier,
     events,
     handle: (event) => driver.handle(event),
     pendingRows: () => writer.depth(),
     onSharedKey: (status) => signer.noteStatus(status),
-    historyMs: sync.historyMs,
+    historyMs,
   })
 
   // Fetch: one price of each pair in each round.
-  const feed = forPart(components, 'feed')
+  const feed = forPart(context, 'feed')
   const ownPrices = new OwnPrices({ ...feed, priceSource: backends.priceSource }, constants)
   const observer = new RoundObserver(
     {
@@ -98,14 +92,14 @@ export async function createGossipNode<Network extends PeerNetwork>(
 
   // Sign: the statements of this node, and those of others.
   const signer = new Signer(
-    { ...forPart(components, 'signer'), history: backends.signingHistory },
+    { ...forPart(context, 'signer'), history: backends.signingHistory },
     { key: backends.key, intervalMs: constants.intervalMs },
   )
 
   // Publish: statements with all signatures that this node has. A quorum is stored before.
   const pendingRows = new PendingRows({ ...common, store: backends.pendingRows })
   const publisher = new PricePublisher(
-    { ...forPart(components, 'gossip'), topic: topics.prices, pool, pendingRows },
+    { ...forPart(context, 'gossip'), topic: topics.prices, pool, pendingRows },
     constants,
   )
 
@@ -113,9 +107,8 @@ export async function createGossipNode<Network extends PeerNetwork>(
   const lateSignatures = new LateSignatures({ events, pool, clock, signerOf: (peerId) => directory.signerOf(peerId) })
   const validator = createPriceValidator(
     {
+      ...common,
       pool,
-      verifier,
-      clock,
       deliver(attestations, { reemit }) {
         for (const attestation of attestations) driver.handle({ kind: 'received', attestation, reemit })
       },
@@ -136,9 +129,8 @@ export async function createGossipNode<Network extends PeerNetwork>(
   // Write: a statement with a quorum becomes a row after the quiet period.
   const { table, isShared } = backends.table
   const writer = new TableWriter({
-    ...forPart(components, 'postgres'),
+    ...forPart(context, 'postgres'),
     table,
-    constants,
     turnDelayMs: isShared ? (attestation) => writeTurnDelayMs(attestation, own) : undefined,
     writtenRows: pendingRows,
     attestationOf: (id) => pool.get(id)?.attestation(),
@@ -150,7 +142,6 @@ export async function createGossipNode<Network extends PeerNetwork>(
     },
   })
 
-  const { evidence } = backends
   const { clockMonitor, refuser } = notices
   const driver = new EngineDriver(
     { ...common, events, engine, signer, clockMonitor, publisher, coSigner, refuser, pendingRows, writer, evidence },
@@ -158,31 +149,20 @@ export async function createGossipNode<Network extends PeerNetwork>(
   )
 
   // Synchronise: what this node has missed.
-  const syncer =
-    peers.syncStreams &&
-    createSync(components, {
-      network,
-      streams: peers.syncStreams,
-      pool,
-      table: writer,
-      backend: backends.table,
-      verifier,
-      receive: (data, peerId) => inbox.receive(data, peerId),
-      constants,
-      options: sync,
-    })
+  const streams = peers.syncStreams
+  const synced = { network, pool, writer, inbox, table: backends.table }
+  const syncer = streams && createSync(context, { ...synced, streams }, { syncIntervalMs, historyMs })
 
   const reachFault = createReachCheck({
+    ...common,
     directory,
     connectedPeers: () => peers.connectedPeers(),
     topicPeers: () => topics.prices.peers(),
-    clock,
-    constants,
     allowedPeers,
     own,
   })
-  logStart({ ...common, signer, constants })
-  logStatements({ ...common, events, signer, reachFault, constants })
+  logStart({ ...common, signer })
+  logStatements({ ...common, events, signer, reachFault })
 
   // What is added last stops first: nothing new comes in, what is under way ends, and rows are written.
   const stopping = new AbortController()
@@ -193,7 +173,7 @@ export async function createGossipNode<Network extends PeerNetwork>(
   shutdown.add('own prices', () => ownPrices.stop())
   shutdown.add('observer', () => observer.stop())
   shutdown.add('topic of prices', () => inbox.stop())
-  notices.stopWith(shutdown)
+  notices.addToShutdown()
   shutdown.add('synchronisation', () => syncer?.stop())
   shutdown.add('start', () => stopping.abort(new Error('the node is stopping')))
 
@@ -220,7 +200,7 @@ export async function createGossipNode<Network extends PeerNetwork>(
     observer.start()
   }
   const onStartFailure = (error: unknown): void => {
-    if (!stopping.signal.aborted) components.onFatal(new Error('the node cannot start to sign', { cause: error }))
+    if (!stopping.signal.aborted) context.onFatal(new Error('the node cannot start to sign', { cause: error }))
   }
   const begin = (): void => {
     if (stopping.signal.aborted) return
@@ -235,7 +215,6 @@ export async function createGossipNode<Network extends PeerNetwork>(
   }
 
   return {
-    network: peers,
     events,
     engine,
     signer,
@@ -246,14 +225,11 @@ export async function createGossipNode<Network extends PeerNetwork>(
     lateSignatures,
     clockMonitor,
     reachFault,
-    report: () => notices.report(),
+    report: notices.report,
     incompatiblePeers: () => incompatiblePeers.sentences(),
     lastPriceAtMs: () => driver.lastPriceAtMs,
     start() {
-      if (ready === undefined) {
-        begin()
-        return
-      }
+      if (ready === undefined) return begin()
       peers.start()
       ready().then(begin).catch(onStartFailure)
     },

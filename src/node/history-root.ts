@@ -27,7 +27,6 @@ export function createHistoryRoot(
   // Where anybody may sign there is no history to agree on.
   if (history === undefined || historyMs === 0 || constants.signers.open) return () => undefined
   let last: { readonly days: readonly UtcDayHash[]; readonly root: Hex; readonly atMs: number } | undefined
-  let isReading = false
   let restsUntilMs = Number.NEGATIVE_INFINITY
 
   const note = (days: readonly UtcDayHash[]): void => {
@@ -37,14 +36,13 @@ export function createHistoryRoot(
 
   const read = async (): Promise<void> => {
     const startedMs = clock.now().monoMs
-    isReading = true
+    restsUntilMs = Number.POSITIVE_INFINITY
     try {
       note(await history.days(historyRange(constants, { wallMs: clock.now().wallMs, historyMs })))
     } catch (error) {
       if (error instanceof TableUnavailableError) return
       logger.error('the root of history could not be computed; please report this', { error })
     } finally {
-      isReading = false
       const { monoMs } = clock.now()
       restsUntilMs = monoMs + Math.max(REST.leastMs, REST.times * (monoMs - startedMs))
     }
@@ -54,7 +52,7 @@ export function createHistoryRoot(
     const { monoMs, wallMs } = clock.now()
     const days = history.knownDays(historyRange(constants, { wallMs, historyMs }))
     if (days !== undefined) note(days)
-    else if (!isReading && monoMs >= restsUntilMs) void read()
+    else if (monoMs >= restsUntilMs) void read()
     return last === undefined || monoMs - last.atMs > KEPT_MS ? undefined : last.root
   }
 }

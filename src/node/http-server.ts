@@ -5,14 +5,11 @@ import type { NodeView } from '../api/node-view.ts'
 import type { Config } from '../config/config.ts'
 import type { PriceReader } from '../db/read/price-reader.ts'
 import type { Libp2pNetwork } from './libp2p-network.ts'
-import type { NodeComponents, RunningNode } from './components.ts'
-import type { Shutdown } from './shutdown.ts'
+import type { NodeContext, RunningNode } from './components.ts'
 
 /** How many ports are tried when any free one will do. */
 const PORTS_TO_TRY = 200
 const HTTP_STOP_MS = 1_500
-
-type HttpConfig = Pick<Config, 'httpAddress' | 'httpHosts'>
 
 /**
  * Checks that a configured address is free, before anything else is started.
@@ -27,57 +24,44 @@ export async function requireHttpAddress(address: Config['httpAddress']): Promis
 
 /** Serves health, metrics and the waiting room while there is nothing else, since `reason`. */
 export async function serveFounding(
-  components: NodeComponents,
-  { httpAddress, httpHosts: hosts }: HttpConfig,
+  context: NodeContext,
   founding: Pick<FoundingComponents, 'reason' | 'membership'>,
-): Promise<{ close(): Promise<void> } | undefined> {
-  if (httpAddress.kind === 'off') return undefined
-  const [{ startFoundingServer }, { loadAssets }] = await Promise.all([
-    import('../api/api-server.ts'),
-    import('../web/assets.ts'),
-  ])
-  const files = await loadAssets()
-  const server = await startFoundingServer(
-    { ...components, ...founding, files },
-    { address: portsOf(httpAddress), hosts },
-  )
-  await components.onHttp?.(server.url)
-  return server
-}
-
-interface ServedParts {
-  readonly view: NodeView
-  readonly prices?: PriceReader | undefined
-  readonly network: Libp2pNetwork
-  readonly shutdown: Shutdown
+): Promise<void> {
+  const { httpAddress, httpHosts: hosts } = context.config
+  if (httpAddress.kind === 'off') return
+  const [{ startFoundingServer }, { loadAssets }] = await loadServer()
+  const parts = { ...context, ...founding, files: await loadAssets() }
+  const server = await startFoundingServer(parts, { address: portsOf(httpAddress), hosts })
+  context.shutdown.add('HTTP server', () => server.close())
+  await context.onHttp?.(server.url)
 }
 
 /** Starts the HTTP server of a node at the configured address, unless it is turned off. */
 export async function serveNode(
-  components: NodeComponents,
-  { httpAddress, httpHosts: hosts }: HttpConfig,
-  { view, prices, network, shutdown }: ServedParts,
+  context: NodeContext,
+  network: Libp2pNetwork,
+  { view, prices }: { readonly view: NodeView; readonly prices?: PriceReader },
 ): Promise<RunningNode> {
+  const { config, shutdown } = context
   const { peerId, addresses } = network
-  const node = { peerId, addresses, readiness: () => view.readiness(), stop: () => shutdown.run(components) }
-  if (httpAddress.kind === 'off') return { ...node, httpUrl: undefined }
-  const logger = components.logger.child('http')
-  // Loaded only when used, for its memory.
-  const [{ startApiServer }, { findLargeFiles, loadAssets }] = await Promise.all([
-    import('../api/api-server.ts'),
-    import('../web/assets.ts'),
-  ])
+  const node = { peerId, addresses, readiness: () => view.readiness(), stop: () => shutdown.run(context) }
+  if (config.httpAddress.kind === 'off') return { ...node, httpUrl: undefined }
+  const logger = context.logger.child('http')
+  const [{ startApiServer }, { findLargeFiles, loadAssets }] = await loadServer()
   const files = [...(await loadAssets()), ...(await findLargeFiles())]
   const server = await startApiServer(
-    { ...components, logger, view, prices, files },
-    { address: portsOf(httpAddress), hosts, boot: randomBytes(6).toString('hex') },
+    { ...context, logger, view, prices, files },
+    { address: portsOf(config.httpAddress), hosts: config.httpHosts, boot: randomBytes(6).toString('hex') },
   )
   shutdown.add('HTTP server', () => server.close(), { atMostMs: HTTP_STOP_MS })
-  await components.onHttp?.(server.url)
+  await context.onHttp?.(server.url)
   server.passWebSockets(network.acceptWebSockets(server.url))
   logger.info(`dashboard at ${server.url}, health at ${server.url}/readyz`)
   return { ...node, httpUrl: server.url }
 }
+
+/** Only when it is used, for its memory. */
+const loadServer = () => Promise.all([import('../api/api-server.ts'), import('../web/assets.ts')])
 
 function portsOf({ kind, host, port }: Exclude<Config['httpAddress'], { kind: 'off' }>): ListenAddress {
   return { host, port, tries: kind === 'first-free' ? PORTS_TO_TRY : 1 }

@@ -1,4 +1,3 @@
-import type { Config } from '../config/config.ts'
 import { forPart } from '../lib/components.ts'
 import type { LedgerConnection } from '../members/network-ledger.ts'
 import type { PeerList } from '../p2p/connected-peers.ts'
@@ -14,8 +13,8 @@ import { DAYS_PROTOCOL } from '../days/days-message.ts'
 import { MEMBERS_PROTOCOL } from '../members/members-message.ts'
 import { gossipsubMetrics, libp2pMetrics } from '../monitoring/libp2p-metrics.ts'
 import { AGENT_VERSION, BOOTSTRAP_AGENT } from '../version.ts'
-import type { ConnectOptions, NodeComponents, PeerNetwork } from './components.ts'
-import type { Shutdown } from './shutdown.ts'
+import type { NodeContext } from './components.ts'
+import type { ConnectOptions, PeerNetwork } from './peers.ts'
 
 /**
  * Connections beside those to the bootstrap addresses: gossipsub's mesh takes 4 to 12. Others find a bootstrap node, which
@@ -38,34 +37,15 @@ export interface Libp2pNetwork extends PeerNetwork {
   acceptWebSockets(url: string): AcceptWebSocket
 }
 
-export type Libp2pConfig = Pick<
-  Config,
-  | 'bootstrap'
-  | 'constants'
-  | 'dataDir'
-  | 'listenAddresses'
-  | 'announceAddresses'
-  | 'dialAddresses'
-  | 'networkKey'
-  | 'allowedPeers'
->
-
-interface Libp2pNetworkOptions extends Partial<ConnectOptions> {
-  readonly config: Libp2pConfig
-  /** Peers of earlier runs. @default none are saved */
-  readonly savedPeers?: SavedPeers
-  readonly shutdown: Shutdown
-}
-
-/** Starts the libp2p node; it connects to nobody before it is started. */
+/** Starts the libp2p node. @param options - `savedPeers`: those of earlier runs. @default none are saved */
 export async function openLibp2pNetwork(
-  components: NodeComponents,
-  { config, access, audienceOf, savedPeers, shutdown }: Libp2pNetworkOptions,
+  context: NodeContext,
+  { access, audienceOf, savedPeers }: Partial<ConnectOptions> & { readonly savedPeers?: SavedPeers } = {},
 ): Promise<Libp2pNetwork> {
-  const { logger, metrics } = components
+  const { config, logger, metrics, shutdown } = context
   const { bootstrap, constants, allowedPeers } = config
   const topics = topicNames(constants.network)
-  const host = await createHost(forPart(components, 'libp2p'), {
+  const host = await createHost(forPart(context, 'libp2p'), {
     privateKey: await loadPeerKey(config.dataDir, logger.child('keys')),
     listen: config.listenAddresses,
     announce: config.announceAddresses,
@@ -81,7 +61,7 @@ export async function openLibp2pNetwork(
   })
   shutdown.add('libp2p node', () => host.stop(), { atMostMs: HOST_STOP_MS })
   const peerList = host.services.connectedPeers
-  const on = (part: string) => ({ ...forPart(components, part), host })
+  const on = (part: string) => ({ ...forPart(context, part), host })
   const peerManager = new PeerManager(
     { ...on('peers'), savedPeers },
     {

@@ -59,7 +59,11 @@ export async function saveWithKey(logger: Logger, keystore: string, { network, r
     const before = networkOfKey(keystore)
     const isSame = before?.network === network
     if (isSame && (before.root !== undefined || root.kind === 'configured')) return
-    await writeNetworkOfKey(keystore, { network, ...(root.kind !== 'configured' && { root }) })
+    const changed: Keystore = { ...read(keystore), [MEMBER]: { network, ...(root.kind !== 'configured' && { root }) } }
+    // A link leads to a file that somebody else manages.
+    if (!(await lstat(keystore)).isSymbolicLink()) {
+      await writeWhole(keystore, `${JSON.stringify(changed)}\n`, { mode: 0o600 })
+    }
     const advice = `the key in ${keystore} belongs to the network ${network} now, which the file says: renew its backup`
     if (isSame || before === undefined) logger.info(advice)
     else logger.warn(`${advice}. Before, it belonged to ${before.network}`)
@@ -81,14 +85,6 @@ function otherNetwork(keystore: string, { network, root }: KeyNetwork, dataDir: 
 function networkOfKey(keystoreFile: string): KeyNetwork | undefined {
   const known = read(keystoreFile)[MEMBER]
   return typeof known?.network === 'string' ? known : undefined
-}
-
-/** Adds the network to a keystore that can be opened. Its key stays as it is. */
-async function writeNetworkOfKey(keystoreFile: string, network: KeyNetwork): Promise<void> {
-  // A link leads to a file that somebody else manages.
-  if ((await lstat(keystoreFile)).isSymbolicLink()) return
-  const keystore = { ...read(keystoreFile), [MEMBER]: network }
-  await writeWhole(keystoreFile, `${JSON.stringify(keystore)}\n`, { mode: 0o600 })
 }
 
 function read(keystoreFile: string): Keystore {

@@ -3,27 +3,31 @@ import type { EngineEvent } from '../core/consensus/engine.ts'
 import { NoticeSigner } from '../core/consensus/notice-signer.ts'
 import type { PoolView } from '../core/consensus/statement-pool.ts'
 import type { NodeEvents } from '../core/events.ts'
-import type { SignatureVerifier } from '../core/gossip/signature-verifier.ts'
+import type { TypedDataSigner } from '../keys/typed-data-signer.ts'
 import { forPart } from '../lib/components.ts'
 import { createReporter } from '../p2p/notices/own-report.ts'
 import { RefusalValidator } from '../p2p/notices/refusal-validator.ts'
 import { Refuser } from '../p2p/notices/refuser.ts'
 import { StatusPublisher } from '../p2p/notices/status-publisher.ts'
 import { StatusReceiver } from '../p2p/notices/status-receiver.ts'
-import type { ConstantsByRound } from '../protocol/network.ts'
+import type { Hex } from '../protocol/hex.ts'
 import type { SignedRefusal } from '../protocol/refusal.ts'
 import type { NodeReport, NodeStatus } from '../protocol/status.ts'
 import { AGENT_VERSION } from '../version.ts'
-import type { NodeBackends, NodeComponents } from './components.ts'
+import type { NetworkContext, TableBackend } from './components.ts'
 import { createHistoryRoot } from './history-root.ts'
 import type { JoinedNetwork } from './peers.ts'
-import type { Shutdown } from './shutdown.ts'
+
+export interface NoticeBackends {
+  readonly key: TypedDataSigner
+  readonly table: TableBackend
+  readonly network: JoinedNetwork
+  /** Identifies this process among all that ever sign with its key: 0x and 32 random hexadecimal digits. */
+  readonly instance: Hex
+}
 
 interface NoticeOptions {
-  readonly constants: ConstantsByRound
-  readonly network: JoinedNetwork
   readonly pool: PoolView
-  readonly verifier: SignatureVerifier
   readonly events: NodeEvents
   /** Passes an event to the engine. */
   readonly handle: (event: EngineEvent) => void
@@ -42,34 +46,31 @@ export interface Notices {
   /** What this node reports in its statuses. */
   readonly report: () => NodeReport
   start(): void
-  stopWith(shutdown: Shutdown): void
+  /** Adds its parts to the shutdown, where the order of all is decided. */
+  addToShutdown(): void
 }
 
 /** Creates what sends the statuses and refusals of this node, and what validates those of others. */
-export function createNotices(components: NodeComponents, backends: NodeBackends, options: NoticeOptions): Notices {
-  const gossip = forPart(components, 'gossip')
-  const { clock } = components
-  const { constants, network, pool, verifier, events, handle, pendingRows, onSharedKey, historyMs } = options
+export function createNotices(context: NetworkContext, backends: NoticeBackends, options: NoticeOptions): Notices {
+  const gossip = forPart(context, 'gossip')
+  const { constants, shutdown } = context
+  const { key, table, network, instance } = backends
+  const { pool, events, handle, onSharedKey } = options
   const { peers, directory, scores, topics, createInbox } = network
-  const { instance } = backends
-  const { history } = backends.table
-  const own = backends.key.address
-  const noticeSigner = new NoticeSigner(backends.key)
+  const noticeSigner = new NoticeSigner(key)
 
-  const ownKey = { signer: own, instance, onSharedKey }
-  const receiver = new StatusReceiver({ ...components, constants, directory, verifier, own: ownKey })
+  const receiver = new StatusReceiver({ ...context, directory, own: { signer: key.address, instance, onSharedKey } })
   receiver.events.subscribe((status) => events.emit(status))
   const { clockMonitor } = receiver
   const report = createReporter({
-    events,
-    clock,
-    own,
+    ...context,
+    ...options,
+    own: key.address,
     connectedPeers: () => peers.connectedPeers(),
     scores,
     clockOffsetMs: () => clockMonitor.othersAheadMs(),
-    pendingRows,
-    history,
-    historyRoot: createHistoryRoot({ ...forPart(components, 'sync'), history }, { constants, historyMs }),
+    history: table.history,
+    historyRoot: createHistoryRoot({ ...forPart(context, 'sync'), history: table.history }, { ...options, constants }),
   })
   const statuses = new StatusPublisher(
     { ...gossip, topic: topics.status, noticeSigner, intervalMs: () => directory.intervalMs(), report },
@@ -80,7 +81,7 @@ export function createNotices(components: NodeComponents, backends: NodeBackends
   const deliver = (received: readonly SignedRefusal[]): void => {
     for (const refusal of received) handle({ kind: 'refused', refusal })
   }
-  const refusalValidator = new RefusalValidator({ pool, verifier, clock, deliver }, constants)
+  const refusalValidator = new RefusalValidator({ ...context, pool, deliver }, constants)
 
   const inboxes = [createInbox('status', receiver), createInbox('refusals', refusalValidator)]
   return {
@@ -91,7 +92,7 @@ export function createNotices(components: NodeComponents, backends: NodeBackends
       for (const inbox of inboxes) inbox.start()
       statuses.start()
     },
-    stopWith(shutdown) {
+    addToShutdown() {
       shutdown.add('publisher of refusals', () => refuser.stop())
       shutdown.add('publisher of statuses', () => statuses.stop())
       shutdown.add('topics of statuses and refusals', () => inboxes.forEach((inbox) => inbox.stop()))

@@ -1,14 +1,12 @@
-import type { KeySource } from '../config/config.ts'
 import { openRemoteSigner } from '../keys/remote-signer.ts'
 import { loadSigningKey } from '../keys/signing-key.ts'
 import { type TypedDataSigner, createLocalSigner } from '../keys/typed-data-signer.ts'
-import type { Secp256k1 } from '../protocol/signature.ts'
-import type { NodeComponents } from './components.ts'
+import type { NodeContext } from './components.ts'
 
 /** How long the start waits for a remote signer whose address is not configured, milliseconds. */
 const START_MS = 30_000
 
-interface OpenedKey {
+export interface OpenedKey {
   readonly key: TypedDataSigner
   /** Whether it was generated now, so that nothing can have been signed with it before. */
   readonly isNew: boolean
@@ -17,11 +15,13 @@ interface OpenedKey {
 }
 
 /** Opens the key that a node signs with, in this process or in a remote signer. */
-export async function openKey(components: NodeComponents, source: KeySource, curve: Secp256k1): Promise<OpenedKey> {
-  const logger = components.logger.child('keys')
+export async function openKey(context: NodeContext): Promise<OpenedKey> {
+  const { curve } = context
+  const source = context.config.keySource
+  const logger = context.logger.child('keys')
   if (source.kind === 'remote-signer') {
     logger.info(`the signing key is in the remote signer ${source.url.reveal().host}`)
-    const key = await openRemoteSigner({ ...components, logger }, source, { curve, retryForMs: START_MS })
+    const key = await openRemoteSigner({ ...context, logger }, source, { curve, retryForMs: START_MS })
     return { key, isNew: false, ownKeystore: undefined }
   }
   const { isNew, file, ...key } = await loadSigningKey(source, logger)

@@ -1,12 +1,37 @@
 import { Inbox, type Validator } from '../core/gossip/inbox.ts'
 import { IncompatiblePeers, type PeerSummary, type TopicLabel } from '../core/gossip/incompatible-peers.ts'
 import { forPart } from '../lib/components.ts'
+import type { PeerList } from '../p2p/connected-peers.ts'
+import type { AccessPolicy } from '../p2p/connection-gater.ts'
+import type { RequestStreams } from '../p2p/sync/request-streams.ts'
 import { NodeDirectory } from '../p2p/notices/node-directory.ts'
 import { PeerScores } from '../core/gossip/peer-scores.ts'
 import { type Topic, topicNames } from '../core/gossip/topics.ts'
 import { trafficLimits } from '../core/gossip/traffic-limits.ts'
-import { type ConstantsByRound, constantsAt } from '../protocol/network.ts'
-import type { ConnectOptions, NodeComponents, PeerNetwork } from './components.ts'
+import { constantsAt } from '../protocol/network.ts'
+import type { NetworkContext } from './components.ts'
+
+export interface ConnectOptions {
+  /** Decides which peers may connect. */
+  readonly access: AccessPolicy
+  /** The peers that receive what a peer publishes, as far as is known. */
+  readonly audienceOf: (peerId: string) => readonly string[]
+}
+
+/** Nothing is sent or received before it is started. */
+export interface PeerNetwork {
+  /** This node's own. */
+  readonly peerId: string
+  openTopic(name: string): Topic
+  /** Requests to peers, beside gossip. */
+  readonly syncStreams?: RequestStreams
+  connectedPeers(): readonly string[]
+  /** What is known of the connected peers beside their ids. */
+  readonly peerList?: Pick<PeerList, 'peers'>
+  hangUp(peerId: string): void
+  /** Starts to look for peers. */
+  start(): void
+}
 
 export interface JoinedNetwork<Network extends PeerNetwork = PeerNetwork> {
   readonly peers: Network
@@ -25,11 +50,12 @@ export interface JoinedNetwork<Network extends PeerNetwork = PeerNetwork> {
  * @param options - `isBootstrap`: without a signer set, a bootstrap node only knows of its own connections
  */
 export async function joinPeers<Network extends PeerNetwork>(
-  components: NodeComponents,
+  context: NetworkContext,
   connect: (options: ConnectOptions) => Promise<Network>,
-  { constants, isBootstrap }: { readonly constants: ConstantsByRound; readonly isBootstrap: boolean },
+  { isBootstrap }: { readonly isBootstrap: boolean },
 ): Promise<JoinedNetwork<Network>> {
-  const { clock } = components
+  const { clock, constants } = context
+  const ofPeers = forPart(context, 'peers')
   let peers: Network | undefined
   const connectedPeers = (): readonly string[] => peers?.connectedPeers() ?? []
   const { open } = constants.signers
@@ -41,7 +67,7 @@ export async function joinPeers<Network extends PeerNetwork>(
   )
   const scores = new PeerScores(
     {
-      ...forPart(components, 'peers'),
+      ...ofPeers,
       signersOf: (peerId) => directory.signersOf(peerId),
       wasSignerPeer: (peerId) => directory.wasSignerPeer(peerId),
       connectedPeers,
@@ -52,23 +78,14 @@ export async function joinPeers<Network extends PeerNetwork>(
   peers = await connect({ access: scores, audienceOf: (peerId) => directory.audienceOf(peerId) })
   const summaries = (): readonly PeerSummary[] =>
     peers.peerList?.peers() ?? connectedPeers().map((peerId) => ({ peerId }))
-  const incompatiblePeers = new IncompatiblePeers(
-    { ...forPart(components, 'peers'), peers: summaries, scores },
-    constants,
-  )
+  const incompatiblePeers = new IncompatiblePeers({ ...ofPeers, peers: summaries, scores }, constants)
   const names = topicNames(constants.network)
   const topics = {
     prices: peers.openTopic(names.prices),
     status: peers.openTopic(names.status),
     refusals: peers.openTopic(names.refusals),
   }
-  const inboxComponents = { ...forPart(components, 'inbox'), scores, incompatiblePeers }
-  return {
-    peers,
-    directory,
-    scores,
-    incompatiblePeers,
-    topics,
-    createInbox: (label, validator) => new Inbox(inboxComponents, { topic: topics[label], label, validator }),
-  }
+  const createInbox: JoinedNetwork['createInbox'] = (label, validator) =>
+    new Inbox({ ...forPart(context, 'inbox'), scores, incompatiblePeers }, { topic: topics[label], label, validator })
+  return { peers, directory, scores, incompatiblePeers, topics, createInbox }
 }

@@ -1,19 +1,15 @@
-import { setImmediate as nextTurn } from 'node:timers/promises'
 import type { Config } from '../config/config.ts'
 import { NodeDisk } from '../db/disk/node-disk.ts'
 import { NodeDiskError } from '../db/disk/sqlite.ts'
 import { TableWriter } from '../core/table-writer.ts'
-import { createTimeSlice } from '../lib/async.ts'
 import type { Clock } from '../lib/clock.ts'
 import { forPart } from '../lib/components.ts'
 import { readLastSettings } from '../members/network-settings.ts'
-import { SignatureVerifier } from '../core/gossip/signature-verifier.ts'
 import { type HistoryProgress, HistorySync, type HistorySyncResult, historyRange } from '../p2p/sync/history-sync.ts'
 import { SyncPeer } from '../p2p/sync/sync-peer.ts'
 import type { Round } from '../protocol/statement.ts'
 import { openLibp2pNetwork } from './libp2p-network.ts'
-import type { NodeComponents } from './components.ts'
-import { loadCurve } from './secp256k1.ts'
+import { type NodeComponents, loadCurve } from './components.ts'
 import { Shutdown } from './shutdown.ts'
 import { openTable } from './table.ts'
 
@@ -63,7 +59,7 @@ export async function resync(
 ): Promise<ResyncReport> {
   const common = forPart(components, 'sync')
   const { clock } = common
-  const curve = loadCurve(common)
+  const { curve, verifier } = loadCurve(common)
   const settings = await readLastSettings({ curve, clock }, configured)
   if (settings === undefined) {
     throw new Error('the members of the network have not signed its first version yet')
@@ -72,10 +68,11 @@ export async function resync(
   checkPossible(config, options)
   const { historyMs, signal, onPeer, onProgress } = options
   const shutdown = new Shutdown({ clock, ...SHUTDOWN_LIMITS })
+  const context = { ...components, config, curve, verifier, shutdown }
   try {
     const disk = openDisk(components, config)
     shutdown.add('disk', () => disk.close())
-    const { table, history, onEvent } = await openTable(components, config, shutdown)
+    const { table, history, onEvent } = await openTable(context)
     const writer = new TableWriter({ ...components, constants, table, onEvent })
     /** Throws the reason why the table cannot be asked. */
     const checkTable = (): Promise<unknown> => writer.countMissing({ from: 0 as Round, before: 0 as Round })
@@ -84,7 +81,7 @@ export async function resync(
 
     const liars = new Set<string>()
     const access = { isBanned: (peerId: string) => liars.has(peerId) }
-    const network = await openLibp2pNetwork(components, { config, savedPeers: disk.peers, shutdown, access })
+    const network = await openLibp2pNetwork(context, { savedPeers: disk.peers, access })
     network.start()
     const { syncStreams: streams } = network
 
@@ -92,7 +89,6 @@ export async function resync(
       liars.add(peerId)
       network.hangUp(peerId)
     }
-    const verifier = new SignatureVerifier({ curve, yieldToEventLoop: createTimeSlice(clock, nextTurn) })
     const parts = { ...common, constants, streams, blame, history, table: writer, verifier, budget: undefined }
     const historySync = new HistorySync(parts, historyMs)
     const sync = async (peerId: string): Promise<PeerResult> => {

@@ -3,7 +3,7 @@ import type { Clock } from '../lib/clock.ts'
 import type { Logger } from '../lib/logger.ts'
 
 /** How long letting go may take, milliseconds: all of it, and each step that does not say otherwise. */
-export interface ReleaseLimits {
+interface ReleaseLimits {
   readonly clock: Clock
   readonly allMs: number
   readonly stepMs: number
@@ -41,30 +41,23 @@ export class Shutdown {
   }
 
   async #run(logger: Logger): Promise<void> {
-    const startedAtMs = this.#limits?.clock.now().monoMs ?? 0
-    for (const step of this.#steps.toReversed()) {
+    const limits = this.#limits
+    const startedAtMs = limits?.clock.now().monoMs ?? 0
+    for (const { what, release, atMostMs } of this.#steps.toReversed()) {
       try {
-        await this.#within(step, { logger, startedAtMs })
+        const releasing = Promise.resolve(release())
+        if (limits === undefined) {
+          await releasing
+          continue
+        }
+        const leftMs = startedAtMs + limits.allMs - limits.clock.now().monoMs
+        const waitMs = Math.max(0, Math.min(atMostMs ?? limits.stepMs, leftMs))
+        if ((await waitAtMost(limits.clock, waitMs, releasing)) !== 'timeout') continue
+        logger.warn(`stopping the ${what} takes too long: it is not waited for`)
+        releasing.catch((error: unknown) => logger.debug(`stopping the ${what} failed, late`, { error }))
       } catch (error) {
-        logger.error(`stopping the ${step.what} failed`, { error })
+        logger.error(`stopping the ${what} failed`, { error })
       }
     }
-  }
-
-  async #within(
-    { what, release, atMostMs }: Step,
-    { logger, startedAtMs }: { readonly logger: Logger; readonly startedAtMs: number },
-  ): Promise<void> {
-    const releasing = Promise.resolve(release())
-    if (this.#limits === undefined) {
-      await releasing
-      return
-    }
-    const { clock, allMs, stepMs } = this.#limits
-    const leftMs = startedAtMs + allMs - clock.now().monoMs
-    const waitMs = Math.max(0, Math.min(atMostMs ?? stepMs, leftMs))
-    if ((await waitAtMost(clock, waitMs, releasing)) !== 'timeout') return
-    logger.warn(`stopping the ${what} takes too long: it is not waited for`)
-    releasing.catch((error: unknown) => logger.debug(`stopping the ${what} failed, late`, { error }))
   }
 }

@@ -1,6 +1,4 @@
 import { randomBytes } from 'node:crypto'
-import { setImmediate as nextTurn } from 'node:timers/promises'
-import type { Config } from '../config/config.ts'
 import { EvidenceFolder, evidenceDirectory } from '../db/disk/evidence.ts'
 import { DayLedger } from '../days/day-ledger.ts'
 import { DayStamper, type StampTable } from '../days/day-stamper.ts'
@@ -13,107 +11,84 @@ import { type OpenDecisions, NO_OPEN_DECISIONS, measureDecisions } from '../memb
 import type { Entry } from '../members/saved-network.ts'
 import { createCurrentPrices } from '../exchanges/source-prices.ts'
 import { toHex } from '../protocol/hex.ts'
-import { type ConstantsByRound, constantsAt, isSimulatedNetwork } from '../protocol/network.ts'
-import type { PriceStatement } from '../protocol/statement.ts'
+import { constantsAt, isSimulatedNetwork } from '../protocol/network.ts'
 import { createLastingDays } from '../days/lasting-days.ts'
 import { IncompleteRounds } from '../days/incomplete-rounds.ts'
-import type { VersionChain } from '../protocol/members/version-chain.ts'
+import type { ExpectedRules } from '../verify/validate-row.ts'
 import { createGossipNode } from './gossip-node.ts'
 import { serveNode } from './http-server.ts'
 import { openLibp2pNetwork } from './libp2p-network.ts'
 import { measureGossipNode, measureNode, measureStatements } from '../monitoring/node-metrics.ts'
 import { createGossipNodeView } from '../views/gossip-node-view.ts'
 import { openKey } from './open-key.ts'
-import { enterNetwork } from './open-network.ts'
+import { type EnteredContext, enterNetwork } from './open-network.ts'
 import { checkRpc, openPool } from './open-pool.ts'
-import type { NodeComponents, RunningNode } from './components.ts'
-import { loadCurve } from './secp256k1.ts'
-import type { Shutdown } from './shutdown.ts'
+import type { NodeContext, RunningNode } from './components.ts'
+import { joinPeers } from './peers.ts'
 import { logFirstStart } from '../monitoring/start-log.ts'
 import { createAudit, createVersionWriter, openTable } from './table.ts'
 
 /** Starts a gossip node on libp2p, Postgres, a price source and its own disk. */
-export async function startGossipNode(
-  components: NodeComponents,
-  configured: Config,
-  { entry, shutdown }: { readonly entry: Entry | undefined; readonly shutdown: Shutdown },
-): Promise<RunningNode> {
-  const common = forPart(components, 'node')
-  const { clock, gauges, logger } = common
+export async function startGossipNode(starting: NodeContext, entry: Entry | undefined): Promise<RunningNode> {
+  const { clock, gauges, shutdown } = starting
+  const logger = starting.logger.child('node')
+  const { rpc, dataDir: directory } = starting.config
 
-  const { pool, fault: rpcFault } = await openPool(configured.rpc, clock)
+  const { pool, fault: rpcFault } = await openPool(rpc, clock)
   if (rpcFault !== undefined) logger.warn(rpcFault)
-  const curve = loadCurve(common)
-  const disk = new NodeDisk(common, { directory: configured.dataDir })
+  const disk = new NodeDisk({ clock, logger }, { directory })
   shutdown.add('disk', () => disk.close())
-  const { key, isNew, ownKeystore } = await openKey(components, configured.keySource, curve)
+  const { key, isNew, ownKeystore } = await openKey(starting)
   // Together with the key, or the node would have to wait before it signs.
   disk.signingHistory(key.address, { isNew })
-  const { ledger, config, constants } = await enterNetwork(components, {
-    config: configured,
-    curve,
-    key,
-    ownKeystore,
-    entry,
-    shutdown,
-  })
+  const context = await enterNetwork(starting, { key, ownKeystore, entry })
+  const { config, constants, ledger, versions } = context
+  const common = { ...context, logger }
   // That may have taken long, and the key may have signed elsewhere meanwhile: a history that is not complete begins now.
   const signingHistory = disk.signingHistory(key.address, { isNew: false })
   if (isNew || disk.quorums.load(constants.network).length === 0) {
-    logFirstStart({ logger, constants }, { directory: configured.dataDir, isNewKey: isNew })
+    logFirstStart(common, { directory, isNewKey: isNew })
   }
-  const versions = (): VersionChain => ledger?.chain ?? []
-  const sources = createCurrentPrices(forPart(components, 'feed'), { ...config, pool, constants })
+  const sources = createCurrentPrices(forPart(context, 'feed'), { ...config, pool, constants })
   checkRpc(logger, config)
-  const table = await openTable(components, config, shutdown)
-  const minimumOf = quorumOf(constants, disk, { nowMs: clock.now().wallMs, versions })
-  const node = await createGossipNode(
-    components,
-    {
-      curve,
-      key,
-      signingHistory,
-      pendingRows: disk.pendingRows,
-      evidence: new EvidenceFolder(common, { directory: evidenceDirectory(config.dataDir) }),
-      priceSource: sources,
-      table,
-      instance: toHex(randomBytes(16)),
-      nextTurn,
-      connect: (options) => openLibp2pNetwork(components, { ...options, config, savedPeers: disk.peers, shutdown }),
-    },
-    {
-      constants,
-      allowedPeers: config.allowedPeers,
-      sync: config,
-      ready: ledger?.chain.length ? () => ledger.waitForNews() : undefined,
-      shutdown,
-    },
+  const table = await openTable(context)
+  const expected = expectedRules(context, disk)
+  const network = await joinPeers(
+    context,
+    (options) => openLibp2pNetwork(context, { ...options, savedPeers: disk.peers }),
+    { isBootstrap: false },
   )
-  const audit = createAudit(components, {
-    curve,
+  const backends = {
+    key,
+    signingHistory,
+    pendingRows: disk.pendingRows,
+    evidence: new EvidenceFolder(common, { directory: evidenceDirectory(directory) }),
+    priceSource: sources,
+    table,
+    network,
+    instance: toHex(randomBytes(16)),
+    ready: ledger?.chain.length ? () => ledger.waitForNews() : undefined,
+  }
+  const node = createGossipNode(context, backends, config)
+  const audit = createAudit(context, {
     url: table.url,
-    expected(statement) {
-      if (statement.network !== constants.network) return undefined
-      return { signers: constants.signers, minimumSigners: minimumOf(statement) }
-    },
+    expected,
     network: constants.network,
     keep: (row) => node.settle(row, { kind: 'present' }),
-    shutdown,
   })
   // Before the engine, which waits for signatures.
   shutdown.add('signing key', () => key.stop())
-  const { network } = node
+  const { peers } = network
   ledger?.connect({
-    ...network.members,
+    ...peers.members,
     online() {
-      const peers = new Map(network.peerList.peers().map((peer) => [peer.peerId, peer.addresses]))
-      return new Map(node.directory.nodes().map(({ signer, status }) => [signer, peers.get(status.peerId) ?? []]))
+      const known = new Map(peers.peerList.peers().map((peer) => [peer.peerId, peer.addresses]))
+      return new Map(node.directory.nodes().map(({ signer, status }) => [signer, known.get(status.peerId) ?? []]))
     },
   })
-  const ofDays = { ...forPart(components, 'days'), curve, constants }
+  const ofDays = { ...forPart(context, 'days'), table: table.table }
   const lastingDays = createLastingDays({
     ...ofDays,
-    table: table.table,
     disk: disk.completeDays(constants.network),
     countMissing: (rounds) => node.writer.countMissing(rounds),
   })
@@ -126,14 +101,13 @@ export async function startGossipNode(
         memory: disk.signedDays({ signer: key.address, network: constants.network }),
         signsFromMs: () => (node.signer.fault() === undefined ? node.signer.completeFromMs : Infinity),
       })
-  const incompleteRounds =
-    days && new IncompleteRounds({ ...ofDays, table: table.table, days, historyMs: config.historyMs })
+  const incompleteRounds = days && new IncompleteRounds({ ...ofDays, days, historyMs: config.historyMs })
   if (days !== undefined) {
     shutdown.add('incomplete rounds', () => incompleteRounds?.stop())
     shutdown.add('signed days', () => days.stop())
-    days.start(network.dayStreams)
+    days.start(peers.dayStreams)
   }
-  const stamper = startStamper(components, config, { days, table: table.table })
+  const stamper = startStamper(ofDays, days)
   shutdown.add('time-stamps', () => stamper?.stop())
   const saveVersions = createVersionWriter(logger, table.table, versions)
   node.events.subscribe((activity) => {
@@ -149,12 +123,9 @@ export async function startGossipNode(
   shutdown.add('disk check', () => diskWatch.stop())
   const decisions = (): OpenDecisions => ledger?.openDecisions() ?? NO_OPEN_DECISIONS
   const view = createGossipNodeView({
+    ...common,
     node,
-    peerList: network.peerList,
-    clock,
-    logger,
-    constants,
-    versions,
+    peerList: peers.peerList,
     days,
     incompleteRounds,
     stamper,
@@ -167,19 +138,18 @@ export async function startGossipNode(
     signingFault: () => key.fault(),
   })
   shutdown.add('view', () => view.stop())
-  const measured = { ...components, constants }
   measureNode(gauges, node.topics, view)
-  measureGossipNode(node, view, measured)
+  measureGossipNode(node, view, context)
   gauges.watch('gp_incomplete_rounds', () => incompleteRounds?.rounds().length ?? 0)
   if (ledger === undefined) measureDecisions(gauges, decisions)
-  measureStatements({ events: node.events, own: key.address }, measured)
+  measureStatements({ events: node.events, own: key.address }, context)
 
-  const prices = createPostgresPriceReader(forPart(components, 'postgres'), {
+  const prices = createPostgresPriceReader(forPart(context, 'postgres'), {
     url: table.url.reveal(),
     network: constants.network,
   })
   shutdown.add('price reader', () => prices.close())
-  const running = await serveNode(components, config, { view, prices, network, shutdown })
+  const running = await serveNode(context, peers, { view, prices })
 
   view.start()
   diskWatch.start()
@@ -190,12 +160,11 @@ export async function startGossipNode(
 
 /** Undefined without a server, or without anything to stamp. */
 function startStamper(
-  { clock, random, logger: parent }: NodeComponents,
-  { stampServers: servers, stampRoots: roots, constants }: Config,
-  { days, table }: { readonly days: DayLedger | undefined; readonly table: StampTable },
+  { clock, random, logger, config, constants, table }: EnteredContext & { readonly table: StampTable },
+  days: DayLedger | undefined,
 ): DayStamper | undefined {
+  const { stampServers: servers, stampRoots: roots } = config
   if (servers.length === 0) return undefined
-  const logger = parent.child('days')
   if (isSimulatedNetwork(constants.network))
     logger.warn('GP_TIMESTAMPURL is not used: simulated prices get no time-stamps')
   else if (days === undefined) logger.warn('GP_TIMESTAMPURL is not used: without GP_SIGNERS, no days are signed')
@@ -204,21 +173,18 @@ function startStamper(
 }
 
 /**
- * The quorum of a statement's round. Before the first signed version, variables say what it is, and only since this start:
- * for earlier statements, this node's disk knows what they said before.
+ * What the audit expects of a row. Before the first signed version, variables say what a quorum is, and only since this
+ * start: for earlier statements, this node's disk knows what they said before.
  */
-function quorumOf(
-  constants: ConstantsByRound,
-  { quorums }: Pick<NodeDisk, 'quorums'>,
-  { nowMs, versions }: { readonly nowMs: number; readonly versions: () => VersionChain },
-): (statement: PriceStatement) => number {
-  const { network, intervalMs } = constants
-  const { minimumSigners } = constantsAt(constants, nowMs)
-  const before = quorums.load(network)
-  const history = withQuorum(before, { minimumSigners, nowMs, intervalMs })
-  if (history !== before) quorums.replace(network, history)
-  return ({ round, observedAt }) => {
+function expectedRules({ clock, constants, versions }: EnteredContext, { quorums }: NodeDisk): ExpectedRules {
+  const nowMs = clock.now().wallMs
+  const before = quorums.load(constants.network)
+  const history = withQuorum(before, { ...constantsAt(constants, nowMs), nowMs })
+  if (history !== before) quorums.replace(constants.network, history)
+  return ({ network, round, observedAt }) => {
+    if (network !== constants.network) return undefined
     const firstRound = versions()[0]?.version.firstRound ?? Infinity
-    return round < firstRound ? quorumAt(history, observedAt) : constants.at(round).minimumSigners
+    const minimumSigners = round < firstRound ? quorumAt(history, observedAt) : constants.at(round).minimumSigners
+    return { signers: constants.signers, minimumSigners }
   }
 }

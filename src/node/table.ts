@@ -1,5 +1,4 @@
 import { join } from 'node:path'
-import type { Config } from '../config/config.ts'
 import { connectionFile } from '../db/connection/connection-file.ts'
 import { describeDatabase, forgetEnvironment } from '../db/connection/database-target.ts'
 import { startEmbeddedPostgres } from '../db/embedded/embedded-postgres.ts'
@@ -11,14 +10,13 @@ import { createRowReader } from '../verify/row-reader.ts'
 import { KEPT_MS } from '../core/consensus/pending-rows.ts'
 import type { PriceRow } from '../core/consensus/price-rows.ts'
 import type { TableEvent } from '../core/events.ts'
+import { forPart } from '../lib/components.ts'
 import type { Logger } from '../lib/logger.ts'
 import { SecretValue } from '../lib/secret-value.ts'
-import type { Secp256k1 } from '../protocol/signature.ts'
 import type { VersionChain } from '../protocol/members/version-chain.ts'
 import { TableAudit } from '../verify/table-audit.ts'
 import { type ExpectedRules, attestationOfRow } from '../verify/validate-row.ts'
-import type { NodeComponents, TableBackend } from './components.ts'
-import type { Shutdown } from './shutdown.ts'
+import type { NetworkContext, NodeContext, TableBackend } from './components.ts'
 
 /** Embedded Postgres ends by itself with its last user, so a node need not wait long for it, milliseconds. */
 const POSTGRES_STOP_MS = 4_000
@@ -33,19 +31,15 @@ export interface PostgresTable extends TableBackend {
 }
 
 /** Opens the table in the configured database, or in an embedded Postgres of this node's own. */
-export async function openTable(
-  components: NodeComponents,
-  config: Config,
-  shutdown: Shutdown,
-): Promise<PostgresTable> {
-  const { clock, counters } = components
+export async function openTable(context: NodeContext): Promise<PostgresTable> {
+  const components = forPart(context, 'postgres')
+  const { config, logger, shutdown } = components
   const { network, intervalMs } = config.constants
-  const logger = components.logger.child('postgres')
-  const url = config.databaseUrl?.reveal() ?? (await startOwnPostgres(components, config, shutdown))
+  const url = config.databaseUrl?.reveal() ?? (await startOwnPostgres(components))
   const database = { url, network, intervalMs }
-  const table = new PostgresPriceTable({ logger, counters }, database)
+  const table = new PostgresPriceTable(components, database)
   shutdown.add('table', () => table.close())
-  const history = new PostgresPriceHistory({ clock, counters, logger }, database)
+  const history = new PostgresPriceHistory(components, database)
   shutdown.add('history', () => history.close())
   const closing = new AbortController()
   const build = async (): Promise<void> => {
@@ -71,7 +65,7 @@ export async function openTable(
       // Before the table has answered there may be none.
       if (event.kind === 'server') {
         indexes = indexes.then(build)
-        void compareClocks({ clock, logger }, table)
+        void compareClocks(components, table)
       }
     },
   }
@@ -79,7 +73,7 @@ export async function openTable(
 
 /** Views tell by the clock of the database which prices are final, and how old they are. */
 export async function compareClocks(
-  { clock, logger }: Pick<NodeComponents, 'clock' | 'logger'>,
+  { clock, logger }: Pick<NodeContext, 'clock' | 'logger'>,
   table: Pick<PostgresPriceTable, 'nowMs'>,
 ): Promise<void> {
   // Without an answer there is nothing to compare; the writer of the table reports an outage.
@@ -92,9 +86,7 @@ export async function compareClocks(
   )
 }
 
-async function startOwnPostgres(components: NodeComponents, config: Config, shutdown: Shutdown): Promise<string> {
-  const { clock } = components
-  const logger = components.logger.child('postgres')
+async function startOwnPostgres({ config, clock, logger, shutdown }: NodeContext): Promise<string> {
   forgetEnvironment()
   const directory = join(config.dataDir, 'postgres')
   const postgres = await startEmbeddedPostgres({ clock, logger }, { directory, database: 'prices' })
@@ -133,30 +125,26 @@ export function createVersionWriter(
   }
 }
 
-export interface AuditOptions {
-  readonly curve: Secp256k1
+interface AuditOptions {
   readonly url: SecretValue<string>
   readonly expected: ExpectedRules
   readonly network: string
   /** Takes the valid rows of {@link KEPT_MS}. */
   readonly keep: (row: PriceRow) => void
-  readonly shutdown: Shutdown
 }
 
 /** Reads the whole table slowly, again and again, and reports invalid rows. This node keeps the others. */
 export function createAudit(
-  components: NodeComponents,
-  { curve, url, expected, network, keep, shutdown }: AuditOptions,
+  context: Omit<NetworkContext, 'verifier' | 'constants'>,
+  { url, expected, network, keep }: AuditOptions,
 ): (event: TableEvent) => void {
-  const { clock, counters } = components
-  const logger = components.logger.child('audit')
-  const reader = createRowReader({ logger, counters }, { url: url.reveal(), answerTimeoutMs: AUDIT_QUERY_TIMEOUT_MS })
+  const components = forPart(context, 'audit')
+  const { clock, counters, shutdown } = components
+  const reader = createRowReader(components, { url: url.reveal(), answerTimeoutMs: AUDIT_QUERY_TIMEOUT_MS })
   shutdown.add('connection of the audit', () => reader.close())
   const audit = new TableAudit(
     {
       ...components,
-      logger,
-      curve,
       source: reader,
       onFalse({ faults }) {
         for (const code of new Set(faults.map((fault) => fault.code))) counters.add('gp_false_rows_total', { code })

@@ -3,12 +3,12 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { generateKeyPair } from '@libp2p/crypto/keys'
 import { multiaddr } from '@multiformats/multiaddr'
+import { requireConfig } from '../../src/config/config.ts'
 import { systemClock } from '../../src/lib/clock.ts'
 import { unmeasured } from '../../src/lib/measurements.ts'
 import { SecretValue } from '../../src/lib/secret-value.ts'
-import { startBootstrapNode } from '../../src/node/bootstrap-node.ts'
 import type { RunningNode } from '../../src/node/components.ts'
-import { Shutdown } from '../../src/node/shutdown.ts'
+import { startNode } from '../../src/node/start-node.ts'
 import { withoutPeerId } from '../../src/p2p/addresses.ts'
 import type { AccessPolicy } from '../../src/p2p/connection-gater.ts'
 import { createTopic } from '../../src/p2p/gossip-topic.ts'
@@ -90,9 +90,7 @@ export class Libp2pNetwork {
 
   async bootstrap(options: BootstrapOptions = {}): Promise<RunningNode & { readonly address: string }> {
     const dataDir = options.dataDir ?? (await this.dataDir())
-    const shutdown = new Shutdown()
-    this.#stops.push(() => shutdown.run({ logger: new RecordingLogger() }))
-    const node = await startBootstrapNode(
+    const node = await startNode(
       {
         ...unmeasured,
         logger: new RecordingLogger(),
@@ -104,6 +102,7 @@ export class Libp2pNetwork {
         },
       },
       {
+        ...requireConfig({}),
         bootstrap: true,
         constants: CONSTANTS,
         dataDir,
@@ -116,8 +115,8 @@ export class Libp2pNetwork {
         httpHosts: [],
         join: undefined,
       },
-      shutdown,
     )
+    this.#stops.push(() => node.stop())
     return { ...node, address: withoutPeerId(node.addresses[0] ?? '') }
   }
 

@@ -49,14 +49,15 @@ async function startNode(t: TestContext, database: TestDatabase) {
     onEvent: (event) => audit(event),
   })
   shutdown.add('writer', () => writer.stop())
-  const audit = createAudit(components, {
-    curve: nobleSecp256k1,
-    url: new SecretValue(database.url),
-    expected: () => ({ minimumSigners: 3 }),
-    network: 'test-network',
-    keep: (row) => pendingRows.settle(row, { kind: 'present' }),
-    shutdown,
-  })
+  const audit = createAudit(
+    { ...components, curve: nobleSecp256k1, shutdown },
+    {
+      url: new SecretValue(database.url),
+      expected: () => ({ minimumSigners: 3 }),
+      network: 'test-network',
+      keep: (row) => pendingRows.settle(row, { kind: 'present' }),
+    },
+  )
   writer.start()
   return { disk, writer, logger }
 }

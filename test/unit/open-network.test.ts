@@ -12,6 +12,7 @@ import { systemClock } from '../../src/lib/clock.ts'
 import { unmeasured } from '../../src/lib/measurements.ts'
 import { type Entry, acceptInvitation, readNetwork, writeNetwork } from '../../src/members/saved-network.ts'
 import { requireSameNetwork } from '../../src/node/network-of-key.ts'
+import { loadCurve } from '../../src/node/components.ts'
 import { enterNetwork } from '../../src/node/open-network.ts'
 import { Shutdown } from '../../src/node/shutdown.ts'
 import { type Invitation, formatInvitation } from '../../src/protocol/members/invitation.ts'
@@ -34,13 +35,8 @@ async function open(env: Environment, options: { readonly ownKeystore?: string; 
   const components = { ...unmeasured, clock: systemClock, random: Math.random, logger, onFatal: assert.fail }
   const shutdown = new Shutdown()
   try {
-    const opened = await enterNetwork(components, {
-      config: requireConfig(env),
-      curve,
-      key: createLocalSigner(curve, generatePrivateKey()),
-      shutdown,
-      ...options,
-    })
+    const context = { ...components, ...loadCurve(components), config: requireConfig(env), shutdown }
+    const opened = await enterNetwork(context, { key: createLocalSigner(curve, generatePrivateKey()), ...options })
     return { ...opened, warnings: logger.at('warn') }
   } finally {
     await shutdown.run({ logger })

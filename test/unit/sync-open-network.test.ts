@@ -21,15 +21,13 @@ async function nodeOf({ open, historyMs }: { readonly open: boolean; readonly hi
   const { engine, clock, counters, logger, scores, inbox, streams, table } = createTestSync()
   const constants = open ? { ...CONSTANTS, signers: createSignerSet([]) } : CONSTANTS
   const serving: RequestHandler[] = []
+  const components = { ...unmeasured, clock, random: () => 0, counters, logger, onFatal: assert.fail }
+  const verifier = new SignatureVerifier({ curve: createKeyedHashCurve(), yieldToEventLoop: () => Promise.resolve() })
   const syncer = createSync(
-    { ...unmeasured, clock, random: () => 0, counters, logger, onFatal: (error) => assert.fail(error) },
+    { ...components, verifier, constants: fixedConstants(constants) },
     {
-      table,
-      backend: { name: 'a database', history: table },
-      verifier: new SignatureVerifier({
-        curve: createKeyedHashCurve(),
-        yieldToEventLoop: () => Promise.resolve(),
-      }),
+      writer: table,
+      table: { name: 'a database', history: table },
       streams: Object.assign(streams, {
         serve: (answer: RequestHandler) => serving.push(answer),
       }),
@@ -39,10 +37,9 @@ async function nodeOf({ open, historyMs }: { readonly open: boolean; readonly hi
         incompatiblePeers: new IncompatiblePeers({ clock, logger, peers: () => [], scores }, constants),
         directory: new NodeDirectory({ clock }, { open }),
       },
-      receive: (data, peerId) => inbox.receive(data, peerId),
-      constants: fixedConstants(constants),
-      options: { syncIntervalMs: 20_000, historyMs },
+      inbox,
     },
+    { syncIntervalMs: 20_000, historyMs },
   )
   const bytes = await serving[0]?.(DAYS, 'peer')
   streams.connectLiar('peer', () => undefined)
