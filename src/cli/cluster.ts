@@ -1,6 +1,6 @@
 import type { Command } from 'commander'
 import { readEnvironment } from '../config/environment.ts'
-import { requireVariables } from '../config/read-variables.ts'
+import { requireVariables } from '../config/config.ts'
 import { systemClock } from '../lib/clock.ts'
 import { enumerated } from '../lib/text.ts'
 import { formatLine, parseRecord } from '../monitoring/log-format.ts'

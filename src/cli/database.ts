@@ -1,4 +1,4 @@
-import { parseOption } from '../config/read-variables.ts'
+import { parseOption } from '../config/config.ts'
 import { VARIABLES } from '../config/variables.ts'
 import { TableUnavailableError } from '../core/consensus/price-rows.ts'
 import { connectionFile } from '../db/connection/connection-file.ts'

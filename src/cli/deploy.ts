@@ -1,5 +1,5 @@
 import { type Command, Option } from 'commander'
-import { parseOption } from '../config/read-variables.ts'
+import { parseOption } from '../config/config.ts'
 import { VARIABLES } from '../config/variables.ts'
 import { signedSource } from '../exchanges/exchanges.ts'
 import { quoteForShell } from '../lib/files.ts'

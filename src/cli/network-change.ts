@@ -1,6 +1,6 @@
 import { UNISWAP, uniswapFaults } from '../protocol/uniswap-v3.ts'
 import { ConfigError } from '../config/problem.ts'
-import { parseOption } from '../config/read-variables.ts'
+import { parseOption } from '../config/config.ts'
 import { VARIABLES, type Variable } from '../config/variables.ts'
 import { signedSource } from '../exchanges/exchanges.ts'
 import { shortId } from '../lib/text.ts'

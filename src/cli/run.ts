@@ -1,6 +1,6 @@
 import { accessSync, constants, openSync } from 'node:fs'
 import { WriteStream } from 'node:tty'
-import { requireVariables } from '../config/read-variables.ts'
+import { requireVariables } from '../config/config.ts'
 import { readEnvironment } from '../config/environment.ts'
 import type { Values, VariableKey } from '../config/variables.ts'
 import { systemClock } from '../lib/clock.ts'

@@ -1,5 +1,5 @@
 import { type Command, Option } from 'commander'
-import { parseOption } from '../config/read-variables.ts'
+import { parseOption } from '../config/config.ts'
 import { VARIABLES } from '../config/variables.ts'
 import type { VersionId } from '../protocol/members/network-version.ts'
 import type { ValidationData } from '../verify/validation-data.ts'

@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import { parseOption } from '../config/read-variables.ts'
+import { parseOption } from '../config/config.ts'
 import { VARIABLES } from '../config/variables.ts'
 import { loadSecp256k1 } from '../keys/native-secp256k1.ts'
 import { counted, enumerated, printable, utcText } from '../lib/text.ts'

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs'
 import { lstat } from 'node:fs/promises'
 import { ConfigError } from '../config/problem.ts'
-import { networkFileIn } from '../config/read-variables.ts'
+import { networkFileIn } from '../config/config.ts'
 import { readTextFile, writeWhole } from '../lib/files.ts'
 import type { Logger } from '../lib/logger.ts'
 import { type SavedNetwork, forgetInvitation } from '../members/saved-network.ts'

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { type Config, requireConfig } from '../../src/config/config.ts'
-import { requireVariables } from '../../src/config/read-variables.ts'
+import { type Config, requireConfig, requireVariables } from '../../src/config/config.ts'
 import { type ConfigProblem, ConfigError, formatProblem, redact } from '../../src/config/problem.ts'
 import { type Environment, VARIABLES, VARIABLE_NAMES } from '../../src/config/variables.ts'
 import { toHex } from '../../src/protocol/hex.ts'
