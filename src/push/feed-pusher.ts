@@ -11,11 +11,19 @@ import { type Round, roundAt } from '../protocol/statement.ts'
 import type { Account, AccountState, Push } from './account.ts'
 import { type FeedConstants, type FeedPrice, type FeedSigners, revertOf, signersCalldata } from './feed-contract.ts'
 import { type FeedComponents, type FeedOptions, FeedState } from './feed-state.ts'
-import { type DueReason, FeedStatus, LATE_MS, type PushText } from './feed-status.ts'
+import { FeedStatus, LATE_MS } from './feed-status.ts'
+
+type DueReason = 'first price' | 'heartbeat' | 'deviation'
 
 /** A transaction that a feed needs. */
-export interface FeedPush extends Push, PushText {
+export interface FeedPush extends Push {
   readonly pusher: FeedPusher
+  /** What it has, as `the price of round 5`. */
+  readonly name: string
+  /** What the feed has after it, as `ETH-USD 3021.455`. */
+  readonly content: string
+  readonly round: number
+  readonly reason: DueReason | 'other signers'
   /** Since when it is due, milliseconds on the monotonic clock. */
   readonly sinceMs: number
   /** Whether the feed would need no other transaction at once after it. */

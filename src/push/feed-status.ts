@@ -3,23 +3,11 @@ import { utcText } from '../lib/text.ts'
 import { type Price, formatPrice } from '../protocol/price.ts'
 import type { Account, SendResult, Settled } from './account.ts'
 import { signersCalldata } from './feed-contract.ts'
-import type { FeedPusher } from './feed-pusher.ts'
+import type { FeedPush, FeedPusher } from './feed-pusher.ts'
 import type { FeedComponents, FeedState } from './feed-state.ts'
 
 /** After this time, a fault or a push that is due is reported, milliseconds. */
 export const LATE_MS = 60_000
-
-export type DueReason = 'first price' | 'heartbeat' | 'deviation'
-
-/** A transaction for operators. */
-export interface PushText {
-  /** What it has, as `the price of round 5`. */
-  readonly name: string
-  /** What the feed has after it, as `ETH-USD 3021.455`. */
-  readonly content: string
-  readonly round: number
-  readonly reason: DueReason | 'other signers'
-}
 
 /** `reverts`: the feed would not take it; `fails`: the servers do not say whether it would. Nothing was sent. */
 type Attempt = SendResult | 'reverts' | 'fails'
@@ -69,7 +57,7 @@ export class FeedStatus {
   }
 
   /** Notes what happened with a transaction. @param failure - why it reverts or fails */
-  noteResult(result: Attempt, push: PushText, failure = ''): void {
+  noteResult(result: Attempt, push: FeedPush, failure = ''): void {
     const { logger, account } = this.#components
     const { round, name, content, reason } = push
     const text = explain(result, push, { account, failure })
@@ -85,7 +73,7 @@ export class FeedStatus {
   }
 
   /** Notes what became of a transaction. */
-  noteOutcome({ outcome, push: { round, name, content, reason } }: Settled<PushText>): void {
+  noteOutcome({ outcome, push: { round, name, content, reason } }: Settled<FeedPush>): void {
     const { logger, account } = this.#components
     this.#attempt = undefined
     this.transactions[outcome]++
@@ -157,7 +145,7 @@ export class FeedStatus {
 /** What happened with a transaction. @param failure - why it reverts or fails */
 export function explain(
   result: Attempt,
-  { name, reason }: Pick<PushText, 'name'> & Partial<PushText>,
+  { name, reason }: Pick<FeedPush, 'name'> & Partial<FeedPush>,
   { account, failure }: { readonly account: Account; readonly failure?: string },
 ): string {
   const { address, refusal, isPending } = account
