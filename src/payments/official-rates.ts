@@ -2,9 +2,8 @@ import type { Fault } from '../lib/fault.ts'
 import { DAY_MS } from '../lib/moment.ts'
 import { type Price, formatPrice, parsePrice } from '../protocol/price.ts'
 import { readTime } from './dates.ts'
-import type { NamedBytes } from './table-file.ts'
+import { type NamedBytes, readTextTable } from './table-file.ts'
 import { TableError, textOf } from './table.ts'
-import { readTextTable } from './text-table.ts'
 
 /** Banks are closed for less than a week. */
 const MOST_DAYS = 7
