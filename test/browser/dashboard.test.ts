@@ -66,6 +66,14 @@ describe('the dashboard', { skip: WITHOUT_BROWSER }, () => {
       assert.equal(await page.locator('#rounds tr[data-state=false]').count(), 0)
     })
 
+    await t.test('keeps the focus on a line when another one is added above it', async () => {
+      const line = page.locator('#rounds tr', { hasText: '3,123.46' })
+      await line.locator('button').focus()
+      world.commitNext('3153.455')
+      await page.locator('#rounds tr[data-state=true]', { hasText: '3,153.46' }).waitFor()
+      assert.equal(await line.locator('button:focus').count(), 1)
+    })
+
     await t.test('does not show the price as current without its node, and continues when it is back', async () => {
       assert.equal(problems.join('\n'), '')
       breakStream()

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { linkedHash } from '../../src/web/dashboard/linked-hash.ts'
+import { linkedHash } from '../../src/web/dashboard/page-link.ts'
 import { PeerDatabase } from '../../src/web/peer/database.ts'
 import { PriceStore } from '../../src/web/peer/price-store.ts'
 import { type PinnedNetwork, TrustedNetwork, signerLines } from '../../src/web/peer/trusted-network.ts'
@@ -131,7 +131,7 @@ describe('a browser peer', () => {
       priceRow({ proposer: carol.address, price: price('3002') }),
     ])
     assert.deepEqual(
-      store.rounds('ETH-USD', 10).map(({ median }) => median.statement.price),
+      store.medians('ETH-USD', 10).map(({ statement }) => statement.price),
       [price('3001')],
     )
   })

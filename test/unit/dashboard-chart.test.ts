@@ -7,12 +7,13 @@ import {
   chartSummary,
   extentOf,
   mergedRounds,
+  nearest,
   roundsAround,
   windowOf,
   zoomed,
 } from '../../src/web/dashboard/chart-data.ts'
 import { EMPTY_STATE, missingBefore } from '../../src/web/dashboard/page-state.ts'
-import { nearest, priceTicks, timeTicks } from '../../src/web/dashboard/price-chart.ts'
+import { priceTicks, timeTicks } from '../../src/web/dashboard/price-chart.ts'
 import { priceLabels } from '../../src/web/dashboard/format.ts'
 
 const INTERVAL_MS = 600_000
@@ -131,16 +132,13 @@ describe('the time range of the chart', () => {
   })
 
   it('lacks older rounds until it and the last 24 hours are covered, up to a limit', () => {
-    const state = { ...EMPTY_STATE, range: 'all' as const, rounds, isWhole: false }
+    const state = { ...EMPTY_STATE, range: 'all' as const, rounds, isWhole: false, nowMs }
     const oldestMs = Date.parse(rounds.at(-1)?.startTime ?? '')
-    assert.deepEqual(
-      [missingBefore({ ...state, range: '1h' }, nowMs), missingBefore(state, nowMs)],
-      [oldestMs, oldestMs],
-    )
-    assert.equal(missingBefore({ ...state, isWhole: true }, nowMs), undefined, 'there are no others')
-    assert.equal(missingBefore({ ...state, range: '24h', rounds: [...rounds, roundOf(800, '1')] }, nowMs), undefined)
+    assert.deepEqual([missingBefore({ ...state, range: '1h' }), missingBefore(state)], [oldestMs, oldestMs])
+    assert.equal(missingBefore({ ...state, isWhole: true }), undefined, 'there are no others')
+    assert.equal(missingBefore({ ...state, range: '24h', rounds: [...rounds, roundOf(800, '1')] }), undefined)
     assert.equal(
-      missingBefore({ ...state, rounds: Array.from({ length: 10_000 }, () => rounds[0] as RoundJson) }, nowMs),
+      missingBefore({ ...state, rounds: Array.from({ length: 10_000 }, () => rounds[0] as RoundJson) }),
       undefined,
     )
   })
@@ -164,9 +162,9 @@ describe('the axes of the chart', () => {
   it('have round local times', () => {
     const fromMs = new Date(2026, 10, 21, 9, 12).getTime()
     const { values, step } = timeTicks({ fromMs, toMs: fromMs + 10 * HOUR }, 5)
-    assert.equal(step, 7_200)
+    assert.equal(step, 2 * HOUR)
     assert.deepEqual(
-      values.map((seconds) => new Date(seconds * 1_000).getHours()),
+      values.map((ms) => new Date(ms).getHours()),
       [10, 12, 14, 16, 18],
     )
   })

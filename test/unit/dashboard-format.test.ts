@@ -12,7 +12,7 @@ import {
   timeCell,
   zoneOf,
 } from '../../src/web/dashboard/format.ts'
-import { linkFault, linkedMoment, linkedTime, linkedWindow } from '../../src/web/dashboard/page-link.ts'
+import { linkFault, linkedTime, readLink } from '../../src/web/dashboard/page-link.ts'
 import { decimalsOf, displayPrice, priceWithSign } from '../../src/web/dashboard/price-text.ts'
 import { clockError } from '../../src/lib/text.ts'
 
@@ -111,7 +111,7 @@ describe('times in a link to the page', () => {
       '2026-12-03 15:05%2B01',
       '2026-12-03T14:05:00.000Z',
     ]) {
-      assert.equal(linkedMoment(`?at=${text}`), ms, text)
+      assert.equal(readLink(`?at=${text}`).atMs, ms, text)
       assert.equal(linkFault(`?at=${text}`, pairs), undefined, text)
     }
     assert.deepEqual([ms, ms + 7_000, ms + 7_060].map(linkedTime), [
@@ -129,7 +129,7 @@ describe('times in a link to the page', () => {
   it('can be a range, of which both ends are needed', () => {
     const range = '?from=2026-12-03T14:05Z&to=2026-12-04'
     const [fromMs, toMs] = [Date.parse('2026-12-03T14:05Z'), Date.parse('2026-12-04')]
-    assert.deepEqual(linkedWindow(range), { fromMs, toMs })
+    assert.deepEqual(readLink(range).window, { fromMs, toMs })
     assert.equal(linkFault(range, pairs), undefined)
     for (const wrong of [
       '?from=2026-12-03',

@@ -1,9 +1,8 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { SeenNode } from '../../src/web/dashboard/api-types.ts'
-import { RADIUS, SIZE, labelledNodes, networkLayout } from '../../src/web/dashboard/network-layout.ts'
+import type { Network, SeenNode } from '../../src/web/dashboard/api-types.ts'
+import { RADIUS, SIZE, labelledNodes, placedLinks, placedNodes } from '../../src/web/dashboard/network-picture.ts'
 import {
-  type PeerDetails,
   bootstrapFacts,
   conditionOf,
   networkSummary,
@@ -12,9 +11,42 @@ import {
   peerSummary,
   peersOf,
 } from '../../src/web/dashboard/node-text.ts'
+import { EMPTY_STATE, type PageState } from '../../src/web/dashboard/page-state.ts'
 import { SampleNetwork } from '../helpers/sample-network.ts'
 
-type Bootstraps = PeerDetails['bootstraps']
+type Bootstraps = ReadonlyMap<string, 'connected' | 'gone'>
+
+interface Graph {
+  readonly nodes: readonly SeenNode[]
+  readonly links: Network['links']
+  readonly bootstraps: Bootstraps
+  readonly selfPeerId?: string | null
+  readonly self?: string | null
+}
+
+const sample = new SampleNetwork({ rounds: 0, nodes: 3 })
+
+function stateOf({ nodes: seen, links, bootstraps, selfPeerId = null, self = null }: Graph, nowMs = 0): PageState {
+  const peer = sample.peers().peers[0] ?? assert.fail()
+  return {
+    ...EMPTY_STATE,
+    nowMs,
+    selfPeerId,
+    network: { ...sample.describe(), links, self },
+    nodes: new Map(seen.map((node) => [node.signer, { node, receivedAtMs: 0 }])),
+    bootstraps: new Map(
+      Array.from(bootstraps, ([peerId, state]) => [
+        peerId,
+        { peer: { ...peer, peerId }, isConnected: state === 'connected' },
+      ]),
+    ),
+  }
+}
+
+function networkLayout(graph: Graph): { nodes: ReturnType<typeof placedNodes>; links: ReturnType<typeof placedLinks> } {
+  const placed = placedNodes(stateOf(graph))
+  return { nodes: placed, links: placedLinks(stateOf(graph), placed) }
+}
 
 const NONE: Bootstraps = new Map()
 const nodes = ['c', 'a', 'b'].map((signer) => nodeOf(signer))
@@ -193,7 +225,6 @@ describe('the network diagram', () => {
 })
 
 describe('the description of a node', () => {
-  const sample = new SampleNetwork({ rounds: 0, nodes: 3 })
   const seen = sample.members.map((member) => sample.node(member))
   const [first, second, third] = seen as [SeenNode, SeenNode, SeenNode]
   const links = [
@@ -202,9 +233,9 @@ describe('the description of a node', () => {
     { from: third.peerId, to: first.peerId },
     { from: first.peerId, to: sample.bootstrapPeer },
   ]
-  const known: PeerDetails = { nodes: seen, bootstraps: NONE, links }
-  const factsOf = (node: SeenNode): ReadonlyMap<string, string> =>
-    new Map(nodeFacts({ node, receivedAtMs: 0 }, null, known, 0))
+  const known: Graph = { nodes: seen, bootstraps: NONE, links }
+  const factsOf = (node: SeenNode): ReadonlyMap<string, string | null> =>
+    new Map(Object.entries(nodeFacts({ node, receivedAtMs: 0 }, stateOf(known))).filter(([, text]) => text !== null))
 
   it('lists each peer that either side reports once', () => {
     assert.deepEqual(peersOf(first.peerId, links), [second.peerId, third.peerId, sample.bootstrapPeer])
@@ -213,15 +244,18 @@ describe('the description of a node', () => {
 
   it('is one sentence that names peers by their signers', () => {
     assert.match(
-      peerSummary(first.peerId, known),
+      peerSummary(first.peerId, stateOf(known)),
       /^0x\w{4}…\w{4}, online: connected to 0x\S+, 0x\S+ and peer …\w{6}\.$/,
     )
-    assert.match(peerSummary(sample.bootstrapPeer, known), /^peer …\w{6}, no status: connected to 0x/)
+    assert.match(peerSummary(sample.bootstrapPeer, stateOf(known)), /^peer …\w{6}, no status: connected to 0x/)
     const bootstraps: Bootstraps = new Map([[sample.bootstrapPeer, 'connected']])
-    assert.match(peerSummary(sample.bootstrapPeer, { ...known, bootstraps }), /^bootstrap node …\w{6}: connected to 0x/)
+    assert.match(
+      peerSummary(sample.bootstrapPeer, stateOf({ ...known, bootstraps })),
+      /^bootstrap node …\w{6}: connected to 0x/,
+    )
     const behind: SeenNode = { ...second, state: 'behind', behindBecause: 'its clock is off.' }
     assert.match(
-      peerSummary(second.peerId, { ...known, nodes: [behind], links: [] }),
+      peerSummary(second.peerId, stateOf({ ...known, nodes: [behind], links: [] })),
       /, behind \(its clock is off\): /,
     )
   })
@@ -237,7 +271,7 @@ describe('the description of a node', () => {
       lastCommittedTime: null,
       historyRoot: null,
     }
-    const cells = nodeCells({ node: minimal, receivedAtMs: 0 }, null, 0)
+    const cells = nodeCells({ node: minimal, receivedAtMs: 0 }, stateOf(known))
     assert.deepEqual(
       cells.slice(1),
       Array.from({ length: 6 }, () => '–'),
@@ -253,16 +287,16 @@ describe('the description of a node', () => {
 
   it('contains the time since its last status', () => {
     const held = { node: first, receivedAtMs: 1_000 }
-    assert.equal(nodeCells(held, null, 9_000)[0], '10 s ago')
-    assert.equal(nodeCells(held, first.signer, 9_000)[0], '–')
+    assert.equal(nodeCells(held, stateOf(known, 9_000))[0], '10 s ago')
+    assert.equal(nodeCells(held, stateOf({ ...known, self: first.signer }, 9_000))[0], '–')
   })
 
   it('contains the connection time and software of a bootstrap node', () => {
     const [peer] = sample.peers().peers
     assert.ok(peer)
-    const facts = new Map(bootstrapFacts({ peer, isConnected: true }, known, Date.parse(peer.connectedSince)))
-    assert.match(facts.get('State') ?? '', /^connected since \d\d:\d\d:\d\d UTC/)
-    assert.equal(facts.get('Software'), 'gossip-price/0.1.0 bootstrap')
+    const facts = bootstrapFacts({ peer, isConnected: true }, stateOf(known, Date.parse(peer.connectedSince)))
+    assert.match(facts['State'] ?? '', /^connected since \d\d:\d\d:\d\d UTC/)
+    assert.equal(facts['Software'], 'gossip-price/0.1.0 bootstrap')
   })
 })
 

@@ -4,9 +4,8 @@ import type { LiveEvent, RoundJson } from '../../src/web/dashboard/api-types.ts'
 import type { TimeWindow } from '../../src/web/dashboard/chart-data.ts'
 import { summaryOf } from '../../src/web/dashboard/header-view.ts'
 import { shortHex } from '../../src/web/dashboard/format.ts'
-import { failedRound, gapText, withGaps } from '../../src/web/dashboard/missing-rounds.ts'
-import { explainNext } from '../../src/web/dashboard/next-view.ts'
-import { nextPrice } from '../../src/web/dashboard/next-price.ts'
+import { failedRound, gapText } from '../../src/web/dashboard/missing-rounds.ts'
+import { explainNext, nextPrice, nextTexts } from '../../src/web/dashboard/next-price.ts'
 import {
   EMPTY_STATE,
   type PageState,
@@ -25,7 +24,7 @@ import { listedEntries, spreadsheetUrl } from '../../src/web/dashboard/price-tab
 import type { RowCheck } from '../../src/web/dashboard/row-checker.ts'
 import { historyText, signerHistory } from '../../src/web/dashboard/signer-history.ts'
 import { absenceText, attendanceOf, faultsOf } from '../../src/web/dashboard/signers.ts'
-import { UnstoredRounds, outageText } from '../../src/web/dashboard/unstored-rounds.ts'
+import { outageText, withUnstoredRounds } from '../../src/web/dashboard/unstored-rounds.ts'
 import { verifyRow } from '../../src/web/dashboard/verify-row.ts'
 import type { Address } from '../../src/protocol/address.ts'
 import { type Member, SampleNetwork } from '../helpers/sample-network.ts'
@@ -75,12 +74,12 @@ describe('the page state after an event', () => {
     assert.ok(peer)
     const network = sample.describe()
     const others = [peer, { ...peer, peerId: 'other', bootstrap: false }]
-    const seen = withNetwork(EMPTY_STATE, network, { ...loaded, peers: others }, 0)
+    const seen = withNetwork(EMPTY_STATE, network, { ...loaded, peers: others })
     assert.deepEqual([...seen.bootstraps], [[peer.peerId, { peer, isConnected: true }]])
-    const disconnected = withNetwork(seen, network, { ...loaded, peers: [] }, 0)
+    const disconnected = withNetwork(seen, network, { ...loaded, peers: [] })
     assert.deepEqual([...disconnected.bootstraps], [[peer.peerId, { peer, isConnected: false }]])
     const many = Array.from({ length: 9 }, (_, at) => ({ ...peer, peerId: `many-${at}` }))
-    assert.equal(withNetwork(disconnected, network, { ...loaded, peers: many }, 0).bootstraps.size, 4)
+    assert.equal(withNetwork(disconnected, network, { ...loaded, peers: many }).bootstraps.size, 4)
   })
 })
 
@@ -91,14 +90,14 @@ describe('the next price', () => {
 
   it('comes when the node expects it, and some rounds later if that has passed', () => {
     const state = withRounds(known(own), [own.round('ETH-USD', own.newest)])
-    const next = nextPrice(state, roundMs + 60_000)
+    const next = nextPrice(atTime(state, roundMs + 60_000))
     assert.equal(next?.phase, 'waiting')
     assert.equal(next.leftMs, INTERVAL_MS - 60_000 + QUIET_MS)
     assert.deepEqual(next.dots, ['missing', 'missing', 'missing', 'missing'])
     const dueMs = roundMs + INTERVAL_MS + QUIET_MS
-    assert.equal(nextPrice(state, dueMs - 1)?.leftMs, 1)
+    assert.equal(nextPrice(atTime(state, dueMs - 1))?.leftMs, 1)
     assert.deepEqual(
-      [0, 3 * INTERVAL_MS + 1].map((ms) => nextPrice(state, dueMs + ms)?.leftMs),
+      [0, 3 * INTERVAL_MS + 1].map((ms) => nextPrice(atTime(state, dueMs + ms))?.leftMs),
       [INTERVAL_MS, INTERVAL_MS - 1],
     )
   })
@@ -106,7 +105,7 @@ describe('the next price', () => {
   it('collects signatures, and then waits for the end of the quiet period', () => {
     const statement = own.propose(bob)
     const shown = (nowMs = 0): unknown => {
-      const next = nextPrice({ ...known(own), statements: own.statements() }, nowMs)
+      const next = nextPrice(atTime({ ...known(own), statements: own.statements() }, nowMs))
       return [next?.phase, next?.leftMs, next?.dots.join()]
     }
     assert.deepEqual(shown(), ['collecting', null, dotsOf(bob)])
@@ -128,39 +127,41 @@ describe('while the database takes no prices', () => {
   const own = new SampleNetwork({ rounds: 9, nodes: 4 })
   const newest: RoundJson = own.round('ETH-USD', own.newest)
   own.stopDatabase({ rounds: 3 })
-  const rounds = new UnstoredRounds()
   const state = { ...known(own), statements: own.statements(), statementsAtMs: Date.now() }
 
   it('shows signed prices that wait for it, which the browser can verify without it', () => {
-    const shown = rounds.addTo(state, Date.now())
+    const shown = withUnstoredRounds(atTime(state, Date.now()))
     const [{ round, price: shownPrice, time, unstored = [] } = newest] = shown.rounds
     assert.deepEqual([round, shownPrice, time], [newest.round, newest.price, newest.time])
     assert.equal(unstored.length, 4)
     for (const price of unstored) assert.equal(verifyRow(price).fault, undefined)
-    assert.equal(rounds.addTo(state, Date.now()).rounds, shown.rounds, 'the chart is not drawn again')
-    assert.match(outageText(state, Date.now()), / 1[26] signed prices wait/)
+    assert.equal(withUnstoredRounds(atTime(state, Date.now())).rounds, shown.rounds, 'the chart is not drawn again')
+    assert.match(outageText(atTime(state, Date.now())), / 1[26] signed prices wait/)
   })
 
   it('says that older prices cannot be read, unless they were loaded before', () => {
     const tableError = 'the database does not answer'
     assert.match(
-      outageText({ ...state, tableError, isLoaded: false }, Date.now()),
+      outageText(atTime({ ...state, tableError, isLoaded: false }, Date.now())),
       / wait .* Older prices cannot be read now\.$/,
     )
-    assert.doesNotMatch(outageText({ ...state, tableError }, Date.now()), /lder/)
+    assert.doesNotMatch(outageText(atTime({ ...state, tableError }, Date.now())), /lder/)
     const unknown = { ...state, tableError, isLoaded: false, network: { ...own.describe(), outage: null } }
-    assert.match(outageText(unknown, Date.now()), /does not answer\. Older/)
+    assert.match(outageText(atTime(unknown, Date.now())), /does not answer\. Older/)
   })
 
   it('shows none of them otherwise, nor one whose quiet period has not ended, unless there is no other price', () => {
     const isBack = { ...state, isLoaded: true, network: { ...own.describe(), outage: null } }
-    assert.deepEqual([rounds.addTo(isBack, Date.now()).rounds, outageText(isBack, Date.now())], [[], ''])
+    assert.deepEqual(
+      [withUnstoredRounds(atTime(isBack, Date.now())).rounds, outageText(atTime(isBack, Date.now()))],
+      [[], ''],
+    )
     const statements = state.statements.map((pending) => ({ ...pending, quietEndsInMs: 5_000 }))
-    assert.notDeepEqual(rounds.addTo({ ...state, statements }, state.statementsAtMs).rounds, [])
+    assert.notDeepEqual(withUnstoredRounds(atTime({ ...state, statements }, state.statementsAtMs)).rounds, [])
     const stored = { ...newest, round: 1 }
     const collecting = { ...state, statements, rounds: [stored] }
-    assert.deepEqual(rounds.addTo(collecting, state.statementsAtMs + 4_999).rounds, [stored])
-    assert.notDeepEqual(rounds.addTo(collecting, state.statementsAtMs + 5_000).rounds, [stored])
+    assert.deepEqual(withUnstoredRounds(atTime(collecting, state.statementsAtMs + 4_999)).rounds, [stored])
+    assert.notDeepEqual(withUnstoredRounds(atTime(collecting, state.statementsAtMs + 5_000)).rounds, [stored])
   })
 })
 
@@ -174,25 +175,26 @@ describe('a network without enough signers', () => {
   it('promises no price, and names who is missing', () => {
     own.stop([carol, dave], { rounds: 3 })
     const state = known(own)
-    const next = nextPrice(state, nowMs)
+    const next = nextPrice(atTime(state, nowMs))
     assert.deepEqual([next?.phase, next?.leftMs], ['blocked', null])
     assert.equal(next?.dots.filter((dot) => dot === 'absent').length, 2)
-    assert.deepEqual(summaryOf(state, nowMs), { text: '2 of 4 signers online', isWell: false })
-    const text = absenceText(state, nowMs)
+    assert.deepEqual(summaryOf(atTime(state, nowMs)), { text: '2 of 4 signers online', isWell: false })
+    const text = absenceText(atTime(state, nowMs))
     assert.match(text, / 3 signers.* 2 of 4 /)
     assert.deepEqual(faultsOf(state), { own: [], others: health.sentences }, 'this node works')
     const alone = { ...state, network: { ...own.describe(), links: [] } }
     assert.deepEqual(faultsOf(alone), { own: health.sentences, others: [] }, 'it may be the one that is missing')
     for (const { address } of [carol, dave]) assert.ok(text.includes(shortHex(address)))
-    assert.ok(explainNext(state, nowMs).texts.includes(text))
+    assert.ok(explainNext(atTime(state, nowMs)).includes(text))
   })
 
   it('promises no price either while a statement lacks signatures that cannot come', () => {
     own.sign(own.propose(alice), bob)
     const state = { ...known(own), statements: own.statements(), statementsAtMs: nowMs }
-    assert.deepEqual([nextPrice(state, nowMs)?.phase, nextPrice(state, nowMs)?.price], ['blocked', null])
+    const next = nextPrice(atTime(state, nowMs)) ?? assert.fail()
+    assert.deepEqual([next.phase, nextTexts(next, state)[1]], ['blocked', 'waits for signers'])
     own.states.set(dave.peerId, 'here')
-    assert.equal(nextPrice({ ...known(own), statements: state.statements }, nowMs)?.phase, 'collecting')
+    assert.equal(nextPrice(atTime({ ...known(own), statements: state.statements }, nowMs))?.phase, 'collecting')
     own.states.set(dave.peerId, 'gone')
   })
 
@@ -200,8 +202,8 @@ describe('a network without enough signers', () => {
     const price = own.commit(own.sign(own.propose(alice), dave))
     const state = { ...known(own), prices: [price] }
     const signedMs = Date.parse(price.lastSignedTime)
-    assert.equal(absenceText(state, signedMs), '')
-    assert.match(absenceText(state, signedMs + 15_000), / 2 of 4 /)
+    assert.equal(absenceText(atTime(state, signedMs)), '')
+    assert.match(absenceText(atTime(state, signedMs + 15_000)), / 2 of 4 /)
   })
 
   it('has those online who sign the next price, before their first status arrives', () => {
@@ -211,18 +213,18 @@ describe('a network without enough signers', () => {
     const signed = early.propose(one)
     for (const member of [two, three, four]) early.sign(signed, member)
     const state = { ...known(early), statements: early.statements() }
-    assert.deepEqual(summaryOf(state, Date.now()), { text: '4 of 4 signers online', isWell: true })
-    assert.deepEqual([...attendanceOf(state, Date.now()).conditions.values()], ['here', 'here', 'here', 'here'])
-    assert.equal(summaryOf(state, Date.now() + 15_000).text, '1 of 4 signers online')
+    assert.deepEqual(summaryOf(atTime(state, Date.now())), { text: '4 of 4 signers online', isWell: true })
+    assert.deepEqual([...attendanceOf(atTime(state, Date.now())).conditions.values()], ['here', 'here', 'here', 'here'])
+    assert.equal(summaryOf(atTime(state, Date.now() + 15_000)).text, '1 of 4 signers online')
   })
 
   it('is starting in the first minute of its node', () => {
     own.uptimeMs = 20_000
-    assert.match(absenceText(known(own), 0), / starting: .* 3 signers/)
+    assert.match(absenceText(atTime(known(own), 0)), / starting: .* 3 signers/)
     own.states.set(dave.peerId, 'here')
-    assert.deepEqual(summaryOf(known(own), 0), { text: '3 of 4 signers online', isWell: false })
+    assert.deepEqual(summaryOf(atTime(known(own), 0)), { text: '3 of 4 signers online', isWell: false })
     own.described = { health: { ready: false, sentences: ['The disk is full.'], codes: ['disk'] } }
-    assert.equal(summaryOf(known(own), 0).text, 'this node has problems')
+    assert.equal(summaryOf(atTime(known(own), 0)).text, 'this node has problems')
   })
 })
 
@@ -231,20 +233,23 @@ describe('rounds without a price', () => {
   const newest = own.newest
   const [late, early] = [0, 5].map((age) => own.round('ETH-USD', newest - age)) as [RoundJson, RoundJson]
 
+  const listed = (rounds: readonly RoundJson[], ended: number, lines: number): readonly unknown[] =>
+    listedEntries({ ...known(own), rounds, lines, nowMs: (ended + 1) * INTERVAL_MS + QUIET_MS })
+
   it('are listed between the others, one line for each gap', () => {
     const single = { first: newest + 1, last: newest + 1 }
     const gap = { first: newest - 4, last: newest - 1 }
-    assert.deepEqual(withGaps([late, early], newest + 1, 9), [single, late, gap, early])
-    assert.deepEqual(withGaps([early], newest + 90, 9), [{ first: newest - 4, last: newest + 90 }, early])
-    assert.deepEqual(withGaps([], newest, 9), [])
-    assert.equal(withGaps([late, early], newest + 1, 3).length, 3)
+    assert.deepEqual(listed([late, early], newest + 1, 9), [single, late, gap, early])
+    assert.deepEqual(listed([early], newest + 90, 9), [{ first: newest - 4, last: newest + 90 }, early])
+    assert.deepEqual(listed([], newest, 9), [])
+    assert.equal(listed([late, early], newest + 1, 2).length, 3, 'one more than there are lines')
   })
 
   it('are missing when their quiet period could have ended', () => {
     const state = withRounds(known(own), [late])
     const dueMs = (newest + 2) * INTERVAL_MS + QUIET_MS
-    assert.equal(failedRound(state, dueMs - 1), undefined)
-    assert.equal(failedRound(state, dueMs), newest + 1)
+    assert.equal(failedRound(atTime(state, dueMs - 1)), undefined)
+    assert.equal(failedRound(atTime(state, dueMs)), newest + 1)
   })
 
   it('have a reason', () => {
@@ -267,13 +272,13 @@ describe('a replaced signer', () => {
   const nowMs = newest * INTERVAL_MS
 
   it('does not count as missing', () => {
-    assert.deepEqual(summaryOf(state, nowMs), { text: '3 of 3 signers online', isWell: true })
-    assert.equal(nextPrice(state, nowMs)?.dots.length, 3)
+    assert.deepEqual(summaryOf(atTime(state, nowMs)), { text: '3 of 3 signers online', isWell: true })
+    assert.equal(nextPrice(atTime(state, nowMs))?.dots.length, 3)
   })
 
   it('counts in the rounds in which it was a signer', () => {
     const rounds = [0, 1, 2].map((age) => signedBy(own.round('ETH-USD', newest - age), old))
-    const historyOf = ({ address }: Member) => signerHistory({ ...state, rounds }, address, nowMs)
+    const historyOf = ({ address }: Member) => signerHistory({ ...state, rounds, nowMs }, address)
     assert.deepEqual(historyText(historyOf(old)).match(/\d+/g), ['2', '2', '0'])
     assert.deepEqual(historyText(historyOf(successor)).match(/\d+/g), ['0', '1', '1'])
   })
@@ -287,7 +292,7 @@ describe('the last rounds of a signer', () => {
     const [last, ...others] = [1, 2, 4].map((age) => own.round('ETH-USD', newest - age)) as [RoundJson, ...RoundJson[]]
     const state = { ...known(own), rounds: [signedBy(last), ...others.map((round) => signedBy(round, alice))] }
     const endedMs = (newest + 1) * INTERVAL_MS + QUIET_MS
-    const history = signerHistory(state, alice.address, endedMs)
+    const history = signerHistory(atTime(state, endedMs), alice.address)
     assert.deepEqual([history.first, history.states.length], [newest - 47, 48])
     assert.deepEqual(history.states.slice(-6), ['absent', 'signed', 'none', 'signed', 'missed', 'none'])
     assert.deepEqual(historyText(history).match(/\d+/g), ['2', '5', '1', '2'])
@@ -304,10 +309,10 @@ describe('the newest price', () => {
 
   it('is current until clients refuse it as too old, or the connection is lost', () => {
     const [{ time }] = state.rounds as [RoundJson]
-    assert.equal(currentnessOf(state, Date.parse(time) + 15 * 60_000), 'current')
-    assert.equal(currentnessOf(state, Date.parse(time) + 15 * 60_000 + 1), 'old')
-    assert.equal(currentnessOf({ ...state, connection: 'lost' }, round * INTERVAL_MS), 'lost')
-    assert.equal(currentnessOf({ ...state, rounds: [] }, round * INTERVAL_MS), 'none')
+    assert.equal(currentnessOf(atTime(state, Date.parse(time) + 15 * 60_000)), 'current')
+    assert.equal(currentnessOf(atTime(state, Date.parse(time) + 15 * 60_000 + 1)), 'old')
+    assert.equal(currentnessOf(atTime({ ...state, connection: 'lost' }, round * INTERVAL_MS)), 'lost')
+    assert.equal(currentnessOf(atTime({ ...state, rounds: [] }, round * INTERVAL_MS)), 'none')
   })
 
   it('has a change in 24 hours, or since the oldest price', () => {
@@ -366,11 +371,15 @@ function agesIn(rounds: readonly RoundJson[]): readonly number[] {
 }
 
 function known(of: SampleNetwork): PageState {
-  return withNetwork({ ...EMPTY_STATE, isLoaded: true }, of.describe(), of.peers(), 0)
+  return withNetwork({ ...EMPTY_STATE, isLoaded: true }, of.describe(), of.peers())
+}
+
+function atTime(state: PageState, nowMs: number): PageState {
+  return { ...state, nowMs }
 }
 
 function reported(state: PageState, event: LiveEvent): PageState {
-  return afterEvent(state, event, 0)
+  return afterEvent(state, event)
 }
 
 const unchanged = (age: number): RoundJson => priced(age, '3021.4')
@@ -399,13 +408,13 @@ describe('a page that is zoomed to a part of the past', () => {
 
   it('lacks the prices before those that it has, until there are no others', () => {
     const past = withZoom(state, windowOf(20, 10))
-    assert.equal(missingBefore(past, nowMs), past.zoom?.window.toMs)
+    assert.equal(missingBefore(atTime(past, nowMs)), past.zoom?.window.toMs)
     const rounds = [11, 12].map(unchanged)
     const partly = withOlderRounds(past, { rounds, next: 'cursor' })
-    assert.equal(missingBefore(partly, nowMs), Date.parse(unchanged(12).startTime))
+    assert.equal(missingBefore(atTime(partly, nowMs)), Date.parse(unchanged(12).startTime))
     const filled = withOlderRounds(partly, { rounds: [unchanged(13)], next: null })
     assert.deepEqual([agesIn(shownRounds(filled)), filled.zoom?.isLoaded], [[11, 12, 13], true])
-    assert.equal(missingBefore(filled, nowMs), Date.parse(unchanged(5).startTime), 'the change in 24 hours')
+    assert.equal(missingBefore(atTime(filled, nowMs)), Date.parse(unchanged(5).startTime), 'the change in 24 hours')
   })
 
   it('receives new prices only if they are in its window', () => {
@@ -417,7 +426,7 @@ describe('a page that is zoomed to a part of the past', () => {
 
   it('lists the prices and gaps of the window', () => {
     const past = withZoomedRounds(withZoom(state, windowOf(20, 10)), [11, 12, 30].map(unchanged), false)
-    const [newer, older, ...gaps] = listedEntries(past, nowMs)
+    const [newer, older, ...gaps] = listedEntries(atTime(past, nowMs))
     assert.deepEqual([newer, older], [unchanged(11), unchanged(12)])
     assert.deepEqual(gaps.at(-1), { first: 3_000_000 - 20, last: 3_000_000 - 13 })
   })
@@ -425,8 +434,14 @@ describe('a page that is zoomed to a part of the past', () => {
 
 it('the spreadsheet has the range of the chart', () => {
   const window = { fromMs: Date.parse('2025-01-01'), toMs: Date.parse('2025-01-02T10:30:05Z') }
-  assert.match(spreadsheetUrl('ETH-USD', window, 0), /&from=2025-01-01T00%3A00Z&to=2025-01-02T10%3A30%3A05Z$/)
+  assert.match(
+    spreadsheetUrl(withZoom(known(sample), window)),
+    /&from=2025-01-01T00%3A00Z&to=2025-01-02T10%3A30%3A05Z$/,
+  )
   const nowMs = Date.parse('2025-01-08T12:34:56.789Z')
-  assert.equal(spreadsheetUrl('ETH-USD', '7d', nowMs), './v1/rounds?format=xlsx&pair=ETH-USD&from=2025-01-01T12%3A34Z')
-  assert.equal(spreadsheetUrl('ETH-USD', 'all', nowMs), './v1/rounds?format=xlsx&pair=ETH-USD')
+  assert.equal(
+    spreadsheetUrl({ ...known(sample), range: '7d', nowMs }),
+    './v1/rounds?format=xlsx&pair=ETH-USD&from=2025-01-01T12%3A34Z',
+  )
+  assert.equal(spreadsheetUrl({ ...known(sample), range: 'all', nowMs }), './v1/rounds?format=xlsx&pair=ETH-USD')
 })

@@ -1,5 +1,3 @@
-import type { LiveEvent } from './api-types.ts'
-
 const ATTEMPTS = 4
 const TIMEOUT_MS = 15_000
 
@@ -31,79 +29,13 @@ export async function fetchJson<T>(path: string, attempts = ATTEMPTS): Promise<T
   }
 }
 
-/** A path with those members of a query that are defined. */
-export function pathOf(path: string, query: Readonly<Record<string, string | number | undefined>>): string {
-  const members = Object.entries(query).flatMap(([name, value]) => (value === undefined ? [] : [[name, `${value}`]]))
-  return `${path}?${new URLSearchParams(members)}`
+/** A path with those members of a query that have a value. */
+export function pathOf(path: string, query: Readonly<Record<string, string | number | null | undefined>>): string {
+  const members = Object.entries(query).filter(([, value]) => value !== undefined && value !== null)
+  return `${path}?${new URLSearchParams(members.map(([name, value]) => [name, `${value}`]))}`
 }
 
 /** The message of an error, to follow a colon; those of the API are whole sentences. */
 export function errorText(error: unknown): string {
   return (error instanceof Error ? error.message : 'no response').replace(/\.$/, '')
-}
-
-const KINDS: readonly LiveEvent['kind'][] = [
-  'price',
-  'round',
-  'statement',
-  'signature',
-  'refusal',
-  'node',
-  'peer',
-  'health',
-  'reset',
-]
-const FIRST_RETRY_MS = 1_000
-const LONGEST_RETRY_MS = 15_000
-/** A node sends a status of another one more often than that. */
-const SILENCE_MS = 20_000
-const LIVENESS_TIMEOUT_MS = 5_000
-
-/** An event, or what became of the stream. When it is open again, events may have been missed. */
-export type StreamMessage = { readonly kind: 'open' | 'lost' } | { readonly kind: 'event'; readonly event: LiveEvent }
-
-/**
- * Receives events for as long as the page is open. The browser itself resumes a stream that was interrupted; one that the
- * node refuses is opened again with back-off, and one that is silent is replaced when the node does not respond.
- */
-export function openEventStream(tell: (message: StreamMessage) => void): void {
-  let retryMs = FIRST_RETRY_MS
-  let receivedAtMs = Date.now()
-  let current = open()
-
-  function open(): EventSource {
-    const source = new EventSource('./v1/stream')
-    source.addEventListener('open', () => {
-      retryMs = FIRST_RETRY_MS
-      receivedAtMs = Date.now()
-      tell({ kind: 'open' })
-    })
-    source.addEventListener('error', () => {
-      tell({ kind: 'lost' })
-      if (source.readyState !== EventSource.CLOSED || source !== current) return
-      setTimeout(() => {
-        if (source === current) current = open()
-      }, retryMs)
-      retryMs = Math.min(retryMs * 2, LONGEST_RETRY_MS)
-    })
-    for (const kind of KINDS) {
-      source.addEventListener(kind, ({ data }: MessageEvent<string>) => {
-        receivedAtMs = Date.now()
-        tell({ kind: 'event', event: { kind, data: JSON.parse(data) as unknown } as LiveEvent })
-      })
-    }
-    return source
-  }
-
-  setInterval(() => {
-    if (Date.now() - receivedAtMs < SILENCE_MS) return
-    const askedAtMs = Date.now()
-    receivedAtMs = askedAtMs
-    fetch('./livez', { cache: 'no-store', signal: AbortSignal.timeout(LIVENESS_TIMEOUT_MS) }).catch(() => {
-      if (receivedAtMs !== askedAtMs) return
-      current.close()
-      tell({ kind: 'lost' })
-      current = open()
-    })
-  }, 1_000)
 }

@@ -8,6 +8,7 @@ export type RoundJson = ApiJson<'Round'> & {
   /** Its prices, if they are signed and not in the database yet. */
   readonly unstored?: readonly ProvedPrice[]
 }
+export type PriceOfRound = Pick<RoundJson, 'pair' | 'round' | 'price' | 'id' | 'time' | 'final' | 'unstored'>
 export type RoundPage = ApiJson<'RoundPage'>
 export type PendingStatement = ApiJson<'Statement'>
 /** Why a statement, or a round with its statements, has the result that it has. */
@@ -16,12 +17,8 @@ export type Explanation = Pick<ApiJson<'Story'>, 'sentences'> &
   Partial<Pick<ApiJson<'RoundStory'>, 'failures' | 'statements'>>
 /** A day of which the signers have signed all prices together. */
 export type SignedDaysJson = ApiJson<'SignedDays'>
-export type SignedDayJson = SignedDaysJson['days'][number]
-export type OverdueDayJson = NonNullable<SignedDaysJson['overdue']>
 export type Network = ApiJson<'Network'>
 export type SeenNode = ApiJson<'Node'>
-export type NodeState = SeenNode['state']
-export type Link = Network['links'][number]
 export type Peers = ApiJson<'Peers'>
 export type Peer = Peers['peers'][number]
 export type LiveEvent = ApiEvent

@@ -14,7 +14,7 @@ export const RANGES = [
 
 export type RangeId = (typeof RANGES)[number]['id']
 
-export function rangeOf(id: string): (typeof RANGES)[number] {
+export function rangeOf(id: string | null): (typeof RANGES)[number] {
   return RANGES.find((range) => range.id === id) ?? RANGES[2]
 }
 
@@ -102,6 +102,14 @@ export function chartPoints(rounds: readonly RoundJson[], ended = 0): readonly P
 function gapAfter(round: RoundJson, last: number, endMs: number): Point {
   const startMs = observedMs(round)
   return { entry: { first: round.round + 1, last }, ms: (startMs + endMs) / 2, reachMs: (endMs - startMs) / 2 }
+}
+
+/** The point at a time, or next to it. */
+export function nearest(points: readonly Point[], timeMs: number): Point | undefined {
+  const distance = ({ ms, reachMs }: Point): number => Math.max(0, Math.abs(ms - timeMs) - reachMs)
+  const before = points.findLast(({ ms }) => ms < timeMs)
+  const after = points.find(({ ms }) => ms >= timeMs)
+  return before !== undefined && (after === undefined || distance(before) < distance(after)) ? before : after
 }
 
 /** The rounds in a window, and the next one on both sides, which the line of the chart leads to. @param rounds - newest first */

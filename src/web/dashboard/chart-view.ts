@@ -1,235 +1,235 @@
-import { counted } from '../../lib/text.ts'
 import type { RoundJson } from './api-types.ts'
 import {
   type Extent,
-  type Gap,
   type Point,
   RANGES,
   ROUNDS_LIMIT,
-  type RangeId,
   type TimeWindow,
   chartPoints,
   chartSummary,
   extentOf,
+  nearest,
   windowOf,
   zoomed,
 } from './chart-data.ts'
-import { announce, byId, el, setText } from './dom.ts'
-import { duration, formatTime, formatWindow } from './format.ts'
-import { type FailureReasons, gapText, lastShownRound } from './missing-rounds.ts'
-import { networkNow } from './network-time.ts'
-import { nextPrice } from './next-price.ts'
-import { EMPTY_STATE, type PageState, hasFewPrices, missingBefore, shownRounds } from './page-state.ts'
-import { type Level, createPriceChart } from './price-chart.ts'
+import { announce, byId, el, patch, setAttributes, setText, svg } from './dom.ts'
+import { MINUTE, formatTime, formatWindow } from './format.ts'
+import { gapText, lastShownRound } from './missing-rounds.ts'
+import { zoomChoices } from './page-link.ts'
+import { type Page, type PageState, constantsOf, missingBefore, shownRounds } from './page-state.ts'
+import { type Drawing, type Level, drawChart } from './price-chart.ts'
 import { decimalsIn, displayPrice } from './price-text.ts'
-import { absenceText } from './signers.ts'
+import { openRoundNumber } from './round-details.ts'
 
-interface ChartViewListeners {
-  readonly onRange: (range: RangeId) => void
-  /** @param window - undefined to show the whole range again */
-  readonly onZoom: (window: TimeWindow | undefined) => void
-  /** @param round - its number */
-  readonly onOpen: (round: number) => void
-}
+/** A shorter way is a click. */
+const DRAG_PIXELS = 4
+/** A finger does not touch the same place twice. */
+const FINGER_PIXELS = 24
 
 /**
- * Shows the chart with its range buttons, keyboard control and the selected price.
+ * Shows the chart with its range buttons, and the price that a pointer or the keyboard has selected.
  *
  * @returns `resize`: draws the chart for a new size of its element at once
  */
-export function createChartView(reasons: FailureReasons, { onRange, onZoom, onOpen }: ChartViewListeners) {
-  const box = byId('chart', HTMLElement)
-  const ranges = byId('ranges', HTMLFieldSetElement)
-  const reset = byId('zoom-reset', HTMLButtonElement)
-  const chart = createPriceChart(box, { onPoint: select, onSelect: onZoom, onClick: openSelected })
-  let state: PageState = EMPTY_STATE
+export function createChartView(page: Page) {
+  const box = byId('chart')
   let points: readonly Point[] = []
-  /** The newest round that should have a price. */
-  let ended = 0
-  let drawn: { readonly points: readonly Point[]; readonly window: TimeWindow } | undefined
   let extent: Extent | undefined
-  /** Where the pointer or the keyboard is. */
+  let drawn: Drawing | undefined
   let selected: Point | undefined
-  for (const { id, label, name } of RANGES) {
+  /** Where the pointer was pressed and where it is, pixels. */
+  let drag: { readonly from: number; readonly to: number } | undefined
+  /** Whether the pointer opens what it points at; a finger selects it first. */
+  let isOpening = false
+  const zoomTo = (window?: TimeWindow): void => page.choose(zoomChoices(window))
+  const ranges = RANGES.map(({ id, label, name }) => {
     const input = el('input', { type: 'radio', name: 'range', value: id, 'aria-label': name })
-    input.addEventListener('change', () => onRange(id))
-    ranges.append(el('label', {}, input, el('span', {}, label)))
-  }
-  reset.addEventListener('click', () => onZoom(undefined))
+    input.addEventListener('change', () => page.choose({ range: id, ...zoomChoices() }))
+    byId('ranges').append(el('label', {}, input, el('span', {}, label)))
+    return input
+  })
+  byId('zoom-reset').addEventListener('click', () => zoomTo())
   box.addEventListener('keydown', onKey)
   box.addEventListener('blur', () => select(undefined))
+  box.addEventListener('pointerdown', onDown)
+  box.addEventListener('pointermove', onMove)
+  box.addEventListener('pointerup', endDrag)
+  box.addEventListener('pointercancel', endDrag)
+  // Not before: the click of a finger would close a dialog that opens under it.
+  box.addEventListener('click', () => {
+    if (isOpening) openSelected()
+  })
+  box.addEventListener('pointerleave', ({ pointerType }) => {
+    // A finger leaves with each tap.
+    if (pointerType !== 'touch') select(undefined)
+  })
+  new ResizeObserver(draw).observe(box)
 
-  function render(next: PageState, nowMs: number): void {
-    renderFew(next, nowMs)
-    for (const input of ranges.querySelectorAll('input')) {
-      input.checked = next.zoom === null && input.value === next.range
-    }
+  function render(next: Page): void {
+    const isNew = shownRounds(next) !== shownRounds(page) || lastShownRound(next) !== lastShownRound(page)
+    page = next
+    for (const input of ranges) input.checked = page.zoom === null && input.value === page.range
+    byId('zoom-reset').hidden = page.zoom === null
     // Rounds of less than a minute have prices between the minutes.
-    byId('at', HTMLInputElement).step = (next.network?.constants?.intervalMs ?? 0) % 60_000 === 0 ? '60' : '1'
-    const shown = shownRounds(next)
-    const nextEnded = lastShownRound(next, nowMs)
-    const isNew = shown !== shownRounds(state) || nextEnded !== ended
-    state = next
-    ended = nextEnded
-    if (isNew) {
-      points = chartPoints(shown, ended)
-      selected = points.find(({ ms }) => ms === selected?.ms)
-    }
-    draw()
+    byId('at', HTMLInputElement).step = constantsOf(page).intervalMs % MINUTE === 0 ? '60' : '1'
+    if (isNew) points = chartPoints(shownRounds(page), lastShownRound(page))
+    if (isNew || hasMoved()) draw()
     // The reason for a gap may have arrived.
-    select(selected)
+    else select(selected)
+  }
+
+  /** Whether the chart would look different if it was drawn again. */
+  function hasMoved(): boolean {
+    const { fromMs, toMs } = shownWindow(page)
+    return drawn === undefined || Math.abs(drawn.left(fromMs)) >= 1 || Math.abs(drawn.left(toMs) - drawn.width) >= 1
+  }
+
+  function draw(): void {
+    const window = shownWindow(page)
+    extent = extentOf(shownRounds(page), window)
+    const newest = extent?.last ?? page.rounds[0]
+    // When it is hidden, it is drawn as soon as its size is known.
+    if (newest !== undefined && box.clientWidth > 0) {
+      const { low = newest, high = newest } = extent ?? {}
+      drawn = drawChart(points, window, [Number(low.price), Number(high.price)], levelOf(page, newest))
+    }
+    if (newest !== undefined) setText(byId('chart-summary'), chartSummary(extent))
+    select(visible().find(({ ms }) => ms === selected?.ms))
+  }
+
+  function visible(): readonly Point[] {
+    const { fromMs, toMs } = shownWindow(page)
+    return points.filter(({ ms }) => ms >= fromMs && ms <= toMs)
+  }
+
+  /** Selects a point, and marks it; without one, the newest price. */
+  function select(point: Point | undefined): void {
+    selected = point
+    const pointed = point !== undefined && 'price' in point.entry ? levelOf(page, point.entry) : undefined
+    const text = point && pointText(page, point)
+    // A text above the chart would move it under the finger.
+    const isInChart = matchMedia('(hover: none)').matches || pointed === undefined
+    setText(byId('readout'), text === undefined || isInChart ? extentText(page, extent) : text)
+    if (drawn === undefined) return
+    const { left, top, width, height, newest } = drawn
+    const { value, label } = pointed ?? newest
+    const [x, y] = [left(point?.ms ?? 0), top(value)]
+    const selection = drag && { x: Math.min(drag.from, drag.to), width: Math.abs(drag.to - drag.from), height }
+    setAttributes(box, { '--x': `${x.toFixed(1)}px`, '--y': `${y.toFixed(1)}px` })
+    setAttributes(box, { '--width': `${width}px`, '--height': `${height}px` })
+    patch(byId('marks'), [
+      svg('svg', { 'aria-hidden': 'true' }, svg('rect', { ...selection, fill: 'var(--ink)', opacity: 0.08 })),
+      el('div', { class: pointed ? 'level pointed' : 'level', hidden: y < 0 || y > height }, el('span', {}, label)),
+      pointed && el('div', { class: 'hair' }),
+      isInChart && text && el('p', { class: 'tip' }, text, pointed && '. Tap again for its proof.'),
+    ])
   }
 
   function openSelected(): void {
     const { entry } = selected ?? {}
-    if (entry !== undefined) onOpen('first' in entry ? entry.first : entry.round)
+    if (entry !== undefined) openRoundNumber(page, 'first' in entry ? entry.first : entry.round)
   }
 
-  function draw(): void {
-    const window = shownWindow()
-    reset.hidden = state.zoom === null
-    if (isDrawn(window)) return
-    drawn = { points, window }
-    extent = extentOf(shownRounds(state), window)
-    const newest = extent?.last ?? state.rounds[0]
-    if (newest === undefined) return
-    const { low = newest, high = newest } = extent ?? {}
-    chart.show({ points, window, extent: [Number(low.price), Number(high.price)], newest: levelOf(newest) })
-    setText(byId('chart-summary', HTMLElement), chartSummary(extent))
-    if (!visible().includes(selected as Point)) selected = undefined
+  /** Where a pointer is, pixels, and the point next to it. */
+  function placeOf({ clientX }: PointerEvent): readonly [x: number, point: Point | undefined] {
+    const x = Math.min(Math.max(0, clientX - box.getBoundingClientRect().left), drawn?.width ?? 0)
+    return [x, drawn && nearest(points, drawn.timeAt(x))]
   }
 
-  /** Whether the chart would look the same if it was drawn again. */
-  function isDrawn({ fromMs, toMs }: TimeWindow): boolean {
-    if (drawn?.points !== points) return false
-    const { window } = drawn
-    const pixelMs = (toMs - fromMs) / Math.max(1, box.clientWidth)
-    return Math.abs(fromMs - window.fromMs) < pixelMs && Math.abs(toMs - window.toMs) < pixelMs
+  function onDown(event: PointerEvent): void {
+    if (event.button !== 0) return
+    const [x, point] = placeOf(event)
+    drag = { from: x, to: x }
+    const isNear = selected !== undefined && Math.abs((drawn?.left(selected.ms) ?? 0) - x) < FINGER_PIXELS
+    const isMarked = event.pointerType === 'touch' && (isNear || point === selected)
+    isOpening = isMarked || event.pointerType !== 'touch'
+    if (!isMarked) select(point)
   }
 
-  function shownWindow(): TimeWindow {
-    return state.zoom?.window ?? fullWindow()
-  }
-
-  function fullWindow(): TimeWindow {
-    const { network, range, rounds } = state
-    const { intervalMs = 0, quietPeriodMs = 0 } = network?.constants ?? {}
-    // Later prices cannot be committed yet: the chart would end in a gap.
-    return windowOf(range, rounds, networkNow() - quietPeriodMs, intervalMs)
-  }
-
-  /** What can be zoomed out to: once zoomed, also the time before the selected range. */
-  function widestWindow(): TimeWindow {
-    const { fromMs, toMs } = fullWindow()
-    const { zoom } = state
-    if (zoom === null) return { fromMs, toMs }
-    return { fromMs: Math.min(fromMs, 2 * zoom.window.fromMs - zoom.window.toMs), toMs }
-  }
-
-  /** Selects a point, and shows it; without one, the range of the prices. */
-  function select(point: Point | undefined): void {
-    const { entry } = point ?? {}
-    selected = point
-    const level = entry !== undefined && 'price' in entry ? levelOf(entry) : undefined
-    const text = entry && textOf(entry)
-    // A text above the chart would move it under the finger.
-    const isTouched = matchMedia('(hover: none)').matches
-    const hint = isTouched && level !== undefined ? '. Tap again for its proof.' : ''
-    const isInChart = isTouched || level === undefined
-    chart.mark(point && { point, level, text: isInChart ? `${text}${hint}` : undefined })
-    setText(byId('readout', HTMLElement), text === undefined || isInChart ? extentText() : text)
-  }
-
-  /** The lowest and the highest price, or why they are not known. */
-  function extentText(): string {
-    const { zoom, isLoaded, tableError } = state
-    const range = zoom === null ? '' : `${formatWindow(zoom.window)}: `
-    if (!isLoaded || missingBefore(state, networkNow()) !== undefined) {
-      return `${range}${tableError === null ? 'loading…' : 'low and high are not known'}`
+  function onMove(event: PointerEvent): void {
+    const [x, point] = placeOf(event)
+    if (drag !== undefined) {
+      if (Math.abs(x - drag.from) < DRAG_PIXELS) return
+      box.setPointerCapture(event.pointerId)
+      drag = { ...drag, to: x }
     }
-    if (extent === undefined) return `${range}no prices`
-    const [low, high] = [extent.low, extent.high].map(priceText)
-    const isCut = extent.count >= ROUNDS_LIMIT
-    return `${range}${isCut ? `newest ${extent.count.toLocaleString('en')} prices, ` : ''}low ${low}, high ${high}`
+    select(point)
   }
 
-  function visible(): readonly Point[] {
-    const { fromMs, toMs } = shownWindow()
-    return points.filter(({ ms }) => ms >= fromMs && ms <= toMs)
-  }
-
-  function zoomBy(factor: number): void {
-    onZoom(zoomed(centredWindow(), factor, widestWindow()))
+  function endDrag(event: PointerEvent): void {
+    const [x] = placeOf(event)
+    const { from = x } = drag ?? {}
+    drag = undefined
+    select(selected)
+    if (event.type === 'pointercancel' || drawn === undefined || Math.abs(x - from) < DRAG_PIXELS) return
+    isOpening = false
+    zoomTo({ fromMs: drawn.timeAt(Math.min(x, from)), toMs: drawn.timeAt(Math.max(x, from)) })
   }
 
   function onKey(event: KeyboardEvent): void {
-    if (event.ctrlKey || event.metaKey || event.altKey) return
+    const all = visible()
+    const at = all.findIndex((point) => point === selected)
     const actions: Readonly<Record<string, () => void>> = {
-      ArrowLeft: () => goTo((all, at) => all[(at === -1 ? all.length : at) - 1]),
-      ArrowRight: () => goTo((all, at) => all[at + 1]),
-      Home: () => goTo((all) => all[0]),
-      End: () => goTo((all) => all.at(-1)),
+      ArrowLeft: () => goTo(all[(at === -1 ? all.length : at) - 1]),
+      ArrowRight: () => goTo(all[at + 1]),
+      Home: () => goTo(all[0]),
+      End: () => goTo(all.at(-1)),
       Enter: openSelected,
       '+': () => zoomBy(0.5),
       '=': () => zoomBy(0.5),
       '-': () => zoomBy(2),
-      Escape: () => onZoom(undefined),
+      Escape: () => zoomTo(),
     }
     const action = actions[event.key]
-    if (action === undefined) return
+    if (action === undefined || event.ctrlKey || event.metaKey || event.altKey) return
     action()
     event.preventDefault()
   }
 
-  /** @param choose - one of the visible points. `at`: where the selected one is; -1 without one */
-  function goTo(choose: (all: readonly Point[], at: number) => Point | undefined): void {
-    const all = visible()
-    const point = choose(all, all.indexOf(selected as Point))
+  function goTo(point: Point | undefined): void {
     if (point === undefined) return
     select(point)
-    announce(textOf(point.entry))
+    announce(pointText(page, point))
   }
 
-  /** The window with the selected point in its middle. */
-  function centredWindow(): TimeWindow {
-    const window = shownWindow()
-    if (selected === undefined) return window
-    const half = (window.toMs - window.fromMs) / 2
-    return { fromMs: selected.ms - half, toMs: selected.ms + half }
+  /** Zooms around the selected point, or else around the middle. */
+  function zoomBy(factor: number): void {
+    const { fromMs, toMs } = shownWindow(page)
+    const shiftMs = selected === undefined ? 0 : selected.ms - (fromMs + toMs) / 2
+    const full = shownWindow({ ...page, zoom: null })
+    // Once zoomed, the time before the selected range can be reached, too.
+    const widest = page.zoom === null ? full : { ...full, fromMs: Math.min(full.fromMs, 2 * fromMs - toMs) }
+    zoomTo(zoomed({ fromMs: fromMs + shiftMs, toMs: toMs + shiftMs }, factor, widest))
   }
 
-  function priceText({ price }: RoundJson): string {
-    return displayPrice(price, decimalsIn(state.rounds))
-  }
-
-  function levelOf(round: RoundJson): Level {
-    return { value: Number(round.price), label: priceText(round) }
-  }
-
-  function textOf(entry: RoundJson | Gap): string {
-    const { pair, network } = state
-    if (!('first' in entry)) return `${formatTime(Date.parse(entry.time), networkNow())}: ${priceText(entry)}`
-    const from = formatTime(entry.first * (network?.constants?.intervalMs ?? 0), networkNow())
-    return `${from}: ${gapText(entry, reasons.textOf(pair ?? '', entry.first))}`
-  }
-
-  return { render, resize: chart.resize }
+  return { render, resize: draw }
 }
 
-/** Instead of a chart with one or two points: when the next price comes, and how to get prices more often. */
-function renderFew(state: PageState, nowMs: number): void {
-  const { network } = state
-  const isFew = hasFewPrices(state)
-  const { phase, leftMs = 0, dots = [] } = nextPrice(state, nowMs) ?? {}
-  byId('few', HTMLElement).hidden = !isFew || state.connection === 'lost'
-  for (const id of ['chart', 'chart-tools']) byId(id, HTMLElement).hidden = isFew
-  if (!isFew) return
-  const missing = (network?.constants?.minimumSigners ?? 0) - dots.filter((dot) => dot === 'signed').length
-  const text =
-    leftMs === null ? `needs ${counted(missing, 'more signature')}` : `is expected in ${duration(leftMs + 999)}`
-  const absence = phase === 'blocked' ? absenceText(state, nowMs) : ''
-  setText(byId('few-next', HTMLElement), absence || `The next price ${text}.`)
-  // No advice to beginners while something is wrong.
-  byId('few-help', HTMLElement).hidden = absence !== ''
-  byId('few-slow', HTMLElement).hidden = (network?.constants?.intervalMs ?? 0) <= 60_000
+function shownWindow(state: PageState): TimeWindow {
+  const { intervalMs, quietPeriodMs } = constantsOf(state)
+  // Later prices cannot be committed yet: the chart would end in a gap.
+  return state.zoom?.window ?? windowOf(state.range, state.rounds, state.nowMs - quietPeriodMs, intervalMs)
+}
+
+function levelOf({ rounds }: PageState, { price }: RoundJson): Level {
+  return { value: Number(price), label: displayPrice(price, decimalsIn(rounds)) }
+}
+
+function pointText(page: Page, { entry }: Point): string {
+  if ('price' in entry) return `${formatTime(Date.parse(entry.time), page.nowMs)}: ${levelOf(page, entry).label}`
+  const from = formatTime(entry.first * constantsOf(page).intervalMs, page.nowMs)
+  return `${from}: ${gapText(entry, page.reasonOf(entry.first))}`
+}
+
+/** The lowest and the highest price, or why they are not known. */
+function extentText(state: PageState, extent: Extent | undefined): string {
+  const { zoom, isLoaded, tableError } = state
+  const range = zoom === null ? '' : `${formatWindow(zoom.window)}: `
+  if (!isLoaded || missingBefore(state) !== undefined) {
+    return `${range}${tableError === null ? 'loading…' : 'low and high are not known'}`
+  }
+  if (extent === undefined) return `${range}no prices`
+  const [low, high] = [extent.low, extent.high].map((round) => levelOf(state, round).label)
+  const isCut = extent.count >= ROUNDS_LIMIT
+  return `${range}${isCut ? `newest ${extent.count.toLocaleString('en')} prices, ` : ''}low ${low}, high ${high}`
 }

@@ -1,104 +1,101 @@
 import { errorText } from './api-client.ts'
-import { byId, el, setText } from './dom.ts'
+import { type Action, type Content, byId, el, nodesOf, setText } from './dom.ts'
+import type { Page } from './page-state.ts'
 
 /** What the dialog shows now. */
 export interface DialogContent {
   readonly title: string
   /** Shown at once. */
-  readonly parts?: readonly HTMLElement[]
+  readonly parts?: Content
   /** Loads what is shown below: when the dialog opens, and whenever `version` is another one. */
-  readonly load?: () => Promise<readonly HTMLElement[]>
+  readonly load?: () => Promise<Content>
   readonly version?: string
 }
 
-/** The dialog of the page. It follows the state of the page while it is open. */
-export class Dialog {
-  readonly #dialog = byId('dialog', HTMLDialogElement)
-  readonly #title = byId('dialog-title', HTMLElement)
-  readonly #body = byId('dialog-body', HTMLElement)
-  #contentOf: (() => DialogContent | undefined) | undefined
-  #loaded: readonly HTMLElement[] = []
+/**
+ * The dialog of the page. It follows the state of the page while it is open.
+ *
+ * @param onClose - called after it was closed
+ */
+export function createDialog(currentPage: () => Page, onClose: () => void) {
+  const dialog = byId('dialog', HTMLDialogElement)
+  const body = byId('dialog-body')
+  let contentOf: Parameters<Page['open']>[0] | undefined
+  let loaded: Content
   /** What had the focus before. */
-  #opener: Element | null = null
+  let opener: Element | null = null
   /** Of what was loaded last; undefined before. */
-  #load: { readonly version: string | undefined } | undefined
+  let lastLoad: { readonly version: string | undefined } | undefined
+  dialog.addEventListener('click', ({ target }) => {
+    // The backdrop is a part of the dialog itself.
+    if (target === dialog || target === byId('dialog-close')) dialog.close()
+  })
+  dialog.addEventListener('close', () => {
+    // Something else may have opened it again.
+    if (dialog.open) return
+    contentOf = undefined
+    // The row that opened it may have left the table.
+    if (opener?.isConnected !== true) document.querySelector<HTMLElement>('main:not([hidden])')?.focus()
+    onClose()
+  })
 
-  /** @param onClose - called after it was closed */
-  constructor(onClose: () => void) {
-    byId('dialog-close', HTMLButtonElement).addEventListener('click', () => this.close())
-    this.#dialog.addEventListener('click', ({ target }) => {
-      // The backdrop.
-      if (target === this.#dialog) this.close()
-    })
-    this.#dialog.addEventListener('close', () => {
-      // Something else may have opened it again.
-      if (this.#dialog.open) return
-      this.#contentOf = undefined
-      // The row that opened it may have left the table.
-      if (this.#opener?.isConnected !== true) document.querySelector<HTMLElement>('main:not([hidden])')?.focus()
-      onClose()
-    })
+  const show: Page['open'] = (nextContentOf) => {
+    if (nextContentOf(currentPage()) === undefined) return
+    contentOf = nextContentOf
+    lastLoad = undefined
+    loaded = paragraph('Loading…')
+    body.replaceChildren()
+    update()
+    if (dialog.open) return
+    opener = document.activeElement
+    dialog.showModal()
+    byId('dialog-title').focus()
   }
 
-  /**
-   * Opens the dialog, or replaces what it shows.
-   *
-   * @param contentOf - called again whenever the page is rendered; undefined when there is nothing newer
-   */
-  show(contentOf: () => DialogContent | undefined): void {
-    if (contentOf() === undefined) return
-    this.#contentOf = contentOf
-    this.#load = undefined
-    this.#loaded = [paragraph('Loading…')]
-    this.#body.replaceChildren()
-    this.update()
-    if (this.#dialog.open) return
-    this.#opener = document.activeElement
-    this.#dialog.showModal()
-    this.#title.focus()
-  }
-
-  close(): void {
-    this.#dialog.close()
-  }
-
-  /** Shows what has changed. Everything else keeps its elements, and with them the focus and selected text. */
-  update(): void {
-    const content = this.#contentOf?.()
+  /** Replaces the parts that have changed. Unlike `patch`, it leaves what the reader has opened or selected in the others. */
+  function update(): void {
+    const content = contentOf?.(currentPage())
     if (content === undefined) return
-    const { title, parts = [], load = async () => [], version } = content
-    setText(this.#title, title)
-    if (this.#load === undefined || this.#load.version !== version) void this.#loadParts(load, version)
-    const shown = [...parts, ...this.#loaded]
+    setText(byId('dialog-title'), content.title)
+    if (lastLoad === undefined || lastLoad.version !== content.version) void loadParts(content)
+    const shown = nodesOf([content.parts, loaded])
     shown.forEach((part, at) => {
-      const present = this.#body.children[at]
-      if (present === undefined) this.#body.append(part)
+      const present = body.children[at]
+      if (present === undefined) body.append(part)
       else if (!present.isEqualNode(part)) present.replaceWith(part)
     })
-    while (this.#body.children.length > shown.length) this.#body.lastElementChild?.remove()
+    while (body.children.length > shown.length) body.lastElementChild?.remove()
   }
 
-  async #loadParts(load: NonNullable<DialogContent['load']>, version: string | undefined): Promise<void> {
-    const loading = (this.#load = { version })
-    const loaded = await load().catch((error: unknown) => [paragraph(`It could not be loaded: ${errorText(error)}.`)])
-    if (this.#load !== loading) return
-    this.#loaded = loaded
-    this.update()
+  async function loadParts({ load, version }: DialogContent): Promise<void> {
+    const thisLoad = (lastLoad = { version })
+    const parts = await load?.().catch((error: unknown) => paragraph(`It could not be loaded: ${errorText(error)}.`))
+    if (lastLoad !== thisLoad) return
+    loaded = parts
+    update()
   }
+
+  return { show, update, close: () => dialog.close() }
 }
 
 export function paragraph(text: string, className?: string): HTMLElement {
   return el('p', { class: className }, text)
 }
 
-export function list(texts: readonly string[]): HTMLElement {
-  return el('ul', {}, ...texts.map((text) => el('li', {}, text)))
+export function list(items: readonly Content[], className?: string): HTMLElement {
+  return el('ul', { class: className }, ...items.map((item) => el('li', {}, item)))
 }
 
-export type FactList = readonly (readonly [name: string, value: string])[]
+export function button(label: string, onclick: Action): HTMLButtonElement {
+  return el('button', { type: 'button', onclick }, label)
+}
 
-export function factList(facts: FactList): HTMLElement {
-  return el('dl', { class: 'facts' }, ...facts.flatMap(([name, value]) => [el('dt', {}, name), el('dd', {}, value)]))
+/** Facts by their names; null for those that are not known. */
+export type Facts = Readonly<Record<string, string | null>>
+
+export function factList(facts: Facts): HTMLElement {
+  const known = Object.entries(facts).filter(([, value]) => value !== null)
+  return el('dl', { class: 'facts' }, ...known.map(([name, value]) => [el('dt', {}, name), el('dd', {}, value)]))
 }
 
 /** A file for auditors that verifies itself offline. @param id - of the price */
@@ -109,21 +106,19 @@ export function receiptLink(id: string, text = 'Save receipt'): HTMLElement {
 /** Text to be copied, such as code. */
 export function copyBlock(title: string, content: string): HTMLElement {
   const text = el('pre', { tabindex: 0, 'aria-label': title }, content)
-  const button = copyButton(text, 'Copy')
-  button.ariaLabel = `Copy: ${title}`
-  return el('section', { class: 'copy-block' }, el('h3', {}, title), button, text)
+  const copy = copyButton(text, 'Copy')
+  copy.ariaLabel = `Copy: ${title}`
+  return el('section', { class: 'copy-block' }, el('h3', {}, title), copy, text)
 }
 
 /** A button that copies the text of an element. */
 export function copyButton(text: HTMLElement, label: string): HTMLButtonElement {
-  const button = el('button', { type: 'button' }, label)
-  button.addEventListener('click', () => {
-    const selection = getSelection()
-    selection?.selectAllChildren(text)
+  const copy = button(label, () => {
+    getSelection()?.selectAllChildren(text)
     // Browsers have `navigator.clipboard` on secure pages only, and many nodes are opened by http and an IP address.
     const isCopied = document.execCommand('copy')
-    setText(button, isCopied ? 'Copied' : 'Press Ctrl+C')
-    if (isCopied) selection?.removeAllRanges()
+    setText(copy, isCopied ? 'Copied' : 'Press Ctrl+C')
+    if (isCopied) getSelection()?.removeAllRanges()
   })
-  return button
+  return copy
 }

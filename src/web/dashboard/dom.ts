@@ -1,48 +1,84 @@
-const SVG = 'http://www.w3.org/2000/svg'
-
-type Attributes = Readonly<Record<string, string | number | boolean | undefined>>
+/** Text is never markup, so that text of other nodes is safe. Nothing is shown for `false`, null and undefined. */
+export type Content = Node | string | false | null | undefined | readonly Content[]
 
 /**
- * Creates an element. Children that are text become text nodes, never markup, so that text of other nodes is safe.
- * `true` is an attribute without a value; `false` and undefined leave it out.
+ * `true` is an attribute without a value; `false` and undefined leave it out. A list has the names of classes, of which those that
+ * are `false` are left out. Names with `--` are variables for the style sheet.
  */
+type Attributes = Readonly<Record<string, string | number | boolean | undefined | readonly (string | false)[] | Action>>
+
+/** What a click does: the value of `onclick`. */
+export type Action = (event: MouseEvent) => void
+
 export function el<Tag extends keyof HTMLElementTagNameMap>(
   tag: Tag,
   attributes: Attributes = {},
   ...children: readonly Content[]
 ): HTMLElementTagNameMap[Tag] {
-  const element = document.createElement(tag)
-  setAttributes(element, attributes)
-  element.append(...children)
-  return element
+  return filled(document.createElement(tag), attributes, children)
 }
 
-/** Creates an SVG element. */
-export function svg<Tag extends keyof SVGElementTagNameMap>(
-  tag: Tag,
-  attributes: Attributes = {},
+export function svg(
+  tag: keyof SVGElementTagNameMap,
+  attributes: Attributes,
   ...children: readonly Content[]
-): SVGElementTagNameMap[Tag] {
-  const element = document.createElementNS(SVG, tag)
+): SVGElement {
+  return filled(document.createElementNS('http://www.w3.org/2000/svg', tag), attributes, children)
+}
+
+function filled<E extends HTMLElement | SVGElement>(element: E, attributes: Attributes, content: Content): E {
   setAttributes(element, attributes)
-  element.append(...children)
+  element.append(...nodesOf(content))
   return element
 }
 
-export type Content = Node | string
-
-/** A table that does not change. */
-export function table(headings: readonly string[], rows: readonly (readonly Content[])[]): HTMLTableElement {
-  const head = el('tr', {}, ...headings.map((text) => el('th', { scope: 'col' }, text)))
-  const lines = rows.map((cells) => el('tr', {}, ...cells.map((cell) => el('td', {}, cell))))
-  return el('table', {}, el('thead', {}, head), el('tbody', {}, ...lines))
+export function nodesOf(content: Content): readonly Node[] {
+  if (content instanceof Node) return [content]
+  if (!content) return []
+  return typeof content === 'string' ? [new Text(content)] : content.flatMap(nodesOf)
 }
 
-export function setAttributes(element: Element, attributes: Attributes): void {
+export function setAttributes(element: HTMLElement | SVGElement, attributes: Attributes): void {
   for (const [name, value] of Object.entries(attributes)) {
     if (value === undefined || value === false) element.removeAttribute(name)
+    else if (typeof value === 'function') Object.assign(element, { [name]: value })
+    else if (typeof value === 'object') element.setAttribute(name, value.filter(Boolean).join(' '))
+    else if (name.startsWith('--')) element.style.setProperty(name, String(value))
     else element.setAttribute(name, value === true ? '' : String(value))
   }
+}
+
+/**
+ * Shows new content in an element. A node that is there already, by its tag and its `data-key` or `id`, is changed only where it
+ * differs: the focus and selected text stay, and screen readers announce nothing else.
+ */
+export function patch(parent: Node, ...content: readonly Content[]): void {
+  const unused = Map.groupBy(Array.from(parent.childNodes), identityOf)
+  const children = nodesOf(content).map((next) => patched(unused.get(identityOf(next))?.shift(), next))
+  for (const node of [...unused.values()].flat()) node.remove()
+  children.forEach((child, at) => {
+    if (parent.childNodes[at] !== child) parent.insertBefore(child, parent.childNodes[at] ?? null)
+  })
+}
+
+const isElement = (node: Node): node is HTMLElement | SVGElement => node instanceof Element
+
+function identityOf(node: Node): string {
+  return isElement(node) ? `${node.tagName} ${node.dataset['key'] ?? node.id}` : 'text'
+}
+
+function patched(present: Node | undefined, next: Node): Node {
+  if (present === undefined) return next
+  if (present.nodeValue !== next.nodeValue) present.nodeValue = next.nodeValue
+  if (!isElement(present) || !isElement(next)) return present
+  for (const name of [...present.getAttributeNames(), ...next.getAttributeNames()]) {
+    if (present.getAttribute(name) === next.getAttribute(name)) continue
+    // The content security policy forbids setting this attribute.
+    if (name === 'style') present.style.cssText = next.style.cssText
+    else setAttributes(present, { [name]: next.getAttribute(name) ?? undefined })
+  }
+  patch(Object.assign(present, { onclick: next.onclick }), Array.from(next.childNodes))
+  return present
 }
 
 /** Changes a text only when it differs: screen readers announce every change. */
@@ -51,15 +87,15 @@ export function setText(element: Element, text: string): void {
 }
 
 /** Shows a text in an element of the page, which is hidden without one. */
-export function showText(id: string, text: string): HTMLElement {
-  const element = byId(id, HTMLElement)
-  element.hidden = text === ''
-  setText(element, text)
-  return element
+export function showText(id: string, text: string, attributes: Attributes = {}): void {
+  setAttributes(byId(id), { ...attributes, hidden: text === '' })
+  setText(byId(id), text)
 }
 
-/** @throws {Error} when index.html has no such element */
-export function byId<E extends Element>(id: string, kind: new () => E): E {
+/** @throws {Error} when the page has no such element */
+export function byId(id: string): HTMLElement
+export function byId<E extends Element>(id: string, kind: new () => E): E
+export function byId(id: string, kind: new () => Element = HTMLElement): Element {
   const found = document.getElementById(id)
   if (found instanceof kind) return found
   throw new Error(`the page has no ${id}`)
@@ -67,5 +103,5 @@ export function byId<E extends Element>(id: string, kind: new () => E): E {
 
 /** Announces a message to screen readers. */
 export function announce(message: string): void {
-  setText(byId('announcer', HTMLElement), message)
+  setText(byId('announcer'), message)
 }

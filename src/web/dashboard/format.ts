@@ -39,7 +39,7 @@ export function localText(sentence: string, nowMs = Date.now()): string {
     .replace(/\b\d{4}-\d\d-\d\dT[\d:.]+Z/g, (time) => formatTime(Date.parse(time), nowMs))
 }
 
-const SECOND = 1_000
+export const SECOND = 1_000
 export const MINUTE = 60 * SECOND
 export const HOUR = 60 * MINUTE
 export const DAY = 24 * HOUR
@@ -86,15 +86,22 @@ export function formatTime(timeMs: number, nowMs: number): string {
   return Number.isFinite(timeMs) ? `${localTime(timeMs, nowMs)} ${zoneOf(timeMs)}` : 'invalid time'
 }
 
+const WITH_SECONDS = /(:\d\d):\d\d/
+
 /** As {@link formatTime}, to the minute. */
 export function formatMinute(timeMs: number, nowMs: number): string {
-  return formatTime(timeMs, nowMs).replace(/(:\d\d):\d\d/, '$1')
+  return formatTime(timeMs, nowMs).replace(WITH_SECONDS, '$1')
 }
 
 /** As {@link formatTime}, in a column whose head names the zone of now: summer time has another one. */
 export function timeCell(timeMs: number, nowMs: number): string {
   const isSame = Number.isFinite(timeMs) && zoneOf(timeMs) === zoneOf(nowMs)
   return isSame ? localTime(timeMs, nowMs) : formatTime(timeMs, nowMs)
+}
+
+/** As {@link timeCell}, with seconds only if rounds are shorter than minutes. */
+export function timeText(ms: number, intervalMs: number, nowMs: number): string {
+  return intervalMs % MINUTE === 0 ? timeCell(ms, nowMs).replace(WITH_SECONDS, '$1') : timeCell(ms, nowMs)
 }
 
 function localTime(timeMs: number, nowMs: number): string {
@@ -129,13 +136,10 @@ export function formatWindow({ fromMs, toMs }: { readonly fromMs: number; readon
 
 const HOURS_AND_MINUTES = new Intl.DateTimeFormat('en-GB', { hour: '2-digit', minute: '2-digit' })
 
-/** Labels of a time axis. @param splits - seconds since the Unix epoch, `step` seconds apart */
-export function timeLabels(splits: readonly number[], step: number): string[] {
-  return splits.map((seconds) => {
-    const ms = seconds * 1_000
-    if (step * SECOND >= DAY || HOURS_AND_MINUTES.format(ms) === '00:00') return DATE.format(ms)
-    return (step < 60 ? TIME : HOURS_AND_MINUTES).format(ms)
-  })
+/** A label of a time axis. @param stepMs - how far labels are apart */
+export function timeLabel(ms: number, stepMs: number): string {
+  if (stepMs >= DAY || HOURS_AND_MINUTES.format(ms) === '00:00') return DATE.format(ms)
+  return (stepMs < MINUTE ? TIME : HOURS_AND_MINUTES).format(ms)
 }
 
 /** Labels of a price axis with all decimals of `step`: a rounded label would be wrong. */

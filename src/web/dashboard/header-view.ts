@@ -1,19 +1,12 @@
-import { byId, setAttributes, setText, showText } from './dom.ts'
-import { zoneOf } from './format.ts'
+import { byId, setAttributes, showText } from './dom.ts'
 import type { PageState } from './page-state.ts'
 import { attendanceOf, faultsOf, isStarting } from './signers.ts'
 
-/** Names the time zone in the heads of columns with times. */
-export function showZone(nowMs: number): void {
-  for (const element of document.querySelectorAll('.zone')) setText(element, zoneOf(nowMs))
-}
-
 /** Shows the state of the connection and of the signers, with a link to the view for operators. */
-export function renderHeader(state: PageState, nowMs: number): void {
-  showZone(nowMs)
+export function renderHeader(state: PageState): void {
   showSimulated(state.network?.simulated === true)
-  const { text, isWell } = summaryOf(state, nowMs)
-  Object.assign(showText('summary', text).dataset, { connection: state.connection, well: isWell })
+  const { text, isWell } = summaryOf(state)
+  showText('summary', text, { 'data-connection': state.connection, class: ['summary', !isWell && 'warn'] })
 }
 
 /** Other pages do not have the text, since previews of saved ones show hidden texts, too. */
@@ -22,24 +15,22 @@ export function showSimulated(isSimulated: boolean): void {
 }
 
 /** The connection, this node and the signers in a few words. */
-export function summaryOf(state: PageState, nowMs: number): { readonly text: string; readonly isWell: boolean } {
+export function summaryOf(state: PageState): { readonly text: string; readonly isWell: boolean } {
   const { network, connection } = state
   if (connection === 'lost') return { text: 'no connection', isWell: false }
   if (network === null) return { text: state.networkError ?? 'connecting…', isWell: state.networkError === null }
   if (faultsOf(state).own.length > 0) return { text: 'this node has problems', isWell: false }
-  const { signers, absent, conditions } = attendanceOf(state, nowMs)
-  const isReady = network.health.ready || isStarting(state, nowMs)
-  return {
-    text: `${signers.length - absent.length} of ${signers.length} signers online`,
-    isWell: isReady && [...conditions.values()].every((condition) => condition === 'here'),
-  }
+  const { signers, present, conditions } = attendanceOf(state)
+  const isReady = network.health.ready || isStarting(state)
+  const isWell = isReady && [...conditions.values()].every((condition) => condition === 'here')
+  return { text: `${present} of ${signers.length} signers online`, isWell }
 }
 
 const THEME_KEY = 'gossip-price-theme'
 
 /** The button for light and dark colours; `early.js` applies the stored choice. */
 export function initThemeButton(): void {
-  const button = byId('theme', HTMLButtonElement)
+  const button = byId('theme')
   const { dataset } = document.documentElement
   const system = matchMedia('(prefers-color-scheme: dark)')
   const isDark = (): boolean => (dataset['theme'] ?? (system.matches ? 'dark' : 'light')) === 'dark'

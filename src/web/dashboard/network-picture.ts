@@ -1,97 +1,180 @@
-import { svg } from './dom.ts'
+import type { SeenNode } from './api-types.ts'
+import { type Content, svg } from './dom.ts'
 import { type SignerNames, shortHex, shortPeerId } from './format.ts'
-import { type NetworkLayout, type PlacedNode, RADIUS, SIZE, labelledNodes } from './network-layout.ts'
-import { CONDITION_TEXTS, conditionOf } from './node-text.ts'
+import { CONDITION_TEXTS, bootstrapState, conditionOf } from './node-text.ts'
+import type { PageState } from './page-state.ts'
 
+/** The side of the square in which nodes are placed, and the radius of their circle. */
+export const SIZE = 370
+export const RADIUS = 128
 const WIDTH = 480
+/** With more links, they are paler. */
 const DENSE = 30
-const TEXT_HEIGHT = 15
-/** Between the centre of a node and its label. */
-const LABEL_GAP = 18
 /** Of a node; less when there are many, so that they do not touch. */
 const MAXIMUM_RADIUS = 9
 const CLEARANCE = 0.34
+/** Peers without a status: those that most nodes report. Limited, since a node can report any. */
+const SILENT_LIMIT = 8
 
-/** Highlights a node and its connections; none when undefined. */
-export function highlight(parent: HTMLElement, key = ''): void {
-  const parts = Array.from(parent.querySelectorAll<SVGElement>('[data-key]'), (part) => {
-    return { part, ends: part.dataset['key']?.split(' ') ?? [] }
-  })
-  const links = parts.filter(({ ends }) => ends.length === 2 && ends.includes(key))
-  const near = new Set(links.flatMap(({ ends }) => ends))
-  parent.firstElementChild?.classList.toggle('pointed', links.length > 0)
-  for (const { part, ends } of parts) {
-    part.classList.toggle('near', ends.length === 2 ? ends.includes(key) : near.has(ends.join()))
-  }
+/** The position of a node in the diagram, in units of its view box. */
+interface PlacedNode {
+  /** Its signer; its peer id if it sends no status. */
+  readonly key: string
+  /** Undefined for a peer that sends no status. */
+  readonly node: SeenNode | undefined
+  /** Undefined unless it is a bootstrap node. */
+  readonly bootstrap: 'connected' | 'gone' | undefined
+  readonly isSelf: boolean
+  readonly x: number
+  readonly y: number
+  /** Its direction from the centre. */
+  readonly cos: number
+  readonly sin: number
 }
 
-/** The key of the node at which an event happened. */
-export function keyOf({ target }: Event): string | undefined {
-  return target instanceof Element ? target.closest<SVGElement>('.node')?.dataset['key'] : undefined
+interface PlacedLink {
+  readonly from: PlacedNode
+  readonly to: PlacedNode
+  /** Through a relay; known only for connections of this node. */
+  readonly isRelayed: boolean
 }
 
-/** The network as a diagram. The table beside it has the same information for keyboards and screen readers. */
-export function networkPicture({ nodes, links }: NetworkLayout, summary: string, names: SignerNames): SVGElement {
-  const margin = (WIDTH - SIZE) / 2
-  const root = svg('svg', {
-    viewBox: `${-margin} ${Math.round(middleOf(nodes) - SIZE / 2)} ${WIDTH} ${SIZE}`,
-    role: 'img',
-    class: links.length > DENSE ? 'dense' : undefined,
-    'aria-label': `Diagram of the network: ${summary}`,
-  })
-  for (const { from, to, isRelayed } of links) {
-    const isDead = from.node?.state === 'gone' || to.node?.state === 'gone'
-    // Curves towards the centre keep links apart from each other.
-    const [bendX, bendY] = [(from.x + to.x) / 2, (from.y + to.y) / 2].map((half) => half + (SIZE / 2 - half) * 0.35)
-    root.append(
-      svg('path', {
-        class: `link${isDead ? ' dead' : isRelayed ? ' relayed' : ''}`,
-        'data-key': `${from.key} ${to.key}`,
-        d: `M${from.x} ${from.y}Q${bendX} ${bendY} ${to.x} ${to.y}`,
-      }),
-    )
-  }
+/**
+ * The network as a diagram, in which the node that is pointed at and its connections stand out. The table beside it has the same
+ * information for keyboards and screen readers.
+ */
+export function networkPicture(state: PageState, summary: string, open: (key: string) => void): SVGElement {
+  const nodes = placedNodes(state)
+  const links = placedLinks(state, nodes)
+  const isPointed = ({ from, to }: PlacedLink): boolean => from.key === state.pointed || to.key === state.pointed
+  const near = new Set(links.filter(isPointed).flatMap(({ from, to }) => [from, to]))
   const labelled = labelledNodes(nodes)
   const size = Math.min(MAXIMUM_RADIUS, (CLEARANCE * 2 * Math.PI * RADIUS) / nodes.length)
-  for (const node of nodes) {
-    const group = nodeElement(node, size)
-    if (labelled.includes(node)) group.append(label(node, names))
-    root.append(group)
-  }
-  return root
-}
-
-/** Between the highest and the lowest node, which is not the centre of the circle when their number is odd. */
-function middleOf(nodes: NetworkLayout['nodes']): number {
+  const paths = links.map((link) => linkPath(link, isPointed(link)))
+  const groups = nodes.map((node) => {
+    const attributes = { class: [...classesOf(node), near.has(node) && 'near'], 'data-key': node.key }
+    const name = labelled.includes(node) && label(node, state.network?.names)
+    return svg('g', { ...attributes, onclick: () => open(node.key) }, nodeShapes(node, size), name)
+  })
+  // Between the highest and the lowest node, which is not the centre of the circle when their number is odd.
   const heights = nodes.map(({ y }) => y)
-  return nodes.length === 0 ? SIZE / 2 : (Math.min(...heights) + Math.max(...heights)) / 2
+  const middle = nodes.length === 0 ? SIZE / 2 : (Math.min(...heights) + Math.max(...heights)) / 2
+  const viewBox = `${(SIZE - WIDTH) / 2} ${Math.round(middle - SIZE / 2)} ${WIDTH} ${SIZE}`
+  const classes = ['picture', links.length > DENSE && 'dense', near.size > 0 && 'pointed']
+  const attributes = { viewBox, role: 'img', class: classes, 'aria-label': `Diagram of the network: ${summary}` }
+  return svg('svg', attributes, paths, groups)
 }
 
-function nodeElement(placed: PlacedNode, size: number): SVGElement {
-  const { key, node, bootstrap, x, y, isSelf } = placed
+/** Arranges the nodes in a circle by signer, with this node on top: the same network always has the same layout. */
+export function placedNodes(state: PageState): readonly PlacedNode[] {
+  const keys = [...[...state.nodes.keys()].toSorted(), ...silentPeers(state)]
+  const ownKey = state.network?.self ?? state.selfPeerId ?? ''
+  const top = Math.max(0, keys.indexOf(ownKey))
+  return keys.map((key, at) => {
+    const angle = (2 * Math.PI * (at - top)) / keys.length - Math.PI / 2
+    const [cos, sin] = [Math.cos(angle), Math.sin(angle)]
+    const [x, y] = [SIZE / 2 + RADIUS * cos, SIZE / 2 + RADIUS * sin]
+    const node = state.nodes.get(key)?.node
+    const bootstrap = node === undefined ? bootstrapState(key, state) : undefined
+    return { key, node, bootstrap, isSelf: key === ownKey, x, y, cos, sin }
+  })
+}
+
+/** Peers that send no status: those that nodes report, bootstrap nodes, and maybe this one. */
+function silentPeers({ nodes, network, bootstraps, selfPeerId }: PageState): readonly string[] {
+  const { links = [] } = network ?? {}
+  const known = new Set(Array.from(nodes.values(), ({ node }) => node.peerId))
+  const certain = new Set([...bootstraps.keys(), ...(selfPeerId === null ? [] : [selfPeerId])])
+  const reports = new Map<string, number>()
+  for (const { from, to } of links) {
+    // What this node reports counts more than all others.
+    const weight = from === selfPeerId ? links.length : 1
+    for (const peerId of [from, to]) reports.set(peerId, (reports.get(peerId) ?? 0) + weight)
+  }
+  const reported = [...reports]
+    .filter(([peerId]) => !known.has(peerId) && !certain.has(peerId))
+    .toSorted((a, b) => b[1] - a[1] || (a[0] < b[0] ? -1 : 1))
+    .slice(0, SILENT_LIMIT)
+  return [...reported.map(([peerId]) => peerId), ...certain].filter((peerId) => !known.has(peerId)).toSorted()
+}
+
+/** A link that both ends report is drawn once. */
+export function placedLinks({ network }: PageState, nodes: readonly PlacedNode[]): readonly PlacedLink[] {
+  // Another signer may claim the peer id of this node, whose links are its own.
+  const claims = nodes.toSorted((a, b) => Number(a.isSelf) - Number(b.isSelf))
+  const places = new Map(claims.map((placed) => [placed.node?.peerId ?? placed.key, placed]))
+  const found = new Map<string, PlacedLink>()
+  for (const link of network?.links ?? []) {
+    const ends = [link.from, link.to].toSorted()
+    const [from, to] = ends.map((peerId) => places.get(peerId))
+    if (from === undefined || to === undefined || from === to) continue
+    const other = from.isSelf ? to : to.isSelf ? from : undefined
+    found.set(ends.join(' '), { from, to, isRelayed: other?.node?.connection === 'relayed' })
+  }
+  return [...found.values()]
+}
+
+function linkPath({ from, to, isRelayed }: PlacedLink, isNear: boolean): SVGElement {
+  const isDead = from.node?.state === 'gone' || to.node?.state === 'gone'
+  // Curves towards the centre keep links apart from each other.
+  const [bendX, bendY] = [(from.x + to.x) / 2, (from.y + to.y) / 2].map((half) => half + (SIZE / 2 - half) * 0.35)
+  const d = `M${from.x} ${from.y}Q${bendX} ${bendY} ${to.x} ${to.y}`
+  return svg('path', { class: ['link', isDead ? 'dead' : isRelayed && 'relayed', isNear && 'near'], d })
+}
+
+function classesOf({ node, bootstrap, isSelf }: PlacedNode): readonly (string | false)[] {
   const condition = node && conditionOf(node)
   const kind = condition ?? (bootstrap === undefined ? 'silent' : `bootstrap ${bootstrap}`)
-  const indirect = condition === 'here' && node?.connection === 'indirect' ? ' indirect' : ''
-  const group = svg('g', { class: `node ${kind}${indirect}${isSelf ? ' self' : ''}`, 'data-key': key })
-  group.append(svg('circle', { class: 'reach', cx: x, cy: y, r: 2 * size }))
-  if (isSelf) group.append(svg('circle', { class: 'halo', cx: x, cy: y, r: size + 4.5 }))
-  const circle = { class: 'body', cx: x, cy: y, r: node === undefined ? 0.55 * size : size }
-  const diamond = { class: 'body', d: `M${x} ${y - size}l${size} ${size}l${-size} ${size}l${-size} ${-size}z` }
-  group.append(bootstrap === undefined ? svg('circle', circle) : svg('path', diamond))
-  if (condition === 'behind')
-    group.append(svg('path', { class: 'half', d: `M${x} ${y - size}a${size} ${size} 0 0 1 0 ${2 * size}z` }))
-  if (condition === 'gone') {
-    const arm = 0.45 * size
-    const d = `M${x - arm} ${y - arm}l${2 * arm} ${2 * arm}m0 ${-2 * arm}l${-2 * arm} ${2 * arm}`
-    group.append(svg('path', { class: 'gone-cross', d }))
-  }
-  return group
+  return ['node', kind, condition === 'here' && node?.connection === 'indirect' && 'indirect', isSelf && 'self']
 }
 
+function nodeShapes({ node, bootstrap, x, y, isSelf }: PlacedNode, size: number): Content {
+  const condition = node && conditionOf(node)
+  const centre = { cx: x, cy: y }
+  const radius = node === undefined ? 0.55 * size : size
+  const diamond = `M${x} ${y - size}l${size} ${size}l${-size} ${size}l${-size} ${-size}z`
+  const arm = 0.45 * size
+  const cross = `M${x - arm} ${y - arm}l${2 * arm} ${2 * arm}m0 ${-2 * arm}l${-2 * arm} ${2 * arm}`
+  return [
+    // Pointers reach the node here, too.
+    svg('circle', { ...centre, r: 2 * size, fill: 'transparent' }),
+    isSelf && svg('circle', { ...centre, r: size + 4.5, fill: 'none', stroke: 'var(--good)', 'stroke-width': 1.2 }),
+    bootstrap ? svg('path', { class: 'body', d: diamond }) : svg('circle', { class: 'body', ...centre, r: radius }),
+    condition === 'behind' &&
+      svg('path', { class: 'half', d: `M${x} ${y - size}a${size} ${size} 0 0 1 0 ${2 * size}z` }),
+    condition === 'gone' && svg('path', { d: cross, stroke: 'var(--bad)', 'stroke-width': 1.8 }),
+  ]
+}
+
+/** With more nodes, only those that differ from others have a label. */
+const LABELLED = 16
+/** Of a label with two lines. */
+const LABEL_WIDTH = 95
+const LABEL_HEIGHT = 32
+const TEXT_HEIGHT = 15
+/** Between the centre of a node and its label. */
+const LABEL_GAP = 18
 /** More characters do not fit beside the diagram. */
 const NAME_LENGTH = 15
 
-function label(placed: PlacedNode, names: SignerNames): SVGElement {
+/** Nodes with a label. Of many, these are the ones with a problem, this one and bootstrap nodes, unless it covers another one. */
+export function labelledNodes(nodes: readonly PlacedNode[]): readonly PlacedNode[] {
+  if (nodes.length <= LABELLED) return nodes
+  const ranked = [
+    ...nodes.filter(({ node }) => node !== undefined && conditionOf(node) !== 'here'),
+    ...nodes.filter(({ isSelf }) => isSelf),
+    ...nodes.filter(({ bootstrap }) => bootstrap),
+  ]
+  const labelled: PlacedNode[] = []
+  for (const node of ranked) {
+    const covers = ({ x, y }: PlacedNode): boolean =>
+      Math.abs(node.x - x) < LABEL_WIDTH && Math.abs(node.y - y) < LABEL_HEIGHT
+    if (!labelled.some(covers)) labelled.push(node)
+  }
+  return labelled
+}
+
+function label(placed: PlacedNode, names: SignerNames = {}): SVGElement {
   const { node, key, x, y, cos, sin } = placed
   const known = names[node?.signer ?? '']
   const characters = Array.from(new Intl.Segmenter().segment(known ?? ''), ({ segment }) => segment)
@@ -101,26 +184,21 @@ function label(placed: PlacedNode, names: SignerNames): SVGElement {
   // Away from the centre: beside its node, or near the top and the bottom above or below it.
   const half = (second === '' ? 0.5 : 1) * TEXT_HEIGHT
   const [labelX, top] = [x + LABEL_GAP * cos, y + (LABEL_GAP + half * Math.abs(sin)) * sin - half]
-  return svg(
-    'text',
-    {
-      x: labelX,
-      y: top + 0.8 * TEXT_HEIGHT,
-      'text-anchor': Math.abs(cos) < 0.12 ? 'middle' : cos > 0 ? 'start' : 'end',
-    },
-    svg('tspan', { class: known === undefined ? 'hex' : undefined }, name),
-    ...(second === '' ? [] : [svg('tspan', { class: 'second', x: labelX, dy: TEXT_HEIGHT }, second)]),
-  )
+  const anchor = Math.abs(cos) < 0.12 ? 'middle' : cos > 0 ? 'start' : 'end'
+  return svg('text', { x: labelX, y: top + 0.8 * TEXT_HEIGHT, 'text-anchor': anchor }, [
+    svg('tspan', { class: known === undefined && 'hex' }, name),
+    second && svg('tspan', { class: 'second', x: labelX, dy: TEXT_HEIGHT }, second),
+  ])
 }
 
 /** What distinguishes a node from the others. */
 function secondLine({ node, bootstrap, isSelf }: PlacedNode): string {
-  const condition = node === undefined ? undefined : conditionOf(node)
-  return [
-    ...(isSelf ? ['this node'] : node?.listed === false ? ['observer'] : []),
-    ...(bootstrap === undefined ? [] : ['bootstrap']),
-    ...(bootstrap === 'gone' ? [CONDITION_TEXTS.gone] : []),
-    ...(condition === undefined || condition === 'here' ? [] : [CONDITION_TEXTS[condition]]),
-    ...(node === undefined && bootstrap === undefined && !isSelf ? ['no status'] : []),
-  ].join(', ')
+  const condition = node === undefined ? bootstrap : conditionOf(node)
+  const parts = [
+    isSelf ? 'this node' : node?.listed === false && 'observer',
+    bootstrap && 'bootstrap',
+    condition === undefined && !isSelf && 'no status',
+    condition !== 'here' && condition !== 'connected' && condition && CONDITION_TEXTS[condition],
+  ]
+  return parts.filter(Boolean).join(', ')
 }

@@ -1,14 +1,13 @@
 import { clockError, counted, enumerated } from '../../lib/text.ts'
-import type { Link, NodeState, SeenNode } from './api-types.ts'
-import { type DialogContent, type FactList, factList } from './dialog.ts'
-import { el, table } from './dom.ts'
+import type { Network, SeenNode } from './api-types.ts'
+import { type DialogContent, type Facts, factList } from './dialog.ts'
+import { type Content, el } from './dom.ts'
 import { type SignerNames, ago, duration, formatTime, shortPeerId, signerText, timeCell } from './format.ts'
-import { networkNow } from './network-time.ts'
 import type { BootstrapNode, HeldNode, PageState } from './page-state.ts'
-import { signerCell } from './table-view.ts'
+import { signerCell, table } from './table-view.ts'
 
 /** The condition of a node as seen by this page's node. */
-export type NodeCondition = NodeState | 'unconnected' | 'unknown'
+export type NodeCondition = SeenNode['state'] | 'unconnected' | 'unknown'
 
 export function conditionOf({ state, connection }: Pick<SeenNode, 'state' | 'connection'>): NodeCondition {
   return connection === 'none' && state !== 'gone' ? 'unconnected' : state
@@ -38,45 +37,40 @@ export function networkSummary(nodes: readonly SeenNode[], signers: ReadonlyMap<
   return [`${count('here') + count('behind')} of ${counted(all.length, 'node')} online`, ...others].join(', ')
 }
 
-/** What is known about the peers of a network. */
-export interface PeerDetails {
-  readonly nodes: readonly SeenNode[]
-  /** By peer id. */
-  readonly bootstraps: ReadonlyMap<string, 'connected' | 'gone'>
-  readonly links: readonly Link[]
-  readonly names?: SignerNames | undefined
-}
-
-/** @returns bootstrap nodes that are or were connected, and this page's node if it is one, among the others */
-export function peerDetailsOf({ network, nodes, bootstraps, selfPeerId }: PageState): PeerDetails {
-  const states = new Map<string, 'connected' | 'gone'>()
-  for (const [peerId, { isConnected }] of bootstraps) states.set(peerId, isConnected ? 'connected' : 'gone')
-  if (network?.role === 'bootstrap' && selfPeerId !== null) states.set(selfPeerId, 'connected')
-  const { links = [], names } = network ?? {}
-  return { nodes: Array.from(nodes.values(), ({ node }) => node), bootstraps: states, links, names }
+/** Of a bootstrap node that is or was connected, or is this page's node; undefined for other peers. */
+export function bootstrapState(
+  peerId: string,
+  { network, bootstraps, selfPeerId }: PageState,
+): 'connected' | 'gone' | undefined {
+  const known = bootstraps.get(peerId)
+  if (network?.role === 'bootstrap' && peerId === selfPeerId) return 'connected'
+  return known && (known.isConnected ? 'connected' : 'gone')
 }
 
 /** The peers that a peer is connected to, as either side reports. */
-export function peersOf(peerId: string, links: readonly Link[]): readonly string[] {
+export function peersOf(peerId: string, links: Network['links'] = []): readonly string[] {
   const ends = links.flatMap(({ from, to }) => (from === peerId ? [to] : to === peerId ? [from] : []))
   return [...new Set(ends)].filter((other) => other !== peerId)
 }
 
+function nodeWith(peerId: string, { nodes }: PageState): SeenNode | undefined {
+  return [...nodes.values()].find(({ node }) => node.peerId === peerId)?.node
+}
+
 /** A peer by its signer, or by its peer id. */
-function nameOf(peerId: string, { nodes, bootstraps, names }: PeerDetails): string {
-  const node = nodes.find((known) => known.peerId === peerId)
-  if (node !== undefined) return signerText(node.signer, names)
-  return `${bootstraps.has(peerId) ? 'bootstrap node' : 'peer'} ${shortPeerId(peerId)}`
+function nameOf(peerId: string, state: PageState): string {
+  const node = nodeWith(peerId, state)
+  if (node !== undefined) return signerText(node.signer, state.network?.names)
+  return `${bootstrapState(peerId, state) ? 'bootstrap node' : 'peer'} ${shortPeerId(peerId)}`
 }
 
 /** A peer and its connections in one sentence. */
-export function peerSummary(peerId: string, known: PeerDetails): string {
-  const node = known.nodes.find((each) => each.peerId === peerId)
-  const peers = peersOf(peerId, known.links).map((peer) => nameOf(peer, known))
+export function peerSummary(peerId: string, state: PageState): string {
+  const node = nodeWith(peerId, state)
+  const peers = peersOf(peerId, state.network?.links).map((peer) => nameOf(peer, state))
   const connections = peers.length === 0 ? 'no known connections' : `connected to ${enumerated(peers)}`
-  const condition =
-    node === undefined ? (known.bootstraps.has(peerId) ? '' : ', no status') : `, ${conditionText(node)}`
-  return `${nameOf(peerId, known)}${condition}: ${connections}.`
+  const withoutStatus = bootstrapState(peerId, state) ? '' : ', no status'
+  return `${nameOf(peerId, state)}${node === undefined ? withoutStatus : `, ${conditionText(node)}`}: ${connections}.`
 }
 
 const CONNECTION_TEXTS = {
@@ -93,11 +87,11 @@ export function conditionText(node: SeenNode): string {
 }
 
 /** The cells of a node in the table after its name and condition. */
-export function nodeCells({ node, receivedAtMs }: HeldNode, self: string | null, nowMs: number): readonly string[] {
+export function nodeCells({ node, receivedAtMs }: HeldNode, { network, nowMs }: PageState): readonly string[] {
   const { clockOffsetMs, lastCommittedTime, uptimeMs, received } = node
   const elapsedMs = nowMs - receivedAtMs
   return [
-    node.signer === self ? '–' : ago(node.heardAgoMs + elapsedMs),
+    node.signer === network?.self ? '–' : ago(node.heardAgoMs + elapsedMs),
     clockOffsetMs === null ? '–' : clockError(clockOffsetMs),
     String(node.peers?.length ?? '–'),
     String(node.outbox ?? '–'),
@@ -108,68 +102,64 @@ export function nodeCells({ node, receivedAtMs }: HeldNode, self: string | null,
 }
 
 /** Everything that is known about a node. */
-export function nodeFacts(
-  { node, receivedAtMs }: HeldNode,
-  self: string | null,
-  known: PeerDetails,
-  nowMs: number,
-): FactList {
-  const elapsedMs = nowMs - receivedAtMs
-  const { connection, uptimeMs, clockOffsetMs, outbox, lastCommittedTime, historyRoot, peers } = node
-  const facts: readonly (readonly [string, string | null])[] = [
-    ['State', `${conditionText(node)}${node.signer === self ? ', this node' : ''}`],
-    ['Connection', typeof connection === 'string' ? CONNECTION_TEXTS[connection] : null],
-    ['Name', known.names?.[node.signer] ?? null],
-    ['Signer', `${node.signer}${node.listed ? '' : ' (observer: not in the signer set)'}`],
-    ['Peer id', node.peerId],
-    ['Software', node.agent],
-    ['Last status', node.signer === self ? null : ago(node.heardAgoMs + elapsedMs)],
-    ['Uptime', uptimeMs === null ? null : duration(uptimeMs + elapsedMs)],
-    ['Clock', clockOffsetMs === null ? null : `${clockError(clockOffsetMs)}, compared with other nodes`],
-    ['Outbox', outbox === null ? null : `${counted(outbox, 'row')} not written yet`],
-    ['Last price', lastCommittedTime === null ? null : `observed ${formatTime(Date.parse(lastCommittedTime), nowMs)}`],
-    ['History root', historyRoot],
-    ['Peers', peers === null ? null : peers.map((peer) => nameOf(peer, known)).join(', ') || 'none'],
-  ]
-  return facts.flatMap(([name, value]) => (value === null ? [] : [[name, value] as const]))
+export function nodeFacts({ node, receivedAtMs }: HeldNode, state: PageState): Facts {
+  const { network, nowMs } = state
+  const [isSelf, elapsedMs] = [node.signer === network?.self, nowMs - receivedAtMs]
+  const { connection, uptimeMs, clockOffsetMs, outbox, lastCommittedTime, peers } = node
+  return {
+    State: `${conditionText(node)}${isSelf ? ', this node' : ''}`,
+    Connection: connection ? CONNECTION_TEXTS[connection] : null,
+    Name: network?.names[node.signer] ?? null,
+    Signer: `${node.signer}${node.listed ? '' : ' (observer: not in the signer set)'}`,
+    'Peer id': node.peerId,
+    Software: node.agent,
+    'Last status': isSelf ? null : ago(node.heardAgoMs + elapsedMs),
+    Uptime: uptimeMs === null ? null : duration(uptimeMs + elapsedMs),
+    Clock: clockOffsetMs === null ? null : `${clockError(clockOffsetMs)}, compared with other nodes`,
+    Outbox: outbox === null ? null : `${counted(outbox, 'row')} not written yet`,
+    'Last price': lastCommittedTime && `observed ${formatTime(Date.parse(lastCommittedTime), nowMs)}`,
+    'History root': node.historyRoot,
+    Peers: peers && namesOf(peers, state),
+  }
 }
 
-export function bootstrapFacts({ peer, isConnected }: BootstrapNode, known: PeerDetails, nowMs: number): FactList {
-  const peers = peersOf(peer.peerId, known.links).map((other) => nameOf(other, known))
-  return [
-    ['State', isConnected ? `connected since ${formatTime(Date.parse(peer.connectedSince), nowMs)}` : 'disconnected'],
-    ['Peer id', peer.peerId],
-    ['Software', peer.agent ?? 'unknown'],
-    ['Addresses', peer.addresses.join(', ') || 'unknown'],
-    ['Peers', peers.join(', ') || 'none'],
-  ]
+export function bootstrapFacts({ peer, isConnected }: BootstrapNode, state: PageState): Facts {
+  return {
+    State: isConnected ? `connected since ${formatTime(Date.parse(peer.connectedSince), state.nowMs)}` : 'disconnected',
+    'Peer id': peer.peerId,
+    Software: peer.agent ?? 'unknown',
+    Addresses: peer.addresses.join(', ') || 'unknown',
+    Peers: namesOf(peersOf(peer.peerId, state.network?.links), state),
+  }
+}
+
+function namesOf(peerIds: readonly string[], state: PageState): string {
+  return peerIds.map((peerId) => nameOf(peerId, state)).join(', ') || 'none'
 }
 
 /** All that is known about a node. @param key - its signer, or the peer id of a bootstrap node */
 export function nodeDetails(state: PageState, key: string): DialogContent | undefined {
-  const { self = null, names } = state.network ?? {}
-  const known = peerDetailsOf(state)
-  const held = state.nodes.get(key)
-  const bootstrap = state.bootstraps.get(key)
-  if (held !== undefined) {
-    const facts = factList(nodeFacts(held, self, known, networkNow()))
-    return { title: `Node ${signerText(key, names)}`, parts: [facts, ...receivedParts(held.node, names)] }
+  const { names } = state.network ?? {}
+  const [held, bootstrap] = [state.nodes.get(key), state.bootstraps.get(key)]
+  if (held === undefined) {
+    return (
+      bootstrap && { title: `Bootstrap node ${shortPeerId(key)}`, parts: factList(bootstrapFacts(bootstrap, state)) }
+    )
   }
-  return (
-    bootstrap && {
-      title: `Bootstrap node ${shortPeerId(key)}`,
-      parts: [factList(bootstrapFacts(bootstrap, known, networkNow()))],
-    }
-  )
+  const parts = [factList(nodeFacts(held, state)), receivedParts(held.node, names)]
+  return { title: `Node ${signerText(key, names)}`, parts }
 }
 
 /** The messages that a node received, by signer. */
-function receivedParts({ received }: SeenNode, names: SignerNames | undefined): readonly HTMLElement[] {
-  if (received === null || received.length === 0) return []
-  const rows = received
+function receivedParts({ received }: SeenNode, names: SignerNames | undefined): Content {
+  const lines = (received ?? [])
     .toSorted((a, b) => (a.signer < b.signer ? -1 : 1))
     .map(({ signer, statements, signatures }) => {
-      return [signerCell(signer, names), statements.toLocaleString('en'), signatures.toLocaleString('en')]
+      const cells = [signerCell(signer, names), statements.toLocaleString('en'), signatures.toLocaleString('en')]
+      return { key: signer, cells }
     })
-  return [el('h3', {}, 'Received messages'), table(['Signer', 'Statements', 'Signatures'], rows)]
+  const heading = el('h3', { id: 'received-title' }, 'Received messages')
+  return (
+    lines.length > 0 && [heading, table('received', { Signer: '', Statements: 'number', Signatures: 'number' }, lines)]
+  )
 }

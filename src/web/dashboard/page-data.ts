@@ -2,18 +2,25 @@ import { dayOf, startOfDay } from '../../protocol/days/day-record.ts'
 import { roundAt } from '../../protocol/statement.ts'
 import { errorText, fetchJson, pathOf } from './api-client.ts'
 import type { Network, Peers, PendingStatement, PriceJson, RoundPage, SignedDaysJson } from './api-types.ts'
-import { ROUNDS_PER_PAGE, type RangeId, type TimeWindow } from './chart-data.ts'
+import { ROUNDS_PER_PAGE } from './chart-data.ts'
+import type { StreamMessage } from './event-stream.ts'
+import { fetchReason } from './missing-rounds.ts'
 import { compareClocks, networkNow } from './network-time.ts'
+import { type PageLink, pairAmong } from './page-link.ts'
 import {
+  EMPTY_STATE,
   NO_ROUNDS,
   PRICES_LIMIT,
-  type PageStore,
+  type PageState,
+  afterEvent,
+  constantsOf,
   missingBefore,
   withNetwork,
   withNewestRounds,
   withOlderRounds,
   withZoom,
 } from './page-state.ts'
+import { createRowChecker } from './row-checker.ts'
 
 const RETRY_MS = 3_000
 /** Several events often come at once. */
@@ -22,41 +29,87 @@ const STATEMENTS_DELAY_MS = 200
 /** Signed days are loaded that far back; the dialog has all. */
 const RECENT_DAYS = 8
 
-interface Selection {
-  readonly pair: string
-  readonly range: RangeId
-  readonly window: TimeWindow | undefined
-}
+const OF_STATEMENTS: ReadonlySet<string> = new Set(['statement', 'signature', 'refusal', 'price'])
 
 /**
- * Loads what the page shows. When a request fails, the page keeps what it has.
+ * Holds the state of the page, and loads it. When a request fails, the page keeps what it has.
  *
- * @param onReload - called before data is loaded again
- * @param onLoaded - called when all but older rounds of the chart is there
+ * @param render - called once per frame, however often the state changes
  */
-export function createLoader(store: PageStore, onReload: () => void, onLoaded: () => void) {
-  /** Loads what no event reports: measurements, and rows that somebody has changed in the table. */
-  async function refresh(): Promise<void> {
-    const { isLoaded, lines } = store.state
-    await succeeds(load(isLoaded ? lines : ROUNDS_PER_PAGE))
+export function createStore(link: PageLink, render: () => void) {
+  let state = withZoom({ ...EMPTY_STATE, pair: link.pair, range: link.range }, link.window)
+  let frame = 0
+  const checker = createRowChecker(link.pin, () => state.network, update)
+  /** Why rounds have no price, by pair and round, and which of them were requested since the last reload. */
+  const reasons = new Map<string, string>()
+  const askedReasons = new Set<string>()
+  /** Loads everything, at the start and when events were missed; retries until it succeeds. */
+  const loadAll = onceForSeveral(0, () => load(ROUNDS_PER_PAGE), RETRY_MS)
+  const reloadNetwork = onceForSeveral(NETWORK_DELAY_MS, loadNetwork)
+  const reloadStatements = onceForSeveral(STATEMENTS_DELAY_MS, loadStatements)
+
+  function current(): PageState {
+    return { ...state, nowMs: networkNow() }
   }
 
-  /** @param window - what the page shows in place of the range */
-  async function select({ pair, range, window }: Selection): Promise<void> {
-    const { state } = store
+  /** Without changes, it renders although only the time has changed. */
+  function update(changes: Partial<PageState> = {}): void {
+    state = { ...state, ...changes }
+    cancelAnimationFrame(frame)
+    frame = requestAnimationFrame(render)
+  }
+
+  function receive(message: StreamMessage): void {
+    const { nodes, network } = state
+    const { kind, data } = message
+    update(afterEvent(current(), message))
+    if (kind === 'open' || kind === 'reset') loadAll()
+    // The database may have stopped or begun to respond.
+    if (kind === 'health') refresh()
+    if (OF_STATEMENTS.has(kind)) reloadStatements()
+    const hasChanged = kind === 'node' && nodes.get(data.signer)?.node.state !== data.state
+    // This node has just asked its exchanges.
+    const isOwn = kind === 'statement' && data.proposer === network?.self
+    if (kind === 'peer' || hasChanged || isOwn) reloadNetwork()
+  }
+
+  /** Loads what no event reports: measurements, and rows that somebody has changed in the table. */
+  function refresh(): void {
+    void succeeds(load(state.isLoaded ? state.lines : ROUNDS_PER_PAGE))
+  }
+
+  /** Shows the prices that a link names. */
+  function select({ pair: named, range, window }: PageLink): void {
+    const pair = pairAmong(constantsOf(state).pairs, named)
     const isNew = pair !== state.pair
-    store.update(withZoom({ ...state, pair, range, ...(isNew && NO_ROUNDS) }, window))
-    await succeeds((isNew ? loadTable(pair) : Promise.resolve()).then(() => loadPast(pair)))
+    const isSame = !isNew && range === state.range && JSON.stringify(window) === JSON.stringify(state.zoom?.window)
+    if (pair === null || isSame) return
+    update(withZoom({ ...state, pair, range, ...(isNew && NO_ROUNDS) }, window))
+    void succeeds((isNew ? loadTable(pair) : Promise.resolve()).then(() => loadPast(pair)))
+  }
+
+  /** Why a round of the selected pair has no price. Empty until that is known: the first call requests it. */
+  function reasonOf(round: number): string {
+    const key = `${state.pair} ${round}`
+    const loadReason = async (): Promise<void> => {
+      askedReasons.add(key)
+      reasons.set(key, await fetchReason(state.pair, round))
+      update()
+    }
+    if (!askedReasons.has(key)) void succeeds(loadReason())
+    return reasons.get(key) ?? ''
   }
 
   /** @param limit - how many of the newest rounds */
   async function load(limit: number): Promise<void> {
-    onReload()
+    checker.forgetFailures()
+    // Signatures and refusals can arrive later.
+    askedReasons.clear()
     await loadNetwork()
-    const { pair, network } = store.state
-    if (network?.role === 'bootstrap' || pair === null) return onLoaded()
+    const { pair, network } = state
+    if (network?.role === 'bootstrap' || pair === null) return update({ isShown: true })
     await Promise.all([loadStatements(), loadTable(pair, limit)])
-    onLoaded()
+    update({ isShown: true })
     await Promise.all([loadPast(pair), succeeds(loadSignedDays())])
   }
 
@@ -65,16 +118,16 @@ export function createLoader(store: PageStore, onReload: () => void, onLoaded: (
     try {
       const [network, peers] = await Promise.all([fetchJson<Network>('/v1/network'), fetchJson<Peers>('/v1/peers')])
       compareClocks(network, askedMs)
-      store.update({ ...withNetwork(store.state, network, peers, networkNow()), networkError: null })
+      update({ ...withNetwork(current(), network, peers), networkError: null })
     } catch (error) {
-      store.update({ networkError: errorText(error) })
+      update({ networkError: errorText(error) })
       throw error
     }
   }
 
   async function loadStatements(): Promise<void> {
     const { statements } = await fetchJson<{ readonly statements: PendingStatement[] }>('/v1/statements')
-    store.update({ statements, statementsAtMs: networkNow() })
+    update({ statements, statementsAtMs: networkNow() })
   }
 
   /** @param limit - how many of the newest rounds */
@@ -84,50 +137,39 @@ export function createLoader(store: PageStore, onReload: () => void, onLoaded: (
         fetchJson<{ readonly prices: PriceJson[] }>(pathOf('/v1/prices', { limit: PRICES_LIMIT }), 1),
         fetchJson<RoundPage>(pathOf('/v1/rounds', { pair, limit }), 1),
       ])
-      const { state } = store
-      if (state.pair === pair)
-        store.update({ ...withNewestRounds(state, page), prices, isLoaded: true, tableError: null })
+      if (state.pair === pair) update({ ...withNewestRounds(state, page), prices, isLoaded: true, tableError: null })
     } catch (error) {
-      store.update({ tableError: errorText(error) })
+      update({ tableError: errorText(error) })
       throw error
     }
   }
 
   /** The last days, when another one may be signed. */
   async function loadSignedDays(): Promise<void> {
-    const { network, signedDays } = store.state
-    const { intervalMs = 0 } = network?.constants ?? {}
+    const { network, signedDays } = state
     // Open networks sign none.
     if (network === null || network.signers === null) return
-    const constants = { network: network.network, intervalMs }
-    const today = dayOf(roundAt(networkNow(), intervalMs), constants)
+    const constants = { ...constantsOf(state), network: network.network }
+    const today = dayOf(roundAt(networkNow(), constants.intervalMs), constants)
     if (signedDays[0]?.day === today - 1) return
     const from = new Date(startOfDay(today - RECENT_DAYS, constants)).toISOString()
     const { days, overdue } = await fetchJson<SignedDaysJson>(pathOf('/v1/prices/signed-days', { from }))
-    store.update({ signedDays: days, overdueDay: overdue })
+    const [newest] = days
+    if (newest !== undefined && newest.id !== signedDays[0]?.id) checker.forgetUnsigned(Date.parse(newest.endTime))
+    update({ signedDays: days, overdueDay: overdue })
   }
 
   /** What the page shows apart from the newest rounds, a page of the API at a time. */
   async function loadPast(pair: string): Promise<void> {
-    const missing = (): number | undefined => {
-      const { state } = store
-      return state.pair === pair ? missingBefore(state, networkNow()) : undefined
-    }
+    const missing = (): number | undefined => (state.pair === pair ? missingBefore(current()) : undefined)
     for (let toMs = missing(); toMs !== undefined; toMs = missing()) {
       const query = { pair, to: new Date(toMs).toISOString(), limit: ROUNDS_PER_PAGE }
       const page = await fetchJson<RoundPage>(pathOf('/v1/rounds', query))
-      if (missing() === toMs) store.update(withOlderRounds(store.state, page))
+      if (missing() === toMs) update(withOlderRounds(state, page))
     }
   }
 
-  return {
-    /** Loads everything, at the start and when events were missed; retries until it succeeds. */
-    loadAll: onceForSeveral(0, () => load(ROUNDS_PER_PAGE), RETRY_MS),
-    reloadNetwork: onceForSeveral(NETWORK_DELAY_MS, loadNetwork),
-    reloadStatements: onceForSeveral(STATEMENTS_DELAY_MS, loadStatements),
-    refresh,
-    select,
-  }
+  return { checker, current, update, receive, loadAll, refresh, select, reasonOf }
 }
 
 /**

@@ -1,18 +1,34 @@
 import { MOMENT_TEXT, readMoment } from '../../lib/moment.ts'
-import type { TimeWindow } from './chart-data.ts'
-import { showText } from './dom.ts'
-import { linkedHash } from './linked-hash.ts'
+import { type Hex, isHash } from '../../protocol/hex.ts'
+import { type RangeId, type TimeWindow, rangeOf } from './chart-data.ts'
 
-/** `at` is a moment whose price is shown; `from` and `to` are the range that the chart is zoomed to. */
-type Choice = 'pair' | 'range' | 'at' | 'from' | 'to'
-
-/** What the address of the page names, so that a reload or a shared link shows the same; null if it names nothing. */
-export function linkedChoice(name: Choice): string | null {
-  return new URLSearchParams(location.search).get(name)
+/** What the address of the page names, so that a reload or a shared link shows the same. Wrong times count as none. */
+export interface PageLink {
+  readonly pair: string | null
+  readonly range: RangeId
+  /** What the chart is zoomed to. */
+  readonly window: TimeWindow | undefined
+  /** A moment whose price is shown. */
+  readonly atMs: number | undefined
+  /** The hash of a version of the network that the reader trusts. */
+  readonly pin: string | null
 }
 
-/** The address of the page with other choices; null removes one. */
-export function linkTo(choices: Readonly<Partial<Record<Choice, string | null>>>): URL {
+export function readLink(search = location.search): PageLink {
+  const query = new URLSearchParams(search)
+  // A plus sign that is not encoded is read as a space.
+  const times = ['from', 'to', 'at'].map((name) => query.get(name)?.replace(/(:[\d.]+) (?=\d\d(?::?\d\d)?$)/, '$1+'))
+  const [fromMs, toMs, atMs] = times.map((text) => readMoment(text ?? ''))
+  const window = fromMs === undefined || toMs === undefined || fromMs >= toMs ? undefined : { fromMs, toMs }
+  const pair = query.get('pair')?.toUpperCase() ?? null
+  return { pair, range: rangeOf(query.get('range')).id, window, atMs, pin: query.get('pin') }
+}
+
+/** Members of the query of the address; null removes one. */
+export type Choices = Readonly<Partial<Record<'pair' | 'range' | 'at' | 'from' | 'to', string | null>>>
+
+/** The address of the page with other choices. */
+export function linkTo(choices: Choices): URL {
   const url = new URL(location.href)
   for (const [name, value] of Object.entries(choices)) {
     if (value === null) url.searchParams.delete(name)
@@ -24,7 +40,7 @@ export function linkTo(choices: Readonly<Partial<Record<Choice, string | null>>>
 }
 
 /** Changes the address, as a new entry of the history. */
-export function linkChoice(choices: Parameters<typeof linkTo>[0]): void {
+export function linkChoice(choices: Choices): void {
   const url = linkTo(choices)
   if (url.href !== location.href) history.pushState(null, '', url)
 }
@@ -34,48 +50,53 @@ export function linkedTime(ms: number): string {
   return new Date(ms).toISOString().replace(/(?::00)?\.000Z$/, 'Z')
 }
 
-/** The moment whose price the address names; undefined if it names none, or is wrong. */
-export function linkedMoment(search: string): number | undefined {
-  return readTime(new URLSearchParams(search).get('at'))
+/** Zooms to a window, to the second, so that the address is short; without one, to the selected range. */
+export function zoomChoices(window?: TimeWindow): Choices {
+  if (window === undefined) return { from: null, to: null }
+  const [fromMs, toMs] = [Math.floor(window.fromMs / 1_000) * 1_000, Math.ceil(window.toMs / 1_000) * 1_000]
+  return { from: linkedTime(fromMs), to: linkedTime(toMs) }
 }
 
-/** The range that the address names; undefined if it names none, or is wrong. */
-export function linkedWindow(search: string): TimeWindow | undefined {
-  const query = new URLSearchParams(search)
-  const [fromMs, toMs] = [query.get('from'), query.get('to')].map(readTime)
-  return fromMs === undefined || toMs === undefined || fromMs >= toMs ? undefined : { fromMs, toMs }
+/** The pair that is named if the network has it, or else its first one. */
+export function pairAmong(pairs: readonly string[], named: string | null): string | null {
+  return pairs.find((pair) => pair === named) ?? pairs[0] ?? null
 }
 
-function readTime(text: string | null): number | undefined {
-  // A plus sign that is not encoded is read as a space.
-  return text === null ? undefined : readMoment(text.replace(/(:[\d.]+) (?=\d\d(?::?\d\d)?$)/, '$1+'))
-}
+const SHOWN_LENGTH = 80
 
-/** The pair that the address names, or else the first one. */
-export function linkedPair(pairs: readonly string[]): string {
-  const pair = linkedChoice('pair')?.toUpperCase() ?? ''
-  return pairs.includes(pair) ? pair : (pairs[0] ?? '')
+/**
+ * The hash of the network that a link names, whose members the reader trusts.
+ *
+ * @param text - what the link has in its place; null if there is nothing
+ * @throws {Error} when it is damaged: without it, the page would trust its node
+ */
+export function linkedHash(text: string | null): Hex | null {
+  if (text === null) return null
+  const hash = text.toLowerCase()
+  if (isHash(hash)) return hash
+  const digits = /^0x([0-9a-f]*)$/.exec(hash)?.[1]
+  const found = digits === undefined ? `"${text.slice(0, SHOWN_LENGTH)}"` : `${digits.length} digits`
+  throw new Error(
+    `The link to this page is damaged: it should name a network by 0x and 64 hexadecimal digits, and has ${text === '' ? 'none' : found}. ` +
+      'Copy the whole link again, or ask whoever sent it',
+  )
 }
 
 /** What is wrong with the address of a page; undefined if nothing is. */
 export function linkFault(search: string, pairs: readonly string[]): string | undefined {
   const query = new URLSearchParams(search)
-  const pair = query.get('pair')
+  const { pair, atMs, window, pin } = readLink(search)
   try {
-    linkedHash(query.get('pin'))
+    linkedHash(pin)
   } catch (error) {
     return `No price can be verified. ${(error as Error).message}.`
   }
-  if (query.has('at') && linkedMoment(search) === undefined) {
+  if (query.has('at') && atMs === undefined) {
     return `The link to this page names the time "${query.get('at')?.slice(0, 40)}". It must be ${MOMENT_TEXT}.`
   }
-  if ((query.has('from') || query.has('to')) && linkedWindow(search) === undefined) {
+  if ((query.has('from') || query.has('to')) && window === undefined) {
     return `The link to this page has no valid range: "from" must be earlier than "to", and each ${MOMENT_TEXT}.`
   }
-  if (pair === null || pairs.includes(pair.toUpperCase())) return undefined
-  return `The link to this page names the pair ${pair.slice(0, 40)}, which this network does not have. Its pairs: ${pairs.join(', ')}.`
-}
-
-export function showLinkFault(pairs: readonly string[]): void {
-  showText('link-fault', linkFault(location.search, pairs) ?? '')
+  if (pair === null || pairs.includes(pair)) return undefined
+  return `The link to this page names the pair ${query.get('pair')?.slice(0, 40)}, which this network does not have. Its pairs: ${pairs.join(', ')}.`
 }

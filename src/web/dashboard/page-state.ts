@@ -1,5 +1,4 @@
 import type {
-  LiveEvent,
   Network,
   Peer,
   Peers,
@@ -8,12 +7,15 @@ import type {
   RoundJson,
   RoundPage,
   SeenNode,
-  OverdueDayJson,
-  SignedDayJson,
+  SignedDaysJson,
 } from './api-types.ts'
 import { ROUNDS_LIMIT, type RangeId, type TimeWindow, mergedRounds, rangeOf, roundsAround } from './chart-data.ts'
+import type { DialogContent } from './dialog.ts'
+import type { StreamMessage } from './event-stream.ts'
 import { DAY } from './format.ts'
+import { type Choices, pairAmong } from './page-link.ts'
 import { isDecimal } from './price-text.ts'
+import type { RowChecker } from './row-checker.ts'
 
 export interface HeldNode {
   readonly node: SeenNode
@@ -28,6 +30,10 @@ export interface BootstrapNode {
 
 /** All that the page shows. Immutable: every change creates the next one. */
 export interface PageState {
+  /** By the clocks of the nodes. */
+  readonly nowMs: number
+  /** Whether the page has appeared. */
+  readonly isShown: boolean
   readonly network: Network | null
   /** Why it could not be loaded. */
   readonly networkError: string | null
@@ -43,9 +49,9 @@ export interface PageState {
   /** The newest committed statements of all pairs, newest first. */
   readonly prices: readonly PriceJson[]
   /** The last ones, newest first; empty in a network that signs no days. */
-  readonly signedDays: readonly SignedDayJson[]
+  readonly signedDays: SignedDaysJson['days']
   /** The last day, if it should be signed and is not. */
-  readonly overdueDay: OverdueDayJson | null
+  readonly overdueDay: SignedDaysJson['overdue']
   /** The selected pair. */
   readonly pair: string | null
   /** Whether the rounds of the pair were loaded. */
@@ -62,6 +68,33 @@ export interface PageState {
   /** What the chart shows in place of the range; null without one. */
   readonly zoom: Zoom | null
   readonly connection: 'connecting' | 'live' | 'lost'
+  /** The signer or peer id of the node that the pointer or the focus is at. */
+  readonly pointed?: string | null | undefined
+}
+
+/** What a view gets: the state, and what it can do. */
+export interface Page extends PageState {
+  readonly checker: RowChecker
+  readonly update: (changes: Partial<PageState>) => void
+  /** Why a round has no price; empty until that is known. */
+  readonly reasonOf: (round: number) => string
+  /** Changes the address of the page, and shows what it names. */
+  readonly choose: (choices: Choices) => void
+  /** Opens the dialog. @param contentOf - called again whenever the page is rendered; undefined when there is nothing newer */
+  readonly open: (contentOf: (page: Page) => DialogContent | undefined) => void
+}
+
+/** With values that do no harm while the constants are unknown. */
+export function constantsOf({ network }: PageState) {
+  return { pairs: [], intervalMs: 1, quietPeriodMs: 0, minimumSigners: 0, ...network?.constants }
+}
+
+/** Until a statement is committed; Infinity without a quorum. */
+export function quietLeftMs(
+  { nowMs, statementsAtMs }: PageState,
+  { signers, minimum, quietEndsInMs }: PendingStatement,
+): number {
+  return signers.length < minimum ? Infinity : Math.max(0, statementsAtMs + (quietEndsInMs ?? 0) - nowMs)
 }
 
 /** A part of the past. */
@@ -92,6 +125,8 @@ export const PRICES_LIMIT = 20
 export const NO_ROUNDS = { isLoaded: false, rounds: [], isWhole: true, lines: LINES } as const
 
 export const EMPTY_STATE: PageState = {
+  nowMs: 0,
+  isShown: false,
   network: null,
   networkError: null,
   selfPeerId: null,
@@ -110,82 +145,41 @@ export const EMPTY_STATE: PageState = {
   connection: 'connecting',
 }
 
-/** Holds the state, and renders the page once per frame however often it changes. */
-export class PageStore {
-  #state: PageState = EMPTY_STATE
-  #isScheduled = false
-  readonly #render: () => void
-
-  constructor(render: () => void) {
-    this.#render = render
-  }
-
-  get state(): PageState {
-    return this.#state
-  }
-
-  update(changes: Partial<PageState>): void {
-    this.#state = { ...this.#state, ...changes }
-    this.schedule()
-  }
-
-  /** Renders although only the time has changed. */
-  schedule(): void {
-    if (this.#isScheduled) return
-    this.#isScheduled = true
-    requestAnimationFrame(() => {
-      this.#isScheduled = false
-      this.#render()
-    })
-  }
+/** The state after a message of the stream. Statements, of which several change at once, are loaded again. */
+export function afterEvent(state: PageState, { kind, data }: StreamMessage): PageState {
+  const { network, pair, prices, nodes, nowMs } = state
+  if (kind === 'open' || kind === 'lost') return { ...state, connection: kind === 'open' ? 'live' : 'lost' }
+  if (kind === 'price') return { ...state, prices: newestFirst([data, ...prices.filter(({ id }) => id !== data.id)]) }
+  if (kind === 'round' && data.pair === pair) return withRounds(state, [data])
+  if (kind === 'health' && network !== null) return { ...state, network: { ...network, health: data } }
+  if (kind === 'node') return { ...state, nodes: new Map(nodes).set(data.signer, { node: data, receivedAtMs: nowMs }) }
+  return state
 }
 
-/** The state after an event. Statements, of which several change at once, are loaded again. */
-export function afterEvent(state: PageState, event: LiveEvent, nowMs: number): PageState {
-  const { network, pair, prices } = state
-  if (event.kind === 'price') return { ...state, prices: mergedPrices([event.data], prices) }
-  if (event.kind === 'round' && event.data.pair === pair) return withRounds(state, [event.data])
-  if (event.kind === 'health' && network !== null) return { ...state, network: { ...network, health: event.data } }
-  if (event.kind !== 'node') return state
-  const nodes = new Map(state.nodes).set(event.data.signer, { node: event.data, receivedAtMs: nowMs })
-  return { ...state, nodes }
+const orderOf = ({ observedTime, id }: PriceJson): string => `${observedTime} ${id}`
+
+function newestFirst(prices: readonly PriceJson[]): readonly PriceJson[] {
+  return prices.toSorted((a, b) => (orderOf(a) < orderOf(b) ? 1 : -1)).slice(0, PRICES_LIMIT)
 }
 
 /** Anybody may claim to be a bootstrap node. */
 const BOOTSTRAPS_LIMIT = 4
 
 /** The state with the network and the peers as loaded. Bootstrap nodes that have left are still shown. */
-export function withNetwork(
-  state: PageState,
-  network: Network,
-  { peerId: selfPeerId, peers }: Peers,
-  nowMs: number,
-): PageState {
-  const pairs = network.constants?.pairs ?? []
-  const connected = peers.filter(({ bootstrap }) => bootstrap)
-  const left = [...state.bootstraps.values()].filter(
-    ({ peer }) => !connected.some(({ peerId }) => peerId === peer.peerId),
-  )
-  const bootstraps = [
-    ...connected.map((peer) => ({ peer, isConnected: true })),
-    ...left.map(({ peer }) => ({ peer, isConnected: false })),
-  ]
+export function withNetwork(state: PageState, network: Network, { peerId: selfPeerId, peers }: Peers): PageState {
+  const bootstraps = new Map<string, BootstrapNode>()
+  for (const peer of peers) if (peer.bootstrap) bootstraps.set(peer.peerId, { peer, isConnected: true })
+  for (const [peerId, { peer }] of state.bootstraps) {
+    if (!bootstraps.has(peerId)) bootstraps.set(peerId, { peer, isConnected: false })
+  }
   return {
     ...state,
     network,
     selfPeerId,
-    nodes: new Map(network.nodes.map((node) => [node.signer, { node, receivedAtMs: nowMs }])),
-    bootstraps: new Map(bootstraps.slice(0, BOOTSTRAPS_LIMIT).map((node) => [node.peer.peerId, node])),
-    pair: state.pair !== null && pairs.includes(state.pair) ? state.pair : (pairs[0] ?? null),
+    nodes: new Map(network.nodes.map((node) => [node.signer, { node, receivedAtMs: state.nowMs }])),
+    bootstraps: new Map([...bootstraps].slice(0, BOOTSTRAPS_LIMIT)),
+    pair: pairAmong(network.constants?.pairs ?? [], state.pair),
   }
-}
-
-const orderOf = ({ observedTime, id }: PriceJson): string => `${observedTime} ${id}`
-
-/** Two lists of committed statements as one, newest first, each once. */
-export function mergedPrices(newer: readonly PriceJson[], older: readonly PriceJson[]): readonly PriceJson[] {
-  const byId = new Map([...older, ...newer].map((price) => [price.id, price]))
-  return [...byId.values()].toSorted((a, b) => (orderOf(a) < orderOf(b) ? 1 : -1)).slice(0, PRICES_LIMIT)
 }
 
 /** The state zoomed to a window, with those of its prices that are there; without one, it shows the range. */
@@ -213,7 +207,7 @@ export function withNewestRounds(state: PageState, { rounds, next }: RoundPage):
  * The time before which the page lacks rounds: of the part of the past that it shows, or else of the selected range and the last
  * 24 hours; undefined if it has all.
  */
-export function missingBefore({ zoom, range, rounds, isWhole }: PageState, nowMs: number): number | undefined {
+export function missingBefore({ zoom, range, rounds, isWhole, nowMs }: PageState): number | undefined {
   if (zoom !== null && !zoom.isLoaded) return Date.parse(zoom.rounds.at(-1)?.startTime ?? '') || zoom.window.toMs
   const oldestMs = Date.parse(rounds.at(-1)?.startTime ?? '')
   const spanMs = Math.max(rangeOf(range).spanMs ?? Infinity, DAY)

@@ -1,3 +1,5 @@
+import { isLoopback } from '../../lib/loopback.ts'
+
 /**
  * A link to the page of browser peers. If `url` has a loopback address, but the node listens on others, too, the link has
  * one of those, so that it also works on other machines.
@@ -11,16 +13,12 @@ export function peerPageLink(
 ): { readonly link: string; readonly isLocal: boolean } {
   const link = new URL('peer', url)
   link.hash = pin
-  const isLocal = isLoopbackName(link.hostname)
+  const isLocal = isLoopback(link)
   const [other] = addresses.flatMap((address) => {
     const [, host = '', port = ''] = /^\/ip4\/([\d.]+)\/tcp\/(\d+)\/ws\b/.exec(address) ?? []
-    return host !== '' && !isLoopbackName(host) && port === link.port ? host : []
+    return host !== '' && !isLoopback({ hostname: host }) && port === link.port ? host : []
   })
   if (!isLocal || other === undefined) return { link: link.href, isLocal }
   link.hostname = other
   return { link: link.href, isLocal: false }
-}
-
-function isLoopbackName(host: string): boolean {
-  return host === 'localhost' || host === '[::1]' || host.startsWith('127.')
 }

@@ -1,63 +1,57 @@
 import { greatestAgeMs } from '../../protocol/price-rules.ts'
 import type { RoundJson } from './api-types.ts'
-import { byId, el, setAttributes, setText } from './dom.ts'
-import { DAY, ago, duration, formatPercent, formatTime } from './format.ts'
-import type { PageState } from './page-state.ts'
+import { byId, el, patch, setAttributes, showText } from './dom.ts'
+import { DAY, ago, duration, formatMinute, formatPercent, formatTime, localText } from './format.ts'
+import { failedRound } from './missing-rounds.ts'
+import { clockText } from './network-time.ts'
+import { nextPrice } from './next-price.ts'
+import { type Page, type PageState, constantsOf, hasFewPrices } from './page-state.ts'
 import { currencySign, decimalsIn, displayPrice, isDecimal } from './price-text.ts'
-import type { RowCheck } from './row-checker.ts'
-import { signersAt } from './signers.ts'
+import { type RowCheck, checkState, rowOf } from './row-checker.ts'
+import { absenceText, signersAt } from './signers.ts'
+import { outageText } from './unstored-rounds.ts'
 
 /** Shows the newest price, whether it is valid and current, and the title of the tab. */
-export function renderPrice(state: PageState, nowMs: number, check: RowCheck | undefined): void {
-  const { network, pair, rounds } = state
+export function renderPrice(page: Page): void {
+  const { pair, rounds, nowMs } = page
   const [newest] = rounds
-  showPairs(network?.constants?.pairs ?? [], pair ?? '')
-  const amount = newest === undefined ? emptyText(state) : displayPrice(newest.price, decimalsIn(rounds))
-  const currency = newest === undefined || pair === null ? '' : currencySign(pair)
-  const currentness = currentnessOf(state, nowMs)
-  const signers = network && newest && signersAt(network, Date.parse(newest.startTime))
-  showPrice({
-    state: check?.kind === 'checked' && check.result.fault !== undefined ? 'invalid' : currentness,
-    currency,
-    amount,
-    proof: proofText(check, signers?.length, currentness, newest?.unstored === undefined),
-    age: newest === undefined ? '' : ageText(newest, currentness, nowMs),
-  })
-  setText(byId('change', HTMLElement), currentness === 'lost' ? '' : changeText(state))
-  setText(byId('spread', HTMLElement), newest === undefined ? '' : spreadText(newest, decimalsIn(rounds)))
-  const proof = byId('proof', HTMLButtonElement)
-  proof.hidden = newest === undefined
-  proof.dataset['check'] = check?.kind === 'checked' ? String(check.result.fault === undefined) : 'waiting'
-  setAttributes(byId('age', HTMLElement), { title: newest && formatTime(Date.parse(newest.time), nowMs) })
-  document.title = titleOf(state, `${currency}${amount}`, currentness)
+  const check = newest && page.checker.check(rowOf(newest))
+  const amount = newest === undefined ? emptyText(page) : displayPrice(newest.price, decimalsIn(rounds))
+  const currency = newest === undefined ? '' : currencySign(newest.pair)
+  const currentness = currentnessOf(page)
+  const signers = newest && signersAt(page, Date.parse(newest.startTime))
+  const proof = check && proofText(check, signers?.length, currentness, newest.unstored === undefined)
+  const age = newest === undefined ? '' : ageText(newest, currentness, nowMs)
+  const verdict = check === undefined ? 'waiting' : checkState(check)
+  showPairs(constantsOf(page).pairs, pair ?? '')
+  showPrice(verdict === 'false' ? 'invalid' : currentness, { currency, amount, age })
+  showText('proof', proof ?? '', { 'data-check': verdict, class: ['plain', proofClasses(verdict, currentness)] })
+  showText('change', currentness === 'lost' ? '' : changeText(page))
+  showText('spread', newest === undefined ? '' : spreadText(newest, decimalsIn(rounds)))
+  setAttributes(byId('age'), { title: newest && formatTime(Date.parse(newest.time), nowMs) })
+  document.title = titleOf(page, `${currency}${amount}`, currentness)
 }
 
 /** The name of the selected pair; a list if there are several. */
 export function showPairs(pairs: readonly string[], selected: string): void {
-  const [name, list] = [byId('pair-name', HTMLElement), byId('pair', HTMLSelectElement)]
-  setText(name, selected.replace('-', ' / '))
-  name.classList.toggle('visually-hidden', pairs.length > 1)
+  const list = byId('pair', HTMLSelectElement)
+  showText('pair-name', selected.replace('-', ' / '), { class: pairs.length > 1 && 'visually-hidden' })
   list.hidden = pairs.length < 2
-  if (Array.from(list.options, ({ value }) => value).join() !== pairs.join()) {
-    list.replaceChildren(...pairs.map((pair) => el('option', { value: pair }, pair.replace('-', ' / '))))
-  }
+  patch(list, ...pairs.map((pair) => el('option', { value: pair }, pair.replace('-', ' / '))))
   if (list.value !== selected) list.value = selected
 }
 
 /** The texts of the newest price, by the ids of their elements. @param state - for the style sheet */
-export function showPrice(shown: Readonly<Record<'state' | 'currency' | 'amount' | 'proof' | 'age', string>>): void {
-  const { state, ...texts } = shown
-  const view = byId('newest', HTMLElement)
-  view.dataset['state'] = state
+export function showPrice(state: string, texts: Readonly<Record<'currency' | 'amount' | 'age', string>>): void {
   // The style sheet makes long prices smaller.
-  view.style.setProperty('--length', String(texts.currency.length + texts.amount.length))
-  for (const [id, text] of Object.entries(texts)) setText(byId(id, HTMLElement), text)
+  setAttributes(byId('newest'), { 'data-state': state, '--length': texts.currency.length + texts.amount.length })
+  for (const [id, text] of Object.entries(texts)) showText(id, text)
 }
 
 type Currentness = 'current' | 'old' | 'lost' | 'none'
 
 /** Whether the newest price is the current one: not without a connection, nor when it is older than clients accept. */
-export function currentnessOf({ connection, rounds, network }: PageState, nowMs: number): Currentness {
+export function currentnessOf({ connection, rounds, network, nowMs }: PageState): Currentness {
   const [newest] = rounds
   if (connection === 'lost') return 'lost'
   if (newest === undefined) return 'none'
@@ -80,15 +74,20 @@ function ageText({ time }: RoundJson, currentness: Currentness, nowMs: number): 
   return currentness === 'old' ? `${age}: too old to use` : age
 }
 
+function proofClasses(verdict: ReturnType<typeof checkState>, currentness: Currentness): string {
+  if (verdict === 'false') return 'bad strong'
+  return verdict === 'true' && currentness !== 'old' ? 'good strong' : 'soft'
+}
+
 /** @param signers - of the round; undefined in an open network */
 export function proofText(
-  check: RowCheck | undefined,
+  check: RowCheck,
   signers: number | undefined,
   currentness: Currentness = 'current',
   isStored = true,
 ): string {
-  if (check?.kind === 'failed') return 'proof not available'
-  if (check?.kind !== 'checked') return 'verifying signatures…'
+  if (check.kind === 'failed') return 'proof not available'
+  if (check.kind === 'waiting') return 'verifying signatures…'
   if (check.result.fault !== undefined) return '✕ not valid: do not use this price'
   const { length } = check.result.signers
   // A tick would say that the price can be used.
@@ -114,4 +113,18 @@ export function changeText({ rounds }: Pick<PageState, 'rounds'>): string {
   const arrow = change < 0 ? '▼' : change > 0 ? '▲' : '='
   const span = Math.min(DAY, newestMs - Date.parse(before.startTime))
   return `${arrow} ${formatPercent(Math.abs(change))} in ${span === DAY ? '24 h' : duration(span)}`
+}
+
+/** Why there is no new price, or what else is wrong; empty if nothing is. */
+export function noticeText(page: Page): string {
+  return page.connection === 'lost' ? '' : `${clockText()} ${outageText(page) || failureText(page)}`.trim()
+}
+
+function failureText(page: Page): string {
+  // Signatures arrive before the node knows that their signers are online again. Without a chart, the text is in its place.
+  if (nextPrice(page)?.phase === 'blocked') return hasFewPrices(page) ? '' : absenceText(page)
+  const round = failedRound(page)
+  const reason = round === undefined ? '' : page.reasonOf(round)
+  const since = formatMinute(Date.parse(page.rounds[0]?.time ?? ''), page.nowMs)
+  return reason && `No price since ${since}: ${localText(reason)}.`
 }

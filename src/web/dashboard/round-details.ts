@@ -2,14 +2,15 @@ import type { ApiJson } from '../../api/schemas.ts'
 import { asSentence, counted, utcText } from '../../lib/text.ts'
 import { sourceText } from '../../exchanges/exchanges.ts'
 import { errorText, fetchJson, pathOf } from './api-client.ts'
-import type { PriceJson, RoundJson } from './api-types.ts'
-import { copyBlock, copyButton, factList, paragraph, receiptLink } from './dialog.ts'
-import { el } from './dom.ts'
-import { type SignerNames, formatDate, localText } from './format.ts'
-import { linkedTime } from './page-link.ts'
-import type { PageState } from './page-state.ts'
-import { decimalsOf, displayPrice } from './price-text.ts'
-import { type RowCheck, type RowChecker, rowOf, rowOfPrice } from './row-checker.ts'
+import type { PriceJson, PriceOfRound } from './api-types.ts'
+import { type DialogContent, button, copyBlock, copyButton, factList, paragraph, receiptLink } from './dialog.ts'
+import { type Content, el } from './dom.ts'
+import { formatDate, localText } from './format.ts'
+import { explain } from './missing-rounds.ts'
+import { linkTo, linkedTime } from './page-link.ts'
+import { type Page, constantsOf, shownRounds } from './page-state.ts'
+import { decimalsIn, decimalsOf, displayPrice, priceWithSign } from './price-text.ts'
+import { type Checked, checkState, rowOf, rowOfPrice } from './row-checker.ts'
 import { finalityText } from './signed-days.ts'
 import { signerCell } from './table-view.ts'
 
@@ -18,24 +19,61 @@ const ATTEMPTS = 2
 /** More than the largest networks have. */
 const PROPOSALS_LIMIT = 500
 
-/** The price of a round. */
-export type PriceOfRound = Pick<RoundJson, 'pair' | 'round' | 'price' | 'id' | 'time' | 'final' | 'unstored'>
+export function openRound({ open }: Page, round: PriceOfRound | undefined): void {
+  open((page) => round && roundContent(page, round))
+}
 
-/**
- * The price of a round, its proposals and their proofs, all verified.
- *
- * @param link - to this price
- */
-export async function roundDetails(
-  round: PriceOfRound,
-  { checker, state, link }: { readonly checker: RowChecker; readonly state: PageState; readonly link: string },
-): Promise<readonly HTMLElement[]> {
+/** Shows the price of a round, or why it has none. */
+export function openRoundNumber(page: Page, number: number): void {
+  const round = shownRounds(page).find((each) => each.round === number)
+  const title = `A round without a price\n${formatDate(number * constantsOf(page).intervalMs)}`
+  if (round !== undefined) openRound(page, round)
+  else page.open(() => ({ title, load: () => explain(`/v1/rounds/${number}/why`) }))
+}
+
+/** Shows the price that the pair had at a moment; or why it had none, with links to those before and after it. */
+export function openMoment({ pair, open, choose }: Page, ms: number): void {
+  let found: PriceOfRound | undefined
+  const linkToPrice = (label: string, time: string | null = null): Content =>
+    time && button(`${label}: ${formatDate(Date.parse(time))}`, () => choose({ at: linkedTime(Date.parse(time)) }))
+  const load = async (): Promise<Content> => {
+    try {
+      found = await fetchJson<ApiJson<'PriceAt'>>(pathOf('/v1/prices/at', { pair, time: linkedTime(ms) }), ATTEMPTS)
+      return paragraph('Loading…')
+    } catch (error) {
+      const { before, after } = ((error as Error).cause ?? {}) as Partial<ApiJson<'Problem'>>
+      const links = [linkToPrice('Last price before', before), linkToPrice('First price after', after)]
+      return [paragraph(asSentence(localText(errorText(error)))), el('p', { class: 'actions' }, links)]
+    }
+  }
+  open((page) => (found === undefined ? { title: `${pair}\n${formatDate(ms)}`, load } : roundContent(page, found, ms)))
+}
+
+/** A price, and below it the date and time at which it was observed. */
+function titleOf(price: Parameters<typeof priceWithSign>[0], time: string, decimals?: number): string {
+  return `${price.pair}: ${priceWithSign(price, decimals)}\n${formatDate(Date.parse(time))}`
+}
+
+/** @param askedMs - the moment whose price it is */
+function roundContent(page: Page, round: PriceOfRound, askedMs = Date.parse(round.time)): DialogContent {
+  const link = linkTo({ pair: round.pair, at: linkedTime(askedMs), range: null, from: null, to: null })
+  link.hash = ''
+  const asked = `This was the price at ${formatDate(askedMs)}: the last one that was observed by then.`
+  return {
+    title: titleOf(round, round.time, decimalsIn(page.rounds)),
+    parts: askedMs !== Date.parse(round.time) && paragraph(asked),
+    load: () => roundDetails(page, round, link.href),
+    version: round.id,
+  }
+}
+
+/** The price of a round, its proposals and their proofs, all verified. @param link - to this price */
+async function roundDetails(page: Page, round: PriceOfRound, link: string): Promise<Content> {
   const { pair, unstored } = round
-  const { names, constants } = state.network ?? {}
-  const [from, to] = [round.round, round.round + 1].map((each) => utcText(each * (constants?.intervalMs ?? 0)))
+  const [from, to] = [round.round, round.round + 1].map((each) => utcText(each * constantsOf(page).intervalMs))
   const path = pathOf('/v1/prices', { pair, from, to, limit: PROPOSALS_LIMIT })
   const [own, prices] = await Promise.all([
-    checker.checkNow(rowOf(round)),
+    page.checker.checkNow(rowOf(round)),
     unstored ?? fetchJson<{ readonly prices: PriceJson[] }>(path).then((answer) => answer.prices),
   ])
   const rows = prices
@@ -43,35 +81,34 @@ export async function roundDetails(
     .toSorted((a, b) => Number(a.price) - Number(b.price))
   const decimals = decimalsOf(rows.map(({ price }) => price))
   const proposal = async (price: PriceJson): Promise<HTMLElement> => {
-    const check = await checker.checkNow(rowOfPrice(price))
-    const result = check.kind === 'checked' ? check.result : undefined
-    const [isValid, isChosen] = [result !== undefined && result.fault === undefined, price.id === round.id]
-    const signers = result && isValid ? `✓ ${counted(result.signers.length, 'signature')}` : '✕ not verified'
+    const check = await page.checker.checkNow(rowOfPrice(price))
+    const { fault, signers = [] } = check.result ?? {}
+    const [isValid, isChosen] = [checkState(check) === 'true', price.id === round.id]
+    const verdict = isValid ? `✓ ${counted(signers.length, 'signature')}` : '✕ not verified'
     const summary = el(
       'summary',
       {},
       el('strong', {}, displayPrice(price.price, decimals)),
-      signerCell(price.proposer, names),
-      el('span', { class: isValid ? 'good' : 'bad' }, signers),
-      el('span', { class: 'soft' }, price.disputed ? 'disputed' : isChosen ? 'price of the round' : ''),
+      signerCell(price.proposer, page.network?.names),
+      el('span', { class: isValid ? 'good' : 'bad' }, verdict),
+      el('span', { class: 'soft' }, price.disputed ? 'disputed' : isChosen && 'price of the round'),
     )
     // The fault and the receipt of the price itself are above all proposals.
-    const faults = isChosen || result?.fault === undefined ? [] : [paragraph(result.fault)]
-    const saved = isValid && !isChosen && isStored(price) ? [receiptLink(price.id)] : []
-    return el('details', { open: isChosen }, summary, ...faults, ...priceDetails(check, names), ...saved)
+    const receipt = !isChosen && isValid && isStored(price) && receiptLink(price.id)
+    const faultText = !isChosen && fault && paragraph(fault)
+    return el('details', { open: isChosen }, summary, faultText, priceDetails(page, check), receipt)
   }
   const chosen = rows.length > 1 ? 'the middle one' : 'that one'
-  const isFalse = own.kind === 'checked' && own.result.fault !== undefined
-  const receipt = isFalse || unstored !== undefined ? [] : [receiptLink(round.id)]
+  const receipt = checkState(own) !== 'false' && unstored === undefined && receiptLink(round.id)
   const address = el('span', { class: 'visually-hidden' }, link)
   return [
-    el('p', { class: 'actions' }, ...receipt, copyButton(address, 'Copy link'), address),
-    ...resultParts(own, checker, state),
+    el('p', { class: 'actions' }, receipt, copyButton(address, 'Copy link'), address),
+    resultParts(page, own),
     paragraph(
       `Enough signers agreed to ${counted(rows.length, 'proposal')} of this round. The price of the round is ${chosen}${round.final ? '' : '; it can still change while others are signed'}.`,
     ),
-    ...(unstored === undefined ? [] : [paragraph('It is not in the database yet. There is a receipt once it is.')]),
-    ...(await Promise.all(rows.map(proposal))),
+    unstored && paragraph('It is not in the database yet. There is a receipt once it is.'),
+    await Promise.all(rows.map(proposal)),
   ]
 }
 
@@ -80,48 +117,53 @@ function isStored({ createdTime }: PriceJson): boolean {
   return createdTime !== ''
 }
 
-/** The result of the verification of a committed statement, its fields and its proof. */
-export function statementDetails(check: RowCheck, checker: RowChecker, state: PageState): readonly HTMLElement[] {
-  const details = priceDetails(check, state.network?.names)
-  if (check.kind !== 'checked') return details
-  const receipt = check.result.fault === undefined ? [receiptLink(check.row.id)] : []
-  return [...receipt, ...resultParts(check, checker, state), ...details]
+/** What a statement waits for; once it is committed, the result of its verification, its fields and its proof. */
+export function statementContent(page: Page, id: string): DialogContent | undefined {
+  const price = page.prices.find((each) => each.id === id)
+  const pending = page.statements.find((each) => each.id === id)
+  if (price === undefined) {
+    const load = (): Promise<Content> => explain(`/v1/statements/${encodeURIComponent(id)}/why`)
+    const version = [pending?.phase, pending?.signers.length, pending?.refusals.length].join()
+    return pending && { title: titleOf(pending, pending.observedTime), load, version }
+  }
+  const load = async (): Promise<Content> => {
+    const check = await page.checker.checkNow(rowOfPrice(price))
+    const details = check.kind === 'checked' && priceDetails(page, check)
+    return [checkState(check) === 'true' && receiptLink(id), resultParts(page, check), details]
+  }
+  return { title: titleOf(price, price.observedTime), load, version: 'committed' }
 }
 
-function priceDetails(check: RowCheck, names: SignerNames = {}): readonly HTMLElement[] {
-  if (check.kind !== 'checked') return [paragraph(check.kind === 'failed' ? check.reason : 'Not verified yet.')]
+function priceDetails({ network }: Page, check: Checked): Content {
+  if (check.kind === 'failed') return paragraph(check.reason)
   const { row, result } = check
-  const facts = factList([
-    ['Price', row.price],
-    ['Observed', formatDate(Date.parse(row.observedTime))],
-    ['Source', sourceText(row.source)],
-    ['Proposer', [names[row.proposer] ?? [], row.proposer].flat().join(', ')],
-    ['Id', row.id],
-    ['Stored', isStored(row) ? formatDate(Date.parse(row.createdTime)) : 'not yet'],
-    ...(row.disputed ? [['Disputed', 'The proposer signed another price for this round too.'] as const] : []),
-  ])
-  const proof = copyBlock('Proof (EIP-712)', JSON.stringify(row.proof, null, 2))
-  if (result.fault !== undefined) return [facts, proof]
-  const signatures = result.signers.map((signer) => {
-    const name = names[signer] === undefined ? [] : [el('bdi', {}, names[signer]), ' ']
-    return el('li', { class: 'good' }, '✓ ', ...name, el('span', { class: 'address' }, signer))
+  const facts = factList({
+    Price: row.price,
+    Observed: formatDate(Date.parse(row.observedTime)),
+    Source: sourceText(row.source),
+    Proposer: [network?.names[row.proposer] ?? [], row.proposer].flat().join(', '),
+    Id: row.id,
+    Stored: isStored(row) ? formatDate(Date.parse(row.createdTime)) : 'not yet',
+    Disputed: row.disputed ? 'The proposer signed another price for this round too.' : null,
   })
-  return [facts, el('h3', {}, 'Signatures'), el('ul', {}, ...signatures), proof]
+  const signers = result.signers.map((each) =>
+    el('li', { class: 'good' }, '✓ ', signerCell(each, network?.names, each)),
+  )
+  const signatures = result.fault === undefined && [el('h3', {}, 'Signatures'), el('ul', {}, signers)]
+  return [facts, signatures, copyBlock('Proof (EIP-712)', JSON.stringify(row.proof, null, 2))]
 }
 
-function resultParts(check: RowCheck, checker: RowChecker, state: PageState): readonly HTMLElement[] {
-  if (check.kind !== 'checked') return [paragraph(check.kind === 'failed' ? check.reason : 'Not verified yet.')]
-  const { fault, signers, needsRecord = false, note = '' } = check.result
+function resultParts(page: Page, check: Checked): Content {
+  if (check.kind === 'failed') return paragraph(check.reason)
+  const { fault, signers, needsRecord = false, note } = check.result
   if (fault !== undefined) return [paragraph('✕ This price is invalid.', 'verification bad'), paragraph(fault)]
   return [
     paragraph(`✓ Verified in your browser: ${counted(signers.length, 'valid signature')}.`, 'verification good'),
-    ...[signersText(checker.pin, state, needsRecord), finalityText(check, state), note]
-      .filter(Boolean)
-      .map((text) => paragraph(text)),
+    [signersText(page, needsRecord), finalityText(check, page), note].map((text) => text && paragraph(text)),
   ]
 }
 
-function signersText(pin: string | null, { network }: PageState, needsRecord: boolean): string {
+function signersText({ network, checker: { pin } }: Page, needsRecord: boolean): string {
   if (needsRecord) {
     return 'Not all of them are signers of the network now. The price counts because the present signers have signed its day.'
   }
@@ -129,24 +171,4 @@ function signersText(pin: string | null, { network }: PageState, needsRecord: bo
   return (network?.signers ?? null) === null
     ? 'This is an open network: anybody may sign.'
     : 'All of them are in the signer set that this node reports.'
-}
-
-/** The price that a pair had at a moment; or why it had none, with links to those before and after it. */
-export async function findPrice(
-  { pair, ms }: { readonly pair: string; readonly ms: number },
-  onAsk: (ms: number) => void,
-): Promise<ApiJson<'PriceAt'> | readonly HTMLElement[]> {
-  try {
-    return await fetchJson<ApiJson<'PriceAt'>>(pathOf('/v1/prices/at', { pair, time: linkedTime(ms) }), ATTEMPTS)
-  } catch (error) {
-    const { before = null, after = null } = ((error as Error).cause ?? {}) as Partial<ApiJson<'Problem'>>
-    const buttons = [before, after].flatMap((time, index) => {
-      if (time === null) return []
-      const text = `${index === 0 ? 'Last price before' : 'First price after'}: ${formatDate(Date.parse(time))}`
-      const button = el('button', { type: 'button' }, text)
-      button.addEventListener('click', () => onAsk(Date.parse(time)))
-      return [button]
-    })
-    return [paragraph(asSentence(localText(errorText(error)))), el('p', { class: 'actions' }, ...buttons)]
-  }
 }

@@ -1,7 +1,7 @@
+import { oneAtATime } from '../../lib/async.ts'
 import { RecentMap } from '../../lib/recent-map.ts'
 import { errorText, fetchJson } from './api-client.ts'
-import type { PriceJson, ProvedPrice, RoundJson } from './api-types.ts'
-import type { PageStore } from './page-state.ts'
+import type { Network, PriceJson, PriceOfRound, ProvedPrice } from './api-types.ts'
 import type { RowResult, RowToVerify } from './verify-row.ts'
 import type { WorkerRequest } from './verify-worker.ts'
 
@@ -10,119 +10,110 @@ export type ShownRow = Pick<PriceJson, 'id' | 'pair' | 'price' | 'round' | 'obse
   Partial<ProvedPrice> &
   Pick<RowToVerify, 'isPriceOfRound'>
 
-/** The state of the verification of a row. */
-export type RowCheck =
-  | { readonly kind: 'waiting' }
+/** The end of the verification of a row. */
+export type Checked =
   | { readonly kind: 'checked'; readonly row: ProvedPrice; readonly result: RowResult }
-  | { readonly kind: 'failed'; readonly reason: string }
+  | { readonly kind: 'failed'; readonly reason: string; readonly result?: undefined }
+
+export type RowCheck = Checked | { readonly kind: 'waiting'; readonly result?: undefined }
+
+/** `true` for a valid row, and `false` for an invalid one; also for the style sheet. */
+export function checkState(check: RowCheck): 'true' | 'false' | 'waiting' | 'failed' {
+  return check.kind === 'checked' ? `${check.result.fault === undefined}` : check.kind
+}
 
 interface Entry {
   readonly shown: ShownRow
-  readonly done: PromiseWithResolvers<RowCheck>
+  readonly done: PromiseWithResolvers<Checked>
   check: RowCheck
 }
 
 const CHECKS_LIMIT = 500
 
-/** Loads the proofs of rows and verifies them in a worker, in the order in which they are shown. */
-export class RowChecker {
-  readonly #worker = new Worker(new URL('./verify-worker.js', import.meta.url), { type: 'module' })
-  readonly #entries = new RecentMap<string, Entry>({ limit: CHECKS_LIMIT })
-  #waiting: readonly Entry[] = []
-  #isBusy = false
-  readonly #store: PageStore
-  /** The hash of a version of the network that the reader trusts; null: the constants that the node reports. */
-  readonly pin: string | null
+export type RowChecker = ReturnType<typeof createRowChecker>
+
+/**
+ * Loads the proofs of rows and verifies them in a worker, in the order in which they are shown.
+ *
+ * @param pin - the hash of a version of the network that the reader trusts; null: the constants that the node reports
+ * @param reported - what the node reports of the network
+ */
+export function createRowChecker(pin: string | null, reported: () => Network | null, onChecked: () => void) {
+  const worker = new Worker(new URL('./verify-worker.js', import.meta.url), { type: 'module' })
+  const entries = new RecentMap<string, Entry>({ limit: CHECKS_LIMIT })
+  const inTurn = oneAtATime()
+  let waiting: Entry[] = []
   /** The newest version of the network when its versions were loaded; undefined before. */
-  #loadedVersion: string | null | undefined
+  let loadedVersion: string | null | undefined
 
-  /** @param store - has what the node reports of the network, and is rendered after each verification */
-  constructor(pin: string | null, store: PageStore) {
-    this.pin = pin
-    this.#store = store
-  }
-
-  /** The state of a row. The first call starts its verification. */
-  check(shown: ShownRow): RowCheck {
-    return this.#entryOf(shown).check
+  /** The first call starts the verification of the row. */
+  function entryOf(shown: ShownRow): Entry {
+    const key = JSON.stringify(shown)
+    const known = entries.get(key)
+    if (known !== undefined) return known
+    const entry: Entry = { shown, done: Promise.withResolvers(), check: { kind: 'waiting' } }
+    entries.set(key, entry)
+    waiting.push(entry)
+    void inTurn(verifyNext)
+    return entry
   }
 
   /** Verifies a row before all others. */
-  async checkNow(shown: ShownRow): Promise<RowCheck> {
-    const entry = this.#entryOf(shown)
-    if (this.#waiting.includes(entry)) this.#waiting = [...new Set([entry, ...this.#waiting])]
+  async function checkNow(shown: ShownRow): Promise<Checked> {
+    const entry = entryOf(shown)
+    waiting = waiting.toSorted((a, b) => Number(b === entry) - Number(a === entry))
     return entry.done.promise
   }
 
   /** Removes checks of rows from before this time that had no signed record of their day, since there is one now. */
-  forgetUnsigned(beforeMs: number): void {
-    for (const [key, { check, shown }] of this.#entries) {
+  function forgetUnsigned(beforeMs: number): void {
+    for (const [key, { check, shown }] of entries) {
       const isUnsigned = check.kind === 'checked' && check.result.role === undefined
-      if (isUnsigned && Date.parse(shown.observedTime) < beforeMs) this.#entries.delete(key)
+      if (isUnsigned && Date.parse(shown.observedTime) < beforeMs) entries.delete(key)
     }
   }
 
   /** Removes failed checks, so that they are repeated, and versions, of which there may be newer ones. */
-  forgetFailures(): void {
-    this.#loadedVersion = undefined
-    for (const [key, { check }] of this.#entries) if (check.kind === 'failed') this.#entries.delete(key)
+  function forgetFailures(): void {
+    loadedVersion = undefined
+    for (const [key, { check }] of entries) if (check.kind === 'failed') entries.delete(key)
   }
 
-  #entryOf(shown: ShownRow): Entry {
-    const key = JSON.stringify(shown)
-    const known = this.#entries.get(key)
-    if (known !== undefined) return known
-    const entry: Entry = { shown, done: Promise.withResolvers(), check: { kind: 'waiting' } }
-    this.#entries.set(key, entry)
-    this.#waiting = [...this.#waiting, entry]
-    void this.#work()
-    return entry
-  }
-
-  async #work(): Promise<void> {
-    if (this.#isBusy) return
-    this.#isBusy = true
-    for (let [entry] = this.#waiting; entry !== undefined; [entry] = this.#waiting) {
-      this.#waiting = this.#waiting.slice(1)
-      entry.check = await this.#verify(entry.shown)
-      entry.done.resolve(entry.check)
-      this.#store.schedule()
-    }
-    this.#isBusy = false
-  }
-
-  async #verify(shown: ShownRow): Promise<RowCheck> {
-    try {
-      const { network } = this.#store.state
-      // Each row is verified by the version of its round; by the constants if there are no versions.
-      const version = network?.version?.id ?? null
-      const constants = network?.constants && {
-        ...network.constants,
-        network: network.network,
-        signers: network.signers,
-      }
-      const pin = this.pin ?? version
-      if (pin !== null && this.#loadedVersion !== version) {
-        const versions = await fetchJson<readonly unknown[]>('/v1/network/versions')
-        const verified = await this.#ask<readonly unknown[]>({ pin, versions, known: knownVersions(pin) })
-        if (this.pin !== null && verified.length > 0) keepVersions({ pin, versions: verified })
-        this.#loadedVersion = version
-      }
-      const row = await loadRow(shown)
-      const result = await this.#ask<RowResult>({ row, constants: constants ?? null })
-      return { kind: 'checked', row, result }
-    } catch (error) {
+  async function verifyNext(): Promise<void> {
+    const entry = waiting.shift()
+    if (entry === undefined) return
+    entry.check = await verify(entry.shown).catch((error: unknown): Checked => {
       return { kind: 'failed', reason: `The proof could not be loaded: ${errorText(error)}.` }
-    }
+    })
+    entry.done.resolve(entry.check)
+    onChecked()
   }
 
-  async #ask<Answer>(request: WorkerRequest): Promise<Answer> {
+  /** Each row is verified by the version of its round; by the constants if there are no versions. */
+  async function verify(shown: ShownRow): Promise<Checked> {
+    const network = reported()
+    const version = network?.version?.id ?? null
+    const trusted = pin ?? version
+    if (trusted !== null && loadedVersion !== version) {
+      const versions = await fetchJson<readonly unknown[]>('/v1/network/versions')
+      const verified = await ask<readonly unknown[]>({ pin: trusted, versions, known: knownVersions(trusted) })
+      if (pin !== null && verified.length > 0) keepVersions({ pin, versions: verified })
+      loadedVersion = version
+    }
+    const constants = network?.constants && { ...network.constants, network: network.network, signers: network.signers }
+    const row = await loadRow(shown)
+    return { kind: 'checked', row, result: await ask<RowResult>({ row, constants: constants ?? null }) }
+  }
+
+  async function ask<Answer>(request: WorkerRequest): Promise<Answer> {
     return new Promise((resolve, reject) => {
-      this.#worker.addEventListener('message', ({ data }: MessageEvent<Answer>) => resolve(data), { once: true })
-      this.#worker.addEventListener('error', () => reject(new Error('the verification failed')), { once: true })
-      this.#worker.postMessage(request)
+      worker.addEventListener('message', ({ data }: MessageEvent<Answer>) => resolve(data), { once: true })
+      worker.addEventListener('error', () => reject(new Error('the verification failed')), { once: true })
+      worker.postMessage(request)
     })
   }
+
+  return { pin, check: (shown: ShownRow): RowCheck => entryOf(shown).check, checkNow, forgetUnsigned, forgetFailures }
 }
 
 /** What the page shows is verified, not what the node returns now. */
@@ -137,14 +128,7 @@ function isProved<Row extends object>(row: Row): row is Row & ProvedPrice {
 }
 
 /** The row that a round has its price from. */
-export function rowOf({
-  id,
-  pair,
-  price,
-  round,
-  time,
-  unstored,
-}: Pick<RoundJson, 'id' | 'pair' | 'price' | 'round' | 'time' | 'unstored'>): ShownRow {
+export function rowOf({ id, pair, price, round, time, unstored }: PriceOfRound): ShownRow {
   const proved = unstored?.find((each) => each.id === id)
   return { ...proved, id, pair, price, round, observedTime: time, isPriceOfRound: true }
 }
@@ -164,7 +148,7 @@ interface Known {
 }
 
 /** The versions of a network that this browser has verified by a pinned one: older ones that contradict them do not count. */
-export function knownVersions(pin: string): readonly unknown[] {
+function knownVersions(pin: string): readonly unknown[] {
   try {
     const known = JSON.parse(localStorage.getItem(STORED) ?? 'null') as Known | null
     return known?.pin === pin ? known.versions : []
@@ -174,7 +158,7 @@ export function knownVersions(pin: string): readonly unknown[] {
   }
 }
 
-export function keepVersions(known: Known): void {
+function keepVersions(known: Known): void {
   try {
     localStorage.setItem(STORED, JSON.stringify(known))
   } catch {

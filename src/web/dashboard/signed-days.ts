@@ -1,64 +1,42 @@
 import { dayOf, startOfDay } from '../../protocol/days/day-record.ts'
 import { isSimulatedNetwork } from '../../protocol/network.ts'
 import type { Round as RoundNumber } from '../../protocol/statement.ts'
-import type { OverdueDayJson, RoundJson, SignedDayJson } from './api-types.ts'
-import type { TimeWindow } from './chart-data.ts'
+import type { RoundJson, SignedDaysJson } from './api-types.ts'
 import { dayCalendar } from './day-calendar.ts'
 import { type DialogContent, paragraph } from './dialog.ts'
-import { byId, showText } from './dom.ts'
-import { MINUTE, formatClock, localText } from './format.ts'
-import { networkNow } from './network-time.ts'
-import type { PageState } from './page-state.ts'
-import { type RowCheck, type RowChecker, rowOf } from './row-checker.ts'
-import { timeText } from './price-tables.ts'
+import { MINUTE, formatClock, localText, timeText } from './format.ts'
+import type { Page, PageState } from './page-state.ts'
+import { type RowCheck, rowOf } from './row-checker.ts'
 
 /**
- * Shows whether the signers have signed all prices of the last day together.
- *
- * @param onOpen - called with a price of the newest signed day that is not valid, if there is one
+ * Whether the signers have signed all prices of the last day together, by one of its prices. The text is empty until that is
+ * verified, and without a proof.
  */
-export function createSignedDaysView(checker: RowChecker, onOpen: (falsePrice: RoundJson | undefined) => void) {
-  const button = byId('signed-days', HTMLButtonElement)
-  let shown: string | undefined
-  let falsePrice: RoundJson | undefined
-  button.addEventListener('click', () => onOpen(falsePrice))
-  return (state: PageState): void => {
-    const { signedDays, rounds } = state
-    const [newest] = signedDays
-    if (newest !== undefined && newest.id !== shown) checker.forgetUnsigned(Date.parse(newest.endTime))
-    shown = newest?.id
-    const price = newest && rounds.find(({ startTime }) => isWithin(Date.parse(startTime), newest))
-    const check = price && checker.check(rowOf(price))
-    falsePrice = check?.kind === 'checked' && check.result.fault !== undefined ? price : undefined
-    const overdue = falsePrice === undefined ? overdueOf(state) : undefined
-    const text =
-      overdue === undefined
-        ? signedText(newest, check)
-        : `prices since ${clockText(overdue.startTime)} can still change`
-    button.dataset['well'] = String(overdue === undefined && falsePrice === undefined && text !== '')
-    showText('signed-days', text)
-  }
-}
-
-/** @param check - of a price of the newest signed day. Empty until it is done, and without a proof */
-function signedText(newest: SignedDayJson | undefined, check: RowCheck | undefined): string {
-  if (newest === undefined || check?.kind !== 'checked') return ''
-  if (check.result.fault !== undefined) return '✕ a signed day has a false price'
-  return check.result.role === 'price' ? `✓ prices before ${clockText(newest.endTime)} cannot change` : ''
-}
-
-function isWithin(ms: number, { startTime, endTime }: SignedDayJson): boolean {
-  return ms >= Date.parse(startTime) && ms < Date.parse(endTime)
+export function signedDayState(page: Page): {
+  readonly text: string
+  readonly isWell?: true
+  readonly falsePrice?: RoundJson
+} {
+  const [newest] = page.signedDays
+  if (newest === undefined) return { text: '' }
+  const [startMs, endMs] = [Date.parse(newest.startTime), Date.parse(newest.endTime)]
+  const price = page.rounds.find(({ startTime }) => Date.parse(startTime) >= startMs && Date.parse(startTime) < endMs)
+  const { fault, role } = (price && page.checker.check(rowOf(price)).result) ?? {}
+  const overdue = overdueOf(page)
+  if (price !== undefined && fault !== undefined) return { text: '✕ a signed day has a false price', falsePrice: price }
+  if (overdue !== null) return { text: `prices since ${clockText(overdue.startTime, page)} can still change` }
+  if (role !== 'price') return { text: '' }
+  return { text: `✓ prices before ${clockText(newest.endTime, page)} cannot change`, isWell: true }
 }
 
 /** The local time at which a period begins or ends: as everywhere on the page, though signed days are those of UTC. */
-function clockText(time: string): string {
-  return timeText(Date.parse(time), MINUTE, networkNow())
+function clockText(time: string, { nowMs }: PageState): string {
+  return timeText(Date.parse(time), MINUTE, nowMs)
 }
 
-/** Undefined also in a network that has never signed a day: its nodes may be of earlier versions. */
-function overdueOf({ overdueDay, signedDays }: PageState): OverdueDayJson | undefined {
-  return signedDays.length === 0 ? undefined : (overdueDay ?? undefined)
+/** Null also in a network that has never signed a day: its nodes may be of earlier versions. */
+function overdueOf({ overdueDay, signedDays }: PageState): SignedDaysJson['overdue'] {
+  return signedDays.length === 0 ? null : overdueDay
 }
 
 /** Whether a verified price can still change, a sentence; empty in a network that signs no days. */
@@ -79,7 +57,7 @@ export function finalityText(
   const constants = { network, intervalMs }
   const endMs = startOfDay(dayOf(round as RoundNumber, constants) + 1, constants)
   const overdue = overdueOf(state)
-  if (overdue !== undefined && endMs === Date.parse(overdue.endTime)) {
+  if (overdue !== null && endMs === Date.parse(overdue.endTime)) {
     return `The signers have not signed this day, which is overdue: ${localText(overdue.reason)}`
   }
   return endMs > Date.parse(newest.endTime)
@@ -87,23 +65,16 @@ export function finalityText(
     : 'The signers have not signed this day.'
 }
 
-/**
- * All days: their prices, which are signed, and what that means.
- *
- * @param onShow - called to show a day in the chart
- */
-export function daysContent(state: PageState, onShow: (window: TimeWindow) => void): DialogContent {
-  const overdue = overdueOf(state)
-  const period = state.network?.simulated === true ? 'every 60 rounds' : 'each day (UTC)'
+/** All days: their prices, which are signed, and what that means. */
+export function daysContent(page: Page): DialogContent {
+  const overdue = overdueOf(page)
+  const period = page.network?.simulated === true ? 'every 60 rounds' : 'each day (UTC)'
   const rule = `After ${period}, the signers sign all prices of that time together. From then on, nobody can add, remove or change one.`
   const fault =
-    overdue && `The prices since ${clockText(overdue.startTime)} are not signed yet: ${localText(overdue.reason)}`
+    overdue && `The prices since ${clockText(overdue.startTime, page)} are not signed yet: ${localText(overdue.reason)}`
   return {
-    title: `${state.pair ?? ''} by day`,
-    parts: fault === undefined ? [] : [paragraph(fault, 'bad')],
-    async load() {
-      const calendar = await dayCalendar(state, onShow)
-      return state.network?.signers === null ? calendar : [...calendar, paragraph(rule, 'soft')]
-    },
+    title: `${page.pair ?? ''} by day`,
+    parts: fault && paragraph(fault, 'bad'),
+    load: async () => [await dayCalendar(page), page.network?.signers !== null && paragraph(rule, 'soft')],
   }
 }

@@ -5,22 +5,23 @@ import { roundAt } from '../../protocol/statement.ts'
 import type { Network } from './api-types.ts'
 import { formatMinute, signerText } from './format.ts'
 import { type NodeCondition, conditionOf } from './node-text.ts'
-import type { PageState } from './page-state.ts'
+import { type PageState, constantsOf } from './page-state.ts'
 
 const signerSetOf = memoize(({ signers }: Network) => reportedSignerSet(signers))
 
 /** Who may sign in the round of a time, by address; undefined in an open network, where anybody may. */
-export function signersAt(network: Network, timeMs: number): readonly string[] | undefined {
-  const signerSet = signerSetOf(network)
-  if (network.constants === null || signerSet.open) return undefined
-  return signerSet.signersAt(roundAt(timeMs, network.constants.intervalMs))
+export function signersAt({ network }: PageState, timeMs: number): readonly string[] | undefined {
+  if (!network?.constants || signerSetOf(network).open) return undefined
+  return signerSetOf(network).signersAt(roundAt(timeMs, network.constants.intervalMs))
 }
 
 /** The signers of the next price. */
-export interface Attendance {
+interface Attendance {
   readonly signers: readonly string[]
   /** Those that this page's node cannot reach. */
   readonly absent: readonly string[]
+  /** How many others there are. */
+  readonly present: number
   /** Of each. */
   readonly conditions: ReadonlyMap<string, NodeCondition>
 }
@@ -28,8 +29,9 @@ export interface Attendance {
 /** Who has signed is online, though its next status may take that long, milliseconds. */
 const SIGNED_MS = 15_000
 
-export function attendanceOf({ network, nodes, prices, statements }: PageState, nowMs: number): Attendance {
-  const signers = (network && signersAt(network, nowMs)) ?? [...nodes.keys()].toSorted()
+export function attendanceOf(state: PageState): Attendance {
+  const { nodes, prices, statements, nowMs } = state
+  const signers = signersAt(state, nowMs) ?? [...nodes.keys()].toSorted()
   const isRecent = (time = ''): boolean => nowMs - Date.parse(time) < SIGNED_MS
   const signed = new Set([
     ...prices.flatMap((price) => (isRecent(price.lastSignedTime) ? price.signers : [])),
@@ -42,14 +44,14 @@ export function attendanceOf({ network, nodes, prices, statements }: PageState, 
     conditions.set(signer, signed.has(signer) && reported !== 'behind' ? 'here' : reported)
   }
   const absent = signers.filter((signer) => !['here', 'behind'].includes(conditions.get(signer) ?? ''))
-  return { signers, absent, conditions }
+  return { signers, absent, present: signers.length - absent.length, conditions }
 }
 
 /** After a start, nodes take this long to find each other, milliseconds. */
 const STARTING_MS = 60_000
 
 /** Whether this page's node was started so recently that others may still be missing. */
-export function isStarting({ network, nodes }: PageState, nowMs: number): boolean {
+export function isStarting({ network, nodes, nowMs }: PageState): boolean {
   const self = nodes.get(network?.self ?? '')
   return self !== undefined && (self.node.uptimeMs ?? Infinity) + nowMs - self.receivedAtMs < STARTING_MS
 }
@@ -67,24 +69,23 @@ export function faultsOf({ network, selfPeerId }: PageState): Readonly<Record<'o
 }
 
 /** Whom the network waits for, and since when; empty while there are enough signers. */
-export function waitText(state: PageState, nowMs: number): string {
-  const { signers, absent } = attendanceOf(state, nowMs)
-  if (signers.length - absent.length >= (state.network?.constants?.minimumSigners ?? 0)) return ''
+export function waitText(state: PageState): string {
+  const { present, absent } = attendanceOf(state)
+  if (present >= constantsOf(state).minimumSigners) return ''
   const names = absent.map((signer) => {
     const held = state.nodes.get(signer)
-    const since = held && formatMinute(held.receivedAtMs - held.node.heardAgoMs, nowMs)
+    const since = held && formatMinute(held.receivedAtMs - held.node.heardAgoMs, state.nowMs)
     return `${signerText(signer, state.network?.names)}${since === undefined ? '' : ` (since ${since})`}`
   })
   return `The network waits for ${enumerated(names)}.`
 }
 
 /** Why there can be no new price, and who is missing; empty while there can be one. */
-export function absenceText(state: PageState, nowMs: number): string {
-  const { signers, absent } = attendanceOf(state, nowMs)
-  const present = signers.length - absent.length
-  const waiting = waitText(state, nowMs)
+export function absenceText(state: PageState): string {
+  const { signers, present } = attendanceOf(state)
+  const waiting = waitText(state)
   if (waiting === '') return ''
-  const needed = `a price needs ${state.network?.constants?.minimumSigners} signers, and ${present} of ${signers.length} ${present === 1 ? 'is' : 'are'} online`
-  if (isStarting(state, nowMs)) return `The network is starting: ${needed}.`
+  const needed = `a price needs ${constantsOf(state).minimumSigners} signers, and ${present} of ${signers.length} ${present === 1 ? 'is' : 'are'} online`
+  if (isStarting(state)) return `The network is starting: ${needed}.`
   return `No new price can come: ${needed}. ${waiting}`
 }

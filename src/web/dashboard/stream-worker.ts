@@ -1,5 +1,4 @@
-import { type StreamMessage, openEventStream } from './api-client.ts'
-import { streamChannel } from './shared-stream.ts'
+import { type StreamMessage, openEventStream, streamChannel } from './event-stream.ts'
 
 /** Holds the event stream for all tabs of a browser, for as long as one of them is open. */
 
@@ -12,6 +11,6 @@ self.addEventListener('connect', (event) => {
 })
 
 openEventStream((message) => {
-  if (message.kind !== 'event') state = message
+  if (message.kind === 'open' || message.kind === 'lost') state = message
   channel.postMessage(message)
 })

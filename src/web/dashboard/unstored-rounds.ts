@@ -4,10 +4,10 @@ import { type Price, isPriceTextFault, parsePrice } from '../../protocol/price.t
 import type { ProvedPrice, RoundJson } from './api-types.ts'
 import { mergedRounds } from './chart-data.ts'
 import { formatMinute } from './format.ts'
-import type { PageState } from './page-state.ts'
+import { type PageState, constantsOf } from './page-state.ts'
 
 /** Why prices are missing or not stored, and what becomes of them; empty while the database works. */
-export function outageText({ network, tableError, isLoaded }: PageState, nowMs: number): string {
+export function outageText({ network, tableError, isLoaded, nowMs }: PageState): string {
   const outage = network?.outage ?? null
   const older = isLoaded || tableError === null ? '' : ' Older prices cannot be read now.'
   if (outage === null) return tableError === null ? '' : `${asSentence(tableError)}${older}`
@@ -16,30 +16,36 @@ export function outageText({ network, tableError, isLoaded }: PageState, nowMs: 
   return `The database has taken no prices since ${formatMinute(Date.parse(since), nowMs)}. Nothing is lost: ${waiting} on the disk of this node.${older}`
 }
 
-/** Adds the signed prices that wait for the database to those that it has. */
-export class UnstoredRounds {
-  #last: { readonly key: string; readonly from: PageState['rounds']; readonly rounds: PageState['rounds'] } | undefined
+let last: { readonly key: string; readonly from: PageState['rounds']; readonly rounds: PageState['rounds'] } | undefined
 
-  /** @returns the same rounds as before while nothing has changed, so that the chart is not drawn again */
-  addTo(state: PageState, nowMs: number): PageState {
-    const { isLoaded, tableError } = state
-    const isTableAway = !isLoaded || tableError !== null || (state.network?.outage ?? null) !== null
-    const prices = isTableAway ? unstoredPrices(state, nowMs) : []
-    if (prices.length === 0) return state
-    const { rounds: from, network } = state
-    const key = prices.map(({ id, signerCount }) => id + String(signerCount)).join()
-    if (this.#last?.key !== key || this.#last.from !== from) {
-      const byRound = [...Map.groupBy(prices, ({ round }) => round).values()]
-      const rounds = byRound.flatMap((each) => unstoredRound(each, network?.constants?.intervalMs ?? 1))
-      this.#last = { key, from, rounds: mergedRounds(from, rounds) }
-    }
-    return { ...state, rounds: this.#last.rounds }
+/**
+ * Adds the signed prices that wait for the database to those that it has.
+ *
+ * @returns the same rounds as before while nothing has changed, so that the chart is not drawn again
+ */
+export function withUnstoredRounds(state: PageState): PageState {
+  const { isLoaded, tableError, network, rounds: from } = state
+  const isTableAway = !isLoaded || tableError !== null || (network?.outage ?? null) !== null
+  const prices = isTableAway ? unstoredPrices(state) : []
+  if (prices.length === 0) return state
+  const key = prices.map(({ id, signerCount }) => id + String(signerCount)).join()
+  if (last?.key !== key || last.from !== from) {
+    const byRound = [...Map.groupBy(prices, ({ round }) => round).values()]
+    const rounds = byRound.flatMap((each) => unstoredRound(each, constantsOf(state).intervalMs))
+    last = { key, from, rounds: mergedRounds(from, rounds) }
   }
+  return { ...state, rounds: last.rounds }
 }
 
 /** Statements of the selected pair that would be in the database, if it took them. */
-function unstoredPrices(state: PageState, nowMs: number): readonly ProvedPrice[] {
-  const { network, rounds, statements, statementsAtMs, pair } = state
+function unstoredPrices({
+  network,
+  rounds,
+  statements,
+  statementsAtMs,
+  pair,
+  nowMs,
+}: PageState): readonly ProvedPrice[] {
   return statements.flatMap((pending): readonly ProvedPrice[] => {
     const { id, price, round, observedTime, source, proposer, proof, quietEndsInMs } = pending
     // Whoever opens the page during an outage has no other price.

@@ -1,7 +1,7 @@
 import { fetchJson } from './api-client.ts'
 import type { Network } from './api-types.ts'
 import { copyBlock, paragraph } from './dialog.ts'
-import { el, svg } from './dom.ts'
+import { type Content, el, svg } from './dom.ts'
 import { encodeQR } from 'qr'
 import { peerPageLink } from './peer-page-link.ts'
 
@@ -14,16 +14,16 @@ const EXAMPLES = [
 ] as const
 
 /** How to read the newest price, ready to be copied. */
-export async function usageParts(network: Network, pair: string): Promise<readonly HTMLElement[]> {
+export async function usageParts(network: Network, pair: string): Promise<Content> {
   const node = new URL('.', location.href).href
   const isPair = `network = ${quoted(network.network)} AND pair = ${quoted(pair)}`
   return [
-    ...(network.simulated ? [paragraph('These prices are simulated. Do not use them for anything but tests.')] : []),
+    network.simulated && paragraph('These prices are simulated. Do not use them for anything but tests.'),
     paragraph('Prices are exact decimal text, so read them as decimals, not as floating-point numbers.'),
     copyBlock('curl', `curl '${node}v1/prices/latest?pair=${encodeURIComponent(pair)}'`),
     copyBlock('SQL', `SELECT price, time FROM current_price\nWHERE ${isPair};`),
-    ...(await phoneParts(network)),
-    ...(await exampleParts(node, network, pair)),
+    await phoneParts(node, network),
+    await exampleParts(node, network, pair),
     el('p', {}, 'All requests, events and proofs: ', el('a', { href: 'docs' }, 'API reference')),
   ]
 }
@@ -33,7 +33,7 @@ async function exampleParts(
   node: string,
   { network, signers, constants, client }: Network,
   pair: string,
-): Promise<readonly HTMLElement[]> {
+): Promise<Content> {
   if (!signers || client === null) return []
   const code = await fetchJson<Readonly<Record<string, string>>>('/examples.json')
   const { intervalMs = 0, minimumSigners = 0, pairs = [] } = constants ?? {}
@@ -67,28 +67,25 @@ function quoted(text: string): string {
 const BORDER = 4
 
 /** A link and a QR code for the page of browser peers; none while the hash of the network is unknown. */
-export async function phoneParts({ pin }: Network): Promise<readonly HTMLElement[]> {
+async function phoneParts(node: string, { pin }: Network): Promise<Content> {
   if (typeof pin !== 'string') return []
   const { addresses } = await fetchJson<{ readonly addresses: readonly string[] }>('/v1/peers')
-  const { link, isLocal } = peerPageLink(new URL('.', location.href).href, { addresses, pin })
+  const { link, isLocal } = peerPageLink(node, { addresses, pin })
   const text = isLocal
     ? 'This node accepts connections from this machine only. With GP_HTTPADDR=0.0.0.0:8080, a QR code for phones appears here.'
     : 'Scan this code with a phone in the same network. Its browser then receives and verifies prices itself.'
   return [
     el('h3', {}, 'Follow prices on a phone'),
     paragraph(text),
-    ...(isLocal ? [] : [qrCode(link)]),
+    !isLocal && qrCode(link),
     el('p', {}, el('a', { href: link }, 'Open it in this browser')),
   ]
 }
 
-function qrCode(text: string): HTMLElement {
+function qrCode(text: string): SVGElement {
   const rows = encodeQR(text, 'raw', { ecc: 'low', border: BORDER })
-  const path = rows.flatMap((row, y) => row.flatMap((isDark, x) => (isDark ? `M${x} ${y}h1v1h-1z` : [])))
-  const image = svg(
-    'svg',
-    { viewBox: `0 0 ${rows.length} ${rows.length}`, role: 'img', 'aria-label': 'QR code of the link below' },
-    svg('path', { d: path.join('') }),
-  )
-  return el('div', { class: 'qr-code' }, image)
+  const d = rows.flatMap((row, y) => row.flatMap((isDark, x) => (isDark ? `M${x} ${y}h1v1h-1z` : []))).join('')
+  const viewBox = `0 0 ${rows.length} ${rows.length}`
+  const attributes = { class: 'qr-code', viewBox, role: 'img', 'aria-label': 'QR code of the link below' }
+  return svg('svg', attributes, svg('path', { d }))
 }

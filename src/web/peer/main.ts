@@ -7,10 +7,10 @@ import type { Network } from '../dashboard/api-types.ts'
 import { byId, setText } from '../dashboard/dom.ts'
 import { DAY, HOUR } from '../dashboard/format.ts'
 import { initThemeButton } from '../dashboard/header-view.ts'
-import { linkedHash } from '../dashboard/linked-hash.ts'
+import { linkChoice, linkedHash } from '../dashboard/page-link.ts'
 import { PeerDatabase } from './database.ts'
 import { askNetworkKey, forgetNetworkKey } from './network-key.ts'
-import { createPeerView } from './peer-view.ts'
+import { renderPeer } from './peer-view.ts'
 import { startPricePeer } from './price-peer.ts'
 import { PriceStore } from './price-store.ts'
 import { type PinnedNetwork, TrustedNetwork } from './trusted-network.ts'
@@ -23,7 +23,6 @@ const KEY_TIMEOUT_MS = 15_000
 
 provideSha256()
 initThemeButton()
-const renderPeer = createPeerView()
 const database = new PeerDatabase()
 
 /** The network that the link names, else the stored one, else the one that the node of the page reports. */
@@ -118,7 +117,7 @@ async function compareWithNode({ pin }: PinnedNetwork, network: TrustedNetwork):
     network.update(now.versions)
     if (now.versions.length > 0 || now.pin === pin) return
     showProblem('The node of this page now names other signers or constants than those that you trust.')
-    const button = byId('trust-node', HTMLButtonElement)
+    const button = byId('trust-node')
     button.hidden = false
     button.addEventListener('click', () => void forget())
   } catch {
@@ -127,8 +126,8 @@ async function compareWithNode({ pin }: PinnedNetwork, network: TrustedNetwork):
 }
 
 function showProblem(text: string): void {
-  byId('problem', HTMLElement).hidden = false
-  setText(byId('problem-text', HTMLElement), text)
+  byId('problem').hidden = false
+  setText(byId('problem-text'), text)
 }
 
 /** Deletes all stored data, as before the first visit. */
@@ -139,14 +138,15 @@ async function forget(): Promise<void> {
   location.reload()
 }
 
-byId('forget', HTMLButtonElement).addEventListener('click', () => void forget())
+byId('forget').addEventListener('click', () => void forget())
+byId('pair').addEventListener('change', () => linkChoice({ pair: byId('pair', HTMLSelectElement).value }))
 addEventListener('hashchange', () => location.reload())
 // Browsers have service workers on secure pages and on this machine only.
 if ('serviceWorker' in navigator) {
   navigator.serviceWorker.register('peer-worker.js', { scope: './peer' }).catch(reportError)
 }
 start().catch((error: unknown) => {
-  setText(byId('summary', HTMLElement), 'no network')
+  setText(byId('summary'), 'no network')
   showProblem(`${errorText(error)}.`)
 })
 

@@ -4,15 +4,15 @@ import { type ConstantsByRound, isSimulatedNetwork } from '../../protocol/networ
 import { defaultPairFirst } from '../../protocol/members/network-version.ts'
 import { formatPrice } from '../../protocol/price.ts'
 import { greatestAgeMs } from '../../protocol/price-rules.ts'
-import { type Round, roundAt } from '../../protocol/statement.ts'
-import { announce, byId, el, setText } from '../dashboard/dom.ts'
-import { ago, shortPeerId, timeCell } from '../dashboard/format.ts'
-import { showSimulated, showZone } from '../dashboard/header-view.ts'
+import { type Attestation, type Round, roundAt } from '../../protocol/statement.ts'
+import { announce, byId, el, patch, setAttributes, setText, showText } from '../dashboard/dom.ts'
+import { ago, shortPeerId, timeCell, zoneOf } from '../dashboard/format.ts'
+import { showSimulated } from '../dashboard/header-view.ts'
 import { currencySign, decimalsOf, displayPrice } from '../dashboard/price-text.ts'
-import { linkChoice, linkedPair, showLinkFault } from '../dashboard/page-link.ts'
+import { linkFault, pairAmong, readLink } from '../dashboard/page-link.ts'
 import { showPairs, showPrice } from '../dashboard/price-view.ts'
-import { findTable } from '../dashboard/table-view.ts'
-import type { PriceStore, ReceivedRound } from './price-store.ts'
+import { type Line, section, table } from '../dashboard/table-view.ts'
+import type { PriceStore } from './price-store.ts'
 import { type PinnedNetwork, signerLines } from './trusted-network.ts'
 
 const LINES = 10
@@ -20,86 +20,71 @@ const LINES = 10
 interface PeerState {
   readonly trust: PinnedNetwork
   readonly constants: ConstantsByRound
-  readonly store: Pick<PriceStore, 'rounds'>
+  readonly store: PriceStore
   readonly peers: readonly ConnectedPeer[]
 }
 
-/** Shows all of the page, but for questions to the person in front of it. */
-export function createPeerView() {
-  const pairs = byId('pair', HTMLSelectElement)
-  const showRounds = findTable('rounds')
-  const showNodes = findTable('nodes')
-  let announced = 0
-  pairs.addEventListener('change', () => linkChoice({ pair: pairs.value }))
+let announcedRound = 0
 
-  return (state: PeerState, nowMs: number): void => {
-    const { trust, constants, store, peers } = state
-    const now = roundAt(nowMs, constants.intervalMs)
-    showSimulated(isSimulatedNetwork(constants.network))
-    showZone(nowMs)
-    const named = defaultPairFirst(constants.at(now).pairs, trust.versions[0]?.version)
-    showLinkFault(named)
-    showPairs(named, linkedPair(named))
-    const rounds = store.rounds(pairs.value, LINES)
-    const decimals = decimalsOf(rounds.map(({ median }) => formatPrice(median.statement.price)))
-    const [newest] = rounds
-    showNewest(newest, state, decimals, nowMs)
-    if (newest !== undefined && newest.round > announced) {
-      const { pair, price } = newest.median.statement
-      announce(`New price: ${pair} ${displayPrice(formatPrice(price), decimals)}`)
-      announced = newest.round
-    }
-    showRounds(
-      rounds.map(({ round, median: { statement, signatures } }) => {
-        const of = constants.signers.sizeAt(round)
-        const signed = `${signatures.size}${Number.isFinite(of) ? ` of ${of}` : ''}`
-        return {
-          key: String(round),
-          cells: [timeCell(statement.observedAt, nowMs), displayPrice(formatPrice(statement.price), decimals), signed],
-          signed: { count: signatures.size, of: Number.isFinite(of) ? of : 0 },
-        }
-      }),
-    )
-    const summary = byId('summary', HTMLElement)
-    summary.dataset['connection'] = peers.length > 0 ? 'live' : 'connecting'
-    setText(summary, peers.length > 0 ? `connected to ${counted(peers.length, 'node')}` : 'no connection')
-    showNodes(
-      peers.map(({ peerId, connection, addresses: [address = ''] }) => ({
-        key: peerId,
-        state: 'here',
-        cells: [shortPeerId(peerId), connection === 'relayed' ? 'through another node' : placeOf(address)],
-      })),
-    )
-    showTrust(trust, now, constants)
-  }
+/** Shows all of the page, but for questions to the person in front of it. */
+export function renderPeer(state: PeerState, nowMs: number): void {
+  const { trust, constants, store, peers } = state
+  const now = roundAt(nowMs, constants.intervalMs)
+  const pairs = defaultPairFirst(constants.at(now).pairs, trust.versions[0]?.version)
+  const pair = pairAmong(pairs, readLink().pair) ?? ''
+  const medians = store.medians(pair, LINES)
+  const decimals = decimalsOf(medians.map(({ statement }) => formatPrice(statement.price)))
+  const prices = medians.map(({ statement: { round, price, observedAt }, signatures }): Line => {
+    const of = constants.signers.sizeAt(round)
+    const cells = [
+      timeCell(observedAt, nowMs),
+      displayPrice(formatPrice(price), decimals),
+      signedText(signatures.size, of),
+    ]
+    return { key: String(round), cells, signed: { count: signatures.size, of } }
+  })
+  const nodes = peers.map(({ peerId, connection, addresses: [address = ''] }): Line => {
+    const place = connection === 'relayed' ? 'through another node' : placeOf(address)
+    return { key: peerId, state: 'here', cells: [shortPeerId(peerId), place] }
+  })
+  const columns = { [`Time ${zoneOf(nowMs)}`]: '', Price: 'number strong', 'Signed by': 'signed' }
+  patch(byId('lists'), [
+    section('rounds', 'Prices', table('rounds', columns, prices)),
+    section('nodes', 'Connections', table('nodes', { Node: 'hex', Address: 'state' }, nodes)),
+  ])
+  const summary = peers.length > 0 ? `connected to ${counted(peers.length, 'node')}` : 'no connection'
+  showText('summary', summary, { 'data-connection': peers.length > 0 ? 'live' : 'connecting' })
+  showSimulated(isSimulatedNetwork(constants.network))
+  showText('link-fault', linkFault(location.search, pairs) ?? '')
+  showPairs(pairs, pair)
+  showNewest(medians[0], state, decimals, nowMs)
+  showTrust(trust, now, constants)
 }
 
-function showNewest(
-  newest: ReceivedRound | undefined,
-  { constants, peers }: PeerState,
-  decimals: number,
-  nowMs: number,
-): void {
-  const isConnected = peers.length > 0
+/** @param of - Infinity in an open network */
+function signedText(count: number, of: number): string {
+  return Number.isFinite(of) ? `${count} of ${of}` : String(count)
+}
+
+function showNewest(newest: Attestation | undefined, state: PeerState, decimals: number, nowMs: number): void {
   if (newest === undefined) {
-    showPrice({ state: 'none', currency: '', amount: 'No price yet', proof: '', age: '' })
+    showPrice('none', { currency: '', amount: 'No price yet', age: '' })
+    setText(byId('proof'), '')
     return
   }
-  const { round, median } = newest
-  const { pair, price, observedAt } = median.statement
+  const { constants, peers } = state
+  const { pair, round, price, observedAt } = newest.statement
   const [currency, amount] = [currencySign(pair), displayPrice(formatPrice(price), decimals)]
   const isOld = nowMs - observedAt > greatestAgeMs(constants.at(round))
-  const of = constants.signers.sizeAt(round)
+  const signed = signedText(newest.signatures.size, constants.signers.sizeAt(round))
   const age = ago(nowMs - observedAt)
-  const oldText = isConnected ? `${age}: too old to use` : `offline: this was the price ${age}`
-  showPrice({
-    state: isOld ? (isConnected ? 'old' : 'lost') : 'current',
-    currency,
-    amount,
-    proof: `${isOld ? '' : '✓ '}signed by ${median.signatures.size}${Number.isFinite(of) ? ` of ${of}` : ''}, verified in this browser`,
-    age: isOld ? oldText : age,
-  })
+  if (!isOld) showPrice('current', { currency, amount, age })
+  else if (peers.length > 0) showPrice('old', { currency, amount, age: `${age}: too old to use` })
+  else showPrice('lost', { currency, amount, age: `offline: this was the price ${age}` })
+  setText(byId('proof'), `${isOld ? '' : '✓ '}signed by ${signed}, verified in this browser`)
   document.title = `${currency}${amount} · ${pair}`
+  if (round > announcedRound) announce(`New price: ${pair} ${amount}`)
+  announcedRound = Math.max(announcedRound, round)
 }
 
 /** Who signs, the quorum, and where the page has this from. */
@@ -114,16 +99,11 @@ function showTrust({ from, sinceMs, pin }: PinnedNetwork, now: Round, constants:
     from === 'link'
       ? `The link that you opened on ${since} names them by a hash.`
       : `The node that served this page named them at your first visit on ${since}. To be sure, open the link or QR code of a node that you trust.`
-  const view = byId('trust', HTMLElement)
-  view.hidden = false
-  view.dataset['from'] = from
-  setText(byId('trust-text', HTMLElement), `Prices of ${network} with ${quorum}. ${reason}`)
-  setText(byId('signers-title', HTMLElement), signers.open ? 'Details' : `The ${counted(lines.length, 'signer')}`)
-  setText(byId('pin', HTMLElement), pin)
-  const list = byId('signers', HTMLElement)
-  if (Array.from(list.children, ({ textContent }) => textContent).join() !== lines.join()) {
-    list.replaceChildren(...lines.map((line) => el('li', {}, line)))
-  }
+  setAttributes(byId('trust'), { hidden: false, 'data-from': from })
+  setText(byId('trust-text'), `Prices of ${network} with ${quorum}. ${reason}`)
+  setText(byId('signers-title'), signers.open ? 'Details' : `The ${counted(lines.length, 'signer')}`)
+  setText(byId('pin'), pin)
+  patch(byId('signers'), ...lines.map((line) => el('li', {}, line)))
 }
 
 /** `192.168.1.5:8080` of a multiaddr. */

@@ -11,7 +11,7 @@ import {
   utcDayAt,
   startOf,
 } from '../../protocol/history.ts'
-import { type Attestation, type Round, type StatementId, slotOf } from '../../protocol/statement.ts'
+import { type Attestation, type StatementId, slotOf } from '../../protocol/statement.ts'
 import type { PeerDatabase } from './database.ts'
 
 /** Statements with a quorum, in memory, and their history. */
@@ -87,12 +87,6 @@ export class StatementHistory implements PriceHistory {
   }
 }
 
-/** The price of a round: that of its median statement. */
-export interface ReceivedRound {
-  readonly round: Round
-  readonly median: Attestation
-}
-
 /** Statements with a quorum, in memory and in the database of the browser. Peers compare them as they do the tables of nodes. */
 export class PriceStore extends StatementHistory implements Pick<PriceTable, 'write'> {
   readonly #database: PeerDatabase
@@ -110,8 +104,8 @@ export class PriceStore extends StatementHistory implements Pick<PriceTable, 'wr
     return store
   }
 
-  /** The newest rounds of a pair that have a price, newest first. */
-  rounds(pair: string, limit: number): readonly ReceivedRound[] {
+  /** The statements with the prices of the newest rounds of a pair, newest first. */
+  medians(pair: string, limit: number): readonly Attestation[] {
     const rounds = Map.groupBy(
       this.all.filter((row) => row.statement.pair === pair && !this.isDisputed(row)),
       ({ statement }) => statement.round,
@@ -119,10 +113,7 @@ export class PriceStore extends StatementHistory implements Pick<PriceTable, 'wr
     return [...rounds]
       .toSorted(([a], [b]) => b - a)
       .slice(0, limit)
-      .flatMap(([round, rows]) => {
-        const median = medianStatement(rows)
-        return median === undefined ? [] : { round, median }
-      })
+      .flatMap(([, rows]) => medianStatement(rows) ?? [])
   }
 
   /** Never fails: without the database of the browser, prices last until the page is closed. */
