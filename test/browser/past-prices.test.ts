@@ -42,7 +42,8 @@ describe('past prices on the dashboard', { skip: WITHOUT_BROWSER }, () => {
     await dialog.getByText('Copied').waitFor()
     const link = await page.evaluate<string>('navigator.clipboard.readText()')
     await page.getByRole('button', { name: 'Close' }).tap()
-    assert.equal(new URL(page.url()).search, '?pair=ETH-USD')
+    // The browser tells the page of the end of a dialog after it has hidden it.
+    await page.waitForURL(({ search }) => search === '?pair=ETH-USD')
     await page.goto(link)
     await dialog.locator('.verification.good').waitFor()
     assert.equal(await dialog.getByRole('heading').first().textContent(), title)
@@ -65,7 +66,9 @@ describe('past prices on the dashboard', { skip: WITHOUT_BROWSER }, () => {
   })
 
   it('are shown by day, and the chart, the list, the spreadsheet and the link follow', async (t) => {
-    const { page } = await openDashboard(t, { browser, world, context: { timezoneId: 'Asia/Tokyo' } })
+    // The gap must not be at the end of the day there.
+    const timezoneId = new Date(world.newest * INTERVAL_MS).getUTCHours() < 18 ? 'Asia/Tokyo' : 'America/Lima'
+    const { page } = await openDashboard(t, { browser, world, context: { timezoneId } })
     await page.getByRole('button', { name: 'Calendar' }).click()
     const dialog = page.locator('dialog[open]')
     // The newest day is selected.
