@@ -8,7 +8,7 @@ import type { NamedBytes } from '../payments/table-file.ts'
 import { rowsText } from '../payments/table.ts'
 import { type ValueRequest, openPayments } from '../payments/value-files.ts'
 import { CommandError } from './failure.ts'
-import { type TextColumn, jsonLine, layOutTable } from './terminal.ts'
+import { type JsonFlag, type TextColumn, layOutTable, printResult } from './terminal.ts'
 import { writeBeside } from './write-files.ts'
 
 const NAMES: Readonly<Record<Rule, string>> = {
@@ -21,7 +21,7 @@ const NAMES: Readonly<Record<Rule, string>> = {
 export async function checkFile(
   named: readonly NamedBytes[],
   request: ValueRequest,
-  { column, json }: { readonly column: string; readonly json?: boolean },
+  { column, ...flags }: JsonFlag & { readonly column: string },
 ): Promise<void> {
   const { answers, client } = request
   // Dates without a time can be compared with the prices of their day.
@@ -35,15 +35,10 @@ export async function checkFile(
   const [name = ''] = await writeBeside(file.name, [{ end: '-checked', content }])
   const unexplained = checked.lines.filter(({ explainedBy }) => explainedBy.length === 0)
   if (unexplained.length > 0 || checked.lines.length === 0) process.exitCode = EXIT.failed
-  if (json === true) {
-    const { rules, areValues, lines } = checked
-    const rows = lines.map(({ row, ...line }) => Object.assign(line, { row: row + 1 }))
-    process.stdout.write(
-      jsonLine({ pair, timeZone: found.timeZone, column, areValues, rules, lines: rows, file: name }),
-    )
-    return
-  }
-  const kind = checked.areValues ? 'values' : 'prices'
+  const { rules, areValues } = checked
+  const lines = checked.lines.map(({ row, ...line }) => Object.assign(line, { row: row + 1 }))
+  const json = { pair, timeZone: found.timeZone, column, areValues, rules, lines, file: name }
+  const kind = areValues ? 'values' : 'prices'
   const texts = [
     // All rules are compared.
     ...describeFile({ ...file, tables: [{ ...found, rule: 'moment' }] }),
@@ -51,21 +46,22 @@ export async function checkFile(
     ...tableOf(checked),
     ...describeOthers(checked, unexplained),
   ]
-  for (const text of texts) process.stdout.write(`${printable(text)}\n`)
+  printResult(flags, json, texts.map(printable))
 }
 
 function tableOf({ rules, lines }: CheckedPrices): readonly string[] {
-  const rows = rules.map(({ rule, explained, compared, median, greatest }) => [
-    NAMES[rule],
-    `${explained} of ${lines.length}`,
-    ...(compared === 0 ? ['–', '–'] : [percent(median), percent(greatest)]),
-  ])
-  const headings = ['', `explains, within ${percent(TOLERANCE)}`, 'median difference', 'greatest']
-  const columns = headings.map((heading, place): TextColumn<readonly string[]> => {
-    const cell = (row: readonly string[]) => ({ text: row[place] ?? '' })
-    return place === 0 ? { heading, spare: 0, cell } : { heading, spare: 0, cell, align: 'right' }
-  })
-  return layOutTable(columns, { rows, width: Infinity }).lines
+  const explains = `explains, within ${percent(TOLERANCE)}`
+  const columns: readonly TextColumn<CheckedPrices['rules'][number]>[] = [
+    { heading: '', cell: ({ rule }) => NAMES[rule] },
+    { heading: explains, align: 'right', cell: (each) => `${each.explained} of ${lines.length}` },
+    {
+      heading: 'median difference',
+      align: 'right',
+      cell: (each) => (each.compared === 0 ? null : percent(each.median)),
+    },
+    { heading: 'greatest', align: 'right', cell: (each) => (each.compared === 0 ? null : percent(each.greatest)) },
+  ]
+  return layOutTable(columns, { rows: rules, width: Infinity }).lines
 }
 
 function percent(part: number): string {
@@ -74,21 +70,17 @@ function percent(part: number): string {
 
 /** Lines that the best rule does not explain: those of another one, and those of none. */
 function describeOthers({ rules, lines }: CheckedPrices, unexplained: readonly CheckedLine[]): readonly string[] {
-  const best = rules[0]?.rule
-  const others = lines.filter(
-    ({ explainedBy }) => explainedBy[0] !== undefined && !explainedBy.some((rule) => rule === best),
+  const others = lines.filter(({ explainedBy }) => !explainedBy.some((rule) => rule === rules[0]?.rule))
+  const byRule = Map.groupBy(others, ({ explainedBy }) => explainedBy[0])
+  const texts = [...byRule].flatMap(([rule, own]) =>
+    rule ? `only the ${NAMES[rule]} explains ${rangesText(own)}` : [],
   )
-  const byRule = Map.groupBy(others, ({ explainedBy }) => explainedBy[0] as Rule)
-  return [
-    ...Array.from(byRule, ([rule, own]) => `only the ${NAMES[rule]} explains ${rangesText(own)}`),
-    ...(unexplained.length === 0 ? [] : [`no rule explains ${rangesText(unexplained)}`]),
-    ...rules
-      .filter(({ compared }) => compared < lines.length)
-      .map(
-        ({ rule, compared }) =>
-          `${counted(lines.length - compared, 'line')} could not be compared with the ${NAMES[rule]}: there is none, or it is not known yet`,
-      ),
-  ]
+  if (unexplained.length > 0) texts.push(`no rule explains ${rangesText(unexplained)}`)
+  for (const { rule, compared } of rules.filter((each) => each.compared < lines.length)) {
+    const left = counted(lines.length - compared, 'line')
+    texts.push(`${left} could not be compared with the ${NAMES[rule]}: there is none, or it is not known yet`)
+  }
+  return texts
 }
 
 /** Rows in a row as ranges: a month that was valued by another rule. */

@@ -38,8 +38,7 @@ export async function withPaymentFiles(
     const rates = flags.rates === undefined ? undefined : await readNamed(flags.rates)
     await use(named, { ...(await withChain(flags)), answers: flags, rates, nowMs: systemClock.now().wallMs })
   } catch (cause) {
-    if (!(cause instanceof TableError)) throw cause
-    throw new CommandError(cause instanceof QuestionError ? describeQuestions(cause) : cause.message, { cause })
+    throw cause instanceof QuestionError ? new CommandError(describeQuestions(cause), { cause }) : cause
   }
 }
 

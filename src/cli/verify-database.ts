@@ -103,15 +103,8 @@ async function verifyAt(url: string, source: RowReader, flags: Verification, nod
     const stamps = new Map<string, readonly DatedRecord[]>()
     for (const each of records ?? []) stamps.set(each.network, await verifyStamps(url, each, flags))
     const days = { dayFaults: list.counts.dayFaults + past.report(), networks: records && networks, stamps, node }
-    return {
-      ...tables,
-      ...list.counts,
-      ...days,
-      chain,
-      expected,
-      range,
-      seconds: (performance.now() - startMs) / 1_000,
-    }
+    const seconds = (performance.now() - startMs) / 1_000
+    return { ...tables, ...list.counts, ...days, chain, expected, range, seconds }
   } finally {
     bar.clear()
     await pool.close()

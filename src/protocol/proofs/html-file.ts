@@ -1,5 +1,5 @@
 import { DAY_MS, HOUR_MS, type ZoneOffset } from '../../lib/moment.ts'
-import { asSentence, parseIsoTime, shortId } from '../../lib/text.ts'
+import { asSentence, parseIsoTime, parseJson, shortId } from '../../lib/text.ts'
 import { signersFault } from '../days/day-proof.ts'
 import { type DayRules, dayLabel } from '../days/day-record.ts'
 import { versionId } from '../members/network-version.ts'
@@ -53,7 +53,9 @@ export function readHtmlFile(html: string): HtmlFile | undefined {
   if (isSimulatedNetwork(network) && !SIMULATED.test(html)) {
     throw new RangeError('it does not say that its prices are simulated')
   }
-  const versions = readVersions(textOf('versions'))
+  const json = parseJson(textOf('versions') ?? '[]')
+  if (json === undefined) throw new RangeError('the versions of its network are malformed')
+  const versions: readonly unknown[] = [json].flat()
   const read = versions.flatMap((item) => {
     const version = readVersion((item as Partial<SignedVersionJson> | null)?.version)
     return 'fault' in version ? [] : [version]
@@ -130,14 +132,6 @@ function provenPart(html: string, list: PriceList): PriceList {
 
 /** A class of the body, which files of released versions need to show the warning, and this. */
 const SIMULATED = /<body[^<>]* class="[^"]*simulated[^]* class="mark[^<>]*>[^<]* simulated/
-
-function readVersions(json = '[]'): readonly unknown[] {
-  try {
-    return [JSON.parse(json)].flat()
-  } catch (cause) {
-    throw new RangeError('the versions of its network are malformed', { cause })
-  }
-}
 
 /** See `src/api/receipt.ts`. */
 function readReceipt(html: string): HtmlPrices | undefined {

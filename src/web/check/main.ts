@@ -12,7 +12,7 @@ import type { Round } from '../../protocol/statement.ts'
 import { byId, el, setText } from '../dashboard/dom.ts'
 import { readTrust } from '../receipt/trust.ts'
 import { type FileDescription, describeFile } from './describe-file.ts'
-import { isTableFile, tableComparison } from './table-comparison.ts'
+import { isTableFile, scrollingTable, tableComparison } from './table-comparison.ts'
 
 /** The script of the page that checks files. The signers are those of the page, and never those of a file. */
 
@@ -71,7 +71,7 @@ function showFile(
     el('p', { class: 'soft' }, name),
     el('h2', {}, `${SIGNS[state]} ${title}`),
     price === undefined ? [] : el('p', { class: 'price' }, price[0], ' ', el('strong', {}, price[1]), ' ', price[2]),
-    rows.length === 0 ? [] : showRows(rows),
+    rows.length === 0 ? [] : scrollingTable('Signed prices', rows, true),
     isSigned ? el('p', { class: 'question' }, 'Does your document show the same? If not, do not rely on it.') : [],
     el('p', {}, text),
     verdict === undefined || verdict.fault !== undefined ? [] : showStamps(verdict),
@@ -83,15 +83,6 @@ function showFile(
 function showStamps({ dated }: ValidFile): HTMLElement {
   const { texts, faults } = describeStamps(dated, READABLE_STAMPS)
   return el('p', { class: 'soft' }, [...texts, ...faults].map(asSentence).join(' '))
-}
-
-function showRows(rows: readonly (readonly string[])[]): HTMLElement {
-  const lines = rows.map((texts, at) => el('tr', {}, ...texts.map((text) => el(at === 0 ? 'th' : 'td', {}, text))))
-  return el(
-    'div',
-    { class: 'scroll prices', tabindex: 0, role: 'group', 'aria-label': 'Signed prices' },
-    el('table', {}, ...lines),
-  )
 }
 
 const results = byId('results', HTMLElement)

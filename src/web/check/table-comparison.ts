@@ -27,15 +27,9 @@ export function tableComparison(list: PriceList, given: readonly File[]): HTMLEl
       .catch((error: Error) => ({ rows: [], isRight: false, sentence: asSentence(error.message) }))
     // What is wrong comes first.
     const sorted = rows.toSorted((a, b) => Number(a.state === 'right') - Number(b.state === 'right'))
-    const lines = sorted.map(({ state, place, text }) =>
-      el('tr', {}, ...[`${SIGNS[state]}\u{a0}${state}`, place, text].map((cell) => el('td', {}, cell))),
-    )
-    const table = el(
-      'div',
-      { class: 'scroll', tabindex: 0, role: 'group', 'aria-label': 'Rows' },
-      el('table', {}, ...lines),
-    )
-    result.replaceChildren(el('strong', { class: isRight ? 'good' : 'bad' }, sentence), lines.length > 0 ? table : '')
+    const lines = sorted.map(({ state, place, text }) => [`${SIGNS[state]}\u{a0}${state}`, place, text])
+    const table = lines.length === 0 ? '' : scrollingTable('Rows', lines)
+    result.replaceChildren(el('strong', { class: isRight ? 'good' : 'bad' }, sentence), table)
     // Genuine prices must not make a changed table look right.
     const article = result.closest('article')
     if (isRight) warning.remove()
@@ -46,4 +40,12 @@ export function tableComparison(list: PriceList, given: readonly File[]): HTMLEl
   if (given.length > 0) void compare(given)
   const text = 'Add the tables that were made with this proof: each row is compared, and stays in your browser.'
   return el('div', { class: 'tables' }, el('label', {}, text, input), result)
+}
+
+/** @param isOfPrices - then its first row has the headings */
+export function scrollingTable(label: string, rows: readonly (readonly string[])[], isOfPrices = false): HTMLElement {
+  const tagOf = (row: number): 'th' | 'td' => (isOfPrices && row === 0 ? 'th' : 'td')
+  const lines = rows.map((texts, row) => el('tr', {}, ...texts.map((text) => el(tagOf(row), {}, text))))
+  const attributes = { class: isOfPrices ? 'scroll prices' : 'scroll', tabindex: 0, role: 'group', 'aria-label': label }
+  return el('div', attributes, el('table', {}, ...lines))
 }
