@@ -1,0 +1,53 @@
+import assert from 'node:assert/strict'
+import { readFile, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { type TestContext, it } from 'node:test'
+import { DAY_MS, dayAt } from '../../src/lib/moment.ts'
+import { runCli } from '../helpers/run-cli.ts'
+import { archiveFiles, sampleDays, serveFiles } from '../helpers/sample-archive.ts'
+import { alice, bob, carol } from '../helpers/statements.ts'
+import { temporaryDirectory } from '../helpers/temporary-directory.ts'
+
+const FIRST = Math.floor(Date.now() / DAY_MS) - 5
+const TRUST = ['--network', 'test-network', '--signers', [alice, bob, carol].map(({ address }) => address).join()]
+const TIMES = [0, 1, 2].map((day) => `${dayAt((FIRST + day) * DAY_MS)}T12:05:00Z`)
+
+/** Values three payments by an archive. */
+async function valuePayments(t: TestContext) {
+  const directory = await temporaryDirectory(t)
+  const { url } = await serveFiles(t, archiveFiles(sampleDays({ first: FIRST, count: 4 })))
+  const run = (...args: string[]) => runCli([...args, ...TRUST], { directory })
+  const write = (name: string, lines: readonly string[]) => writeFile(join(directory, name), `${lines.join('\n')}\n`)
+  await write('paid.csv', ['Time,Amount', ...TIMES.map((time) => `${time},2 ETH`)])
+  const { exitCode, stderr } = await run('value', 'paid.csv', '--url', url)
+  assert.equal(exitCode, 0, stderr)
+  const valued = (await readFile(join(directory, 'paid-valued.csv'), 'utf8')).trimEnd().split('\n')
+  return { run, write, url, valued }
+}
+
+it('verify --table names the rows that differ from their proof', async (t) => {
+  const { run, write, valued } = await valuePayments(t)
+  const verify = (table: string, ...args: string[]) => run('verify', 'paid-proof.html', '--table', table, ...args)
+  const right = await verify('paid-valued.csv', '--json')
+  assert.deepEqual([right.exitCode, JSON.parse(right.stdout).tables.isRight], [0, true])
+
+  await write('changed.csv', valued.with(2, valued[2]?.replace('2 ETH', '3 ETH') ?? ''))
+  const changed = await verify('changed.csv')
+  assert.deepEqual([changed.exitCode, changed.stdout.match(/^ {2}[A-Z]+(?=: )/gm)], [1, ['  CHANGED']])
+  assert.equal((await verify('paid.csv')).exitCode, 1)
+})
+
+it('value --check names the rows that no rule explains', async (t) => {
+  const { run, write, url } = await valuePayments(t)
+  const { prices } = JSON.parse((await run('verify', 'paid-proof.html', '--json')).stdout)
+  const lines = TIMES.map((time, index) => `${time},2 ETH,${index === 1 ? '1.5' : prices[index].price}`)
+  await write('ledger.csv', ['Time,Amount,Booked', ...lines])
+  const check = (...args: string[]) => run('value', 'ledger.csv', '--url', url, '--timezone', 'UTC', '--check', ...args)
+  const { exitCode, stdout, stderr } = await check('Booked')
+  assert.equal(exitCode, 1, stderr)
+  assert.match(stdout, /^last price before the payment +2 of 3 /m)
+  assert.match(stdout, /^no rule explains row 3$/m)
+  assert.equal(JSON.parse((await check('Booked', '--json')).stdout).lines[1].row, 3)
+  const unknown = await check('Other')
+  assert.deepEqual([unknown.exitCode, unknown.stdout, unknown.stderr.includes('Other')], [1, '', true])
+})
