@@ -1,7 +1,7 @@
 import { shortId } from '../lib/text.ts'
 import type { MomentRule, MomentsProof } from '../protocol/proofs/verify-moments.ts'
 import { UNISWAP } from '../protocol/uniswap-v3.ts'
-import { type BoundTable, CODE_HEADING, MEAN_ID, PROVEN_COLUMNS, createBinding } from './compare-tables.ts'
+import { type BoundTable, CODE_HEADING, MEAN_ID, PROVEN_COLUMNS, createBinding } from './bound-tables.ts'
 import { type FoundPrice, type PriceSource, momentRule, readDayPrices } from './day-prices.ts'
 import { placesOf, sumOf, valueOf } from './money.ts'
 import type { OfficialRate, OfficialRates } from './official-rates.ts'

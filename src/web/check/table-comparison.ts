@@ -1,5 +1,5 @@
 import { asSentence } from '../../lib/text.ts'
-import { compareTables } from '../../payments/compare-tables.ts'
+import { compareTables } from '../../payments/bound-tables.ts'
 import type { PriceList } from '../../protocol/proofs/price-list.ts'
 import { el } from '../dashboard/dom.ts'
 
