@@ -83,7 +83,9 @@ export class ArchiveVerifier {
       if (listed.days[record.day] !== recordId(record)) throw new RangeError('it has another id for a signed record')
       return { record, signatures: listSignatures(signatures) }
     })
-    if (signed[0]?.record.history !== recordsRoot(historyOf(listed))) {
+    const newest = signed[0]?.record
+    // It contains the ids of records, and not their days.
+    if (newest?.history !== recordsRoot(historyOf(listed)) || daysOf(listed).some((day) => day > newest.day)) {
       throw new RangeError('its days are not those that the newest record contains')
     }
     const index = { ...listed, intervalMs, signed }

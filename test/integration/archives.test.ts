@@ -5,7 +5,7 @@ import { type TestContext, describe, it } from 'node:test'
 import { provedPriceJson } from '../../src/api/price-json.ts'
 import type { NodeProblem } from '../../src/client/client.d.ts'
 import { DAY_MS } from '../../src/lib/moment.ts'
-import { DAY_INDEX, VERSIONS, dayFileText } from '../../src/protocol/days/day-files.ts'
+import { DAY_INDEX, VERSIONS, dayFileText, historyByDay, readDayIndex } from '../../src/protocol/days/day-files.ts'
 import { type RoundContent, hashOfRound, roundPath } from '../../src/protocol/days/day-record.ts'
 import type { ListedDay } from '../../src/protocol/days/verify-day.ts'
 import { ZERO_HASH, toHex } from '../../src/protocol/hex.ts'
@@ -102,6 +102,17 @@ describe('gossip-price publish', () => {
     for (const { exitCode, stderr } of results) assert.deepEqual([exitCode, stderr], [0, ''])
     for (const [path, text] of files) assert.equal(await readFile(join(directory, 'prices', path), 'utf8'), text)
     assert.match((await publish()).stdout, /; 0 new files/)
+  })
+
+  it('writes nothing when the index has an old record as a day after the newest one', async (t) => {
+    const directory = await temporaryDirectory(t)
+    const text = files.get(DAY_INDEX) ?? ''
+    const day = Object.keys(historyByDay(readDayIndex(JSON.parse(text)))).at(-1)
+    const { url } = await serveFiles(t, new Map([...files, [DAY_INDEX, text.replace(`"${day}":"0x`, '"99999":"0x')]]))
+    const { exitCode, stderr } = await runCli(['publish', 'prices', '--url', url, ...PIN], { directory })
+    assert.equal(exitCode, 1)
+    assert.match(stderr, /its days are not those/)
+    await assert.rejects(readFile(join(directory, 'prices', DAY_INDEX)), { code: 'ENOENT' })
   })
 
   it('writes what is proven after most signers have changed', async (t) => {
