@@ -39,11 +39,7 @@ export interface NetworkContext extends Omit<NodeContext, 'config'> {
 }
 
 /** The arithmetic of signatures, as fast as this machine has it; which one it is, is said. */
-export function loadCurve({
-  clock,
-  logger,
-  counters,
-}: Pick<Components, 'clock' | 'logger' | 'counters'>): Pick<NodeContext, 'curve' | 'verifier'> {
+export function loadCurve({ clock, logger, counters }: Components): Pick<NodeContext, 'curve' | 'verifier'> {
   const { curve, fault } = loadSecp256k1()
   const { implementation } = curve
   counters.add('gp_secp256k1_loaded_total', { implementation })
@@ -61,8 +57,8 @@ export interface TableBackend {
   readonly name: string
   /** Whether other nodes may write to it, so that nodes take turns. */
   readonly isShared: boolean
-  /** The committed history, to compare it with that of peers; undefined when there is none. */
-  readonly history?: PriceHistory | undefined
+  /** The committed history, to compare it with that of peers. */
+  readonly history: PriceHistory
   /** Must be called with every event of the table's writer. */
   readonly onEvent?: ((event: TableEvent) => void) | undefined
 }

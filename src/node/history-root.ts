@@ -11,8 +11,6 @@ const KEPT_MS = 600_000
 /** After a read the database is left alone for so many times as long as that took, milliseconds at least. */
 const REST = { times: 20, leastMs: 10_000 }
 
-export interface HistoryRootComponents extends Pick<TableBackend, 'history'>, Pick<Components, 'clock' | 'logger'> {}
-
 /**
  * Reports the Merkle root over this node's history, which its statuses carry. That costs no query, unless the history is
  * not in memory: then it is read in the background, for the next report.
@@ -21,11 +19,11 @@ export interface HistoryRootComponents extends Pick<TableBackend, 'history'>, Pi
  * @returns a function that gives the root; undefined while it is not known, or when the node has no history
  */
 export function createHistoryRoot(
-  { history, clock, logger }: HistoryRootComponents,
+  { history, clock, logger }: Pick<TableBackend, 'history'> & Pick<Components, 'clock' | 'logger'>,
   { constants, historyMs }: { readonly constants: ConstantsByRound; readonly historyMs: number },
 ): () => Hex | undefined {
   // Where anybody may sign there is no history to agree on.
-  if (history === undefined || historyMs === 0 || constants.signers.open) return () => undefined
+  if (historyMs === 0 || constants.signers.open) return () => undefined
   let last: { readonly days: readonly UtcDayHash[]; readonly root: Hex; readonly atMs: number } | undefined
   let restsUntilMs = Number.NEGATIVE_INFINITY
 

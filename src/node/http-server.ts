@@ -11,17 +11,6 @@ import type { NodeContext, RunningNode } from './components.ts'
 const PORTS_TO_TRY = 200
 const HTTP_STOP_MS = 1_500
 
-/**
- * Checks that a configured address is free, before anything else is started.
- *
- * @throws {HttpAddressError} when it is not
- */
-export async function requireHttpAddress(address: Config['httpAddress']): Promise<void> {
-  if (address.kind !== 'exact') return
-  const { requireAddress } = await import('../api/http-app.ts')
-  await requireAddress(address)
-}
-
 /** Serves health, metrics and the waiting room while there is nothing else, since `reason`. */
 export async function serveFounding(
   context: NodeContext,

@@ -1,5 +1,6 @@
 import { ConfigError } from '../config/problem.ts'
 import { withEnvironment } from '../db/connection/database-target.ts'
+import type { TypedDataSigner } from '../keys/typed-data-signer.ts'
 import { serveControl } from '../members/control-socket.ts'
 import { NetworkLedger } from '../members/network-ledger.ts'
 import { settingsOf, warnOfVariables, withInvitation } from '../members/network-settings.ts'
@@ -19,8 +20,13 @@ import type { NetworkContext, NodeContext } from './components.ts'
 import { serveFounding } from './http-server.ts'
 import { openLibp2pNetwork } from './libp2p-network.ts'
 import { requireNewNetwork, requireNoNetwork, requireSameNetwork, saveWithKey } from './network-of-key.ts'
-import type { OpenedKey } from './open-key.ts'
 import { Shutdown } from './shutdown.ts'
+
+export interface OwnKey {
+  readonly key: TypedDataSigner
+  /** Its keystore, where that is in the data directory; files that the operator named are never changed. */
+  readonly ownKeystore?: string | undefined
+}
 
 /** Its configuration has what the invitation and the versions of the network say. */
 export interface EnteredContext extends NodeContext, NetworkContext {
@@ -37,7 +43,7 @@ export interface EnteredContext extends NodeContext, NetworkContext {
  */
 export async function enterNetwork(
   context: NodeContext,
-  { key, ownKeystore, entry }: Partial<OpenedKey> & { readonly entry?: Entry | undefined } = {},
+  { key, ownKeystore, entry }: Partial<OwnKey> & { readonly entry?: Entry | undefined } = {},
 ): Promise<EnteredContext> {
   const { config, curve, clock, shutdown } = context
   const saved = await findNetwork({ config, curve, own: key?.address, entry })

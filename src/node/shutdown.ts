@@ -9,16 +9,10 @@ interface ReleaseLimits {
   readonly stepMs: number
 }
 
-interface Step {
-  readonly what: string
-  readonly release: () => unknown
-  readonly atMostMs: number | undefined
-}
-
 /** What must be let go of, the last taken first. */
 export class Shutdown {
   readonly #limits: ReleaseLimits | undefined
-  readonly #steps: Step[] = []
+  readonly #steps: { readonly what: string; readonly release: () => unknown; readonly atMostMs?: number }[] = []
   #running: Promise<void> | undefined
 
   /** @param limits - without them each step is waited for, however long it takes */
@@ -28,7 +22,7 @@ export class Shutdown {
 
   /** @param options - `atMostMs`: how long this step may take, where there are limits at all */
   add(what: string, release: () => unknown, options: { readonly atMostMs?: number } = {}): void {
-    this.#steps.push({ what, release, atMostMs: options.atMostMs })
+    this.#steps.push({ what, release, ...options })
   }
 
   /**

@@ -1,7 +1,10 @@
 import { randomBytes } from 'node:crypto'
-import { EvidenceFolder, evidenceDirectory } from '../db/disk/evidence.ts'
+import { evidenceDirectory, evidenceIn } from '../db/disk/evidence.ts'
 import { DayLedger } from '../days/day-ledger.ts'
 import { DayStamper, type StampTable } from '../days/day-stamper.ts'
+import { openRemoteSigner } from '../keys/remote-signer.ts'
+import { loadSigningKey } from '../keys/signing-key.ts'
+import { createLocalSigner } from '../keys/typed-data-signer.ts'
 import { forPart } from '../lib/components.ts'
 import { createDiskWatch } from '../monitoring/node-disk-watch.ts'
 import { NodeDisk } from '../db/disk/node-disk.ts'
@@ -20,13 +23,15 @@ import { serveNode } from './http-server.ts'
 import { openLibp2pNetwork } from './libp2p-network.ts'
 import { measureGossipNode, measureNode, measureStatements } from '../monitoring/node-metrics.ts'
 import { createGossipNodeView } from '../views/gossip-node-view.ts'
-import { openKey } from './open-key.ts'
-import { type EnteredContext, enterNetwork } from './open-network.ts'
+import { type EnteredContext, type OwnKey, enterNetwork } from './open-network.ts'
 import { checkRpc, openPool } from './open-pool.ts'
 import type { NodeContext, RunningNode } from './components.ts'
 import { joinPeers } from './peers.ts'
 import { logFirstStart } from '../monitoring/start-log.ts'
 import { createAudit, createVersionWriter, openTable } from './table.ts'
+
+/** How long the start waits for a remote signer whose address is not configured, milliseconds. */
+const REMOTE_SIGNER_MS = 30_000
 
 /** Starts a gossip node on libp2p, Postgres, a price source and its own disk. */
 export async function startGossipNode(starting: NodeContext, entry: Entry | undefined): Promise<RunningNode> {
@@ -38,7 +43,7 @@ export async function startGossipNode(starting: NodeContext, entry: Entry | unde
   if (rpcFault !== undefined) logger.warn(rpcFault)
   const disk = new NodeDisk({ clock, logger }, { directory })
   shutdown.add('disk', () => disk.close())
-  const { key, isNew, ownKeystore } = await openKey(starting)
+  const { key, isNew, ownKeystore } = await openKey(forPart(starting, 'keys'))
   // Together with the key, or the node would have to wait before it signs.
   disk.signingHistory(key.address, { isNew })
   const context = await enterNetwork(starting, { key, ownKeystore, entry })
@@ -62,7 +67,7 @@ export async function startGossipNode(starting: NodeContext, entry: Entry | unde
     key,
     signingHistory,
     pendingRows: disk.pendingRows,
-    evidence: new EvidenceFolder(common, { directory: evidenceDirectory(directory) }),
+    evidence: evidenceIn(common, evidenceDirectory(directory)),
     priceSource: sources,
     table,
     network,
@@ -156,6 +161,18 @@ export async function startGossipNode(starting: NodeContext, entry: Entry | unde
   node.start()
   logger.info(`listening on ${running.addresses.join(', ')}`)
   return running
+}
+
+/** @returns `isNew`: whether the key was generated now, so that nothing can have been signed with it before */
+async function openKey(context: NodeContext): Promise<OwnKey & { readonly isNew: boolean }> {
+  const { curve, logger } = context
+  const source = context.config.keySource
+  if (source.kind === 'remote-signer') {
+    logger.info(`the signing key is in the remote signer ${source.url.reveal().host}`)
+    return { key: await openRemoteSigner(context, source, { curve, retryForMs: REMOTE_SIGNER_MS }), isNew: false }
+  }
+  const { isNew, file, ...key } = await loadSigningKey(source, logger)
+  return { key: createLocalSigner(curve, key), isNew, ownKeystore: source.kind === 'data-dir' ? file : undefined }
 }
 
 /** Undefined without a server, or without anything to stamp. */

@@ -7,7 +7,7 @@ import { StatusReceiver } from '../p2p/notices/status-receiver.ts'
 import { createBootstrapView } from '../views/bootstrap-view.ts'
 import { type NodeComponents, type NodeContext, type RunningNode, loadCurve } from './components.ts'
 import { lockNodeDirectory } from './data-directory.ts'
-import { requireHttpAddress, serveNode } from './http-server.ts'
+import { serveNode } from './http-server.ts'
 import { openLibp2pNetwork } from './libp2p-network.ts'
 import { enterNetwork } from './open-network.ts'
 import { joinPeers } from './peers.ts'
@@ -24,8 +24,11 @@ const SHUTDOWN_LIMITS = { allMs: 9_000, stepMs: 500 }
  */
 export async function startNode(components: NodeComponents, config: Config, entry?: Entry): Promise<RunningNode> {
   try {
-    // Before anything is created on disk.
-    await requireHttpAddress(config.httpAddress)
+    // A configured address must be free, before anything is created on disk.
+    if (config.httpAddress.kind === 'exact') {
+      const { requireAddress } = await import('../api/http-app.ts')
+      await requireAddress(config.httpAddress)
+    }
   } catch (error) {
     // What uses the address may be the node that runs on this directory, and then that is the mistake.
     if (existsSync(config.dataDir)) lockNodeDirectory(components, config.dataDir)()

@@ -5,7 +5,6 @@ import { startEmbeddedPostgres } from '../db/embedded/embedded-postgres.ts'
 import { buildIndexes } from '../db/connection/indexes.ts'
 import { PostgresPriceHistory } from '../db/read/price-history.ts'
 import { PostgresPriceTable } from '../db/write/price-table.ts'
-import type { PriceHistory } from '../protocol/history.ts'
 import { createRowReader } from '../verify/row-reader.ts'
 import { KEPT_MS } from '../core/consensus/pending-rows.ts'
 import type { PriceRow } from '../core/consensus/price-rows.ts'
@@ -25,7 +24,6 @@ const AUDIT_QUERY_TIMEOUT_MS = 30_000
 
 export interface PostgresTable extends TableBackend {
   readonly table: PostgresPriceTable
-  readonly history: PriceHistory
   /** Of its database. */
   readonly url: SecretValue<string>
 }
@@ -42,13 +40,10 @@ export async function openTable(context: NodeContext): Promise<PostgresTable> {
   const history = new PostgresPriceHistory(components, database)
   shutdown.add('history', () => history.close())
   const closing = new AbortController()
-  const build = async (): Promise<void> => {
-    try {
-      await buildIndexes({ logger }, { url, signal: closing.signal })
-    } catch (error) {
+  const build = (): Promise<void> =>
+    buildIndexes({ logger }, { url, signal: closing.signal }).catch((error: unknown) => {
       if (!closing.signal.aborted) logger.warn('indexes are missing, so some queries are slow', { error })
-    }
-  }
+    })
   let indexes = Promise.resolve()
   shutdown.add('indexes', async () => {
     closing.abort()

@@ -6,8 +6,8 @@ import { type Hex, type TypedDataDefinition, hashTypedData, recoverTypedDataAddr
 import { createEquivocation, equivocationFault } from '../../src/core/consensus/equivocation.ts'
 import {
   EVIDENCE_FILES_LIMIT,
-  EvidenceFolder,
   EvidenceFormatError,
+  evidenceIn,
   evidenceName,
   evidenceNames,
   formatEvidence,
@@ -114,7 +114,7 @@ async function createFolder(test: TestContext) {
   const directory = join(dataDir, 'evidence')
   const logger = new RecordingLogger()
   const counters = new RecordingCounters()
-  return { dataDir, directory, logger, counters, folder: new EvidenceFolder({ logger, counters }, { directory }) }
+  return { dataDir, directory, logger, counters, folder: evidenceIn({ logger, counters }, directory) }
 }
 
 describe('evidence folder', () => {
@@ -161,7 +161,7 @@ describe('evidence folder', () => {
   it('rejects when a file cannot be written, and can store it later', async (test) => {
     const { dataDir, directory, folder } = await createFolder(test)
     await writeFile(join(dataDir, 'evidence'), 'in the way')
-    await assert.rejects(folder.keep(equivocation))
+    await assert.rejects(async () => folder.keep(equivocation))
     await rm(directory)
     await folder.keep(equivocation)
     assert.deepEqual(await evidenceNames(directory), [name])

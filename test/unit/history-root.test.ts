@@ -73,7 +73,7 @@ describe('history root in the status of a node', () => {
 
   it('is undefined for a node without a history', () => {
     const table = { history: new HistoryInMemory() }
-    const components = { table, onNewest: () => undefined, clock: new ManualClock(), logger: new RecordingLogger() }
+    const components = { ...table, clock: new ManualClock(), logger: new RecordingLogger() }
     assert.equal(createHistoryRoot(components, { constants, historyMs: 0 })(), undefined)
   })
 })

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import { unmeasured } from '../../src/lib/measurements.ts'
 import { loadCurve } from '../../src/node/components.ts'
 import { ManualClock } from '../helpers/manual-clock.ts'
 import { RecordingCounters, RecordingLogger } from '../helpers/recorders.ts'
@@ -8,7 +9,13 @@ describe('secp256k1 implementation', () => {
   it('is reported in one log line and in the metrics', () => {
     const logger = new RecordingLogger()
     const counters = new RecordingCounters()
-    const { implementation } = loadCurve({ clock: new ManualClock(), logger, counters }).curve
+    const { implementation } = loadCurve({
+      ...unmeasured,
+      clock: new ManualClock(),
+      random: Math.random,
+      logger,
+      counters,
+    }).curve
     const [line = '', ...more] = logger.at('info')
     assert.ok(line.includes(implementation), line)
     assert.deepEqual(more, [])

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto'
 import { mkdir, readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
-import type { Equivocation, SignedStatement } from '../../core/consensus/equivocation.ts'
+import type { Equivocation, EvidenceStore, SignedStatement } from '../../core/consensus/equivocation.ts'
 import { oneAtATime } from '../../lib/async.ts'
 import type { Components } from '../../lib/components.ts'
 import { readTextFile, unlessMissing, writeWhole } from '../../lib/files.ts'
@@ -120,40 +120,29 @@ export function readEvidence(file: string): string | undefined {
   }
 }
 
-/** Keeps proofs of equivocations, a file each. */
-export class EvidenceFolder {
-  readonly #components: Pick<Components, 'logger' | 'counters'>
-  readonly #directory: string
-  readonly #inTurn = oneAtATime()
-  #hasWarned = false
-
-  constructor(components: Pick<Components, 'logger' | 'counters'>, { directory }: { readonly directory: string }) {
-    this.#components = components
-    this.#directory = directory
-  }
-
-  /**
-   * Writes the file of an equivocation unless it is there: whole or not at all, and on the disk when this resolves.
-   * When the folder is full, the equivocation is dropped and counted, with one warning.
-   *
-   * @throws when the disk does not take it
-   */
-  keep(equivocation: Equivocation): Promise<void> {
-    return this.#inTurn(() => this.#write(equivocation))
-  }
-
-  async #write(equivocation: Equivocation): Promise<void> {
-    await mkdir(this.#directory, { recursive: true })
+/**
+ * Keeps proofs of equivocations, a file each. It is written unless it is there: whole or not at all, and on the disk when
+ * `keep` resolves, which throws when the disk does not take it. When the folder is full, the equivocation is dropped and
+ * counted, with one warning.
+ */
+export function evidenceIn(
+  { logger, counters }: Pick<Components, 'logger' | 'counters'>,
+  directory: string,
+): EvidenceStore {
+  const inTurn = oneAtATime()
+  let hasWarned = false
+  const write = async (equivocation: Equivocation): Promise<void> => {
+    await mkdir(directory, { recursive: true })
     const name = evidenceName(equivocation)
-    const names = await evidenceNames(this.#directory)
+    const names = await evidenceNames(directory)
     if (names.includes(name)) return
-    if (names.length < EVIDENCE_FILES_LIMIT)
-      return writeWhole(join(this.#directory, name), formatEvidence(equivocation))
-    this.#components.counters.add('gp_evidence_dropped_total')
-    if (this.#hasWarned) return
-    this.#hasWarned = true
-    this.#components.logger.warn(
-      `${this.#directory} holds ${EVIDENCE_FILES_LIMIT} proofs of equivocations, and takes no more: move some elsewhere`,
+    if (names.length < EVIDENCE_FILES_LIMIT) return writeWhole(join(directory, name), formatEvidence(equivocation))
+    counters.add('gp_evidence_dropped_total')
+    if (hasWarned) return
+    hasWarned = true
+    logger.warn(
+      `${directory} holds ${EVIDENCE_FILES_LIMIT} proofs of equivocations, and takes no more: move some elsewhere`,
     )
   }
+  return { keep: (equivocation) => inTurn(() => write(equivocation)) }
 }

@@ -18,9 +18,8 @@ const ROUNDS_OF_CHANGE = 2
  */
 export function withQuorum(
   history: readonly QuorumFrom[],
-  today: { readonly minimumSigners: number; readonly nowMs: number; readonly intervalMs: number },
+  { minimumSigners, nowMs, intervalMs }: Readonly<Record<'minimumSigners' | 'nowMs' | 'intervalMs', number>>,
 ): readonly QuorumFrom[] {
-  const { minimumSigners, nowMs, intervalMs } = today
   const last = history.at(-1)
   if (last === undefined) return [{ fromMs: 0, minimumSigners }]
   if (last.minimumSigners === minimumSigners) return history

@@ -70,12 +70,8 @@ export class NetworkPrices {
   }
 
   /** The rounds whose price was observed in that time, newest first. */
-  rounds({
-    pair,
-    fromMs = -Infinity,
-    toMs = Infinity,
-    limit = Infinity,
-  }: ListFilter): AsyncGenerator<Prices.CommittedRound> {
+  rounds(filter: ListFilter): AsyncGenerator<Prices.CommittedRound> {
+    const { pair, fromMs = -Infinity, toMs = Infinity, limit = Infinity } = filter
     const query = { pair, limit: Math.min(limit, PAGE) }
     const read = async function* (reader: Prices.PriceReader): AsyncGenerator<Prices.CommittedRound> {
       let after: Prices.RoundMark | undefined

@@ -5,7 +5,7 @@ import type { Components } from '../../lib/components.ts'
 import { DAY_MS } from '../../lib/moment.ts'
 import { RecentMap } from '../../lib/recent-map.ts'
 import { DATE_LIMIT_MS } from '../../lib/text.ts'
-import type { Hex } from '../../protocol/hex.ts'
+import { type Hex, toHex } from '../../protocol/hex.ts'
 import {
   type UtcDay,
   type UtcDayHash,
@@ -16,15 +16,22 @@ import {
   utcDayAt,
   startOf,
 } from '../../protocol/history.ts'
-import type { Round, StatementId } from '../../protocol/statement.ts'
+import { type Attestation, type Round, type StatementId, roundAt } from '../../protocol/statement.ts'
+import { ConnectionPool } from '../connection/connection-pool.ts'
 import type { NetworkDatabase } from '../write/prepared-database.ts'
-import { type DatedLeaf, HistoryQueries } from './history-queries.ts'
+import { STORED_COLUMNS } from '../write/price-sql.ts'
+import { type RowColumns, storedRow } from '../write/stored-row.ts'
+import { DAYS, type DatedLeaf, type DayRow, LEAVES, readLeaves } from './history-sql.ts'
 import type { TableEvent } from '../../core/events.ts'
 import { RECENT_ROUNDS } from '../../core/table-writer.ts'
 
 /** Everything is read again after this time, milliseconds: others may have written rows of earlier rounds. */
 const REREAD_MS = 6 * 3_600_000
 const ANSWERS_LIMIT = 16
+// One connection: a peer that asks for much waits for itself.
+const POOL_SIZE = 1
+// Measured: 600 ms for the 263,000 rows that five proposers write in that time.
+const DAYS_AT_ONCE = 365
 const END_DAY = utcDayAt(DATE_LIMIT_MS)
 
 /** Days from `from` on and before `until`. */
@@ -38,9 +45,11 @@ interface Days {
  * for each day, and the leaves of the last two days one by one, so that a new row costs no query. What an event does
  * not specify is read again at the next request.
  */
-export class PostgresPriceHistory extends HistoryQueries implements PriceHistory {
+export class PostgresPriceHistory implements PriceHistory {
   newestObservedMs: number | undefined
   readonly #clock: Clock
+  readonly #options: NetworkDatabase
+  readonly #pool: ConnectionPool
   /** Days before {@link #leavesFrom}. */
   readonly #days = new Map<UtcDay, UtcDayHash>()
   /** From {@link #leavesFrom} on, in ascending order of id. */
@@ -56,8 +65,9 @@ export class PostgresPriceHistory extends HistoryQueries implements PriceHistory
   readonly #answers = new RecentMap<string, readonly UtcDayHash[]>({ limit: ANSWERS_LIMIT })
 
   constructor(components: Pick<Components, 'clock' | 'counters' | 'logger'>, options: NetworkDatabase) {
-    super(components, options)
     this.#clock = components.clock
+    this.#options = options
+    this.#pool = new ConnectionPool(components, { url: options.url, size: POOL_SIZE })
   }
 
   async days(range: HistoryRange): Promise<readonly UtcDayHash[]> {
@@ -66,7 +76,7 @@ export class PostgresPriceHistory extends HistoryQueries implements PriceHistory
     const last = utcDayAt(range.untilMs)
     if (!this.#isCutOff(range)) return days
     // Only the whole day's hash is known.
-    const cut = await this.readDays({ fromDay: last, untilMs: range.untilMs }, last + 1)
+    const cut = await this.#query({ fromDay: last, untilMs: range.untilMs }, last + 1)
     return [...days.filter(({ day }) => day < last), ...cut.days]
   }
 
@@ -87,6 +97,39 @@ export class PostgresPriceHistory extends HistoryQueries implements PriceHistory
       // All statements of its slot may be disputed now; they are of one round.
       else this.#touchRound(attestation.statement.round)
     }
+  }
+
+  async leaves(
+    day: UtcDay,
+    range: HistoryRange,
+    { after, limit }: { readonly after?: StatementId | undefined; readonly limit: number },
+  ): Promise<readonly HistoryLeaf[]> {
+    if (!covers(range, day)) return []
+    const within = this.#within(startOf(day), Math.min(startOf(day) + DAY_MS, range.untilMs))
+    const select = `-- name: history_leaves
+      SELECT id, disputed
+      FROM (${LEAVES}) AS leaves
+      WHERE id COLLATE "C" > $6
+      ORDER BY id COLLATE "C"
+      LIMIT $7`
+    return this.#pool.query<HistoryLeaf>(select, [...within, after ?? '', limit])
+  }
+
+  async attestations(ids: readonly StatementId[]): Promise<readonly Attestation[]> {
+    if (ids.length === 0) return []
+    const select = `-- name: history_attestations
+      SELECT ${STORED_COLUMNS} FROM public.prices WHERE network = $1 AND id = ANY ($2::text[])
+      UNION ALL
+      SELECT ${STORED_COLUMNS} FROM public.equivocations WHERE network = $1 AND id = ANY ($2::text[])`
+    const records = await this.#pool.query<RowColumns>(select, [this.#options.network, ids])
+    const distinct = new Map(records.map((record) => [record.id, record]))
+    // A row that is no price cannot be proved to anybody.
+    return [...distinct.values()].flatMap((record) => storedRow(record)?.attestation ?? [])
+  }
+
+  /** Ends the connection, also while a query runs; idempotent. Later queries are rejected. */
+  close(): Promise<void> {
+    return this.#pool.close()
   }
 
   async #refresh(range: HistoryRange): Promise<void> {
@@ -116,14 +159,47 @@ export class PostgresPriceHistory extends HistoryQueries implements PriceHistory
   }
 
   async #read({ from, until }: Days): Promise<void> {
-    const read = await this.readDays({ fromDay: from as UtcDay, untilMs: startOf(until as UtcDay) }, this.#leavesFrom)
+    const read = await this.#query({ fromDay: from as UtcDay, untilMs: startOf(until as UtcDay) }, this.#leavesFrom)
     const isRead = (day: UtcDay): boolean => day >= from && day < until
     for (const day of this.#days.keys()) if (isRead(day)) this.#days.delete(day)
     for (const day of read.days) this.#days.set(day.day, day)
     const others = this.#leaves.filter(({ observedMs }) => !isRead(utcDayAt(observedMs)))
     this.#leaves = [...others, ...read.leaves].toSorted((a, b) => (a.id < b.id ? -1 : 1))
-    if (read.newestMs !== undefined) this.newestObservedMs = Math.max(this.newestObservedMs ?? 0, read.newestMs)
     this.#answers.clear()
+  }
+
+  /**
+   * Newest days first, a year in a statement; years without a row are skipped.
+   *
+   * @param leavesFrom - from this day on each leaf is read by itself, before it one hash a day
+   */
+  async #query(
+    { fromDay, untilMs }: HistoryRange,
+    leavesFrom: number,
+  ): Promise<{ days: UtcDayHash[]; leaves: DatedLeaf[] }> {
+    const days: UtcDayHash[] = []
+    const leaves: DatedLeaf[] = []
+    let endMs = untilMs
+    let lastDay = Math.min(utcDayAt(untilMs - 1), leavesFrom)
+    for (;;) {
+      const firstDay = Math.max(fromDay, lastDay - DAYS_AT_ONCE + 1) as UtcDay
+      const rows = await this.#pool.query<DayRow>(DAYS, [...this.#within(startOf(firstDay), endMs), leavesFrom])
+      for (const { day, leaves: count, bytes, newest_ms: newest } of rows) {
+        if (day === null || bytes === null) continue
+        if (day < leavesFrom) days.push({ day, hash: toHex(bytes), leaves: count })
+        else for (const leaf of readLeaves(day, bytes)) leaves.push(leaf)
+        if (newest !== null) this.newestObservedMs = Math.max(this.newestObservedMs ?? 0, Number(newest))
+      }
+      const previous = rows[0]?.previous_ms ?? null
+      if (previous === null || utcDayAt(Number(previous)) < fromDay) return { days, leaves }
+      lastDay = utcDayAt(Number(previous))
+      endMs = startOf(firstDay)
+    }
+  }
+
+  #within(fromMs: number, untilMs: number): readonly unknown[] {
+    const { network, intervalMs } = this.#options
+    return [network, fromMs, untilMs, roundAt(fromMs, intervalMs), roundAt(untilMs, intervalMs)]
   }
 
   #isOutdated({ fromDay }: HistoryRange): boolean {
@@ -163,12 +239,12 @@ export class PostgresPriceHistory extends HistoryQueries implements PriceHistory
 
   /** Rows of others that this node does not know are of the last rounds: those before have attestations. */
   #touchRecent(): void {
-    const fromMs = this.#clock.now().wallMs - DAY_MS - RECENT_ROUNDS * this.options.intervalMs
+    const fromMs = this.#clock.now().wallMs - DAY_MS - RECENT_ROUNDS * this.#options.intervalMs
     this.#touch({ from: utcDayAt(Math.max(0, fromMs)), until: END_DAY })
   }
 
   #touchRound(round: Round): void {
-    const { intervalMs } = this.options
+    const { intervalMs } = this.#options
     this.#touch({ from: utcDayAt(round * intervalMs), until: utcDayAt((round + 1) * intervalMs - 1) + 1 })
   }
 

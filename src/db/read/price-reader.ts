@@ -108,9 +108,7 @@ export interface MomentQuery {
 }
 
 /** The price at a moment: the last one that was observed before or at it. */
-export interface PriceAtMoment {
-  readonly timeMs: number
-  readonly pair: string
+export interface PriceAtMoment extends MomentQuery {
   /** Undefined if the last price is too old, there is none, or the moment is in the future. */
   readonly price: CommittedRound | undefined
   readonly isFuture: boolean

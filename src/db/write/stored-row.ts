@@ -3,20 +3,10 @@ import { DATE_LIMIT_MS, printable } from '../../lib/text.ts'
 import type { Address } from '../../protocol/address.ts'
 import { fromHex } from '../../protocol/hex.ts'
 import { formatPrice, isPriceTextFault, parsePrice } from '../../protocol/price.ts'
-import {
-  type Attestation,
-  type ListedSignature,
-  type Round,
-  type Signature,
-  type StatementId,
-  listSignatures,
-} from '../../protocol/statement.ts'
+import { type ListedSignature, type Round, type StatementId, listSignatures } from '../../protocol/statement.ts'
 
 /** A row of `prices`: the whole attestation, which can be checked without trusting the database. */
-export interface StoredRow {
-  readonly attestation: Attestation
-  /** When the last signature was added, on the clock of the node that wrote the row, milliseconds since the Unix epoch. */
-  readonly lastSignedAtMs: number
+export interface StoredRow extends PriceRow {
   /** When the row was written, on the clock of the database, milliseconds since the Unix epoch. */
   readonly createdAtMs: number
 }
@@ -55,30 +45,23 @@ export interface RowColumns {
 /** Undefined for a row that only a table without its constraints can have, after `onFault` was called with a sentence. */
 export function storedRow(record: RowColumns, onFault?: (message: string) => void): StoredRow | undefined {
   try {
-    return readPrice(record)
+    const { id, network, pair, source, first_signer: proposer } = record
+    const price = parsePrice(record.price)
+    const observedAt = Number(record.observed_ms)
+    if (isPriceTextFault(price) || observedAt !== nearestMoment(observedAt)) throw new RangeError('no statement')
+    const statement = { network, pair, price, round: Number(record.round) as Round, observedAt, source, proposer }
+    const signatures = new Map(record.sign_data.map(({ signer, signature }) => [signer, fromHex(signature)]))
+    return {
+      attestation: { id, statement, signatures },
+      // Nobody signed these: whatever they are, the price can be proved.
+      lastSignedAtMs: nearestMoment(Number(record.lastsigned_ms)),
+      createdAtMs: nearestMoment(Number(record.created_ms)),
+    }
   } catch {
-    const id = printable(record.id)
-    onFault?.(`the row ${id} of the table is no price: gossip-price verify says what is false about it`)
+    onFault?.(
+      `the row ${printable(record.id)} of the table is no price: gossip-price verify says what is false about it`,
+    )
     return undefined
-  }
-}
-
-function readPrice(record: RowColumns): StoredRow {
-  const price = parsePrice(record.price)
-  if (isPriceTextFault(price)) throw new RangeError(`no price: ${price}`)
-  const observedAt = Number(record.observed_ms)
-  if (observedAt !== nearestMoment(observedAt)) throw new RangeError(`no time: ${observedAt}`)
-  const { id, network, pair, source, first_signer: proposer } = record
-  const signatures = record.sign_data.map(({ signer, signature }): [Address, Signature] => [signer, fromHex(signature)])
-  return {
-    attestation: {
-      id,
-      statement: { network, pair, price, round: Number(record.round) as Round, observedAt, source, proposer },
-      signatures: new Map(signatures),
-    },
-    // Nobody signed these: whatever they are, the price can be proved.
-    lastSignedAtMs: nearestMoment(Number(record.lastsigned_ms)),
-    createdAtMs: nearestMoment(Number(record.created_ms)),
   }
 }
 
