@@ -86,7 +86,9 @@ export function combineSources(
   function note(name: string, answer: PairAnswer, problem: string | undefined): void {
     const { pair } = answer
     const before = latest.find((each) => each.name === name && each.pair === pair)
-    latest = latest.map((each) => (each === before ? { ...each, ...('price' in answer && answer), problem } : each))
+    // Without a new price, the last one stays.
+    const news = 'price' in answer ? { ...answer, problem } : { problem }
+    latest = latest.map((each) => (each === before ? { ...each, ...news } : each))
     if (exchanges.size === 1 || (before?.problem === undefined) === (problem === undefined)) return
     if (problem === undefined) logger.info(`${name} counts again for ${pair}`, { source: name, pair })
     else logger.warn(`Left out for ${pair}: ${problem}`, { source: name, pair })
@@ -100,6 +102,7 @@ export function combineSources(
       })
       const answers = await Promise.all(requests)
       signal.throwIfAborted()
+      // Also for a single exchange: its answers are noted there.
       const combined = pairs.map((pair) =>
         combine(pair, new Map(answers.map(([name, answer]) => [name, answerFor(pair, answer)]))),
       )

@@ -97,7 +97,7 @@ export class ClockMonitor {
     return fresh.map(({ wallMinusMonoMs }) => wallMs - monoMs - wallMinusMonoMs)
   }
 
-  /** How far the clocks of the others are ahead of this machine's, milliseconds; undefined when it is not known. */
+  /** How far the others' clocks are ahead, milliseconds: this sign is reported and shown. Undefined when it is not known. */
   othersAheadMs(): number | undefined {
     const found = this.offset()
     return found && 0 - found.ms
