@@ -33,16 +33,19 @@ describe('the stream muxer', () => {
     assert.notEqual(client.status, 'open')
   })
 
-  it('keeps an idle connection to a peer that answers', async () => {
+  it('keeps an idle connection to a peer that answers, with one ping for each period of silence', async () => {
     const { clock, client, server } = connect()
     muxerOn(client, clock)
     muxerOn(server, new ManualClock())
+    let pings = 0
+    server.addEventListener('message', () => void pings++)
     // The mock connections deliver messages in later turns of the event loop.
-    for (let second = 0; second < 100; second++) {
+    for (let second = 0; second < 110; second++) {
       await clock.advance(1_000)
       await clock.settle()
     }
     assert.equal(client.status, 'open')
+    assert.equal(pings, 5)
   })
 
   it('transfers more than a window, and sends a window update for half of one at the earliest', async () => {

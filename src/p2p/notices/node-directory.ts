@@ -65,12 +65,12 @@ export class NodeDirectory {
 
   /** Takes a status, or says why not. */
   take(signed: SignedStatus, { listed }: { readonly listed: boolean }): IgnoreCode | undefined {
-    const nodes = this.nodes()
+    this.#expire()
     const { signer, status } = signed
     const { monoMs } = this.#clock.now()
     // Keys cost nothing: an unlisted peer has one place, whatever it signs with.
-    const isReplaced = (node: KnownNode): boolean => !listed && !node.listed && node.status.peerId === status.peerId
-    const known = this.#nodes.get(signer) ?? nodes.find(isReplaced)
+    const isReplaced = (node: KnownNode): boolean => !node.listed && node.status.peerId === status.peerId
+    const known = this.#nodes.get(signer) ?? (listed ? undefined : [...this.#nodes.values()].find(isReplaced))
     if (known === undefined) {
       if (!this.#makeRoom(listed)) return 'overload'
     } else {

@@ -145,8 +145,9 @@ function readLeaf(leaf: Uint8Array): HistoryLeaf {
 }
 
 function writeLeaf({ id: text, disputed }: HistoryLeaf): Uint8Array {
-  const leaf = new Uint8Array(LEAF_BYTES).fill(Number(disputed), -1)
+  const leaf = new Uint8Array(LEAF_BYTES)
   writeHex(text, leaf, 0, LEAF_BYTES - 1)
+  leaf[LEAF_BYTES - 1] = disputed ? 1 : 0
   return leaf
 }
 
