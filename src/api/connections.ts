@@ -38,14 +38,20 @@ export function limitConnections(server: Server, limit: number): void {
 /**
  * Passes on WebSockets, which the API itself does not use.
  *
+ * @param receiver - who takes them now. Without one they are refused: Node.js before 24.9 ignores `shouldUpgradeCallback`
  * @returns closes them: the HTTP server waits for all connections that it has accepted
  */
-export function passWebSockets(server: Server, accept: AcceptWebSocket, acceptsHost: HostCheck): () => void {
+export function passWebSockets(
+  server: Server,
+  receiver: () => AcceptWebSocket | undefined,
+  acceptsHost: HostCheck,
+): () => void {
   const open = new Set<Duplex>()
   server.on('upgrade', (request: IncomingMessage, socket: Duplex, head: Buffer) => {
     // The server does not listen for errors any more, and one without a listener ends the process.
     socket.on('error', () => socket.destroy())
-    if (!isAllowed(request, acceptsHost)) {
+    const accept = receiver()
+    if (accept === undefined || !isAllowed(request, acceptsHost)) {
       socket.end('HTTP/1.1 403 Forbidden\r\nConnection: close\r\nContent-Length: 0\r\n\r\n', () => socket.destroy())
       return
     }

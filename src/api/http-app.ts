@@ -26,7 +26,7 @@ export interface ServerOptions {
 export interface ApiServer {
   /** `http://HOST:PORT` */
   readonly url: string
-  /** Passes the WebSockets that clients open on to `accept`; to be called once. */
+  /** Passes the WebSockets that clients open on to `accept`. */
   passWebSockets(accept: AcceptWebSocket): void
   /** Ends event streams and requests, within a second; idempotent. */
   close(): Promise<void>
@@ -55,7 +55,7 @@ export async function startServer(
   const acceptsHost = (header: string | undefined): boolean => !isLocal || isAllowedHost(header, hosts)
   const accessControl = createAccessControl(clock, limits, acceptsHost)
   /** Undefined while requests for WebSockets are answered like others. */
-  let closeWebSockets: (() => void) | undefined
+  let acceptWebSocket: AcceptWebSocket | undefined
   const firstParts = new Set(Object.keys(routes).map((path) => path.split('/', 2)[1] ?? ''))
 
   /** Answers requests that failed. The cause of an internal error is logged, and not sent. */
@@ -97,13 +97,14 @@ export async function startServer(
       requireHostHeader: false,
       // Requests to upgrade to HTTP/2 are answered with HTTP/1.1.
       shouldUpgradeCallback: ({ headers }) =>
-        closeWebSockets !== undefined && /^websocket$/i.test(headers.upgrade ?? ''),
+        acceptWebSocket !== undefined && /^websocket$/i.test(headers.upgrade ?? ''),
     },
     schemaController: { compilersFactory: { buildValidator: compileNoSchema, buildSerializer: compileNoSchema } },
     clientErrorHandler: onClientError,
     frameworkErrors: (error, request, reply) => void onFrameworkError(error, request, reply),
   })
   limitConnections(app.server, limits.connections)
+  const closeWebSockets = passWebSockets(app.server, () => acceptWebSocket, acceptsHost)
   app.addHook('onRequest', accessControl)
   app.setErrorHandler(onError)
   app.setNotFoundHandler(() => {
@@ -119,9 +120,9 @@ export async function startServer(
   app.server.on('error', (error) => logger.error('the HTTP server failed', { error }))
   return {
     url,
-    passWebSockets: (accept) => void (closeWebSockets = passWebSockets(app.server, accept, acceptsHost)),
+    passWebSockets: (accept) => void (acceptWebSocket = accept),
     async close() {
-      closeWebSockets?.()
+      closeWebSockets()
       const cancel = clock.after(limits.closeMs, () => app.server.closeAllConnections())
       await app.close()
       cancel()

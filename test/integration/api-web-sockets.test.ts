@@ -1,8 +1,10 @@
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
-import { request } from 'node:http'
-import { connect } from 'node:net'
+import { createServer, request } from 'node:http'
+import { type AddressInfo, connect } from 'node:net'
 import { type TestContext, describe, it } from 'node:test'
+import { passWebSockets } from '../../src/api/connections.ts'
+import { defer } from '../helpers/defer.ts'
 import { askAt, startApi } from '../helpers/test-api.ts'
 
 const PUBLIC = 'prices.example.com'
@@ -55,6 +57,18 @@ describe('WebSockets at the HTTP API', () => {
     socket.resetAndDestroy()
     await once(socket, 'close')
     assert.equal((await askAt(url, '/livez')).status, 200)
+  })
+
+  it('are refused while nobody takes them, by a server that upgrades all, as before Node.js 24.9', async (t) => {
+    const server = createServer().listen(0, '127.0.0.1')
+    defer(t, () => server[Symbol.asyncDispose]())
+    passWebSockets(
+      server,
+      () => undefined,
+      () => true,
+    )
+    await once(server, 'listening')
+    assert.equal(await statusOf(`http://127.0.0.1:${(server.address() as AddressInfo).port}`, {}), 403)
   })
 
   it('change nothing for clients that offer HTTP/2', async (t) => {
