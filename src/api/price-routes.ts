@@ -101,11 +101,11 @@ export function priceRoutes(prices: PriceReader | undefined, view: NodeView): Ro
         const { fromMs = -Infinity, toMs = Infinity } = timeRange(parameters)
         const startOf = (day: number): number => startOfDay(day, view)
         const timesOf = (day: number) => ({ startTime: timeText(startOf(day)), endTime: timeText(startOf(day + 1)) })
-        const all = Array.from(view.signedDays(), ({ id, record: { day } }) => ({ day, ...timesOf(day), id }))
-        const inRange = all.filter(({ day }) => startOf(day) >= fromMs && startOf(day) < toMs)
+        const inRange = view.signedDays().filter(({ record: { day } }) => startOf(day) >= fromMs && startOf(day) < toMs)
+        const days = Array.from(inRange, ({ id, record: { day } }) => ({ day, ...timesOf(day), id }))
         const last = view.overdueDays().at(-1)
         const overdue = last === undefined ? null : { ...timesOf(last.day), reason: last.reason }
-        return json({ network: view.network, days: inRange.toSorted((a, b) => b.day - a.day), overdue })
+        return json({ network: view.network, days: days.toSorted((a, b) => b.day - a.day), overdue })
       },
     },
     '/v1/prices': {
