@@ -165,7 +165,9 @@ export function createAccessControl(clock: Clock, limits: ApiLimits, acceptsHost
       // The body is not read, so the connection cannot be used again.
       throw new Problem(400, 'A request must not have a body.', { headers: { connection: 'close' } })
     }
-    const [client, cost, nowMs] = [clientOf(request.ip), route?.cost ?? 1, clock.now().monoMs]
+    const client = clientOf(request.ip)
+    const cost = route?.cost ?? 1
+    const nowMs = clock.now().monoMs
     if (!budgets.take(client, cost, nowMs)) {
       const seconds = Math.ceil((cost - budgets.available(client, nowMs)) / refillPerSecond)
       const detail = `Too many requests: try again in ${seconds} s.`

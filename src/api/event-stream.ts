@@ -19,8 +19,7 @@ export class EventHistory {
   readonly #boot: string
   readonly #limit: number
   readonly #events: StreamEvent[] = []
-  /** The number of the newest event; 0 before the first. */
-  last = 0
+  #last = 0
 
   /** @param boot - identifies this run of the node in event ids; letters and digits */
   constructor(boot: string, limit: number) {
@@ -28,8 +27,13 @@ export class EventHistory {
     this.#limit = limit
   }
 
+  /** The number of the newest event; 0 before the first. */
+  get last(): number {
+    return this.#last
+  }
+
   add(name: string, data: Json): void {
-    this.last += 1
+    this.#last += 1
     const text = `${this.idLine()}event: ${name}\ndata: ${JSON.stringify(data)}\n\n`
     this.#events.push({ name, pair: data['pair'] as string | undefined, text })
     if (this.#events.length > this.#limit) this.#events.shift()
@@ -42,18 +46,18 @@ export class EventHistory {
 
   /** The id of the newest event, as a line of a stream. */
   idLine(): string {
-    return `id: ${this.#boot}-${this.last}\n`
+    return `id: ${this.#boot}-${this.#last}\n`
   }
 
   /** The number of the event after the one with this id; undefined when events in between are lost. */
   after(id: string): number | undefined {
     const [, boot, digits] = /^([0-9A-Za-z]{1,64})-(\d{1,15})$/.exec(id) ?? []
     const next = Number(digits) + 1
-    return boot === this.#boot && next >= this.#oldest && next <= this.last + 1 ? next : undefined
+    return boot === this.#boot && next >= this.#oldest && next <= this.#last + 1 ? next : undefined
   }
 
   get #oldest(): number {
-    return this.last - this.#events.length + 1
+    return this.#last - this.#events.length + 1
   }
 }
 

@@ -56,7 +56,8 @@ function ownFaults(options: ReadinessOptions, startedAtMs: number) {
   const current = constantsAt(constants, wallMs)
   const isPriceMissing = sincePriceMs > priceLimitMs(constants, lastWallMs) + sourceDelayMs(current.source)
   const missing = `no price has come from ${sourceText(current.source)} since ${utcText(wallMs - sincePriceMs)}`
-  const [signing, table] = [signingFault(), node.writer.fault()]
+  const signing = signingFault()
+  const table = node.writer.fault()
   const oldestRowMs = node.writer.oldestMs() ?? 0
   return {
     price: sourceFault(current) ?? (isPriceMissing && missing),
