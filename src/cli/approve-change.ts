@@ -46,6 +46,7 @@ export async function approveChange(
   const ended = before.pending
     .filter((other) => before.state !== 'founding' && other.id !== id && other.approvedBy.includes(before.own))
     .map((other) => `This replaces your approval of ${shortId(other.id)}: a member approves one change at a time.`)
+  // With --json, only the result is printed.
   const print = (text: string): void => printResult(flags, [], [text])
   const warnings = warningsOf(change, before.state === 'founding' ? undefined : before.current)
   print([...lines, '', ...notes, ...warnings, ...ended].join('\n').trim())
@@ -79,7 +80,7 @@ function linesOf(membership: Membership, change: NetworkChange): readonly string
   const isAdopted = state === 'configured' && current !== undefined && changeId(current) === changeId(change)
   const lines = changeLines(isAdopted ? undefined : current, change)
   if (lines.length === 0) throw new CommandError('this changes nothing')
-  // What a price needs is also said where members come or go, and that stays.
+  // When members come or go, the quorum is shown even if it does not change.
   const isSame = current?.minimum === change.minimum && current.members.length !== change.members.length
   return isSame ? [...lines, `quorum, the signatures that a price needs: ${change.minimum}, as before`] : lines
 }

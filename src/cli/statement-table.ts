@@ -57,10 +57,10 @@ export function phasePaint(paint: Paint, phase: Story['phase']): (text: string) 
   return colour === undefined ? String : paint[colour]
 }
 
-function signedCell({ signers: { length }, minimum = 0 }: NonNullable<Line['statement']>, paint: Paint): Cell {
-  return length < minimum
-    ? { text: `${length} of ${minimum}`, paint: paint.yellow }
-    : { text: `${length}`, paint: paint.green }
+function signedCell({ signers, minimum = 0 }: NonNullable<Line['statement']>, paint: Paint): Cell {
+  return signers.length < minimum
+    ? { text: `${signers.length} of ${minimum}`, paint: paint.yellow }
+    : { text: `${signers.length}`, paint: paint.green }
 }
 
 function missingText({ signer, reason }: Line['missing'][number]): string {

@@ -10,9 +10,9 @@ import {
   type Layout,
   durationText,
   hasEscapeSequences,
+  jsonLine,
   layoutOf,
   printLines,
-  printResult,
   wrapToWidth,
 } from './terminal.ts'
 
@@ -30,7 +30,7 @@ export function register(command: Command): void {
 async function showStatus(flags: NodeFlags & { readonly json?: boolean; readonly once?: boolean }): Promise<void> {
   const { stdin: input, stdout: output } = process
   const node = await findNode(flags)
-  if (flags.json === true) return printResult(flags, await node.get<object>('/v1/network'), [])
+  if (flags.json === true) return void output.write(jsonLine(await node.get('/v1/network')))
   const overview = new LiveOverview(node)
   await overview.update()
   if (overview.problem !== undefined) throw overview.problem
