@@ -27,7 +27,7 @@ export interface PushOptions {
  * Keeps price feeds up to date until it is stopped. Feeds with one key and the same servers take turns, apart from that each
  * is independent of the others.
  *
- * `onFatal` is called when no feed can work with its options
+ * `onFatal` is called when no feed can work with its options.
  */
 export async function startPush(
   { logger, onFatal }: { readonly logger: Logger; readonly onFatal: (error: Error) => void },
