@@ -1,7 +1,7 @@
 import { after, before, describe, it } from 'node:test'
 import type { Browser, Page } from 'playwright-core'
 import { WITHOUT_BROWSER, closeBrowser, openBrowser } from '../helpers/chromium.ts'
-import { loadDashboard, serveDashboard } from '../helpers/dashboard-browser.ts'
+import { loadDashboard, serveDashboard, watchDashboard } from '../helpers/dashboard-browser.ts'
 import { defer } from '../helpers/defer.ts'
 import { SampleNetwork } from '../helpers/sample-network.ts'
 import { TIMEOUT_MS } from '../helpers/until.ts'
@@ -42,5 +42,15 @@ describe('the dashboard in many tabs', { skip: WITHOUT_BROWSER, timeout: 240_000
     await shows(third, '912.25')
     await session.send('Page.setWebLifecycleState', { state: 'active' })
     await shows(second, '912.25')
+  })
+
+  it('reads events of the worker that a tab of an earlier version has started', async (t) => {
+    const world = new SampleNetwork({ rounds: 3 })
+    const { server } = await serveDashboard(t, { world })
+    const { page } = await watchDashboard(t, { browser, options: { url: server.url } })
+    const data = { ...world.round('ETH-USD', world.newest), round: world.newest + 1, price: '913.25' }
+    const message = JSON.stringify({ kind: 'event', event: { kind: 'round', data } })
+    await page.evaluate(`new BroadcastChannel(location.href).postMessage(${message})`)
+    await shows(page, '913.25')
   })
 })

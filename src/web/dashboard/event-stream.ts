@@ -56,6 +56,9 @@ export function openEventStream(tell: (message: StreamMessage) => void): void {
   }, 1_000)
 }
 
+/** What the worker sends. It can be one of commit d2fea960, which an older tab has started. */
+type WorkerMessage = StreamMessage | { readonly kind: 'event'; readonly event: LiveEvent }
+
 /** Of the tabs that show this node. Others of the same host can be below other paths. */
 export function streamChannel(): BroadcastChannel {
   return new BroadcastChannel(new URL('.', import.meta.url).href)
@@ -67,7 +70,7 @@ export function streamChannel(): BroadcastChannel {
  */
 export function watchEvents(listener: (message: StreamMessage) => void): void {
   if (typeof SharedWorker === 'undefined') return openEventStream(listener)
-  const receive = ({ data }: MessageEvent<StreamMessage>): void => listener(data)
+  const receive = ({ data }: MessageEvent<WorkerMessage>): void => listener(data.kind === 'event' ? data.event : data)
   const channel = streamChannel()
   channel.addEventListener('message', receive)
   const worker = new SharedWorker(new URL('./stream-worker.js', import.meta.url), { type: 'module' })

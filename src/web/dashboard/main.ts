@@ -79,7 +79,7 @@ function followLink(): void {
 }
 
 initThemeButton()
-initNetworkPage(store.update)
+initNetworkPage(currentPage)
 byId('pair').addEventListener('change', () => choose({ pair: byId('pair', HTMLSelectElement).value }))
 byId('proof').addEventListener('click', () => openRound(currentPage(), currentPage().rounds[0]))
 byId('next').addEventListener('click', () => dialog.show(nextContent))

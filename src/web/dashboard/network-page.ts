@@ -23,11 +23,13 @@ import { type Line, section, signerCell, table } from './table-view.ts'
 const HINT = 'Point at a node for its connections; open it for details.'
 
 /** Adds the listeners of the view. A node is pointed at in the table or in the diagram. */
-export function initNetworkPage(update: Page['update']): void {
+export function initNetworkPage(currentPage: () => Page): void {
   byId('fingerprint-line').append(' ', copyButton(byId('fingerprint'), 'Copy'))
   const point = ({ type, target }: Event): void => {
     const isAt = (type === 'pointerover' || type === 'focusin') && target instanceof Element
-    update({ pointed: isAt ? target.closest('#nodes tr, .node')?.getAttribute('data-key') : null })
+    const key = isAt ? target.closest('#nodes tr, .node')?.getAttribute('data-key') : undefined
+    const { pointed, update } = currentPage()
+    if (key !== pointed) update({ pointed: key })
   }
   for (const type of ['pointerover', 'pointerleave', 'focusin', 'focusout'])
     byId('network').addEventListener(type, point)
