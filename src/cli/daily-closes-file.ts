@@ -113,6 +113,7 @@ async function proveCloses(
     const proof = records.find(({ record }) => record.day === day)
     // The last price of the pair can be among those of others.
     if (proof !== undefined) return { day, proof, unsigned: [], closes: proof.record.closes }
+    // Two later records can prove that the day has none.
     const { exists, around } = recordsAround(day, records)
     const unsigned = exists === false && around.length === 2 ? around : []
     return { day, proof, unsigned, closes: [closeIds?.get(day) ?? []].flat() }

@@ -105,21 +105,29 @@ async function printValid(file: string, verdict: ValidFile, flags: Verification)
   const tables = flags.table && (await verifyTables(flags.table, verdict))
   const { text, json } = verdict.kind === 'price' ? describePrice(verdict) : describeList(verdict)
   const { dated, foreign } = verdict
-  const ofList = verdict.kind === 'price' ? undefined : verdict
-  const place = foreign?.split('>').slice(-2).join(' ').slice(0, 80)
-  const page = `its page can show other prices than these, since no version that is known here writes "${place}": compare them, or update this program`
-  const fault = [foreign === undefined ? [] : page, ofList?.verdict.unproven ?? []].flat().join('; and ') || undefined
+  const fault = unprovenPart(verdict)
   if (fault !== undefined) process.exitCode ??= EXIT.notVerified
   const words = fault === undefined ? 'valid' : `NOT PROVEN: ${fault}; signed`
   const wrong = tables?.rows.filter(({ state }) => state !== 'right') ?? []
+  // The reader has to compare them with what such a page shows.
+  const signed = foreign === undefined || verdict.kind === 'price' ? [] : verdict.list.prices
   const lines = [
     [`${file}: ${words}: ${text}`, ...stampNotes(dated)].join('; '),
     tables?.sentence ?? [],
     wrong.map((row) => `  ${row.state.toUpperCase()}: ${row.place}: ${row.text}`),
-    foreign === undefined ? [] : (ofList?.list.prices ?? []).map(({ texts }) => `  ${texts.join('  ')}`),
+    signed.map(({ texts }) => `  ${texts.join('  ')}`),
   ]
   const result = { file, valid: fault === undefined, fault, ...json, stamps: dated.map(stampJson), tables }
   printResult(flags, result, lines.flat().map(printable))
+}
+
+/** What a file can show without proving it; undefined if there is nothing. */
+function unprovenPart(file: ValidFile): string | undefined {
+  const days = file.kind === 'price' ? undefined : file.verdict.unproven
+  if (file.foreign === undefined) return days
+  const place = file.foreign.split('>').slice(-2).join(' ').slice(0, 80)
+  const page = `its page can show other prices than these, since no version that is known here writes "${place}": compare them, or update this program`
+  return days === undefined ? page : `${page}; and ${days}`
 }
 
 function describePrice({ price, verdict, rules }: ValidFile & { readonly kind: 'price' }): PriceOutput {
