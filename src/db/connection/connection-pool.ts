@@ -15,6 +15,25 @@ const STATEMENT_TIMEOUT = '57014'
 // For a host that has disappeared: longer than the server's own limit, whose error explains more.
 const ANSWER_SHARE = 1.25
 
+/** The first table that has row-level security for this role, without a policy that shows all rows. */
+const FIND_HIDDEN = `
+SELECT relname AS name, current_user AS role
+FROM pg_class
+WHERE oid IN (to_regclass('public.prices'), to_regclass('public.equivocations'), to_regclass('public.networks'))
+  AND has_table_privilege(oid, 'SELECT')
+  AND row_security_active(oid)
+  AND NOT EXISTS (
+    SELECT
+    FROM pg_policy
+    WHERE polrelid = pg_class.oid
+      AND polpermissive
+      AND polcmd IN ('r', '*')
+      AND pg_get_expr(polqual, polrelid) = 'true'
+      AND (0 = ANY (polroles) OR EXISTS (SELECT FROM unnest(polroles) AS role WHERE pg_has_role(role, 'USAGE')))
+  )
+ORDER BY relname DESC
+LIMIT 1`
+
 export type PoolComponents = Pick<Components, 'logger'> & Partial<Pick<Components, 'counters'>>
 
 interface PoolOptions {
@@ -103,6 +122,17 @@ export class ConnectionPool {
     const [row] = await this.query<R>(text, values)
     if (row === undefined) throw new Error('the database returned no line')
     return row
+  }
+
+  /** Row-level security, which some managed databases turn on by default, hides rows without an error. This throws one. */
+  async requireAllRows(): Promise<void> {
+    const [hidden] = await this.query<{ name: string; role: string }>(FIND_HIDDEN)
+    if (hidden === undefined) return
+    throw new TableUnavailableError(
+      'no-permission',
+      `Row-level security hides rows of ${hidden.name} in ${this.name} from the role ${hidden.role}: turn it off with ` +
+        `ALTER TABLE public.${hidden.name} DISABLE ROW LEVEL SECURITY, or connect as the role that owns the tables.`,
+    )
   }
 
   /** Ends all connections, also one whose answer is waited for; idempotent. */

@@ -70,7 +70,7 @@ async function connectToAny(request: Request): Promise<Client> {
     for (const server of target.servers) {
       try {
         const client = await connectTo(request, server)
-        if (attributes === 'any' || (await askState(client)).has[attributes] === true) return client
+        if (attributes === 'any' || (await askState(client)).has.includes(attributes)) return client
         await closeClient(client)
         failure = new TableUnavailableError('other', `No server there has target_session_attrs=${attributes}.`)
       } catch (error) {
@@ -102,7 +102,7 @@ async function connectToNewest(request: Request, required: string): Promise<Clie
     try {
       const client = await connectTo({ ...request, signal }, server)
       const { startedAt, has } = await askState(client)
-      const timeline = has[required] === true ? await askTimeline(client) : undefined
+      const timeline = has.includes(required) ? await askTimeline(client) : undefined
       if (timeline === undefined || signal.aborted) return await closeClient(client)
       found.push({ client, address: `${server.host}:${server.port}`, startedAt, timeline })
       setTimeout(() => decided.abort(), OTHERS_TIMEOUT_MS).unref()
@@ -131,18 +131,16 @@ async function connectToNewest(request: Request, required: string): Promise<Clie
   return newest.client
 }
 
-const SERVER_STATE = `
-SELECT pg_is_in_recovery() AS standby,
-  current_setting('transaction_read_only') = 'on' AS readonly,
-  pg_postmaster_start_time()::text AS started`
-
 /** Which `target_session_attrs` a server has, and when it was started. */
-async function askState(client: Client): Promise<{ has: Readonly<Record<string, boolean>>; startedAt: string }> {
+async function askState(client: Client): Promise<{ has: readonly string[]; startedAt: string }> {
+  const select = `
+    SELECT pg_postmaster_start_time()::text AS "startedAt", ARRAY[
+      CASE WHEN pg_is_in_recovery() THEN 'standby' ELSE 'primary' END,
+      CASE current_setting('transaction_read_only') WHEN 'on' THEN 'read-only' ELSE 'read-write' END
+    ] AS has`
   try {
-    const { rows } = await client.query<{ standby: boolean; readonly: boolean; started: string }>(SERVER_STATE)
-    const [{ standby, readonly, started } = { standby: false, readonly: false, started: '' }] = rows
-    const has = { primary: !standby, standby, 'read-write': !readonly, 'read-only': readonly }
-    return { has, startedAt: started }
+    const { rows } = await client.query<{ has: string[]; startedAt: string }>(select)
+    return rows[0] ?? { has: [], startedAt: '' }
   } catch (error) {
     await closeClient(client)
     throw error

@@ -114,10 +114,10 @@ export async function migrate(
 /** @throws {TableUnavailableError} when it does, and this role may not migrate */
 async function needsMigration(logger: Logger, url: string): Promise<boolean> {
   await using client = await connectDatabase({ logger }, url, { answerTimeoutMs: ANSWER_TIMEOUT_MS })
-  const lists = await readLists(client)
-  const isCurrent = pendingOf(lists).length === 0
+  const { pending, own } = await readLists(client)
+  const isCurrent = pending.length === 0
   await requireTables(client, url, { all: isCurrent })
-  if (isCurrent && lists.own !== undefined) return false
+  if (isCurrent && own !== undefined) return false
   const may = (await client.query(MAY_MIGRATE)).rowCount === 1
   if (!isCurrent && !may) throw notMigrated(url)
   return may
@@ -141,6 +141,8 @@ async function requireTables(client: Client, url: string, { all }: { readonly al
 interface Lists {
   /** Those of this version; a newer version may have applied more. */
   readonly known: readonly string[]
+  /** Those of them that neither list has. */
+  readonly pending: readonly string[]
   /** Those in gossip_price_migrations, and in pgmigrations; undefined if there is no such table. */
   readonly own: readonly string[] | undefined
   readonly shared: readonly string[] | undefined
@@ -153,11 +155,8 @@ async function readLists(client: Client): Promise<Lists> {
     const found = readable ? await client.query<{ name: string }>(`SELECT name FROM public.${table}`) : undefined
     lists.set(table, found?.rows.map(({ name }) => name) ?? [])
   }
-  return { known, own: lists.get('gossip_price_migrations'), shared: lists.get('pgmigrations') }
-}
-
-function pendingOf({ known, own = [], shared = [] }: Lists): readonly string[] {
-  return known.filter((name) => !own.includes(name) && !shared.includes(name))
+  const [own, shared] = [lists.get('gossip_price_migrations'), lists.get('pgmigrations')]
+  return { known, pending: known.filter((name) => !own?.includes(name) && !shared?.includes(name)), own, shared }
 }
 
 /** Begins a transaction that holds the lock; false if another process has migrated the database meanwhile. */
@@ -168,7 +167,7 @@ async function begin(client: Client): Promise<boolean> {
     if (rows[0]?.taken === true) return true
     await client.query('ROLLBACK')
     // Commit 9c81302 behind a pooler may migrate, and leave the lock.
-    if (pendingOf(await readLists(client)).length === 0) return false
+    if ((await readLists(client)).pending.length === 0) return false
     await sleep(LOCK_RETRY_MS)
   }
   throw new Error('another process has been migrating it for a minute')
@@ -193,13 +192,11 @@ async function applyWhenFree(logger: Logger, url: string, client: Client): Promi
 
 async function applyPending(logger: Logger, client: Client): Promise<readonly string[]> {
   if (!(await begin(client))) return []
-  const lists = await readLists(client)
-  const pending = pendingOf(lists)
+  const { known, pending, shared } = await readLists(client)
   for (const name of pending) {
     const [up = ''] = (await readFile(join(MIGRATIONS, `${name}.sql`), 'utf8')).split(/^-- Down Migration$/m)
     await client.query(up)
   }
-  const { known, shared } = lists
   const isNew = pending.length === known.length
   if (isNew) await client.query(CREATE_INDEXES)
   await client.query(MAKE_LIST)

@@ -234,7 +234,7 @@ function openOrReplace({ clock, logger }: DiskComponents, file: string): Sqlite 
   try {
     return open(file)
   } catch (error) {
-    if (reasonToReplace(error) === undefined) throw error
+    if (!isReplaceable(error)) throw error
   }
   // Two that start at the same moment could each move aside what the other has just made.
   const release = lockFile(`${file}.lock`)
@@ -242,11 +242,10 @@ function openOrReplace({ clock, logger }: DiskComponents, file: string): Sqlite 
   try {
     return open(file)
   } catch (error) {
-    const reason = reasonToReplace(error)
-    if (reason === undefined) throw error
-    const aside = moveAside(file, { reason, wallMs: clock.now().wallMs })
+    if (!isReplaceable(error)) throw error
+    const aside = moveAside(file, error.code === 'foreign' ? 'foreign' : 'damaged', clock.now().wallMs)
     logger.error(
-      `${(error as Error).message}. It was moved to ${aside}, and the node goes on with a new one: its key waits for a full round before it signs, and rows that waited in the old one are lost here unless another node has them. Never put it, or an older copy, back`,
+      `${error.message}. It was moved to ${aside}, and the node goes on with a new one: its key waits for a full round before it signs, and rows that waited in the old one are lost here unless another node has them. Never put it, or an older copy, back`,
       { file: aside, error },
     )
     return open(file)
@@ -255,9 +254,8 @@ function openOrReplace({ clock, logger }: DiskComponents, file: string): Sqlite 
   }
 }
 
-function reasonToReplace(error: unknown): string | undefined {
-  const code = error instanceof NodeDiskError ? error.code : undefined
-  return { corrupt: 'damaged', foreign: 'foreign' }[String(code)]
+function isReplaceable(error: unknown): error is NodeDiskError {
+  return error instanceof NodeDiskError && (error.code === 'corrupt' || error.code === 'foreign')
 }
 
 /** What SQLite keeps beside a database. The database goes first: an older journal must never meet a newer one. */
@@ -268,7 +266,7 @@ const PARTS = ['', '-wal', '-journal', '-shm']
  *
  * @returns the new name
  */
-function moveAside(file: string, { reason, wallMs }: { readonly reason: string; readonly wallMs: number }): string {
+function moveAside(file: string, reason: string, wallMs: number): string {
   const time = new Date(wallMs).toISOString().replaceAll(/[-:]|\.\d+/g, '')
   const name = `${file}.${reason}-${time}`
   let free = name

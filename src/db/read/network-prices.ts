@@ -1,7 +1,6 @@
 import type { Logger } from '../../lib/logger.ts'
 import type { StatementId } from '../../protocol/statement.ts'
 import { ConnectionPool } from '../connection/connection-pool.ts'
-import { requireAllRows } from '../connection/row-security.ts'
 import { type EarlierLook, PostgresPriceReader, observedAt, readChanges } from './postgres-price-reader.ts'
 import { LIST_NETWORKS, MAY_READ_ALL } from './price-reader-sql.ts'
 import type * as Prices from './price-reader.ts'
@@ -46,7 +45,7 @@ export class NetworkPrices {
   ): Promise<NetworkPrices> {
     const pool = new ConnectionPool({ logger }, { url, size: 1, statementTimeoutMs: STATEMENT_TIMEOUT_MS })
     try {
-      await requireAllRows(pool)
+      await pool.requireAllRows()
       const networks = (await pool.query<{ network: string }>(LIST_NETWORKS)).map((row) => row.network)
       const { may } = await pool.one<{ may: boolean }>(MAY_READ_ALL)
       return new NetworkPrices({ logger, pool, network, mayReadAll: may }, networks)

@@ -3,7 +3,6 @@ import { DatabaseError } from 'pg'
 import { TableUnavailableError } from '../../core/consensus/price-rows.ts'
 import { ConnectionPool, type PoolComponents } from '../connection/connection-pool.ts'
 import { migrate } from '../connection/migrations.ts'
-import { requireAllRows } from '../connection/row-security.ts'
 import { millisecondsOf } from './price-sql.ts'
 
 export interface NetworkDatabase {
@@ -97,7 +96,7 @@ export class PreparedDatabase {
 
   async #prepare(): Promise<void> {
     await migrate(this.#components, this.options)
-    await requireAllRows(this.pool)
+    await this.pool.requireAllRows()
     await this.claimInterval()
     this.system = await this.#findSystem()
   }
