@@ -8,11 +8,11 @@ import type { StopRequest } from '../node/process.ts'
 import { clusterBanner, prefixOf, runOnScreen } from './cluster-screen.ts'
 import { type ClusterOptions, DEFAULT_DATA_DIR, unusedVariables } from './cluster/cluster-plan.ts'
 import { type Cluster, STOP_TIMEOUT_MS, startCluster } from './cluster/cluster.ts'
-import { helpText, parser, wholeNumber } from './flags.ts'
+import { parser, wholeNumber } from './flags.ts'
 import { createProcessLogger, runUntilStopped } from './run.ts'
 import { hasColours, hasEscapeSequences, layoutOf } from './terminal.ts'
 
-const HELP = `
+export const HELP = `
 A terminal shows an overview of the network; another output gets the log, and so does a terminal if GP_HTTPADDR is empty.
 
 Postgres, a bootstrap node and signing nodes run on this machine until Ctrl-C; their data is kept in the data directory. All
@@ -36,7 +36,6 @@ export function register(command: Command): void {
     .option('--verbose', 'print the log, which otherwise goes to cluster.log in the data directory')
     .option('--data-dir <directory>', 'directory for keys, the data of the nodes and the database', DEFAULT_DATA_DIR)
     .option('--port-base <port>', 'first of the ports to use (default: free ones from 8000)', wholeNumber(1, 65_000))
-    .addHelpText('after', helpText(HELP))
     .action(runCluster)
 }
 

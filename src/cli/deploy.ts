@@ -5,11 +5,11 @@ import { signedSource } from '../exchanges/exchanges.ts'
 import { quoteForShell } from '../lib/files.ts'
 import { redactUrls } from '../lib/secret-value.ts'
 import { printable } from '../lib/text.ts'
-import { helpText, parsePair } from './flags.ts'
+import { parsePair } from './flags.ts'
 import { OptionReader, addOptions, loadPush } from './push-options.ts'
 import { createCommandLogger } from './run.ts'
 
-const HELP = `
+export const HELP = `
 Deploys a GossipPriceFeed with the signers and settings of a network, and prints the command that keeps it up to date. The
 account of the key pays about 1,500,000 gas, and owns the feed. See docs/contracts.md.`
 
@@ -35,7 +35,6 @@ export function register(command: Command): void {
     .option('--source <exchanges>', 'as in GP_SOURCE, if the network is about to change it')
     .option('--max-fee <ether>', 'the largest fee of the deployment (default: 10 times that of a push)')
     .option('--json', 'one JSON object: the feed, its chain, the command for push, and the age for latestPrice')
-    .addHelpText('after', helpText(HELP))
     .action(runDeploy)
 }
 

@@ -21,7 +21,6 @@ import { checksumAddress } from '../protocol/address.ts'
 import { nobleSecp256k1 } from '../protocol/noble-secp256k1.ts'
 import { formatPrice } from '../protocol/price.ts'
 import { CommandError } from './failure.ts'
-import { helpText } from './flags.ts'
 import { findDataDirectory } from './local-nodes.ts'
 import { type JsonFlag, printResult } from './terminal.ts'
 import { writeNew } from './write-files.ts'
@@ -30,7 +29,7 @@ interface EvidenceFlags extends JsonFlag {
   readonly dir?: string
 }
 
-const HELP = `
+export const HELP = `
 An equivocation is two statements of one slot with signatures of one signer. A file of evidence contains both.
 The signer can be recovered from the signatures over its typed data (EIP-712), without this program.`
 
@@ -44,8 +43,6 @@ const FAULTS: Readonly<Record<EquivocationFault, string>> = {
 
 /** `gossip-price evidence`: proofs against signers who signed two statements of one slot. */
 export function register(evidence: Command): void {
-  evidence.addHelpText('after', helpText(HELP))
-
   withDirectory(evidence.command('list', { isDefault: true }).description('list the evidence of this node'))
     .option('--json', 'one JSON object a line')
     .action(async (flags: EvidenceFlags) => {

@@ -2,7 +2,7 @@ import { type Command, InvalidArgumentError } from 'commander'
 import { parseInvitation } from '../protocol/members/invitation.ts'
 import { isMemberName } from '../protocol/members/network-version.ts'
 import { CommandError } from './failure.ts'
-import { type DirectoryFlags, helpText, withDirectoryFlag } from './flags.ts'
+import { type DirectoryFlags, withDirectoryFlag } from './flags.ts'
 import { runNode } from './node.ts'
 
 /** How a node begins to take part in a network. */
@@ -10,7 +10,7 @@ export interface StartFlags extends DirectoryFlags {
   readonly name?: string
 }
 
-const HELP = `
+export const HELP = `
 The node makes itself a key, and observes the network until its members add it: they see its request with gossip-price
 members. Later starts, with gossip-price node, do not need the invitation.`
 
@@ -18,7 +18,6 @@ members. Later starts, with gossip-price node, do not need the invitation.`
 export function register(command: Command): void {
   withStartFlags(command)
     .argument('<invitation...>', 'gp1…, as gossip-price network invite prints it, or @FILE with it')
-    .addHelpText('after', helpText(HELP))
     .action(async (texts: readonly string[], flags: StartFlags) => {
       // Mail programs break long lines.
       const text = texts.join('')

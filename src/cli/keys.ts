@@ -14,7 +14,6 @@ import { provisionSigner } from '../node/data-directory.ts'
 import { type Address, checksumAddress } from '../protocol/address.ts'
 import { toHex } from '../protocol/hex.ts'
 import { CommandError } from './failure.ts'
-import { helpText } from './flags.ts'
 import { createCommandLogger, readSettings } from './run.ts'
 import { type JsonFlag, printLines, printResult } from './terminal.ts'
 
@@ -31,7 +30,7 @@ interface SourceFlags extends JsonFlag {
   readonly keyPasswordFile?: string
 }
 
-const HELP = `
+export const HELP = `
 A keystore is a Web3 Secret Storage file (version 3), as geth and other wallets read it. Its password is the first line of a
 file beside it; where there is none, a password is generated. Only their owner can read both.`
 
@@ -39,8 +38,6 @@ const JSON_HELP = 'one JSON object a line and key, never with the key itself'
 
 /** `gossip-price keys`: signing keys, without showing them. */
 export function register(keys: Command): void {
-  keys.addHelpText('after', helpText(HELP))
-
   withOutput(keys.command('new').description('generate a signing key'))
     .option('--if-missing', 'when the keystore exists already, show it and succeed')
     .action(async (flags: OutputFlags & { readonly ifMissing?: boolean }) => {

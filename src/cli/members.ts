@@ -6,7 +6,7 @@ import { signerEntries } from '../protocol/members/network-version.ts'
 import { formatSigner } from '../protocol/signer-set.ts'
 import { type ApprovalFlags, approveChange, findControl, withApprovalFlags } from './approve-change.ts'
 import { CommandError } from './failure.ts'
-import { type DirectoryFlags, helpText, wholeNumber, withDirectoryFlag } from './flags.ts'
+import { type DirectoryFlags, wholeNumber, withDirectoryFlag } from './flags.ts'
 import { findDataDirectory } from './local-nodes.ts'
 import { membersLines } from './members-listing.ts'
 import { addMembers, find, findChange, removeMembers, renameMembers, replaceMember } from './network-change.ts'
@@ -17,7 +17,7 @@ interface QuorumFlags extends ApprovalFlags {
   readonly minimum?: number
 }
 
-const HELP = `
+export const HELP = `
 A member is named by its address, the beginning of that, or its name. One member proposes a change, and others approve it,
 with the same command or with approve. Once enough have, their nodes make it.`
 
@@ -25,7 +25,6 @@ with the same command or with approve. Once enough have, their nodes make it.`
 export function register(members: Command): void {
   withDirectoryFlag(members)
     .option('--json', 'one JSON object')
-    .addHelpText('after', helpText(HELP))
     // An option of this command is none of `members add`.
     .enablePositionalOptions()
     // Subcommands also take the options that are written before their name.

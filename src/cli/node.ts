@@ -4,15 +4,14 @@ import { readEnvironment } from '../config/environment.ts'
 import { systemClock } from '../lib/clock.ts'
 import type { Entry } from '../members/saved-network.ts'
 import { STAMP_SERVER } from '../protocol/stamps/authorities.ts'
-import { helpText } from './flags.ts'
 import { httpAddressFile } from './local-nodes.ts'
 import { createProcessLogger, runUntilStopped } from './run.ts'
 
-const HELP = 'GP_BOOTSTRAP=true makes it a bootstrap node, through which others find each other.'
+export const HELP = 'GP_BOOTSTRAP=true makes it a bootstrap node, through which others find each other.'
 
 /** `gossip-price node`: one node, bootstrap or gossip, until it is stopped. */
 export function register(command: Command): void {
-  command.addHelpText('after', helpText(HELP)).action(() => runNode())
+  command.action(() => runNode())
 }
 
 /** Runs a node until it is stopped. @param entry - how it enters a network that it does not know yet */

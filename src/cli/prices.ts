@@ -11,7 +11,6 @@ import { CommandError } from './failure.ts'
 import { printFilled } from './filled-prices.ts'
 import {
   type DatabaseFlags,
-  helpText,
   parseHours,
   parseTimeZone,
   requireRange,
@@ -46,7 +45,7 @@ const CONFLICTS: Readonly<Record<string, readonly string[]>> = {
   csv: ['json'],
 }
 
-const HELP = `
+export const HELP = `
 Each round has one price: the middle one of its proposals, which is a row with its own signatures. It can change until the
 round is final.
 
@@ -81,7 +80,6 @@ export function register(command: Command): void {
     .addOption(rpcOption('compute prices that the network lacks'))
     .option('--csv', 'comma-separated values, for programs')
     .option('--json', 'every row as a JSON object on one line, with all that is needed to prove it')
-    .addHelpText('after', helpText(HELP))
   for (const option of command.options) option.conflicts([...(CONFLICTS[option.name()] ?? [])])
   withDatabaseFlags(command).action(({ year, ...given }: Partial<PricesFlags> & { readonly year?: number }) => {
     const flags = year === undefined ? given : { ...given, from: Date.UTC(year), to: Date.UTC(year + 1) }

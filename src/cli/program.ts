@@ -4,8 +4,11 @@ import { withoutInvisible } from '../lib/text.ts'
 import { EXIT } from '../node/process.ts'
 import { VERSION } from '../version.ts'
 import { CommandError, describeFailure, exitCodeOf } from './failure.ts'
+import { helpText } from './flags.ts'
 
 interface CommandModule {
+  /** The text below its options: see {@link helpText}. */
+  readonly HELP?: string
   readonly register: (command: Command) => void
 }
 
@@ -78,7 +81,10 @@ export async function createProgram(names: readonly string[] = Object.keys(COMMA
     .showHelpAfterError('(see --help)')
   for (const [name, [description, load]] of Object.entries(COMMANDS)) {
     const command = program.command(name).description(description)
-    if (names.includes(name)) (await load()).register(command)
+    if (!names.includes(name)) continue
+    const { HELP, register } = await load()
+    if (HELP !== undefined) command.addHelpText('after', helpText(HELP))
+    register(command)
   }
   return program
 }

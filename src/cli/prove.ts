@@ -16,7 +16,6 @@ import {
   type DatabaseFlags,
   type FeedFlags,
   STATEMENT_HELP,
-  helpText,
   parseStatementName,
   withDatabaseFlags,
   withFeedFlags,
@@ -24,7 +23,7 @@ import {
 import { latestPrice, networkOf, queryDatabase, readPrices, readRows } from './database.ts'
 import { writeHere } from './write-files.ts'
 
-const HELP = `
+export const HELP = `
 latest is the price of the newest round. If the database has several networks or pairs, name one.
 
 The proof is one JSON object: typed data (EIP-712) whose digest is the id, and signatures over it. viem, ethers and cast
@@ -52,7 +51,6 @@ export function register(command: Command): void {
       new Option('--past', 'print the proof of a price of a signed day for a contract').conflicts(['calldata', 'html']),
     )
     .option('--json', 'no effect: the proof is JSON')
-    .addHelpText('after', helpText(HELP))
   withDatabaseFlags(command).action(async (name: string, flags: ProveFlags) => {
     process.stdout.write(`${await queryDatabase(flags, (url) => prove(url, name, flags))}\n`)
   })

@@ -8,12 +8,12 @@ import { codeOf } from '../lib/error-code.ts'
 import { EXIT } from '../node/process.ts'
 import { queryDatabase } from './database.ts'
 import { CommandError } from './failure.ts'
-import { type DatabaseFlags, helpText, withDatabaseFlags } from './flags.ts'
+import { type DatabaseFlags, withDatabaseFlags } from './flags.ts'
 import { createCommandLogger } from './run.ts'
 
 const IN_COMPOSE = 'docker compose exec postgres psql -U postgres prices'
 
-const HELP = `
+export const HELP = `
 All other options and arguments are those of psql, as -c "SELECT price FROM current_price WHERE network = 'gossip-price'".
 Write -- before one that this command has too, as in: psql -- --help
 
@@ -31,10 +31,7 @@ With docker compose, use that of the container:
 
 /** `gossip-price psql`: a database shell. */
 export function register(command: Command): void {
-  command
-    .argument('[arguments...]', "arguments of psql, as -c 'SELECT …'")
-    .allowUnknownOption()
-    .addHelpText('after', helpText(HELP))
+  command.argument('[arguments...]', "arguments of psql, as -c 'SELECT …'").allowUnknownOption()
   withDatabaseFlags(command).action(async (args: readonly string[], flags: DatabaseFlags) => {
     const env = libpqEnvironment(await queryDatabase(flags, requireReachable))
     // Ctrl-C is for psql, which cancels a query.

@@ -21,7 +21,7 @@ import {
 } from '../verify/archive.ts'
 import { ArchiveDirectory } from './archive-directory.ts'
 import { CommandError } from './failure.ts'
-import { helpText, parseNodeUrl } from './flags.ts'
+import { parseNodeUrl } from './flags.ts'
 import { NodeApi } from './node-api.ts'
 import { trustIn } from './pinned-versions.ts'
 import { createProgressBar } from './progress-bar.ts'
@@ -31,7 +31,7 @@ import { type TrustFlags, readTrusted, withTrustFlags } from './trust-flags.ts'
 /** Days after which a newer one should be signed. */
 const LATE_DAYS = 2
 
-const HELP = `
+export const HELP = `
 The directory is an archive: any web server that has it answers for nodes, and clients take its address in nodes. Its files are
 those of /v1/days and /v1/stamps at a node. Everything is verified before it is written, and each file is written whole. Only what is missing is
 read, so run it every hour or every day; the exit code is 1 when the newest signed day is more than two days old, or a file is
@@ -45,17 +45,15 @@ export function register(command: Command): void {
     .argument('<directory>', 'where the files are, or will be')
     .requiredOption('--url <url>', 'URL of a node, or of another archive', parseNodeUrl)
     .option('--network <name>', 'the network that it must be')
-  withTrustFlags(command)
-    .addHelpText('after', helpText(HELP))
-    .action(async (directory: string, flags: TrustFlags & { readonly url: string }) => {
-      const node = new NodeApi(flags.url)
-      const faults = await publish(directory, node, flags).catch((cause: unknown) => {
-        const { message } = asFault(cause)
-        throw new CommandError(`the files of ${node.url} are not what your signers have signed: ${message}`, { cause })
-      })
-      for (const fault of faults) process.stderr.write(`gossip-price: ${printable(fault)}\n`)
-      if (faults.length > 0) process.exitCode = EXIT.failed
+  withTrustFlags(command).action(async (directory: string, flags: TrustFlags & { readonly url: string }) => {
+    const node = new NodeApi(flags.url)
+    const faults = await publish(directory, node, flags).catch((cause: unknown) => {
+      const { message } = asFault(cause)
+      throw new CommandError(`the files of ${node.url} are not what your signers have signed: ${message}`, { cause })
     })
+    for (const fault of faults) process.stderr.write(`gossip-price: ${printable(fault)}\n`)
+    if (faults.length > 0) process.exitCode = EXIT.failed
+  })
 }
 
 /**

@@ -5,11 +5,10 @@ import type { Logger } from '../lib/logger.ts'
 import { nearest } from '../lib/nearest.ts'
 import type { PushOptions } from '../push/push.ts'
 import { CommandError } from './failure.ts'
-import { helpText } from './flags.ts'
 import { OPTIONS, type OptionName, OptionReader, addOptions, loadPush } from './push-options.ts'
 import { createProcessLogger, readSettings, runUntilStopped } from './run.ts'
 
-const HELP = `
+export const HELP = `
 The account of the key pays for the transactions, so it needs some ether, and a key of its own. Pair, signers and the length
 of a round come from the feed. Health is at /readyz and metrics are at /metrics of the address in --listen.
 
@@ -25,7 +24,6 @@ export function register(command: Command): void {
   addOptions(command, NAMES)
     .option('--feeds <file>', 'a JSON file with several feeds')
     .option('--listen <host:port>', 'address for health and metrics; empty for none', '127.0.0.1:8091')
-    .addHelpText('after', helpText(HELP))
     .action(runPush)
 }
 

@@ -9,7 +9,7 @@ import { EXIT, watchForStop } from '../node/process.ts'
 import { type PeerResult, type ResyncReport, resync } from '../node/resync.ts'
 import type { HistoryProgress } from '../p2p/sync/history-sync.ts'
 import { CommandError, describeFailure, exitCodeOf } from './failure.ts'
-import { helpText, parser } from './flags.ts'
+import { parser } from './flags.ts'
 import { createProgressBar } from './progress-bar.ts'
 import { createCommandLogger } from './run.ts'
 import { type JsonFlag, jsonLine, printLines } from './terminal.ts'
@@ -22,7 +22,7 @@ interface ResyncFlags extends JsonFlag {
   readonly from?: number
 }
 
-const HELP = `
+export const HELP = `
 For a database that was restored from an old backup, or lost. It joins the network by the GP_* variables of the node,
 which must not be running; a running node synchronises by itself. The id of each row is checked, every signature, and that
 it has a quorum of the signers of its round. Existing rows stay as they are.
@@ -36,7 +36,6 @@ export function register(command: Command): void {
   command
     .option('--from <date>', 'how far back, as 2025-01-31 (default: as GP_HISTORY says)', parseDay)
     .option('--json', 'the result as a JSON object')
-    .addHelpText('after', helpText(HELP))
     .action(resyncHistory)
 }
 

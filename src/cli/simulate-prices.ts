@@ -4,10 +4,9 @@ import { FAILURES, type Failure, startSimulatedPriceServer } from '../exchanges/
 import { systemClock } from '../lib/clock.ts'
 import { EXCHANGE_NAMES, type ExchangeName, isExchange } from '../exchanges/exchanges.ts'
 import { CommandError } from './failure.ts'
-import { helpText } from './flags.ts'
 import { createProcessLogger, readSettings, runUntilStopped } from './run.ts'
 
-const HELP = `
+export const HELP = `
 Nodes use it with GP_PRICEURL, GP_SOURCE=simulated and a GP_NETWORK that ends in -simulated. To try several exchanges, name
 them in GP_SOURCE, and use a GP_NETWORK of its own.`
 
@@ -23,7 +22,6 @@ export function register(command: Command): void {
     .option('--listen <host:port>', 'address to listen on; port 0 is any free one', '127.0.0.1:8090')
     .option('--seed <text>', 'the same seed gives the same prices at the same time', 'gossip-price')
     .option('--fail <exchange=failure>', `make an exchange fail: ${FAILURES.join(', ')} (may be repeated)`, readFailure)
-    .addHelpText('after', helpText(HELP))
     .action(async ({ listen, seed, fail }: Flags) => {
       const address = parseHttpAddress(listen)
       if (!('value' in address) || address.value.kind === 'off') {

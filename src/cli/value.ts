@@ -11,7 +11,7 @@ import type { NamedBytes } from '../payments/table-file.ts'
 import { type ValueRequest, type ValuedFiles, valueFiles } from '../payments/value-files.ts'
 import { checkFile } from './check-file.ts'
 import { type RpcFlags, rpcOption } from './computed-prices.ts'
-import { helpText, parseNodeUrl, parsePair, parseTimeZone } from './flags.ts'
+import { parseNodeUrl, parsePair, parseTimeZone } from './flags.ts'
 import { withPaymentFiles } from './payment-file.ts'
 import { jsonLine } from './terminal.ts'
 import { type TrustFlags, withTrustFlags } from './trust-flags.ts'
@@ -26,7 +26,7 @@ export interface ValueFlags extends TrustFlags, RpcFlags, Answers {
   readonly rates?: string
 }
 
-const HELP = `
+export const HELP = `
 The files are CSV or .xlsx tables with a payment on each line. The result is the same tables with more columns: a code for the proof,
 price, value, time of the price, and its id, or the reason why there is none. Another file proves all prices, and shows no names or
 amounts. All are written beside the first, and replace none. What a table leaves open is asked for, with the options that answer.
@@ -68,15 +68,13 @@ export function register(command: Command): void {
       .addOption(new Option('--own-prices <ignore>', 'values in the file may differ').choices(['ignore']))
       .option('--check <column>', 'compare the prices or values in this column with those of each rule')
       .option('--json', 'print the result as a JSON object'),
+  ).action(async (names: readonly string[], flags: ValueFlags) =>
+    withPaymentFiles(names, flags, async (named, request) =>
+      flags.check === undefined
+        ? writeValues(named, request, flags)
+        : checkFile(named, request, { ...flags, column: flags.check }),
+    ),
   )
-    .addHelpText('after', helpText(HELP))
-    .action(async (names: readonly string[], flags: ValueFlags) =>
-      withPaymentFiles(names, flags, async (named, request) =>
-        flags.check === undefined
-          ? writeValues(named, request, flags)
-          : checkFile(named, request, { ...flags, column: flags.check }),
-      ),
-    )
 }
 
 function parseUrls(url: string, before: readonly string[] | undefined): readonly string[] {

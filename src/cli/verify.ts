@@ -8,7 +8,6 @@ import { CommandError, NotVerifiedError } from './failure.ts'
 import {
   type DatabaseFlags,
   type TimeFlags,
-  helpText,
   parseNodeUrl,
   requireRange,
   withDatabaseFlags,
@@ -31,7 +30,7 @@ export interface Verification extends VerifyFlags {
   readonly past: PastComparison
 }
 
-const HELP = `
+export const HELP = `
 With files, the prices in each of them are verified instead of a database: what prove or prices --json prints, what a node
 returns with a proof, or a file of prove --html or prices --html. - is the standard input. With --signers, --threshold is 3 unless you
 change it. Present signers are enough once the day of a price is signed. Otherwise, name signers who have left as ADDRESS@-ROUND,
@@ -84,7 +83,6 @@ export function register(command: Command): void {
     .option('--stamp-roots <file>', 'certificates (PEM) of time-stamp authorities other than Sectigo and DigiCert')
     .addOption(rpcOption('compute each row of the source uniswap-v3 again'))
     .option('--json', 'one JSON object a line: every false row and signed day, and a summary last')
-    .addHelpText('after', helpText(HELP))
   withDatabaseFlags(command)
     // A mistyped option must not look like a false row.
     .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : EXIT.notVerified))

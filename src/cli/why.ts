@@ -2,20 +2,12 @@ import type { Command } from 'commander'
 import type { ApiJson } from '../api/schemas.ts'
 import { printable } from '../lib/text.ts'
 import { EXIT } from '../node/process.ts'
-import {
-  type NodeFlags,
-  STATEMENT_HELP,
-  helpText,
-  onlyLatest,
-  parsePair,
-  parseStatementName,
-  withNodeFlags,
-} from './flags.ts'
+import { type NodeFlags, STATEMENT_HELP, onlyLatest, parsePair, parseStatementName, withNodeFlags } from './flags.ts'
 import { type NodeApi, findNode } from './node-api.ts'
 import { phasePaint, statementTable } from './statement-table.ts'
 import { type JsonFlag, type Layout, layoutOf, printResult, wrapToWidth } from './terminal.ts'
 
-const HELP = `
+export const HELP = `
 Exit code: 0 if the node has an explanation, also for a round without statements or in the future; 1 if it does not know
 the statement or round, or does not respond.
 
@@ -28,7 +20,6 @@ export function register(command: Command): void {
     .argument('<id | round>', `${STATEMENT_HELP}; or the number of a round`, parseSubject)
     .option('--pair <pair>', 'the pair of which latest is meant, as ETH-USD', parsePair)
     .option('--json', 'one JSON object a line and statement, as in the HTTP API')
-    .addHelpText('after', helpText(HELP))
   withNodeFlags(command).action(async (subject: string, flags: NodeFlags & JsonFlag & { readonly pair?: string }) => {
     const node = await findNode(flags)
     const isRound = /^\d+$/.test(subject)
