@@ -4,10 +4,10 @@ import { VARIABLES } from '../config/variables.ts'
 import { signedSource } from '../exchanges/exchanges.ts'
 import { quoteForShell } from '../lib/files.ts'
 import { redactUrls } from '../lib/secret-value.ts'
-import { printable } from '../lib/text.ts'
 import { parsePair } from './flags.ts'
 import { OptionReader, addOptions, loadPush } from './push-options.ts'
 import { createCommandLogger } from './run.ts'
+import { type JsonFlag, printNote } from './terminal.ts'
 
 export const HELP = `
 Deploys a GossipPriceFeed with the signers and settings of a network, and prints the command that keeps it up to date. The
@@ -20,11 +20,10 @@ const MARGIN_MS = 600_000
 /** How users run this program, by what npm says of its start. */
 const PROGRAMS: Record<string, string> = { npx: 'npx --no gossip-price', 'gossip-price': 'npm run gossip-price --' }
 
-interface Flags {
+interface Flags extends JsonFlag {
   readonly signers?: string
   readonly pair?: string
   readonly source?: string
-  readonly json?: boolean
 }
 
 /** `gossip-price deploy`: creates a feed contract. */
@@ -50,7 +49,7 @@ async function runDeploy(flags: Flags): Promise<void> {
     pair,
     source: source && signedSource(parseOption('--source', source, VARIABLES.source)),
     heartbeatMs,
-    print: (line) => process.stderr.write(`${printable(line)}\n`),
+    print: printNote,
     maxFee: options.optional('max-fee'),
     ...(await options.payer(createCommandLogger())),
   })

@@ -43,6 +43,11 @@ export function wholeNumber(from: number, to: number): (text: string) => number 
   )
 }
 
+/** Collects the texts of an option that can be repeated. */
+export function several(text: string, before: readonly string[] = []): readonly string[] {
+  return [...before, text]
+}
+
 const parseMoment = parser(MOMENT_TEXT, readMoment)
 export const parseHours = parser(HOURS_TEXT, readHours)
 export const parseTimeZone = parser(TIME_ZONE_TEXT, (text) => (isTimeZone(text) ? text : undefined))
@@ -78,9 +83,8 @@ export function onlyLatest<Price>(latest: readonly Price[], optionsOf: (price: P
 }
 
 /** The node to which a command sends its requests. */
-export interface NodeFlags {
+export interface NodeFlags extends DirectoryFlags {
   readonly url?: string
-  readonly dataDir?: string
 }
 
 const NODE_HELP = `
@@ -104,9 +108,8 @@ export function withDirectoryFlag(command: Command): Command {
 }
 
 /** The database that a command reads. */
-export interface DatabaseFlags {
+export interface DatabaseFlags extends DirectoryFlags {
   readonly database?: string
-  readonly dataDir?: string
 }
 
 const DATABASE_HELP = `

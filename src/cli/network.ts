@@ -11,6 +11,7 @@ import {
   type DirectoryFlags,
   type NodeFlags,
   helpText,
+  several,
   wholeNumber,
   withDirectoryFlag,
   withNodeFlags,
@@ -68,11 +69,6 @@ export function register(commands: Command): void {
     .action(async (flags: ApprovalFlags & ConstantsFlags) => {
       await approveChange(flags, (membership) => changeConstants(membership, flags))
     })
-}
-
-/** Collects the texts of an option that can be repeated. */
-function several(text: string, before: readonly string[] = []): readonly string[] {
-  return [...before, text]
 }
 
 /**

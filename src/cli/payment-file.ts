@@ -2,7 +2,6 @@ import { readFile, stat } from 'node:fs/promises'
 import type { ApiJson } from '../api/schemas.ts'
 import type { NodeProblem, PriceOptions } from '../client/client.d.ts'
 import { isLoopback } from '../lib/loopback.ts'
-import { printable } from '../lib/text.ts'
 import { systemClock } from '../lib/clock.ts'
 import { codeOf } from '../lib/error-code.ts'
 import type { ChainPrices } from '../payments/day-prices.ts'
@@ -17,6 +16,7 @@ import { computePrices } from './computed-prices.ts'
 import { CommandError } from './failure.ts'
 import { findNode } from './node-api.ts'
 import { readSettings } from './run.ts'
+import { printNote } from './terminal.ts'
 import type { ValueFlags } from './value.ts'
 import { type TrustFlags, readTrusted, withThreshold } from './trust-flags.ts'
 
@@ -119,7 +119,7 @@ async function findSource({ url: urls, ...flags }: ValueFlags): Promise<ValueSou
 
 /** Others can have delivered the prices, but not their time-stamps. */
 function onProblem({ node, code, message }: NodeProblem): void {
-  if (code === 'unreachable') process.stderr.write(`${printable(`${node}: ${message}`)}\n`)
+  if (code === 'unreachable') printNote(`${node}: ${message}`)
 }
 
 function trustOf({ pin, ...flags }: TrustFlags): Omit<PriceOptions, 'nodes'> {

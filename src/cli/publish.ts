@@ -25,7 +25,7 @@ import { parseNodeUrl } from './flags.ts'
 import { NodeApi } from './node-api.ts'
 import { trustIn } from './pinned-versions.ts'
 import { createProgressBar } from './progress-bar.ts'
-import { printLines } from './terminal.ts'
+import { printLines, printNote } from './terminal.ts'
 import { type TrustFlags, readTrusted, withTrustFlags } from './trust-flags.ts'
 
 /** Days after which a newer one should be signed. */
@@ -51,7 +51,7 @@ export function register(command: Command): void {
       const { message } = asFault(cause)
       throw new CommandError(`the files of ${node.url} are not what your signers have signed: ${message}`, { cause })
     })
-    for (const fault of faults) process.stderr.write(`gossip-price: ${printable(fault)}\n`)
+    for (const fault of faults) printNote(`gossip-price: ${fault}`)
     if (faults.length > 0) process.exitCode = EXIT.failed
   })
 }

@@ -1,4 +1,5 @@
 import pc from 'picocolors'
+import type { Environment } from '../config/variables.ts'
 import { printable, visibleJson } from '../lib/text.ts'
 
 /** What {@link pc.createColors} gives. */
@@ -13,6 +14,11 @@ export function printLines(lines: readonly string[], stream: NodeJS.WritableStre
   stream.write(lines.map((line) => `${line}\n`).join(''))
 }
 
+/** Prints a line on standard error, without characters that have an effect on terminals. */
+export function printNote(text: string): void {
+  printLines([printable(text)], process.stderr)
+}
+
 export interface JsonFlag {
   readonly json?: boolean
 }
@@ -23,15 +29,13 @@ export function printResult({ json }: JsonFlag, objects: object | readonly objec
   else printLines(lines)
 }
 
-type Variables = Readonly<Record<string, string | undefined>>
-
 /** Whether a stream is a terminal that understands escape sequences. */
-export function hasEscapeSequences({ isTTY }: { readonly isTTY?: boolean }, env: Variables = process.env): boolean {
+export function hasEscapeSequences({ isTTY }: { readonly isTTY?: boolean }, env: Environment = process.env): boolean {
   return isTTY === true && env['TERM'] !== 'dumb'
 }
 
 /** Whether text for people has colours in a stream: on a terminal, unless the environment says otherwise. */
-export function hasColours(stream: { readonly isTTY?: boolean }, env: Variables = process.env): boolean {
+export function hasColours(stream: { readonly isTTY?: boolean }, env: Environment = process.env): boolean {
   // https://no-color.org: set to anything but the empty text.
   if (env['NO_COLOR'] !== undefined && env['NO_COLOR'] !== '') return false
   // https://force-color.org, and 0 as many programs understand it.

@@ -11,16 +11,15 @@ import type { NamedBytes } from '../payments/table-file.ts'
 import { type ValueRequest, type ValuedFiles, valueFiles } from '../payments/value-files.ts'
 import { checkFile } from './check-file.ts'
 import { type RpcFlags, rpcOption } from './computed-prices.ts'
-import { parseNodeUrl, parsePair, parseTimeZone } from './flags.ts'
+import { parseNodeUrl, parsePair, parseTimeZone, several } from './flags.ts'
 import { withPaymentFiles } from './payment-file.ts'
-import { jsonLine } from './terminal.ts'
+import { type JsonFlag, jsonLine, printLines, printNote } from './terminal.ts'
 import { type TrustFlags, withTrustFlags } from './trust-flags.ts'
 import { writeBeside } from './write-files.ts'
 
-export interface ValueFlags extends TrustFlags, RpcFlags, Answers {
+export interface ValueFlags extends TrustFlags, RpcFlags, JsonFlag, Answers {
   readonly pair?: string
   readonly url?: readonly string[]
-  readonly json?: boolean
   readonly check?: string
   readonly currency?: string
   readonly rates?: string
@@ -78,7 +77,7 @@ export function register(command: Command): void {
 }
 
 function parseUrls(url: string, before: readonly string[] | undefined): readonly string[] {
-  return [...(before ?? []), parseNodeUrl(url)]
+  return several(parseNodeUrl(url), before)
 }
 
 /** Writes the values of the payments in some files, and their proof, to new files beside them. */
@@ -132,8 +131,7 @@ function printSummary({ summary }: ValuedFiles, written: Written): void {
     `${value.padEnd(width)}${written.tables.join(', ')}`,
     `${proof.padEnd(width)}${written.proof ?? ''}`.trimEnd(),
   ]
-  for (const line of [...source, ...results, lines, ...others.map((other) => `  ${other}`)])
-    process.stdout.write(`${printable(line)}\n`)
-  if (faults.length > 0) process.stderr.write('Without a price:\n')
-  for (const fault of faults) process.stderr.write(`  ${printable(fault)}\n`)
+  printLines([...source, ...results, lines, ...others.map((other) => `  ${other}`)].map(printable))
+  if (faults.length > 0) printNote('Without a price:')
+  for (const fault of faults) printNote(`  ${fault}`)
 }

@@ -19,13 +19,12 @@ import {
 } from '../protocol/stamps/verify-stamps.ts'
 import { ArchiveDirectory } from './archive-directory.ts'
 import { CommandError } from './failure.ts'
-import { printLines, printResult } from './terminal.ts'
+import { type JsonFlag, printLines, printNote, printResult } from './terminal.ts'
 
-export interface StampFlags {
+export interface StampFlags extends JsonFlag {
   /** A directory with stamps that somebody has kept. */
   readonly stamps?: string
   readonly stampRoots?: string
-  readonly json?: boolean
 }
 
 /** A record of a day, and where it was found. */
@@ -74,7 +73,7 @@ export class PastComparison {
     if (length === 0) process.exitCode ??= EXIT.notVerified
     const days =
       records.length === 0 ? 'it has no signed day' : `${length} of its ${counted(records.length, 'signed day')}`
-    warn(`${place}: ${length === 0 ? 'NOT compared' : 'compared'} with the time-stamps in ${directory}: ${days}`)
+    printNote(`${place}: ${length === 0 ? 'NOT compared' : 'compared'} with the time-stamps in ${directory}: ${days}`)
   }
 
   /** Prints the days that have several records, and sets the exit code. @returns how many there are */
@@ -128,7 +127,9 @@ export class PastComparison {
     }
     for (const [reason, same] of Map.groupBy(faults.keys(), (day) => faults.get(day))) {
       process.exitCode ??= EXIT.notVerified
-      warn(`${directory}: no time-stamp of ${enumerated(same.map((day) => dayText(day, network)))} counts: ${reason}`)
+      printNote(
+        `${directory}: no time-stamp of ${enumerated(same.map((day) => dayText(day, network)))} counts: ${reason}`,
+      )
     }
     // Nobody has signed the index: its ids count as far as a stamp contains them.
     const others = Object.entries(await source.history()).filter(([day]) => !days.includes(Number(day) as DayNumber))
@@ -166,8 +167,4 @@ function earlier(a: FoundRecord, b: FoundRecord): FoundRecord {
 /** As 2026-12-22 00:13 UTC. */
 function minuteText(ms: number): string {
   return `${utcText(ms).slice(0, 16).replace('T', ' ')} UTC`
-}
-
-function warn(text: string): void {
-  process.stderr.write(`${printable(text)}\n`)
 }

@@ -10,6 +10,7 @@ import {
   type TimeFlags,
   parseNodeUrl,
   requireRange,
+  several,
   withDatabaseFlags,
   withTimeFlags,
 } from './flags.ts'
@@ -71,11 +72,7 @@ export function register(command: Command): void {
       'URL of a node to compare signed days with, and to read the versions of --pin from',
       parseNodeUrl,
     )
-    .option(
-      '--table <file>',
-      'compare a table of gossip-price value with its proof; repeat it for others',
-      (file: string, before: readonly string[] | undefined) => [...(before ?? []), file],
-    )
+    .option('--table <file>', 'compare a table of gossip-price value with its proof; repeat it for others', several)
     .option(
       '--stamps <directory>',
       'time-stamps or an archive that you have kept: report days that have another record now',
