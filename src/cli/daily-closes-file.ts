@@ -4,6 +4,7 @@ import type { NetworkPrices } from '../db/read/network-prices.ts'
 import type { PriceReader } from '../db/read/price-reader.ts'
 import { systemClock } from '../lib/clock.ts'
 import { DAY_MS, dayAt } from '../lib/moment.ts'
+import type { Range } from '../lib/ranges.ts'
 import { enumerated } from '../lib/text.ts'
 import type { DayProof, ListedDayProof } from '../protocol/days/day-proof.ts'
 import { type DayNumber, HISTORY_DELAY } from '../protocol/days/day-record.ts'
@@ -63,10 +64,7 @@ function isUnproven({ shown }: ListedPrice): boolean {
   return shown === 'unproven' || shown === 'signed'
 }
 
-/** Both ends belong to it. */
-interface DayRange {
-  readonly first: number
-  readonly last: number
+interface DayRange extends Range {
   readonly records: readonly DayProof[]
   /** The last prices of days without a record. */
   readonly closeIds?: ReadonlyMap<number, StatementId | null>

@@ -3,9 +3,10 @@ import type { PriceOptions, PricesOfDay, VerifiedPrice } from '../client/client.
 import { PriceError, pricesWithProof } from '../client/index.ts'
 import type { Fault } from '../lib/fault.ts'
 import { DAY_MS } from '../lib/moment.ts'
+import type { Range } from '../lib/ranges.ts'
 import { utcText } from '../lib/text.ts'
 import { type Price, formatPrice, meanPrice } from '../protocol/price.ts'
-import { MOST_ROUNDS, type MomentRounds, type MomentRule, roundsOf } from '../protocol/proofs/verify-moments.ts'
+import { MOST_ROUNDS, type MomentRule, roundsOf } from '../protocol/proofs/verify-moments.ts'
 import type { Payment, Rule } from './payments.ts'
 
 /** The price that counts at a moment or for a day. */
@@ -17,7 +18,7 @@ export interface FoundPrice {
   /** Undefined for a mean, and if it is computed. */
   readonly single?: VerifiedPrice
   /** The rounds that show that no other price counts. */
-  readonly rounds: MomentRounds
+  readonly rounds: Range
   /** Of its last round, if nobody has signed it. */
   readonly computed?: ComputedPrice
 }

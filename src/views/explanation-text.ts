@@ -8,7 +8,7 @@ import { type ConstantsByRound, signerText } from '../protocol/network.ts'
 import type { Round } from '../protocol/statement.ts'
 import { REPORT_SIGNERS_LIMIT } from '../protocol/status.ts'
 
-type Story = ApiJson<'Story'>
+export type Story = ApiJson<'Story'>
 
 /** What is known beside the fields of a statement. */
 interface Circumstances {

@@ -14,7 +14,7 @@ import type { Address } from '../protocol/address.ts'
 import { type ConstantsByRound, signerText } from '../protocol/network.ts'
 import type { SignedRefusal } from '../protocol/refusal.ts'
 import type { Attestation, PriceStatement, Round, StatementId } from '../protocol/statement.ts'
-import { absenceText, seconds, statementTexts } from './explanation-text.ts'
+import { type Story, absenceText, seconds, statementTexts } from './explanation-text.ts'
 
 /** Statements that are explained after their end, at most a few kilobytes each, and the missing signers listed of each. */
 const ENDED_LIMIT = 1_024
@@ -25,8 +25,6 @@ const EXPECTED_FOR_MS = 3_600_000
 const FINAL_PHASES: ReadonlySet<Phase> = new Set(['committed', 'disputed', 'parked', 'expired'])
 /** What this node concludes about signers that did not respond. */
 const UNEXPLAINED: ReadonlySet<string> = new Set(['silent', 'not-connected', 'never-heard'])
-
-type Story = ApiJson<'Story'>
 
 /** What was known of a statement at some time. */
 interface Known extends Pick<Story, 'phase' | 'missing' | 'wouldPass'> {

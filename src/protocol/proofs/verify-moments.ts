@@ -8,6 +8,7 @@ import {
   nextDay,
   startOfDay,
 } from '../../lib/moment.ts'
+import type { Range } from '../../lib/ranges.ts'
 import { shortId, utcText } from '../../lib/text.ts'
 import { type ListedDayProof, pathRoot } from '../days/day-proof.ts'
 import { merkleRoot } from '../days/merkle-tree.ts'
@@ -203,16 +204,8 @@ function knownRound(round: number, feed: Feed): KnownRound {
 /** The price at a moment is not older: nobody can choose an early one after a gap. */
 export const MOST_ROUNDS = 2
 
-export interface MomentRounds {
-  readonly first: number
-  readonly last: number
-}
-
 /** The rounds whose price can be the one that counts. */
-export function roundsOf(
-  rule: MomentRule,
-  { intervalMs, timeZone }: Pick<Feed, 'intervalMs' | 'timeZone'>,
-): MomentRounds {
+export function roundsOf(rule: MomentRule, { intervalMs, timeZone }: Pick<Feed, 'intervalMs' | 'timeZone'>): Range {
   if (rule.rule === undefined) {
     const first = roundAt(Math.max(0, rule.at - MOST_ROUNDS * intervalMs), intervalMs)
     return { first, last: roundAt(rule.at, intervalMs) }
