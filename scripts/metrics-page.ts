@@ -12,7 +12,7 @@ export async function renderMetricsPage(): Promise<string> {
     // Some are registered when they are first read.
     await metrics.text()
     const others = rowsOf(metrics.registry).filter(({ name }) => !Object.hasOwn(METRICS, name))
-    const own = Object.entries(METRICS).map(([name, { kind, help, labels = [] }]) => ({ name, kind, help, labels }))
+    const own = Object.entries(METRICS).map(([name, { kind, help, labels }]) => ({ name, kind, help, labels }))
     const startingWith = (prefix: RegExp): readonly Row[] => others.filter(({ name }) => prefix.test(name))
     const ofProcess = startingWith(/^(?:process|nodejs)_/)
     const gossipsub = startingWith(/^(?:gossipsub|gossisub|gossip)_/)
