@@ -134,7 +134,7 @@ function rowOf(record: RowRecord): PriceRow {
   return { attestation: attestationOf(record), lastSignedAtMs: record.last_signed_at }
 }
 
-/** What a signer has signed that the table `memory` has, in the SQLite file of its node. */
+/** What one signer has signed, in the SQLite file of its node. @param signer - one that the table `memory` has */
 export function signingHistoryIn(database: Sqlite, signer: Address): SigningHistory {
   return {
     completeFromMs: database.value('SELECT complete_from_ms FROM memory WHERE signer = ?', signer) as number,

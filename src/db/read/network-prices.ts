@@ -97,7 +97,7 @@ export class NetworkPrices {
     return reader
   }
 
-  /** As {@link PriceReader.changes}, also of networks that are new. */
+  /** As {@link PostgresPriceReader.changes}, also of networks that are new. */
   async changes(since?: EarlierLook): Promise<Prices.TableChanges> {
     const found = await readChanges(this.#source, since)
     for (const { network } of found.written) this.of(network)

@@ -58,6 +58,7 @@ export class PostgresPriceHistory implements PriceHistory {
   #leavesFrom = Number.POSITIVE_INFINITY
   /** What must be read before the next answer. */
   #stale: Days | undefined
+  /** From when on everything must be read again, on the monotonic clock. */
   #rereadAtMs = Number.NEGATIVE_INFINITY
   #isReading = false
   /** So that concurrent requests cause one read. */

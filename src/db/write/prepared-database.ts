@@ -114,6 +114,7 @@ export class PreparedDatabase {
 
   /** Rejects when the server waits for a synchronous standby: otherwise, it would look as if it could not be reached. */
   async #failWithoutStandby(answered: AbortSignal): Promise<never> {
+    // An ordinary role sees what its own sessions wait for, and not those of other roles.
     const findWaiting = `
       SELECT FROM pg_stat_activity
       WHERE wait_event = 'SyncRep' AND query_start < clock_timestamp() - interval '1 second'`

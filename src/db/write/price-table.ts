@@ -190,7 +190,8 @@ export class PostgresPriceTable extends PreparedDatabase implements PriceTable, 
     if (rows.length === 0) return []
     const { network } = this.options
     const statements = rows.map(({ attestation }) => attestation.statement)
-    // The snapshot of the insert cannot see a row that another transaction committed meanwhile, though it waited for it.
+    // A statement of its own: the snapshot of the insert cannot see a row that another transaction committed meanwhile,
+    // though it waited for it.
     const findHolders = `-- name: find_holders
       SELECT given.id, prices.id AS holder
       FROM unnest($2::text[], $3::text[], $4::bigint[], $5::text[]) AS given (id, pair, round, first_signer)
