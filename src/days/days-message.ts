@@ -1,4 +1,5 @@
 import { valid } from '../lib/fault.ts'
+import { type Json, decodeObject, readObjects } from '../lib/json.ts'
 import type { Address } from '../protocol/address.ts'
 import {
   DAYS_LIMIT,
@@ -94,13 +95,13 @@ interface WantedDays {
  * @throws when anything that is read is malformed or invalid
  */
 export function decodeDays(curve: Pick<Secp256k1, 'recover'>, bytes: Uint8Array, wanted: WantedDays): DaysMessage {
-  const json = JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(bytes)) as Json
+  const json = decodeObject(bytes)
   const { constants, open, lacks, isPresent } = wanted
   const { network } = constants
   if (json['network'] !== network) throw new Error('it is about another network')
   const bySigners = (item: Json): Json & { readonly signatures: readonly Json[] } => {
     const { has } = signersOf(dayOf(item), constants)
-    const signatures = items(item['signatures']).filter(({ signer }) => has(signer as Address))
+    const signatures = readObjects(item['signatures'], ITEMS_LIMIT).filter(({ signer }) => has(signer as Address))
     return { ...item, signatures: [...new Map(signatures.map((each) => [each['signer'], each])).values()] }
   }
   const readAnnouncement = (item: Json, dataOf: typeof announcementData): Announcement => {
@@ -109,16 +110,18 @@ export function decodeDays(curve: Pick<Secp256k1, 'recover'>, bytes: Uint8Array,
     return { day, id, ...valid(readSignature(curve, dataOf(network, day, id).digest, item)) }
   }
   // Whoever does not know a change of the members yet may take a complete record for an incomplete one, and gets it again.
-  const complete = items(json['complete'], RECORDS_LIMIT)
+  const complete = readObjects(json['complete'], RECORDS_LIMIT)
     .filter((item) => lacks(dayOf(item)))
     .map(bySigners)
     .filter((item) => item.signatures.length >= signersOf(dayOf(item), constants).needed)
-  const announcements = items(json['announcements']).filter(
+  const announcements = readObjects(json['announcements'], ITEMS_LIMIT).filter(
     ({ day, signer }) => open.has(day) && signersOf(day as DayNumber, constants).has(signer as Address),
   )
-  const confirmations = items(json['confirmations'] ?? []).filter(({ signer }) => isPresent(signer as Address))
-  const incomplete = items(json['incomplete']).filter((item) => open.has(dayOf(item)))
-  const earlier = complete.length === 0 ? [] : items(json['earlier'] ?? [], DAYS_LIMIT)
+  const confirmations = readObjects(json['confirmations'] ?? [], ITEMS_LIMIT).filter(({ signer }) =>
+    isPresent(signer as Address),
+  )
+  const incomplete = readObjects(json['incomplete'], ITEMS_LIMIT).filter((item) => open.has(dayOf(item)))
+  const earlier = complete.length === 0 ? [] : readObjects(json['earlier'] ?? [], DAYS_LIMIT)
   const records = [...earlier, ...complete.map(({ record }) => record)].map((record) => readRecord(record, network))
   return {
     network,
@@ -137,17 +140,9 @@ export function decodeDays(curve: Pick<Secp256k1, 'recover'>, bytes: Uint8Array,
   }
 }
 
-export type Json = Readonly<Record<string, unknown>>
-
 /** @throws when the record of a day has no number */
 function dayOf({ record }: Json): DayNumber {
   const { day } = (record ?? {}) as DayRecord
   if (!isCount(day)) throw new Error('the record of a day is malformed')
   return day
-}
-
-function items(list: unknown, limit = ITEMS_LIMIT): readonly Json[] {
-  const isValid = Array.isArray(list) && list.length <= limit
-  if (!isValid || list.some((item) => typeof item !== 'object' || item === null)) throw new Error('a list is malformed')
-  return list as Json[]
 }

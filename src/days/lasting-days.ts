@@ -1,11 +1,11 @@
 import { type RoundRange, TableUnavailableError } from '../core/consensus/price-rows.ts'
 import type { Components } from '../lib/components.ts'
+import type { Json } from '../lib/json.ts'
 import { type StoredDay, readStoredDay, storedDayJson } from '../protocol/days/day-json.ts'
 import type { DayNumber } from '../protocol/days/day-record.ts'
 import type { ConstantsByRound } from '../protocol/network.ts'
 import type { Secp256k1 } from '../protocol/signature.ts'
 import type { DayTable } from './day-ledger.ts'
-import type { Json } from './days-message.ts'
 import { roundsOf } from './open-days.ts'
 
 /** The newest complete records, on the disk of the node. */

@@ -3,6 +3,7 @@ import { Agent as HttpsAgent } from 'node:https'
 import { type AxiosResponse, create as createAxios, isAxiosError, isCancel } from 'axios'
 import { withTimeout } from '../lib/async.ts'
 import type { Clock } from '../lib/clock.ts'
+import { isObject } from '../lib/json.ts'
 import type { SecretValue } from '../lib/secret-value.ts'
 import { parseJson, printable } from '../lib/text.ts'
 import { SigningError } from './typed-data-signer.ts'
@@ -94,5 +95,5 @@ function isStale(error: unknown): boolean {
 }
 
 function memberOf(value: unknown, name: string): unknown {
-  return typeof value === 'object' && value !== null ? (value as Readonly<Record<string, unknown>>)[name] : undefined
+  return isObject(value) ? value[name] : undefined
 }

@@ -1,5 +1,6 @@
 import { createCipheriv, createDecipheriv, pbkdf2, randomBytes, randomUUID, scrypt, timingSafeEqual } from 'node:crypto'
 import { messageOf } from '../lib/error-code.ts'
+import { type Json, isObject } from '../lib/json.ts'
 import { SecretValue } from '../lib/secret-value.ts'
 import { parseJson } from '../lib/text.ts'
 import { type Address, parseAddress } from '../protocol/address.ts'
@@ -92,9 +93,7 @@ export async function openKeystore(text: string, password: SecretValue<string>, 
   return { address, privateKey: new SecretValue(bytes) }
 }
 
-type Fields = Readonly<Record<string, unknown>>
-
-async function decrypt(keystore: Fields, password: SecretValue<string>, file: string): Promise<Uint8Array> {
+async function decrypt(keystore: Json, password: SecretValue<string>, file: string): Promise<Uint8Array> {
   try {
     const { kdf, kdfparams, cipher, cipherparams, ciphertext, mac } = fieldsOf(keystore['crypto'])
     if (cipher !== CIPHER && cipher !== 'aes-128-cbc') throw new Error(`its cipher is not ${CIPHER}`)
@@ -119,7 +118,7 @@ const SCRYPT_WORK_LIMIT = 2 ** 24
 const SCRYPT_MEMORY_LIMIT = 512 * 1024 ** 2
 
 /** At least 32 bytes: the first half encrypts, the second authenticates. */
-async function deriveKey(password: SecretValue<string>, kdf: unknown, parameters: Fields): Promise<Buffer> {
+async function deriveKey(password: SecretValue<string>, kdf: unknown, parameters: Json): Promise<Buffer> {
   const numberOf = (name: keyof typeof LIMITS, least = 1): number => {
     const value = parameters[name]
     if (Number.isSafeInteger(value) && Number(value) >= least && Number(value) <= LIMITS[name]) return Number(value)
@@ -144,8 +143,8 @@ function macOf(derived: Buffer, ciphertext: Buffer): Buffer {
 }
 
 /** Its fields, with names and texts in lower case: some wallets write `Crypto` or `AES-128-CTR`. */
-function fieldsOf(value: unknown): Fields {
-  const entries = typeof value === 'object' && value !== null ? Object.entries(value) : []
+function fieldsOf(value: unknown): Json {
+  const entries = isObject(value) ? Object.entries(value) : []
   return Object.fromEntries(
     entries.map(([name, field]) => [name.toLowerCase(), typeof field === 'string' ? field.toLowerCase() : field]),
   )

@@ -1,5 +1,6 @@
 import type { VerificationBudget } from '../core/gossip/signature-verifier.ts'
 import { valid } from '../lib/fault.ts'
+import { type Json, decodeObject, isObject, readObjects } from '../lib/json.ts'
 import { type Address, isAddress } from '../protocol/address.ts'
 import { type Approval, type SignedApproval, approvalData } from '../protocol/members/approval.ts'
 import { isHash, toHex } from '../protocol/hex.ts'
@@ -97,9 +98,9 @@ export function decodeMembers(curve: Curve, bytes: Uint8Array, wanted: WantedMem
     newest,
     versions,
     pending: {
-      changes: items(json, 'changes').map((change): NetworkChange => valid(readChange(change))),
+      changes: readObjects(json['changes'], ITEMS_LIMIT).map((change): NetworkChange => valid(readChange(change))),
       approvals: readApprovals(curve, json, { network, next }),
-      proposed: items(json, 'proposed')
+      proposed: readObjects(json['proposed'], ITEMS_LIMIT)
         .filter(isVersion)
         .filter(({ version }) => version.parent === next.parentId)
         .map((proposed): ProposedVersion => {
@@ -108,7 +109,7 @@ export function decodeMembers(curve: Curve, bytes: Uint8Array, wanted: WantedMem
           return { id, version, signatures, approvals: readApprovals(curve, proposed, { network, next }) }
         }),
     },
-    requests: items(json, 'requests').flatMap((request) =>
+    requests: readObjects(json['requests'], ITEMS_LIMIT).flatMap((request) =>
       budget.hasTime() ? [budget.spend(() => readJoinRequest(curve, request, network))] : [],
     ),
   }
@@ -129,30 +130,14 @@ function versionsIn({ versions }: Json): readonly SignedVersionJson[] {
 }
 
 function isVersion(item: Partial<SignedVersionJson> | null): item is Json & SignedVersionJson {
-  return typeof item?.version === 'object' && item.version !== null
+  return isObject(item?.version)
 }
 
-type Json = Readonly<Record<string, unknown>>
-
 function parse(bytes: Uint8Array, network: string): Json {
-  let json: Json | null
-  try {
-    json = JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(bytes))
-  } catch (cause) {
-    throw new Error('it is not JSON', { cause })
-  }
-  if (typeof json !== 'object' || json === null) throw new Error('it is no object')
+  const json = decodeObject(bytes)
   // Before anything is verified, since signatures of another network are about something else.
   if (json['network'] !== network) throw new Error('it is about another network')
   return json
-}
-
-function items(json: Json, name: string): readonly Json[] {
-  const list = json[name]
-  if (!Array.isArray(list) || list.length > ITEMS_LIMIT || list.some((item) => typeof item !== 'object' || !item)) {
-    throw new Error(`${name} is no list of at most ${ITEMS_LIMIT} objects`)
-  }
-  return list
 }
 
 function approvalJson({ approval, signer, signature }: SignedApproval): Json {
@@ -166,7 +151,7 @@ function readApprovals(
   json: Json,
   { network, next }: Pick<WantedMembers, 'network' | 'next'>,
 ): readonly SignedApproval[] {
-  const ofNext = items(json, 'approvals').filter(({ parent }) => parent === next.parentId)
+  const ofNext = readObjects(json['approvals'], ITEMS_LIMIT).filter(({ parent }) => parent === next.parentId)
   const bySigner = new Map(ofNext.map((approval) => [approval['signer'], approval]))
   return next.electors.flatMap((elector) => {
     const item = bySigner.get(elector)

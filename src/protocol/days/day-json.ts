@@ -1,4 +1,5 @@
 import { valid } from '../../lib/fault.ts'
+import type { Json } from '../../lib/json.ts'
 import {
   type DayNumber,
   type DayRecord,
@@ -11,8 +12,6 @@ import { isHash } from '../hex.ts'
 import type { Secp256k1 } from '../signature.ts'
 import { isCount, isPair, isStatementId, listSignatures } from '../statement.ts'
 import { readSignatures } from '../members/version-json.ts'
-
-type Json = Readonly<Record<string, unknown>>
 
 /** Earlier days in a record: more than a year in networks with simulated prices every ten seconds. */
 export const DAYS_LIMIT = 65_536
