@@ -10,7 +10,7 @@ import {
   recordId,
   recordsRoot,
 } from '../protocol/days/day-record.ts'
-import type { Signature } from '../protocol/statement.ts'
+import type { Signature, Signed } from '../protocol/statement.ts'
 import { Confirmations, type SignersOfToday } from './confirmations.ts'
 
 /** A signer signs a day for so many days after its end. */
@@ -22,11 +22,9 @@ const ANNOUNCEMENTS_LIMIT = 32
 const SIGNATURES_LIMIT = 4
 
 /** What one signer says that it has computed for a day. */
-export interface Announcement {
+export interface Announcement extends Signed {
   readonly day: DayNumber
   readonly id: DayRecordId
-  readonly signer: Address
-  readonly signature: Signature
 }
 
 /** What a signer has to sign now. With `sign`, the decision has to be on the disk before the signature is used. */

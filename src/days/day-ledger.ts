@@ -24,7 +24,7 @@ import {
 } from '../protocol/days/day-record.ts'
 import type { ConstantsByRound } from '../protocol/network.ts'
 import { rememberSigners } from '../protocol/remember-signers.ts'
-import type { Secp256k1 } from '../protocol/signature.ts'
+import type { Curve, Secp256k1 } from '../protocol/signature.ts'
 import { roundAt } from '../protocol/statement.ts'
 import { DayAgreement, type DayAgreementOptions, LOST_LIMIT } from './day-agreement.ts'
 import { type DaysMessage, type SentDays, RECORDS_LIMIT, decodeDays, encodeDays } from './days-message.ts'
@@ -362,7 +362,7 @@ export class DayLedger {
   }
 
   /** Verifies nothing but what peers can tell this node. */
-  #decode(curve: Pick<Secp256k1, 'recover'>, bytes: Uint8Array): DaysMessage {
+  #decode(curve: Curve, bytes: Uint8Array): DaysMessage {
     return decodeDays(curve, bytes, {
       constants: this.#components.constants,
       open: new Set(this.#agreement.wantedDays(this.#today)),

@@ -20,7 +20,7 @@ import {
 } from '../protocol/days/day-record.ts'
 import { isHash, toHex } from '../protocol/hex.ts'
 import { type ConstantsByRound, PAIRS_LIMIT } from '../protocol/network.ts'
-import type { Secp256k1 } from '../protocol/signature.ts'
+import type { Curve } from '../protocol/signature.ts'
 import { isCount } from '../protocol/statement.ts'
 import { readSignature } from '../protocol/members/version-json.ts'
 import type { Announcement, EarlierRecords } from './day-agreement.ts'
@@ -94,7 +94,7 @@ interface WantedDays {
  *
  * @throws when anything that is read is malformed or invalid
  */
-export function decodeDays(curve: Pick<Secp256k1, 'recover'>, bytes: Uint8Array, wanted: WantedDays): DaysMessage {
+export function decodeDays(curve: Curve, bytes: Uint8Array, wanted: WantedDays): DaysMessage {
   const json = decodeObject(bytes)
   const { constants, open, lacks, isPresent } = wanted
   const { network } = constants

@@ -3,7 +3,7 @@ import { messageOf } from '../lib/error-code.ts'
 import { type Address, addressFromBytes, addressOfPublicKey } from '../protocol/address.ts'
 import { equalBytes, fromHex, toHex } from '../protocol/hex.ts'
 import { nobleSecp256k1 } from '../protocol/noble-secp256k1.ts'
-import type { Secp256k1 } from '../protocol/signature.ts'
+import { type Secp256k1, joinSignature } from '../protocol/signature.ts'
 
 export interface LoadedSecp256k1 {
   readonly curve: Secp256k1
@@ -115,12 +115,7 @@ export function createNativeSecp256k1(library: Libsecp256k1): Secp256k1 {
 
     sign(digest, privateKey) {
       const { signature: compact, recid } = library.ecdsaSign(reduce(digest), privateKey)
-      // 2 and 3 mean that r was reduced by the group order: once in 2^127 signatures, and not expressible as v.
-      if (recid !== 0 && recid !== 1) throw new RangeError('this digest cannot be signed with v 27 or 28')
-      const signature = new Uint8Array(65)
-      signature.set(compact, 0)
-      signature[64] = 27 + recid
-      return signature
+      return joinSignature(compact, recid)
     },
 
     recover(digest, signature) {

@@ -1,7 +1,7 @@
 import type { Address } from '../protocol/address.ts'
 import { type DataToSign, Struct } from '../protocol/eip712.ts'
 import type { NetworkVersion } from '../protocol/members/network-version.ts'
-import type { Signature } from '../protocol/statement.ts'
+import type { Signed } from '../protocol/statement.ts'
 
 /** Anybody with an invitation can send requests. */
 const LIMIT = 64
@@ -15,9 +15,7 @@ export interface JoinRequest {
   readonly requestedAt: number
 }
 
-export interface SignedJoinRequest extends JoinRequest {
-  readonly signature: Signature
-}
+export type SignedJoinRequest = JoinRequest & Signed
 
 export type DismissedRequests = readonly (readonly [signer: Address, requestedAt: number])[]
 

@@ -5,7 +5,7 @@ import { type Address, isAddress } from '../protocol/address.ts'
 import { type Approval, type SignedApproval, approvalData } from '../protocol/members/approval.ts'
 import { isHash, toHex } from '../protocol/hex.ts'
 import { type NetworkChange, type VersionId, isMemberName, versionId } from '../protocol/members/network-version.ts'
-import type { Secp256k1 } from '../protocol/signature.ts'
+import type { Curve } from '../protocol/signature.ts'
 import { isCount } from '../protocol/statement.ts'
 import { type SignedVersion, type TrustRoot, type VersionChain, electorsOf } from '../protocol/members/version-chain.ts'
 import {
@@ -63,8 +63,6 @@ export function encodeMembers({ network, sender, newest, versions, pending, requ
   }
   return new TextEncoder().encode(JSON.stringify(json))
 }
-
-type Curve = Pick<Secp256k1, 'recover'>
 
 /** What a node can use of the messages of its peers. */
 export interface WantedMembers {

@@ -1,6 +1,5 @@
-import type { Address } from './address.ts'
 import type { Price } from './price.ts'
-import type { Signature, StatementId } from './statement.ts'
+import type { Signed, StatementId } from './statement.ts'
 
 /** Why a signer does not co-sign a statement, as published to the network. */
 export const REFUSAL_REASONS = [
@@ -34,8 +33,6 @@ export interface Refusal {
 }
 
 /** A refusal whose signature was checked. */
-export interface SignedRefusal {
+export interface SignedRefusal extends Signed {
   readonly refusal: Refusal
-  readonly signer: Address
-  readonly signature: Signature
 }

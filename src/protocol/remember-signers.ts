@@ -1,10 +1,10 @@
 import { RecentMap } from '../lib/recent-map.ts'
 import type { Address } from './address.ts'
 import { toHex } from './hex.ts'
-import type { Secp256k1 } from './signature.ts'
+import type { Curve } from './signature.ts'
 
 /** Recovers each signature once, for those who receive the same ones again and again. @param limit - how many are remembered */
-export function rememberSigners(curve: Pick<Secp256k1, 'recover'>, limit = 4_096): Pick<Secp256k1, 'recover'> {
+export function rememberSigners(curve: Curve, limit = 4_096): Curve {
   const known = new RecentMap<string, Address | undefined>({ limit })
   return {
     recover(digest, signature) {

@@ -27,6 +27,9 @@ export interface Secp256k1 {
   addressOf(privateKey: Uint8Array): Address | undefined
 }
 
+/** All that it takes to verify signatures. */
+export type Curve = Pick<Secp256k1, 'recover'>
+
 export type SignatureFault = 'signature-length' | 'signature-v' | 'signature-range' | 'high-s'
 
 const ORDER = 0xfffffffffffffffffffffffffffffffebaaedce6af48a03bbfd25e8cd0364141n
@@ -44,15 +47,20 @@ export function signatureFault(signature: Uint8Array): SignatureFault | undefine
   return s > ORDER / 2n ? 'high-s' : undefined
 }
 
+/** A signature, and the digest that was signed. */
+export interface SignedDigest {
+  readonly id: Hex
+  readonly signature: Signature
+}
+
 /**
  * Who signed, or why nobody did: the whole check of one signature.
  *
- * @param signed - `id` is the digest that was signed
  * @returns the signer's address, a {@link SignatureFault}, or `unrecoverable`
  */
 export function recoverSigner(
-  curve: Pick<Secp256k1, 'recover'>,
-  signed: { readonly id: Hex; readonly signature: Signature },
+  curve: Curve,
+  signed: SignedDigest,
 ): { readonly signer: Address } | { readonly fault: SignatureFault | 'unrecoverable' } {
   const fault = signatureFault(signed.signature)
   if (fault !== undefined) return { fault }
@@ -81,6 +89,13 @@ export function canonicalSignature(
     if ('signer' in recovered && recovered.signer === signer) return signature
   }
   return undefined
+}
+
+/** A signature from what the libraries give: r‖s, and the recovery id. */
+export function joinSignature(compact: Uint8Array, recovery: number | undefined): Signature {
+  // 2 and 3 mean that r was reduced by the group order: once in 2^127 signatures, and not expressible as v.
+  if (recovery !== 0 && recovery !== 1) throw new RangeError('this digest cannot be signed with v 27 or 28')
+  return Uint8Array.of(...compact, 27 + recovery)
 }
 
 function numberAt(bytes: Uint8Array, from: number): bigint {

@@ -31,6 +31,12 @@ export interface PriceStatement {
 /** 65 bytes r‖s‖v; s in the lower half of the group order, v 27 or 28. */
 export type Signature = Uint8Array
 
+/** A signature that was checked, and who made it. */
+export interface Signed {
+  readonly signer: Address
+  readonly signature: Signature
+}
+
 /** Signatures over one statement, keyed by who made them; grows only. */
 export type SignatureSet = ReadonlyMap<Address, Signature>
 

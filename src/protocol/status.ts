@@ -1,6 +1,6 @@
 import type { Address } from './address.ts'
 import type { Hex } from './hex.ts'
-import type { Signature } from './statement.ts'
+import type { Signed } from './statement.ts'
 
 /** The constants of a network as a status carries them: what all its nodes must agree on. */
 export interface AgreedConstants {
@@ -77,8 +77,6 @@ export interface NodeStatus {
 }
 
 /** A status whose signature was checked. */
-export interface SignedStatus {
+export interface SignedStatus extends Signed {
   readonly status: NodeStatus
-  readonly signer: Address
-  readonly signature: Signature
 }

@@ -14,7 +14,7 @@ import {
   recordsRoot,
 } from '../protocol/days/day-record.ts'
 import type { Hex } from '../protocol/hex.ts'
-import type { Secp256k1 } from '../protocol/signature.ts'
+import type { Curve } from '../protocol/signature.ts'
 import type { Round } from '../protocol/statement.ts'
 import type { ListedRecord, RowReader } from './row-reader.ts'
 import type { RawRow } from './rows.ts'
@@ -35,7 +35,7 @@ export interface DayFault {
 
 export interface RecordOptions {
   readonly source: RowReader['days']
-  readonly curve: Pick<Secp256k1, 'recover'>
+  readonly curve: Curve
   readonly expected: ValidationData
 }
 

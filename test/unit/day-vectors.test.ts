@@ -112,7 +112,7 @@ describe('test/vectors/signed-days.json', () => {
     it(`contains a signed ${what}`, () => {
       const { day, record, digest, ...signature } = vectors[what]
       assert.equal(dataOf(network, day, record).digest, digest)
-      assert.ok('set' in readSignatures(testCurve, digest, [signature]))
+      assert.ok(readSignatures(testCurve, digest, [signature]) instanceof Map)
     })
   }
 

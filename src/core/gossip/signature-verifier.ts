@@ -2,9 +2,7 @@ import type { Clock } from '../../lib/clock.ts'
 import { RecentMap } from '../../lib/recent-map.ts'
 import { TokenBucket } from '../../lib/token-bucket.ts'
 import type { Address } from '../../protocol/address.ts'
-import type { Hex } from '../../protocol/hex.ts'
-import { type Secp256k1, type SignatureFault, recoverSigner } from '../../protocol/signature.ts'
-import type { Signature } from '../../protocol/statement.ts'
+import { type Secp256k1, type SignedDigest, recoverSigner } from '../../protocol/signature.ts'
 
 /** Signatures remembered that do not count; an entry takes some 300 bytes. */
 const REMEMBERED_LIMIT = 8_192
@@ -43,17 +41,8 @@ export class TimeBudget {
 
 export type VerificationBudget = Pick<TimeBudget, 'hasTime' | 'spend'>
 
-/** A signature over a digest. */
-interface Signed {
-  readonly id: Hex
-  readonly signature: Signature
-}
-
-export type Recovery =
-  | { readonly signer: Address }
-  | { readonly fault: SignatureFault | 'unrecoverable' }
-  /** There is no time left to verify it. */
-  | { readonly fault: 'budget' }
+/** `budget`: there is no time left to verify it. */
+export type Recovery = ReturnType<typeof recoverSigner> | { readonly fault: 'budget' }
 
 /**
  * Finds out who signed, within a budget of time, and lets other work run in between. Signatures that count are held by
@@ -70,7 +59,7 @@ export class SignatureVerifier {
   }
 
   /** @param budget - @default there is no limit */
-  async recover(signed: Signed, budget?: VerificationBudget): Promise<Recovery> {
+  async recover(signed: SignedDigest, budget?: VerificationBudget): Promise<Recovery> {
     const remembered = this.#notCounted.get(keyOf(signed))
     if (remembered !== undefined) return { signer: remembered }
     if (budget?.hasTime() === false) return { fault: 'budget' }
@@ -84,7 +73,7 @@ export class SignatureVerifier {
    *
    * @returns whether it was verified for this: false when it was remembered before
    */
-  remember(signed: Signed, signer: Address): boolean {
+  remember(signed: SignedDigest, signer: Address): boolean {
     const key = keyOf(signed)
     const isNew = !this.#notCounted.has(key)
     this.#notCounted.set(key, signer)
@@ -92,6 +81,6 @@ export class SignatureVerifier {
   }
 }
 
-function keyOf({ id, signature }: Signed): string {
+function keyOf({ id, signature }: SignedDigest): string {
   return id + Buffer.from(signature).toString('latin1')
 }

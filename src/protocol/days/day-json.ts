@@ -9,7 +9,7 @@ import {
   recordId,
 } from './day-record.ts'
 import { isHash } from '../hex.ts'
-import type { Secp256k1 } from '../signature.ts'
+import type { Curve } from '../signature.ts'
 import { isCount, isPair, isStatementId, listSignatures } from '../statement.ts'
 import { readSignatures } from '../members/version-json.ts'
 
@@ -30,10 +30,10 @@ export function storedDayJson(day: StoredDay): Json {
 }
 
 /** @throws when it is malformed, or a signature is invalid */
-export function readSignedDay(curve: Pick<Secp256k1, 'recover'>, json: Json, network: string): SignedDay {
+export function readSignedDay(curve: Curve, json: Json, network: string): SignedDay {
   const record = readRecord(json['record'], network)
   const id = recordId(record)
-  const signatures = valid(readSignatures(curve, id, json['signatures'])).set
+  const signatures = valid(readSignatures(curve, id, json['signatures']))
   return { id, record, historyDays: readDayNumbers(json['historyDays']), signatures }
 }
 
@@ -47,7 +47,7 @@ export function readRecord(json: unknown, network: string): DayRecord {
 }
 
 /** @throws also when its rounds are not those that were signed */
-export function readStoredDay(curve: Pick<Secp256k1, 'recover'>, json: Json, network: string): StoredDay {
+export function readStoredDay(curve: Curve, json: Json, network: string): StoredDay {
   const signed = readSignedDay(curve, json, network)
   const rounds = readRounds(json['rounds'])
   const { day, prices } = signed.record

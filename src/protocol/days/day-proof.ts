@@ -13,7 +13,7 @@ import {
 } from './day-record.ts'
 import { type Hex, fromHex, isHash, toHex } from '../hex.ts'
 import { rootOfPath } from './merkle-tree.ts'
-import type { Secp256k1 } from '../signature.ts'
+import type { Curve } from '../signature.ts'
 import { type ListedSignature, type PriceStatement, type StatementId, isStatementId } from '../statement.ts'
 import { validSignatures } from '../members/version-json.ts'
 
@@ -79,7 +79,7 @@ export interface RecordOfSigners {
  * @throws {RangeError} when it was changed or damaged
  */
 export function readSignedRecord(
-  curve: Pick<Secp256k1, 'recover'>,
+  curve: Curve,
   json: unknown,
   network: string,
   areEnough?: (signers: Iterable<Address>) => boolean,

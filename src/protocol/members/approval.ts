@@ -2,7 +2,7 @@ import type { Address } from '../address.ts'
 import { type DataToSign, Struct } from '../eip712.ts'
 import type { Hex } from '../hex.ts'
 import type { VersionId } from './network-version.ts'
-import type { Signature } from '../statement.ts'
+import type { Signed } from '../statement.ts'
 
 /**
  * What a member says when its operator approves a change: the first phase of the agreement on a version. Who approves an
@@ -24,10 +24,8 @@ export interface Approval {
   readonly signedChange: Hex
 }
 
-export interface SignedApproval {
+export interface SignedApproval extends Signed {
   readonly approval: Approval
-  readonly signer: Address
-  readonly signature: Signature
 }
 
 const APPROVAL = /* @__PURE__ */ new Struct('Approval', {

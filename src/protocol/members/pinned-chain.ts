@@ -1,7 +1,7 @@
 import type { Address } from '../address.ts'
 import { type NetworkConstants, signerText } from '../network.ts'
 import { type NetworkVersion, type VersionId, NO_VERSION, configuredVersion, versionId } from './network-version.ts'
-import type { Secp256k1 } from '../signature.ts'
+import type { Curve } from '../signature.ts'
 import {
   type SignedVersion,
   type VersionChain,
@@ -48,7 +48,7 @@ interface Supplied {
  *   otherwise a chain without the signatures of versions up to the pinned one
  */
 export function pinnedChain(
-  curve: Pick<Secp256k1, 'recover'>,
+  curve: Curve,
   items: readonly unknown[],
   pin: VersionId,
   known: VersionChain = [],
@@ -68,7 +68,7 @@ export function pinnedChain(
 
 /** The same for a network that variables configured at first: its versions that follow from these constants. */
 export function configuredChain(
-  curve: Pick<Secp256k1, 'recover'>,
+  curve: Curve,
   items: readonly unknown[],
   constants: NetworkConstants,
   known: VersionChain = [],
@@ -93,7 +93,7 @@ function byId(items: readonly unknown[]): ReadonlyMap<VersionId, Supplied> {
 }
 
 function longestChain(
-  curve: Pick<Secp256k1, 'recover'>,
+  curve: Curve,
   supplied: ReadonlyMap<VersionId, Supplied>,
   { start, known }: { readonly start: VersionChain; readonly known: VersionChain },
 ): VersionChain | ChainFault {

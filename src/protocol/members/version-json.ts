@@ -14,11 +14,12 @@ import {
   isMemberName,
   versionId,
 } from './network-version.ts'
-import { type Secp256k1, recoverSigner } from '../signature.ts'
+import { type Curve, recoverSigner } from '../signature.ts'
 import {
   type ListedSignature,
   type Signature,
   type SignatureSet,
+  type Signed,
   isCount,
   isName,
   isPair,
@@ -40,21 +41,17 @@ export function signedVersionJson({ version, signatures }: SignedVersion): Signe
 }
 
 /** Reads a signed version, and verifies its signatures: all, or those of `signers`. */
-export function readSignedVersion(
-  curve: Pick<Secp256k1, 'recover'>,
-  json: unknown,
-  signers?: readonly Address[],
-): SignedVersion | Fault {
+export function readSignedVersion(curve: Curve, json: unknown, signers?: readonly Address[]): SignedVersion | Fault {
   const { version: text, signatures: listed } = (json ?? {}) as Partial<SignedVersionJson>
   const version = readVersion(text)
   if ('fault' in version) return version
   const id = versionId(version)
   const signatures = readSignatures(curve, id, listed, signers)
-  return 'fault' in signatures ? signatures : { id, version, signatures: signatures.set }
+  return 'fault' in signatures ? signatures : { id, version, signatures }
 }
 
 /** Reads versions, oldest first, and verifies their signatures. It does not check whether they follow each other. */
-export function readChain(curve: Pick<Secp256k1, 'recover'>, json: unknown): VersionChain | Fault {
+export function readChain(curve: Curve, json: unknown): VersionChain | Fault {
   if (!Array.isArray(json)) return { fault: 'the versions of a network are an array' }
   const chain: SignedVersion[] = []
   for (const item of json) {
@@ -71,20 +68,20 @@ export function readChain(curve: Pick<Secp256k1, 'recover'>, json: unknown): Ver
  * @param signers - whose signatures to read, in this order: anybody can make any number of others. @default all
  */
 export function readSignatures(
-  curve: Pick<Secp256k1, 'recover'>,
+  curve: Curve,
   id: Hex,
   json: unknown,
   signers?: readonly Address[],
-): { readonly set: SignatureSet } | Fault {
+): SignatureSet | Fault {
   if (!Array.isArray(json)) return { fault: 'signatures are an array' }
   const bySigner = new Map(json.map((item: Partial<ListedSignature> | null) => [item?.signer, item]))
-  const set = new Map()
+  const set = new Map<Address, Signature>()
   for (const item of signers?.flatMap((signer) => bySigner.get(signer) ?? []) ?? json) {
     const signed = readSignature(curve, id, item)
     if ('fault' in signed) return signed
     set.set(signed.signer, signed.signature)
   }
-  return { set }
+  return set
 }
 
 /**
@@ -93,7 +90,7 @@ export function readSignatures(
  * @param areEnough - ends it when these have signed. @default all signatures are read
  */
 export function validSignatures(
-  curve: Pick<Secp256k1, 'recover'>,
+  curve: Curve,
   digest: Hex,
   json: unknown,
   areEnough: (signers: Iterable<Address>) => boolean = () => false,
@@ -110,11 +107,7 @@ export function validSignatures(
 }
 
 /** Reads a signature over a digest, and verifies that it is by the signer that it names. */
-export function readSignature(
-  curve: Pick<Secp256k1, 'recover'>,
-  digest: Hex,
-  json: unknown,
-): { readonly signer: ListedSignature['signer']; readonly signature: Signature } | Fault {
+export function readSignature(curve: Curve, digest: Hex, json: unknown): Signed | Fault {
   const { signer, signature: text } = (json ?? {}) as Partial<ListedSignature>
   if (typeof text !== 'string' || !/^0x[0-9a-f]{130}$/.test(text)) return { fault: 'a signature is not 65 bytes' }
   const signature = fromHex(text)

@@ -14,7 +14,7 @@ import {
 } from '../days/day-record.ts'
 import { fromBase64 } from '../hex.ts'
 import { recoverAddress } from '../recover-address.ts'
-import type { Secp256k1 } from '../signature.ts'
+import type { Curve } from '../signature.ts'
 import { type StampTrust, type TimeStamp, UnknownAuthorityError, readTimeStamp } from './time-stamp.ts'
 
 /** Commands and pages judge time-stamps by this code. A price is valid whatever its stamp is. */
@@ -51,7 +51,7 @@ const LATE_DAYS = 10
 /** It verifies the signatures of each stamp once, whichever files have it, and whichever signers are trusted. */
 export interface StampReader extends StampTrust {
   /** @default that of pages, which takes seconds for a year */
-  readonly curve?: Pick<Secp256k1, 'recover'>
+  readonly curve?: Curve
   /** Lets a page respond between two stamps. */
   readonly takeTurn?: () => Promise<void>
 }
