@@ -84,7 +84,7 @@ export function openScreen({ clock, input, output, process, linesOf }: ScreenCom
     signal,
     draw,
     async refresh(delayMs, update) {
-      while (await waited({ clock }, { delayMs, signal })) {
+      while (await waited(clock, delayMs, signal)) {
         await update()
         draw()
       }

@@ -1,6 +1,5 @@
-import { inParallel } from '../lib/async.ts'
+import { inParallel, takeTurns } from '../lib/async.ts'
 import { groupBy } from '../lib/group-by.ts'
-import { takeTurns } from '../lib/turns.ts'
 import type { NodeProblem } from './client.d.ts'
 import { openDayFiles } from './day-files.ts'
 import { renewTrust } from './pinned-trust.ts'

@@ -1,6 +1,5 @@
-import { inParallel } from '../lib/async.ts'
+import { inParallel, takeTurns } from '../lib/async.ts'
 import { type Range, rangesOf } from '../lib/ranges.ts'
-import { takeTurns } from '../lib/turns.ts'
 import type { Address } from '../protocol/address.ts'
 import { readRecord } from '../protocol/days/day-json.ts'
 import { type SignedRecord, readSignedRecord, signersFault, verifyRecordIn } from '../protocol/days/day-proof.ts'

@@ -95,7 +95,7 @@ export class RoundObserver {
     const isSet = (): boolean => Math.abs(wallMinusMonoMs() - startedMs) >= CO_SIGN_AHEAD_MS
     while (!signal.aborted && this.#currentRound() === round && !isSet()) {
       const delayMs = Math.min((round + 1) * this.#constants.intervalMs - clock.now().wallMs, CLOCK_CHECK_MS)
-      await waited({ clock }, { delayMs, signal })
+      await waited(clock, delayMs, signal)
     }
   }
 

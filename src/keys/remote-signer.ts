@@ -59,7 +59,7 @@ export async function openRemoteSigner(
       } catch (error) {
         const delayMs = retryDelayMs(random, { ...RETRY, failures })
         const isOver = clock.now().monoMs + delayMs > untilMs
-        if (!(error instanceof SigningError) || isOver || !(await waited({ clock }, { delayMs, signal }))) throw error
+        if (!(error instanceof SigningError) || isOver || !(await waited(clock, delayMs, signal))) throw error
       }
     }
   }

@@ -1,4 +1,4 @@
-import type { Clock } from './clock.ts'
+import { type Clock, systemClock } from './clock.ts'
 
 /** setTimeout takes 31 bits of milliseconds. A longer timer ends at once. */
 export const LONGEST_TIMER_MS = 2 ** 31 - 1
@@ -13,13 +13,7 @@ export function unlessAborted<T>(task: Promise<T>, signal: AbortSignal): Promise
     const onAbort = (): void => reject(signal.reason as Error)
     if (signal.aborted) onAbort()
     signal.addEventListener('abort', onAbort, { once: true })
-    const end =
-      <Value>(settle: (value: Value) => void) =>
-      (value: Value): void => {
-        signal.removeEventListener('abort', onAbort)
-        settle(value)
-      }
-    task.then(end(resolve), end(reject))
+    void task.then(resolve, reject).finally(() => signal.removeEventListener('abort', onAbort))
   })
 }
 
@@ -57,6 +51,24 @@ export async function withTimeout<T>(limit: TimeLimit, task: (signal: AbortSigna
   } finally {
     cancel()
     signal?.removeEventListener('abort', end)
+  }
+}
+
+/**
+ * Repeats `attempt` while its result is false, until the time is over.
+ *
+ * @throws the signal's reason when it aborts first
+ */
+export async function poll<T>(
+  { clock, ms, signal, everyMs = 20 }: Omit<TimeLimit, 'reason'> & { readonly everyMs?: number },
+  attempt: () => Promise<T | false> | T | false,
+): Promise<T | false> {
+  const deadlineMs = clock.now().monoMs + ms
+  signal?.throwIfAborted()
+  for (;;) {
+    const result = await attempt()
+    if (result !== false || clock.now().monoMs >= deadlineMs) return result
+    await clock.sleep(everyMs, signal)
   }
 }
 
@@ -110,4 +122,12 @@ export function createTimeSlice(
     await nextTurn()
     sinceMs = clock.now().monoMs
   }
+}
+
+/** Browsers wait some milliseconds between two turns. */
+const TURN_MS = 50
+
+/** Keeps long calculations from blocking the page, and from letting connections be closed. */
+export function takeTurns(): () => Promise<void> {
+  return createTimeSlice(systemClock, () => systemClock.sleep(0), TURN_MS)
 }

@@ -21,10 +21,7 @@ export function retryDelayMs(
 }
 
 /** Waits, and returns whether `signal` was not aborted before the end. With a delay of 0 it does not wait. */
-export async function waited(
-  { clock }: { readonly clock: Clock },
-  { delayMs, signal }: { readonly delayMs: number; readonly signal: AbortSignal },
-): Promise<boolean> {
+export async function waited(clock: Clock, delayMs: number, signal: AbortSignal): Promise<boolean> {
   // It fails only when the signal aborts.
   if (delayMs > 0 && !signal.aborted) await clock.sleep(delayMs, signal).catch(() => undefined)
   return !signal.aborted

@@ -10,11 +10,11 @@ import { EngineDriver } from '../core/engine-driver.ts'
 import type { NodeActivity, NodeEvents } from '../core/events.ts'
 import { PricePublisher } from '../core/gossip/price-publisher.ts'
 import { createPriceValidator } from '../core/gossip/price-validator.ts'
-import { waitForPeers } from '../core/gossip/topics.ts'
 import { OwnPrices } from '../core/own-prices.ts'
 import type { PriceSource } from '../core/price-source.ts'
 import { RoundObserver } from '../core/round-observer.ts'
 import { STOP_TIMEOUT_MS, TableWriter } from '../core/table-writer.ts'
+import { poll } from '../lib/async.ts'
 import { forPart } from '../lib/components.ts'
 import { Emitter } from '../lib/emitter.ts'
 import { LateSignatures } from '../monitoring/late-signatures.ts'
@@ -27,8 +27,8 @@ import type { NetworkContext } from './components.ts'
 import { type NoticeBackends, createNotices } from './notices.ts'
 import { createSync } from './sync.ts'
 
-/** After a start, the first proposal waits this long for a quorum of peers, milliseconds. */
-const FIRST_PROPOSAL_TIMEOUT_MS = 10_000
+/** After a start, the first proposal waits this long for a quorum of peers, which are counted this often, milliseconds. */
+const FIRST_PROPOSAL = { ms: 10_000, everyMs: 50 }
 const WRITER_STOP_MS = STOP_TIMEOUT_MS + 500
 
 /**
@@ -184,18 +184,14 @@ export function createGossipNode(
   /** Proposes a price in each round, once peers can receive it. */
   const startSigning = async (): Promise<void> => {
     const { minimumSigners } = constantsAt(constants, clock.now().wallMs)
-    await waitForPeers(topics.prices, minimumSigners - 1, {
-      clock,
-      timeoutMs: FIRST_PROPOSAL_TIMEOUT_MS,
-      signal: stopping.signal,
-    })
+    await poll({ ...FIRST_PROPOSAL, clock, signal: stopping.signal }, () => topics.prices.peers() >= minimumSigners - 1)
     // What was signed before a restart, unless others have written it since.
     for (const attestation of signer.unfinished(constants)) {
       if (!writer.has(attestation.id)) driver.handle({ kind: 'restored', attestation })
     }
     // Peers know whether another process signs with this key.
     if (topics.prices.peers() > 0) {
-      await Promise.race([hasAskedPeers, clock.sleep(FIRST_PROPOSAL_TIMEOUT_MS, stopping.signal)])
+      await Promise.race([hasAskedPeers, clock.sleep(FIRST_PROPOSAL.ms, stopping.signal)])
     }
     observer.start()
   }

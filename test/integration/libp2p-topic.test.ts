@@ -4,8 +4,8 @@ import { afterEach, describe, it } from 'node:test'
 import { generateKeyPair } from '@libp2p/crypto/keys'
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import { multiaddr } from '@multiformats/multiaddr'
+import { poll } from '../../src/lib/async.ts'
 import { systemClock } from '../../src/lib/clock.ts'
-import { waitForPeers } from '../../src/core/gossip/topics.ts'
 import {
   type ValidationResult,
   accept,
@@ -183,14 +183,15 @@ describe('the statement topic', { timeout: 300_000 }, () => {
   it('waits for peers until they are connected, the timeout expires or the wait is aborted', async () => {
     const [a, b] = await network.nodes(2, { idle: true })
     assert.ok(a && b)
-    const long = { clock: systemClock, timeoutMs: 60_000 }
-    await waitForPeers(a.topic, 0, long)
-    await waitForPeers(a.topic, 1, { ...long, timeoutMs: 50 })
+    const long = { clock: systemClock, ms: 60_000 }
+    const hasPeer = (): boolean => a.topic.peers() > 0
+    assert.equal(await poll(long, () => a.topic.peers() === 0), true)
+    assert.equal(await poll({ ...long, ms: 50 }, hasPeer), false)
     const controller = new AbortController()
-    const aborted = waitForPeers(a.topic, 1, { ...long, signal: controller.signal })
+    const aborted = poll({ ...long, signal: controller.signal }, hasPeer)
     controller.abort(new Error('aborted'))
     await assert.rejects(aborted, /aborted/)
-    await Promise.all([a.dial(b), waitForPeers(a.topic, 1, long)])
+    await Promise.all([a.dial(b), poll(long, hasPeer)])
     assert.equal(await a.publish('received at once'), 1)
     await receives(b, 'received at once')
   })

@@ -1,4 +1,3 @@
-import type { Clock } from '../../lib/clock.ts'
 import type { ValidationResult } from './validation-result.ts'
 
 /** The topics of a network by their metric labels. The number is the protocol's version. */
@@ -28,22 +27,4 @@ export interface Topic {
   meshPeers(): number
   /** Calls `listener` whenever a peer subscribes, until the returned function is called. */
   onPeer(listener: () => void): () => void
-}
-
-/** How often the peers of a topic are counted while they are waited for, milliseconds. */
-const COUNT_EVERY_MS = 50
-
-/**
- * Waits until a topic has `count` peers, for `timeoutMs` at most.
- *
- * @throws the signal's reason when it aborts first
- */
-export async function waitForPeers(
-  topic: Pick<Topic, 'peers'>,
-  count: number,
-  { clock, timeoutMs, signal }: { readonly clock: Clock; readonly timeoutMs: number; readonly signal?: AbortSignal },
-): Promise<void> {
-  const endMs = clock.now().monoMs + timeoutMs
-  signal?.throwIfAborted()
-  while (topic.peers() < count && clock.now().monoMs < endMs) await clock.sleep(COUNT_EVERY_MS, signal)
 }

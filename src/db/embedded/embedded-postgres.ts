@@ -5,8 +5,8 @@ import { mkdir, stat } from 'node:fs/promises'
 import { resolve } from 'node:path'
 import process from 'node:process'
 import { text } from 'node:stream/consumers'
+import { poll } from '../../lib/async.ts'
 import { waited } from '../../lib/back-off.ts'
-import type { Clock } from '../../lib/clock.ts'
 import type { Components } from '../../lib/components.ts'
 import { codeOf } from '../../lib/error-code.ts'
 import { freePort } from '../../lib/free-port.ts'
@@ -66,7 +66,6 @@ const ABORT_TIMEOUT_MS = 5_000
 const RESTART_MS = { first: 1_000, longest: 30_000 }
 // Between the end of the last lease and the first sign of the shutdown in postmaster.pid.
 const UNWATCHED_TIMEOUT_MS = 2_000
-const POLL_MS = 20
 const LOG_TAIL_CHARACTERS = 2_000
 
 /**
@@ -122,7 +121,7 @@ async function connect(context: Context): Promise<Connection> {
     const isByHand = unwatchedSinceMs !== undefined && nowMs - unwatchedSinceMs >= UNWATCHED_TIMEOUT_MS
     return lease !== undefined || isByHand ? { postmaster, lease } : undefined
   }
-  const usable = await poll(clock, START_TIMEOUT_MS, async () => {
+  const usable = await poll({ clock, ms: START_TIMEOUT_MS }, async () => {
     const postmaster = await findPostmaster(paths.data)
     const connection = postmaster === undefined ? await launch(context) : join(postmaster)
     return connection !== undefined && (await isUsable(context, connection)) && connection
@@ -147,7 +146,7 @@ async function keepRunning(context: Context, connection: Connection, signal: Abo
   logger.error('Postgres ended by itself: it is started again, and its log says why', { log: paths.log })
   connection.lease?.release()
   for (let delayMs = RESTART_MS.first; ; delayMs = Math.min(2 * delayMs, RESTART_MS.longest)) {
-    if (!(await waited(context, { delayMs, signal }))) return connection
+    if (!(await waited(context.clock, delayMs, signal))) return connection
     try {
       const again = await connect(context)
       logger.info('Postgres is up again', { port })
@@ -188,7 +187,7 @@ async function launch({ logger, clock, paths, port: wantedPort }: Context): Prom
     const { shell } = started
     lease = started.lease
     logger.debug('starting Postgres', { port, uid: user.owner?.uid, data: paths.data })
-    const outcome = await poll(clock, READY_TIMEOUT_MS, async () => {
+    const outcome = await poll({ clock, ms: READY_TIMEOUT_MS }, async () => {
       if (shell.pid === undefined || shell.exitCode !== null || shell.signalCode !== null) return 'ended'
       const postmaster = await findPostmaster(paths.data)
       return postmaster?.isReady === true && postmaster
@@ -254,19 +253,9 @@ async function disconnect({ logger, clock, paths }: Context, { postmaster, lease
   if (lease === undefined) return
   if (lease.release()) return logger.debug('Postgres goes on: others use it', { port })
   const hasEnded = async (): Promise<boolean> => (await findPostmaster(paths.data))?.pid !== pid
-  if (await poll(clock, STOP_TIMEOUT_MS, hasEnded)) return
+  if (await poll({ clock, ms: STOP_TIMEOUT_MS }, hasEnded)) return
   logger.warn('Postgres takes too long to end; ending it at once, it will replay its log at the next start', { port })
   process.kill(pid, 'SIGQUIT')
-  if (await poll(clock, ABORT_TIMEOUT_MS, hasEnded)) return
+  if (await poll({ clock, ms: ABORT_TIMEOUT_MS }, hasEnded)) return
   throw new EmbeddedPostgresError('stop-failed', `Postgres (process ${pid}) does not end: kill it by hand.`)
-}
-
-/** Repeats `attempt` while its result is false, until the time is over. */
-async function poll<T>(clock: Clock, timeoutMs: number, attempt: () => Promise<T | false>): Promise<T | false> {
-  const deadlineMs = clock.now().monoMs + timeoutMs
-  for (;;) {
-    const result = await attempt()
-    if (result !== false || clock.now().monoMs >= deadlineMs) return result
-    await clock.sleep(POLL_MS)
-  }
 }

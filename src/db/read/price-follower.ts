@@ -110,8 +110,8 @@ export class PriceFollower {
     let isLost = false
     for (;;) {
       const delayMs = isLost ? Math.min(RETRY_MS, everyMs) : this.#nextMs()
-      await waited({ clock }, { delayMs: LEAST_PAUSE_MS, signal })
-      await waited({ clock }, { delayMs: delayMs - LEAST_PAUSE_MS, signal: this.#hint.signal })
+      await waited(clock, LEAST_PAUSE_MS, signal)
+      await waited(clock, delayMs - LEAST_PAUSE_MS, this.#hint.signal)
       if (signal.aborted) return
       this.#hint = new AbortController()
       if (!isNeeded()) {

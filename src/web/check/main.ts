@@ -1,7 +1,7 @@
+import { takeTurns } from '../../lib/async.ts'
 import '../page/early.js'
 import type { CheckPageData } from '../../api/check-page.ts'
 import { newestVersion } from '../../api/receipt-page.ts'
-import { takeTurns } from '../../lib/turns.ts'
 import { asSentence, counted, enumerated } from '../../lib/text.ts'
 import { type FileReader, type FileVerdict, type ValidFile, judgeFile } from '../../protocol/proofs/judge-file.ts'
 import { LARGEST_PROOF_MB, NoPriceError, readDocuments } from '../../protocol/proofs/other-files.ts'

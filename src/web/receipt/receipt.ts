@@ -1,4 +1,4 @@
-import { takeTurns } from '../../lib/turns.ts'
+import { takeTurns } from '../../lib/async.ts'
 import {
   type HtmlPrices,
   type SignedTexts,
