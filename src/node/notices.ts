@@ -6,7 +6,7 @@ import type { NodeEvents } from '../core/events.ts'
 import type { TypedDataSigner } from '../keys/typed-data-signer.ts'
 import { forPart } from '../lib/components.ts'
 import { createReporter } from '../p2p/notices/own-report.ts'
-import { RefusalValidator } from '../p2p/notices/refusal-validator.ts'
+import { createRefusalValidator } from '../p2p/notices/refusal-validator.ts'
 import { Refuser } from '../p2p/notices/refuser.ts'
 import { StatusPublisher } from '../p2p/notices/status-publisher.ts'
 import { StatusReceiver } from '../p2p/notices/status-receiver.ts'
@@ -81,7 +81,7 @@ export function createNotices(context: NetworkContext, backends: NoticeBackends,
   const deliver = (received: readonly SignedRefusal[]): void => {
     for (const refusal of received) handle({ kind: 'refused', refusal })
   }
-  const refusalValidator = new RefusalValidator({ ...context, pool, deliver }, constants)
+  const refusalValidator = createRefusalValidator({ ...context, pool, deliver }, constants)
 
   const inboxes = [createInbox('status', receiver), createInbox('refusals', refusalValidator)]
   return {

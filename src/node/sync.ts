@@ -6,7 +6,7 @@ import { forPart } from '../lib/components.ts'
 import { watchDatabaseCopies } from '../p2p/sync/database-copies.ts'
 import { HistorySync } from '../p2p/sync/history-sync.ts'
 import { PeerSync } from '../p2p/sync/peer-sync.ts'
-import { SyncServer } from '../p2p/sync/server.ts'
+import { createSyncServer } from '../p2p/sync/server.ts'
 import type { RequestStreams } from '../p2p/sync/request-streams.ts'
 import type { Inbox } from '../core/gossip/inbox.ts'
 import { signerText } from '../protocol/network.ts'
@@ -45,8 +45,7 @@ export function createSync(
     scores.penalize(peerId, fault)
   }
   const signersOf = (peerId: string): readonly string[] => directory.signersOf(peerId)
-  const server = new SyncServer({ ...common, history, signersOf, scores, blame }, historyMs)
-  streams.serve((request, peerId) => server.respond(request, peerId))
+  streams.serve(createSyncServer({ ...common, history, signersOf, scores, blame }, historyMs))
 
   const nameOf = (peerId: string): string => {
     const [signer] = directory.signersOf(peerId)

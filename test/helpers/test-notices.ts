@@ -1,6 +1,6 @@
 import { Inbox } from '../../src/core/gossip/inbox.ts'
 import { NodeDirectory } from '../../src/p2p/notices/node-directory.ts'
-import { RefusalValidator } from '../../src/p2p/notices/refusal-validator.ts'
+import { createRefusalValidator } from '../../src/p2p/notices/refusal-validator.ts'
 import { SignatureVerifier } from '../../src/core/gossip/signature-verifier.ts'
 import { StatusReceiver } from '../../src/p2p/notices/status-receiver.ts'
 import type { ValidationResult } from '../../src/core/gossip/validation-result.ts'
@@ -114,7 +114,7 @@ export function createTestNotices(): TestNotices {
   const refusals = new Inbox(components, {
     topic: silentTopic,
     label: 'refusals',
-    validator: new RefusalValidator(
+    validator: createRefusalValidator(
       {
         pool: engine.pool,
         verifier,

@@ -4,7 +4,7 @@ import { SyncPeer, type SyncPeerComponents } from '../../src/p2p/sync/sync-peer.
 import type { HistorySyncComponents } from '../../src/p2p/sync/history-session.ts'
 import { HistorySync } from '../../src/p2p/sync/history-sync.ts'
 import type { PendingSyncComponents } from '../../src/p2p/sync/pending-sync.ts'
-import { SyncServer, type SyncServerComponents } from '../../src/p2p/sync/server.ts'
+import { type SyncServerComponents, createSyncServer } from '../../src/p2p/sync/server.ts'
 import type { RequestStreams } from '../../src/p2p/sync/request-streams.ts'
 import { SyncError } from '../../src/p2p/sync/sync-error.ts'
 import {
@@ -131,7 +131,7 @@ export function createTestSync({ historyMs = Infinity, server: name, serving }: 
   }
   const constants = fixedConstants(CONSTANTS)
   const client = { streams, clock, counters, blame, constants }
-  const server = new SyncServer(
+  const respond = createSyncServer(
     {
       constants,
       pending: engine.pool,
@@ -174,7 +174,7 @@ export function createTestSync({ historyMs = Infinity, server: name, serving }: 
     history: openHistory({}),
     openHistory,
     blamed,
-    respond: (request, peerId = 'peer') => server.respond(request, peerId),
+    respond: (request, peerId = 'peer') => respond(request, peerId),
   }
 }
 

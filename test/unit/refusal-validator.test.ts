@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { RefusalValidator } from '../../src/p2p/notices/refusal-validator.ts'
+import { createRefusalValidator } from '../../src/p2p/notices/refusal-validator.ts'
 import { SignatureVerifier } from '../../src/core/gossip/signature-verifier.ts'
 import type { ValidationResult } from '../../src/core/gossip/validation-result.ts'
 import { RefusalMessage, encodeRefusalMessage } from '../../src/p2p/notices/refusal-message.ts'
@@ -32,7 +32,7 @@ async function createValidator({ isFull = false } = {}): Promise<TestValidator> 
   const node = createTestInbox()
   const { engine, clock, curve, scores } = node
   await node.receive(REFUSED)
-  const validator = new RefusalValidator(
+  const validator = createRefusalValidator(
     {
       pool: {
         get: (id) => engine.pool.get(id),
@@ -52,7 +52,7 @@ async function createValidator({ isFull = false } = {}): Promise<TestValidator> 
   )
   let wasted = 0
   const sender = { ...scores.senderOf(SIGNER_PEER), wasted: () => void (wasted += 1) }
-  return { validate: (data) => validator.validate(data, sender), wasted: () => wasted }
+  return { validate: async (data) => validator.validate(data, sender), wasted: () => wasted }
 }
 
 describe('RefusalValidator: unusable refusals', () => {

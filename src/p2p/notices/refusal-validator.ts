@@ -28,25 +28,17 @@ export interface RefusalValidatorComponents {
 }
 
 /** Validates messages of refusals: one of each allowed signer, over statements that are held. */
-export class RefusalValidator implements Validator {
-  readonly bytesLimit = REFUSAL_BYTES_LIMIT
-  readonly encoding = RefusalMessage
-  readonly #components: RefusalValidatorComponents
-  readonly #rules: RefusalRules
+export function createRefusalValidator(components: RefusalValidatorComponents, rules: RefusalRules): Validator {
+  const { pool, verifier, clock, deliver } = components
 
-  constructor(components: RefusalValidatorComponents, rules: RefusalRules) {
-    this.#components = components
-    this.#rules = rules
-  }
-
-  async validate(data: Uint8Array, sender: Sender): Promise<ValidationResult> {
+  async function validate(data: Uint8Array, sender: Sender): Promise<ValidationResult> {
     const message = RefusalMessage.decode(data)
-    if (message.network !== this.#rules.network) return reject('wrong-network')
+    if (message.network !== rules.network) return reject('wrong-network')
     if (message.refusals.length === 0) return reject('empty')
     const refusals: ShapedRefusal[] = []
     const left: IgnoreCode[] = []
     for (const wire of message.refusals) {
-      const shaped = shapeRefusal(wire, this.#rules)
+      const shaped = shapeRefusal(wire, rules)
       if ('fault' in shaped) return reject(shaped.fault)
       if ('unknown' in shaped) left.push('unknown-reason')
       else refusals.push(shaped)
@@ -54,27 +46,26 @@ export class RefusalValidator implements Validator {
 
     const valid: SignedRefusal[] = []
     for (const each of refusals) {
-      const found = await this.#check(each, sender, valid)
+      const found = await check(each, sender, valid)
       if (typeof found !== 'string') valid.push(found)
       else if (isRejectCode(found)) return reject(found)
       else left.push(found)
     }
-    if (valid.length > 0) this.#components.deliver(valid)
+    if (valid.length > 0) deliver(valid)
     return resultOfParts({ isNew: valid.length > 0, left })
   }
 
   /** @param before - what was found valid in the message so far */
-  async #check(
+  async function check(
     { refusal, signature }: ShapedRefusal,
     sender: Sender,
     before: readonly SignedRefusal[],
   ): Promise<SignedRefusal | IgnoreCode | RejectCode> {
-    const { pool, verifier, clock } = this.#components
     const id = refusal.statement
     const held = pool.get(id)
     if (held === undefined) return 'unknown-statement'
     const { round } = held.statement
-    if (collectWindowEnd(round, this.#rules.intervalMs) <= clock.now().wallMs) return 'stale'
+    if (collectWindowEnd(round, rules.intervalMs) <= clock.now().wallMs) return 'stale'
     if ([...held.refusals.values()].some((other) => equalBytes(other.signature, signature))) return 'known'
     const sameStatement = before.filter((other) => other.refusal.statement === id)
     if (sameStatement.length >= held.roomForRefusals) return 'refusals-full'
@@ -90,8 +81,10 @@ export class RefusalValidator implements Validator {
       if (verifier.remember(signed, signer)) sender.wasted()
       return code
     }
-    if (!this.#rules.signers.allows(signer, round)) return notCounted('signer-not-allowed')
+    if (!rules.signers.allows(signer, round)) return notCounted('signer-not-allowed')
     if (hasAnswered || sameStatement.some((other) => other.signer === signer)) return notCounted('second-refusal')
     return pool.takesSigner(round, signer) ? { refusal, signer, signature } : notCounted('round-full')
   }
+
+  return { bytesLimit: REFUSAL_BYTES_LIMIT, encoding: RefusalMessage, validate }
 }

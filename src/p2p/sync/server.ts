@@ -7,6 +7,7 @@ import type { ConstantsByRound } from '../../protocol/network.ts'
 import type { PeerScores } from '../../core/gossip/peer-scores.ts'
 import { REJECT_SEVERITIES } from '../../core/gossip/validation-result.ts'
 import { encodeAttestations } from '../../core/gossip/price-message.ts'
+import type { RequestHandler } from './request-streams.ts'
 import {
   DAYS_LIMIT,
   LEAVES_LIMIT,
@@ -50,26 +51,20 @@ export interface SyncServerComponents extends Pick<Components, 'clock' | 'counte
   readonly blame: PeerScores['penalize']
 }
 
-/** Responds to the requests of peers. */
-export class SyncServer {
-  readonly #components: SyncServerComponents
-  readonly #historyMs: number
-  readonly #perPeer = new TokenBuckets<string>({ ...REQUESTS_PER_PEER, limit: PEERS_LIMIT })
-  readonly #unknownPeers: TokenBucket
-  #historyRequests = 0
+/**
+ * Returns what responds to the requests of peers. It never throws.
+ *
+ * @param historyMs - how far back history is served, milliseconds; Infinity is all of it
+ */
+export function createSyncServer(components: SyncServerComponents, historyMs: number): RequestHandler {
+  const { clock, counters, logger, constants, pending, history, table, signersOf, scores, blame } = components
+  const perPeer = new TokenBuckets<string>({ ...REQUESTS_PER_PEER, limit: PEERS_LIMIT })
+  const unknownPeers = new TokenBucket(REQUESTS_OF_UNKNOWN_PEERS, clock.now().monoMs)
+  let historyRequests = 0
 
-  /** @param historyMs - how far back history is served, milliseconds; Infinity is all of it */
-  constructor(components: SyncServerComponents, historyMs: number) {
-    this.#components = components
-    this.#historyMs = historyMs
-    this.#unknownPeers = new TokenBucket(REQUESTS_OF_UNKNOWN_PEERS, components.clock.now().monoMs)
-  }
-
-  /** Never throws. @returns undefined when the peer is to get no response */
-  async respond(bytes: Uint8Array, peerId: string): Promise<Uint8Array | undefined> {
-    const { counters, scores, blame, constants } = this.#components
+  async function respond(bytes: Uint8Array, peerId: string): Promise<Uint8Array | undefined> {
     if (scores.isBanned(peerId)) return undefined
-    const request = this.#admit(peerId) ?? decodeQuestion(bytes, constants)
+    const request = admit(peerId) ?? decodeQuestion(bytes, constants)
     // Of what unknown peers do together none of them is guilty.
     if (request === 'flood') scores.penalizeRequest(peerId)
     if (request === 'malformed') {
@@ -77,43 +72,39 @@ export class SyncServer {
       blame(peerId, { code: request, severity: REJECT_SEVERITIES[request] })
       return undefined
     }
-    if (request === 'unknown-kind') return this.#encode('any', 'unknown-question')
-    if (typeof request === 'string') return this.#encode('any', request)
-    const response = this.#encode(request.kind, await this.#respond(request))
-    this.#charge(peerId, response.length / BYTES_PER_REQUEST - 1)
+    if (request === 'unknown-kind') return encode('any', 'unknown-question')
+    if (typeof request === 'string') return encode('any', request)
+    const response = encode(request.kind, await answerTo(request))
+    charge(peerId, response.length / BYTES_PER_REQUEST - 1)
     return response
   }
 
   /** Takes a request from the budget of the peer, and from that of its signer or of unknown peers. */
-  #admit(peerId: string): 'flood' | 'overload' | undefined {
-    const { clock, signersOf } = this.#components
+  function admit(peerId: string): 'flood' | 'overload' | undefined {
     const { monoMs } = clock.now()
-    if (!this.#perPeer.take(peerId, 1, monoMs)) return 'flood'
+    if (!perPeer.take(peerId, 1, monoMs)) return 'flood'
     const isAdmitted =
-      signersOf(peerId).some((signer) => this.#perPeer.take(signer, 1, monoMs)) || this.#unknownPeers.take(1, monoMs)
+      signersOf(peerId).some((signer) => perPeer.take(signer, 1, monoMs)) || unknownPeers.take(1, monoMs)
     return isAdmitted ? undefined : 'overload'
   }
 
-  #charge(peerId: string, requests: number): void {
-    const { clock, signersOf } = this.#components
+  function charge(peerId: string, requests: number): void {
     const { monoMs } = clock.now()
-    this.#perPeer.charge(peerId, requests, monoMs)
-    const signer = signersOf(peerId).find((each) => this.#perPeer.available(each, monoMs) > 0)
-    if (signer === undefined) this.#unknownPeers.charge(requests, monoMs)
-    else this.#perPeer.charge(signer, requests, monoMs)
+    perPeer.charge(peerId, requests, monoMs)
+    const signer = signersOf(peerId).find((each) => perPeer.available(each, monoMs) > 0)
+    if (signer === undefined) unknownPeers.charge(requests, monoMs)
+    else perPeer.charge(signer, requests, monoMs)
   }
 
   /** @param response - or the code of a refusal */
-  #encode(question: string, response: SyncAnswer | string): Uint8Array {
-    const { counters, constants } = this.#components
+  function encode(question: string, response: SyncAnswer | string): Uint8Array {
     const isRefused = typeof response === 'string'
     counters.add('gp_sync_answers_total', { question, outcome: isRefused ? response : 'answered' })
     return encodeAnswer(isRefused ? { kind: 'refused', code: response } : response, constants)
   }
 
-  async #respond(request: Question): Promise<SyncAnswer | 'no-history' | 'overload' | 'unavailable'> {
-    const { pending, clock, history, constants } = this.#components
-    if (request.kind === 'summary') return this.#summary(request)
+  async function answerTo(request: Question): Promise<SyncAnswer | 'no-history' | 'overload' | 'unavailable'> {
+    if (request.kind === 'summary') return summarize(request)
     if (request.kind === 'pending') {
       const { after = '' } = request
       const entries = pendingEntries(pending, clock.now()).filter(({ id }) => id > after)
@@ -123,11 +114,10 @@ export class SyncServer {
       const held = [...new Set(request.ids)].flatMap((id) => pending.get(id)?.attestation() ?? [])
       return { kind: 'statements', messages: encodeAttestations(held, constants) }
     }
-    return history === undefined ? 'no-history' : this.#query(() => this.#fromHistory(history, request))
+    return history === undefined ? 'no-history' : askDatabase(() => fromHistory(history, request))
   }
 
-  async #summary({ range, mark }: Question<'summary'>): Promise<SyncAnswer> {
-    const { pending, table, clock, history } = this.#components
+  async function summarize({ range, mark }: Question<'summary'>): Promise<SyncAnswer> {
     const summary = {
       kind: 'summary',
       pending: pendingDigest(pendingEntries(pending, clock.now())),
@@ -136,40 +126,39 @@ export class SyncServer {
       range: undefined,
       root: undefined,
     } as const
-    const common = range && this.#common(range)
+    const common = range && commonRange(range)
     if (history === undefined || summary.shared || common === undefined) return summary
     // Without the database the response has no history, but what is pending.
-    const days = await this.#query(() => history.days(common), DATABASE_TIMEOUT_MS.summary)
+    const days = await askDatabase(() => history.days(common), DATABASE_TIMEOUT_MS.summary)
     return typeof days === 'string' ? summary : { ...summary, range: common, root: rootOf(days) }
   }
 
-  async #fromHistory(
-    history: PriceHistory,
+  async function fromHistory(
+    served: PriceHistory,
     request: Question<'days' | 'leaves' | 'attestations'>,
   ): Promise<SyncAnswer> {
     if (request.kind === 'attestations') {
-      const attestations = await history.attestations([...new Set(request.ids)])
-      return { kind: 'statements', messages: encodeAttestations(attestations, this.#components.constants) }
+      const attestations = await served.attestations([...new Set(request.ids)])
+      return { kind: 'statements', messages: encodeAttestations(attestations, constants) }
     }
-    const range = this.#common(request.range)
+    const range = commonRange(request.range)
     if (request.kind === 'days') {
-      const days = range === undefined ? [] : await history.days(range)
+      const days = range === undefined ? [] : await served.days(range)
       return { kind: 'days', days: days.slice(0, DAYS_LIMIT), more: days.length > DAYS_LIMIT }
     }
     const { day, after } = request
     if (range === undefined || !covers(range, day)) return { kind: 'leaves', leaves: [], more: false }
-    const leaves = await history.leaves(day, range, { after, limit: LEAVES_LIMIT + 1 })
+    const leaves = await served.leaves(day, range, { after, limit: LEAVES_LIMIT + 1 })
     return { kind: 'leaves', leaves: leaves.slice(0, LEAVES_LIMIT), more: leaves.length > LEAVES_LIMIT }
   }
 
   /** Asks the database, unless it has enough to do. What it says too late is left for the next request. */
-  async #query<T extends object>(
+  async function askDatabase<T extends object>(
     query: () => Promise<T>,
     timeoutMs = DATABASE_TIMEOUT_MS.other,
   ): Promise<T | 'overload' | 'unavailable'> {
-    if (this.#historyRequests >= HISTORY_REQUESTS_AT_ONCE) return 'overload'
-    const { clock, logger } = this.#components
-    this.#historyRequests += 1
+    if (historyRequests >= HISTORY_REQUESTS_AT_ONCE) return 'overload'
+    historyRequests += 1
     const answer = query()
       .catch((error: unknown) => {
         if (!(error instanceof TableUnavailableError)) {
@@ -177,17 +166,18 @@ export class SyncServer {
         }
         return 'unavailable' as const
       })
-      .finally(() => (this.#historyRequests -= 1))
+      .finally(() => (historyRequests -= 1))
     const result = await waitAtMost(clock, timeoutMs, answer)
     return result === 'timeout' ? 'overload' : result
   }
 
   /** What both nodes have of a range; undefined when that is nothing. */
-  #common(range: HistoryRange): HistoryRange | undefined {
-    const { clock, constants } = this.#components
-    const own = historyRange(constants, { wallMs: clock.now().wallMs, historyMs: this.#historyMs })
+  function commonRange(range: HistoryRange): HistoryRange | undefined {
+    const own = historyRange(constants, { wallMs: clock.now().wallMs, historyMs })
     const fromDay = Math.max(range.fromDay, own.fromDay) as UtcDay
     const untilMs = Math.min(range.untilMs, own.untilMs)
     return startOf(fromDay) < untilMs ? { fromDay, untilMs } : undefined
   }
+
+  return respond
 }
