@@ -84,19 +84,8 @@ export function signerSetHash(signers: SignerSet): Hex {
 
 /** What a status says of a network's constants; the order in which pairs and signers are written makes no difference. */
 export const agreedConstants = /* @__PURE__ */ memoize((constants: NetworkConstants): AgreedConstants => {
-  const { network, source, intervalMs, quietPeriodMs, minimumSigners, maximumSigners, maxDeviation } = constants
-  return {
-    network,
-    pairs: constants.pairs.toSorted(),
-    source,
-    intervalMs,
-    quietPeriodMs,
-    minimumSigners,
-    maximumSigners,
-    maxDeviation,
-    signerCount: constants.signers.entries.length,
-    signersHash: signerSetHash(constants.signers),
-  }
+  const { pairs, signers, ...rest } = constants
+  return { ...rest, pairs: pairs.toSorted(), signerCount: signers.entries.length, signersHash: signerSetHash(signers) }
 })
 
 /** Every constant but the signers, and how an operator writes it. No two values are written alike. */

@@ -166,6 +166,11 @@ export const constantsOf: (version: NetworkVersion) => NetworkConstants = memoiz
   }
 })
 
+/** What a version calls a signer; undefined when it has no name. */
+export function nameIn(version: NetworkVersion | undefined, signer: Address): string | undefined {
+  return version?.members.findLast((member) => member.signer === signer)?.name || undefined
+}
+
 /** The members as GP_SIGNERS has them. */
 export function signerEntries({ members }: Pick<NetworkVersion, 'members'>): readonly SignerEntry[] {
   return members.map(({ signer, fromRound, toRound }) => ({

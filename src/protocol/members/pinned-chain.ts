@@ -1,6 +1,13 @@
 import type { Address } from '../address.ts'
 import { type NetworkConstants, signerText } from '../network.ts'
-import { type NetworkVersion, type VersionId, NO_VERSION, configuredVersion, versionId } from './network-version.ts'
+import {
+  type NetworkVersion,
+  type VersionId,
+  NO_VERSION,
+  configuredVersion,
+  nameIn,
+  versionId,
+} from './network-version.ts'
 import type { Curve } from '../signature.ts'
 import {
   type SignedVersion,
@@ -124,8 +131,7 @@ function longestChain(
 /** @param place - of the first versions that contradict each other */
 function contradiction(one: VersionChain, other: VersionChain, place: number): ChainFault {
   const [parent, ...versions] = [one[place - 1], one[place], other[place]] as [SignedVersion, ...SignedVersion[]]
-  const nameOf = (signer: Address): string | undefined =>
-    parent.version.members.findLast((member) => member.signer === signer)?.name || undefined
+  const nameOf = (signer: Address): string | undefined => nameIn(parent.version, signer)
   const rivals = versions.map(({ id, signatures }) => {
     const signers = electorsOf(parent.version).filter((elector) => signatures.has(elector))
     return { id, signedBy: signers.map((signer) => signerText({ nameOf }, signer)).join(', ') }

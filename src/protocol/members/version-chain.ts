@@ -10,6 +10,7 @@ import {
   changeIdOf,
   changeOf,
   constantsOf,
+  nameIn,
   versionId,
 } from './network-version.ts'
 import type { PriceRules } from '../price-rules.ts'
@@ -161,12 +162,7 @@ export function constantsByRound({
       if (version !== undefined) return constantsOf(version)
       return configured ?? constantsOf((chain()[0] as SignedVersion).version)
     },
-    nameOf: (signer) => {
-      const name = chain()
-        .at(-1)
-        ?.version.members.findLast((member) => member.signer === signer)?.name
-      return name === '' ? undefined : name
-    },
+    nameOf: (signer) => nameIn(chain().at(-1)?.version, signer),
   }
 }
 
