@@ -1,7 +1,8 @@
 import type { Config } from '../config/config.ts'
 import { CoSigner } from '../core/consensus/co-signer.ts'
-import { Engine } from '../core/consensus/engine.ts'
+import { type EngineEvent, Engine } from '../core/consensus/engine.ts'
 import type { EvidenceStore } from '../core/consensus/equivocation.ts'
+import { NoticeSigner } from '../core/consensus/notice-signer.ts'
 import { type PendingRowStore, PendingRows } from '../core/consensus/pending-rows.ts'
 import { Signer, type SigningHistory } from '../core/consensus/signer.ts'
 import { engineRules } from '../core/consensus/statement-state.ts'
@@ -14,6 +15,7 @@ import { OwnPrices } from '../core/own-prices.ts'
 import type { PriceSource } from '../core/price-source.ts'
 import { RoundObserver } from '../core/round-observer.ts'
 import { STOP_TIMEOUT_MS, TableWriter } from '../core/table-writer.ts'
+import type { TypedDataSigner } from '../keys/typed-data-signer.ts'
 import { poll } from '../lib/async.ts'
 import { forPart } from '../lib/components.ts'
 import { Emitter } from '../lib/emitter.ts'
@@ -22,9 +24,18 @@ import type { MonitoredNode } from '../monitoring/monitored-node.ts'
 import { createReachCheck } from '../monitoring/reachability.ts'
 import { logStart } from '../monitoring/start-log.ts'
 import { logStatements } from '../monitoring/statement-log.ts'
+import { createReporter } from '../p2p/notices/own-report.ts'
+import { createRefusalValidator } from '../p2p/notices/refusal-validator.ts'
+import { Refuser } from '../p2p/notices/refuser.ts'
+import { StatusPublisher } from '../p2p/notices/status-publisher.ts'
+import { StatusReceiver } from '../p2p/notices/status-receiver.ts'
+import type { Hex } from '../protocol/hex.ts'
 import { constantsAt } from '../protocol/network.ts'
-import type { NetworkContext } from './components.ts'
-import { type NoticeBackends, createNotices } from './notices.ts'
+import type { NodeStatus } from '../protocol/status.ts'
+import { AGENT_VERSION } from '../version.ts'
+import type { NetworkContext, TableBackend } from './components.ts'
+import { createHistoryRoot } from './history-root.ts'
+import type { JoinedNetwork } from './peers.ts'
 import { createSync } from './sync.ts'
 
 /** After a start, the first proposal waits this long for a quorum of peers, which are counted this often, milliseconds. */
@@ -35,7 +46,12 @@ const WRITER_STOP_MS = STOP_TIMEOUT_MS + 500
  * What a gossip node uses of the outside world. A running node has SQLite, Postgres, an exchange and libp2p behind it; the
  * simulator runs the same node on simulated ones.
  */
-export interface NodeBackends extends NoticeBackends {
+export interface NodeBackends {
+  readonly key: TypedDataSigner
+  readonly table: TableBackend
+  readonly network: JoinedNetwork
+  /** Identifies this process among all that ever sign with its key: 0x and 32 random hexadecimal digits. */
+  readonly instance: Hex
   readonly signingHistory: SigningHistory
   readonly pendingRows: PendingRowStore
   readonly evidence: EvidenceStore
@@ -61,21 +77,46 @@ export function createGossipNode(
   { allowedPeers, syncIntervalMs, historyMs }: Pick<Config, 'allowedPeers' | 'syncIntervalMs' | 'historyMs'>,
 ): GossipNode {
   const common = forPart(context, 'node')
+  const gossip = forPart(context, 'gossip')
   const { clock, logger, constants, shutdown } = common
-  const { network, evidence, ready } = backends
+  const { key, network, instance, evidence, ready } = backends
   const { peers, directory, incompatiblePeers, topics } = network
-  const own = backends.key.address
+  const own = key.address
   const events: NodeEvents = new Emitter<NodeActivity>(logger)
   const engine = new Engine(engineRules(constants))
   const { pool } = engine
-  const notices = createNotices(context, backends, {
-    pool,
+  const noticeSigner = new NoticeSigner(key)
+
+  // Statuses: what nodes say of themselves.
+  const onSharedKey = (status: NodeStatus): void => signer.noteStatus(status)
+  const receiver = new StatusReceiver({ ...context, directory, own: { signer: own, instance, onSharedKey } })
+  receiver.events.subscribe((status) => events.emit(status))
+  const { clockMonitor } = receiver
+  const { history } = backends.table
+  const report = createReporter({
     events,
-    handle: (event) => driver.handle(event),
+    clock,
+    own,
+    connectedPeers: () => peers.connectedPeers(),
+    scores: network.scores,
+    clockOffsetMs: () => clockMonitor.othersAheadMs(),
     pendingRows: () => writer.depth(),
-    onSharedKey: (status) => signer.noteStatus(status),
-    historyMs,
+    history,
+    historyRoot: createHistoryRoot({ ...forPart(context, 'sync'), history }, { constants, historyMs }),
   })
+  const statuses = new StatusPublisher(
+    { ...gossip, topic: topics.status, noticeSigner, intervalMs: () => directory.intervalMs(), report },
+    { peerId: peers.peerId, instance, constants, agent: AGENT_VERSION },
+  )
+
+  // Refusals: why a signer does not co-sign a statement.
+  const handle = (event: EngineEvent): void => driver.handle(event)
+  const refuser = new Refuser({ ...gossip, topic: topics.refusals, noticeSigner, pool, handle }, constants)
+  const refusalValidator = createRefusalValidator(
+    { ...context, pool, deliver: (refusals) => refusals.forEach((refusal) => handle({ kind: 'refused', refusal })) },
+    constants,
+  )
+  const noticeInboxes = [network.createInbox('status', receiver), network.createInbox('refusals', refusalValidator)]
 
   // Fetch: one price of each pair in each round.
   const feed = forPart(context, 'feed')
@@ -93,15 +134,12 @@ export function createGossipNode(
   // Sign: the statements of this node, and those of others.
   const signer = new Signer(
     { ...forPart(context, 'signer'), history: backends.signingHistory },
-    { key: backends.key, intervalMs: constants.intervalMs },
+    { key, intervalMs: constants.intervalMs },
   )
 
   // Publish: statements with all signatures that this node has. A quorum is stored before.
   const pendingRows = new PendingRows({ ...common, store: backends.pendingRows })
-  const publisher = new PricePublisher(
-    { ...forPart(context, 'gossip'), topic: topics.prices, pool, pendingRows },
-    constants,
-  )
+  const publisher = new PricePublisher({ ...gossip, topic: topics.prices, pool, pendingRows }, constants)
 
   // Receive: the statements and signatures of others.
   const lateSignatures = new LateSignatures({ events, pool, clock, signerOf: (peerId) => directory.signerOf(peerId) })
@@ -142,7 +180,6 @@ export function createGossipNode(
     },
   })
 
-  const { clockMonitor, refuser } = notices
   const driver = new EngineDriver(
     { ...common, events, engine, signer, clockMonitor, publisher, coSigner, refuser, pendingRows, writer, evidence },
     constants,
@@ -173,7 +210,9 @@ export function createGossipNode(
   shutdown.add('own prices', () => ownPrices.stop())
   shutdown.add('observer', () => observer.stop())
   shutdown.add('topic of prices', () => inbox.stop())
-  notices.addToShutdown()
+  shutdown.add('publisher of refusals', () => refuser.stop())
+  shutdown.add('publisher of statuses', () => statuses.stop())
+  shutdown.add('topics of statuses and refusals', () => noticeInboxes.forEach((each) => each.stop()))
   shutdown.add('synchronisation', () => syncer?.stop())
   shutdown.add('start', () => stopping.abort(new Error('the node is stopping')))
 
@@ -203,8 +242,8 @@ export function createGossipNode(
     // Rows that waited for the table when the node ended.
     for (const row of pendingRows.restore(constants)) driver.handle({ kind: 'pending-row', row })
     writer.start()
-    inbox.start()
-    notices.start()
+    for (const each of [inbox, ...noticeInboxes]) each.start()
+    statuses.start()
     syncer?.start()
     peers.start()
     startSigning().catch(onStartFailure)
@@ -221,7 +260,7 @@ export function createGossipNode(
     lateSignatures,
     clockMonitor,
     reachFault,
-    report: notices.report,
+    report,
     incompatiblePeers: () => incompatiblePeers.sentences(),
     lastPriceAtMs: () => driver.lastPriceAtMs,
     start() {
