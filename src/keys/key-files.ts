@@ -7,6 +7,7 @@ import { TextError, decodeText } from '../lib/decode-text.ts'
 import { quoteForShell, readBytes, syncToDisk, unlessMissing } from '../lib/files.ts'
 import type { Logger } from '../lib/logger.ts'
 import { SecretValue } from '../lib/secret-value.ts'
+import { firstLine } from '../lib/text.ts'
 import { KeyError } from './key-error.ts'
 import { type KeystoreCost, type PrivateKey, openKeystore, sealKeystore } from './keystore.ts'
 
@@ -87,10 +88,6 @@ function possiblePasswords(bytes: Uint8Array): ReadonlySet<string> {
     if (!(error instanceof TextError)) throw error
   }
   return new Set([line, line.normalize('NFKC'), line.trim(), asUtf8])
-}
-
-function firstLine(text: string): string {
-  return /^[^\r\n]*/.exec(text)?.[0] ?? ''
 }
 
 /**

@@ -1,5 +1,6 @@
 import { createRequire } from 'node:module'
 import { messageOf } from '../lib/error-code.ts'
+import { firstLine } from '../lib/text.ts'
 import { type Address, addressFromBytes, addressOfPublicKey } from '../protocol/address.ts'
 import { equalBytes, fromHex, toHex } from '../protocol/hex.ts'
 import { nobleSecp256k1 } from '../protocol/noble-secp256k1.ts'
@@ -30,7 +31,7 @@ export function loadSecp256k1({ load = loadBindings }: { readonly load?: () => u
   try {
     library = load()
   } catch (error) {
-    return { curve: nobleSecp256k1, fault: { code: 'not-loaded', reason: firstLine(error) } }
+    return { curve: nobleSecp256k1, fault: { code: 'not-loaded', reason: firstLine(messageOf(error)) } }
   }
   const curve = createNativeSecp256k1(library as Libsecp256k1)
   const reason = selfCheck(curve)
@@ -82,13 +83,8 @@ function selfCheck(curve: Secp256k1): string | undefined {
     }
     return undefined
   } catch (error) {
-    return firstLine(error)
+    return firstLine(messageOf(error))
   }
-}
-
-function firstLine(error: unknown): string {
-  const [line = ''] = messageOf(error).split('\n', 1)
-  return line
 }
 
 /** What is used of `secp256k1/bindings.js`, which brings no types. It answers impossible numbers by throwing. */

@@ -9,6 +9,10 @@ export function enumerated(texts: readonly string[], limit = 4): string {
   return shown.length < 2 ? shown.join('') : `${shown.slice(0, -1).join(', ')} and ${shown.at(-1)}`
 }
 
+export function firstLine(text: string): string {
+  return /^[^\r\n]*/.exec(text)?.[0] ?? ''
+}
+
 /** The first digits of an id or address, which are enough for commands. */
 export function shortId(id: string): string {
   return id.slice(0, 10)

@@ -2,6 +2,7 @@ import { readFile, rm } from 'node:fs/promises'
 import { messageOf } from '../lib/error-code.ts'
 import { type Config, networkFileIn } from '../config/config.ts'
 import { ConfigError } from '../config/problem.ts'
+import { valid } from '../lib/fault.ts'
 import { unlessMissing, writeWhole } from '../lib/files.ts'
 import { type Address, checksumAddress } from '../protocol/address.ts'
 import { fromHex, toHex } from '../protocol/hex.ts'
@@ -53,8 +54,7 @@ export async function readNetwork(curve: Secp256k1, dataDir: string): Promise<Sa
   try {
     // What this node wrote itself; signatures are verified again, since others may have written to the disk.
     const { versions, networkKey, ...saved } = JSON.parse(text)
-    const chain = readChain(curve, versions)
-    if ('fault' in chain) throw new Error(chain.fault)
+    const chain = valid(readChain(curve, versions))
     return { ...saved, chain, networkKey: networkKey === undefined ? undefined : fromHex(networkKey) }
   } catch (error) {
     const place = `${file} is damaged (${messageOf(error)})`

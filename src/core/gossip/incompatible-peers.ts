@@ -1,8 +1,8 @@
 import type { Components } from '../../lib/components.ts'
 import { RecentMap } from '../../lib/recent-map.ts'
 import { type BucketSetting, TokenBuckets } from '../../lib/token-bucket.ts'
-import type { NetworkConstants } from '../../protocol/network.ts'
 import type { PeerScores } from './peer-scores.ts'
+import type { ShapeRules } from './price-message.ts'
 import { type UnusualEncoding, type ValidationResult, isNotValidated } from './validation-result.ts'
 import { WIRE_VERSION, networkOfMessage, versionOfMessage } from './header.ts'
 
@@ -32,8 +32,6 @@ interface IncompatiblePeersComponents extends Pick<Components, 'clock' | 'logger
   readonly scores: Pick<PeerScores, 'isSignerPeer'>
 }
 
-type FaultRules = Pick<NetworkConstants, 'network' | 'intervalMs' | 'maximumSigners'>
-
 interface Incompatibility {
   readonly source: Source
   readonly code: string
@@ -55,7 +53,7 @@ interface Problem {
  */
 export class IncompatiblePeers {
   readonly #components: IncompatiblePeersComponents
-  readonly #rules: FaultRules
+  readonly #rules: ShapeRules
   readonly #records = new RecentMap<
     string,
     { readonly loggedCodes: Set<string>; readonly problems: Map<Source, Problem> }
@@ -64,7 +62,7 @@ export class IncompatiblePeers {
   readonly #warnings = new TokenBuckets<boolean>({ ...WARNINGS, limit: 2 })
   #suppressed = 0
 
-  constructor(components: IncompatiblePeersComponents, rules: FaultRules) {
+  constructor(components: IncompatiblePeersComponents, rules: ShapeRules) {
     this.#components = components
     this.#rules = rules
   }
@@ -126,7 +124,7 @@ export class IncompatiblePeers {
 }
 
 /** What is wrong with the messages of a peer, and what to do about it. */
-function describe({ code, data = new Uint8Array(), encoding }: Incompatibility, rules: FaultRules): string {
+function describe({ code, data = new Uint8Array(), encoding }: Incompatibility, rules: ShapeRules): string {
   const { network, intervalMs, maximumSigners } = rules
   switch (code) {
     case 'version':

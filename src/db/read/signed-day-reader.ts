@@ -9,7 +9,7 @@ import type { Logger } from '../../lib/logger.ts'
 import { RecentMap } from '../../lib/recent-map.ts'
 import type { Address } from '../../protocol/address.ts'
 import { readRecord, readRounds, readSignedDay } from '../../protocol/days/day-json.ts'
-import type { DayProof, ListedDayProof, PriceDayProof, SignedRecord } from '../../protocol/days/day-proof.ts'
+import type { DayProof, PriceDayProof, SignedRecord } from '../../protocol/days/day-proof.ts'
 import {
   type DayNumber,
   type DayRecordId,
@@ -19,12 +19,13 @@ import {
   priceOfRound,
   rootsOfPairs,
 } from '../../protocol/days/day-record.ts'
-import { type Hex, toHex } from '../../protocol/hex.ts'
+import type { ListedDay } from '../../protocol/days/verify-day.ts'
+import { toHex } from '../../protocol/hex.ts'
 import { merkleRoot } from '../../protocol/days/merkle-tree.ts'
 import { isPriceTextFault, parsePrice } from '../../protocol/price.ts'
 import { type StampSource, findStamps } from '../../protocol/stamps/day-stamps.ts'
 import type { Attestation, Round, StatementId } from '../../protocol/statement.ts'
-import { statementId } from '../../protocol/typed-data.ts'
+import { type PriceTypedData, statementId } from '../../protocol/typed-data.ts'
 import { type RoundsOfDay, type ProvingDay, proveDay, provePrice, proveRounds, provingDay } from './day-proofs.ts'
 import type { ConnectionPool } from '../connection/connection-pool.ts'
 import * as sql from '../write/day-sql.ts'
@@ -56,9 +57,7 @@ export interface SignedRoundsPage {
   readonly next: Round | undefined
 }
 
-interface SignedRoundsOfDay extends ListedDayProof {
-  /** The hashes that lead from the root of the pair to the `prices` of the record. */
-  readonly pairPath: readonly Hex[]
+interface SignedRoundsOfDay extends Omit<ListedDay, 'others'> {
   /** All of the day, in ascending order. */
   readonly rounds: readonly SignedRound[]
 }
@@ -68,10 +67,7 @@ interface SignedRound extends Pick<RoundContent, 'round' | 'ids'> {
 }
 
 /** The members of typed data that the round does not have. */
-interface PriceMembers {
-  readonly price: string
-  readonly observedAt: string
-  readonly source: string
+interface PriceMembers extends Omit<PriceTypedData['message'], 'pair' | 'round'> {
   readonly proposer: Address
 }
 

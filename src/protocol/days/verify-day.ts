@@ -1,3 +1,4 @@
+import { isAscending } from '../../lib/lists.ts'
 import { type ListedDayProof, type SignedRecord, pathRoot } from './day-proof.ts'
 import { type DayRecord, type RoundContent, firstRoundOf, hashOfRound, pairRoot, priceOfRound } from './day-record.ts'
 import { type Hex, toHex } from '../hex.ts'
@@ -102,9 +103,7 @@ export interface PairOfDay {
 export function isCompleteDay(prices: Hex, files: readonly PairOfDay[]): boolean {
   const pairs = files.filter(({ rounds }) => rounds.length > 0)
   const isEachOnce = new Set(pairs.map(({ pair }) => pair)).size === pairs.length
-  const areAscending = pairs.every(({ rounds }) =>
-    rounds.every(({ round }, index) => index === 0 || round > (rounds[index - 1]?.round ?? 0)),
-  )
+  const areAscending = pairs.every(({ rounds }) => isAscending(rounds, (a, b) => a.round < b.round))
   if (pairs.length === 0 || !isEachOnce || !areAscending) return false
   const roots = pairs.map(({ pair, rounds }) => pairRoot(rounds.map(({ round, ids }) => ({ pair, round, ids }))))
   return toHex(merkleRoot(roots)) === prices
