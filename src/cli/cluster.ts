@@ -2,6 +2,7 @@ import type { Command } from 'commander'
 import { readEnvironment } from '../config/environment.ts'
 import { requireVariables } from '../config/config.ts'
 import { systemClock } from '../lib/clock.ts'
+import { getOrInsert } from '../lib/memoize.ts'
 import { enumerated } from '../lib/text.ts'
 import { formatLine, parseRecord } from '../monitoring/log-format.ts'
 import type { StopRequest } from '../node/process.ts'
@@ -85,8 +86,6 @@ export function createRepeatFilter(): (name: string, line: string) => boolean {
     const record = parseRecord(line)
     if (record?.part !== 'node' || record.level === 'error') return false
     const text = JSON.stringify({ ...record, time: undefined })
-    const first = firstNames.get(text) ?? name
-    firstNames.set(text, first)
-    return first !== name
+    return getOrInsert(firstNames, text, () => name) !== name
   }
 }

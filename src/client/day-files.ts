@@ -1,4 +1,4 @@
-import { memoize } from '../lib/memoize.ts'
+import { getOrInsert, memoize } from '../lib/memoize.ts'
 import { parseJson } from '../lib/text.ts'
 import { type DayFile, type DayIndex, DAY_INDEX, dayFile, historyOf, readDayIndex } from '../protocol/days/day-files.ts'
 import type { SignedRecord, StampProof } from '../protocol/days/day-proof.ts'
@@ -91,8 +91,7 @@ export async function openDayFiles(
   settings: Settings,
   signal?: AbortSignal,
 ): Promise<DayFiles | undefined> {
-  const opened = known(settings).get(node) ?? requestIndex(node, settings, signal)
-  known(settings).set(node, opened)
+  const opened = getOrInsert(known(settings), node, () => requestIndex(node, settings, signal))
   return opened.catch((error: unknown) => {
     known(settings).delete(node)
     throw error

@@ -1,3 +1,4 @@
+import { getOrInsert } from '../lib/memoize.ts'
 import type { OwnObservations } from './consensus/co-signer.ts'
 import { UNISWAP } from '../protocol/uniswap-v3.ts'
 import { withTimeout } from '../lib/async.ts'
@@ -42,10 +43,7 @@ export class OwnPrices implements OwnObservations {
     for (const [key, old] of this.#queues) if ((old.round ?? round) < round - OPEN_ROUNDS) this.#queues.delete(key)
     const { source } = this.#constants.at(round)
     const own = source === UNISWAP.source ? round : undefined
-    const key = `${source} ${base} ${own}`
-    const queue = this.#queues.get(key) ?? new PriceQueue(this.#components, own)
-    this.#queues.set(key, queue)
-    return queue
+    return getOrInsert(this.#queues, `${source} ${base} ${own}`, () => new PriceQueue(this.#components, own))
   }
 
   async near(

@@ -1,3 +1,4 @@
+import { getOrInsert } from '../lib/memoize.ts'
 import type { Address } from '../protocol/address.ts'
 import {
   type DayNumber,
@@ -398,10 +399,7 @@ export class DayAgreement {
   }
 
   #attempt(day: DayNumber, id: DayRecordId): Attempt {
-    const attempts = this.#attempts.get(day) ?? new Map<DayRecordId, Attempt>()
-    this.#attempts.set(day, attempts)
-    const attempt = attempts.get(id) ?? { day: undefined, announced: new Map(), signatures: new Map() }
-    attempts.set(id, attempt)
-    return attempt
+    const attempts = getOrInsert(this.#attempts, day, () => new Map())
+    return getOrInsert(attempts, id, () => ({ day: undefined, announced: new Map(), signatures: new Map() }))
   }
 }

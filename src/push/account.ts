@@ -2,6 +2,7 @@ import { Transaction } from 'micro-eth-signer'
 import { isQuantity } from '../chain/chain-client.ts'
 import type { PrivateKey } from '../keys/keystore.ts'
 import type { Clock } from '../lib/clock.ts'
+import { getOrInsert } from '../lib/memoize.ts'
 import type { SecretValue } from '../lib/secret-value.ts'
 import type { Address } from '../protocol/address.ts'
 import type { Hex } from '../protocol/hex.ts'
@@ -123,9 +124,7 @@ export class Account<Wanted extends Push = Push> {
 
   /** What was signed for a feed. */
   signedFor(feed: Hex): SignedPushes {
-    const signed = this.#signed.get(feed) ?? new SignedPushes()
-    this.#signed.set(feed, signed)
-    return signed
+    return getOrInsert(this.#signed, feed, () => new SignedPushes())
   }
 
   get isPending(): boolean {

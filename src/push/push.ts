@@ -2,6 +2,7 @@ import { ChainClient, ChainError } from '../chain/chain-client.ts'
 import { latestPrice } from '../client/index.ts'
 import { systemClock } from '../lib/clock.ts'
 import type { Logger } from '../lib/logger.ts'
+import { getOrInsert } from '../lib/memoize.ts'
 import type { SecretValue } from '../lib/secret-value.ts'
 import { Account, PENDING_PAUSE_MS, type Payer } from './account.ts'
 import { Chain } from './chain.ts'
@@ -35,11 +36,8 @@ export async function startPush(
 ): Promise<{ readonly url: string | undefined; stop(): Promise<void> }> {
   const clock = systemClock
   const clients = new Map<string, ChainClient>()
-  const clientOf = (url: SecretValue<string>): ChainClient => {
-    const client = clients.get(url.reveal()) ?? new ChainClient(url, clock)
-    clients.set(url.reveal(), client)
-    return client
-  }
+  const clientOf = (url: SecretValue<string>): ChainClient =>
+    getOrInsert(clients, url.reveal(), () => new ChainClient(url, clock))
   const accounts = Array.from(Map.groupBy(feeds, accountName).values(), (group) => {
     const [{ rpc, chainId, key }] = group as [FeedOptions & Payer]
     const chain = new Chain(clock, rpc.map(clientOf), chainId)

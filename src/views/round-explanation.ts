@@ -3,6 +3,7 @@ import { timeText } from '../api/price-json.ts'
 import type { ApiJson } from '../api/schemas.ts'
 import { sourceDelayMs } from '../core/consensus/timing.ts'
 import type { IncompleteRounds } from '../days/incomplete-rounds.ts'
+import { getOrInsert } from '../lib/memoize.ts'
 import { RecentMap } from '../lib/recent-map.ts'
 import { asSentence, counted, utcText } from '../lib/text.ts'
 import type { Address } from '../protocol/address.ts'
@@ -118,12 +119,7 @@ export class RoundExplanations {
   }
 
   #notesOf(round: Round): RoundNotes {
-    let notes = this.#rounds.get(round)
-    if (notes === undefined) {
-      notes = { arrived: 0, faults: new Map() }
-      this.#rounds.set(round, notes)
-    }
-    return notes
+    return getOrInsert(this.#rounds, round, () => ({ arrived: 0, faults: new Map() }))
   }
 
   /** @param statements - those that this node remembers */

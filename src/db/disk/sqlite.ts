@@ -2,6 +2,7 @@ import { accessSync, constants, existsSync, statSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
 import { DatabaseSync, type SQLInputValue, type StatementSync } from 'node:sqlite'
 import { CodedError } from '../../lib/error-code.ts'
+import { getOrInsert } from '../../lib/memoize.ts'
 
 export type NodeDiskErrorCode = 'in-use' | 'foreign' | 'newer' | 'corrupt' | 'full' | 'read-only' | 'unusable'
 
@@ -120,9 +121,7 @@ export class Sqlite extends DatabaseSync {
   }
 
   #prepared(sql: string): StatementSync {
-    const statement = this.#statements.get(sql) ?? this.prepare(sql)
-    this.#statements.set(sql, statement)
-    return statement
+    return getOrInsert(this.#statements, sql, () => this.prepare(sql))
   }
 }
 

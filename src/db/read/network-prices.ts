@@ -1,4 +1,5 @@
 import type { Logger } from '../../lib/logger.ts'
+import { getOrInsert } from '../../lib/memoize.ts'
 import type { StatementId } from '../../protocol/statement.ts'
 import { ConnectionPool } from '../connection/connection-pool.ts'
 import { type EarlierLook, PostgresPriceReader, observedAt, readChanges } from './postgres-price-reader.ts'
@@ -92,9 +93,7 @@ export class NetworkPrices {
 
   /** Reads the prices of one network. */
   of(network: string): Prices.PriceReader {
-    const reader = this.#readers.get(network) ?? new PostgresPriceReader({ ...this.#source, network })
-    this.#readers.set(network, reader)
-    return reader
+    return getOrInsert(this.#readers, network, () => new PostgresPriceReader({ ...this.#source, network }))
   }
 
   /** As {@link PostgresPriceReader.changes}, also of networks that are new. */

@@ -1,3 +1,4 @@
+import { getOrInsert } from '../../lib/memoize.ts'
 import type { Address } from '../address.ts'
 import { type NetworkConstants, signerText } from '../network.ts'
 import {
@@ -91,10 +92,7 @@ function byId(items: readonly unknown[]): ReadonlyMap<VersionId, Supplied> {
   for (const json of items) {
     const version = readVersion((json as Partial<SignedVersionJson> | null)?.version)
     if ('fault' in version) continue
-    const id = versionId(version)
-    const entry = supplied.get(id) ?? { version, copies: [] }
-    entry.copies.push(json)
-    supplied.set(id, entry)
+    getOrInsert(supplied, versionId(version), () => ({ version, copies: [] })).copies.push(json)
   }
   return supplied
 }
