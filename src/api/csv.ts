@@ -1,4 +1,4 @@
-import type { Json } from './json-schema.ts'
+import type { Json } from '../lib/json.ts'
 import { dayFields } from './price-schemas.ts'
 
 /** Columns of prices and of rounds; each is a member of their JSON. */

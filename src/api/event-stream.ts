@@ -1,9 +1,9 @@
 import type { ServerResponse } from 'node:http'
 import type { FastifyReply } from 'fastify'
 import type { Components } from '../lib/components.ts'
+import type { Json } from '../lib/json.ts'
 import { ScheduledTask } from '../lib/scheduled-task.ts'
 import type { ApiLimits } from './access-control.ts'
-import type { Json } from './json-schema.ts'
 import { Problem } from './problem.ts'
 
 export interface StreamEvent {

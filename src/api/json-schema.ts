@@ -1,5 +1,4 @@
-/** Any JSON object. */
-export type Json = Readonly<Record<string, unknown>>
+import type { Json } from '../lib/json.ts'
 
 /** JSON Schema 2020-12, with the keywords that this program reads itself. */
 export interface JsonSchema extends Json {

@@ -1,7 +1,7 @@
 import { Readable } from 'node:stream'
 import type { ReadableStream } from 'node:stream/web'
 import { type CellValue, writeXlsxStream } from 'hucre/xlsx'
-import type { Json } from './json-schema.ts'
+import type { Json } from '../lib/json.ts'
 
 /** How the columns of csv.ts that are text in JSON become cells; the others are what they are in JSON. */
 const TIME = { width: 20, numFmt: 'yyyy-mm-dd hh:mm:ss', read: (text: string) => new Date(text) }

@@ -1,6 +1,6 @@
 import { DAY_COLUMNS, ROUND_COLUMNS } from '../api/csv.ts'
-import type { Json } from '../api/json-schema.ts'
 import { priceAtJson, roundPriceJson, timeText } from '../api/price-json.ts'
+import type { Json } from '../lib/json.ts'
 import { UNISWAP } from '../protocol/uniswap-v3.ts'
 import type { NetworkPrices } from '../db/read/network-prices.ts'
 import type { PriceReader } from '../db/read/price-reader.ts'

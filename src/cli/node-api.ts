@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs'
 import { isIPv6 } from 'node:net'
 import type { ApiJson } from '../api/schemas.ts'
+import { type Json, isObject } from '../lib/json.ts'
 import { parseJson, printable } from '../lib/text.ts'
 import { CommandError } from './failure.ts'
 import type { NodeFlags } from './flags.ts'
@@ -39,10 +40,9 @@ export class NodeApi {
   async get<T>(path: string, signal?: AbortSignal): Promise<T> {
     const { status, text } = await this.text(path, signal)
     const answer = parseJson(text)
-    const isObject = typeof answer === 'object' && answer !== null
-    if (status === 200 && isObject) return answer as T
+    if (status === 200 && isObject(answer)) return answer as T
     const unknown = `${this.#urlOf(path)} answers with status ${status}, but not as a node: check that the URL is that of one`
-    throw new CommandError(isObject ? (describeProblem(answer) ?? unknown) : unknown)
+    throw new CommandError(isObject(answer) ? (describeProblem(answer) ?? unknown) : unknown)
   }
 
   /** The answer with any status. @throws {CommandError} when there is none */
@@ -123,8 +123,7 @@ async function firstAnswering(urls: readonly string[]): Promise<NodeApi> {
 }
 
 /** The text of a problem document with its errors for each parameter; undefined when it is something else. */
-function describeProblem(answer: object): string | undefined {
-  const { detail, errors } = answer as { readonly detail?: unknown; readonly errors?: unknown }
+function describeProblem({ detail, errors }: Json): string | undefined {
   if (typeof detail !== 'string') return undefined
   const faults = (Array.isArray(errors) ? errors : []).flatMap(
     (fault: { parameter?: unknown; detail?: unknown } | null) =>

@@ -1,4 +1,5 @@
 import { unlessAborted, withTimeout } from '../lib/async.ts'
+import { waited } from '../lib/back-off.ts'
 import { systemClock } from '../lib/clock.ts'
 import { parseJson } from '../lib/text.ts'
 import { DataFault, faultOf } from './price-error.ts'
@@ -52,8 +53,7 @@ export async function withRetries<T>(
       return await ask(failures)
     } catch (error) {
       if (!isRepeated() || (error as DataFault).code !== 'unreachable' || failures === REPETITIONS) throw error
-      await pause(FIRST_RETRY_MS * 2 ** failures, signal)
-      if (signal?.aborted === true) throw error
+      if (!(await waited(systemClock, FIRST_RETRY_MS * 2 ** failures, signal))) throw error
     }
   }
 }
@@ -80,7 +80,7 @@ export async function request(url: string, init: RequestInit, untilMs = 0): Prom
   // Browsers do not show this header of other sites.
   const waitMs = 1_000 * (Number(response.headers.get('retry-after')) || 1)
   if (response.status === TOO_MANY_REQUESTS && Date.now() + waitMs < untilMs) {
-    await pause(waitMs, init.signal ?? undefined)
+    await waited(systemClock, waitMs, init.signal ?? undefined)
     return request(url, init, untilMs)
   }
   const problem = (await response.json().catch(() => undefined)) as { readonly detail?: unknown } | undefined
@@ -140,9 +140,4 @@ function failed(error: unknown, url = ''): never {
   const isBlocked = /^http:\/\/(?!localhost|127\.|\[::1)/.test(url) && globalThis.origin?.startsWith('https:')
   const hint = isBlocked ? '. In pages with https://, browsers refuse requests to addresses with http://' : ''
   throw new DataFault('unreachable', `it cannot be reached: ${reasonOf(faultOf(error))}${hint}`)
-}
-
-/** Resolves after `ms`, or when the signal is aborted. */
-export function pause(ms: number, signal?: AbortSignal): Promise<void> {
-  return systemClock.sleep(ms, signal).catch(() => undefined)
 }

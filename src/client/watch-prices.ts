@@ -1,7 +1,9 @@
+import { waited } from '../lib/back-off.ts'
+import { systemClock } from '../lib/clock.ts'
 import { RecentMap } from '../lib/recent-map.ts'
 import { askNodes, completeSince } from './ask-nodes.ts'
 import type * as Api from './client.d.ts'
-import { FIRST_RETRY_MS, pause, request, resourceUrl } from './request.ts'
+import { FIRST_RETRY_MS, request, resourceUrl } from './request.ts'
 import { pricesOfRounds } from './round-prices.ts'
 import { type Settings, readSettings } from './settings.ts'
 
@@ -64,7 +66,7 @@ export const watchPrices: typeof Api.watchPrices = async function* watchPrices(p
       const hasFailed = answers.every(({ statements, problem }) => statements.size === 0 && problem !== undefined)
       if (!isComplete || hasFailed) {
         changed = Math.min(changed, firstRound ?? Infinity)
-        await pause(RETRY_MS, end.signal)
+        await waited(systemClock, RETRY_MS, end.signal)
         wake?.()
         isRange ||= wasRange
         if (!isComplete) continue
@@ -133,7 +135,7 @@ async function followRounds(node: string, { pair, provisional, signal, onRound, 
     close()
     clearTimeout(timer)
     signal.removeEventListener('abort', close)
-    await pause(retryMs, signal)
+    await waited(systemClock, retryMs, signal)
   }
 }
 

@@ -21,10 +21,10 @@ export function retryDelayMs(
 }
 
 /** Waits, and returns whether `signal` was not aborted before the end. With a delay of 0 it does not wait. */
-export async function waited(clock: Clock, delayMs: number, signal: AbortSignal): Promise<boolean> {
+export async function waited(clock: Clock, delayMs: number, signal?: AbortSignal): Promise<boolean> {
   // It fails only when the signal aborts.
-  if (delayMs > 0 && !signal.aborted) await clock.sleep(delayMs, signal).catch(() => undefined)
-  return !signal.aborted
+  if (delayMs > 0 && !signal?.aborted) await clock.sleep(delayMs, signal).catch(() => undefined)
+  return !signal?.aborted
 }
 
 /** When to repeat a task that may fail, with back-off. Times are milliseconds on the monotonic clock. */

@@ -1,5 +1,6 @@
 import { ChainClient, ChainError } from '../chain/chain-client.ts'
 import { latestPrice } from '../client/index.ts'
+import { waited } from '../lib/back-off.ts'
 import { systemClock } from '../lib/clock.ts'
 import type { Logger } from '../lib/logger.ts'
 import { getOrInsert } from '../lib/memoize.ts'
@@ -92,7 +93,7 @@ export async function runFeeds(components: Components, all: readonly FeedPusher[
     feeds = feeds.filter(({ state }) => state.endedBy === undefined)
     if (feeds.length === 0) return
     const pauseMs = Math.min(account.isPending ? PENDING_PAUSE_MS : Infinity, ...feeds.map((feed) => feed.pauseMs))
-    await clock.sleep(pauseMs, signal).catch(() => undefined)
+    await waited(clock, pauseMs, signal)
   }
 }
 

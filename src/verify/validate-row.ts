@@ -1,3 +1,4 @@
+import { isObject } from '../lib/json.ts'
 import { parseJson, printable } from '../lib/text.ts'
 import { type Address, isAddress } from '../protocol/address.ts'
 import { type Hex, fromHex } from '../protocol/hex.ts'
@@ -164,9 +165,8 @@ function readSignData({ signData }: RawRow, note: Note): readonly SignDataEntry[
 }
 
 function isEntry(value: unknown): value is SignDataEntry {
-  if (typeof value !== 'object' || value === null || Object.keys(value).length !== 2) return false
-  const { signer, signature } = value as Partial<Record<keyof SignDataEntry, unknown>>
-  return typeof signer === 'string' && typeof signature === 'string'
+  if (!isObject(value) || Object.keys(value).length !== 2) return false
+  return typeof value['signer'] === 'string' && typeof value['signature'] === 'string'
 }
 
 /** What is expected of a row. The length of a round comes from the table `networks`, which may be false itself. */
