@@ -64,20 +64,23 @@ export function patch(parent: Node, ...content: readonly Content[]): void {
 const isElement = (node: Node): node is HTMLElement | SVGElement => node instanceof Element
 
 function identityOf(node: Node): string {
-  return isElement(node) ? `${node.tagName} ${node.dataset['key'] ?? node.id}` : 'text'
+  return isElement(node) ? `${node.tagName} ${node.getAttribute('data-key') ?? node.id}` : 'text'
 }
 
 function patched(present: Node | undefined, next: Node): Node {
   if (present === undefined) return next
   if (present.nodeValue !== next.nodeValue) present.nodeValue = next.nodeValue
   if (!isElement(present) || !isElement(next)) return present
+  Object.assign(present, { onclick: next.onclick })
+  // Most cells of a table stay the same. Elements inside would need their new actions.
+  if (next.childElementCount === 0 && present.isEqualNode(next)) return present
   for (const name of [...present.getAttributeNames(), ...next.getAttributeNames()]) {
     if (present.getAttribute(name) === next.getAttribute(name)) continue
     // The content security policy forbids setting this attribute.
     if (name === 'style') present.style.cssText = next.style.cssText
     else setAttributes(present, { [name]: next.getAttribute(name) ?? undefined })
   }
-  patch(Object.assign(present, { onclick: next.onclick }), Array.from(next.childNodes))
+  patch(present, Array.from(next.childNodes))
   return present
 }
 

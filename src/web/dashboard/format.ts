@@ -151,7 +151,10 @@ export function priceLabels(splits: readonly number[], step: number): string[] {
   return splits.map((split) => format.format(split))
 }
 
-/** With thousands separators. */
+const numberFormats: Intl.NumberFormat[] = []
+
+/** With thousands separators. Each is kept, since creating it takes much longer than using it. */
 export function numberFormat(decimals: number): Intl.NumberFormat {
-  return new Intl.NumberFormat('en-US', { minimumFractionDigits: decimals, maximumFractionDigits: decimals })
+  const digits = { minimumFractionDigits: decimals, maximumFractionDigits: decimals }
+  return (numberFormats[decimals] ??= new Intl.NumberFormat('en-US', digits))
 }

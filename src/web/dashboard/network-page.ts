@@ -3,7 +3,7 @@ import type { Network } from './api-types.ts'
 import { copyButton, list, paragraph } from './dialog.ts'
 import { type Content, byId, el, patch, setAttributes, setText } from './dom.ts'
 import { duration, localText, shortHex, shortPeerId, unbroken, zoneOf } from './format.ts'
-import { networkPicture } from './network-picture.ts'
+import { highlight, networkPicture } from './network-picture.ts'
 import {
   CONDITION_TEXTS,
   conditionOf,
@@ -22,39 +22,49 @@ import { type Line, section, signerCell, table } from './table-view.ts'
 
 const HINT = 'Point at a node for its connections; open it for details.'
 
+/** The signer or peer id of the node that the pointer or the focus is at. */
+let pointed: string | undefined
+/** What the diagram was drawn from. It has hundreds of links in a large network, so it is drawn only when that changes. */
+let drawn = ''
+
 /** Adds the listeners of the view. A node is pointed at in the table or in the diagram. */
 export function initNetworkPage(currentPage: () => Page): void {
   byId('fingerprint-line').append(' ', copyButton(byId('fingerprint'), 'Copy'))
   const point = ({ type, target }: Event): void => {
     const isAt = (type === 'pointerover' || type === 'focusin') && target instanceof Element
-    const key = isAt ? target.closest('#nodes tr, .node')?.getAttribute('data-key') : undefined
-    const { pointed, update } = currentPage()
-    if (key !== pointed) update({ pointed: key })
+    const key = isAt ? target.closest<HTMLElement | SVGElement>('#nodes tr, .node')?.dataset['key'] : undefined
+    if (key !== pointed) showPointed(currentPage(), key)
   }
   for (const type of ['pointerover', 'pointerleave', 'focusin', 'focusout'])
     byId('network').addEventListener(type, point)
 }
 
+function showPointed(state: PageState, key: string | undefined): void {
+  const peerId = key && (state.nodes.get(key)?.node.peerId ?? key)
+  pointed = key
+  highlight(byId('picture'), key)
+  setText(byId('network-hint'), peerId ? unbroken(peerSummary(peerId, state)) : HINT)
+}
+
 /** Shows the health of this node, and all nodes as a table and a diagram, for operators. */
 export function renderNetwork(page: Page, network: Network): void {
-  const { nodes, pointed } = page
-  const seen = Array.from(nodes.values(), ({ node }) => node)
+  const seen = Array.from(page.nodes.values(), ({ node }) => node)
   const summary = networkSummary(seen, attendanceOf(page).conditions)
   const open = (key: string): void => page.open((now) => nodeDetails(now, key))
-  const hint = pointed ? unbroken(peerSummary(nodes.get(pointed)?.node.peerId ?? pointed, page)) : HINT
-  const caption = el('p', { class: 'soft', id: 'network-hint' }, hint)
   setText(byId('network-name'), network.network)
   renderHealth(page, network)
   byId('fingerprint-line').hidden = network.version === null
   setText(byId('fingerprint'), network.version?.id ?? '')
-  patch(byId('network-details'), [
-    el('div', { class: 'nodes' }, [
-      section('nodes', 'Nodes', paragraph(summary, 'soft'), scrolling(nodesTable(page, network, open))),
-      section('connections', 'Connections', networkPicture(page, summary, open), caption),
-    ]),
-    network.role !== 'bootstrap' && section('statements', 'Statements', scrolling(statementsTable(page))),
-    footer(network, page.selfPeerId),
-  ])
+  const nodeList = scrolling(nodesTable(page, network, open))
+  const statements = network.role !== 'bootstrap' && scrolling(statementsTable(page))
+  patch(byId('node-list'), section('nodes', 'Nodes', paragraph(summary, 'soft'), nodeList))
+  patch(byId('network-details'), statements && section('statements', 'Statements', statements), footer(network, page))
+  const nodes = seen.map(({ peerId, signer, state, listed, connection }) => [peerId, signer, state, listed, connection])
+  const shown = JSON.stringify([nodes, network.links, network.names, [...page.bootstraps], page.selfPeerId, summary])
+  if (shown === drawn) return
+  drawn = shown
+  patch(byId('picture'), networkPicture(page, summary, open))
+  showPointed(page, pointed)
 }
 
 /** Keyboards can scroll a wide table, too. */
@@ -101,7 +111,7 @@ function nodesTable(state: PageState, { self, names, links }: Network, open: (ke
   return table('nodes', columns, [...nodes, ...bootstraps])
 }
 
-function footer(network: Network, selfPeerId: string | null): HTMLElement {
+function footer(network: Network, { selfPeerId }: PageState): HTMLElement {
   const links = [el('a', { href: 'docs' }, 'API reference'), ' ', el('a', { href: 'metrics' }, 'Metrics'), ' ']
   return el('footer', {}, paragraph(constantsText(network, selfPeerId)), el('p', {}, links, pinLink(network)))
 }

@@ -39,30 +39,35 @@ interface PlacedLink {
   readonly isRelayed: boolean
 }
 
-/**
- * The network as a diagram, in which the node that is pointed at and its connections stand out. The table beside it has the same
- * information for keyboards and screen readers.
- */
+const keyOf = (part: Element): string => part.getAttribute('data-key') ?? ''
+const endsOf = (link: Element): readonly string[] => keyOf(link).split(' ')
+
+/** Lets the links of a node, and the nodes at their ends, stand out; none when undefined. */
+export function highlight(parent: HTMLElement, key = ''): void {
+  for (const link of parent.querySelectorAll('.link')) link.classList.toggle('near', endsOf(link).includes(key))
+  const near = new Set(Array.from(parent.querySelectorAll('.link.near')).flatMap(endsOf))
+  for (const node of parent.querySelectorAll('.node')) node.classList.toggle('near', near.has(keyOf(node)))
+  parent.classList.toggle('pointed', near.size > 0)
+}
+
+/** The network as a diagram. The table beside it has the same information for keyboards and screen readers. */
 export function networkPicture(state: PageState, summary: string, open: (key: string) => void): SVGElement {
   const nodes = placedNodes(state)
   const links = placedLinks(state, nodes)
-  const isPointed = ({ from, to }: PlacedLink): boolean => from.key === state.pointed || to.key === state.pointed
-  const near = new Set(links.filter(isPointed).flatMap(({ from, to }) => [from, to]))
   const labelled = labelledNodes(nodes)
   const size = Math.min(MAXIMUM_RADIUS, (CLEARANCE * 2 * Math.PI * RADIUS) / nodes.length)
-  const paths = links.map((link) => linkPath(link, isPointed(link)))
   const groups = nodes.map((node) => {
-    const attributes = { class: [...classesOf(node), near.has(node) && 'near'], 'data-key': node.key }
+    const attributes = { class: classesOf(node), 'data-key': node.key, onclick: () => open(node.key) }
     const name = labelled.includes(node) && label(node, state.network?.names)
-    return svg('g', { ...attributes, onclick: () => open(node.key) }, nodeShapes(node, size), name)
+    return svg('g', attributes, nodeShapes(node, size), name)
   })
   // Between the highest and the lowest node, which is not the centre of the circle when their number is odd.
   const heights = nodes.map(({ y }) => y)
   const middle = nodes.length === 0 ? SIZE / 2 : (Math.min(...heights) + Math.max(...heights)) / 2
   const viewBox = `${(SIZE - WIDTH) / 2} ${Math.round(middle - SIZE / 2)} ${WIDTH} ${SIZE}`
-  const classes = ['picture', links.length > DENSE && 'dense', near.size > 0 && 'pointed']
+  const classes = ['picture', links.length > DENSE && 'dense']
   const attributes = { viewBox, role: 'img', class: classes, 'aria-label': `Diagram of the network: ${summary}` }
-  return svg('svg', attributes, paths, groups)
+  return svg('svg', attributes, links.map(linkPath), groups)
 }
 
 /** Arranges the nodes in a circle by signer, with this node on top: the same network always has the same layout. */
@@ -114,12 +119,13 @@ export function placedLinks({ network }: PageState, nodes: readonly PlacedNode[]
   return [...found.values()]
 }
 
-function linkPath({ from, to, isRelayed }: PlacedLink, isNear: boolean): SVGElement {
+function linkPath({ from, to, isRelayed }: PlacedLink): SVGElement {
   const isDead = from.node?.state === 'gone' || to.node?.state === 'gone'
   // Curves towards the centre keep links apart from each other.
   const [bendX, bendY] = [(from.x + to.x) / 2, (from.y + to.y) / 2].map((half) => half + (SIZE / 2 - half) * 0.35)
   const d = `M${from.x} ${from.y}Q${bendX} ${bendY} ${to.x} ${to.y}`
-  return svg('path', { class: ['link', isDead ? 'dead' : isRelayed && 'relayed', isNear && 'near'], d })
+  const classes = ['link', isDead ? 'dead' : isRelayed && 'relayed']
+  return svg('path', { class: classes, 'data-key': `${from.key} ${to.key}`, d })
 }
 
 function classesOf({ node, bootstrap, isSelf }: PlacedNode): readonly (string | false)[] {

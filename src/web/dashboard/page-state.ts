@@ -68,8 +68,6 @@ export interface PageState {
   /** What the chart shows in place of the range; null without one. */
   readonly zoom: Zoom | null
   readonly connection: 'connecting' | 'live' | 'lost'
-  /** The signer or peer id of the node that the pointer or the focus is at. */
-  readonly pointed?: string | null | undefined
 }
 
 /** What a view gets: the state, and what it can do. */
