@@ -47,8 +47,9 @@ export async function dayCalendar(page: Page): Promise<Content> {
   let selected: Day | undefined
 
   function select(day: Day | undefined): void {
+    // Screen readers would announce the same day again.
+    if (day !== undefined && day !== selected) details.replaceChildren(...dayParts(day, page))
     selected = day
-    if (day !== undefined) details.replaceChildren(...dayParts(day, page))
     const byMonth = Map.groupBy(days, (each) => each.day.slice(0, 7))
     patch(months, Array.from(byMonth, monthSection))
   }
