@@ -25,6 +25,8 @@ export interface WatchedPage {
 interface WatchOptions {
   readonly url: string
   readonly context?: BrowserContextOptions
+  /** Runs before the scripts of the page. */
+  readonly script?: string
 }
 
 /** Opens a dashboard in a new browser profile, and waits until it is live. Its problems fail the test. */
@@ -49,7 +51,7 @@ export async function watchDashboard(
     await context.close()
     assert.deepEqual(problems, [])
   })
-  await page.addInitScript(WATCH_SHIFTS)
+  await page.addInitScript(`${WATCH_SHIFTS};${options.script ?? ''}`)
   await loadDashboard(page, options.url)
   return { page, problems }
 }
@@ -104,17 +106,16 @@ export async function serveDashboard(
 /** The dashboard of a mocked network, whose connection to its node can fail. */
 export async function openDashboard(
   t: TestContext,
-  { browser, world, context = {} }: OpenOptions,
+  { browser, world, ...options }: OpenOptions,
 ): Promise<OpenedDashboard> {
   const { server } = await serveDashboard(t, { world })
   const proxy = await startUnreliableProxy(t, server.url)
-  return { ...(await watchDashboard(t, { browser, options: { url: proxy.url, context } })), ...proxy }
+  return { ...(await watchDashboard(t, { browser, options: { ...options, url: proxy.url } })), ...proxy }
 }
 
-interface OpenOptions {
+interface OpenOptions extends Omit<WatchOptions, 'url'> {
   readonly browser: Browser
   readonly world: SampleNetwork
-  readonly context?: BrowserContextOptions
 }
 
 export type OpenedDashboard = WatchedPage & UnreliableProxy

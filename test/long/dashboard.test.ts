@@ -20,6 +20,15 @@ import { type Member, SampleNetwork } from '../helpers/sample-network.ts'
 
 const HOSTILE = '<img src=x onerror="document.title=\'taken\'"><script>document.title="taken"</script>'
 
+/** Drops the timer that shows the page after a second without its prices: on a busy machine they would come later, and move it. */
+const WITHOUT_LOADING_LIMIT = `{
+  const original = setTimeout
+  window.setTimeout = (run, ms, ...rest) => {
+    if (ms !== 1000 || window.isLimitDropped) return original(run, ms, ...rest)
+    window.isLimitDropped = true
+  }
+}`
+
 describe('the dashboard of a mocked network', { skip: WITHOUT_BROWSER }, () => {
   let browser: Browser
 
@@ -191,6 +200,20 @@ describe('the dashboard of a mocked network', { skip: WITHOUT_BROWSER }, () => {
     await dialog.getByText('nobody can').waitFor()
   })
 
+  it('does not announce the selected day again when earlier months are loaded', async (t) => {
+    const { page } = await open(t, new SampleNetwork({ rounds: 3 }))
+    await page.route('**/v1/prices/daily?*', async (route) => {
+      const day = new URL(route.request().url()).searchParams.get('from')
+      const prices = { open: '1', high: '1', low: '1', close: '1', closeId: null }
+      await route.fulfill({ json: { days: [{ day, ...prices, rounds: 1, missing: 0, final: true, signed: true }] } })
+    })
+    await page.locator('#days').click()
+    const heading = await page.locator('.day h3').elementHandle()
+    await page.getByRole('button', { name: 'Earlier months' }).click()
+    await page.locator('.months section').nth(1).waitFor()
+    assert.equal(await heading?.evaluate(({ isConnected }) => isConnected), true)
+  })
+
   it('says that a signed day has a false price', async (t) => {
     const world = new SampleNetwork({ rounds: 400 })
     world.signDays()
@@ -296,6 +319,23 @@ describe('the dashboard of a mocked network', { skip: WITHOUT_BROWSER }, () => {
     await page.getByText('5 of 6 signers online').waitFor({ state: 'detached' })
     assert.deepEqual(await accessibilityProblems(page), [])
     await takeScreenshot(page, 'network')
+  })
+
+  it('keeps the connections of a node highlighted while the diagram changes', async (t) => {
+    const world = new SampleNetwork({ rounds: 3 })
+    const [, pointed, other] = world.members as [Member, Member, Member]
+    const { page } = await openNetwork(t, world)
+    await page.mouse.move(0, 0)
+    const button = page.locator(`#nodes [data-key="${pointed.address}"] button`)
+    await button.focus()
+    const links = await page.locator(`.link[data-key*="${pointed.address}"]`).count()
+    world.setState(other, 'gone')
+    await page.locator('.node.gone').waitFor()
+    assert.ok(links > 0)
+    assert.equal(await page.locator('.pointed .link.near').count(), links)
+    assert.equal(await page.locator('.pointed .node.near').count(), links + 1)
+    await button.blur()
+    assert.equal(await page.locator('.pointed, .near').count(), 0)
   })
 
   it('shows operators why the node is not ready, and single statements', async (t) => {
@@ -528,7 +568,8 @@ describe('the dashboard of a mocked network', { skip: WITHOUT_BROWSER }, () => {
   for (const [name, viewport] of Object.entries({ desktop: DESKTOP, phone: PHONE }))
     it(`has no unexpected layout shifts: ${name}`, async (t) => {
       const world = new SampleNetwork({ network: 'local-simulated' })
-      const { page } = await open(t, world, { viewport })
+      const { page } = await openDashboard(t, { browser, world, context: { viewport }, script: WITHOUT_LOADING_LIMIT })
+      assert.equal(await page.evaluate('window.isLimitDropped'), true)
       await allChecked(page)
       const [first, second] = world.members as [Member, Member]
       world.propose(first)
