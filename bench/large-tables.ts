@@ -19,7 +19,7 @@ import { type Workbench, logger } from './workbench.ts'
 /** Of the examples in the documentation. */
 const NETWORK = 'gossip-price'
 /** A query is repeated at least so often, and for so long. */
-const LEAST = { runs: 5, ms: 5_000 }
+const LEAST = { runs: 21, ms: 5_000 }
 
 type Query = readonly [name: string, run: () => Promise<unknown>, targetMs?: number]
 
