@@ -1,5 +1,12 @@
 import type { PriceRow } from '../src/core/consensus/price-rows.ts'
-import type { UtcDay, UtcDayHash, HistoryLeaf, HistoryRange, PriceHistory } from '../src/protocol/history.ts'
+import {
+  type UtcDay,
+  type UtcDayHash,
+  type HistoryLeaf,
+  type HistoryRange,
+  type PriceHistory,
+  covers,
+} from '../src/protocol/history.ts'
 import { type StatementId, slotOf } from '../src/protocol/statement.ts'
 import { DayLeaves, type Entry } from './day-leaves.ts'
 
@@ -41,7 +48,7 @@ export class DatabaseHistory implements PriceHistory {
     range: HistoryRange,
     { after, limit }: { readonly after?: StatementId | undefined; readonly limit: number },
   ): Promise<readonly HistoryLeaf[]> {
-    if (!isInRange(day, range)) return []
+    if (!covers(range, day)) return []
     const entries = this.#days.get(day)?.until(range.untilMs) ?? []
     return entries
       .filter(({ id }) => after === undefined || id > after)
@@ -60,7 +67,7 @@ export class DatabaseHistory implements PriceHistory {
     const days = [...this.#days.keys()]
       .toSorted((a, b) => a - b)
       .flatMap((day) => {
-        if (!isInRange(day, range)) return []
+        if (!covers(range, day)) return []
         const found = this.#days.get(day)?.hashUntil(range.untilMs)
         return found === undefined || found.leaves === 0 ? [] : [{ day, ...found }]
       })
@@ -71,7 +78,3 @@ export class DatabaseHistory implements PriceHistory {
 }
 
 const ANSWERS_LIMIT = 16
-
-function isInRange(day: UtcDay, { fromDay, untilMs }: HistoryRange): boolean {
-  return day >= fromDay && day * DAY_MS < untilMs
-}
