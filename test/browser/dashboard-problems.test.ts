@@ -27,7 +27,8 @@ describe('the dashboard when something is wrong', { skip: WITHOUT_BROWSER }, () 
     const { page } = await openDashboard(t, { browser, world, context: { viewport: LAPTOP } })
     await page.locator('#notice').getByText(problem).waitFor()
     const newest = page.locator('#rounds tbody tr').first()
-    assert.match((await newest.textContent()) ?? '', /^no price since \d\d:\d\d$/)
+    // After midnight the time has a date, and after New Year's Eve a year.
+    assert.match((await newest.textContent()) ?? '', /^no price since (\d+ \w+( \d{4})?, )?\d\d:\d\d$/)
     // What is on paper, in a list and in the chart, too.
     assert.equal((await page.locator('body').innerText()).split(problem).length, 2)
     assert.ok((await page.locator('#chart').evaluate((chart) => chart.clientHeight)) >= 150)
