@@ -1,7 +1,7 @@
 import { isDate } from './dates.ts'
 import { AMOUNT_HEADING, ASSET_HEADING, TIME_HEADING, plainHeading } from './headings.ts'
 import { type ColumnRole, type KnownExport, findExport } from './known-exports.ts'
-import { type Answers, type Question, partsOf } from './questions.ts'
+import { type Answers, type Question, splitAnswer } from './questions.ts'
 import { type Cell, type PlacedCell, type Table, TableError, cleanText, isFilled, textOf } from './table.ts'
 
 export interface Column {
@@ -88,7 +88,7 @@ function letterOf(place: number): string {
 
 /** The columns with a heading or letter. Of several names, the first one counts that there is. */
 export function namedColumns(columns: readonly Column[], names: string): readonly Column[] {
-  const found = partsOf(names).flatMap((name) => [
+  const found = splitAnswer(names).flatMap((name) => [
     columns.filter(({ plain }) => plain === plainHeading(cleanText(name))),
     columns.filter(({ place }) => letterOf(place) === name.toUpperCase().replace('COLUMN ', '')),
   ])

@@ -5,7 +5,7 @@ import { anyDecimal } from './decimals.ts'
 import * as words from './headings.ts'
 import { sumOf } from './money.ts'
 import type { PaymentSheet } from './payment-columns.ts'
-import { type Question, partsOf } from './questions.ts'
+import { type Question, splitAnswer } from './questions.ts'
 import type { Line } from './read-lines.ts'
 import { type Cell, textOf } from './table.ts'
 
@@ -235,7 +235,7 @@ const hasFailed = (type: string, lines: readonly Line[]): boolean =>
 function findOthers(all: readonly TypeColumn[], sheet: PaymentSheet): ReadonlyMap<Line, string> {
   const { known, answers, questions } = sheet
   const columns = all.filter(({ kind }) => kind !== 'sign')
-  const chosen = new Set(partsOf(answers.types ?? '').flatMap((type) => (type === '' ? [] : plainType(type))))
+  const chosen = new Set(splitAnswer(answers.types ?? '').flatMap((type) => (type === '' ? [] : plainType(type))))
   const isAnswered = ({ lines }: TypeColumn): boolean => Array.from(lines.keys()).some((type) => chosen.has(type))
   const others = new Map<Line, string>()
   const leaveOut = ({ name, lines }: TypeColumn, is: (type: string, lines: readonly Line[]) => boolean): void => {
@@ -288,7 +288,7 @@ function findSent(
   if (open.length > 0 && answers.sent === undefined) {
     questions.push(typeQuestion('sent', 'They have no minus. Which of these went out (or none)', open))
   }
-  const chosen = partsOf(answers.sent ?? 'none').map(plainType)
+  const chosen = splitAnswer(answers.sent ?? 'none').map(plainType)
   const sent = columns.flatMap(({ lines }) => chosen.flatMap((type) => lines.get(type) ?? []))
   const byType = hasMinus ? [] : Array.from(directions.keys()).filter((line) => directions.get(line) === 'out')
   return new Set([...sent, ...byType].filter((line) => !isNegative(line)))

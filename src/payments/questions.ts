@@ -62,6 +62,6 @@ export function quoted(text: string): string {
 }
 
 /** The parts of an answer that can have several. A name with a comma is the first. */
-export function partsOf(answer: string): readonly string[] {
+export function splitAnswer(answer: string): readonly string[] {
   return [...new Set([answer, ...answer.split(',')].map((part) => part.trim()))]
 }

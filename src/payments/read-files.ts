@@ -5,7 +5,7 @@ import { AMOUNT_HEADING, plainHeading } from './headings.ts'
 import { plainType } from './line-types.ts'
 import { findColumns } from './payment-columns.ts'
 import { type OtherLine, type PaymentTable, readPayments } from './payments.ts'
-import { type Answers, type Question, QuestionError, partsOf } from './questions.ts'
+import { type Answers, type Question, QuestionError, splitAnswer } from './questions.ts'
 import { type NamedBytes, openTableFile } from './table-file.ts'
 import { type Table, TableError, type TableFile, hasContent, isFilled, rowsText, textOf } from './table.ts'
 
@@ -53,7 +53,8 @@ async function openSheets(
   const filled = file.tables.filter(hasContent)
   const visible = filled.filter(({ isHidden }) => isHidden !== true)
   const plain = visible.filter(({ sheet }) => !SUMMARY.test(plainHeading(sheet)))
-  const isChosen = ({ sheet }: Table): boolean => sheet === undefined || partsOf(chosen ?? '').includes(sheet.trim())
+  const isChosen = ({ sheet }: Table): boolean =>
+    sheet === undefined || splitAnswer(chosen ?? '').includes(sheet.trim())
   const tables = chosen !== undefined ? filled.filter(isChosen) : plain.length > 0 ? plain : visible
   if (chosen !== undefined && tables.length === 0 && filled.length > 0) {
     const names = filled.map(({ sheet }) => `"${sheet}"`).join(', ')

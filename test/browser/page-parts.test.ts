@@ -6,7 +6,7 @@ import { pathToFileURL } from 'node:url'
 import { gunzipSync } from 'node:zlib'
 import { readReceiptAssets } from '../../src/api/receipt-assets.ts'
 import { readHtmlFile } from '../../src/protocol/proofs/html-file.ts'
-import { codeHashes, foreignPart, hashOfPart, isKnownPart, partsOf } from '../../src/protocol/proofs/page-parts.ts'
+import { codeHashes, foreignPart, hashOfPart, isKnownPart, pageParts } from '../../src/protocol/proofs/page-parts.ts'
 import { WITHOUT_BROWSER, closeBrowser, openBrowser } from '../helpers/chromium.ts'
 import { trustSigners } from '../helpers/dashboard-browser.ts'
 import { defer } from '../helpers/defer.ts'
@@ -59,7 +59,7 @@ describe('the page of a file', () => {
     for (const html of (await priceFiles()).values()) {
       for (const each of [html, ...(await copiesOf(html))]) {
         if (foreignIn(each) === undefined) continue
-        for (const forms of partsOf(each, readHtmlFile(each)?.signed ?? new Map())) {
+        for (const forms of pageParts(each, readHtmlFile(each)?.signed ?? new Map())) {
           const named = forms.at(-1) ?? ''
           if (!isKnownPart(forms, PAGE_CODE)) unknown.set(hashOfPart(named), named)
         }

@@ -23,7 +23,7 @@ const KNOWN: ReadonlySet<string> = new Set(KNOWN_PARTS.split(/\s+/))
 export function foreignPart(page: string, signed: SignedTexts, code: readonly string[]): string | undefined {
   const known = new Set<string>()
   try {
-    for (const forms of partsOf(page, signed)) {
+    for (const forms of pageParts(page, signed)) {
       if (forms.some((form) => known.has(form))) continue
       if (!isKnownPart(forms, code)) return forms[0]
       for (const form of forms) known.add(form)
@@ -40,7 +40,7 @@ export function codeHashes({ script, css }: PageCode): readonly string[] {
   return [`html>body>script type=module>${script}`, `html>head>style>${css}`].map(hashOfPart)
 }
 
-/** @param forms - see {@link partsOf} */
+/** @param forms - see {@link pageParts} */
 export function isKnownPart(forms: readonly string[], code: readonly string[] = []): boolean {
   return forms.some((form) => {
     const hash = hashOfPart(form)
@@ -81,7 +81,7 @@ interface OpenElement {
  * @returns each part. Some have several forms, of which the last one has names in place of what was signed, and of counts
  * @throws {RangeError} when it has something that no version of this program writes
  */
-export function* partsOf(page: string, signed: SignedTexts): Generator<readonly string[]> {
+export function* pageParts(page: string, signed: SignedTexts): Generator<readonly string[]> {
   const html = page.replaceAll('\r\n', '\n')
   const open: OpenElement[] = []
   let readable: string | undefined
