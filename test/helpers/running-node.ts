@@ -134,7 +134,7 @@ export class NodeNetwork {
   /** Waits until `condition` returns a value. The error of a timeout has the last log lines of the nodes. */
   async until<T>(condition: () => T | false | Promise<T | false>, what: string, timeoutMs = TIMEOUT_MS): Promise<T> {
     try {
-      return (await until<T | false>(condition, what, { timeoutMs })) as T
+      return await until<T | false>(condition, what, { timeoutMs })
     } catch (cause) {
       throw new Error(`${String(cause)}\n${this.#lastWords()}`, { cause })
     }

@@ -12,11 +12,11 @@ export async function until<T>(
   condition: () => T | Promise<T>,
   what: string,
   { timeoutMs = TIMEOUT_MS }: { readonly timeoutMs?: number } = {},
-): Promise<T> {
+): Promise<Exclude<T, false | undefined>> {
   const startMs = performance.now()
   for (;;) {
     const value = await condition()
-    if (value !== false && value !== undefined) return value
+    if (value !== false && value !== undefined) return value as Exclude<T, false | undefined>
     const waitedMs = performance.now() - startMs
     if (waitedMs > timeoutMs) throw new Error(`timed out while waiting until ${what}`)
     // Many conditions are requests or queries, which use resources of the system under test.

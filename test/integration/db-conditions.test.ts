@@ -14,6 +14,7 @@ import { query } from '../helpers/postgres-server.ts'
 import { priceRow } from '../helpers/price-rows.ts'
 import { readerOf, tableOf } from '../helpers/price-tables.ts'
 import { RecordingLogger } from '../helpers/recorders.ts'
+import { TIMEOUT_MS, until } from '../helpers/until.ts'
 
 const logger = new RecordingLogger()
 
@@ -106,12 +107,21 @@ describe('a table that a forgotten transaction has locked', () => {
     await forgotten.query('BEGIN; LOCK TABLE networks IN EXCLUSIVE MODE')
     const [own] = (await forgotten.query<{ pid: number }>('SELECT pg_backend_pid() AS pid')).rows
     const insert = async (as: string): Promise<unknown> => {
-      const pool = new ConnectionPool({ logger }, { url: as, size: 1, statementTimeoutMs: 2_000 })
+      const pool = new ConnectionPool({ logger }, { url: as, size: 1, statementTimeoutMs: TIMEOUT_MS })
       database.defer(() => pool.close())
+      const limit = await pool.one(`SELECT setting::integer FROM pg_settings WHERE name = 'statement_timeout'`)
+      assert.deepEqual(limit, { setting: TIMEOUT_MS })
       return pool.query(`INSERT INTO networks VALUES ('a', 1)`, [])
+    }
+    const waiting = `FROM pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock'`
+    /** Ends the statements with the error code of the server's time limit. */
+    const cancel = async (): Promise<void> => {
+      await until(async () => (await database.query(`SELECT ${waiting}`)).length === 2, 'both wait for the lock')
+      await database.query(`SELECT pg_cancel_backend(pid) ${waiting}`)
     }
     const connection = `connection ${own?.pid} \\(psql, role \\w+`
     await Promise.all([
+      cancel(),
       assert.rejects(insert(database.url), { message: new RegExp(`${connection}, since 20[^)]* UTC\\)`) }),
       assert.rejects(insert(url), { message: new RegExp(`${connection}\\)`) }),
     ])

@@ -14,6 +14,7 @@ import { priceRow } from '../helpers/price-rows.ts'
 import { tableOf } from '../helpers/price-tables.ts'
 import { RecordingLogger } from '../helpers/recorders.ts'
 import { OBSERVED_AT, alice, bob, carol, price } from '../helpers/statements.ts'
+import { until } from '../helpers/until.ts'
 
 const DATA: ValidationData = {
   signers: [alice, bob, carol].map(({ address }) => ({ address, fromRound: undefined, toRound: undefined })),
@@ -180,12 +181,16 @@ describe('verifying the tables', () => {
     const ids = rows.map(({ attestation }) => attestation.id)
     const { database, reader } = await databaseWith(t, rows)
     const query = { from: { prices: 0, equivocations: 0 }, limit: 10 }
-    const { mark, origin } = await reader.changes(query)
+    // Rows count as changed while an older transaction is open, also one of another test in another database.
+    const { mark, origin } = await until(async () => {
+      const look = await reader.changes(query)
+      const found = await reader.read('prices', { from: 0, to: 10 }, { since: look.mark, limit: 1 })
+      return found.length === 0 && look
+    }, 'all older transactions have ended')
     const changed = async (limit = 10): Promise<ReadonlySet<string | null>> => {
       const found = await reader.read('prices', { from: 0, to: 10 }, { since: mark, limit })
       return new Set(found.map(({ id }) => id))
     }
-    assert.deepEqual(await changed(), new Set())
     await dropConstraints(database)
     await database.query('UPDATE prices SET price = 1 WHERE id = $1', [ids[0]])
     await database.query(`DO $$ BEGIN BEGIN UPDATE prices SET price = 2 WHERE id = '${ids[1]}';
