@@ -116,18 +116,20 @@ async function createNetwork(
 async function untilConnected(workbench: Workbench, httpUrls: readonly string[]): Promise<void> {
   const deadline = performance.now() + CONNECT_TIMEOUT_MS
   for (const url of httpUrls) {
-    while ((await readMetric([url], 'gp_reachable_signers')) < httpUrls.length) {
+    while ((await readMetrics([url]))('gp_reachable_signers') < httpUrls.length) {
       if (performance.now() > deadline) throw new Error('the nodes did not connect to each other')
       await workbench.sleep(CONNECT_POLL_MS)
     }
   }
 }
 
-/** Reads a metric, summed over nodes and labels. */
-export async function readMetric(httpUrls: readonly string[], name: string): Promise<number> {
+/** Reads the metrics of nodes. @returns the value of a metric, summed over nodes and labels */
+export async function readMetrics(httpUrls: readonly string[]): Promise<(name: string) => number> {
   const metrics = await Promise.all(httpUrls.map(async (url) => (await fetch(`${url}/metrics`)).text()))
-  const samples = metrics.join('\n').matchAll(new RegExp(`^${name}(?:\\{.*\\})? (\\d+)$`, 'gm'))
-  return [...samples].reduce((sum, [, value]) => sum + Number(value), 0)
+  return (name) => {
+    const samples = metrics.join('\n').matchAll(new RegExp(`^${name}(?:\\{.*\\})? (\\d+)$`, 'gm'))
+    return [...samples].reduce((sum, [, value]) => sum + Number(value), 0)
+  }
 }
 
 /** Serves constant prices of ETH in the format of Coinbase. */
