@@ -207,9 +207,9 @@ export function hasRecord(
 }
 
 /** The Merkle root over the ids of earlier records. */
-export function recordsRoot(ids: readonly DayRecordId[]): Hex {
+export const recordsRoot = /* @__PURE__ */ memoize((ids: readonly DayRecordId[]): Hex => {
   return ids.length === 0 ? ZERO_HASH : toHex(merkleRoot(hashesOfRecords(ids)))
-}
+})
 
 /** The hashes that lead from one of these records to the root over all of them. */
 export function recordsPath(ids: readonly DayRecordId[], id: DayRecordId): readonly Uint8Array[] {

@@ -27,7 +27,7 @@ export function merkleRoot(hashes: readonly Uint8Array[]): Uint8Array {
  * @throws {RangeError} when it is none of them
  */
 export function merklePath(hashes: readonly Uint8Array[], from: Uint8Array): readonly Uint8Array[] {
-  const nodes = nodesOf(hashes)
+  const nodes = keptNodesOf(hashes)
   const path: Uint8Array[] = []
   let index = nodes.findIndex((node) => equalBytes(node, from))
   if (index === -1 || index >= hashes.length) throw new RangeError('the tree does not contain this hash')
@@ -41,13 +41,16 @@ export function rootOfPath(hash: Uint8Array, path: readonly Uint8Array[]): Uint8
 }
 
 /** First the given hashes, then the hash of each two in turn, until one is left: the root. */
-const nodesOf = /* @__PURE__ */ memoize((hashes: readonly Uint8Array[]): readonly Uint8Array[] => {
+function nodesOf(hashes: readonly Uint8Array[]): readonly Uint8Array[] {
   const nodes = hashes.toSorted(compare)
   for (let index = 0; index < nodes.length - 1; index += 2) {
     nodes.push(hashPair(nodes[index] as Uint8Array, nodes[index + 1] as Uint8Array))
   }
   return nodes
-})
+}
+
+/** Only for paths: V8 frees the values of a `WeakMap` late, and most trees are needed once, for their root. */
+const keptNodesOf = /* @__PURE__ */ memoize(nodesOf)
 
 function hashPair(a: Uint8Array, b: Uint8Array): Uint8Array {
   const isAscending = compare(a, b) < 0
