@@ -15,12 +15,14 @@ export function toHex(bytes: Uint8Array): Hex {
     const half = bytes.length >> 1
     return `${toHex(bytes.subarray(0, half))}${toHex(bytes.subarray(half)).slice(2)}`
   }
-  const codes = [0x30, 0x78]
+  // oxlint-disable-next-line unicorn/no-new-array -- one that grows takes a third longer
+  const codes = new Array<number>(2 * bytes.length)
   for (let index = 0; index < bytes.length; index++) {
     const byte = bytes[index] as number
-    codes.push(DIGIT_CODES[byte >> 4] as number, DIGIT_CODES[byte & 15] as number)
+    codes[2 * index] = DIGIT_CODES[byte >> 4] as number
+    codes[2 * index + 1] = DIGIT_CODES[byte & 15] as number
   }
-  return String.fromCharCode(...codes) as Hex
+  return String.fromCharCode(0x30, 0x78, ...codes) as Hex
 }
 
 /**

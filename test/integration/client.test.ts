@@ -292,6 +292,10 @@ describe('the package gossip-price-client', () => {
     const required = createRequire(import.meta.url)(name) as typeof client
     assert.deepEqual(Object.keys(required).toSorted(), Object.keys(client).toSorted())
   })
+  it('creates no Intl object when it is imported, which would take longer than all the rest', async () => {
+    const code = await readFile(new URL('../../dist/client/index.js', import.meta.url), 'utf8')
+    assert.doesNotMatch(code, /^var .*\bIntl\./m)
+  })
   it('has a file for browsers without WebAssembly, smaller than 30 kB compressed', async (t) => {
     const file = new URL('../../dist/client/browser.js', import.meta.url)
     const code = await readFile(file)

@@ -311,6 +311,23 @@ describe('the rounds of signed days', () => {
     for (const line of log.at('warn')) assert.match(line, /gossip-price verify/)
   })
 
+  it('leave out days with a price or an id that no node writes', async (t) => {
+    const { ask, database, log } = await start(t)
+    await manipulate(
+      database,
+      `ALTER TABLE prices DROP CONSTRAINT price_range;
+      UPDATE prices SET price = 'NaN' WHERE id = '${idsOf(1)[0]}';
+      UPDATE prices SET price = -price WHERE id = '${idsOf(2)[0]}';
+      UPDATE signed_days SET rounds = replace(rounds::text, '${idsOf(3)[0]}', upper('${idsOf(3)[0]}'))::jsonb`,
+    )
+    const [page = assert.fail()] = await readPages(ask, 'pair=ETH-USD&to=2025-01-06')
+    assert.deepEqual(verifyPage('ETH-USD', page), [
+      [4, 1],
+      [0, 1],
+    ])
+    assert.equal(log.at('warn').length, 3)
+  })
+
   it('prove themselves when earlier records are missing, and the log names the record that contains those', async (t) => {
     const { ask, database, log } = await start(t)
     await manipulate(database, `DELETE FROM signed_days WHERE day = ${DAYS[0]}`)

@@ -83,6 +83,9 @@ describe('the record of a day', () => {
     const read = (change: object) => () => readStoredDay(testCurve, { ...json, ...change }, NETWORK)
     assert.throws(read({ rounds: CONTENTS.slice(1) }), /rounds of day 9 /)
     assert.throws(read({ record: { ...unsigned.record, day: 8 } }), /a signature is by/)
+    for (const id of [null, 5, '0x12', `0x${'AB'.repeat(32)}`]) {
+      assert.throws(read({ rounds: [{ ...CONTENTS[0], ids: [id] }] }), /malformed|hexadecimal/)
+    }
     assert.throws(() => readStoredDay(testCurve, { ...json }, 'other-network'), /a signature is by/)
   })
 })

@@ -22,7 +22,7 @@ import {
 import type { ListedDay } from '../../protocol/days/verify-day.ts'
 import { toHex } from '../../protocol/hex.ts'
 import { merkleRoot } from '../../protocol/days/merkle-tree.ts'
-import { isPriceTextFault, parsePrice } from '../../protocol/price.ts'
+import { isPriceTextFault, priceFromInteger } from '../../protocol/price.ts'
 import { type StampSource, findStamps } from '../../protocol/stamps/day-stamps.ts'
 import type { Attestation, Round, StatementId } from '../../protocol/statement.ts'
 import { type PriceTypedData, statementId } from '../../protocol/typed-data.ts'
@@ -203,7 +203,7 @@ export class SignedDayReader {
       await nextTurn()
     }
     const ids = found.flatMap(({ rounds }) => rounds.flatMap((round) => priceOfRound(round.ids) ?? []))
-    const priceRows = ids.length === 0 ? [] : await this.ask<PriceOfDay>(sql.READ_SIGNED_PRICES, [ids])
+    const priceRows = ids.length === 0 ? [] : await this.ask<PriceOfDay>(sql.READ_SIGNED_PRICES, [ids.join()])
     const prices = new Map(priceRows.map((row) => [row.id, row]))
     const signed = [...new Set(found.map(({ day }) => day.signed))]
     const days: SignedRoundsOfDay[] = []
@@ -270,13 +270,13 @@ export class SignedDayReader {
     const row = prices.get(id)
     if (row === undefined) throw new Error(`the row ${id} is missing`)
     const { observedAt, source, proposer } = row
-    const price = parsePrice(row.price)
+    const price = priceFromInteger(BigInt(row.price))
     const { network } = this.source
     const isSigned =
       !isPriceTextFault(price) &&
       statementId({ network, pair, price, round, observedAt: Number(observedAt), source, proposer }) === id
     if (!isSigned) throw new Error(`the row ${id} was changed`)
-    return { round, ids, price: { price: `${price}`, observedAt, source, proposer } }
+    return { round, ids, price: { price: row.price, observedAt, source, proposer } }
   }
 
   async #unlessDamaged<T>(day: DayNumber, read: () => T | Promise<T>): Promise<T | undefined> {

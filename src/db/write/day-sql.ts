@@ -102,16 +102,16 @@ SELECT
 FROM public.signed_days
 WHERE network = $1 AND id = $2`
 
-/** What is signed of the statements $2 of the network $1, apart from pair and round. */
+/** What is signed of statements of the network $1, apart from pair and round. $2 has their ids, with commas between them. */
 export const READ_SIGNED_PRICES = `-- name: read_signed_prices
 SELECT
   id,
-  price::text,
+  trim_scale(price * 1e18)::text AS price,
   ${millisecondsOf('observed_time')}::text AS "observedAt",
   source,
   first_signer AS proposer
 FROM public.prices
-WHERE network = $1 AND id = ANY ($2::text[])`
+WHERE network = $1 AND id = ANY (string_to_array($2, ','))`
 
 /** The days of the network $1 that have a stamp. */
 export const READ_STAMPED_DAYS = `-- name: read_stamped_days

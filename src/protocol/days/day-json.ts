@@ -55,15 +55,19 @@ export function readStoredDay(curve: Curve, json: Json, network: string): Stored
   return { ...signed, rounds }
 }
 
-/** @throws when they are malformed */
+/** The ids can be any text: hashing the rounds refuses those that are no hashes. @throws when they are malformed */
 export function readRounds(json: unknown): readonly RoundContent[] {
   const rounds = json as readonly RoundContent[]
   const isList =
     Array.isArray(rounds) &&
     rounds.length > 0 &&
-    rounds.every(({ pair, round, ids }) => isPair(pair) && isCount(round) && Array.isArray(ids) && ids.every(isHash))
+    rounds.every(({ pair, round, ids }) => isPair(pair) && isCount(round) && isTextList(ids))
   if (!isList) throw new Error('the rounds of a day are malformed')
   return rounds.map(({ pair, round, ids }) => ({ pair, round, ids }))
+}
+
+function isTextList(value: unknown): boolean {
+  return Array.isArray(value) && value.every((each) => typeof each === 'string')
 }
 
 /** @throws when it is malformed */

@@ -6,7 +6,12 @@ import type { Member, NetworkVersion } from '../members/network-version.ts'
 /** How files write numbers and times for people, beside the texts that programs read. */
 
 const NUMBER = /* @__PURE__ */ new Intl.NumberFormat('en', { minimumFractionDigits: 2, maximumFractionDigits: 18 })
-const DATE = /* @__PURE__ */ new Intl.DateTimeFormat('en-GB', { day: 'numeric', month: 'long', year: 'numeric', timeZone: 'UTC' })
+const DATE = /* @__PURE__ */ new Intl.DateTimeFormat('en-GB', {
+  day: 'numeric',
+  month: 'long',
+  year: 'numeric',
+  timeZone: 'UTC',
+})
 
 /** A decimal number with all its decimals, as `3,059.10`. Other texts stay as they are. */
 export function readableNumber(text: string): string {
