@@ -74,7 +74,7 @@ const SECTIONS: Readonly<Record<string, Section>> = {
 const HELP = `Usage: npm run bench -- [options]
 
 Measures the resource use of nodes on this machine, each a process of its own, and queries in large tables. Takes about
-eight minutes. Needs Linux, and no internet.
+eight minutes, and twenty with --compare. Needs Linux, and no internet.
 
 Options:
   --only NAME[,NAME]   measure only these sections
