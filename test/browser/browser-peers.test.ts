@@ -29,8 +29,10 @@ const AS_OVER_HTTP = `
   delete Navigator.prototype.serviceWorker
 `
 
+/** Without the date, which the page adds at midnight. */
 async function timesOf(page: Page): Promise<readonly string[]> {
-  return page.locator('#rounds tbody th').allTextContents()
+  const times = await page.locator('#rounds tbody th').allTextContents()
+  return times.map((time) => time.replace(/^.*, /, ''))
 }
 
 async function showSameRounds(one: Page, other: Page): Promise<boolean> {
@@ -40,8 +42,8 @@ async function showSameRounds(one: Page, other: Page): Promise<boolean> {
 
 /** Waits for a price that is newer than all that the page shows now. */
 async function nextPrice(page: Page): Promise<void> {
-  const [newest = ''] = await timesOf(page)
-  await page.locator(`#rounds tbody tr:first-child th:not(:text-is("${newest}"))`).waitFor()
+  const [newest] = await timesOf(page)
+  await until(async () => ((await timesOf(page))[0] ?? newest) !== newest, 'the page shows a newer price')
 }
 
 describe('browsers as peers', { skip: WITHOUT_BROWSER, timeout: 600_000 }, () => {
