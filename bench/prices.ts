@@ -12,7 +12,7 @@ const HAS_PRICES = [true, false, false, true, false, true, true, false]
 const INTERVAL_SECONDS = 5
 const SETTINGS = { GP_SYNCINTERVAL: '15' }
 const PHASE_MS = 15_000
-/** A ratio has the errors of two figures. */
+/** How many are measured. A comparison needs more, since both of its figures are noisy. */
 const PHASES = { alone: HAS_PRICES.length, compared: 3 * HAS_PRICES.length }
 /** Phases begin with a round. Usage is read just before. */
 const BEFORE_MS = 700

@@ -1,3 +1,4 @@
+import { isTextList } from '../lib/json.ts'
 import { LONGEST_TIMER_MS } from '../lib/async.ts'
 import { type Hours, MOMENT_TEXT, isKnownTimeZone, readHours, readMoment, startOfDay } from '../lib/moment.ts'
 import { nearest } from '../lib/nearest.ts'
@@ -107,7 +108,7 @@ function readTrust(options: PriceOptions, pin: string | undefined): Trust {
 }
 
 function listOf(name: string, value: unknown): readonly string[] {
-  const isList = Array.isArray(value) && value.length > 0 && value.every((item) => typeof item === 'string')
+  const isList = isTextList(value) && value.length > 0
   return isList ? value : fail(name, value, 'a list with at least one text')
 }
 

@@ -7,6 +7,10 @@ export function isObject(value: unknown): value is Json {
   return typeof value === 'object' && value !== null
 }
 
+export function isTextList(value: unknown): value is readonly string[] {
+  return Array.isArray(value) && value.every((each) => typeof each === 'string')
+}
+
 /** @throws when the bytes are no JSON object in UTF-8 */
 export function decodeObject(bytes: Uint8Array): Json {
   const json = parseJson(new TextDecoder('utf-8', { fatal: true }).decode(bytes))

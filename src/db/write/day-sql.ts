@@ -102,7 +102,10 @@ SELECT
 FROM public.signed_days
 WHERE network = $1 AND id = $2`
 
-/** What is signed of statements of the network $1, apart from pair and round. $2 has their ids, with commas between them. */
+/**
+ * What is signed of statements of the network $1, apart from pair and round; prices in units of 10^-18. $2 has their ids, with
+ * commas between them.
+ */
 export const READ_SIGNED_PRICES = `-- name: read_signed_prices
 SELECT
   id,

@@ -1,5 +1,5 @@
 import { valid } from '../../lib/fault.ts'
-import type { Json } from '../../lib/json.ts'
+import { type Json, isTextList } from '../../lib/json.ts'
 import {
   type DayNumber,
   type DayRecord,
@@ -64,10 +64,6 @@ export function readRounds(json: unknown): readonly RoundContent[] {
     rounds.every(({ pair, round, ids }) => isPair(pair) && isCount(round) && isTextList(ids))
   if (!isList) throw new Error('the rounds of a day are malformed')
   return rounds.map(({ pair, round, ids }) => ({ pair, round, ids }))
-}
-
-function isTextList(value: unknown): boolean {
-  return Array.isArray(value) && value.every((each) => typeof each === 'string')
 }
 
 /** @throws when it is malformed */

@@ -1,3 +1,4 @@
+import { isTextList } from '../../lib/json.ts'
 import { isAscending } from '../../lib/lists.ts'
 import { type ListedDayProof, type SignedRecord, pathRoot } from './day-proof.ts'
 import { type DayRecord, type RoundContent, firstRoundOf, hashOfRound, pairRoot, priceOfRound } from './day-record.ts'
@@ -75,9 +76,7 @@ export function readRound(
   { network, pair }: Pick<PriceStatement, 'network' | 'pair'>,
 ): { readonly leaf: Uint8Array; readonly price: ProvenPrice | undefined } {
   const { round, ids, price } = json ?? {}
-  if (!isCount(round) || !Array.isArray(ids) || !ids.every((each): each is StatementId => typeof each === 'string')) {
-    throw new RangeError('a round is malformed')
-  }
+  if (!isCount(round) || !isTextList(ids)) throw new RangeError('a round is malformed')
   // Throws if a text is no id.
   const leaf = hashOfRound({ pair, round, ids })
   const id = priceOfRound(ids)
