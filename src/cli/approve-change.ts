@@ -1,6 +1,7 @@
 import { createInterface } from 'node:readline/promises'
 import type { Command } from 'commander'
 import { controlOf } from '../members/control-socket.ts'
+import { formatFaultTolerance, formatPlannedFaultTolerance, getFaultTolerance } from '../members/fault-tolerance.ts'
 import type { Membership, MembershipControl } from '../members/membership.ts'
 import { counted, shortId } from '../lib/text.ts'
 import type { Address } from '../protocol/address.ts'
@@ -9,7 +10,14 @@ import { type NetworkChange, changeId } from '../protocol/members/network-versio
 import { CommandError } from './failure.ts'
 import { type DirectoryFlags, withDirectoryFlag } from './flags.ts'
 import type { Proposal } from './network-change.ts'
-import { changeLines, nodeText, valueLines, warningsOf } from '../members/network-text.ts'
+import {
+  changeLines,
+  changesFaultTolerance,
+  nodeText,
+  recordSizeWarnings,
+  valueLines,
+  warningsOf,
+} from '../members/network-text.ts'
 import { readSettings } from './run.ts'
 import { type JsonFlag, printResult } from './terminal.ts'
 
@@ -48,8 +56,11 @@ export async function approveChange(
     .map((other) => `This replaces your approval of ${shortId(other.id)}: a member approves one change at a time.`)
   // With --json, only the result is printed.
   const print = (text: string): void => printResult(flags, [], [text])
-  const warnings = warningsOf(change, before.state === 'founding' ? undefined : before.current)
-  print([...lines, '', ...notes, ...warnings, ...ended].join('\n').trim())
+  const warnings = [
+    ...warningsOf(change, before.state === 'founding' ? undefined : before.current),
+    ...recordSizeWarnings(before, change),
+  ]
+  print([...lines, '', ...notes, ...describeFaultTolerance(before, change), ...warnings, ...ended].join('\n').trim())
   if (confirm && !process.stdin.isTTY) {
     throw new CommandError(`to approve this, run gossip-price members approve ${shortId(id)}`)
   }
@@ -61,7 +72,16 @@ export async function approveChange(
   const after = await node.membership()
   const approvedBy = approversOf(after, id)
   const next = outcome(after, { id, change, missing: after.needed - approvedBy.length })
-  printResult(flags, { id, change, approvedBy, needed: after.needed }, [next])
+  const faultTolerance = getFaultTolerance(change.members.length, change.minimum)
+  printResult(flags, { id, change, approvedBy, needed: after.needed, faultTolerance, warnings }, [next])
+}
+
+/** What the network tolerates after its first version, or after a change of its size or quorum. */
+function describeFaultTolerance({ state, current }: Membership, change: NetworkChange): readonly string[] {
+  const { members, minimum } = change
+  if (members.length < minimum) return [formatPlannedFaultTolerance(minimum)]
+  if (state === 'agreed' && !changesFaultTolerance(current, change)) return []
+  return [formatFaultTolerance(members.length, minimum)]
 }
 
 /** What a change does, a line each. @throws {CommandError} when this node cannot approve it */

@@ -1,9 +1,19 @@
+import { formatFaultTolerance, formatPlannedFaultTolerance } from '../members/fault-tolerance.ts'
 import type { JoinRequest } from '../members/join-requests.ts'
 import type { Membership, PendingChange } from '../members/membership.ts'
 import { counted, printable, shortId, utcText } from '../lib/text.ts'
 import { type Address, checksumAddress } from '../protocol/address.ts'
 import type { Member } from '../protocol/members/network-version.ts'
-import { BLOCKED_TEXT, type Named, addCommand, changeLines, valueLines, warningsOf } from '../members/network-text.ts'
+import {
+  BLOCKED_TEXT,
+  type Named,
+  addCommand,
+  changeLines,
+  faultToleranceLines,
+  recordSizeWarnings,
+  valueLines,
+  warningsOf,
+} from '../members/network-text.ts'
 import {
   type Cell,
   type Layout,
@@ -27,7 +37,10 @@ export function membersLines(membership: Listed, { paint, width }: Layout, nowMs
   const mark = (isGood: boolean, text: string): Cell =>
     isGood ? { text: `● ${text}`, paint: paint.green } : { text: `○ ${text}`, paint: paint.red }
   const connection = ({ signer }: Named): string => (online.has(signer) ? 'connected' : 'not connected')
-  const warnings = current === undefined || state === 'founding' ? [] : warningsOf(current)
+  const warnings =
+    current === undefined || state === 'founding'
+      ? []
+      : [...warningsOf(current), ...recordSizeWarnings(membership, current)]
   const [named] = state === 'founding' ? pending : []
   const firstMembers = named?.change.members ?? []
   const others = requests.filter(({ signer }) => !firstMembers.some((member) => member.signer === signer))
@@ -47,6 +60,7 @@ export function membersLines(membership: Listed, { paint, width }: Layout, nowMs
   ]
   return [
     ...wrap(headline(membership, online)),
+    ...currentFaultTolerance(membership).flatMap(wrap),
     ...warnings.flatMap(wrap).map(paint.yellow),
     ...table(latestEntries(members), columnsOf('member', memberState, own)),
     // Commands stay on one line, so that they can be copied: terminals wrap it themselves.
@@ -92,6 +106,14 @@ function headline(
   return `${network}${origin}: ${count} of ${counted(present.length, 'member')} online; ${rule}.`
 }
 
+/** What the network tolerates now. A first version that is being signed is described with its members instead. */
+function currentFaultTolerance({ state, current, before, pending }: Listed): readonly string[] {
+  const inForce = before ?? current
+  if (inForce === undefined) return []
+  if (state === 'founding') return pending.length > 0 ? [] : [formatPlannedFaultTolerance(inForce.minimum)]
+  return [formatFaultTolerance(inForce.members.length, inForce.minimum)]
+}
+
 /** When a member begins or ends; undefined while it may sign, without an end. */
 function periodText(
   { fromRound, toRound }: Member,
@@ -122,7 +144,7 @@ function beginningLines(membership: Listed, nowMs: number): readonly string[] {
   if (beginsMs <= nowMs) return []
   const time = `${utcText(beginsMs)}, in ${durationText(beginsMs - nowMs)}`
   if (before === undefined) return ['', `Its first round begins at ${time}.`]
-  const lines = changeLines(before, current)
+  const lines = [...changeLines(before, current), ...faultToleranceLines(before, current)]
   // The first version of a network that had variables.
   if (lines.length === 0) return ['', `The signed version counts from ${time}; the variables are then needed no more.`]
   return ['', `Approved, and begins at ${time}:`, ...lines.map((line) => `  ${line}`)]
@@ -130,7 +152,9 @@ function beginningLines(membership: Listed, nowMs: number): readonly string[] {
 
 /** How to go on while first members have not signed. */
 function foundingLines({ current }: Listed, { change }: PendingChange): readonly string[] {
-  const values = valueLines(undefined, change).map((line) => `  ${line}`)
+  const values = [...valueLines(undefined, change), ...faultToleranceLines(undefined, change)].map(
+    (line) => `  ${line}`,
+  )
   const advice =
     'If one of them never does: gossip-price members remove, or replace. The others sign again by themselves.'
   const rule = 'The network begins when the nodes of all these members have signed its first version:'
@@ -151,10 +175,8 @@ function requestHints(membership: Listed, others: readonly Named[], online: Read
   ]
 }
 
-function pendingLines(
-  { current, electors, needed, own }: Listed,
-  { id, change, approvedBy, comesFirst }: PendingChange,
-): readonly string[] {
+function pendingLines(membership: Listed, { id, change, approvedBy, comesFirst }: PendingChange): readonly string[] {
+  const { current, electors, needed, own } = membership
   const missing = needed - approvedBy.length
   const state = missing > 0 ? `${counted(missing, 'approval')} missing` : 'approved, and about to be signed'
   const names = new Map(current?.members.map(({ signer, name }) => [signer, name]))
@@ -163,6 +185,7 @@ function pendingLines(
     '',
     `Proposed change ${shortId(id)}: ${state}${by.length === 0 ? '' : `; approved by ${by.join(', ')}`}`,
     ...(current === undefined ? [] : changeLines(current, change)).map((line) => `  ${line}`),
+    ...[...faultToleranceLines(current, change), ...recordSizeWarnings(membership, change)].map((line) => `  ${line}`),
     ...(comesFirst ? ['  Some members may have signed it: it comes before other changes.'] : []),
     ...(electors.includes(own) && !approvedBy.includes(own)
       ? [`  To approve it: gossip-price members approve ${shortId(id)}`]

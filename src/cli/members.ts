@@ -1,6 +1,7 @@
 import type { Command } from 'commander'
 import { systemClock } from '../lib/clock.ts'
 import { controlOf } from '../members/control-socket.ts'
+import { getFaultTolerance } from '../members/fault-tolerance.ts'
 import type { Membership } from '../members/membership.ts'
 import { signerEntries } from '../protocol/members/network-version.ts'
 import { formatSigner } from '../protocol/signer-set.ts'
@@ -102,5 +103,9 @@ async function readMembership(flags: DirectoryFlags): Promise<Membership> {
 
 async function listMembers(flags: ApprovalFlags): Promise<void> {
   const { invitation: _secret, ...membership } = await readMembership(flags)
-  printResult(flags, membership, membersLines(membership, layoutOf(process.stdout), systemClock.now().wallMs))
+  // Until an approved change begins, the previous members and quorum apply.
+  const inForce = membership.state === 'founding' ? undefined : (membership.before ?? membership.current)
+  const faultTolerance = inForce && getFaultTolerance(inForce.members.length, inForce.minimum)
+  const lines = membersLines(membership, layoutOf(process.stdout), systemClock.now().wallMs)
+  printResult(flags, { ...membership, faultTolerance }, lines)
 }

@@ -4,6 +4,7 @@ import { parseOption } from '../config/config.ts'
 import { VARIABLES, type Variable } from '../config/variables.ts'
 import { signedSource } from '../exchanges/exchanges.ts'
 import { shortId } from '../lib/text.ts'
+import { smallestSafeQuorum } from '../members/fault-tolerance.ts'
 import type { Membership } from '../members/membership.ts'
 import { type Named, memberText, nodeText } from '../members/network-text.ts'
 import { type Address, checksumAddress, parseAddress } from '../protocol/address.ts'
@@ -62,7 +63,7 @@ export function removeMembers(membership: Membership, names: readonly string[], 
   const members = current.members.filter(({ signer }) => !removed.has(signer))
   if (members.length === 0) throw new CommandError('a network needs at least one member')
   const change = { ...current, members }
-  const safest = safestMinimum(members.length)
+  const safest = smallestSafeQuorum(members.length)
   if (minimum !== undefined || current.minimum !== members.length || safest === current.minimum) {
     return withMinimum({ change, notes: [] }, minimum)
   }
@@ -187,18 +188,13 @@ function withMinimum({ change, notes }: Proposal, minimum: number | undefined): 
     if (minimum > size) throw new CommandError(`a quorum of ${minimum} is more than the ${size} members`)
     return { change: { ...change, minimum }, notes }
   }
-  const safest = safestMinimum(size)
+  const safest = smallestSafeQuorum(size)
   if (safest <= change.minimum && change.minimum <= size) return { change, notes }
   const reason =
     change.minimum > size
       ? `it cannot be larger than the number of members`
       : `${change.minimum} of ${size} would be unsafe`
   return { change: { ...change, minimum: safest }, notes: [...notes, `The quorum becomes ${safest}: ${reason}.`] }
-}
-
-/** The smallest safe quorum. 2 × minimum > members + 1: two quorums have two signers in common, and one of them is honest. */
-function safestMinimum(size: number): number {
-  return Math.min(size, Math.floor((size + 1) / 2) + 1)
 }
 
 /** Options as they are typed: those of pairs can be repeated, and have several with commas between them. */

@@ -30,6 +30,7 @@ import { DayAgreement, type DayAgreementOptions, LOST_LIMIT } from './day-agreem
 import { type DaysMessage, type SentDays, RECORDS_LIMIT, decodeDays, encodeDays } from './days-message.ts'
 import { OpenDays, type StatementTable, roundsOf } from './open-days.ts'
 import { type OverdueDay, lateAfterMs, overdueReason } from './overdue-days.ts'
+import { RECORDS_SIZE_LIMIT } from '../protocol/days/record-size.ts'
 
 /** How often a node computes the records of open days, and announces changes, milliseconds. */
 const COMPUTE_MS = 60_000
@@ -43,8 +44,6 @@ const REMEMBERED_SIGNATURES = 16_384
 const SAVE_MS = 1_000
 /** Complete records of so many days are exchanged whenever a peer lacks them; earlier ones when it asks. */
 const RECENT_DAYS = 2 * HISTORY_DELAY
-/** All complete records in a message, characters: a large one has some million. */
-const RECORDS_SIZE_LIMIT = 25_165_824
 
 /** The records in the database of a node. */
 export interface DayTable extends StatementTable {

@@ -1,7 +1,9 @@
+import { getRecordSizeWarning } from '../protocol/days/record-size.ts'
 import { UNISWAP } from '../protocol/uniswap-v3.ts'
 import { printable, shortId } from '../lib/text.ts'
 import { isLoopback, isPublic } from '../p2p/addresses.ts'
 import type { Invitation } from '../protocol/members/invitation.ts'
+import { formatFaultTolerance, recommendQuorum } from './fault-tolerance.ts'
 import type { Membership } from './membership.ts'
 import { type Address, checksumAddress } from '../protocol/address.ts'
 import { sourceText } from '../exchanges/exchanges.ts'
@@ -85,6 +87,21 @@ const VALUES: readonly (readonly [label: string, textOf: (change: NetworkChange)
   ['deviation', ({ deviation }) => `${decimal(BigInt(deviation), 7)} %`],
 ]
 
+/**
+ * The fault tolerance after a change, with a recommendation if no dishonest member is tolerated. It is empty when the
+ * number of members and the quorum stay the same.
+ */
+export function faultToleranceLines(before: NetworkChange | undefined, after: NetworkChange): readonly string[] {
+  if (!changesFaultTolerance(before, after)) return []
+  const { members, minimum } = after
+  const lines = [formatFaultTolerance(members.length, minimum), recommendQuorum(members.length, minimum)]
+  return lines.filter((line) => line !== undefined)
+}
+
+export function changesFaultTolerance(before: NetworkChange | undefined, after: NetworkChange): boolean {
+  return before?.minimum !== after.minimum || before.members.length !== after.members.length
+}
+
 /** What operators have to know of a network whose newest version begins too late. */
 export const BLOCKED_TEXT =
   'A member has postponed the last change so far that this network can never change again. It goes on with its present ' +
@@ -99,14 +116,14 @@ export function warningsOf(change: NetworkChange, before: NetworkChange = change
     warnings.push(`No key may be lost with this quorum, and no node be offline: a price needs all ${size} members.`)
   }
   if (size > 1 && neededApprovals(change) === size) {
-    const advice = size < 4 ? 'Have four members, of whom three can.' : 'A smaller quorum prevents that.'
-    warnings.push(
-      `If a key is lost or stolen, the others can never remove it: a change needs all ${size} approvals. ${advice}`,
-    )
+    warnings.push(`If a key is lost or stolen, the others can never remove it: a change needs all ${size} approvals.`)
   }
   if (size > 1 && disputable(minimum, size)) {
     warnings.push(`The quorum is unsafe: with ${minimum} of ${size}, a dishonest signer can get two prices signed.`)
   }
+  // A founder can change settings before naming enough members.
+  const recommendation = size >= minimum ? recommendQuorum(size, minimum) : undefined
+  if (recommendation !== undefined) warnings.push(recommendation)
   if (change.source === UNISWAP.source && change.deviation > 0) {
     warnings.push(`Honest nodes get the same price of ${change.source}: with a deviation of 0, no signer can shift it.`)
   }
@@ -119,6 +136,17 @@ export function warningsOf(change: NetworkChange, before: NetworkChange = change
     )
   }
   return warnings
+}
+
+/** Warns if the records of days would be too large with these members and pairs. */
+export function recordSizeWarnings(
+  { network, interval }: Pick<Membership, 'network' | 'interval'>,
+  { pairs, members }: NetworkChange,
+): readonly string[] {
+  // Nodes of earlier versions don't report the length of a round.
+  if (interval === undefined) return []
+  const warning = getRecordSizeWarning({ network, intervalMs: interval, pairs, signerCount: members.length })
+  return warning === undefined ? [] : [warning]
 }
 
 /** What the operator of a node should ask the members for, if it is none of them: a sentence, or nothing. */

@@ -7,7 +7,7 @@ import { type SignedVersion, electorsOf } from '../protocol/members/version-chai
 import type { JoinRequest } from './join-requests.ts'
 import { type PendingChange, pendingChanges } from './membership.ts'
 import type { NetworkAgreement } from './network-agreement.ts'
-import { changeLines, memberText } from './network-text.ts'
+import { changeLines, faultToleranceLines, memberText, recordSizeWarnings } from './network-text.ts'
 
 /** What the operator of a member has not decided yet. */
 export interface OpenDecisions {
@@ -76,6 +76,8 @@ export function logVersion(
       ? `the network has ${counted(after.members.length, 'member')} and a quorum of ${after.minimum}, from ${begins} on`
       : `the network changes at ${begins}: ${lines.join('; ')}`
   logger.info(text, { version: id })
+  for (const line of faultToleranceLines(before && changeOf(before), after)) logger.info(line)
+  for (const warning of recordSizeWarnings(version, after)) logger.warn(warning)
   if (before !== undefined && electorsOf(before).includes(own) && !electorsOf(version).includes(own)) {
     logger.warn(`the members have removed this node, ${own}: it signs no prices from ${begins} on`)
   }

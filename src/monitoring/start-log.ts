@@ -1,9 +1,13 @@
 import { resolve } from 'node:path'
 import type { Signer } from '../core/consensus/signer.ts'
 import type { Components } from '../lib/components.ts'
+import type { Logger } from '../lib/logger.ts'
+import { formatFaultTolerance, formatPlannedFaultTolerance, smallestSafeQuorum } from '../members/fault-tolerance.ts'
 import { counted, utcText } from '../lib/text.ts'
 import { sourceText } from '../exchanges/exchanges.ts'
 import { type ConstantsByRound, constantsAt, isSimulatedNetwork, signerText } from '../protocol/network.ts'
+import type { NetworkVersion } from '../protocol/members/network-version.ts'
+import { getRecordSizeWarning } from '../protocol/days/record-size.ts'
 import { disputable, largestSize } from '../protocol/signer-set.ts'
 import { roundAt } from '../protocol/statement.ts'
 
@@ -27,12 +31,17 @@ export function logStart({ logger, clock, signer, constants }: StartLogOptions):
       'this network is open: anybody can create as many signers as a quorum takes. Set GP_SIGNERS to the addresses you trust',
     )
   } else if (disputable(minimumSigners, size)) {
-    const safeQuorum = Math.floor((size + 1) / 2) + 1
-    const remedy = safeQuorum <= size ? `A quorum of ${safeQuorum} prevents` : 'More signers prevent'
+    const safeQuorum = smallestSafeQuorum(size)
+    const remedy = size > 1 ? `A quorum of ${safeQuorum} prevents` : 'More signers prevent'
     logger.warn(
       `with ${counted(size, 'signer')} and a quorum of ${minimumSigners}, one dishonest proposer can bring two statements of one slot to a quorum; such slots are marked as disputed. ${remedy} that`,
     )
   }
+  if (!signers.open) logger.info(formatFaultTolerance(signers.sizeAt(round), minimumSigners))
+  // An open network has at least as many signers as its quorum.
+  const signerCount = signers.open ? minimumSigners : size
+  const sizeWarning = getRecordSizeWarning({ network, intervalMs, pairs, signerCount })
+  if (sizeWarning !== undefined) logger.warn(sizeWarning)
   if (!signers.allows(signer.address, round)) {
     const own = signers.entries.filter(({ address }) => address === signer.address)
     const begins = own.flatMap(({ fromRound = 0 }) => (fromRound > round ? fromRound * intervalMs : []))
@@ -52,6 +61,14 @@ export function logStart({ logger, clock, signer, constants }: StartLogOptions):
       `no complete signing history of this key found in GP_DATADIR: signing starts with the round at ${new Date(firstRoundMs).toISOString()}`,
     )
   }
+}
+
+/** Tells the founder what the settings of a new network mean, while they are still easy to change. */
+export function logPlannedNetwork(logger: Logger, { network, interval, pairs, minimum }: NetworkVersion): void {
+  logger.info(formatPlannedFaultTolerance(minimum))
+  // The smallest network in which a member can be offline.
+  const sizeWarning = getRecordSizeWarning({ network, intervalMs: interval, pairs, signerCount: minimum + 1 })
+  if (sizeWarning !== undefined) logger.warn(sizeWarning)
 }
 
 /** A node that is started in a wrong directory finds neither its key nor its network there, and begins anew. */

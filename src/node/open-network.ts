@@ -14,6 +14,7 @@ import {
   otherNetworkError,
   writeNetwork,
 } from '../members/saved-network.ts'
+import { logPlannedNetwork } from '../monitoring/start-log.ts'
 import { fixedConstants } from '../protocol/network.ts'
 import type { VersionChain } from '../protocol/members/version-chain.ts'
 import type { NetworkContext, NodeContext } from './components.ts'
@@ -135,6 +136,7 @@ async function waitForFounding(
     await serveFounding(context, { reason: state, membership: () => ledger.membership() })
     entry?.onInvitation?.((await ledger.membership()).invitation)
     logger.info(state)
+    if (saved.draft !== undefined) logPlannedNetwork(logger, saved.draft)
     await ledger.waitForVersion()
     return keepPorts(config.listenAddresses, network.addresses)
   } finally {

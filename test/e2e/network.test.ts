@@ -50,6 +50,7 @@ describe('gossip-price network create and join', { timeout: 240_000 }, () => {
     const founder = { GP_CONNECTIONADDR: `/ip4/127.0.0.1/tcp/${port}`, GP_HTTPADDR: '127.0.0.1:0' }
     const lagos = start('lagos', ['network', 'create', 'acme', '--name', 'lagos'], { ...founder, ...NETWORK })
     await lagos.printed(/the invitation is secret/)
+    await lagos.printed(/A quorum of 2 tolerates no dishonest member.* 4 members and a quorum of 3/)
     const invitation = (await run('lagos', 'network', 'invite')).trim()
     assert.equal(lagos.lines.join().includes(invitation), false)
     const health = await runCli(['health'], {

@@ -75,6 +75,32 @@ describe('gossip-price members', { timeout: 300_000 }, () => {
     assert.match((await cli('members', 'rename', 'lima', 'quito')).stdout, / 2 more approvals needed/)
   })
 
+  it('states the fault tolerance now, and after every change of the members or the quorum', async (t) => {
+    const { cli } = await startWithCli(t)
+    const output = async (...args: string[]) => (await cli(...args)).stdout
+    assert.match(await output('members'), /3 out of 4 tolerates 1 offline member or 1 dishonest member/)
+    assert.deepEqual(JSON.parse(await output('members', '--json')).faultTolerance, { dishonest: 1, offline: 1 })
+
+    const unsafe = /3 out of 5 tolerates 2 offline members and no dishonest member[^]*use a quorum of 4/
+    assert.match(await output('members', 'add', 'kyoto', '--minimum', '3'), unsafe)
+    assert.match(await output('members'), unsafe, 'those who have to approve it see the same')
+    assert.match(await output('members', 'remove', 'pune'), /no offline member and no dishonest[^]*add 1 more member/)
+    assert.match(await output('network', 'change', '--minimum', '4'), /no offline member[^]*use a quorum of 3/)
+    assert.doesNotMatch(await output('members', 'rename', 'pune', 'goa'), /tolerate/)
+
+    const json = JSON.parse(await output('network', 'change', '--minimum', '2', '--json'))
+    assert.deepEqual(json.faultTolerance, { dishonest: 0, offline: 2 })
+    assert.match(json.warnings.join(), /use a quorum of 3/)
+  })
+
+  it('warns about a change that makes the records of days too large to send', async (t) => {
+    const { cli } = await startWithCli(t, testMembership({ interval: 2_000 }))
+    assert.doesNotMatch((await cli('members')).stdout, /record of a day/)
+    const warning = /record of a day needs about 28 MB.* at least 3 seconds/
+    assert.match((await cli('network', 'change', '--add-pair', 'BTC-USD')).stdout, warning)
+    assert.match((await cli('members')).stdout, warning)
+  })
+
   it('prints the signers for older nodes, and the invitation, alone', async (t) => {
     const { cli } = await startWithCli(t)
     assert.equal((await cli('members', 'signers')).stdout, `${ADDRESSES.slice(0, 4).join(',')}\n`)
@@ -84,7 +110,9 @@ describe('gossip-price members', { timeout: 300_000 }, () => {
   it('adopts the constants of a running network by its name', async (t) => {
     const { cli, control } = await startWithCli(t, testMembership({ state: 'configured', version: undefined }))
     assert.match((await cli('network', 'create', 'acme', '--adopt')).stderr, /belongs to acme-eth/)
-    assert.equal((await cli('network', 'create', 'acme-eth', '--adopt')).exitCode, 0)
+    const adopted = await cli('network', 'create', 'acme-eth', '--adopt')
+    assert.equal(adopted.exitCode, 0)
+    assert.match(adopted.stdout, /3 out of 4 tolerates/)
     assert.deepEqual(control.approved, [control.state.current])
   })
 

@@ -92,7 +92,10 @@ describe('a change of members', () => {
   it('removes and replaces members, and warns when no key may be lost', () => {
     const { change } = removeMembers(membership, ['oslo'])
     assert.deepEqual([change.members.length, change.minimum], [3, 3])
-    assert.match(warningsOf(change).join(), /^No key may be .* can never remove it: .* all 3 approvals.* four members/)
+    assert.match(
+      warningsOf(change).join(),
+      /^No key may be .* can never remove it: .* all 3 approvals.* add 1 more member/,
+    )
     assert.deepEqual(warningsOf({ ...change, members: membership.current?.members ?? [] }), [])
     assert.equal(removeMembers(membership, ['oslo', 'lima']).change.minimum, 2)
     const replaced = replaceMember(membership, 'lagos', 'kyoto').change

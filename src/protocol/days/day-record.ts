@@ -145,8 +145,13 @@ function signersAt(round: Round, rules: DayRules): DaySigners {
   const size = signers.open ? 0 : signers.sizeAt(round)
   return {
     has: (signer) => signers.allows(signer, round),
-    needed: Math.max(minimumSigners, Math.floor((2 * size) / 3) + 1),
+    needed: daySignaturesNeeded(size, minimumSigners),
   }
+}
+
+/** How many signatures complete a record: more than two thirds of the signers, and at least the quorum. */
+export function daySignaturesNeeded(signerCount: number, quorum: number): number {
+  return Math.max(quorum, Math.floor((2 * signerCount) / 3) + 1)
 }
 
 /** Later than every round that anybody names. */

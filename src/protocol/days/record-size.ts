@@ -1,0 +1,38 @@
+import { type DayRules, firstRoundOf } from './day-record.ts'
+
+/** How many bytes of complete records, with their rounds, a node puts into one message. */
+export const RECORDS_SIZE_LIMIT = 25_165_824
+
+/** A time in 2030. Only the number of digits in its round matters. */
+const TYPICAL_TIME_MS = 1_900_000_000_000
+
+/** The settings that determine how large the record of a day is. */
+export interface RecordShape extends Pick<DayRules, 'network' | 'intervalMs'> {
+  readonly pairs: readonly string[]
+  readonly signerCount: number
+}
+
+/** The bytes of JSON that the rounds of a day need when every signer gets a price signed in every round. */
+export function estimateRecordSize(shape: RecordShape): number {
+  const { intervalMs, pairs, signerCount } = shape
+  const roundsPerDay = firstRoundOf(1, shape)
+  const ids = Array.from({ length: signerCount }, () => `0x${'0'.repeat(64)}`)
+  const round = Math.floor(TYPICAL_TIME_MS / intervalMs)
+  return roundsPerDay * JSON.stringify(pairs.map((pair) => ({ pair, round, ids }))).length
+}
+
+/** A sentence for the operator if the records of days are too large to be sent to other nodes. */
+export function getRecordSizeWarning(shape: RecordShape): string | undefined {
+  const size = estimateRecordSize(shape)
+  if (size <= RECORDS_SIZE_LIMIT) return undefined
+  const seconds = Math.ceil((shape.intervalMs / 1_000) * (size / RECORDS_SIZE_LIMIT))
+  return (
+    `With these settings, the record of a day needs about ${formatMegabytes(size)}, and nodes send at most ${formatMegabytes(RECORDS_SIZE_LIMIT)}. ` +
+    'Prices are still signed, but nodes cannot copy signed days from each other, so days may stay unsigned. ' +
+    `Use fewer pairs, or a network with rounds of at least ${seconds} seconds (GP_FETCHPRICEINTERVAL).`
+  )
+}
+
+function formatMegabytes(bytes: number): string {
+  return `${Math.round(bytes / 1_000_000)} MB`
+}
