@@ -13,7 +13,7 @@ import type { ApiJson } from './schemas.ts'
 
 /** What the page knows: members of `/v1/network`, and `/v1/network/versions`. */
 export type CheckedNetwork = Pick<ApiJson<'Network'>, 'network' | 'client'> & {
-  /** Nodes of commit d2fea960 name none. */
+  /** Missing in responses from release 0.4. */
   readonly stampRoots?: readonly string[]
 
   readonly versions: readonly unknown[]

@@ -145,7 +145,7 @@ class CheckedArchive extends ArchiveDirectory {
     const parts = files.filter(({ isWhole }) => !isWhole)
     for (const pair of missing) this.faults.set(dayFile(pair, day, network), 'it is missing')
     for (const { pair } of parts) this.faults.set(dayFile(pair, day, network), 'it does not have all rounds in order')
-    // Indexes of commit d2fea960 lack pairs that the network has removed before they had a price.
+    // An index written by release 0.4 omits pairs that were removed from the network before they had a price.
     const priced = files.filter(({ rounds }) => rounds.some(({ ids }) => ids.length > 0)).length
     if (missing.length > 0 || parts.length > 0 || files[0]?.record.closes.length === priced) return
     this.faults.set(DAY_INDEX, `it lacks a pair that the network had on ${dayText(day, network)}`)

@@ -109,7 +109,7 @@ async function* pagesOf(
     requestJson(resourceUrl(node, path, query), { signal, timeoutMs })
   const requestPage = (path: string, query: Query): Promise<Page> => requestPath(path, query).then(readPage)
   if (provisional) {
-    // Nodes of commit 9c81302 have none.
+    // Release 0.1 doesn't serve provisional prices.
     const page = await requestPage('v1/prices/provisional', { pair }).catch(() => undefined)
     const needed = page?.prices.filter(({ round }) => !(round < (firstRound ?? 0))) ?? []
     if (needed.length > 0) yield needed
@@ -121,7 +121,7 @@ async function* pagesOf(
       return await requestPage('v1/prices', { ...query, proof: 'true' })
     } catch (error) {
       if ((error as DataFault).status !== 400) throw error
-      // Nodes of commit 9c81302 have no proofs in lists.
+      // Release 0.1 doesn't include proofs in lists, so fetch each proof separately.
       const { prices, next } = await requestPage('v1/prices', query)
       const needed = oldestNeeded ?? prices.at(0)?.round ?? 0
       const prove = async (price: ListedPrice): Promise<ListedPrice> =>

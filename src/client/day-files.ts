@@ -85,7 +85,11 @@ function unlessMissing(error: DataFault): undefined {
 
 const known = /* @__PURE__ */ memoize((_settings: Settings) => new Map<string, Promise<DayFiles | undefined>>())
 
-/** The files at an address; undefined if it has none, as nodes of commit 80a74b8d. @throws {DataFault} */
+/**
+ * Opens the day files at an address. Returns undefined if it serves none, as in release 0.3.
+ *
+ * @throws {DataFault}
+ */
 export async function openDayFiles(
   node: string,
   settings: Settings,

@@ -35,8 +35,8 @@ export function expandHome(
 const OWN_DATA = new Set(['node.sqlite', 'signing-key.json', 'peer-key', 'postgres', 'bootstrap', 'node1'])
 
 /**
- * Data of commit 9c81302, which used paths as they were written, and created directories named `~`. Where one has data, it
- * stays in use, with a warning that says how to move it.
+ * Release 0.1 didn't expand paths, so it could create a directory literally named `~`. If such a directory contains data,
+ * keep using it, and warn with instructions for moving it.
  */
 function findUnexpanded(written: string, expanded: string, warn: Warn): string | undefined {
   if (!isInUse(written)) return undefined

@@ -328,7 +328,7 @@ export class DayAgreement {
       return true
     }
     if (signers.size >= needed && ((isComplete && this.#isNewest(day)) || this.unknownDays().includes(number))) {
-      // Nodes of commit 80a74b8d send no earlier records: this node has to ask for them.
+      // Release 0.3 doesn't send the earlier records, so this node has to request them.
       const isNew = !this.#waiting.has(number)
       this.#waiting.set(number, merged)
       return isNew

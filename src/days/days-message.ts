@@ -47,10 +47,10 @@ export interface DaysMessage {
   readonly needs: readonly DayNumber[]
   /** Complete records that the receiver lacks. */
   readonly complete: readonly StoredDay[]
-  /** Earlier records, which prove the `history` of the complete ones. Nodes of commit 80a74b8d do not send them. */
+  /** Earlier records, which prove the `history` of the complete ones. Release 0.3 doesn't send this field. */
   readonly earlier: EarlierRecords
   readonly announcements: readonly Announcement[]
-  /** Nodes of commit 80a74b8d do not send them. */
+  /** Release 0.3 doesn't send this field. */
   readonly confirmations: readonly Announcement[]
   /** Records without enough signatures. */
   readonly incomplete: readonly SignedDay[]

@@ -13,7 +13,7 @@ export type Failure = (typeof FAILURES)[number]
 
 const STALE_MS = 60 * 60_000
 
-/** What nodes of commit 5586858 request. */
+/** The exchange endpoints that release 0.2 requests. */
 const EARLIER: Partial<Record<ExchangeName, Exchange>> = {
   bitstamp: {
     url: 'https://www.bitstamp.net/api/v2/ticker/{base}{quote}/',

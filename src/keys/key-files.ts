@@ -79,7 +79,7 @@ async function readPassword({ file, passwordFile }: KeyFiles, logger: Logger): P
  * not, and `echo` of Windows adds a space.
  */
 function possiblePasswords(bytes: Uint8Array): ReadonlySet<string> {
-  // Keystores of commit 9c81302, which decoded password files in any encoding as UTF-8.
+  // Release 0.1 decoded every password file as UTF-8, so its keystores may be encrypted with that reading.
   const asUtf8 = firstLine(Buffer.from(bytes).toString())
   let line = asUtf8
   try {

@@ -70,7 +70,7 @@ it('the record of a day on which pairs change is the one that released versions 
     createAgreement(),
   )
   await open.compute([day])
-  // 80a74b8d and d2fea960 have computed it.
+  // Releases 0.3 and 0.4 compute this same id.
   assert.deepEqual(
     open.days.map(({ id }) => id),
     ['0x51f7aa301460176701d79c8463c363e4d7de90e43d58d1d5bde3a687cf01ba24'],

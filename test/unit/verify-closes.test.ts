@@ -171,7 +171,7 @@ describe('the closes of a month', () => {
     const isLast = { close: last, proof: undefined, signatures: listSignatures(atEnd.signatures) }
     assert.equal(resultOf(edit(25, isLast), 25), 'signed')
     assert.match(judge(edit(25, isLast), [alice], 1).notes.join(), /: 2025-01-26$/)
-    // As files of commit 80a74b8d have days before the first price of a pair, with a sentence below.
+    // Release 0.3 writes the days before a pair's first price like this, and adds a note that they are not proven.
     const withoutFirst = edit(0, { close: null, proof: undefined })
     assert.equal(resultOf(withoutFirst, 0), 'unproven')
     assert.match(judge(withoutFirst, [alice], 1).unproven ?? '', /: 2025-01-01$/)

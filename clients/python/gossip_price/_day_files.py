@@ -41,7 +41,7 @@ def request_days(
 
 
 def find_files(node: str, settings: Settings) -> DayFiles | None:
-    """None if there are none, as at nodes of commit 80a74b8d. Raises DataFault."""
+    """Returns None if the node serves no day files, as in release 0.3. Raises DataFault."""
     if node not in settings.files:
         index = _request(node + _INDEX, settings)
         settings.files[node] = DayFiles(node, index) if isinstance(index, dict) and "days" in index else None

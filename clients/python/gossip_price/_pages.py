@@ -56,7 +56,7 @@ def pages_of(
         except DataFault as fault:
             if fault.status != 400:
                 raise
-            # Nodes of commit 9c81302 have no proofs in lists.
+            # Release 0.1 doesn't include proofs in lists, so fetch each proof separately.
             rows, next_ = _page(read("v1/prices", period | query))
             first = needed if needed is not None or not rows else rows[0]["round"]
             return [row if row["round"] < first else read(f"v1/prices/{row['id']}", {}) for row in rows], next_
@@ -64,7 +64,7 @@ def pages_of(
     if settings.provisional:
         try:
             provisional = _page(read("v1/prices/provisional", {"pair": settings.pair}))[0]
-        except DataFault:  # Nodes of commit 9c81302 have none.
+        except DataFault:  # Release 0.1 doesn't serve provisional prices.
             provisional = []
         if rows := [row for row in provisional if row["round"] >= (needed or 0)]:
             yield rows

@@ -44,7 +44,7 @@ def prices(
     settings = with_trust(read_settings(pair, options))
     zone = settings.time_zone
     if end is not None and read_moment(end, zone) < read_moment(start, zone) <= time.time() * 1000:
-        # Programs that use commit 5586858 get an empty result.
+        # Programs written for release 0.2 expect an empty result here, not an error.
         warn(f"the start {start} is after the end {end}: there are no prices between them")
         end = start
     found: list[Price] = []
@@ -54,7 +54,7 @@ def prices(
         history.require_until(start_ms, end_ms)
         history.report_start(start_ms)
     except PriceError as error:
-        # Programs that use commit 5586858 regularly ask for what is new, and get an empty result when nothing is.
+        # Programs written for release 0.2 poll for new prices, and expect an empty result when there are none.
         if error.code != "no-price" or any(problem.code != "no-price" for problem in error.problems):
             raise
     else:

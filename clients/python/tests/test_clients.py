@@ -49,7 +49,7 @@ class Handler(BaseHTTPRequestHandler):
     def do_GET(self) -> None:
         _, node, _, resource, *rest = urlsplit(self.path).path.split("/")
         is_provisional = rest == ["provisional"]
-        # Nodes of commit 9c81302 have proofs at /v1/prices/ID only; these have no signed days either.
+        # Release 0.1 serves proofs only at /v1/prices/ID. None of these mock nodes serves signed days.
         is_refused = resource == "rounds" or (self.server.is_first_release and (is_provisional or "proof=" in self.path))
         self.send_response(400 if is_refused else 200)
         self.end_headers()

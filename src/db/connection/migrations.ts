@@ -49,7 +49,7 @@ const BUSY_RETRY_MS = 2_000
 
 /**
  * Whoever migrates holds one lock, which ends with its transaction: a lock of a session would remain on a connection
- * that a pooler gives to another client. Its number is that of node-pg-migrate, with which commit 9c81302 migrates.
+ * that a pooler gives to another client. The lock id is the same as node-pg-migrate's, which release 0.1 uses.
  * The others try again later, because CREATE INDEX CONCURRENTLY would wait for a statement that waits for the lock.
  */
 const TAKE_LOCK = `SELECT pg_try_advisory_xact_lock(7241865325823964) AS taken`
@@ -67,7 +67,7 @@ COMMENT ON TABLE public.gossip_price_migrations IS 'Which migrations of gossip-p
 GRANT SELECT ON public.gossip_price_migrations TO PUBLIC`
 const ADD_TO_LIST = `INSERT INTO public.gossip_price_migrations SELECT unnest($1::text[]) ON CONFLICT DO NOTHING`
 
-/** Nodes up to commit d2fea960 have their list in this table, as do other programs with the library node-pg-migrate. */
+/** Release 0.4 and earlier list their migrations in this table, as do other programs that use node-pg-migrate. */
 const MAKE_SHARED_LIST = `
 CREATE TABLE public.pgmigrations (
   id     serial PRIMARY KEY,
@@ -166,7 +166,7 @@ async function begin(client: Client): Promise<boolean> {
     const { rows } = await client.query<{ taken: boolean }>(TAKE_LOCK)
     if (rows[0]?.taken === true) return true
     await client.query('ROLLBACK')
-    // Commit 9c81302 behind a pooler may migrate, and leave the lock.
+    // Behind a pooler, release 0.1 may finish migrating without releasing the lock.
     if ((await readLists(client)).pending.length === 0) return false
     await sleep(LOCK_RETRY_MS)
   }

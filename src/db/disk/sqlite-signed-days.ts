@@ -4,7 +4,7 @@ import type { Address } from '../../protocol/address.ts'
 import type { DayNumber, UnsignedDay } from '../../protocol/days/day-record.ts'
 import type { Sqlite } from './sqlite.ts'
 
-/** Not a version of the schema: programs of commit 5586858 can still open the file. */
+/** Created without a new schema version, so that release 0.2 can still open the file. */
 const CREATE = `
 CREATE TABLE IF NOT EXISTS signed_days (
   signer   TEXT    NOT NULL,
@@ -33,7 +33,7 @@ export function signedDaysIn(
   }
 }
 
-/** Likewise for programs of commit 80a74b8d. */
+/** Created without a new schema version, so that release 0.3 can still open the file. */
 const CREATE_COMPLETE = `
 CREATE TABLE IF NOT EXISTS complete_days (
   network  TEXT    NOT NULL,

@@ -83,7 +83,7 @@ WITH RECURSIVE found AS (
 )
 SELECT network FROM found WHERE network IS NOT NULL`
 
-/** Whether the role may read more than the table `prices`, which was enough for commands of commit 9c81302. */
+/** Whether the role may read more than `prices`. Roles created for release 0.1 only needed that table. */
 export const MAY_READ_ALL = `
 SELECT bool_and(has_table_privilege('public.' || name, 'SELECT')) AS may
 FROM unnest('{equivocations,networks,undisputed_prices}'::text[]) AS name`

@@ -106,7 +106,10 @@ function differenceOf(list: PriceList, shown: readonly string[]): string | undef
   return shown.length > texts.length ? 'it shows more than was signed' : undefined
 }
 
-/** The offsets of times in a file of commit d2fea960, which does not have them. Its time zone can have changed since. */
+/**
+ * Derives the UTC offsets from the times that a file displays, because release 0.4 didn't store them. The time zone's
+ * rules may have changed since the file was written.
+ */
 function offsetsShown({ offsets, moments }: MomentsProof, shown: readonly string[]): readonly ZoneOffset[] {
   if (offsets !== undefined) return []
   return moments.flatMap((moment, index) => {
@@ -118,7 +121,7 @@ function offsetsShown({ offsets, moments }: MomentsProof, shown: readonly string
   })
 }
 
-/** What files of commit 80a74b8d show below "What it does not prove". They have no records of days without a price. */
+/** Release 0.3 lists this under "What it does not prove", because its files omit records for days without a price. */
 const NOT_PROVEN = '<li>That a day without a price had none.</li>'
 
 /** Leaves out the days before the first price of a pair if the page says that it does not prove them. */

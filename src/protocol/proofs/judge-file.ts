@@ -160,7 +160,7 @@ function readProof(value: unknown, meant: string | undefined): SignedPriceText |
   }
 }
 
-/** The network of a proof with only the hash of its name, as nodes of commit 80a74b8d return it for the price at a moment. */
+/** Finds the network of a proof that has only the hash of its name, as release 0.3 returns from `/v1/prices/at`. */
 function networkOf(typedData: ProofJson['typedData'], meant: string | undefined): string {
   const usual = 'gossip-price'
   const name = [meant ?? usual, usual, `${usual}${SIMULATED_SUFFIX}`].find(

@@ -148,7 +148,7 @@ function sentencesOf(text: string): readonly string[] {
 const COUNTS = /\d[\d,]*(?= (?:of|prices?|signers?|days?|times|from)\b)|(?<= not )\d+|^[\d.]+(?=, the median)/g
 const MADE_AT = /(?<= at )\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ|(?<=(?:made|Checked) on )\d+ \w+ \d{4} at \d\d:\d\d UTC/g
 const DATES = /\b\d+ [A-Z][a-z]+ \d{4}(?: at \d\d:\d\d UTC)?/g
-/** How files of commit 80a74b8d name days of simulated prices. */
+/** How files written by release 0.3 label the days of a simulated network. */
 const ROUNDS = /rounds \d+ to \d+/g
 
 function formsOf(place: string, text: string, signed: SignedTexts): readonly string[] {

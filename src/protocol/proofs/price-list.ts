@@ -40,9 +40,9 @@ export interface PriceList extends Pick<ListProof, 'network' | 'pair'> {
   readonly offsets: string
   /** What it says of payments at these times: only their table has the key. */
   readonly payments?: string | undefined
-  /** Other names of its days, which files of commit 80a74b8d show. */
+  /** The labels that files written by release 0.3 use for the same days. */
   readonly formerNames?: ReadonlyMap<string, string>
-  /** Days before these, of which files of commit 80a74b8d say that they do not prove that there was no price. */
+  /** Earlier days, for which files written by release 0.3 state that the absence of a price is not proven. */
   readonly unprovenBefore?: readonly string[]
 }
 

@@ -95,7 +95,7 @@ function findSigned({ name, pair, close, others = [] }: ReadDay, { record, by }:
 /** @param records - of other days; some of them can show that this day has none, or that the file conceals it */
 function findUnsigned({ day, name, close, signatures = [] }: ReadDay, records: readonly ReadRecord[]): FoundPrice {
   const { exists, around } = recordsAround(day, records)
-  // Files of commit 80a74b8d have no records of days without a price.
+  // Files written by release 0.3 omit the records of days without a price.
   if (exists === true && close !== undefined) {
     throw new RangeError(`the record of ${name} is missing, which those of later days contain`)
   }

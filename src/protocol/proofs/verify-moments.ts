@@ -33,7 +33,7 @@ import { type RecordOfPrice, type SignedPrice, readSignedPrice } from './verify-
 export interface MomentsProof extends ListProof {
   /** Of all times that the file shows, and of its days. */
   readonly timeZone: string
-  /** Those of the time zone, as it was when the file was made. Files of commit d2fea960 have none. */
+  /** The time zone's UTC offsets when the file was created. Missing in files written by release 0.4. */
   readonly offsets?: readonly ZoneOffset[]
   readonly days: readonly ProvenRounds[]
   readonly moments: readonly MomentProof[]

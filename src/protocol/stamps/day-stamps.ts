@@ -82,7 +82,7 @@ export async function readStampFiles(read: ReadFile, files: readonly string[]): 
   return text && token && { text: new TextDecoder().decode(text), token: toBase64(token) }
 }
 
-/** The stamps of a node or an archive. Those of commit d2fea960 have none. */
+/** Reads the timestamps of a node or an archive. Release 0.4 provides none. */
 export function stampsInFiles(read: ReadFile, index: DayIndex): StampSource {
   const { network } = index
   return {

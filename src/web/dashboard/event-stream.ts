@@ -56,7 +56,7 @@ export function openEventStream(tell: (message: StreamMessage) => void): void {
   }, 1_000)
 }
 
-/** What the worker sends. It can be one of commit d2fea960, which an older tab has started. */
+/** A message from the shared worker, which may be from release 0.4 if an older tab started it. */
 type WorkerMessage = StreamMessage | { readonly kind: 'event'; readonly event: LiveEvent }
 
 /** Of the tabs that show this node. Others of the same host can be below other paths. */
