@@ -42,12 +42,16 @@ import type { Secrecy } from './problem.ts'
 /** Environment variables, as in `process.env`. */
 export type Environment = Readonly<Record<string, string | undefined>>
 
+/** The part of the documentation that lists a variable. */
+export type Section = 'network' | 'connections' | 'storage' | 'source' | 'key' | 'http' | 'timestamps' | 'logging'
+
 /** A variable that configures a node. */
 export interface Variable<T> {
   readonly name: `GP_${string}`
-  /** As a text that can be set; where there is none, a description and the value. */
+  readonly section: Section
+  /** A string as the user would set it or, if no such string exists, a description together with the parsed value. */
   readonly default: string | { readonly text: string; readonly value: T }
-  /** The value of an empty text, which is otherwise the same as unset. */
+  /** What an empty string means. Without this, an empty variable is treated as unset. */
   readonly empty?: T
   readonly description: string
   readonly parse: Parse<T>
@@ -60,223 +64,267 @@ const LOG_FORMATS = ['auto', 'text', 'json'] as const satisfies readonly LogForm
 const FIRST_FREE: HttpAddress = { kind: 'first-free', host: '127.0.0.1', port: 8080 }
 
 const define = <T>(variable: Variable<T>): Variable<T> => variable
-/** A variable without a default value. @param unset - what applies then */
+/**
+ * Defines a variable without a default value.
+ *
+ * @param unset - describes what happens when the variable is not set
+ */
 const optional = <T>({ unset = 'none', ...variable }: Omit<Variable<T>, 'default'> & { readonly unset?: string }) =>
   define<T | undefined>({ ...variable, default: { text: unset, value: undefined } })
 
-/** All variables, in the order of the documentation. `.env.example`, the README and the checks are made from them. */
+/** All variables. After a change, run `npm run docs:configuration` to regenerate `.env.example` and docs/configuration.md. */
 export const VARIABLES = {
   bootstrap: define({
     name: 'GP_BOOTSTRAP',
+    section: 'connections',
     default: 'false',
     description:
-      'whether this is a bootstrap node, through which others find each other; it needs no key and no database',
+      'Whether to run as a bootstrap node, which helps other nodes find each other. A bootstrap node needs no signing key and no database.',
     parse: parseBoolean,
   }),
   databaseUrl: optional({
     name: 'GP_DATABASEURL',
-    unset: 'embedded',
+    section: 'storage',
+    unset: 'embedded Postgres',
     description:
-      'URL of the Postgres database (15 or newer) for rows; without one, the node runs a Postgres of its own',
+      'Connection string of the Postgres database (version 15 or newer) that stores the prices. If it is not set, the node starts an embedded Postgres.',
     parse: parseDatabaseUrl,
     secrecy: 'url-password',
   }),
   listenAddresses: define({
     name: 'GP_CONNECTIONADDR',
+    section: 'connections',
     default: '/ip4/0.0.0.0/tcp/8000',
-    description: 'multiaddrs to listen on, comma-separated; port 0 is any free port',
+    description: 'Comma-separated multiaddrs on which to listen for other nodes. Port 0 picks any free port.',
     parse: parseListenAddresses,
   }),
   dialAddresses: define({
     name: 'GP_BOOTSTRAPADDR',
+    section: 'connections',
     default: { text: 'none', value: [] },
-    description: 'multiaddrs to join by, of a bootstrap or any other node, comma-separated, with or without /p2p/ID',
+    description:
+      'Comma-separated multiaddrs of the nodes to contact first, usually bootstrap nodes. The /p2p/PEER-ID suffix is optional.',
     parse: parseDialAddresses,
   }),
   join: optional({
     name: 'GP_JOIN',
+    section: 'connections',
     description:
-      'invitation to a network, gp1… or @FILE, which replaces GP_BOOTSTRAPADDR, GP_NETWORKKEY and all settings of the network',
+      'Invitation to a network (gp1…), or @FILE to read it from a file. It replaces GP_BOOTSTRAPADDR, GP_NETWORKKEY and all network settings.',
     parse: parseJoin,
     secrecy: 'whole',
   }),
   announceAddresses: define({
     name: 'GP_ANNOUNCEADDR',
-    default: { text: 'those it listens on', value: [] },
+    section: 'connections',
+    default: { text: 'the addresses it listens on', value: [] },
     description:
-      'multiaddrs at which other nodes reach this one, comma-separated: a public address, or a port that is forwarded',
+      'Comma-separated multiaddrs at which other nodes can reach this node, such as a public address or a forwarded port.',
     parse: parseAnnounceAddresses,
   }),
   minimumSigners: define({
     name: 'GP_MINIMUMSIGNERCOUNT',
+    section: 'network',
     default: '3',
-    description: 'distinct signers that make a quorum',
+    description: 'The quorum: how many different signers must sign a price before it is written.',
     parse: parseInteger({ from: 1, to: SIGNATURES_LIMIT }),
   }),
   intervalMs: define({
     name: 'GP_FETCHPRICEINTERVAL',
+    section: 'network',
     default: '600',
-    description: 'seconds between fetches, a whole number; also the length of a round',
+    description: 'Length of a round in whole seconds. Each signer fetches and proposes a price once per round.',
     parse: parseWholeSeconds,
   }),
   network: define({
     name: 'GP_NETWORK',
+    section: 'network',
     default: 'gossip-price',
-    description: 'name of the network; signatures made in one network are not valid in any other',
+    description: 'Name of the network. Signatures made in one network are not valid in any other.',
     parse: parseName,
   }),
   pairs: define({
     name: 'GP_PAIRS',
+    section: 'network',
     default: 'ETH-USD',
-    description: 'prices to sign, BASE-QUOTE, comma-separated',
+    description: 'Comma-separated pairs to sign, each written as BASE-QUOTE.',
     parse: parsePairs,
   }),
   source: define({
     name: 'GP_SOURCE',
+    section: 'network',
     default: 'coinbase',
-    description: `exchange whose prices are signed, of ${EXCHANGE_NAMES.join(', ')}, or several, comma-separated, for their median; uniswap-v3 for prices of the chain at GP_RPC; with GP_PRICEURL, any name`,
+    description: `Where prices come from: an exchange (${EXCHANGE_NAMES.join(', ')}), a comma-separated list of exchanges to use their median, or uniswap-v3 to read Ethereum through GP_RPC. With GP_PRICEURL, any name is allowed.`,
     parse: parseSources,
   }),
   priceUrl: optional({
     name: 'GP_PRICEURL',
+    section: 'source',
     unset: 'the exchange itself',
     description:
-      "URL of a price source that responds in the format of Coinbase's exchange rates; ?currency=BASE is added. With several exchanges, a base URL: the name and path of each are added",
+      "URL of a server to fetch prices from instead of the exchange. It must respond in the format of Coinbase's exchange rates; the node appends ?currency=BASE. With several exchanges, this is a base URL, and the node appends each exchange's name and path.",
     parse: parseHttpUrl,
     secrecy: 'url-password',
   }),
   rpc: optional({
     name: 'GP_RPC',
+    section: 'source',
     description:
-      'URL of an Ethereum server, or @FILE with it, for the source uniswap-v3 in place of GP_PRICEURL; members should use different ones',
+      'URL of an Ethereum RPC endpoint for the uniswap-v3 source, or @FILE to read it from a file. Use it instead of GP_PRICEURL. Each member should use a different provider.',
     parse: parseRpcUrl,
     secrecy: 'whole',
   }),
   quietPeriodMs: define({
     name: 'GP_QUIETPERIOD',
+    section: 'network',
     default: '30',
-    description: 'seconds without a new signature before a quorum is written',
+    description: 'Seconds to wait after the most recent signature before writing a price that has reached the quorum.',
     parse: parseSeconds,
   }),
   maximumSigners: define({
     name: 'GP_MAXIMUMSIGNERCOUNT',
+    section: 'network',
     default: '16',
-    description: 'signatures at which a statement takes no more',
+    description: 'Maximum number of signatures to collect for one price.',
     parse: parseInteger({ from: 1, to: SIGNATURES_LIMIT }),
   }),
   signers: define({
     name: 'GP_SIGNERS',
+    section: 'network',
     default: { text: 'anyone', value: createSignerSet([]) },
     description:
-      'addresses whose signatures count, comma-separated or @FILE; ADDRESS@FROM-TO limits one to a range of rounds',
+      'Comma-separated addresses whose signatures count, or @FILE to read them from a file. ADDRESS@FROM-TO limits a signer to a range of rounds. Without this list, anyone can sign and signatures prove nothing.',
     parse: parseSigners,
   }),
   maxDeviation: define({
     name: 'GP_MAXDEVIATION',
+    section: 'network',
     default: '1',
-    description: 'percent by which a price may differ from the price of this node and still be co-signed',
+    description: 'A node only co-signs a price that is within this many percent of a price it fetched itself.',
     parse: parsePercent,
   }),
   dataDir: define({
     name: 'GP_DATADIR',
+    section: 'storage',
     default: '.gossip-price/node',
-    description: 'directory for the data of the node: keys, pending rows, known peers, its own Postgres',
+    description: "Directory for the node's keys, signing history, pending rows, known peers and embedded Postgres.",
     parse: parsePath,
   }),
   privateKey: optional({
     name: 'GP_PRIVATEKEY',
-    description: 'signing key, 0x and 64 hexadecimal digits; with no key configured, one is made in GP_DATADIR',
+    section: 'key',
+    description:
+      'The signing key, as 0x followed by 64 hexadecimal digits. If no key is configured, the node creates one in GP_DATADIR.',
     parse: parsePrivateKey,
     secrecy: 'whole',
   }),
   keyFile: optional({
     name: 'GP_KEYFILE',
-    description: 'signing key in a keystore file, as geth and other wallets write it (Web3 Secret Storage, version 3)',
+    section: 'key',
+    description:
+      'Keystore file that contains the signing key, as written by geth and other wallets (Web3 Secret Storage, version 3).',
     parse: parseFile,
   }),
   keyPasswordFile: optional({
     name: 'GP_KEYPASSWORDFILE',
-    description: 'file with the password of GP_KEYFILE in its first line',
+    section: 'key',
+    description: 'File whose first line is the password for GP_KEYFILE.',
     parse: parseFile,
   }),
   remoteSigner: optional({
     name: 'GP_REMOTESIGNER',
-    description: 'URL of a Web3signer (eth1) that signs for this node: the key stays there',
+    section: 'key',
+    description: 'URL of a Web3signer (in eth1 mode) that holds the key and signs on behalf of this node.',
     parse: parseSecretUrl,
     secrecy: 'url-password',
   }),
   remoteSignerAddress: optional({
     name: 'GP_REMOTESIGNERADDRESS',
-    unset: 'that of its only key',
-    description: 'address of the key in GP_REMOTESIGNER; with it, the node starts while the signer is unavailable',
+    section: 'key',
+    unset: "the remote signer's only key",
+    description:
+      'Address of the key to use in GP_REMOTESIGNER. Setting it also lets the node start while the remote signer is unavailable.',
     parse: parseOneAddress,
   }),
   remoteSignerCertFile: optional({
     name: 'GP_REMOTESIGNERCERTFILE',
-    description: 'TLS client certificate for GP_REMOTESIGNER and its private key, in one PEM file',
+    section: 'key',
+    description: "PEM file with the TLS client certificate for GP_REMOTESIGNER and the certificate's private key.",
     parse: parseFile,
   }),
   networkKey: optional({
     name: 'GP_NETWORKKEY',
+    section: 'connections',
     description:
-      'key of a private libp2p network, 64 hexadecimal digits, or @FILE (a swarm.key); others cannot connect',
+      'Shared key of a private network: 64 hexadecimal digits, or @FILE (a swarm.key file also works). Nodes without the key cannot connect.',
     parse: parseNetworkKey,
     secrecy: 'whole',
   }),
   allowedPeers: define({
     name: 'GP_ALLOWPEERS',
+    section: 'connections',
     default: { text: 'anyone', value: [] },
-    description: 'peer ids that may connect, comma-separated',
+    description: 'Comma-separated peer ids that are allowed to connect.',
     parse: parsePeerIds,
   }),
   httpAddress: define({
     name: 'GP_HTTPADDR',
-    default: { text: 'first free port from 127.0.0.1:8080', value: FIRST_FREE },
+    section: 'http',
+    default: { text: '127.0.0.1, first free port from 8080', value: FIRST_FREE },
     empty: { kind: 'off' },
-    description: 'HOST:PORT of the HTTP API, which must then be free; set but empty, there is none',
+    description:
+      'HOST:PORT for the HTTP API and the dashboard. If you set it, that port must be free. An empty value turns both off.',
     parse: parseHttpAddress,
   }),
   httpHosts: define({
     name: 'GP_HTTPHOSTS',
+    section: 'http',
     default: { text: 'none', value: [] },
-    description: 'further host names for requests to the HTTP API, comma-separated, such as that of a reverse proxy',
+    description:
+      'Additional host names that the HTTP API accepts in requests, comma-separated, such as the name of a reverse proxy.',
     parse: parseHostNames,
   }),
   syncIntervalMs: define({
     name: 'GP_SYNCINTERVAL',
+    section: 'connections',
     default: '20',
-    description: 'seconds between requests to a connected peer for what this node missed',
+    description: 'Seconds between requests to a connected peer for anything that this node has missed.',
     parse: parseSeconds,
   }),
   historyMs: define({
     name: 'GP_HISTORY',
+    section: 'storage',
     default: 'all',
     description:
-      'committed history to take over from nodes with another database: off, all, or a number of days; none in an open network',
+      'How much history to copy from nodes that use a different database: off, all, or a number of days. Nothing is copied in an open network.',
     parse: parseHistory,
   }),
   stampServers: define({
     name: 'GP_TIMESTAMPURL',
+    section: 'timestamps',
     default: { text: 'none', value: [] },
-    description: `servers that confirm when each day was signed (RFC 3161), comma-separated, such as ${STAMP_SERVER}; accept their terms first`,
+    description: `Comma-separated RFC 3161 timestamp servers that confirm when each day was signed, for example ${STAMP_SERVER}. Accept their terms first.`,
     parse: parseList(parseHttpUrl),
   }),
   stampRoots: define({
     name: 'GP_TIMESTAMPROOTS',
+    section: 'timestamps',
     default: { text: 'only Sectigo and DigiCert', value: [] },
-    description: 'PEM file with the certificates of further time-stamp authorities',
+    description: 'PEM file with the certificates of additional timestamp authorities to trust.',
     parse: parseCertificates,
   }),
   logLevel: define({
     name: 'GP_LOGLEVEL',
+    section: 'logging',
     default: 'info',
-    description: 'lowest level to log: debug, info, warn or error',
+    description: 'Lowest level to log: debug, info, warn or error.',
     parse: parseOneOf(LOG_LEVELS),
   }),
   logFormat: define({
     name: 'GP_LOGFORMAT',
+    section: 'logging',
     default: 'auto',
-    description: 'text for people, json for machines; auto: text on a terminal and json otherwise',
+    description: 'Log format: text, json, or auto for text on a terminal and JSON otherwise.',
     parse: parseOneOf(LOG_FORMATS),
   }),
 }

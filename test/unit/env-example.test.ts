@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs'
 import { describe, it } from 'node:test'
 import { parseEnv } from 'node:util'
 import { loadConfig } from '../helpers/config-files.ts'
-import { renderEnvExample } from '../../src/cli/config.ts'
+import { renderEnvExample } from '../../src/config/documentation.ts'
 import { VARIABLES } from '../../src/config/variables.ts'
 
 const text = readFileSync(new URL('../../.env.example', import.meta.url), 'utf8')

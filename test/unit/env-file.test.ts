@@ -69,9 +69,9 @@ describe('an invalid line in .env', () => {
   })
 })
 
-describe('the example in docs/operations.md', () => {
+describe('the example in docs/configuration.md', () => {
   it('is parsed identically by Node and docker compose', () => {
-    const [, example = ''] = /```sh\n([^`]*a\$b[^`]*)```/.exec(textOf('docs/operations.md')) ?? []
+    const [, example = ''] = /```sh\n([^`]*a\$b[^`]*)```/.exec(textOf('docs/configuration.md')) ?? []
     const { env, problems, warnings } = read(example)
     assert.equal(env['GP_DATABASEURL'], 'postgres://prices:a$b@db.example.com/prices')
     assert.deepEqual([Object.keys(env).length, problems, warnings], [3, [], []])

@@ -1,0 +1,106 @@
+import { type Section, VARIABLES, type Variable } from './variables.ts'
+
+/** What the documentation shows of a variable. */
+type DocumentedVariable = Pick<Variable<unknown>, 'default' | 'description'> & { readonly name: string }
+
+interface DocumentedSection {
+  readonly title: string
+  readonly introduction?: string | undefined
+  readonly variables: readonly DocumentedVariable[]
+}
+
+const HEADINGS: Record<Section, Omit<DocumentedSection, 'variables'>> = {
+  network: {
+    title: 'Network settings',
+    introduction:
+      'These settings must be the same on every node of a network. In a network with members, they only supply the ' +
+      'initial values; after that, the members change them together with "gossip-price network change".',
+  },
+  connections: { title: 'Connections to other nodes' },
+  storage: { title: 'Database and data directory' },
+  source: { title: 'Access to the price source' },
+  key: { title: 'Signing key' },
+  http: { title: 'HTTP API and dashboard' },
+  timestamps: { title: 'Timestamps' },
+  logging: { title: 'Logging' },
+}
+
+const COMPOSE_SECTION: DocumentedSection = {
+  title: 'Docker Compose',
+  introduction: 'Only Docker Compose reads these variables.',
+  variables: [
+    {
+      name: 'POSTGRES_PASSWORD',
+      default: 'prices',
+      description:
+        'Password of the Postgres container. It only takes effect when the database volume is first created.',
+    },
+    {
+      name: 'COMPOSE_PROFILES',
+      default: { text: 'none', value: undefined },
+      description:
+        'Comma-separated profiles to enable: simulate uses simulated prices and needs no exchange, and monitoring adds ' +
+        'Prometheus and Grafana.',
+    },
+    { name: 'DASHBOARD_PORT', default: '8080', description: "Host port for node1's dashboard and HTTP API." },
+    { name: 'POSTGRES_PORT', default: '5431', description: 'Host port for Postgres.' },
+    { name: 'PROMETHEUS_PORT', default: '9090', description: 'Host port for Prometheus.' },
+    { name: 'GRAFANA_PORT', default: '3000', description: 'Host port for Grafana.' },
+    { name: 'GRAFANA_PASSWORD', default: 'prices', description: "Password of Grafana's admin user." },
+  ],
+}
+
+/** Values that `.env.example` suggests for variables without a default. */
+const EXAMPLE_VALUES: Readonly<Record<string, string>> = { COMPOSE_PROFILES: 'simulate' }
+
+const ENV_EXAMPLE_INTRODUCTION =
+  'Copy this file to .env and uncomment what you want to change. Docker Compose and every gossip-price command read ' +
+  '.env from the working directory. Variables that are set in the environment take precedence. Put single quotes around ' +
+  'values that contain $, # or \\.'
+
+/** Every variable, grouped as in `.env.example` and docs/configuration.md. */
+export function listSections(): readonly DocumentedSection[] {
+  const all = Object.values<Variable<unknown>>(VARIABLES)
+  const nodeSections = Object.entries(HEADINGS).map(([section, { title, introduction }]) => ({
+    title,
+    introduction,
+    variables: all.filter((variable) => variable.section === section),
+  }))
+  return [...nodeSections, COMPOSE_SECTION]
+}
+
+export function describeDefault(variable: DocumentedVariable): string {
+  return typeof variable.default === 'string' ? variable.default : variable.default.text
+}
+
+/** The lines of a Markdown table. */
+export function renderVariableTable(variables: readonly DocumentedVariable[]): readonly string[] {
+  const rows = variables.map((variable) => {
+    const defaultCell = typeof variable.default === 'string' ? `\`${variable.default}\`` : variable.default.text
+    return `| \`${variable.name}\` | ${defaultCell} | ${variable.description.replaceAll('|', '\\|')} |`
+  })
+  return ['| variable | default | meaning |', '| --- | --- | --- |', ...rows]
+}
+
+/** The contents of `.env.example`. Every assignment is commented out, so copying the file changes nothing. */
+export function renderEnvExample(): string {
+  const blocks = [formatComment(ENV_EXAMPLE_INTRODUCTION)]
+  for (const { title, introduction, variables } of listSections()) {
+    blocks.push(`# --- ${title} ---`)
+    if (introduction !== undefined) blocks.push(formatComment(introduction))
+    blocks.push(...variables.map(formatEnvEntry))
+  }
+  return `${blocks.join('\n\n')}\n`
+}
+
+function formatEnvEntry(variable: DocumentedVariable): string {
+  const description = formatComment(variable.description)
+  if (typeof variable.default === 'string') return `${description}\n# ${variable.name}=${variable.default}`
+  const example = EXAMPLE_VALUES[variable.name] ?? ''
+  return `${description}\n# Default: ${variable.default.text}.\n# ${variable.name}=${example}`
+}
+
+/** Wraps the text into comment lines of at most 120 characters. */
+function formatComment(text: string): string {
+  return [...text.matchAll(/\S.{0,117}(?=\s|$)/g)].map(([line]) => `# ${line}`).join('\n')
+}
