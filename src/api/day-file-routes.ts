@@ -24,7 +24,7 @@ const FILE_ROUTE = { problems: [404, 503], allowsOtherOrigins: true, hasEtag: tr
 export function dayFileRoutes(prices: PriceReader | undefined, view: NodeView): Routes {
   return withDefaults(FILE_ROUTE, {
     [`/${DAY_INDEX}`]: {
-      summary: 'All signed days, with the signed records that prove them',
+      summary: 'The index of all signed days, with the signed records that prove them',
       content: { schema: 'DayIndex' },
       cost: EXPENSIVE,
       async handle() {
@@ -37,7 +37,8 @@ export function dayFileRoutes(prices: PriceReader | undefined, view: NodeView): 
       },
     },
     '/v1/days/{pair}/{day}': {
-      summary: 'The price of each round of a signed day, which never changes. The index proves its record',
+      summary:
+        'The price of each round on one signed day. The file never changes, and `/v1/days/index.json` proves its record',
       content: { schema: 'DayFile' },
       async handle(request) {
         const { pair = '', day: name = '' } = request.parameters
@@ -51,7 +52,7 @@ export function dayFileRoutes(prices: PriceReader | undefined, view: NodeView): 
       },
     },
     [`/${STAMP_LIST}`]: {
-      summary: 'The days whose record has a time-stamp, oldest first',
+      summary: 'The days whose record has a timestamp, oldest first',
       content: { schema: 'StampedDays' },
       async handle() {
         const days = await requireTable(prices).stamps.days()
@@ -59,7 +60,7 @@ export function dayFileRoutes(prices: PriceReader | undefined, view: NodeView): 
       },
     },
     [`/${STAMPS}/{stamp}`]: {
-      summary: 'The signed record of a day as it was stamped (.json), or its time-stamp (.tsr, RFC 3161)',
+      summary: "A day's RFC 3161 timestamp (.tsr), or the signed record exactly as it was timestamped (.json)",
       content: { schema: 'SignedRecord' },
       async handle(request) {
         const [name = '', kind] = request.parameters.stamp?.split('.') ?? []
@@ -72,7 +73,8 @@ export function dayFileRoutes(prices: PriceReader | undefined, view: NodeView): 
       },
     },
     [`/${VERSIONS}`]: {
-      summary: 'All versions of the network with their signatures, oldest first; none if it is configured by variables',
+      summary:
+        "Every signed version of the network's members and settings, oldest first. Empty for a statically configured network",
       content: { schema: 'NetworkVersions' },
       problems: [],
       cost: EXPENSIVE,

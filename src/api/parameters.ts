@@ -72,73 +72,82 @@ export const LARGEST_PAGE = 500
 
 /** All parameters of requests, by name. */
 export const PARAMETERS = {
-  id: textOf('Id of a statement, or its first digits: 0x and 6 to 64 hexadecimal digits, in lower or upper case', {
+  id: textOf('The id of a statement, or a prefix of it: 0x followed by 6 to 64 hexadecimal digits, in either case', {
     expected: '0x and 64 hexadecimal digits, or the first 6 or more of them',
     pattern: '^0x[0-9a-fA-F]{6,64}$',
   }),
   // Lasts until the year 2286 with rounds of one second.
-  round: wholeNumber('Number of a round', { minimum: 0, maximum: 9_999_999_999 }),
+  round: wholeNumber('The round number', { minimum: 0, maximum: 9_999_999_999 }),
   pair: textOf(PAIR.description, { expected: 'BASE-QUOTE in capitals, as ETH-USD', pattern: PAIR.pattern }),
-  day: textOf('A day in UTC; in networks of simulated prices, its number', {
-    expected: 'a day and .json, as 2026-01-31.json',
-    pattern: String.raw`^(?:\d{4}-\d\d-\d\d|\d{1,9})\.json$`,
-  }),
-  stamp: textOf('A day in UTC', {
+  day: textOf(
+    "A UTC day followed by .json, for example 2026-01-31.json. In a simulated network, use the day's number",
+    {
+      expected: 'a day and .json, as 2026-01-31.json',
+      pattern: String.raw`^(?:\d{4}-\d\d-\d\d|\d{1,9})\.json$`,
+    },
+  ),
+  stamp: textOf('A UTC day followed by .tsr or .json, for example 2026-01-31.tsr', {
     expected: 'a day and .json or .tsr, as 2026-01-31.tsr',
     pattern: String.raw`^(?:\d{4}-\d\d-\d\d|\d{1,9})\.(?:json|tsr)$`,
   }),
   from: moment(
-    'Prices observed, or rounds that start, at or after: a day, which starts in UTC, or a time with Z or an offset',
+    'The start of the range (inclusive): a UTC day, or a time with Z or an offset. Prices are selected by when they were observed, and rounds by when they start',
   ),
   to: moment(
-    'Prices observed, or rounds that start, before: a day, which starts in UTC and is not included, or a time with Z or an offset; not before `from`',
+    'The end of the range (exclusive): a UTC day, or a time with Z or an offset. It must not be earlier than `from`',
   ),
-  time: moment('The price of this moment is the last one that was observed before or at it'),
-  maxAgeMs: wholeNumber('The greatest age of that price at that time, milliseconds; by default two rounds', {
+  time: moment('The time to look up. The result is the last price observed at or before it'),
+  maxAgeMs: wholeNumber('How old the price may be at the requested time, in milliseconds. The default is two rounds', {
     minimum: 0,
     maximum: 1e12,
   }),
   timezone: {
-    description: 'Where days begin and end: UTC, or the name of an IANA time zone. `from` and `to` are such days',
+    description:
+      'The time zone in which days start and end: UTC or an IANA name. `from` and `to` are days in this time zone',
     schema: { type: 'string', default: 'UTC', examples: ['Asia/Tokyo'] },
     expected: TIME_ZONE_TEXT,
     read: (text) => (isTimeZone(text) ? text : undefined),
   },
   hours: {
-    description: 'Only the rounds that begin in these hours of each day, in the time zone',
+    description: 'Include only the rounds that start within these hours of each day, in `timezone`',
     schema: { type: 'string', pattern: String.raw`^\d\d:\d\d-\d\d:\d\d$`, examples: ['15:00-16:00'] },
     expected: HOURS_TEXT,
     read: readHours,
   },
   proposer: {
-    description: 'Address of the proposer: in lower case, in upper case, or with a correct checksum (EIP-55)',
+    description:
+      'Include only prices that this address proposed. It must be all lowercase, all uppercase, or have a valid EIP-55 checksum',
     schema: { type: 'string', pattern: '^0x[0-9a-fA-F]{40}$' },
     expected: '0x and 40 hexadecimal digits',
     read: parseAddress,
     hint: (text) => (parseAddress(text.toLowerCase()) === undefined ? undefined : 'its checksum (EIP-55) is wrong'),
   },
-  limit: wholeNumber('How many at most', { minimum: 1, maximum: LARGEST_PAGE, default: DEFAULT_LIMIT }),
-  cursor: textOf('The `next` of the previous page', {
+  limit: wholeNumber('The maximum number of items per page', {
+    minimum: 1,
+    maximum: LARGEST_PAGE,
+    default: DEFAULT_LIMIT,
+  }),
+  cursor: textOf('The `next` value from the previous page', {
     expected: NOT_A_CURSOR,
     minLength: 1,
     maxLength: 200,
     pattern: '^[A-Za-z0-9_-]+$',
   }),
   proof: {
-    description: 'Whether to add the proof of the price of each round',
+    description: 'Whether to include a proof with each price',
     schema: { type: 'boolean', default: false },
     expected: 'true or false',
     read: (text) => (text === 'true' || text === 'false' ? text === 'true' : undefined),
   },
   format: {
     description:
-      'csv: comma-separated values with a header line (RFC 4180), for programs; xlsx: an Excel workbook, which has all rows of the range and not a page',
+      'The response format. `csv` is RFC 4180 with a header row. `xlsx` is an Excel workbook that contains the whole range instead of one page',
     schema: { type: 'string', enum: FORMATS, default: 'json' },
     expected: FORMATS.join(' or '),
     read: (text) => FORMATS.find((format) => format === text),
   },
   lastEventId: textOf(
-    'Like the header Last-Event-ID, for clients that cannot send headers; the header takes precedence',
+    'An alternative to the Last-Event-ID header, for clients that cannot set headers. The header takes precedence',
     { expected: 'at most 80 characters', maxLength: 80 },
   ),
 } as const satisfies Readonly<Record<string, Parameter<unknown>>>

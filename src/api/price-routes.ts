@@ -17,7 +17,7 @@ export function priceRoutes(prices: PriceReader | undefined, view: NodeView): Ro
   const lists = new ListResponses()
   return withDefaults(TABLE_ROUTE, {
     '/v1/prices/latest': {
-      summary: 'The price now: the newest undisputed round of each pair',
+      summary: 'The current price of each pair, from its newest round with an undisputed price',
       query: ['pair', 'proof', 'format'],
       content: { schema: 'Latest' },
       handle: lists.handler('latest', ROUND_COLUMNS, async ({ pair, proof = false }) => {
@@ -27,7 +27,8 @@ export function priceRoutes(prices: PriceReader | undefined, view: NodeView): Ro
       }),
     },
     '/v1/prices/provisional': {
-      summary: 'Statements that a quorum signed and that are not written yet, newest observed first, with their proofs',
+      summary:
+        'Prices that a quorum has signed but that are not in the database yet, with proofs, most recently observed first',
       query: ['pair'],
       content: { schema: 'Provisional' },
       problems: [404],
@@ -62,8 +63,7 @@ export function priceRoutes(prices: PriceReader | undefined, view: NodeView): Ro
       }),
     },
     '/v1/rounds/signed': {
-      summary:
-        'The price of each round of signed days, newest day first, with the signed records that prove all of them',
+      summary: 'The price of every round on signed days, newest day first, with the signed records that prove them',
       query: ['pair', 'from', 'to', 'limit', 'cursor'],
       required: ['pair'],
       content: { schema: 'SignedRounds' },
@@ -80,7 +80,7 @@ export function priceRoutes(prices: PriceReader | undefined, view: NodeView): Ro
     },
     '/v1/prices/daily': {
       summary:
-        'Open, high, low, close and mean of each day, newest first. A price belongs to the day in which its round begins',
+        'Daily open, high, low, close and mean prices, newest first. A round belongs to the day on which it starts',
       query: ['pair', 'from', 'to', 'timezone', 'hours', 'format'],
       required: ['pair'],
       content: { schema: 'Days' },
@@ -92,7 +92,7 @@ export function priceRoutes(prices: PriceReader | undefined, view: NodeView): Ro
       }),
     },
     '/v1/prices/signed-days': {
-      summary: 'The days of which the signers have signed a record, newest first',
+      summary: 'The days that have a signed record, newest first',
       query: ['from', 'to'],
       content: { schema: 'SignedDays' },
       problems: [404],
@@ -109,7 +109,7 @@ export function priceRoutes(prices: PriceReader | undefined, view: NodeView): Ro
       },
     },
     '/v1/prices': {
-      summary: 'All committed statements, newest observed first',
+      summary: 'The rows of the prices table, one per signer per round, most recently observed first',
       query: ['pair', 'from', 'to', 'proposer', 'proof', 'format', 'limit', 'cursor'],
       content: { schema: 'PricePage' },
       handle: lists.handler('prices', PRICE_COLUMNS, async (parameters) => {

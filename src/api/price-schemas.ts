@@ -1,37 +1,42 @@
 import { Schema, boolean, constant, count, hash, matching, object, record, ref, string, text } from './json-schema.ts'
 
-export const id = hash('EIP-712 digest of the statement')
-export const address = matching('^0x[0-9a-f]{40}$').describe('Ethereum address, lower case')
-export const PAIR = { pattern: '^[A-Z0-9]{1,16}-[A-Z0-9]{1,16}$', description: 'BASE-QUOTE, such as ETH-USD' }
+export const id = hash('The id of the statement, which is its EIP-712 hash')
+export const address = matching('^0x[0-9a-f]{40}$').describe('An Ethereum address, in lowercase')
+export const PAIR = {
+  pattern: '^[A-Z0-9]{1,16}-[A-Z0-9]{1,16}$',
+  description: 'The pair as BASE-QUOTE, for example ETH-USD',
+}
 export const pair = matching(PAIR.pattern).describe(PAIR.description)
-export const round = count('floor(time of observation / interval)')
+export const round = count(
+  'The round number: the Unix time of the observation divided by the round length, rounded down',
+)
 export const decimal = matching('^(0|[1-9][0-9]{0,17})(\\.[0-9]{1,19})?$').describe(
-  'Exact decimal text, in quote units for one base unit',
+  'The price of one unit of the base asset, as an exact decimal string',
 )
 export const time = new Schema<string>({
   type: 'string',
   pattern: '^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}\\.[0-9]{3}Z$',
-  description: 'RFC 3339 in UTC, to the millisecond',
+  description: 'An RFC 3339 time in UTC, with milliseconds',
   format: 'date-time',
 })
 export const milliseconds = (description: string): Schema<number> =>
-  new Schema({ type: 'integer', description: `${description}, milliseconds` })
-export const intervalMs = milliseconds('Length of a round')
-const signature = matching('^0x[0-9a-f]{128}1[bc]$').describe('r, s, v; 65 bytes, s in the lower half')
+  new Schema({ type: 'integer', description: `${description} (milliseconds)` })
+export const intervalMs = milliseconds('The length of a round')
+const signature = matching('^0x[0-9a-f]{128}1[bc]$').describe('A canonical (low s) signature of 65 bytes: r, s and v')
 export const signatures = object({ signer: address, signature }).list()
-const uint = matching('^[0-9]{1,78}$').describe('Unsigned integer as decimal text')
-const next = string.orNull('The cursor of the next page; null after the last')
+const uint = matching('^[0-9]{1,78}$').describe('An unsigned integer, as a decimal string')
+const next = string.orNull('Pass this as `cursor` to get the next page. Null on the last page')
 const typeMembers = object({ name: string, type: string }).list()
-const path = hash('32 bytes').list()
-const ids = id.list('The undisputed statements of the round, in order of price and id')
-const dayNumber = count('Days since 1970 in UTC; in networks of simulated prices, a day has 60 rounds')
+const path = hash('A 32-byte hash').list()
+const ids = id.list("The ids of the round's undisputed statements, sorted by price and then by id")
+const dayNumber = count('The number of UTC days since 1970. In a simulated network, a day lasts 60 rounds')
 
-const DayRecord = object('What the signers sign after a day, as EIP-712 typed data', {
+const DayRecord = object('The record that the signers sign after a day has ended, as EIP-712 typed data', {
   network: string,
   day: dayNumber,
-  prices: hash('Merkle root over all rounds of all pairs'),
-  closes: id.list('The last price of each pair'),
-  history: hash('Merkle root over the ids of earlier records; zeros without any'),
+  prices: hash("The Merkle root of the day's rounds, for all pairs"),
+  closes: id.list('The id of the closing price of each pair'),
+  history: hash('The Merkle root of the ids of earlier records, or all zeros if there are none'),
 })
 const dayRecord = ref('DayRecord', DayRecord)
 const SignedRecord = object({ record: dayRecord, signatures })
@@ -39,60 +44,71 @@ const signedRecord = ref('SignedRecord', SignedRecord)
 /** How a record proves that of a day. */
 const provenRecord = {
   record: dayRecord,
-  historyPath: path.describe('From the record to the history of the signed one; empty if they are the same'),
+  historyPath: path.describe(
+    'The Merkle path from `record` to the `history` of the signed record. Empty if they are the same record',
+  ),
 }
 
-const pairPath = path.describe('From the root over all rounds of the pair to `prices` of the record')
+const pairPath = path.describe("The Merkle path from the root of the pair's rounds to the record's `prices`")
 const signedRounds = object({
   round,
   ids,
   price: object({ price: uint, observedAt: uint, source: string, proposer: address }).orNull(
-    'The price of the round, as in its typed data: the lower middle one of `ids`; null without one',
+    "The signed fields of the round's price, which is the middle entry of `ids` (the lower one if there are two). Null if the round has no price",
   ),
-}).list('All of the day, ascending')
+}).list('Every round of the day, in ascending order')
 
 const PriceDay = object({
   ids,
-  path: path.describe('From the leaf of the round to `prices` of the record'),
+  path: path.describe("The Merkle path from the round's leaf to the record's `prices`"),
   ...provenRecord,
-  signed: signedRecord.describe('The newest record that contains that of the day, or the same'),
-  stamp: object('The time-stamp of the earliest stamped record that is that of the day, or contains it', {
-    text: text('What was stamped: a SignedRecord as JSON'),
-    token: text('The answer of the authority (RFC 3161), in base64'),
-    historyPath: path.describe('From the record to the history of the stamped one; empty if they are the same'),
-  }).optional(),
+  signed: signedRecord.describe(
+    "The newest signed record whose history includes the day's record, or the day's record itself",
+  ),
+  stamp: object(
+    "The earliest timestamp that covers the day's record, either directly or through the history of a later record",
+    {
+      text: text('The text that was timestamped: a SignedRecord as JSON'),
+      token: text("The timestamp authority's RFC 3161 response, in base64"),
+      historyPath: path.describe(
+        'The Merkle path from `record` to the `history` of the timestamped record. Empty if they are the same record',
+      ),
+    },
+  ).optional(),
 }).describe(
-  'The signed record of the day, which proves that the price was made at its time and is, or is not, that of its round',
+  "The signed record of the price's day. It proves that the price was not signed later, and shows whether it is the price of its round",
 )
 
 const Proof = object({
   id,
-  network: text('Name of the network'),
-  typedData: object('EIP-712 typed data, as wallet libraries take it; integers are decimal text', {
+  network: text('The name of the network'),
+  typedData: object('EIP-712 typed data, in the format that wallet libraries accept. Integers are decimal strings', {
     domain: object({
       name: constant('gossip-price'),
       version: constant('1'),
-      salt: hash('keccak256 of the name of the network'),
+      salt: hash('The keccak256 hash of the network name'),
     }),
     types: object({ EIP712Domain: typeMembers, Price: typeMembers }),
     primaryType: constant('Price'),
     message: object({
       pair,
-      price: uint.describe('The price times 10^18'),
+      price: uint.describe('The price multiplied by 10^18'),
       round: uint,
-      observedAt: uint.describe('Milliseconds since the Unix epoch'),
+      observedAt: uint.describe('When the price was observed, in milliseconds since the Unix epoch'),
       source: string,
       proposer: address,
     }),
   }),
-  signatures: signatures.describe('In ascending order of signer'),
+  signatures: signatures.describe('The signatures over the id, sorted by signer address'),
   signedDay: ref('PriceDay', PriceDay).optional(),
 }).describe(
-  'Proves without trust in this server that a quorum accepted the price: the id is the digest of typedData. Without signedDay it does not prove that the price is the median of its round, from which it may differ by the permitted deviation',
+  'Proof that a quorum signed the price, which you can verify without trusting this server. The id is the hash of `typedData`. Only `signedDay` can prove that this is the median of its round; without it, the price may differ from the median by up to the permitted deviation',
 )
 const proof = ref('Proof', Proof)
 
-const provisional = constant(true).describe('The row is not written yet, and the slot can still be disputed')
+const provisional = constant(true).describe(
+  'Present if the price has a quorum but has not been written yet. It can still become disputed',
+)
 /** What an object has in addition from the quorum of a statement until its row is written. */
 export const whileProvisional = { provisional: provisional.optional(), proof: proof.optional() }
 
@@ -101,64 +117,75 @@ export const proposal = {
   pair,
   price: decimal,
   round,
-  observedTime: time.describe('When the proposer observed the price; signed'),
-  source: text('Price source'),
+  observedTime: time.describe('When the proposer observed the price. The signatures cover this time'),
+  source: text('Where the price came from, for example coinbase'),
   proposer: address,
 }
-const statementFields = { id, network: text('Name of the network'), ...proposal }
+const statementFields = { id, network: text('The name of the network'), ...proposal }
 
 const priceFields = {
   ...statementFields,
-  signers: address.list('Ascending'),
-  signerCount: count('Number of signers'),
-  lastSignedTime: time.describe('When the last signature was added, on the clock of the writer; informative'),
-  createdTime: time.describe('When the row was written, on the clock of the database; informative'),
-  disputed: boolean.describe('Another statement of its slot reached a quorum too: do not rely on either'),
+  signers: address.list('The addresses that signed it, in ascending order'),
+  signerCount: count('The number of signatures'),
+  lastSignedTime: time.describe(
+    'When the last signature was added, according to the node that wrote the row. Not signed',
+  ),
+  createdTime: time.describe('When the row was written, according to the database. Not signed'),
+  disputed: boolean.describe(
+    'Whether this statement does not count, because a conflicting one from the same proposer also reached a quorum, or because the signed record of its day leaves it out. If so, do not rely on it',
+  ),
 }
 
 /** A round with its median statement. */
 const roundFields = {
   pair,
   round,
-  price: decimal.describe('The price of the round: the (lower) middle one of its undisputed statements'),
-  id: id.describe('Of the statement with this price; its proof is at /v1/prices/{id}'),
-  time: time.describe('When this price was observed; signed'),
+  price: decimal.describe(
+    'The price of the round: the median of its undisputed statements, or the lower of the middle two',
+  ),
+  id: id.describe('The id of the statement with this price. Its proof is at `/v1/prices/{id}`'),
+  time: time.describe('When this price was observed. The signatures cover this time'),
   final: boolean.describe(
-    'Whether no further statement of the round can reach a quorum; until then the price may change',
+    "Whether the time for signing and writing the round's prices has passed. Until then, the price can change",
   ),
 }
-const median = decimal.describe('Exact: the middle price, or the mean of the two middle ones, which nobody signed')
+const median = decimal.describe(
+  'The exact arithmetic median. With an even number of prices, it is the mean of the middle two, which nobody signed',
+)
 
-const Price = object('A committed statement: what one proposer observed and a quorum signed', {
-  ...priceFields,
-  proof: proof.optional(),
-})
+const Price = object(
+  'A committed statement: a price that one signer proposed, a quorum signed, and a node wrote to the database',
+  {
+    ...priceFields,
+    proof: proof.optional(),
+  },
+)
 export const price = ref('Price', Price)
 const Round = object('The price of a round', {
   ...roundFields,
-  startTime: time,
-  endTime: time,
+  startTime: time.describe('When the round starts'),
+  endTime: time.describe('When the round ends'),
   median,
-  prices: decimal.list('One of each of the proposers, in their order'),
-  proposers: address.list('Ascending'),
-  signers: address.list('Who has signed the price, ascending'),
+  prices: decimal.list("Each proposer's price, in the same order as `proposers`"),
+  proposers: address.list('The signers whose proposals count in this round, in ascending order'),
+  signers: address.list('The addresses that signed the price of the round, in ascending order'),
   proof: proof.optional(),
 })
 
 /** The prices of a day, in the order of the columns of CSV and spreadsheets. */
 export const dayFields = {
-  day: new Schema<string>({ type: 'string', description: 'In the time zone', format: 'date' }),
+  day: new Schema<string>({ type: 'string', description: 'The day, in the requested time zone', format: 'date' }),
   pair,
-  open: decimal.orNull('The first price; null, like the others, for a day without a price'),
-  high: decimal.orNull('The highest price of a round; single proposals can be higher'),
-  low: decimal.orNull('The lowest price of a round; single proposals can be lower'),
-  close: decimal.orNull('The last price'),
-  mean: decimal.orNull('Of the prices of all rounds, rounded to 18 decimals'),
-  rounds: count('Number of rounds with a price'),
-  missing: count('Number of final rounds without a price'),
-  final: boolean.describe('Whether all rounds of the day are final; never for today'),
-  closeId: id.orNull('Of the statement with the last price; its proof is at /v1/prices/{id}'),
-  signed: boolean.describe('Whether the signers have signed which prices all rounds of the day have'),
+  open: decimal.orNull("The day's first price. This and the other prices are null if the day has no price"),
+  high: decimal.orNull('The highest price of any round. Individual proposals can be higher'),
+  low: decimal.orNull('The lowest price of any round. Individual proposals can be lower'),
+  close: decimal.orNull("The day's last price"),
+  mean: decimal.orNull("The average of the rounds' prices, rounded to 18 decimals"),
+  rounds: count('The number of rounds that have a price'),
+  missing: count('The number of final rounds that have no price'),
+  final: boolean.describe('Whether every round of the day is final. Always false for today'),
+  closeId: id.orNull('The id of the statement with the closing price. Its proof is at `/v1/prices/{id}`'),
+  signed: boolean.describe('Whether signed records cover every round of the day, so that its prices can never change'),
 }
 
 /** JSON Schemas of committed prices. */
@@ -167,34 +194,34 @@ export const PRICE_SCHEMAS = {
   Proof,
   ProvedPrice: object('A committed statement with its proof', { ...priceFields, proof }),
   Provisional: object({
-    prices: object('What one proposer observed and a quorum signed', { ...statementFields, provisional, proof }).list(
-      'Newest observed first',
-    ),
+    prices: object('A price that one signer proposed and a quorum signed', {
+      ...statementFields,
+      provisional,
+      proof,
+    }).list('The statements, most recently observed first'),
   }),
-  PricePage: object({ prices: price.list('Newest observed first'), next }),
+  PricePage: object({ prices: price.list('The statements, most recently observed first'), next }),
   Latest: object({
     network: string,
     simulated: boolean.describe('Whether the prices are simulated'),
-    latest: object('The price of a pair now', {
+    latest: object('The current price of a pair', {
       ...roundFields,
       median,
-      observedTime: time.describe('The newest of its prices'),
-      prices: price.list('Newest observed first; none is disputed'),
+      observedTime: time.describe("When the most recent of the round's prices was observed"),
+      prices: price.list('The undisputed statements of the round, most recently observed first'),
       proof: proof.optional(),
-    }).list('The newest round of each pair that has an undisputed price'),
+    }).list('For each pair, the newest round that has an undisputed price'),
   }),
-  PriceAt: object('The last price that was observed before or at the requested time', {
+  PriceAt: object('The last price observed at or before the requested time', {
     ...roundFields,
-    final: boolean.describe(
-      'Whether all rounds up to the requested time are final; until then another price may follow',
-    ),
+    final: boolean.describe('Whether every round up to the requested time is final. Until then, the result can change'),
     median,
     proof,
   }),
   Days: object({
-    timezone: text('Where the days begin and end'),
-    days: object(dayFields).list('Newest first; all from the first price to today'),
-    hours: string.optional('Those that were asked for, as 15:00-16:00'),
+    timezone: text('The time zone in which the days start and end'),
+    days: object(dayFields).list('The days, newest first. By default, every day from the first price until today'),
+    hours: string.optional('The requested hours, for example 15:00-16:00'),
   }),
   SignedDays: object({
     network: string,
@@ -202,37 +229,41 @@ export const PRICE_SCHEMAS = {
       day: dayNumber,
       startTime: time,
       endTime: time,
-      id: hash('EIP-712 digest of the record that the signers signed of the day'),
-    }).list('Newest first'),
-    overdue: object({ startTime: time, endTime: time, reason: text('The end of a sentence') }).orNull(
-      'The last day that should be signed, and is not',
-    ),
+      id: hash("The EIP-712 hash of the day's signed record"),
+    }).list('The signed days, newest first'),
+    overdue: object({
+      startTime: time,
+      endTime: time,
+      reason: text('Why the day is not signed, as a human-readable phrase'),
+    }).orNull('The most recent day that should have been signed by now but is not. Null if there is none'),
   }),
   DayRecord,
   SignedRecord,
   PriceDay,
   DayFile: object({ record: dayRecord, pairPath, rounds: signedRounds }),
-  StampedDays: text('A day in UTC, as 2026-01-31').list(),
+  StampedDays: text('A UTC day, for example 2026-01-31').list(),
   DayIndex: object({
     network: string,
     intervalMs,
-    pairs: pair.list('All that the network had on these days, also without a price; ascending'),
-    signed: signedRecord.list('The newest record, and those that its `history` does not contain, newest first'),
+    pairs: pair.list(
+      'Every pair that the network had on these days, including pairs without a price, in ascending order',
+    ),
+    signed: signedRecord.list('The newest record, and any records that its `history` does not include, newest first'),
     days: record(
-      'The ids of all records by day. Those that are not in `signed` are the `history` of the newest one',
-      hash('EIP-712 digest of the record'),
+      "The id of each record, keyed by day. The records that are not in `signed` make up the newest record's `history`",
+      hash('The EIP-712 hash of the record'),
     ),
   }),
   SignedRounds: object({
     days: object({
       ...provenRecord,
-      signedBy: count('The place in `signed` of the record that proves this one'),
+      signedBy: count("The index in `signed` of the record that proves this day's record"),
       pairPath,
       rounds: signedRounds,
-    }).list('Newest first'),
-    signed: signedRecord.list(),
+    }).list('The signed days, newest first'),
+    signed: signedRecord.list('The signed records that prove these days'),
     next,
   }),
   Round,
-  RoundPage: object({ rounds: ref('Round', Round).list('Newest first'), next }),
+  RoundPage: object({ rounds: ref('Round', Round).list('The rounds, newest first'), next }),
 }

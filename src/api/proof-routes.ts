@@ -17,7 +17,7 @@ export function proofRoutes(prices: PriceReader | undefined): Routes {
 
   return withDefaults(TABLE_ROUTE, {
     '/v1/prices/at': {
-      summary: 'The price at a moment, with its proof: the last one that was observed before or at it',
+      summary: 'The last price observed at or before a given time, with its proof',
       query: ['pair', 'time', 'maxAgeMs'],
       required: ['pair', 'time'],
       content: { schema: 'PriceAt' },
@@ -32,7 +32,7 @@ export function proofRoutes(prices: PriceReader | undefined): Routes {
       },
     },
     '/v1/prices/{id}': {
-      summary: 'A committed statement with its proof',
+      summary: 'One signed price with its proof',
       content: { schema: 'ProvedPrice' },
       async handle(request) {
         const price = await requestedPrice(request)
@@ -41,7 +41,7 @@ export function proofRoutes(prices: PriceReader | undefined): Routes {
       },
     },
     '/v1/prices/{id}/calldata': {
-      summary: 'The data of a transaction that submits a committed statement to a feed contract',
+      summary: 'The calldata that submits this price to a feed contract',
       content: { type: 'text/plain' },
       problems: [...TABLE_ROUTE.problems, 409],
       async handle(request) {
@@ -52,7 +52,8 @@ export function proofRoutes(prices: PriceReader | undefined): Routes {
       },
     },
     '/v1/prices/{id}/past': {
-      summary: 'The proof of the price of a round of a signed day, for GossipPrice.pastPrice in a contract',
+      summary:
+        'Proof that this was the price of its round on a signed day, encoded for `GossipPrice.pastPrice` in a contract',
       content: { type: 'text/plain' },
       problems: [...TABLE_ROUTE.problems, 409],
       async handle(request) {
@@ -64,7 +65,7 @@ export function proofRoutes(prices: PriceReader | undefined): Routes {
       },
     },
     '/v1/prices/{id}/receipt': {
-      summary: 'An HTML file that shows a committed statement, and verifies itself without a connection',
+      summary: 'A receipt: an HTML file that displays this price and verifies it offline',
       content: { type: 'text/html' },
       async handle(request) {
         const { attestation, excluded } = await requestedPrice(request)
