@@ -1,7 +1,19 @@
 import assert from 'node:assert/strict'
 import { type ChildProcessByStdio, execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { chmod, chown, mkdir, mkdtemp, readFile, readdir, rm, stat, symlink, writeFile } from 'node:fs/promises'
+import {
+  appendFile,
+  chmod,
+  chown,
+  mkdir,
+  mkdtemp,
+  readFile,
+  readdir,
+  rm,
+  stat,
+  symlink,
+  writeFile,
+} from 'node:fs/promises'
 import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -203,6 +215,15 @@ describe('the embedded Postgres', () => {
       code: 'start-failed',
       message: /postgres\.log:\n.*unrecognized configuration parameter "no_such_setting"/,
     })
+  })
+
+  it('keeps no files in /dev/shm, even if the data directory is configured to', async (t) => {
+    const directory = await preparedDirectory(t)
+    // What initdb wrote for existing data directories.
+    await appendFile(join(directory, 'data', 'postgresql.conf'), 'dynamic_shared_memory_type = posix\n')
+    const { url } = await start(t, directory)
+    assert.deepEqual(await query(url, 'SHOW dynamic_shared_memory_type'), [{ dynamic_shared_memory_type: 'mmap' }])
+    assert.notDeepEqual(await readdir(join(directory, 'data', 'pg_dynshmem')), [])
   })
 
   it('names the command that keeps the rows of another major version, and copies them after it', async (t) => {

@@ -91,6 +91,8 @@ const SETTINGS = {
   // A cluster of 64 nodes, each of which writes on one connection and listens on another, and room for people.
   max_connections: '160',
   shared_buffers: '32MB',
+  // By default this memory is in /dev/shm, where systemd's RemoveIPC deletes a user's files when the user logs out.
+  dynamic_shared_memory_type: 'mmap',
   // Some rows a minute need no helper processes, nor a gigabyte of log to replay.
   io_method: 'sync',
   max_wal_size: '128MB',
