@@ -1,11 +1,20 @@
 import { waitAtMost } from '../lib/async.ts'
-import type { PriceRow, PriceTable, RoundRange, TableContents, WriteOutcome } from './consensus/price-rows.ts'
+import {
+  type PriceRow,
+  type PriceTable,
+  type RoundRange,
+  type TableContents,
+  TableUnavailableError,
+  type WriteOutcome,
+  type WriteResult,
+} from './consensus/price-rows.ts'
 import { KEPT_MS, LOST_AT_ONCE, type PendingRows } from './consensus/pending-rows.ts'
 import { DAY_MS } from '../lib/moment.ts'
 import { RecentMap } from '../lib/recent-map.ts'
 import type { Hex } from '../protocol/hex.ts'
 import type { NetworkConstants } from '../protocol/network.ts'
 import { type Attestation, type Round, type StatementId, roundAt } from '../protocol/statement.ts'
+import { DeferredRows } from './deferred-rows.ts'
 import { TableOutage, type TableOutageComponents } from './table-outage.ts'
 import type { KnownRow, TableEvent } from './events.ts'
 
@@ -45,9 +54,12 @@ const ASK_DELAY_MS = 400
 export const RECENT_ROUNDS = 3
 /** More than the table has of the last rounds, which it is asked for again and again: about two megabytes. */
 const REPORTED_LIMIT = 16_384
+/** While this many rows are deferred, no old rows are loaded from the disk or from peers, which limits memory. */
+export const DEFERRED_LIMIT = 2_000
 
 /**
- * Writes rows to the table, each when it is this node's turn, and retries for as long as the table is unavailable.
+ * Writes rows to the table, each when it is this node's turn, and retries for as long as the table is unavailable. Rows that the
+ * table rejects for a fixable reason wait separately, in {@link DeferredRows}, so that they don't hold up the others.
  *
  * A database can lose rows that it has confirmed: by a failover to a standby that lacked them, or when a backup is restored.
  * Rows can also be deleted. So nodes know what a quorum signed, and ask the table which statements of some rounds it has: the
@@ -59,6 +71,8 @@ export class TableWriter {
   readonly #startedAtWallMs: number
   /** Rows stay here until the table has answered for them. */
   readonly #pending = new Map<StatementId, PendingRow>()
+  /** A deferred row is also in {@link #pending} while it is being retried. */
+  readonly #deferred: DeferredRows<PendingRow>
   readonly #reported = new RecentMap<StatementId, 'committed' | 'disputed'>({ limit: REPORTED_LIMIT })
   readonly #outage: TableOutage
   #state: 'new' | 'started' | 'stopping' | 'stopped' = 'new'
@@ -80,6 +94,7 @@ export class TableWriter {
   constructor(options: TableWriterOptions) {
     this.#options = options
     this.#outage = new TableOutage(options)
+    this.#deferred = new DeferredRows(options)
     this.#startedAtWallMs = options.clock.now().wallMs
     options.table.watch?.(() => this.ask())
   }
@@ -96,7 +111,7 @@ export class TableWriter {
   /** Takes a row to write at this node's turn; `isLost`: the table had it. Nothing is written before {@link start}. */
   enqueue(row: PriceRow, { isLost }: Pick<PendingRow, 'isLost'> = { isLost: false }): void {
     const { attestation, lastSignedAtMs } = row
-    if (this.#pending.has(attestation.id)) return
+    if (this.#findWaiting(attestation.id) !== undefined) return
     const { monoMs, wallMs } = this.#options.clock.now()
     const turnDelayMs = this.#options.turnDelayMs?.(attestation) ?? 0
     // Rows that an earlier process left have been pending since then.
@@ -116,19 +131,61 @@ export class TableWriter {
   }
 
   /**
-   * Writes rows at once, without waiting for this node's turn, and returns the outcome of each.
+   * Writes rows at once, without waiting for this node's turn, and returns their outcomes. Deferred rows have none yet: a
+   * running writer retries them later.
    *
-   * @throws {TableUnavailableError}
+   * @throws {TableUnavailableError} also for a deferred row that this writer will not retry
    */
   async write(rows: readonly PriceRow[]): Promise<ReadonlyMap<StatementId, WriteOutcome>> {
+    const outcomes = new Map<StatementId, WriteOutcome>()
+    let rejection: string | undefined
+    const results = await this.#send(rows)
+    for (const row of rows) {
+      const { id } = row.attestation
+      const result = results.get(id)
+      if (result === undefined) throw new Error(`the table returned no outcome for ${id}`)
+      if (result.kind !== 'deferred') outcomes.set(id, result)
+      else if (!this.#defer(row, result.reason)) rejection = result.reason
+    }
+    this.#settle(rows, (id) => outcomes.get(id))
+    if (rejection !== undefined) throw new TableUnavailableError('other', rejection)
+    return outcomes
+  }
+
+  async #send(rows: readonly PriceRow[]): Promise<ReadonlyMap<StatementId, WriteResult>> {
     try {
-      const outcomes = await this.#options.table.write(rows)
-      this.#settle(rows, (id) => outcomes.get(id))
-      return outcomes
+      return await this.#options.table.write(rows)
     } catch (error) {
       if (!this.#hasStopped) this.#options.onEvent?.({ kind: 'unanswered', rows })
       throw error
     }
+  }
+
+  /** Sets a rejected row aside for a later retry. Returns false if it is a peer's row that this writer can't keep. */
+  #defer(row: PriceRow, reason: string): boolean {
+    const { id } = row.attestation
+    const waiting = this.#findWaiting(id)
+    const canKeepMore = this.#state === 'started' && this.#deferred.size < DEFERRED_LIMIT
+    if (waiting === undefined && !canKeepMore) return false
+    const nowMs = this.#nowMs
+    this.#pending.delete(id)
+    this.#deferred.add(
+      id,
+      waiting ?? { row, isLost: false, turnDelayMs: 0, completeAtMs: nowMs, turnAtMs: nowMs },
+      reason,
+    )
+    this.#options.counters.add('gp_table_failures_total', { code: 'rejected' })
+    if (waiting === undefined) this.#wake()
+    return true
+  }
+
+  #findWaiting(id: StatementId): PendingRow | undefined {
+    return this.#pending.get(id) ?? this.#deferred.get(id)
+  }
+
+  /** All rows that wait for the table, each once. */
+  #waitingRows(): PendingRow[] {
+    return [...new Set([...this.#pending.values(), ...this.#deferred.rows()])]
   }
 
   /**
@@ -139,7 +196,7 @@ export class TableWriter {
    */
   async countMissing(rounds: RoundRange): Promise<number> {
     await this.#compare(rounds)
-    const pending = Array.from(this.#pending.values(), roundOf)
+    const pending = this.#waitingRows().map(roundOf)
     return pending.filter((round) => round >= rounds.from && round < rounds.before).length
   }
 
@@ -155,23 +212,24 @@ export class TableWriter {
 
   /** How many rows wait for the table, those being written included. */
   depth(): number {
-    return this.#pending.size
+    return this.#waitingRows().length
   }
 
   /** How long the oldest pending row has waited, before a restart too, milliseconds; undefined when none is pending. */
   oldestMs(): number | undefined {
-    if (this.#pending.size === 0) return undefined
-    return this.#nowMs - earliest(this.#pending.values(), ({ completeAtMs }) => completeAtMs)
+    const rows = this.#waitingRows()
+    if (rows.length === 0) return undefined
+    return this.#nowMs - earliest(rows, ({ completeAtMs }) => completeAtMs)
   }
 
-  /** Why the table cannot be written now; undefined when it can, as far as is known. */
+  /** Why the table cannot be written, or rejects some rows; undefined if no problem is known. */
   fault(): string | undefined {
-    return this.#outage.reason
+    return this.#outage.reason ?? this.#deferred.reason
   }
 
   /** For how long {@link fault} has lasted, milliseconds; undefined while there is none. */
   outageMs(): number | undefined {
-    return this.#outage.durationMs
+    return this.#outage.durationMs ?? this.#deferred.durationMs
   }
 
   /**
@@ -188,7 +246,7 @@ export class TableWriter {
     this.#sleep.abort()
     await waitAtMost(clock, STOP_TIMEOUT_MS, this.#running)
     this.#state = 'stopped'
-    const rows = this.#pending.size
+    const rows = this.depth()
     if (rows === 0) return
     logger.info('stopped with rows that are not in the table; they are on the disk, and written after the next start', {
       rows,
@@ -226,8 +284,9 @@ export class TableWriter {
     }
     if (this.#state !== 'started') return undefined
     if (this.#mustAsk) return this.#askAtMs
-    if (this.#pending.size === 0) return this.#isCompared ? this.#askAtMs : 0
-    return Math.min(this.#askAtMs, WRITE_DELAY_MS + earliest(this.#pending.values(), ({ turnAtMs }) => turnAtMs))
+    if (this.#shouldCompare) return 0
+    const writeAtMs = WRITE_DELAY_MS + earliest(this.#pending.values(), ({ turnAtMs }) => turnAtMs)
+    return Math.min(this.#askAtMs, writeAtMs, this.#deferred.retryAtMs)
   }
 
   async #step(): Promise<void> {
@@ -236,14 +295,26 @@ export class TableWriter {
       if (this.#hasStopped) return
       const due = this.#due()
       if (due.length > 0) await this.#writeDue(due)
-      // One day after the other: the rows that it has lost are in memory until it has them again.
-      else if (this.#pending.size === 0 && !this.#isCompared) await this.#compareNext()
-      if (this.#pending.size === 0 && this.#isCompared) this.#reportRestored()
+      else if (this.#nowMs >= this.#deferred.retryAtMs) this.#retryDeferred()
+      else if (this.#shouldCompare) await this.#compareNext()
+      if (this.#pending.size + this.#deferred.size === 0 && this.#isCompared) this.#reportRestored()
     } catch (error) {
       if (this.#hasStopped) return
       this.#mustAsk = true
-      this.#askAtMs = this.#nowMs + this.#outage.noteFailure(error, this.#pending.size)
+      this.#askAtMs = this.#nowMs + this.#outage.noteFailure(error, this.depth())
     }
+  }
+
+  #retryDeferred(): void {
+    for (const waiting of this.#deferred.startRetry()) {
+      waiting.turnAtMs = this.#nowMs
+      this.#pending.set(waiting.row.attestation.id, waiting)
+    }
+  }
+
+  /** Days are compared one at a time, because the rows that the table has lost stay in memory until they are written. */
+  get #shouldCompare(): boolean {
+    return !this.#isCompared && this.#pending.size === 0 && this.#deferred.size < DEFERRED_LIMIT
   }
 
   /** The next rows to write, of one day at most. */
@@ -330,12 +401,13 @@ export class TableWriter {
     const { committed, disputed } = contents
     if (this.#hasStopped) return { ...contents, lost: [] }
     this.#noteServer(contents)
-    const found = Array.from(this.#pending.values(), ({ row }) => row).filter(
-      ({ attestation: { id } }) => committed.has(id) || disputed.has(id),
-    )
+    const found = this.#waitingRows()
+      .map(({ row }) => row)
+      .filter(({ attestation: { id } }) => committed.has(id) || disputed.has(id))
     this.#settle(found, (id) => ({ kind: committed.has(id) ? 'present' : 'slot-taken' }))
     const time = { network, fromMs: rounds.from * intervalMs, untilMs: rounds.before * intervalMs }
-    const lost = writtenRows?.lost(time, new Set([...committed, ...disputed])) ?? []
+    const deferred = this.#deferred.rows().map(({ row }) => row.attestation.id)
+    const lost = writtenRows?.lost(time, new Set([...committed, ...disputed, ...deferred])) ?? []
     for (const row of lost) this.enqueue(row, { isLost: true })
     // Otherwise, only a write shows whether the table takes rows.
     if (this.#pending.size === 0) this.#outage.noteSuccess(0)
@@ -369,7 +441,7 @@ export class TableWriter {
     this.#restored = 0
   }
 
-  /** Takes the answers of the table for these rows. */
+  /** Records the outcomes of these rows, and skips those that have none. */
   #settle(rows: readonly PriceRow[], outcomeOf: (id: StatementId) => WriteOutcome | undefined): void {
     const { logger, counters, onSettled } = this.#options
     if (this.#hasStopped) return
@@ -379,14 +451,20 @@ export class TableWriter {
       const { attestation } = row
       const { id } = attestation
       const outcome = outcomeOf(id)
-      if (outcome === undefined) throw new Error(`the table returned no outcome for ${id}`)
+      if (outcome === undefined) continue
       const { kind } = outcome
-      const pending = this.#pending.get(id)
-      if (this.#pending.delete(id)) counters.add('gp_rows_total', { outcome: kind })
+      const pending = this.#findWaiting(id)
+      this.#pending.delete(id)
+      this.#deferred.remove(id)
+      if (pending !== undefined) counters.add('gp_rows_total', { outcome: kind })
       if (pending?.isLost === true && (kind === 'written' || kind === 'slot-taken')) this.#restored += 1
       if (kind === 'slot-taken') disputed.push({ id, attestation })
       else if (kind !== 'refused') present.push({ id, attestation })
-      else logger.error('the database refuses a row for good; it is not tried again', { id, reason: outcome.reason })
+      else
+        logger.error('a row violates a constraint of gossip-price and will not be retried; please report this', {
+          id,
+          reason: outcome.reason,
+        })
       try {
         onSettled?.(row, outcome)
       } catch (error) {

@@ -1,4 +1,4 @@
-import type { PriceRow, WriteOutcome } from '../../src/core/consensus/price-rows.ts'
+import type { PriceRow, WriteResult } from '../../src/core/consensus/price-rows.ts'
 import { type PostgresPriceReader, createPostgresPriceReader } from '../../src/db/read/postgres-price-reader.ts'
 import { PostgresPriceTable } from '../../src/db/write/price-table.ts'
 import type { StatementId } from '../../src/protocol/statement.ts'
@@ -36,8 +36,8 @@ export function readerOf(database: Pick<TestDatabase, 'url' | 'defer'>): Postgre
 
 /** The write outcomes of `rows`, in the same order. */
 export function kindsOf(
-  outcomes: ReadonlyMap<StatementId, WriteOutcome>,
+  outcomes: ReadonlyMap<StatementId, WriteResult>,
   rows: readonly PriceRow[],
-): (WriteOutcome['kind'] | undefined)[] {
+): (WriteResult['kind'] | undefined)[] {
   return rows.map(({ attestation }) => outcomes.get(attestation.id)?.kind)
 }

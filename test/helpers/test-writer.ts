@@ -4,6 +4,7 @@ import type {
   RoundRange,
   TableContents,
   WriteOutcome,
+  WriteResult,
 } from '../../src/core/consensus/price-rows.ts'
 import type { TableEvent } from '../../src/core/events.ts'
 import { PendingRows } from '../../src/core/consensus/pending-rows.ts'
@@ -29,7 +30,7 @@ export class ScriptedTable implements PriceTable {
   insertions = 0
   /** The error that every write throws, if set. */
   fault: Error | undefined
-  readonly outcomes = new Map<StatementId, WriteOutcome>()
+  readonly outcomes = new Map<StatementId, WriteResult>()
   /** Every write waits for this promise. */
   gate: Promise<void> = Promise.resolve()
   loseConnection = (): void => undefined
@@ -38,7 +39,7 @@ export class ScriptedTable implements PriceTable {
     return this.writes.length + this.reads.length
   }
 
-  async write(rows: readonly PriceRow[]): Promise<ReadonlyMap<StatementId, WriteOutcome>> {
+  async write(rows: readonly PriceRow[]): Promise<ReadonlyMap<StatementId, WriteResult>> {
     this.writes.push(idsOf(rows))
     await this.gate
     if (this.fault !== undefined) throw this.fault

@@ -145,10 +145,11 @@ describe('writing rows', () => {
     invalidate(5, { round: (2 ** 64) as Round })
     invalidate(8, { source: 'nul\0' })
     const outcomes = await tableOf(database).write(rows)
-    const refused = ['refused', 'written', 'written', 'written', 'refused', 'refused', 'written', 'written', 'refused']
-    assert.deepEqual(kindsOf(outcomes, rows), refused)
-    const reasons = [...outcomes.values()].map((outcome) => (outcome.kind === 'refused' ? outcome.reason : ''))
-    assert.match(reasons.join('\n'), /price_range.*SQLSTATE 23514/)
+    // Only the first two violate a constraint. The last two fail earlier, when their values are parsed.
+    const kinds = ['refused', 'written', 'written', 'written', 'refused', 'deferred', 'written', 'written', 'deferred']
+    assert.deepEqual(kindsOf(outcomes, rows), kinds)
+    const reasons = [...outcomes.values()].map((outcome) => ('reason' in outcome ? outcome.reason : ''))
+    assert.match(reasons.join('\n'), /SQLSTATE 23514: .*price_range/)
     assert.match(reasons.join('\n'), /SQLSTATE 22003/)
     assert.equal((await database.query('SELECT FROM prices')).length, 5)
   })

@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { DatabaseError } from 'pg'
-import { asUnavailable, isRefusal } from '../../src/db/connection/database-fault.ts'
+import { asUnavailable } from '../../src/db/connection/database-fault.ts'
 import { describeDatabase } from '../../src/db/connection/database-target.ts'
+import { isRowError } from '../../src/db/write/row-errors.ts'
 
 const DATABASE = 'postgres://postgres:s3cret@db.example/prices'
 
@@ -112,10 +113,10 @@ describe('a database or connection error', () => {
     assert.equal(asUnavailable(once, DATABASE), once)
   })
 
-  it('is a permanent rejection of a row only in the SQLSTATE classes 22 and 23', () => {
-    for (const code of ['22001', '22P02', '23505', '23514']) assert.ok(isRefusal(databaseError(code)), code)
-    for (const code of ['40P01', '42P01', '53100', '08006', '02200']) assert.ok(!isRefusal(databaseError(code)), code)
-    assert.ok(!isRefusal(systemError('23505')))
+  it('is blamed on a row, outside triggers, only in the SQLSTATE classes 22 and 23', () => {
+    for (const code of ['22001', '22P02', '23505', '23514']) assert.ok(isRowError(databaseError(code)), code)
+    for (const code of ['40P01', '42P01', '53100', '08006', '02200']) assert.ok(!isRowError(databaseError(code)), code)
+    assert.ok(!isRowError(systemError('23505')))
   })
 })
 

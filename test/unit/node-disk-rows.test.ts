@@ -89,6 +89,14 @@ describe('pending rows on disk', () => {
     assert.deepEqual(found, { id: first.attestation.id, parked: 'price_range' })
   })
 
+  it('returns rows that release 0.5 parked after a database error, until they are parked again', () => {
+    const reason = 'no partition of relation "price_copies" found for row (SQLSTATE 23514)'
+    write({ keep: [first], park: new Map([[first.attestation.id, reason]]) })
+    assert.deepEqual([reopen().pendingRows.waiting(), disk.pendingRows.parked()], [[first], 0])
+    write({ park: new Map([[first.attestation.id, 'SQLSTATE 23514: new row violates "price_range"']]) })
+    assert.deepEqual([reopen().pendingRows.waiting(), disk.pendingRows.parked()], [[], 1])
+  })
+
   it('parks a row that is stored in the same write', () => {
     write({ keep: [first], park: new Map([[first.attestation.id, 'price_range']]) })
     assert.deepEqual([disk.pendingRows.waiting(), disk.pendingRows.parked()], [[], 1])

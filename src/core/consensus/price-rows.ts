@@ -14,11 +14,17 @@ export interface PriceRow {
  * - `written`: this call inserted it
  * - `present`: the row was there already
  * - `slot-taken`: another statement holds the slot; this one is kept in `equivocations`, the slot is disputed
- * - `refused`: the database will never take it (SQLSTATE class 22 or 23); `reason` says why
+ * - `refused`: the row violates one of our own constraints, so it can never be stored; `reason` says which
  */
 export type WriteOutcome =
   | { readonly kind: 'written' | 'present' | 'slot-taken' }
   | { readonly kind: 'refused'; readonly reason: string }
+
+/**
+ * The result of an attempt to write a row. `deferred` is not an outcome yet: the database rejected the row for a reason that an
+ * operator can fix, such as a user's failing trigger. `reason` is a complete message with the cause and the fix.
+ */
+export type WriteResult = WriteOutcome | { readonly kind: 'deferred'; readonly reason: string }
 
 /** Rounds from `from` on and before `before`. */
 export interface RoundRange {
@@ -45,11 +51,11 @@ export interface TableContents {
 /** The table of committed prices. */
 export interface PriceTable {
   /**
-   * Writes rows with one insert; idempotent. Every row has an outcome of its own.
+   * Writes rows with one insert; idempotent. Every row has a result of its own.
    *
    * @throws {TableUnavailableError} when the database is unavailable: nothing is known about any row then
    */
-  write(rows: readonly PriceRow[]): Promise<ReadonlyMap<StatementId, WriteOutcome>>
+  write(rows: readonly PriceRow[]): Promise<ReadonlyMap<StatementId, WriteResult>>
   /**
    * What it has of these rounds. Throws the same errors as {@link write}, also when only writing is impossible.
    */

@@ -14,14 +14,6 @@ export class MissingPasswordError extends Error {
   override readonly name = 'MissingPasswordError'
 }
 
-/**
- * Whether the database refused the data itself, permanently: SQLSTATE class 22 (data exception) or 23 (integrity
- * constraint violation).
- */
-export function isRefusal(error: unknown): error is DatabaseError {
-  return error instanceof DatabaseError && /^2[23]/.test(error.code ?? '')
-}
-
 /** Whether a server accepts only encrypted connections; poolers and managed services say so in different ways. */
 export function requiresTls({ message }: DatabaseError): boolean {
   return /no encryption|\b(?:SSL|TLS)\b.*\brequired|insecure/i.test(message)

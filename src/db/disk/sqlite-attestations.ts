@@ -62,6 +62,12 @@ const DELETE_OLDEST = 'DELETE FROM written WHERE observed_at < (SELECT min(obser
 const SIZE = `
 SELECT (page_count - freelist_count) * page_size FROM pragma_page_count, pragma_freelist_count, pragma_page_size`
 
+/**
+ * Releases up to 0.5 also parked rows that a user's trigger or constraint had rejected. Only their reasons end with the
+ * SQLSTATE, so those rows are tried again. If one really is invalid, it is parked again with a reason in today's format.
+ */
+const IS_WAITING = `(parked IS NULL OR parked GLOB '* (SQLSTATE 2[23]???)')`
+
 /** Beyond this size of the file, the oldest rows are deleted earlier, bytes. */
 const SIZE_LIMIT = 1_000_000_000
 const DELETED_AT_ONCE_MS = 3_600_000
@@ -74,7 +80,7 @@ export function pendingRowsIn(database: Sqlite): PendingRowStore {
     waiting() {
       const rows: PriceRow[] = []
       const park = new Map<StatementId, string>()
-      const select = 'SELECT * FROM outbox WHERE parked IS NULL ORDER BY observed_at, id'
+      const select = `SELECT * FROM outbox WHERE ${IS_WAITING} ORDER BY observed_at, id`
       for (const record of database.all<RowRecord>(select)) {
         try {
           rows.push(rowOf(record))
@@ -104,7 +110,7 @@ export function pendingRowsIn(database: Sqlite): PendingRowStore {
         })
     },
 
-    parked: () => Number(database.value('SELECT count(*) FROM outbox WHERE parked IS NOT NULL')),
+    parked: () => Number(database.value(`SELECT count(*) FROM outbox WHERE NOT ${IS_WAITING}`)),
 
     write({ keep, release, park }) {
       database.transaction(() => {

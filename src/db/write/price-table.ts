@@ -5,7 +5,7 @@ import {
   type RoundRange,
   type TableContents,
   TableUnavailableError,
-  type WriteOutcome,
+  type WriteResult,
 } from '../../core/consensus/price-rows.ts'
 import type { DayTable } from '../../days/day-ledger.ts'
 import type { NewStamp, StampTable } from '../../days/day-stamper.ts'
@@ -16,16 +16,16 @@ import type { DayNumber } from '../../protocol/days/day-record.ts'
 import { type Round, type StatementId, slotOf } from '../../protocol/statement.ts'
 import type { VersionChain } from '../../protocol/members/version-chain.ts'
 import { signedVersionJson } from '../../protocol/members/version-json.ts'
-import { isRefusal } from '../connection/database-fault.ts'
 import { READ_STAMPED_DAYS, READ_STORED_DAYS } from './day-sql.ts'
 import { PreparedDatabase } from './prepared-database.ts'
 import { FIND_STATEMENTS, INSERT_EQUIVOCATIONS, INSERT_PRICES } from './price-sql.ts'
+import { classifyRowError, deferDiscardedRow, isRowError } from './row-errors.ts'
 import { rowParameters } from './stored-row.ts'
 
 // Each time another node registered another interval for a network without prices.
 const CLAIM_ATTEMPTS = 3
 
-type Outcomes = Map<StatementId, WriteOutcome>
+type Outcomes = Map<StatementId, WriteResult>
 
 interface StatementsRow extends Omit<TableContents, 'committed' | 'disputed'> {
   readonly committed: readonly StatementId[]
@@ -37,7 +37,7 @@ interface StatementsRow extends Omit<TableContents, 'committed' | 'disputed'> {
  * the database does not answer. In SQL, $1 is the network.
  */
 export class PostgresPriceTable extends PreparedDatabase implements PriceTable, DayTable, RoundsTable, StampTable {
-  async write(rows: readonly PriceRow[]): Promise<ReadonlyMap<StatementId, WriteOutcome>> {
+  async write(rows: readonly PriceRow[]): Promise<ReadonlyMap<StatementId, WriteResult>> {
     const { network } = this.options
     const outcomes: Outcomes = new Map()
     const ours = rows.filter(({ attestation: { id, statement } }) => {
@@ -49,9 +49,7 @@ export class PostgresPriceTable extends PreparedDatabase implements PriceTable, 
     return this.whenPrepared(async () => {
       // Between two statements, another server can take over that lacks rows: they are not refused, but written again.
       const lost = await this.#insertOrExplain(inLockingOrder(ours), outcomes)
-      for (const { attestation } of await this.#insertOrExplain(lost, outcomes)) {
-        outcomes.set(attestation.id, { kind: 'refused', reason: 'the id belongs to a row of another slot' })
-      }
+      await this.#explainSkipped(await this.#insertOrExplain(lost, outcomes), outcomes)
       return outcomes
     })
   }
@@ -164,29 +162,35 @@ export class PostgresPriceTable extends PreparedDatabase implements PriceTable, 
     )
   }
 
-  /** Inserts what the database takes; returns the rows that it neither inserted nor refused. */
-  async #insertSound(rows: readonly PriceRow[], outcomes: Outcomes): Promise<readonly PriceRow[]> {
+  /** Runs `insert` for the rows. If some of them cause an error, bisects the batch so that all others are still inserted. */
+  async #isolateErrors(
+    rows: readonly PriceRow[],
+    outcomes: Outcomes,
+    insert: (batch: readonly PriceRow[]) => Promise<void>,
+  ): Promise<void> {
+    const [first] = rows
+    if (first === undefined) return
     try {
-      const inserted = await this.#insert(rows)
-      for (const id of inserted) outcomes.set(id, { kind: 'written' })
-      return rows.filter(({ attestation }) => !inserted.has(attestation.id))
+      await insert(rows)
     } catch (error) {
       const { cause } = error as Error
-      if (!isRefusal(cause)) throw error
-      const [row, ...others] = rows
-      if (row !== undefined && others.length === 0) {
-        outcomes.set(row.attestation.id, { kind: 'refused', reason: `${cause.message} (SQLSTATE ${cause.code})` })
-        return []
+      if (!isRowError(cause)) throw error
+      if (rows.length === 1) {
+        outcomes.set(first.attestation.id, classifyRowError(cause, this.pool.name))
+        return
       }
       const middle = Math.ceil(rows.length / 2)
-      const first = await this.#insertSound(rows.slice(0, middle), outcomes)
-      return [...first, ...(await this.#insertSound(rows.slice(middle), outcomes))]
+      await this.#isolateErrors(rows.slice(0, middle), outcomes, insert)
+      await this.#isolateErrors(rows.slice(middle), outcomes, insert)
     }
   }
 
   /** Inserts rows, and keeps those whose slot another statement holds. Returns those that are missing in a free slot. */
   async #insertOrExplain(all: readonly PriceRow[], outcomes: Outcomes): Promise<readonly PriceRow[]> {
-    const rows = all.length === 0 ? [] : await this.#insertSound(all, outcomes)
+    await this.#isolateErrors(all, outcomes, async (batch) => {
+      for (const id of await this.#insert(batch)) outcomes.set(id, { kind: 'written' })
+    })
+    const rows = all.filter(({ attestation }) => !outcomes.has(attestation.id))
     if (rows.length === 0) return []
     const { network } = this.options
     const statements = rows.map(({ attestation }) => attestation.statement)
@@ -213,8 +217,21 @@ export class PostgresPriceTable extends PreparedDatabase implements PriceTable, 
         outcomes.set(attestation.id, { kind: holder === attestation.id ? 'present' : 'slot-taken' })
     }
     const losing = rows.filter(({ attestation }) => outcomes.get(attestation.id)?.kind === 'slot-taken')
-    if (losing.length > 0) await this.pool.query(INSERT_EQUIVOCATIONS, [network, ...rowParameters(losing)])
+    await this.#isolateErrors(losing, outcomes, async (batch) => {
+      await this.pool.query(INSERT_EQUIVOCATIONS, [network, ...rowParameters(batch)])
+    })
     return rows.filter(({ attestation }) => !holders.has(attestation.id))
+  }
+
+  /** Sets the results of rows that the insert skipped without an error, although their slots are free. */
+  async #explainSkipped(rows: readonly PriceRow[], outcomes: Outcomes): Promise<void> {
+    if (rows.length === 0) return
+    const ids = rows.map(({ attestation }) => attestation.id)
+    const findIds = `-- name: find_taken_ids
+      SELECT id FROM public.prices WHERE id = ANY ($1::text[])`
+    const taken = await this.pool.query<{ id: StatementId }>(findIds, [ids])
+    for (const id of ids) outcomes.set(id, deferDiscardedRow(this.pool.name))
+    for (const { id } of taken) outcomes.set(id, { kind: 'refused', reason: 'the id belongs to a row of another slot' })
   }
 }
 

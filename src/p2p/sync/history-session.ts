@@ -1,4 +1,4 @@
-import type { PriceTable } from '../../core/consensus/price-rows.ts'
+import type { PriceRow, WriteOutcome } from '../../core/consensus/price-rows.ts'
 import { PriceMessage, type WireAttestation, shapeAttestation } from '../../core/gossip/price-message.ts'
 import type { SignatureVerifier, VerificationBudget } from '../../core/gossip/signature-verifier.ts'
 import type { Components } from '../../lib/components.ts'
@@ -34,7 +34,7 @@ export interface NamedServer {
 export interface HistorySyncComponents extends Pick<Components, 'clock' | 'counters' | 'logger'> {
   readonly constants: ConstantsByRound
   readonly history: PriceHistory
-  readonly table: Pick<PriceTable, 'write'> & NamedServer
+  readonly table: NamedServer & { write(rows: readonly PriceRow[]): Promise<ReadonlyMap<StatementId, WriteOutcome>> }
   readonly verifier: Pick<SignatureVerifier, 'recover'>
   /** Time for verifying history; undefined when there is nothing else to do. */
   readonly budget: VerificationBudget | undefined
