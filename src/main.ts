@@ -25,6 +25,7 @@ if (Number(major) < NEEDED) {
     process.exitCode = 78
   }
 } else {
+  await allowSlowHandshakes()
   const isSource = import.meta.filename.endsWith('.ts')
   // Does nothing when no source has changed.
   if (isSource) await import(new URL('../scripts/build.ts', import.meta.url).href)
@@ -34,4 +35,17 @@ if (Number(major) < NEEDED) {
   enableCompileCache(fileURLToPath(new URL(process.argv[2] === 'node' ? 'cache/node' : 'cache/commands', directory)))
   const { run } = (await import(new URL('program.js', directory).href)) as { run: typeof Run }
   await run(process.argv)
+}
+
+/**
+ * When a host has several addresses, Node abandons all but the last after 250 ms. On a slow link without an IPv6 route,
+ * every connection then fails. The setting is global, so it covers every library that this process connects with.
+ */
+async function allowSlowHandshakes(): Promise<void> {
+  // Enough for a satellite link, or for one lost packet. It is also the delay that an address causes if it drops packets.
+  const attemptTimeoutMs = 1_500
+  const nodeOptions = [...process.execArgv, process.env['NODE_OPTIONS']].join(' ')
+  if (nodeOptions.includes('--network-family-autoselection-attempt-timeout')) return
+  const { setDefaultAutoSelectFamilyAttemptTimeout } = await import('node:net')
+  setDefaultAutoSelectFamilyAttemptTimeout(attemptTimeoutMs)
 }
