@@ -25,6 +25,14 @@ const FAULTS: Readonly<Record<Exclude<ReturnType<typeof truncatePrice>, Price>, 
   'too-large': 'is 10^18 or more',
 }
 
+/** What the headers of a response say about time. */
+export interface ResponseTimes {
+  /** The `Age` header: how long the response has been in a cache. It doesn't depend on the local clock. */
+  readonly cacheAgeMs: number | undefined
+  /** The `Date` header: when the response was created, by the server's clock. */
+  readonly dateMs: number | undefined
+}
+
 export interface Asked {
   readonly exchange: Exchange
   /** Who was asked, as a sentence can begin. */
@@ -33,6 +41,7 @@ export interface Asked {
   readonly pairs: readonly string[]
   /** When the answer was complete. */
   readonly observedAtMs: number
+  readonly times?: ResponseTimes
 }
 
 /**
@@ -104,15 +113,41 @@ function checkShape(body: string, answer: unknown, { exchange, of, pairs: [pair 
   throw new SourceError('unexpected-shape', `${of} answered ${shown} without ${exchange.price}: ${hint}`)
 }
 
-/** Complains about a price that is old by the time in the answer. */
-function staleness(answer: unknown, pair: string, { exchange, observedAtMs }: Asked): string | undefined {
+/** Explains why a price is too old, judging by the age of the response and by the time of the trade. */
+function staleness(answer: unknown, pair: string, { exchange, observedAtMs, times }: Asked): string | undefined {
+  const { cacheAgeMs = 0, dateMs = observedAtMs } = times ?? {}
+  if (cacheAgeMs > STALE_AFTER_MS) {
+    const advice = 'check for a caching proxy or CDN between this node and the source'
+    return `gave a cached price of ${pair} that is ${formatMinutes(cacheAgeMs)} old (its Age header): ${advice}`
+  }
   if (exchange.time === undefined) return undefined
   const given = valueAt(answer, exchange.time)
   if (given === undefined) return `gave a price of ${pair} without its time`
   const time = Number(given)
   if (!(time > 0)) return `gave ${quoted(given)} as the time of ${pair}, which is not a Unix time`
-  const ageMs = observedAtMs - (time < LEAST_MILLISECONDS ? time * 1_000 : time)
-  return ageMs > STALE_AFTER_MS ? `gave a price of ${pair} that is ${Math.round(ageMs / 60_000)} min old` : undefined
+  const tradeMs = time < LEAST_MILLISECONDS ? time * 1_000 : time
+  const ageMs = observedAtMs - tradeMs
+  if (ageMs <= STALE_AFTER_MS) return undefined
+  const ageAtServerMs = dateMs + cacheAgeMs - tradeMs
+  if (ageAtServerMs > STALE_AFTER_MS) return `gave a price of ${pair} that is ${formatMinutes(ageMs)} old`
+  return `gave a price of ${pair} that is current by its own clock, but ${formatMinutes(ageMs)} old by this machine's: ${CLOCK_ADVICE}`
+}
+
+const CLOCK_ADVICE = 'check the clock of this machine. If it is right, a cache may be serving old responses'
+
+/**
+ * Warns about a response that is dated long ago but doesn't state its age. That is not a reason to reject its price: the
+ * local clock or the server's may be wrong.
+ */
+export function getOldDateWarning({ of, observedAtMs, times }: Asked): string | undefined {
+  if (times?.dateMs === undefined || times.cacheAgeMs !== undefined) return undefined
+  const behindMs = observedAtMs - times.dateMs
+  if (behindMs <= STALE_AFTER_MS) return undefined
+  return `The clock of this machine is ${formatMinutes(behindMs)} ahead of the Date header from ${of}: ${CLOCK_ADVICE}`
+}
+
+function formatMinutes(ms: number): string {
+  return `${Math.round(ms / 60_000)} min`
 }
 
 function isPosition(step: string): boolean {

@@ -2,7 +2,7 @@ import { unlessAborted, withTimeout } from '../lib/async.ts'
 import type { Components } from '../lib/components.ts'
 import type { Counters, Histograms } from '../lib/measurements.ts'
 import type { Exchange } from './exchanges.ts'
-import { fillIn, readAnswer } from './exchange-answer.ts'
+import { fillIn, getOldDateWarning, readAnswer } from './exchange-answer.ts'
 import { sendRequest } from './http-request.ts'
 import { type SourceAnswer, SourceError, type PriceSource, baseOf } from '../core/price-source.ts'
 
@@ -26,10 +26,12 @@ export function createHttpFeed(
   components: HttpFeedComponents,
   options: { readonly source: string; readonly exchange: Exchange; readonly timeoutMs?: number },
 ): PriceSource {
-  const { clock } = components
+  const { clock, logger } = components
   const { source, exchange, timeoutMs = TIMEOUT_MS } = options
   const server = `${source} (${new URL(exchange.url).host})`
   let notBeforeMs = Number.NEGATIVE_INFINITY
+  /** URLs whose last response had an old `Date` header, which is logged only once. */
+  const urlsWithOldDate = new Set<string>()
 
   async function ask(url: string, pairs: readonly string[], signal: AbortSignal): Promise<SourceAnswer> {
     const leftMs = notBeforeMs - clock.now().monoMs
@@ -39,8 +41,13 @@ export function createHttpFeed(
     }
     const send = (limit: AbortSignal) => sendRequest(url, { source, timeoutMs, clock }, limit)
     try {
-      const { body, of } = await unlessAborted(withTimeout({ clock, ms: timeoutMs, signal }, send), signal)
-      return readAnswer(body, { exchange, of, pairs, observedAtMs: clock.now().wallMs })
+      const { body, of, times } = await unlessAborted(withTimeout({ clock, ms: timeoutMs, signal }, send), signal)
+      const asked = { exchange, of, pairs, times, observedAtMs: clock.now().wallMs }
+      const warning = getOldDateWarning(asked)
+      if (warning !== undefined && urlsWithOldDate.size === 0) logger.warn(warning)
+      if (warning === undefined) urlsWithOldDate.delete(url)
+      else urlsWithOldDate.add(url)
+      return readAnswer(body, asked)
     } catch (error) {
       const waitMs = error instanceof SourceError ? error.retryAfterMs : undefined
       notBeforeMs = Math.max(notBeforeMs, clock.now().monoMs + (waitMs ?? 0))

@@ -6,7 +6,7 @@ import { SourceError } from '../core/price-source.ts'
 import type { Clock } from '../lib/clock.ts'
 import { isLoopback } from '../lib/loopback.ts'
 import { DAY_MS } from '../lib/moment.ts'
-import { readErrorMessage } from './exchange-answer.ts'
+import { type ResponseTimes, readErrorMessage } from './exchange-answer.ts'
 
 const http = createAxios({
   headers: { 'User-Agent': 'gossip-price', Accept: 'application/json' },
@@ -44,14 +44,14 @@ interface Server {
  *
  * @param source - the name of the server in messages
  * @param signal - aborts when `timeoutMs` are over. The timeout of axios would start again with every byte
- * @returns the body of a successful response, and how a sentence about its server begins
+ * @returns the body of a successful response, what its headers say about time, and how a sentence about its server begins
  * @throws {SourceError} without one
  */
 export async function sendRequest(
   url: string,
   { source, timeoutMs, clock }: { readonly source: string; readonly timeoutMs: number; readonly clock: Clock },
   signal: AbortSignal,
-): Promise<{ readonly body: string; readonly of: string }> {
+): Promise<{ readonly body: string; readonly of: string; readonly times: ResponseTimes }> {
   const parsed = new URL(url)
   const { host, hostname } = parsed
   const isLocal = isLoopback(parsed)
@@ -76,7 +76,8 @@ export async function sendRequest(
   const name = `${source} (${host}${via})`
   const server = { name, host, proxy, redirectedTo }
   if (!('error' in response)) {
-    if (response.status >= 200 && response.status <= 299) return { body: response.data, of: name }
+    if (response.status >= 200 && response.status <= 299)
+      return { body: response.data, of: name, times: readTimes(response) }
     throw statusError(response, server, clock.now().wallMs)
   }
   if (proxy?.isHttp === false) {
@@ -204,6 +205,16 @@ export function readRetryAfter(
   if (!isSeconds && untilMs === undefined) return undefined
   const waitMs = untilMs === undefined ? Number(retryAfter) * 1000 : untilMs - (readDate(date) ?? nowMs)
   return Math.min(Math.max(0, waitMs), LONGEST_WAIT_MS)
+}
+
+/** @see https://www.rfc-editor.org/rfc/rfc9111#name-age */
+function readTimes({ headers }: AxiosResponse<string>): ResponseTimes {
+  // Of a list, the first value counts. An invalid value is ignored.
+  const ageSeconds = /^(?<seconds>\d+)\s*(?:,|$)/.exec(String(headers['age']))?.groups?.['seconds']
+  return {
+    cacheAgeMs: ageSeconds === undefined ? undefined : Number(ageSeconds) * 1_000,
+    dateMs: readDate(headers['date']),
+  }
 }
 
 function readDate(text: unknown): number | undefined {

@@ -5,12 +5,14 @@ import { afterEach, beforeEach, describe, it } from 'node:test'
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import { SourceError } from '../../src/core/price-source.ts'
+import { EXCHANGES } from '../../src/exchanges/exchanges.ts'
+import { createHttpFeed } from '../../src/exchanges/http-feed.ts'
 import { formatPrice } from '../../src/protocol/price.ts'
 import { createCoinbaseFeed } from '../helpers/coinbase-feed.ts'
 import { type Answer, type CoinbaseMock, answers, startCoinbaseMock } from '../helpers/coinbase-mock.ts'
 import { ManualClock } from '../helpers/manual-clock.ts'
 import { freePorts } from '../helpers/ports.ts'
-import { RecordingCounters } from '../helpers/recorders.ts'
+import { RecordingCounters, RecordingLogger } from '../helpers/recorders.ts'
 import { until } from '../helpers/until.ts'
 
 const never = new AbortController().signal
@@ -22,6 +24,17 @@ async function failureOf(fetching: Promise<unknown>): Promise<SourceError> {
   )
   assert.ok(outcome instanceof SourceError, String(outcome))
   return outcome
+}
+
+function withHeaders(headers: { age?: string; date?: string }): Answer {
+  return (exchange) => {
+    exchange.response.setHeaders(new Map(Object.entries(headers)))
+    answers.ok()(exchange)
+  }
+}
+
+function dateBefore(clock: ManualClock, ms: number): string {
+  return new Date(clock.now().wallMs - ms).toUTCString()
 }
 
 describe('the Coinbase feed', () => {
@@ -38,6 +51,42 @@ describe('the Coinbase feed', () => {
 
   const createFeed = (url = coinbase.url) => createCoinbaseFeed({ clock, counters }, { url })
   const fetchUsd = () => createFeed().fetch(['ETH-USD'], never)
+
+  describe('behind a cache', () => {
+    const HOUR_MS = 3_600_000
+
+    it('rejects a response whose Age is more than five minutes', async () => {
+      coinbase.next(withHeaders({ age: '10800', date: dateBefore(clock, 3 * HOUR_MS) }))
+      const { observations, faults } = await fetchUsd()
+      assert.deepEqual(observations, [])
+      assert.match(faults[0]?.reason ?? '', /cached price of ETH-USD that is 180 min old.*caching proxy/)
+
+      const acceptedByAge = { 0: true, 300: true, 301: false, '900, 5': false, '-900': true, soon: true }
+      for (const [age, isAccepted] of Object.entries(acceptedByAge)) {
+        coinbase.next(withHeaders({ age }))
+        assert.equal((await fetchUsd()).observations.length, isAccepted ? 1 : 0, age)
+      }
+    })
+
+    it('accepts a fresh response although the local clock is hours off', async () => {
+      for (const offsetMs of [3 * HOUR_MS, -3 * HOUR_MS]) {
+        coinbase.next(withHeaders({ age: '2', date: dateBefore(clock, offsetMs) }))
+        assert.equal((await fetchUsd()).observations.length, 1)
+      }
+    })
+
+    it('warns once about an old Date without an Age, which a wrong clock explains just as well', async () => {
+      const logger = new RecordingLogger()
+      const exchange = { ...EXCHANGES.coinbase, url: `${coinbase.url}/v2/exchange-rates?currency={BASE}` }
+      const feed = createHttpFeed({ clock, logger }, { source: 'coinbase', exchange })
+      coinbase.always(withHeaders({ date: dateBefore(clock, 3 * HOUR_MS) }))
+      for (const round of [1, 2]) {
+        assert.equal((await feed.fetch(['ETH-USD'], never)).observations.length, 1, `round ${round}`)
+      }
+      assert.equal(logger.at('warn').length, 1)
+      assert.match(logger.at('warn').join(), /clock of this machine is 180 min ahead.*a cache may/)
+    })
+  })
 
   it('reads exact prices of several quotes from one request', async () => {
     coinbase.setPrice('ETH-USD', '3021.455000000000000001')

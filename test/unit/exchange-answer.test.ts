@@ -224,6 +224,16 @@ describe('the answers of exchanges', () => {
     assert.match(ask('gemini', answer, limitMs + 1).faults[0]?.reason ?? '', /ETH-USD .* 5 min old/)
   })
 
+  it('point to the local clock when a price is current by the clock of the exchange', () => {
+    const serverMs = REQUEST.observedAtMs - 3_600_000
+    const reasonFor = (tradeMs: number) => {
+      const asked = { ...REQUEST, exchange: EXCHANGES.gemini, times: { dateMs: serverMs, cacheAgeMs: undefined } }
+      return readAnswer(JSON.stringify([{ price: '1', timestampms: tradeMs }]), asked).faults[0]?.reason ?? ''
+    }
+    assert.match(reasonFor(serverMs - 1_000), /current by its own clock.*check the clock of this machine/)
+    assert.match(reasonFor(serverMs - 600_000), /that is 70 min old$/)
+  })
+
   it('are rejected when the time of the price is missing or not a Unix time', () => {
     const answers = [[{ price: '1' }], [{ price: '1', date: '2025-01-01' }]]
     const [missing, invalid] = answers.map((answer) => ask('bitstamp', answer).faults[0]?.reason)
