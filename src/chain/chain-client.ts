@@ -1,8 +1,10 @@
 import type { Clock } from '../lib/clock.ts'
-import { REDACTED, SecretValue } from '../lib/secret-value.ts'
+import type { Logger } from '../lib/logger.ts'
+import { REDACTED, type SecretValue } from '../lib/secret-value.ts'
 import { parseJson, printable } from '../lib/text.ts'
 import { TokenBucket } from '../lib/token-bucket.ts'
 import type { Hex } from '../protocol/hex.ts'
+import { isFromFile } from './rpc-url-file.ts'
 
 /** For a whole request, milliseconds. */
 const TIMEOUT_MS = 10_000
@@ -35,6 +37,14 @@ export type Fetch = (
   options: { method: 'POST'; headers: Readonly<Record<string, string>>; body: string; signal: AbortSignal },
 ) => Promise<Pick<Response, 'status' | 'text'> & { readonly headers: Pick<Headers, 'get'> }>
 
+interface ChainClientOptions {
+  /** What errors call the server, if its host is secret too. */
+  readonly name?: string
+  readonly send?: Fetch
+  /** Long-running processes pass a logger: a URL from a file is then reloaded for each request. */
+  readonly logger?: Logger | undefined
+}
+
 /** The chain gave no result. */
 export class ChainError extends Error {
   override readonly name = 'ChainError'
@@ -56,9 +66,8 @@ export class ChainError extends Error {
  */
 export class ChainClient {
   readonly host: string
-  readonly #url: SecretValue<string>
-  readonly #headers: SecretValue<Readonly<Record<string, string>>>
-  readonly #secrets: SecretValue<readonly string[]>
+  readonly #getUrl: () => string
+  readonly #isHostSecret: boolean
   readonly #clock: Clock
   readonly #send: Fetch | undefined
   readonly #credits: TokenBucket
@@ -69,23 +78,11 @@ export class ChainClient {
   #refusedMs = -Infinity
   #resumeMs = -Infinity
 
-  /** @param options - `name`: what errors call the server, where its host is secret, too */
-  constructor(url: SecretValue<string>, clock: Clock, { name, send }: { name?: string; send?: Fetch } = {}) {
+  constructor(url: SecretValue<string>, clock: Clock, { name, send, logger }: ChainClientOptions = {}) {
     this.#send = send
-    const { host, hostname, username, password, pathname, search, href } = new URL(url.reveal())
-    this.host = name ?? host
-    const credentials = Buffer.from(`${decodePart(username)}:${decodePart(password)}`).toString('base64')
-    // `fetch` refuses URLs with a user.
-    this.#url = new SecretValue(href.replace(/\/\/[^/]*@/, '//'))
-    this.#headers = new SecretValue({
-      'content-type': 'application/json',
-      'user-agent': 'gossip-price',
-      ...(username + password !== '' && { authorization: `Basic ${credentials}` }),
-    })
-    const parts = [href, pathname, search, username, password, credentials, ...`${pathname}${search}`.split(/[/?&=]/)]
-    if (name !== undefined) parts.push(host, hostname)
-    const secrets = parts.flatMap((part) => [part, decodePart(part)]).filter(({ length }) => length >= SECRET_LENGTH)
-    this.#secrets = new SecretValue(secrets.toSorted((a, b) => b.length - a.length))
+    this.host = name ?? new URL(url.reveal()).host
+    this.#isHostSecret = name !== undefined
+    this.#getUrl = isFromFile(url) && logger !== undefined ? url.follow(logger) : () => url.reveal()
     this.#clock = clock
     this.#credits = new TokenBucket(PACE, clock.now().monoMs)
   }
@@ -140,10 +137,13 @@ export class ChainClient {
     this.#resumeMs = Math.max(this.#resumeMs, monoMs + pauseMs)
   }
 
-  async #post(body: string): Promise<{ readonly response: Awaited<ReturnType<Fetch>>; readonly text: string }> {
-    const response = await (this.#send ?? fetch)(this.#url.reveal(), {
+  async #post(
+    { url, headers }: Endpoint,
+    body: string,
+  ): Promise<{ readonly response: Awaited<ReturnType<Fetch>>; readonly text: string }> {
+    const response = await (this.#send ?? fetch)(url, {
       method: 'POST',
-      headers: this.#headers.reveal(),
+      headers,
       body,
       signal: AbortSignal.timeout(TIMEOUT_MS),
     })
@@ -153,9 +153,10 @@ export class ChainClient {
   async #request(method: string, params: readonly unknown[]): Promise<unknown> {
     const id = ++this.#requests
     const body = JSON.stringify({ jsonrpc: '2.0', id, method, params })
-    const { response, text } = await this.#post(body).catch((error: unknown) => {
+    const endpoint = parseEndpoint(this.#getUrl(), this.#isHostSecret)
+    const { response, text } = await this.#post(endpoint, body).catch((error: unknown) => {
       const isTemporary = (error as Error).name !== 'TimeoutError'
-      throw this.#error(`cannot be reached: ${this.#redact(causeOf(error))}`, { isTemporary })
+      throw this.#error(`cannot be reached: ${redact(causeOf(error), endpoint)}`, { isTemporary })
     })
     const { status, headers } = response
     const answer = parseJson(text) as Answer | undefined
@@ -164,7 +165,7 @@ export class ChainClient {
     if (isLimited) this.#slowDown(headers.get('retry-after'))
     const isBusy = isLimited || status >= 500
     if (answer?.error !== undefined && answer.error !== null) {
-      const reason = printable(this.#redact(String(message))).slice(0, MESSAGE_LIMIT)
+      const reason = printable(redact(String(message), endpoint)).slice(0, MESSAGE_LIMIT)
       // Hardhat has an object here.
       const returned = isHex(data) ? data : (data as { readonly data?: unknown } | null | undefined)?.data
       throw this.#error(`answers ${method} with "${reason}"`, {
@@ -190,11 +191,36 @@ export class ChainClient {
   #error(text: string, options?: ConstructorParameters<typeof ChainError>[1]): ChainError {
     return new ChainError(`${this.host} ${text}`, options)
   }
+}
 
-  /** Removes all parts of the URL but the host. */
-  #redact(text: string): string {
-    return this.#secrets.reveal().reduce((rest, secret) => rest.replaceAll(secret, REDACTED), text)
+/** Where a request is sent. Every field contains secrets. */
+interface Endpoint {
+  readonly url: string
+  readonly headers: Readonly<Record<string, string>>
+  /** The parts of the URL that errors must not show, longest first. */
+  readonly secrets: readonly string[]
+}
+
+function parseEndpoint(url: string, isHostSecret: boolean): Endpoint {
+  const { host, hostname, username, password, pathname, search, href } = new URL(url)
+  const credentials = Buffer.from(`${decodePart(username)}:${decodePart(password)}`).toString('base64')
+  const parts = [href, pathname, search, username, password, credentials, ...`${pathname}${search}`.split(/[/?&=]/)]
+  if (isHostSecret) parts.push(host, hostname)
+  const secrets = parts.flatMap((part) => [part, decodePart(part)]).filter(({ length }) => length >= SECRET_LENGTH)
+  return {
+    // `fetch` refuses URLs with a user.
+    url: href.replace(/\/\/[^/]*@/, '//'),
+    headers: {
+      'content-type': 'application/json',
+      'user-agent': 'gossip-price',
+      ...(username + password !== '' && { authorization: `Basic ${credentials}` }),
+    },
+    secrets: secrets.toSorted((a, b) => b.length - a.length),
   }
+}
+
+function redact(text: string, { secrets }: Endpoint): string {
+  return secrets.reduce((rest, secret) => rest.replaceAll(secret, REDACTED), text)
 }
 
 interface Answer {

@@ -1,4 +1,5 @@
 import type { Command } from 'commander'
+import { RpcUrlFromFile } from '../chain/rpc-url-file.ts'
 import { expandHome } from '../config/home-path.ts'
 import { type Parse, fault, parsePercent } from '../config/parse.ts'
 import { parseOneAddress } from '../config/parse-keys.ts'
@@ -28,7 +29,11 @@ const parseChainId: Parse<bigint> = (text) =>
 
 const parsePath: Parse<string> = (text) => ({ value: expandHome(text, { warn: () => undefined }) })
 const parseDeviation: Parse<bigint> = (text) => parsePercent(text.replace(/\s*%$/, ''))
-const parseRpc: Parse<readonly string[]> = (text) => parseUrls(urlsOf(text))
+const parseRpc: Parse<readonly SecretValue<string>[]> = (text) => {
+  const urls = urlsOf(text)
+  const parsed = parseUrls(urls.map((url) => url.reveal()))
+  return 'faults' in parsed ? parsed : { value: urls }
+}
 const parseNodes: Parse<readonly string[]> = (text) => parseUrls(text.split(/[\s,;]+/).filter((each) => each !== ''))
 
 const parseFee: Parse<bigint> = (text) => {
@@ -37,9 +42,14 @@ const parseFee: Parse<bigint> = (text) => {
 }
 
 /** From `@FILE`, or separated by lines or commas, which can also be a part of a URL. */
-function urlsOf(text: string): readonly string[] {
+function urlsOf(text: string): readonly SecretValue<string>[] {
   const items = text.split(/[\s,]+(?=@|https?:)|\n/i)
-  return items.flatMap((item) => (item.startsWith('@') ? urlsOf(readTextFile(item.slice(1)).trim()) : item))
+  return items.flatMap((item) => (item.startsWith('@') ? readUrlFile(item.slice(1)) : new SecretValue(item)))
+}
+
+function readUrlFile(path: string): readonly SecretValue<string>[] {
+  const read = (): readonly string[] => urlsOf(readTextFile(path).trim()).map((url) => url.reveal())
+  return read().map((url, index) => new RpcUrlFromFile(url, path, () => read()[index]))
 }
 
 function parseUrls(urls: readonly string[]): ReturnType<Parse<readonly string[]>> {
@@ -126,7 +136,7 @@ export class OptionReader {
 
   /** @throws {KeyError} */
   async payer(logger: Logger): Promise<Payer> {
-    const [rpc, chainId] = [this.required('rpc').map((url) => new SecretValue(url)), this.optional('chain-id')]
+    const [rpc, chainId] = [this.required('rpc'), this.optional('chain-id')]
     const [file, passwordFile] = [this.required('key-file'), this.required('password-file')]
     const key = await readKeyFiles({ file, passwordFile }, logger)
     if (key !== undefined) return { key, rpc, chainId }

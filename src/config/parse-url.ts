@@ -1,4 +1,5 @@
 import { isIP } from 'node:net'
+import { RpcUrlFromFile } from '../chain/rpc-url-file.ts'
 import { ConnectionStringError, parseConnectionString } from '../lib/connection-string.ts'
 import { nearest } from '../lib/nearest.ts'
 import { SecretValue } from '../lib/secret-value.ts'
@@ -56,7 +57,17 @@ export const parseSecretUrl: Parse<SecretValue<URL>> = (text) => {
 }
 
 /** A URL of which every part is secret, or `@FILE` with it. */
-export const parseRpcUrl: Parse<SecretValue<string>> = orFile((text) => {
+export const parseRpcUrl: Parse<SecretValue<string>> = (text, files) => {
+  const parsed = readRpcUrl(text, files)
+  if ('faults' in parsed || !text.startsWith('@')) return parsed
+  const readAgain = (): string | undefined => {
+    const current = readRpcUrl(text, files)
+    return 'value' in current ? current.value.reveal() : undefined
+  }
+  return { value: new RpcUrlFromFile(parsed.value.reveal(), text.slice(1), readAgain) }
+}
+
+const readRpcUrl: Parse<SecretValue<string>> = orFile((text) => {
   const parsed = parseHttpUrl(text.trim())
   // Without a suggestion, which would repeat it.
   return 'value' in parsed ? { value: new SecretValue(text.trim()) } : fault(parsed.faults[0]?.expected ?? HTTP_URL)

@@ -12,6 +12,7 @@ import { SigningError } from './typed-data-signer.ts'
 const TIMEOUT_MS = 5_000
 /** Requests at the same time. Others wait, within their timeout: cloud key stores limit the rate. */
 const CONNECTIONS_LIMIT = 16
+const AGENT_OPTIONS = { keepAlive: true, maxSockets: CONNECTIONS_LIMIT }
 /** Characters of an error message that are shown. */
 const MESSAGE_LIMIT = 200
 /** By the HTTP status. */
@@ -24,19 +25,18 @@ const HINTS: Readonly<Record<number, string>> = {
  * Returns a function that calls a method of a remote signer: JSON-RPC 2.0 over HTTP, never through a proxy. It gives the
  * member `result` of the answer, and throws a {@link SigningError} when there is none, or the reason of `signal`.
  *
- * @param pem - a TLS client certificate and its private key
+ * @param getCertificate - returns the current TLS client certificate and its private key, as PEM
  */
 export function createJsonRpcClient(
   { clock, signal }: { readonly clock: Clock; readonly signal: AbortSignal },
   url: SecretValue<URL>,
-  pem: string | undefined,
+  getCertificate: (() => string) | undefined,
 ): (method: string, ...params: readonly unknown[]) => Promise<unknown> {
   const { host, href } = url.reveal()
-  const options = { keepAlive: true, maxSockets: CONNECTIONS_LIMIT }
+  const getHttpsAgent = followCertificate(getCertificate)
   const http = createAxios({
     headers: { 'User-Agent': 'gossip-price', Accept: 'application/json' },
-    httpAgent: new HttpAgent(options),
-    httpsAgent: new HttpsAgent({ ...options, ...(pem !== undefined && { cert: pem, key: pem }) }),
+    httpAgent: new HttpAgent(AGENT_OPTIONS),
     proxy: false,
     maxRedirects: 0,
     maxContentLength: 100_000,
@@ -47,7 +47,8 @@ export function createJsonRpcClient(
     const request = { jsonrpc: '2.0', id: 1, method, params }
     try {
       const response = await withTimeout({ clock, ms: TIMEOUT_MS, signal }, (ended) => {
-        const post = (): Promise<AxiosResponse<string>> => http.post(href, request, { signal: ended })
+        const post = (): Promise<AxiosResponse<string>> =>
+          http.post(href, request, { signal: ended, httpsAgent: getHttpsAgent() })
         return post().catch((error: unknown) => (isStale(error) ? post() : Promise.reject(error)))
       })
       return resultOf(host, response)
@@ -61,6 +62,27 @@ export function createJsonRpcClient(
         : new SigningError('unreachable', `${host} ${describeCode(error.code ?? 'no code')}`)
     }
   }
+}
+
+/**
+ * Returns a function that returns the agent for the current certificate. A renewed certificate gets a new agent, because
+ * open connections and resumed TLS sessions would go on using the old one.
+ */
+function followCertificate(getCertificate: (() => string) | undefined): () => HttpsAgent {
+  let current: { readonly pem: string | undefined; readonly agent: HttpsAgent } | undefined
+  return () => {
+    const pem = getCertificate?.()
+    if (current !== undefined && current.pem === pem) return current.agent
+    if (current !== undefined) retire(current.agent)
+    current = { pem, agent: new HttpsAgent({ ...AGENT_OPTIONS, ...(pem !== undefined && { cert: pem, key: pem }) }) }
+    return current.agent
+  }
+}
+
+/** Closes the idle connections of an agent now, and the others when their requests have ended. */
+function retire(agent: HttpsAgent): void {
+  agent.maxFreeSockets = 0
+  for (const socket of Object.values(agent.freeSockets).flat()) socket?.destroy()
 }
 
 /** Web3signer gives errors of JSON-RPC with various HTTP statuses. */
@@ -84,7 +106,7 @@ function describeCode(code: string): string {
   if (/ALERT/.test(code)) return `does not accept our TLS client certificate (${code}): check GP_REMOTESIGNERCERTFILE`
   if (/ALTNAME/.test(code)) return `has a certificate for another host name (${code})`
   return /CERT|SELF_SIGNED/.test(code)
-    ? `has a certificate that is not trusted (${code}): name a file with that of its issuer in NODE_EXTRA_CA_CERTS`
+    ? `has a certificate that is not trusted (${code}): name a file with that of its issuer in NODE_EXTRA_CA_CERTS, and restart the node`
     : `cannot be reached (${code})`
 }
 

@@ -2,6 +2,8 @@ import type { Components } from '../lib/components.ts'
 import { type RetryPace, retryDelayMs, waited } from '../lib/back-off.ts'
 import { certificateFault } from '../lib/client-certificate.ts'
 import { readTextFile } from '../lib/files.ts'
+import { followFile } from '../lib/follow-file.ts'
+import type { Logger } from '../lib/logger.ts'
 import type { Histograms } from '../lib/measurements.ts'
 import type { SecretValue } from '../lib/secret-value.ts'
 import { type Address, parseAddress } from '../protocol/address.ts'
@@ -23,7 +25,7 @@ export interface RemoteSignerSource {
   readonly url: SecretValue<URL>
   /** Undefined when the remote signer has one key only. */
   readonly address: Address | undefined
-  /** A file with a TLS client certificate and its private key, as PEM. */
+  /** A file with a TLS client certificate and its private key, as PEM. It can be renewed while the node runs. */
   readonly certificateFile: string | undefined
 }
 
@@ -45,7 +47,8 @@ export async function openRemoteSigner(
   const { host } = url.reveal()
   const stopping = new AbortController()
   const { signal } = stopping
-  const call = createJsonRpcClient({ clock, signal }, url, certificateFile && readCertificate(certificateFile))
+  const getCertificate = certificateFile === undefined ? undefined : followCertificateFile(logger, certificateFile)
+  const call = createJsonRpcClient({ clock, signal }, url, getCertificate)
   const askForAccounts = (): Promise<unknown> => repeat(() => call('eth_accounts'), retryForMs)
   const address = source.address ?? (await findAddress(host, askForAccounts()))
   let fault: string | undefined
@@ -111,6 +114,18 @@ export async function openRemoteSigner(
     fault: () => fault,
     stop: () => stopping.abort(new SigningError('unreachable', 'the node is stopping')),
   }
+}
+
+/** @throws {KeyError} when the file cannot be used at startup */
+function followCertificateFile(logger: Logger, path: string): () => string {
+  const initial = readCertificate(path)
+  let valid = initial
+  const read = (): string => {
+    // Validating takes much longer than reading, and this runs for every signature.
+    if (readTextFile(path) !== valid) valid = readCertificate(path)
+    return valid
+  }
+  return followFile(logger, { path, initial, read })
 }
 
 /** @throws {KeyError} when the file has no certificate, no private key, or one of another certificate */

@@ -10,15 +10,17 @@ import { UNISWAP } from '../protocol/uniswap-v3.ts'
 /**
  * Reads the pool of `uniswap-v3` through the server of GP_RPC, which is asked once to find mistakes.
  *
+ * @param logger - of a node, which reloads `GP_RPC=@FILE` while it runs
  * @returns `fault`: why it does not answer now
  * @throws {ConfigError} when it is of another chain
  */
 export async function openPool(
   rpc: Config['rpc'],
   clock: Clock,
+  logger?: Logger,
 ): Promise<{ readonly pool?: PoolReader; readonly fault?: string }> {
   if (rpc === undefined) return {}
-  const pool = new PoolReader(new ChainClient(rpc, clock, { name: 'the server of GP_RPC', send: lightFetch }))
+  const pool = new PoolReader(new ChainClient(rpc, clock, { name: 'the server of GP_RPC', send: lightFetch, logger }))
   try {
     await pool.newestBlock()
     return { pool }

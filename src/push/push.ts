@@ -38,7 +38,7 @@ export async function startPush(
   const clock = systemClock
   const clients = new Map<string, ChainClient>()
   const clientOf = (url: SecretValue<string>): ChainClient =>
-    getOrInsert(clients, url.reveal(), () => new ChainClient(url, clock))
+    getOrInsert(clients, url.reveal(), () => new ChainClient(url, clock, { logger }))
   const accounts = Array.from(Map.groupBy(feeds, accountName).values(), (group) => {
     const [{ rpc, chainId, key }] = group as [FeedOptions & Payer]
     const chain = new Chain(clock, rpc.map(clientOf), chainId)

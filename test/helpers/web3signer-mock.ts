@@ -4,6 +4,7 @@ import { type ServerOptions, createServer as createTlsServer } from 'node:https'
 import type { AddressInfo } from 'node:net'
 import { text } from 'node:stream/consumers'
 import type { TestContext } from 'node:test'
+import { TLSSocket } from 'node:tls'
 import { type TypedDataDefinition, hashTypedData } from 'viem'
 import { fromHex, toHex } from '../../src/protocol/hex.ts'
 import { defer } from './defer.ts'
@@ -24,6 +25,8 @@ export interface Web3signerMock {
   readonly url: string
   readonly requests: {
     readonly authorization: string | undefined
+    /** Of the TLS client certificate. */
+    readonly clientFingerprint: string | undefined
     readonly method: string
     readonly params: readonly unknown[]
   }[]
@@ -59,7 +62,9 @@ export async function startWeb3signerMock(
 
   async function answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const { id, method, params } = JSON.parse(await text(request)) as JsonRpcRequest
-    mock.requests.push({ authorization: request.headers.authorization, method, params })
+    const { socket } = request
+    const clientFingerprint = socket instanceof TLSSocket ? socket.getPeerCertificate().fingerprint256 : undefined
+    mock.requests.push({ authorization: request.headers.authorization, clientFingerprint, method, params })
     const instead = mock.answers.shift()
     if (mock.isAway) response.destroy()
     else if (instead !== undefined) instead(response)

@@ -78,6 +78,34 @@ it('sslmode, sslrootcert, sslcert and sslkey have the same meaning as in psql', 
   ])
 })
 
+it('renewed certificates and a rotated password are used for the next connection', async (t) => {
+  const server = await startTlsPostgres(t)
+  await server.letIn('hostssl', 'clientcert=verify-ca')
+  const directory = await temporaryDirectory(t)
+  const files = {
+    sslrootcert: join(directory, 'root.crt'),
+    sslcert: join(directory, 'client.crt'),
+    sslkey: join(directory, 'client.key'),
+    passfile: join(directory, 'passwords'),
+  }
+  const outdated = selfSigned()
+  await writeFile(files.sslrootcert, outdated.certificate)
+  await writeFile(files.sslcert, outdated.certificate)
+  await writeFile(files.sslkey, outdated.key)
+  await writeFile(files.passfile, '*:*:*:*:outdated', { mode: 0o600 })
+  const url = server.url.replace('guest:guest', 'guest')
+  const parameters = new URLSearchParams({ sslmode: 'verify-ca', ...files }).toString()
+
+  await check(url, [[parameters, /is signed by no authority/]])
+  await copyFile(server.certificate, files.sslrootcert)
+  assert.notEqual(await connect(url, parameters), true)
+  await copyFile(server.certificate, files.sslcert)
+  await copyFile(server.key, files.sslkey)
+  await check(url, [[parameters, /password/]])
+  await writeFile(files.passfile, '*:*:*:*:guest')
+  await check(url, [[parameters, true]])
+})
+
 it('default files that cannot be read are ignored, and a certificate without its key is reported', async (t) => {
   const { url, certificate } = await startTlsPostgres(t)
   const home = await temporaryDirectory(t)

@@ -1,12 +1,18 @@
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
+import { writeFile } from 'node:fs/promises'
 import { type IncomingMessage, type ServerResponse, createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
+import { join } from 'node:path'
 import { type TestContext, describe, it } from 'node:test'
 import { systemClock } from '../../src/lib/clock.ts'
 import { SecretValue } from '../../src/lib/secret-value.ts'
 import { ChainClient, ChainError } from '../../src/chain/chain-client.ts'
+import { OptionReader } from '../../src/cli/push-options.ts'
+import { requireVariables } from '../../src/config/config.ts'
 import { defer } from '../helpers/defer.ts'
+import { RecordingLogger } from '../helpers/recorders.ts'
+import { temporaryDirectory } from '../helpers/temporary-directory.ts'
 
 const SECRETS = ['some-user', 'pass/word', 'path-key', 'query-key'] as const
 const CREDENTIALS = `Basic ${Buffer.from('some-user:pass/word').toString('base64')}`
@@ -35,6 +41,30 @@ describe('ChainClient', () => {
     })
     assert.deepEqual(await client.call('eth_accounts'), ['/v3/path-key?token=query-key', CREDENTIALS])
   })
+
+  const PARSERS = {
+    GP_RPC: (text: string) => requireVariables({ GP_RPC: text }, ['rpc']).rpc,
+    'push --rpc': (text: string) => new OptionReader({ rpc: text }).required('rpc')[0],
+  }
+  for (const [name, parse] of Object.entries(PARSERS)) {
+    it(`uses a rotated key in the file of ${name}, but neither an invalid URL nor another server`, async (t) => {
+      const { host } = await clientOf(t, ({ url }, response) => {
+        response.end(JSON.stringify({ error: { code: 1, message: `${url?.length} characters in ${url}` } }))
+      })
+      const file = join(await temporaryDirectory(t), 'rpc')
+      await writeFile(file, `http://${host}/old-key\n`)
+      const logger = new RecordingLogger()
+      const client = new ChainClient(parse(`@${file}`) ?? assert.fail(), systemClock, { logger })
+      await assert.rejects(client.call('eth_chainId'), /"8 characters in \[redacted\]"/)
+
+      for (const content of [`http://${host}/rotated-key`, '', `https://${host}/other-key`]) {
+        await writeFile(file, content)
+        await assert.rejects(client.call('eth_chainId'), /"12 characters in \[redacted\]"/)
+      }
+      assert.match(logger.at('warn').join('\n'), /no valid URL\n.*another server, which requires a restart$/)
+      assert.doesNotMatch(JSON.stringify(logger.lines), /-key/)
+    })
+  }
 
   it('has no part of its URL but the host in errors, whatever the server repeats', async (t) => {
     const messages: string[] = []

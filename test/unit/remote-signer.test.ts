@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
-import { writeFile } from 'node:fs/promises'
+import { rm, writeFile } from 'node:fs/promises'
 import type { ServerResponse } from 'node:http'
 import { join } from 'node:path'
 import { describe, it } from 'node:test'
-import { createPrivateKey } from 'node:crypto'
+import { X509Certificate, createPrivateKey } from 'node:crypto'
 import { getCACertificates, setDefaultCACertificates } from 'node:tls'
 import { inspect } from 'node:util'
 import { openRemoteSigner } from '../../src/keys/remote-signer.ts'
@@ -208,6 +208,33 @@ describe('a remote signer', () => {
     await writeFile(certificateFile, client.certificate + client.key)
     const { signer } = await open(mock, { certificateFile })
     assert.deepEqual(await signer.sign(DATA), EXPECTED)
+  })
+
+  it('uses a renewed client certificate without a restart, and keeps the old one while the file is unusable', async (t) => {
+    const [server, first, renewed] = [selfSigned(), selfSigned(), selfSigned()]
+    const trusted = getCACertificates('default')
+    setDefaultCACertificates([...trusted, server.certificate])
+    defer(t, () => setDefaultCACertificates(trusted))
+    const tls = { key: server.key, cert: server.certificate, requestCert: true, rejectUnauthorized: false }
+    const mock = await startWeb3signerMock(t, [alice], tls)
+    const certificateFile = join(await temporaryDirectory(t), 'client.pem')
+    await writeFile(certificateFile, first.certificate + first.key)
+    const { signer, logger } = await open(mock, { certificateFile })
+    const assertSignsWith = async ({ certificate }: typeof first) => {
+      assert.deepEqual(await signer.sign(DATA), EXPECTED)
+      assert.equal(mock.requests.at(-1)?.clientFingerprint, new X509Certificate(certificate).fingerprint256)
+    }
+
+    await writeFile(certificateFile, renewed.certificate)
+    await assertSignsWith(first)
+    await assertSignsWith(first)
+    await rm(certificateFile)
+    await assertSignsWith(first)
+    assert.equal(logger.at('warn').length, 2, 'each problem is logged once')
+    assert.match(logger.at('warn')[0] ?? '', /previous content is still used: .*no private key/)
+
+    await writeFile(certificateFile, renewed.certificate + renewed.key)
+    await assertSignsWith(renewed)
   })
 
   it('says what is wrong with the file of the client certificate', async (t) => {

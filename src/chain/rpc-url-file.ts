@@ -1,0 +1,35 @@
+import { followFile } from '../lib/follow-file.ts'
+import type { Logger } from '../lib/logger.ts'
+import { SecretValue } from '../lib/secret-value.ts'
+
+/** Doesn't use `instanceof`, because the bundle of `push` has its own copy of the class. */
+export function isFromFile(url: SecretValue<string>): url is RpcUrlFromFile {
+  return 'follow' in url
+}
+
+/** The URL of an RPC endpoint that was given as `@FILE`, so that the API key in it can be rotated without a restart. */
+export class RpcUrlFromFile extends SecretValue<string> {
+  readonly #path: string
+  readonly #readAgain: () => string | undefined
+
+  /** @param readAgain - returns the URL that is in the file now; undefined if there is none */
+  constructor(url: string, path: string, readAgain: () => string | undefined) {
+    super(url)
+    this.#path = path
+    this.#readAgain = readAgain
+  }
+
+  /** Returns a function that returns the current URL. */
+  follow(logger: Logger): () => string {
+    const initial = this.reveal()
+    const { origin } = new URL(initial)
+    const read = (): string => {
+      const url = this.#readAgain()
+      if (url === undefined || !URL.canParse(url)) throw new Error('it contains no valid URL')
+      // Which chain an endpoint serves is checked only at startup.
+      if (new URL(url).origin !== origin) throw new Error('it specifies another server, which requires a restart')
+      return url
+    }
+    return followFile(logger, { path: this.#path, initial, read })
+  }
+}

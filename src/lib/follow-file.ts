@@ -1,0 +1,37 @@
+import { statSync } from 'node:fs'
+import type { Logger } from './logger.ts'
+
+interface FollowedFile {
+  readonly path: string
+  /** What was read from the file at startup. */
+  readonly initial: string
+  /** Reads and validates the file. Its errors are logged, so they must not contain secrets. */
+  readonly read: () => string
+}
+
+/**
+ * Follows a file that is replaced while the process runs, such as a certificate that is renewed every few weeks.
+ *
+ * @returns a function that returns the current value. While the file is missing or invalid, as it can be in the middle of
+ *   a renewal, the last valid value is kept and one warning is logged
+ */
+export function followFile(logger: Logger, { path, initial, read }: FollowedFile): () => string {
+  let value = initial
+  let lastProblem: string | undefined
+  return () => {
+    try {
+      // A pipe, such as a shell's `<(command)`, can be read only once.
+      if (!statSync(path).isFile()) return value
+      const current = read()
+      if (current !== value) logger.info(`${path} has changed, and its new content is used from now on`)
+      value = current
+      lastProblem = undefined
+    } catch (error) {
+      const problem = error instanceof Error ? error.message : String(error)
+      if (problem !== lastProblem)
+        logger.warn(`cannot reload ${path}, so its previous content is still used: ${problem}`)
+      lastProblem = problem
+    }
+    return value
+  }
+}
