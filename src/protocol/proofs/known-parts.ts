@@ -1,6 +1,7 @@
 /**
- * Hashes of all parts that pages of released versions have, and of present ones apart from their script and style: see
- * `page-parts.ts`. Those of the script and style of a version are added when it is released: `npm run build` prints them.
+ * Hashes of the HTML fragments that receipts and other proof files may contain (see `page-parts.ts`). The list covers every
+ * released version, and the current version except for its script and stylesheet. Add those two hashes when you make a release:
+ * `npm run -s receipt-hashes` prints them. Never remove a hash.
  */
 export const KNOWN_PARTS = `
 +4CIwhZnYX6svq8G +4yamcxCfYYBjN+Q +7W6i7R93ttA4NEF +8JW5MVahre3V13D +IM+QXzFfHRHh7W0 +hmePcDmtsuL4I4l +jFhgaandBcOAKvE
@@ -20,64 +21,64 @@ B2TXo5dAAV810ult B8MpQWo6ln4EF4Pr BBs4gtiQQol0UnTG BIjveuJV6yRPZi/O BLYLHY6TPPa2
 BiCQueLwt37y+iSB BvYvawjmzCJbo13y C+dzNhmajZ9d/e2e C9a7cPQFmtYsKJGk CB6N0tR3iFvYN6Pt CGIE+A3owRpQYkCJ CO3eC7JKepYKREe0
 CXik1mTzrynDac4+ CaPlVbu5cDVPhT// Cg14nbfx7ORQ91jy Cp50AUidwvaezFqA CsA8xY4ejXUqlLDl D+KZCpn4yjBwqILW D9/gIGISlZ6m7+GM
 DZBpDP9b9aC0otPj DZg6xPFj0SseWzBV DlfZxhhxqvwmGks0 DnkCuV+NTqCncQVH DoAJCQDU+VtXWlMh DqzmO3ulbfVuxlLf DsgYS5rgEJ6j1hel
-Dt1E+0XcyFCDE9JG Dz2ITxCFE38ub5mu E2B01hR4en8BBW9q EQOZo7q5zGBrZlIU EXZryhJQ0DftGFgG Eec4GXw+5W4IQ7T2 Epep8IfJA7ICWrH6
-EqvXc1J2xzdx8xes F1L6Ufjv43B6Lwrq FOzYkVuOEiNMSu9K FWuXBfJ7FHh4YrsS FbHQ/xNg/U7bysoU FgszqcnjQ1URlsY6 G455Pc3LfbCOaZa+
-G5d32Tc81irgmwR5 GDzDhiesOvx7XRLi GMX5QrZE3en2A6vb GVayBk9VWp8DdNwM H1cFA8P6EG0Csi0q H98KiVqHV9Nj3efP HKJbLqPXBZ4WvwLs
-HZ+5YT4Oy56Wyh08 HnmdfiyHK4JlQ2SF HzzCXwmcjNHkyZGP I/BO53nmMK4lBe0f IQu+evASvjHRrYZ6 IU8toLdwRTZUutj3 IWJRckUz9MUWLwWh
-IbCskcAGeVP8nPmQ IffDtC0drE5I2io7 Igl1B/hTOpu1RnsN IrR3RqRe0/camTlD IrxEmSdI5Ht/TjDl Ix4T/YxjRt5RRI5X JKs9CaYmSsi44ARL
-JN64Kl3U8roDYfiz JX7kx2MIGgprkyGL JjIUlYKoxSYcj2qI JtnNzRkTWqAcymPq K+abH5ct9KCOmVWp K190urbC2yMqylpB K4Rr0bbk0ATMZvE1
-KIKDbk1LSMr+llip KP3wjQ6FRaoVXPe9 KRLRHG2ns2ykN9wB KXQ4CztTp8XS1/1v KhTXt/U62OOEU++7 KkMNNzCULYvIVW3s KmjuEOyg1oEVC8yN
-Koabd3wd0Gx0QCmj Kz1Uuun80H8QA2vO LUhoOjpt+HcdLvrQ Lfg1T7o4bXvWDFgs LhR7xJ1KZjw+Ixkn LveH9aZoBkbiAIQQ M/ShOK7nBHMcO+U1
-M1aePurv9oS/CWox MEQfFLto0nIxsS4p MLvvrz5kVWx/QTDs McjBYqpqjOn3kJM8 Mcp1Z5QXz+RZNGZk MxXdfQWajLvzU1Bs NIlxNlk4uwGuMU4/
-NSyzvLsydb1rM/bJ NW7CAeXISUTFI+mA NXbcyiCwDiSvrO3h NZkBZTx7hOutrQXb Ng5yUt2NrrOM9r+m NhwlN/M/tRRmFWAG NlOEYSyotocifuVF
-Ny+O3oKFBFaZnYfb ODri6bHTEb69jrH1 OEqhgs5cwGuHk0Q7 OJDnZTGtM1ulSjHQ OOjEg4HNSoOx7BnR OeSIqVS+0lk5ik02 OqrmzTUfutMlgQMx
-PG/Fvxsl/qIkmPhE PPk6MsOOozf8wh7G Pg75PUcdUMLek9AL Pkc4ackS5lkcH/ro Pl6DgqxmCCx6KpQa Pr8QDNdgsK3LgQOv PyGeD/NUB5f7UdaS
-Q/Ay83IDuR+1BsYN Q0eSba8yYJedqlYB Q1YY2RrAwyIo5zIo QCTXuCGIyqfNcoYs QMgBvqrj80QbgC3x QNxTpSpej4a+/2/i QUndajqkrQupjG1c
-QVlWhcl5uFpUhClR QZ7FtqVxYQt8dnQH Qbmj75257cKcezw/ QcMdRzoHMjd9x4rd QquvCl0/4cVwz/4n QuMvVFPenxhjuW7n R0PBn3gYnxLwCaH6
-R47Ww4EOGLYSSPEA R6z0ioC1sYmxVoVM RBzUwv155wqy+y5T RNaO4RWwli5vXaIw RqlZpvyjEwk0sDCh RuokV83lHwOKso4r S1QQzS212eezvV6o
-S3Bxm97Mj/O91biu S6a3OU68HIM+EfZv SK5sBZD3PlwcFr5/ SWM3o1G29YogtWtq SbwWzNpm+Z8Nh7w8 SuuvM41EX54mbW/N Sy0PFQObIgdu1I+j
-T/0aSVqVDG/Op78O TUDtKh9NsbnoTsTW Tve9ntWnY0B3Ubup U+EIvx+0xkw+aSIO U0WlXFkNjO2yWB6F U1aKh/sOilpA7pZP U8oVFKTAZnAfwuqQ
-UDu0JXB2N0da03jT UIMXUEhn68NPzJ4z UKdX2Rg91M5M+RIr UPK2JcP3yuVwa6r9 UdOwOZ/qUrfzNRy3 UhUAyVde76eD1uC3 UjSDDLaD2wDaL7nL
-UyoNziskp/oo5xgL V+PgF1IaT7b91mk/ V13P8Q7IKrXpM3Zc V2KqfUzV8s9p2qYb V90RIsuRdRutKxIA VIaV0+MZ4J746yWc VIvqM1RVyd3+kegl
-VJ+elXya9PcMwrN/ VTC1YGawzCvPuwEI VXThAtiuSc7FnmUR VmjuC04BE6WF3UrQ VwGc5WgdabiQVWRQ W1jGFJsp+5xXHUj5 WGatK5V0LFk+IfiL
-WJRYD7U67E8gF4Dw WN5QC7crblUWKEIW WRyfWz9+VXR+jY9r WSwtBde5p9KynvH6 WUc4xbhatAWJyMDY WXHdoVSbZ+MsjAqc WbJtoQ3Tc6ur3RiY
-Wcl7I7Gm4EsuNRy9 Wg+mRDu3lYr7zkiH WhaLPh1GqEo9/9EX WxBRT5D+Y+qV7uGF X+7eZVCw1BwoUwUH X9tws6nUZ3kFanMf XGaYxijLJrlqJOMl
-XJ3JLZd5OjSRj3mP XPbIw5KKoaPWHPZ+ XXCL73+Z7e1r/Y/k XbF9M5E9AgB6zewm XdG5/PFxvShsyEJX XhJt1zSND5mvU2pA XlOUlv0H5mOEwVqZ
-Xp4X4FwuyRsX8Mni XxVWqhNYnz6Ygb7f Y1kBQA/ONZeuT1e4 Y3F5aVOhZ1gBI/Vz YG8/c+qpPg5EJClH YKCCf2LDesZwppKP YLgpj4r5XS6k6Onc
-YbULI/+myE06TVE9 YbpVRtmFg1qFuOrp Z/puRddXGFFsBlHt ZD8hDqh5PmQhQVhk ZHRRORrgejPzPT4i ZIlWgZnORYg7Zbpc ZJ2ywpdXXnGbG+Yq
-ZT59B1e1opLpXQDw ZXviG+XBGUug6fRG ZYnsBU3jW0hsqZnO ZvTMlb+ExExYsZEM ZyrGY/Tn1iglZrZr a/B1Lujnj+zyNVdR a8BMDx0vypF+hG37
-aCrfyl1Q5dwihxjw aGztf1nPTogovzL+ aPOPX/3RjlcVo66S ag4IFJ+/m3pQemzR bAKPDigp9TzxscCh bEzWISDn9f3Qtwk9 bQHW/xmLfwdBPArM
-bS/ELxQiFU6elxwi bWS4Fi2DMgrZDEAr bqtmuyI7tFw4MFP4 brfg5+CJvmqgWd0Y byF3LvEUUmUhEnwR c7KnVPHRaUKKKH21 c8EfQULn0HakbEbg
-cDC2/s1iv1kseO2Y cNE2OGDg7Z0ND4WI cNhLyo2upDcqfJTz cPV4bhElReKtSF/r cV5iXvM9Iwzp/q/r csSTPw6oqGpE2CEF csl+CkTy1ygnyADM
-ctchw6ExPB0C6Mbi d9vVHpF31M8Trmuq dDPGfh1LdHr0QXdU dK5eSl5AK/JQSkbf dbUG9vqivs44z3Jl dgpHXSPOBw/5BF2I diCEaNk/Lw4MCJuh
-dkkAQK80NcdF9F8b doDiFik4L0prK5qW e0VYAAX89CE1v5F3 e3RSIYQon0aoLr93 e71icTPPqnpK4Q4N eCGiMsrb1AMYXWd6 ee7UKSkEp309/1X9
-ej6FGJQyRVYq07iO ejWgGtshj/x4gqTI emzZrWW2ybsCBSsT eriMii6xOfdTjoMM f0fejiJAcHvOh4Kb f2QWjWC8eHI0EinO fCkEjUdR1k5BULQH
-fFb9AGuRhuomzgEf fJ5vHXZ3u0ZQeq23 fYf3t+7uvcqM9/r0 fYv0O/VBn+tYnzzR fciyKE2TZtJwTpR7 fj+ineZswncxAjNW fk1/qJs0C3f4vkxd
-fnpwUIk8KbY4eagX fqgQds+myU7ECnu4 g+t/nZrktjTAQA7d g1BqsPlpwLSMN0rt g7MSI/fBWB3sCnQi gCMZePPFjdNvipxN gCyuDV4r7p7RRUw5
-gMy3cAHYTEA3mvyt gjn0ZxeCJqCy8UHC h/Kc3KQ1MsoHXaAY h3civLJBg39/INoF h5dY2GkWIVysUhEm hB7JzZZjo2xyKYrg hEP7YQYTQkP+8WyS
-hG0vUX8FIPAVn+9U hKIYk9UMZtLWPn/j hPCVPeBqM4GdWMMV hhFOOC1FCtlErRq9 hjDc7WXL7K7NccIv i2ln2pMMcY9ccr+K i4an0T//9sFe44QU
-i8qO3AYSquhSw+u9 i9Qw+UMBITezVY4r iHgHvtdqZcG5johY iSetbZd/cSPiZPVz iV6pUzlzXCWr9taN iXspCD4kjSW12PGZ ilOvRN45vor1Hxkh
-inuFmpf7J7Ewre2+ ip3kNvHFKydyj0m5 j+bjqCiKa7YgFAa5 j1BhGa4O23lXBhAT j39dcgqH4JESwadc j6P+jDTwDAikdVda jCDucPnLBbqsXeMY
-jYn8bsq9gAmjlI+E jaUT37O4/teJhVWn jd8WKaSq/t8Gz4BT jdtYQVBmb7Rb3L+F jeH/WusuJjNa/glR jfsn3Pi7hyVCxXGp jjfJ4pzmLe1Mh4cZ
-jkDFk/OBomzBQqK8 k2SYL0qV8zQ8CdMR k9nLIAmzqZYWz6Ps kDix2zBKOkYj6d1P kFiqY1Hh0tbPm0na kTX7S53+C6GTViCh khHJSJrbcAxK99s1
-ksg0T7KuX9dqvpAa kx+hvUZv4rOeqfwi l1E2Io2tFTkXmA3t l2aql/GePvuJooaj l5uNwW7RoZcBkFVP lAjbyskZCf2IdF/9 lE5R53f37v0A2NaX
-lOmQd90Mlb2f2EIG lfaoUEXCjJ/vO/BL ls2ylr1C9ht/oWa3 lxzLStnpXgM/s9l/ lzkJv6NdHYr8ykWm mJmKxuo7/3WAiTph mKqJmoKPDh4t68GT
-mQe2CO3WcL/QSDC6 mU+onBgPRg9Jz0Il mWt1n1q0dLp/xIsI mfZoWFYv7vBbOrKn mo4i99aBDkQ8v7tR mqwKqfJL3cbuaIAR mraYXZHu4IEjHhcX
-mwCOMo2HZoSA4A0e n2/Pc9i1vyA9aZDz nF4jeR4kO68UmbWG nK9rP/fJPK8BMwRH nKA6OhsIT8mU3ZVF nLC3DFHL+N2HkQGJ nOePKzTEZNKoPivm
-nYSx2pM6uqOUDHdE ne4AY1d/5g46aM59 nqqRhZZRtY3x75xe nx7t1PyrtSQ9R4v9 o0wE+NAcV5OD2t51 o1/KxbUgUxWcuPll oCXiP6JibEKXk8db
-oFFQTdlb0WQ00isn oSWkj3lJDbRBghmv oXdm3FoqxkeEu2LC ocOpD0I5a3FjsKmo ocrDbMtsxPChzsEB ofjmz1DHAaAnBexv ogqn3qO99fbGW2ZX
-on5tTH7BprnWFwNf oobP6QBV0VsrH5hV ouM8IvrBDykWmHNB ow2DYGpCGbM2wuE0 p9KycerEXXMOLeGw pofxgJeuZssWLNzy pvf34+ROG9dxafSU
-q3iBVQ3NHikL6P9p q7IZWqFl3ThS8C94 q8bUkr25obXZbcoO qGxWckzAleMDR3Aa qTz7AzCa5sJRyijl qWBy5ScITYYwpBPU qcUvPBNa5hQVpr1m
-qoiIok7GJ10Z8jUk rIycZwdxz+qQ/S1/ rRjPoLXLAjmoJvEM rSymfKdw5739OqY8 rUdBIfA1890/MPQf rs5V/OcHfdx6Kdnn rvO1yw8m3fGC8mZN
-rvvawUh8v4vHfSNl s++G8GxZfM9e1ioA s+M1CX1SDOWcY2Md s2L0FOzPoZnYSMmS s2L24Wn9AELj82/u s7YeVyYdf+1fdtZP sCWnvQDWvBA6Kkaz
-sPLLTiaG/AYgIO// sQDiXVKrXo4COPDk sn2lh1MrobmtPivR swAjPVFRr1ZKVvjT sxhp3jlNbBmTeqh1 t1AvLazRvvL157HH tFBxaxeYoE9tkEKu
-tSaCtxq0wFsWKjhP tWH+k8LMk+/OKAhX tnp58gwvKAE4zyzu trQ6nrRritK54tUH tsDYrD8dRUZwJsDa tu7VWfxK8Z6ueLzM tuYY+AfVlmq8utrA
-u1NV36gQ2afkMv03 u4wjVFd7DbthS57V u60N/CkEPATg7WgX uAojfOCn/XYOX9iK uC18fnX6/osXcRW3 uDKY04MxQ/nf3K6C uEmx3kPoibeaKxbE
-uPTEZE2w+2EgbKMG uQbHD6zif9UAbOOx uYiJZP6TRjCHYP2w ub9dlAj4APpIGycx uujyuEITcGRBkq1I uzLhK1FKjTlCq1l8 v+DcHZxegzUX9hGD
-v/q2MWfpgFPhD/Ht v8UMDC0PO9ylT9Mi v9i3ZSnZpBF3+w+h vWpLfCGJsthj41Yq vXUukLbcncxXm+9y vgiDZVdE8F4oH2+P vngEAK9JJHYOBhAh
-vyFpqRmgDs9gvs7Y w6anmL/1LUEcy2QU w73XrWfwLZtMyHa5 wAE7NZpk5GU4ZSbI wKyD2jQ5Nit304VE wRNSE4pYa63lpbOA wS1prDRXf0FilFWX
-wTltYQkJIiShAUQg wUZUG1bkaNVvURTC wojGeJ28fg4lIJ4R wrQizLwIGSAEDsfx x/3FVmcpAM9GhP8t xEJikacxVxT4qkkk xFYw087+xOhYWipu
-xJYM1Ml3Y/7JpS2J xR+ehxVJy2eM7HVA xRykUAJaj/5dQjJ1 xbetJ4qsG5gnUypr xo9ctdqYXltsd8uY xpgo51LEe76jOdUt xuI6iKOMLDrLUcOc
-xwYlVr3xG20MkVPJ xyY+JCdA3A4Ohn9V yFQeIgeaDDOpX98b yd3XEXZPN0rwJrZq z566hgxwdCp1UBJO zABJz+qxGgeGl9mv zOaq8W9u183NIBuP
-zXHtzs8L36q4anPn zpS7PNTFsiumRlHR
+Dt1E+0XcyFCDE9JG Dz2ITxCFE38ub5mu E2B01hR4en8BBW9q EQOZo7q5zGBrZlIU EXZryhJQ0DftGFgG EaFlTWlHOLhR7iwt Eec4GXw+5W4IQ7T2
+Epep8IfJA7ICWrH6 EqvXc1J2xzdx8xes F1L6Ufjv43B6Lwrq FOzYkVuOEiNMSu9K FWuXBfJ7FHh4YrsS FbHQ/xNg/U7bysoU FgszqcnjQ1URlsY6
+G455Pc3LfbCOaZa+ G5d32Tc81irgmwR5 GDzDhiesOvx7XRLi GMX5QrZE3en2A6vb GVayBk9VWp8DdNwM H1cFA8P6EG0Csi0q H98KiVqHV9Nj3efP
+HKJbLqPXBZ4WvwLs HZ+5YT4Oy56Wyh08 HnmdfiyHK4JlQ2SF HzzCXwmcjNHkyZGP I/BO53nmMK4lBe0f IQu+evASvjHRrYZ6 IU8toLdwRTZUutj3
+IWJRckUz9MUWLwWh IbCskcAGeVP8nPmQ IffDtC0drE5I2io7 Igl1B/hTOpu1RnsN IrR3RqRe0/camTlD IrxEmSdI5Ht/TjDl Ix4T/YxjRt5RRI5X
+JKs9CaYmSsi44ARL JN64Kl3U8roDYfiz JX7kx2MIGgprkyGL JjIUlYKoxSYcj2qI JtnNzRkTWqAcymPq K+abH5ct9KCOmVWp K190urbC2yMqylpB
+K4Rr0bbk0ATMZvE1 KIKDbk1LSMr+llip KP3wjQ6FRaoVXPe9 KRLRHG2ns2ykN9wB KXQ4CztTp8XS1/1v KhTXt/U62OOEU++7 KkMNNzCULYvIVW3s
+KmjuEOyg1oEVC8yN Koabd3wd0Gx0QCmj Kz1Uuun80H8QA2vO LUhoOjpt+HcdLvrQ Lfg1T7o4bXvWDFgs LhR7xJ1KZjw+Ixkn LveH9aZoBkbiAIQQ
+M/ShOK7nBHMcO+U1 M1aePurv9oS/CWox MEQfFLto0nIxsS4p MLvvrz5kVWx/QTDs McjBYqpqjOn3kJM8 Mcp1Z5QXz+RZNGZk MxXdfQWajLvzU1Bs
+NIlxNlk4uwGuMU4/ NSyzvLsydb1rM/bJ NW7CAeXISUTFI+mA NXbcyiCwDiSvrO3h NZkBZTx7hOutrQXb Ng5yUt2NrrOM9r+m NhwlN/M/tRRmFWAG
+NlOEYSyotocifuVF Ny+O3oKFBFaZnYfb ODri6bHTEb69jrH1 OEqhgs5cwGuHk0Q7 OJDnZTGtM1ulSjHQ OOjEg4HNSoOx7BnR OeSIqVS+0lk5ik02
+OqrmzTUfutMlgQMx PG/Fvxsl/qIkmPhE PPk6MsOOozf8wh7G Pg75PUcdUMLek9AL Pkc4ackS5lkcH/ro Pl6DgqxmCCx6KpQa Pr8QDNdgsK3LgQOv
+PyGeD/NUB5f7UdaS Q/Ay83IDuR+1BsYN Q0eSba8yYJedqlYB Q1YY2RrAwyIo5zIo QCTXuCGIyqfNcoYs QMgBvqrj80QbgC3x QNxTpSpej4a+/2/i
+QUndajqkrQupjG1c QVlWhcl5uFpUhClR QZ7FtqVxYQt8dnQH Qbmj75257cKcezw/ QcMdRzoHMjd9x4rd Qdo3VSC8CK4qAcB7 QquvCl0/4cVwz/4n
+QuMvVFPenxhjuW7n R0PBn3gYnxLwCaH6 R47Ww4EOGLYSSPEA R6z0ioC1sYmxVoVM RBzUwv155wqy+y5T RNaO4RWwli5vXaIw RqlZpvyjEwk0sDCh
+RuokV83lHwOKso4r S1QQzS212eezvV6o S3Bxm97Mj/O91biu S6a3OU68HIM+EfZv SK5sBZD3PlwcFr5/ SWM3o1G29YogtWtq SbwWzNpm+Z8Nh7w8
+SuuvM41EX54mbW/N Sy0PFQObIgdu1I+j T/0aSVqVDG/Op78O TUDtKh9NsbnoTsTW Tve9ntWnY0B3Ubup U+EIvx+0xkw+aSIO U0WlXFkNjO2yWB6F
+U1aKh/sOilpA7pZP U8oVFKTAZnAfwuqQ UDu0JXB2N0da03jT UIMXUEhn68NPzJ4z UKdX2Rg91M5M+RIr UPK2JcP3yuVwa6r9 UdOwOZ/qUrfzNRy3
+UhUAyVde76eD1uC3 UjSDDLaD2wDaL7nL UyoNziskp/oo5xgL V+PgF1IaT7b91mk/ V13P8Q7IKrXpM3Zc V2KqfUzV8s9p2qYb V90RIsuRdRutKxIA
+VIaV0+MZ4J746yWc VIvqM1RVyd3+kegl VJ+elXya9PcMwrN/ VTC1YGawzCvPuwEI VXThAtiuSc7FnmUR VmjuC04BE6WF3UrQ VwGc5WgdabiQVWRQ
+W1jGFJsp+5xXHUj5 WGatK5V0LFk+IfiL WJRYD7U67E8gF4Dw WN5QC7crblUWKEIW WRyfWz9+VXR+jY9r WSwtBde5p9KynvH6 WUc4xbhatAWJyMDY
+WXHdoVSbZ+MsjAqc WbJtoQ3Tc6ur3RiY Wcl7I7Gm4EsuNRy9 Wg+mRDu3lYr7zkiH WhaLPh1GqEo9/9EX WxBRT5D+Y+qV7uGF X+7eZVCw1BwoUwUH
+X9tws6nUZ3kFanMf XGaYxijLJrlqJOMl XJ3JLZd5OjSRj3mP XPbIw5KKoaPWHPZ+ XXCL73+Z7e1r/Y/k XbF9M5E9AgB6zewm XdG5/PFxvShsyEJX
+XhJt1zSND5mvU2pA XlOUlv0H5mOEwVqZ Xp4X4FwuyRsX8Mni XxVWqhNYnz6Ygb7f Y1kBQA/ONZeuT1e4 Y3F5aVOhZ1gBI/Vz YG8/c+qpPg5EJClH
+YKCCf2LDesZwppKP YLgpj4r5XS6k6Onc YbULI/+myE06TVE9 YbpVRtmFg1qFuOrp Z/puRddXGFFsBlHt ZD8hDqh5PmQhQVhk ZHRRORrgejPzPT4i
+ZIlWgZnORYg7Zbpc ZJ2ywpdXXnGbG+Yq ZT59B1e1opLpXQDw ZXviG+XBGUug6fRG ZYnsBU3jW0hsqZnO ZvTMlb+ExExYsZEM ZyrGY/Tn1iglZrZr
+a/B1Lujnj+zyNVdR a8BMDx0vypF+hG37 aCrfyl1Q5dwihxjw aGztf1nPTogovzL+ aPOPX/3RjlcVo66S ag4IFJ+/m3pQemzR bAKPDigp9TzxscCh
+bEzWISDn9f3Qtwk9 bQHW/xmLfwdBPArM bS/ELxQiFU6elxwi bWS4Fi2DMgrZDEAr bqtmuyI7tFw4MFP4 brfg5+CJvmqgWd0Y byF3LvEUUmUhEnwR
+c7KnVPHRaUKKKH21 c8EfQULn0HakbEbg cDC2/s1iv1kseO2Y cNE2OGDg7Z0ND4WI cNhLyo2upDcqfJTz cPV4bhElReKtSF/r cV5iXvM9Iwzp/q/r
+csSTPw6oqGpE2CEF csl+CkTy1ygnyADM ctchw6ExPB0C6Mbi d9vVHpF31M8Trmuq dDPGfh1LdHr0QXdU dK5eSl5AK/JQSkbf dbUG9vqivs44z3Jl
+dgpHXSPOBw/5BF2I diCEaNk/Lw4MCJuh dkkAQK80NcdF9F8b doDiFik4L0prK5qW e0VYAAX89CE1v5F3 e3RSIYQon0aoLr93 e71icTPPqnpK4Q4N
+eCGiMsrb1AMYXWd6 ee7UKSkEp309/1X9 ej6FGJQyRVYq07iO ejWgGtshj/x4gqTI emzZrWW2ybsCBSsT eriMii6xOfdTjoMM f0fejiJAcHvOh4Kb
+f2QWjWC8eHI0EinO fCkEjUdR1k5BULQH fFb9AGuRhuomzgEf fJ5vHXZ3u0ZQeq23 fYf3t+7uvcqM9/r0 fYv0O/VBn+tYnzzR fciyKE2TZtJwTpR7
+fj+ineZswncxAjNW fk1/qJs0C3f4vkxd fnpwUIk8KbY4eagX fqgQds+myU7ECnu4 g+t/nZrktjTAQA7d g1BqsPlpwLSMN0rt g7MSI/fBWB3sCnQi
+gCMZePPFjdNvipxN gCyuDV4r7p7RRUw5 gMy3cAHYTEA3mvyt gjn0ZxeCJqCy8UHC h/Kc3KQ1MsoHXaAY h3civLJBg39/INoF h5dY2GkWIVysUhEm
+hB7JzZZjo2xyKYrg hEP7YQYTQkP+8WyS hG0vUX8FIPAVn+9U hKIYk9UMZtLWPn/j hPCVPeBqM4GdWMMV hhFOOC1FCtlErRq9 hjDc7WXL7K7NccIv
+i2ln2pMMcY9ccr+K i4an0T//9sFe44QU i8qO3AYSquhSw+u9 i9Qw+UMBITezVY4r iHgHvtdqZcG5johY iSetbZd/cSPiZPVz iV6pUzlzXCWr9taN
+iXspCD4kjSW12PGZ ilOvRN45vor1Hxkh inuFmpf7J7Ewre2+ ip3kNvHFKydyj0m5 j+bjqCiKa7YgFAa5 j1BhGa4O23lXBhAT j39dcgqH4JESwadc
+j6P+jDTwDAikdVda jCDucPnLBbqsXeMY jYn8bsq9gAmjlI+E jaUT37O4/teJhVWn jd8WKaSq/t8Gz4BT jdtYQVBmb7Rb3L+F jeH/WusuJjNa/glR
+jfsn3Pi7hyVCxXGp jjfJ4pzmLe1Mh4cZ jkDFk/OBomzBQqK8 k2SYL0qV8zQ8CdMR k9nLIAmzqZYWz6Ps kDix2zBKOkYj6d1P kFiqY1Hh0tbPm0na
+kTX7S53+C6GTViCh khHJSJrbcAxK99s1 ksg0T7KuX9dqvpAa kx+hvUZv4rOeqfwi l1E2Io2tFTkXmA3t l2aql/GePvuJooaj l5uNwW7RoZcBkFVP
+lAjbyskZCf2IdF/9 lE5R53f37v0A2NaX lOmQd90Mlb2f2EIG lfaoUEXCjJ/vO/BL ls2ylr1C9ht/oWa3 lxzLStnpXgM/s9l/ lzkJv6NdHYr8ykWm
+mJmKxuo7/3WAiTph mKqJmoKPDh4t68GT mQe2CO3WcL/QSDC6 mU+onBgPRg9Jz0Il mWt1n1q0dLp/xIsI mfZoWFYv7vBbOrKn mo4i99aBDkQ8v7tR
+mqwKqfJL3cbuaIAR mraYXZHu4IEjHhcX mwCOMo2HZoSA4A0e n2/Pc9i1vyA9aZDz nF4jeR4kO68UmbWG nK9rP/fJPK8BMwRH nKA6OhsIT8mU3ZVF
+nLC3DFHL+N2HkQGJ nOePKzTEZNKoPivm nYSx2pM6uqOUDHdE ne4AY1d/5g46aM59 nqqRhZZRtY3x75xe nx7t1PyrtSQ9R4v9 o0wE+NAcV5OD2t51
+o1/KxbUgUxWcuPll oCXiP6JibEKXk8db oFFQTdlb0WQ00isn oSWkj3lJDbRBghmv oXdm3FoqxkeEu2LC ocOpD0I5a3FjsKmo ocrDbMtsxPChzsEB
+ofjmz1DHAaAnBexv ogqn3qO99fbGW2ZX on5tTH7BprnWFwNf oobP6QBV0VsrH5hV ouM8IvrBDykWmHNB ow2DYGpCGbM2wuE0 p9KycerEXXMOLeGw
+pofxgJeuZssWLNzy pvf34+ROG9dxafSU q3iBVQ3NHikL6P9p q7IZWqFl3ThS8C94 q8bUkr25obXZbcoO qGxWckzAleMDR3Aa qTz7AzCa5sJRyijl
+qWBy5ScITYYwpBPU qcUvPBNa5hQVpr1m qoiIok7GJ10Z8jUk rIycZwdxz+qQ/S1/ rRjPoLXLAjmoJvEM rSymfKdw5739OqY8 rUdBIfA1890/MPQf
+rs5V/OcHfdx6Kdnn rvO1yw8m3fGC8mZN rvvawUh8v4vHfSNl s++G8GxZfM9e1ioA s+M1CX1SDOWcY2Md s2L0FOzPoZnYSMmS s2L24Wn9AELj82/u
+s7YeVyYdf+1fdtZP sCWnvQDWvBA6Kkaz sPLLTiaG/AYgIO// sQDiXVKrXo4COPDk sn2lh1MrobmtPivR swAjPVFRr1ZKVvjT sxhp3jlNbBmTeqh1
+t1AvLazRvvL157HH tFBxaxeYoE9tkEKu tSaCtxq0wFsWKjhP tWH+k8LMk+/OKAhX tnp58gwvKAE4zyzu trQ6nrRritK54tUH tsDYrD8dRUZwJsDa
+tu7VWfxK8Z6ueLzM tuYY+AfVlmq8utrA u1NV36gQ2afkMv03 u4wjVFd7DbthS57V u60N/CkEPATg7WgX uAojfOCn/XYOX9iK uC18fnX6/osXcRW3
+uDKY04MxQ/nf3K6C uEmx3kPoibeaKxbE uPTEZE2w+2EgbKMG uQbHD6zif9UAbOOx uYiJZP6TRjCHYP2w ub9dlAj4APpIGycx uujyuEITcGRBkq1I
+uzLhK1FKjTlCq1l8 v+DcHZxegzUX9hGD v/q2MWfpgFPhD/Ht v8UMDC0PO9ylT9Mi v9i3ZSnZpBF3+w+h vWpLfCGJsthj41Yq vXUukLbcncxXm+9y
+vgiDZVdE8F4oH2+P vngEAK9JJHYOBhAh vyFpqRmgDs9gvs7Y w6anmL/1LUEcy2QU w73XrWfwLZtMyHa5 wAE7NZpk5GU4ZSbI wKyD2jQ5Nit304VE
+wRNSE4pYa63lpbOA wS1prDRXf0FilFWX wTltYQkJIiShAUQg wUZUG1bkaNVvURTC wojGeJ28fg4lIJ4R wrQizLwIGSAEDsfx x/3FVmcpAM9GhP8t
+xEJikacxVxT4qkkk xFYw087+xOhYWipu xJYM1Ml3Y/7JpS2J xR+ehxVJy2eM7HVA xRykUAJaj/5dQjJ1 xbetJ4qsG5gnUypr xo9ctdqYXltsd8uY
+xpgo51LEe76jOdUt xuI6iKOMLDrLUcOc xwYlVr3xG20MkVPJ xyY+JCdA3A4Ohn9V yFQeIgeaDDOpX98b yd3XEXZPN0rwJrZq z566hgxwdCp1UBJO
+zABJz+qxGgeGl9mv zOaq8W9u183NIBuP zXHtzs8L36q4anPn zpS7PNTFsiumRlHR
 `
