@@ -47,6 +47,7 @@ const COMMANDS: Readonly<Record<string, readonly [description: string, load: () 
     'create or update the tables of a database; safe to run several times at once',
     () => import('./migrate.ts'),
   ],
+  version: ['print the version, and the commit if it is known', () => import('./version.ts')],
   health: ['check whether a node is ready; exit code 1 and the reasons if it is not', () => import('./health.ts')],
   'simulate-prices': [
     'serve simulated prices over HTTP, in the formats of all exchanges',

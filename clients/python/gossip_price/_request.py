@@ -12,7 +12,7 @@ from urllib.request import ProxyHandler, Request, build_opener, getproxies, prox
 
 from ._verify import DataFault
 
-_HEADERS = {"User-Agent": "gossip-price-client/0.1.0"}
+_HEADERS = {"User-Agent": "gossip-price-client/1.0.0"}
 """Some proxies refuse the default one."""
 _DIRECT = build_opener(ProxyHandler({}))
 """For this computer, which a proxy cannot reach."""

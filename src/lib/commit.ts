@@ -1,0 +1,23 @@
+import { spawnSync } from 'node:child_process'
+import { existsSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+
+/** Records the commit in a package, which has no git repository. Relative to the package directory. */
+export const COMMIT_FILE = 'dist/commit.txt'
+
+/**
+ * The abbreviated commit of a checkout or package, with `-dirty` appended if there were uncommitted changes.
+ *
+ * @returns undefined if the commit is not known, for example in a source archive or without git
+ */
+export function readCommit(packageDirectory: string): string | undefined {
+  // Without this check, git would report the repository of a project that has this package in its node_modules.
+  if (existsSync(join(packageDirectory, '.git'))) {
+    const args = ['describe', '--always', '--dirty', '--abbrev=8', '--exclude=*']
+    const { status, stdout } = spawnSync('git', args, { cwd: packageDirectory, encoding: 'utf8' })
+    return status === 0 ? stdout.trim() : undefined
+  }
+  const file = join(packageDirectory, COMMIT_FILE)
+  if (!existsSync(file)) return undefined
+  return readFileSync(file, 'utf8').trim() || undefined
+}
