@@ -162,7 +162,11 @@ export function clusterLines(
   const content =
     cluster === undefined
       ? [` ${paint.bold('Starting a network on this machine')}`, '', ...steps, '']
-      : [`   dashboard  ${paint.bold(cluster.dashboardUrl ?? '')}`, `   database   ${commandOf('psql', options)}`]
+      : [
+          `   dashboard  ${paint.bold(cluster.dashboardUrl ?? '')}`,
+          `   database   ${commandOf('psql', options)}`,
+          formatTiming(cluster),
+        ]
   const isSlow = cluster !== undefined && cluster.constants.intervalMs > LONG_INTERVAL_MS
   const flags = cluster?.isSimulated === true ? ' --simulate' : ''
   return [
@@ -202,9 +206,14 @@ export function clusterBanner(cluster: Cluster, options: ClusterOptions, paint: 
       : [`   dashboard  ${paint.bold(dashboardUrl)}`, `   terminal   ${commandOf('status', options)}`]),
     `   newest     ${commandOf('prices', options)}`,
     `   database   ${commandOf('psql', options)}`,
+    formatTiming(cluster),
     '   stop       Ctrl-C',
   ]
   return ['', rule, ...lines, rule, '', ''].join('\n')
+}
+
+function formatTiming({ constants: { intervalMs, quietPeriodMs } }: Cluster): string {
+  return `   timing     a round every ${intervalMs / 1_000} s, quiet period ${quietPeriodMs / 1_000} s`
 }
 
 /** A command with the option that it needs to find the cluster. */

@@ -28,7 +28,7 @@ export function register(command: Command): void {
     .option('--interval <seconds>', 'length of a round (default: 600)', wholeNumber(1, 604_800))
     .option(
       '--quiet-period <seconds>',
-      'time without a new signature before a row is written (default: a fifth of a round, at most 5)',
+      'time without a new signature before a row is written (default: a fifth of a round, at most 30)',
       parser('a number of seconds above 0', (text) =>
         /^\d+(\.\d+)?$/.test(text) && Number(text) > 0 ? Number(text) : undefined,
       ),

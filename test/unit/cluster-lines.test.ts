@@ -38,6 +38,10 @@ describe('the screen of a cluster', () => {
     assert.match(linesOf(starting).join('\n'), /✓ Postgres\n +nodes +3 of 4\n/)
   })
 
+  it('shows the quiet period in effect', () => {
+    assert.match(linesOf(running).join('\n'), /^ +timing +a round every 600 s, quiet period 5 s$/m)
+  })
+
   it('mentions short intervals only when rounds are long', () => {
     const short = { ...cluster, constants: { ...cluster.constants, intervalMs: 10_000 } }
     assert.match(linesOf(running).join('\n'), /npm start -- --simulate --interval 10/)
@@ -55,6 +59,7 @@ it('an output that scrolls gets the addresses of a cluster in lines of their own
   const banner = clusterBanner(cluster, { ...options, dataDir: 'my data' }, paint)
   for (const line of [
     ' test-network: 4 signing nodes and a bootstrap node',
+    '   timing     a round every 600 s, quiet period 5 s',
     '   dashboard  http://127.0.0.1:8080',
     "   terminal   npm run gossip-price -- status --data-dir 'my data'",
     "   newest     npm run gossip-price -- prices --data-dir 'my data'",

@@ -48,7 +48,8 @@ describe('the processes of a cluster', () => {
   for (const [title, options, env, expected] of [
     ['a fifth of a short round', { interval: 10 }, {}, '2'],
     ['a fifth of the configured round', {}, { GP_FETCHPRICEINTERVAL: '20' }, '4'],
-    ['at most five seconds', {}, {}, '5'],
+    ['the normal 30 seconds with the default round', {}, {}, '30'],
+    ['a fifth of a two-minute round', { interval: 120 }, {}, '24'],
     ['the configured one', { interval: 10 }, { GP_QUIETPERIOD: '7' }, '7'],
     ['the one in the command line', { quietPeriod: 3 }, { GP_QUIETPERIOD: '7' }, '3'],
   ] as const) {

@@ -3,9 +3,9 @@ import { SIMULATED_SOURCE, SIMULATED_SUFFIX, isSimulatedNetwork } from '../../pr
 
 const DEFAULT_INTERVAL_SECONDS = 600
 const DEFAULT_NETWORK = 'gossip-price'
-/** Signatures of nodes on one machine arrive within a second, so prices need not wait as long as in a real network. */
-const QUIET_PART = 5
-const LONGEST_QUIET_SECONDS = 5
+/** A cluster uses the normal 30-second quiet period, unless that would be more than a fifth of a round. */
+const MAX_QUIET_PERIOD_SECONDS = 30
+const MIN_QUIET_PERIODS_PER_ROUND = 5
 export const DEFAULT_DATA_DIR = '.gossip-price'
 
 export interface ClusterOptions {
@@ -13,7 +13,7 @@ export interface ClusterOptions {
   readonly nodes: number
   /** Seconds; undefined: GP_FETCHPRICEINTERVAL. */
   readonly interval?: number | undefined
-  /** Seconds; undefined: GP_QUIETPERIOD, or a part of the interval. */
+  /** Seconds; undefined: GP_QUIETPERIOD, or else a fifth of a round, at most 30. */
   readonly quietPeriod?: number | undefined
   readonly simulate?: boolean | undefined
   readonly dataDir: string
@@ -63,11 +63,12 @@ function networkVariables({ env, options: { interval, quietPeriod }, simulatedUr
   // Rounds depend on the interval, so one other than the default makes another network; so do simulated prices.
   const network = seconds === DEFAULT_INTERVAL_SECONDS ? base : `${base}-${seconds}s`
   // An invalid interval is reported as such.
-  const usualQuietPeriod = seconds > 0 ? `${Math.min(seconds / QUIET_PART, LONGEST_QUIET_SECONDS)}` : undefined
+  const quietSeconds = Math.min(seconds / MIN_QUIET_PERIODS_PER_ROUND, MAX_QUIET_PERIOD_SECONDS)
+  const defaultQuietPeriod = seconds > 0 ? String(quietSeconds) : undefined
   return {
     ...(interval !== undefined && { GP_FETCHPRICEINTERVAL: String(interval) }),
     ...(simulatedUrl !== undefined && { GP_SOURCE: SIMULATED_SOURCE, GP_PRICEURL: simulatedUrl }),
-    GP_QUIETPERIOD: quietPeriod?.toString() ?? (env['GP_QUIETPERIOD']?.trim() || usualQuietPeriod),
+    GP_QUIETPERIOD: quietPeriod?.toString() ?? (env['GP_QUIETPERIOD']?.trim() || defaultQuietPeriod),
     GP_NETWORK: simulatedUrl === undefined ? network : `${network}${SIMULATED_SUFFIX}`,
   }
 }

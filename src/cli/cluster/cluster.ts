@@ -8,6 +8,7 @@ import { forgetEnvironment } from '../../db/connection/database-target.ts'
 import { startEmbeddedPostgres } from '../../db/embedded/embedded-postgres.ts'
 import { migrate } from '../../db/connection/migrations.ts'
 import { lockFile } from '../../db/disk/sqlite.ts'
+import { controlOf } from '../../members/control-socket.ts'
 import { provisionSigner } from '../../node/data-directory.ts'
 import { openPool } from '../../node/open-pool.ts'
 import { Shutdown } from '../../node/shutdown.ts'
@@ -116,11 +117,25 @@ async function start(components: StartComponents, options: ClusterOptions, env: 
   )
 
   return {
-    constants,
+    constants: {
+      ...constants,
+      quietPeriodMs: (await readQuietPeriodMs(components, dataDir)) ?? constants.quietPeriodMs,
+    },
     dashboardUrl,
     isSimulated: simulate,
     unreachable,
     stop: () => shutdown.run(components),
+  }
+}
+
+/** The quiet period that the nodes use. After `gossip-price network change`, it can differ from the configured one. */
+async function readQuietPeriodMs({ logger }: ClusterComponents, dataDir: string): Promise<number | undefined> {
+  try {
+    const { before, current } = await controlOf(join(dataDir, 'node1')).membership()
+    return (before ?? current)?.quietPeriod
+  } catch (error) {
+    logger.warn('cannot read the quiet period from node1, so the configured value is shown', { error })
+    return undefined
   }
 }
 
