@@ -39,9 +39,8 @@ export function withStartFlags(command: Command): Command {
 
 /** Runs a node that enters a network, with the variables of this process. */
 export async function startNode(
-  { dataDir, name = '' }: StartFlags,
+  { name = '', ...flags }: StartFlags,
   entry: { readonly founds: boolean; readonly onInvitation?: (invitation: string) => void },
 ): Promise<void> {
-  if (dataDir !== undefined) process.env['GP_DATADIR'] = dataDir
-  await runNode({ ...entry, name })
+  await runNode(flags, { ...entry, name })
 }

@@ -4,6 +4,7 @@ import { readEnvironment } from '../config/environment.ts'
 import { systemClock } from '../lib/clock.ts'
 import type { Entry } from '../members/saved-network.ts'
 import { STAMP_SERVER } from '../protocol/stamps/authorities.ts'
+import { type DirectoryFlags, withDirectoryFlag } from './flags.ts'
 import { httpAddressFile } from './local-nodes.ts'
 import { createProcessLogger, runUntilStopped } from './run.ts'
 
@@ -11,11 +12,16 @@ export const HELP = 'GP_BOOTSTRAP=true makes it a bootstrap node, through which 
 
 /** `gossip-price node`: one node, bootstrap or gossip, until it is stopped. */
 export function register(command: Command): void {
-  command.action(() => runNode())
+  withDirectoryFlag(command).action((flags: DirectoryFlags) => runNode(flags))
 }
 
-/** Runs a node until it is stopped. @param entry - how it enters a network that it does not know yet */
-export async function runNode(entry?: Entry): Promise<void> {
+/**
+ * Runs a node until it is stopped.
+ *
+ * @param entry - how the node enters a network that it does not know yet
+ */
+export async function runNode({ dataDir }: DirectoryFlags, entry?: Entry): Promise<void> {
+  if (dataDir !== undefined) process.env['GP_DATADIR'] = dataDir
   const warnings: string[] = []
   const config = requireConfig(readEnvironment((warning) => warnings.push(warning)))
   const logger = createProcessLogger({ level: config.logLevel, format: config.logFormat })
