@@ -8,7 +8,7 @@ import type { Attestation } from '../protocol/statement.ts'
 import { type RowReader, createRowReader } from '../verify/row-reader.ts'
 import { CommandError } from './failure.ts'
 import { type DatabaseFlags, type FeedFlags, onlyLatest } from './flags.ts'
-import { directoriesOf, findRunningNodes } from './local-nodes.ts'
+import { type LocalNode, directoriesOf, findRunningNodes } from './local-nodes.ts'
 import { createCommandLogger, readSettings } from './run.ts'
 
 /** None is named, and no node runs in this directory. */
@@ -50,7 +50,7 @@ export async function queryDatabase<T>(flags: DatabaseFlags, query: (url: string
   if (ofNode !== undefined) return query(ofNode)
   if (nodes.length > 0)
     throw new CommandError(
-      'the node here has no database until the first members of its network have signed: see gossip-price members',
+      'the node has no database yet: it is still starting, or waiting for the first members of its network to sign (see gossip-price members)',
     )
   if (denied !== undefined) throw denied
   if (found.length === 0) {
@@ -63,10 +63,14 @@ export async function queryDatabase<T>(flags: DatabaseFlags, query: (url: string
 
 /** The network that is meant: the named one, or, without `--database`, that of a node that runs here and writes to `url`. */
 export async function networkOf(flags: DatabaseFlags & FeedFlags, url: string): Promise<string | undefined> {
-  if (flags.network !== undefined || flags.database !== undefined) return flags.network
+  return flags.network ?? (await findLocalWriter(flags, url))?.network
+}
+
+/** A node on this machine that writes to the database at `url`. With `--database`, local nodes are ignored. */
+export async function findLocalWriter(flags: DatabaseFlags, url: string): Promise<LocalNode | undefined> {
+  if (flags.database !== undefined) return undefined
   const { nodes } = await findRunningNodes(directoriesOf(flags))
   return nodes.find(({ databaseUrl }) => databaseUrl && describeDatabase(databaseUrl) === describeDatabase(url))
-    ?.network
 }
 
 /** Reads prices of the database that the flags name, and ends the connection. @throws {CommandError} */

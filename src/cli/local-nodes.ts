@@ -23,9 +23,13 @@ export async function findHttpAddresses(directories: readonly string[]): Promise
   return [...new Set(found.map(({ url }) => url))]
 }
 
+/** A running node. Its `databaseUrl` is undefined until the node has started its embedded Postgres. */
+export interface LocalNode extends NodeConnection {
+  readonly directory: string
+}
+
 interface RunningNodes {
-  /** `databaseUrl` is undefined until a node has started its own Postgres. */
-  readonly nodes: readonly (NodeConnection & { readonly directory: string })[]
+  readonly nodes: readonly LocalNode[]
   /** Why one does not answer this user. */
   readonly denied: Error | undefined
 }
@@ -35,8 +39,8 @@ export async function findRunningNodes(directories: readonly string[]): Promise<
   let denied: Error | undefined
   const answers = (await withSubdirectories(directories)).map(async (directory) => {
     try {
-      const { network, databaseUrl } = await controlOf(directory).connection()
-      return { directory, network, databaseUrl: databaseUrl ?? (await connectionFile.find([directory]))[0]?.url }
+      const { network, isOpen = false, databaseUrl } = await controlOf(directory).connection()
+      return { directory, network, isOpen, databaseUrl: databaseUrl ?? (await connectionFile.find([directory]))[0]?.url }
     } catch (error) {
       if (/^(?:EACCES|EPERM)$/.test(codeOf((error as Error).cause))) denied ??= error as Error
       return []

@@ -19,6 +19,7 @@ import { createProgressBar } from './progress-bar.ts'
 import { widthOf } from './terminal.ts'
 import type { Verification } from './verify.ts'
 import { type ChainRow, chainRowOf, compareWithChain } from './verify-chain.ts'
+import { LocalSignerCheck } from './verify-local-signers.ts'
 import { type DaysOfNode, FindingList, type Verified, summaryJson, summaryText } from './verify-listing.ts'
 
 /** Verifies all rows and signed days, and prints what is false. The exit code is 1 if something is. */
@@ -73,12 +74,15 @@ async function verifyAt(url: string, source: RowReader, flags: Verification, nod
   const pool = new ValidationPool({ threads, expected })
   try {
     const records = await readRecords({ source: source.days, curve, expected })
+    const localSigners = await LocalSignerCheck.open(url, flags)
     const chainRows: ChainRow[] = []
     const tables = await verifyTables({
       source,
       async validate(page) {
         if (rpc !== undefined) chainRows.push(...page.flatMap(chainRowOf))
-        return withoutProven(await pool.validate(page), page, records)
+        const invalid = await pool.validate(page)
+        localSigners?.checkRows(page, invalid)
+        return withoutProven(invalid, page, records)
       },
       range,
       // Two pages wait for each thread, so that none waits for the database.
@@ -103,8 +107,9 @@ async function verifyAt(url: string, source: RowReader, flags: Verification, nod
     const stamps = new Map<string, readonly DatedRecord[]>()
     for (const each of records ?? []) stamps.set(each.network, await verifyStamps(url, each, flags))
     const days = { dayFaults: list.counts.dayFaults + past.report(), networks: records && networks, stamps, node }
+    const local = await localSigners?.finish({ source: source.days, curve, records })
     const seconds = (performance.now() - startMs) / 1_000
-    return { ...tables, ...list.counts, ...days, chain, expected, range, seconds }
+    return { ...tables, ...list.counts, ...days, chain, local, expected, range, seconds }
   } finally {
     bar.clear()
     await pool.close()

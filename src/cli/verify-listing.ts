@@ -9,6 +9,7 @@ import type { ValidationData } from '../verify/validation-data.ts'
 import type { DaysOfNetwork } from '../verify/verify-days.ts'
 import type { VerifiedTables } from '../verify/verify-tables.ts'
 import { jsonLine, wrapToWidth } from './terminal.ts'
+import { type LocalComparison, describeLocalComparison } from './verify-local-signers.ts'
 import { stampNotes } from './verify-stamps.ts'
 
 /** The signed days that a node has; or why there are none. */
@@ -32,6 +33,8 @@ export interface Verified extends VerifiedTables {
   readonly node: DaysOfNode | undefined
   /** With `--rpc`: how many rows were computed again, and why not all. */
   readonly chain: { readonly compared: number; readonly fault: string | undefined } | undefined
+  /** Without trust flags: the result of comparing with the signers of a node on this machine, if there is one. */
+  readonly local: LocalComparison | undefined
   readonly expected: ValidationData
   readonly range: RowRange
   readonly seconds: number
@@ -142,6 +145,7 @@ export function summaryJson(verified: Verified): string {
     signersChecked: (signers ?? versions) !== undefined,
     thresholdChecked: (minimumSigners ?? versions) !== undefined,
     version: versions?.at(-1)?.id,
+    localSigners: verified.local,
     seconds: Math.round(seconds * 1_000) / 1_000,
   })
 }
@@ -156,7 +160,7 @@ const ADVICE: Readonly<Record<string, string>> = {
 }
 
 export function summaryText(verified: Verified, width: number): string {
-  const { rows, falseRows, dayFaults, codes, clashesCut, chain, expected, seconds } = verified
+  const { rows, falseRows, dayFaults, codes, clashesCut, chain, local, expected, seconds } = verified
   const findings = falseRows + dayFaults
   if (rows.prices + rows.equivocations + findings === 0) return 'no rows: nothing was verified\n'
   const disputes = rows.equivocations === 0 ? '' : ` and ${rows.equivocations.toLocaleString('en')} of equivocations`
@@ -165,7 +169,8 @@ export function summaryText(verified: Verified, width: number): string {
   if (chain !== undefined) lines.push(chain.fault ?? `${counted(chain.compared, 'row')} computed again from the chain`)
   if (clashesCut) lines.push('more rows contradict each other than are listed')
   const advised = [...codes].filter((code) => code !== 'below-threshold' || expected.signers !== undefined)
-  lines.push(...advised.flatMap((code) => ADVICE[code] ?? []), ...unchecked(expected), ...daysNotes(verified))
+  const trustNotes = local === undefined ? unchecked(expected) : describeLocalComparison(local)
+  lines.push(...advised.flatMap((code) => ADVICE[code] ?? []), ...trustNotes, ...daysNotes(verified))
   return lines.map((line) => wrapped(line, width)).join('')
 }
 
@@ -190,7 +195,7 @@ function* daysNotes({ networks, node, stamps }: Verified): Generator<string> {
   for (const { network, signed, unsigned, lateRows } of networks) {
     const [first, newest, dated = []] = [signed[0], signed.at(-1), stamps.get(network)]
     if (first === undefined || newest === undefined) {
-      yield `no day of ${network} is signed: missing rows are not noticed`
+      yield `${network} has no signed day yet, so missing rows cannot be detected`
       continue
     }
     const text = (day: DayNumber): string => dayText(day, network)

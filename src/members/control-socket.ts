@@ -30,17 +30,20 @@ export interface NodeConnection {
   readonly network: string
   /** With its password, which only the user that runs the node gets. Undefined if the node runs the database itself. */
   readonly databaseUrl: string | undefined
+  /** Whether the network accepts any signer, and therefore has no members. */
+  readonly isOpen?: boolean
 }
 
 interface ControlOptions {
   readonly directory: string
-  readonly control: MembershipControl
+  /** Undefined in an open network, which has no members. */
+  readonly control: MembershipControl | undefined
   readonly connection: NodeConnection
 }
 
 /**
- * Lets the user that runs this node manage its network, through a socket in its data directory. Without the socket the
- * node works all the same, so what prevents it is logged.
+ * Serves a socket in the data directory, through which commands find the node's database and manage its network. Only the
+ * user who runs the node can connect. The node works without the socket, so a failure to create it is only logged.
  */
 export async function serveControl(
   { logger }: { readonly logger: Logger },
@@ -70,7 +73,7 @@ export async function serveControl(
     // Without a listener, an error such as too many open files would end the node.
     server.on('error', (error) => logger.error('the control socket failed', { error }))
   } catch (error) {
-    logger.warn('commands cannot manage the members of the network: no socket can be made in GP_DATADIR', { error })
+    logger.warn('cannot create a socket in GP_DATADIR, so commands such as members cannot reach this node', { error })
   }
   return {
     async close() {
@@ -83,14 +86,19 @@ export async function serveControl(
 async function respond({ control, connection }: Omit<ControlOptions, 'directory'>, json: string): Promise<Response> {
   try {
     const request = JSON.parse(json) as Request
+    if (request.method === 'connection') return { result: { ...connection, isOpen: control === undefined } }
+    if (control === undefined) return { error: explainOpenNetwork(connection.network) }
     if (request.method === 'membership') return { result: await control.membership() }
-    if (request.method === 'connection') return { result: connection }
     if (request.method === 'dismiss') await control.dismiss(request.signers)
     else await control.approve(request.change)
     return {}
   } catch (error) {
     return { error: messageOf(error) }
   }
+}
+
+function explainOpenNetwork(network: string): string {
+  return `${network} is an open network, so it has no members: the node runs without GP_SIGNERS and accepts any signer. Run gossip-price status to see who is signing. To restrict that, set GP_SIGNERS, or start a new network with gossip-price network create`
 }
 
 /** Controls the node that runs on a data directory. The methods throw when there is none. */
@@ -124,7 +132,7 @@ async function connect(path: string): Promise<Socket> {
 function connectionFault(code: string, directory: string): string {
   return code === 'EACCES' || code === 'EPERM'
     ? `this user may not control the node of ${directory}: run the command as the user that runs the node`
-    : `no node is running on ${directory} (${code}): start it, or name its data directory with --data-dir, as .gossip-price/node1 after npm start`
+    : `no node is running on ${directory} (${code}): start it, or pass the data directory of a signing node with --data-dir (after npm start, for example .gossip-price/node1)`
 }
 
 /** Gives `use` a path for a socket that is short enough: `file`, or the same file through a link. */
