@@ -91,11 +91,11 @@ describe('gossip-price node', OPTIONS, () => {
     const base = await freePorts(2)
     const addressOf = (number: number): string => `/ip4/127.0.0.1/tcp/${base + number}`
     const start = (number: number, env: Readonly<Record<string, string>>) =>
-      startCommand(t, ['node'], {
+      startCommand(t, ['node', '--data-dir', `${number}`], {
         directory,
         env: {
           GP_CONNECTIONADDR: addressOf(number),
-          GP_DATADIR: join(directory, `${number}`),
+          GP_DATADIR: 'overridden-by-the-flag',
           GP_HTTPADDR: '',
           GP_PRICEURL: coinbase.url,
           GP_FETCHPRICEINTERVAL: '3',
@@ -120,6 +120,17 @@ describe('gossip-price node', OPTIONS, () => {
     const { stdout } = await runCli(['prices', '--json', '--data-dir', '0'], { directory })
     const rows = stdout.trimEnd().split('\n')
     for (const row of rows) await prove(JSON.parse(row) as ProvableRow)
+
+    await t.test('other commands find a node without GP_SIGNERS, and the database that it was given', async () => {
+      await until(async () => (await tableRows(url)).length > 0, 'the second node has written a row')
+      for (const command of [['prices'], ['verify'], ['prove', 'latest']]) {
+        const { exitCode, stderr } = await runCli([...command, '--data-dir', '1'], { directory })
+        assert.deepEqual([exitCode, stderr], [0, ''], command.join(' '))
+      }
+      const members = await runCli(['members', '--data-dir', '1'], { directory })
+      assert.equal(members.exitCode, 1)
+      assert.match(members.stderr, /gossip-price is an open network, .* GP_SIGNERS/)
+    })
 
     await t.test('stops on SIGTERM while Postgres, its peer and the price source do not respond', async () => {
       const servers = (await node.descendants()).filter(({ args }) => args.includes('postgres'))
