@@ -40,7 +40,12 @@ export async function findRunningNodes(directories: readonly string[]): Promise<
   const answers = (await withSubdirectories(directories)).map(async (directory) => {
     try {
       const { network, isOpen = false, databaseUrl } = await controlOf(directory).connection()
-      return { directory, network, isOpen, databaseUrl: databaseUrl ?? (await connectionFile.find([directory]))[0]?.url }
+      return {
+        directory,
+        network,
+        isOpen,
+        databaseUrl: databaseUrl ?? (await connectionFile.find([directory]))[0]?.url,
+      }
     } catch (error) {
       if (/^(?:EACCES|EPERM)$/.test(codeOf((error as Error).cause))) denied ??= error as Error
       return []

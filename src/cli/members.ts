@@ -34,6 +34,11 @@ export function register(members: Command): void {
     })
     .action(listMembers)
 
+  withDirectoryFlag(members.command('list'))
+    .description('list the members, requests to join and pending changes (the default)')
+    .option('--json', 'one JSON object')
+    .action(listMembers)
+
   withQuorum(members.command('add'))
     .description('add members, with a larger quorum where the present one would be unsafe')
     .argument('<who...>', 'one or more: ADDRESS [NAME], or the name of who asks to join')

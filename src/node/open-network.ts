@@ -50,6 +50,7 @@ export async function enterNetwork(
   const saved = await findNetwork({ config, curve, own: key?.address, entry })
   if (saved === undefined) {
     if (ownKeystore !== undefined) requireNoNetwork(ownKeystore)
+    if (key !== undefined) await openControlSocket(context, config.constants.network, undefined)
     return { ...context, constants: fixedConstants(config.constants), ledger: undefined, versions: () => [] }
   }
 
@@ -82,14 +83,7 @@ export async function enterNetwork(
   if (key !== undefined) measureDecisions(context.gauges, () => ledger.openDecisions())
   // A bootstrap node that knows its network need not write to its directory.
   if (awaitsFounding(saved) || (key !== undefined && !isConfigured(saved))) await save(saved)
-  if (key !== undefined) {
-    const connection = {
-      network: saved.network,
-      databaseUrl: config.databaseUrl && withEnvironment(config.databaseUrl.reveal()),
-    }
-    const control = await serveControl({ logger }, { directory: config.dataDir, control: ledger, connection })
-    shutdown.add('control socket', () => control.close())
-  }
+  if (key !== undefined) await openControlSocket(context, saved.network, ledger)
   // Before the control socket, whose requests may wait for it.
   shutdown.add('ledger', () => ledger.stop())
   let { listenAddresses } = config
@@ -108,6 +102,23 @@ export async function enterNetwork(
     warnOfVariables(logger, { configured: config.constants, current: opened.config.constants })
   }
   return { ...context, ...opened, ledger, versions }
+}
+
+/**
+ * Makes a signing node visible to commands on this machine.
+ *
+ * @param ledger - undefined in an open network
+ */
+async function openControlSocket(
+  context: NodeContext,
+  network: string,
+  ledger: NetworkLedger | undefined,
+): Promise<void> {
+  const { config, logger, shutdown } = context
+  const connection = { network, databaseUrl: config.databaseUrl && withEnvironment(config.databaseUrl.reveal()) }
+  const options = { directory: config.dataDir, control: ledger, connection }
+  const socket = await serveControl({ logger: logger.child('members') }, options)
+  shutdown.add('control socket', () => socket.close())
 }
 
 /**

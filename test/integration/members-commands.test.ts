@@ -43,6 +43,8 @@ describe('gossip-price members', { timeout: 300_000 }, () => {
     const json = JSON.parse((await cli('members', '--json')).stdout)
     assert.equal(json.members.length, 4)
     assert.equal('invitation' in json, false)
+    assert.deepEqual(JSON.parse((await cli('members', 'list', '--json')).stdout), json)
+    assert.match((await cli('members', 'list')).stdout, /^acme-eth: 3 of 4 members online/)
   })
 
   it('proposes changes, and approves those of others by the same command or their ids', async (t) => {
