@@ -112,7 +112,7 @@ describe('gossip-price node', OPTIONS, () => {
     await prepareData(join(directory, '0/postgres'))
     const node = start(0, { GP_BOOTSTRAPADDR: addressOf(1) })
     await node.printed(/bootstrap address \S+ cannot be reached/)
-    const peer = start(1, { GP_DATABASEURL: url })
+    const peer = start(1, { GP_DATABASEURL: url, PGSSLMODE: 'disable' })
     await Promise.all([node, peer].map((each) => each.printed(/joined the network/)))
     const proposers = (): string[] =>
       node.lines.flatMap((line) => /"msg":"committed ETH-USD \S+ by (0x\w+)/.exec(line)?.[1] ?? [])
