@@ -1,26 +1,31 @@
-# A local cluster: Postgres, a bootstrap node and four signing nodes in a closed network of their own.
+# A local cluster: Postgres, a bootstrap node and four signers. Requires Docker Compose 2.20 or newer.
 #
-#   docker compose up --wait                              prices from Coinbase; the dashboard at http://127.0.0.1:8080
-#   COMPOSE_PROFILES=simulate docker compose up --wait    simulated prices, no connection needed
-#   COMPOSE_PROFILES=monitoring docker compose up --wait  also Prometheus at http://127.0.0.1:9090, and Grafana at :3000
+#   docker compose up --wait                              sign prices from Coinbase
+#   COMPOSE_PROFILES=simulate docker compose up --wait    sign simulated prices instead
+#   COMPOSE_PROFILES=monitoring docker compose up --wait  also start Prometheus and Grafana
+#   docker compose up --build --wait                      rebuild and restart after an upgrade
 #
-# The database is postgres://postgres:prices@127.0.0.1:5431/prices. To upgrade, run docker compose up --build --wait.
+#   Dashboard   http://127.0.0.1:8080                             (DASHBOARD_PORT)
+#   Postgres    postgres://postgres:prices@127.0.0.1:5431/prices  (POSTGRES_PORT)
+#   Prometheus  http://127.0.0.1:9090                             (PROMETHEUS_PORT)
+#   Grafana     http://127.0.0.1:3000                             (GRAFANA_PORT)
 #
-# It needs Docker Compose 2.20 or newer. Several profiles are separated by commas. Prices are simulated only if
-# the profile `simulate` is active at each start: COMPOSE_PROFILES=simulate in .env ensures that.
+# These ports only accept connections from this machine. The variables in parentheses change them.
 #
-# GP_* variables of the shell or of .env apply to all nodes; .env.example describes them. Exceptions are signing keys, since
-# each node has its own, and GP_HTTPADDR, which the health checks use. Ports are published on this machine only;
-# DASHBOARD_PORT, POSTGRES_PORT, PROMETHEUS_PORT and GRAFANA_PORT change them.
+# Separate several profiles with commas. Prices are only simulated if the `simulate` profile is active on every start, so
+# put COMPOSE_PROFILES=simulate in .env to keep them that way.
+#
+# The GP_* variables named below are passed from your shell or .env to all nodes; docs/configuration.md describes them.
+# Signing keys are not passed on, because each node has its own. Neither is GP_HTTPADDR, which the health checks rely on.
 name: gossip-price
 
-# Built by the service `keys`, on which all others depend.
+# Only the `keys` service builds this image, because parallel builds of the same tag would collide.
 x-image: &image
   image: gossip-price:local
   pull_policy: never
   entrypoint: /app/compose.sh
 
-# The password of the Postgres below. It is not sent to another database that GP_DATABASEURL names.
+# Supplies the password of the `postgres` service, unless GP_DATABASEURL points to a different database.
 x-password: &password ['docker/${GP_DATABASEURL:+other-}database.env']
 
 x-environment: &environment
@@ -74,14 +79,14 @@ services:
     ports: ['127.0.0.1:${POSTGRES_PORT:-5431}:5432']
     volumes: ['postgres:/var/lib/postgresql/data']
     healthcheck:
-      # Over TCP: while the image initialises the database, it accepts connections on its Unix socket only.
+      # Check over TCP, because the Unix socket already accepts connections while the database is still being initialized.
       test: [CMD, pg_isready, -h, 127.0.0.1, -U, postgres, -d, prices]
       interval: 3s
       timeout: 5s
       retries: 20
       start_period: 30s
 
-  # Runs once: creates or updates the tables.
+  # Creates or updates the tables, then exits.
   migrate:
     <<: *image
     command: migrate
@@ -93,7 +98,7 @@ services:
       postgres: { condition: service_healthy }
       keys: { condition: service_completed_successfully }
 
-  # Runs once: with its profile, all nodes use simulated prices (docker/compose.sh).
+  # Tells all nodes to use simulated prices, then exits. See docker/compose.sh.
   simulate:
     <<: *image
     profiles: [simulate]
@@ -101,7 +106,7 @@ services:
     healthcheck: { disable: true }
     volumes: ['signers:/signers']
 
-  # Runs once: creates the signing key of each node in the volume of that node, and the list of signers.
+  # Creates a signing key in each node's volume and writes the list of signers, then exits.
   keys:
     <<: *image
     build: .
@@ -132,7 +137,7 @@ services:
     depends_on:
       keys: { condition: service_completed_successfully }
 
-  # Only its API and dashboard are published: those of the other nodes show the same network.
+  # Only this node publishes its dashboard and API. The other nodes would show the same network.
   node1:
     <<: *node
     environment:
@@ -171,7 +176,7 @@ services:
       GP_LOGLEVEL:
       GP_LOGFORMAT: ${GP_LOGFORMAT:-text}
     healthcheck:
-      # Compose does not stop it when its profile is no longer active. It then serves nothing, and is healthy.
+      # Compose leaves this service running when its profile is turned off. It is then idle, which counts as healthy.
       test: '[ ! -e /signers/simulated ] || /app/health.sh /livez'
     volumes: ['signers:/signers:ro']
     depends_on:
@@ -187,9 +192,9 @@ services:
       - ./docker/alerts.yml:/etc/prometheus/alerts.yml:ro
       - prometheus:/prometheus
 
-  # Anonymous users can view the dashboards; changes require the password.
+  # Anyone can view the dashboards. Changing them requires the admin password.
   grafana:
-    image: grafana/grafana:12.2.1
+    image: grafana/grafana:12.4.15
     profiles: [monitoring]
     restart: unless-stopped
     ports: ['127.0.0.1:${GRAFANA_PORT:-3000}:3000']

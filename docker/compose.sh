@@ -1,15 +1,17 @@
 #!/bin/sh
-# The entrypoint of docker-compose.yaml. Containers cannot read which profiles are active, so files in the volume `signers`
-# represent this: at each start the service `simulate`, which runs only with the profile of that name, requests simulated
-# prices, and then the service `keys` applies the request to all containers.
+# The entrypoint for the services in docker-compose.yaml.
+#
+# Containers can't see which Compose profiles are active, so marker files in the `signers` volume tell them whether to use
+# simulated prices. On every start, the `simulate` service (which only runs with that profile) creates the `requested` file.
+# The `keys` service then renames it to `chosen`, or deletes `chosen` if there was no request.
 set -eu
 requested=/signers/simulate
 chosen=/signers/simulated
 
-# Ends the container when a later start chooses otherwise; its restart policy then starts it again.
+# Stops the container once the given test succeeds. Its restart policy then starts it again with the new choice.
 end_when() {
   until [ "$@" ]; do sleep 5; done
-  # Process 1 ignores signals for which it has no handler yet.
+  # Keep trying, because PID 1 ignores a signal until it has installed a handler for it.
   while kill $$ 2>/dev/null; do sleep 15; done
 }
 
@@ -29,7 +31,7 @@ case "$1" in
   keys) mv -f "$requested" "$chosen" 2>/dev/null || rm -f "$chosen" ;;
   node) follow_choice ;;
   simulate-prices)
-    # Compose does not stop this service when its profile is no longer active.
+    # Compose leaves this service running when its profile is turned off, so stay idle until it is needed again.
     trap exit TERM
     until [ -e "$chosen" ]; do sleep 1; done
     follow_choice

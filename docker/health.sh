@@ -1,6 +1,6 @@
 #!/bin/bash
-# The health check of the image. It sends the same request as `gossip-price health`, without starting Node, which takes a
-# third of a second of processor time.
+# The image's health check: requests /readyz, or the path given as an argument. It is written in Bash because starting Node.js
+# for every check would cost a third of a second of CPU time.
 address="${GP_HTTPADDR:?it is empty, so the node has no HTTP API to check}"
 host="${address%:*}"
 host="${host#[}"

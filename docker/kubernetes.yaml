@@ -1,20 +1,23 @@
-# A signing node on Kubernetes. Replace the image, the addresses and the signers, and create its secret first:
+# Runs one signer on Kubernetes. Set the image, GP_BOOTSTRAPADDR and GP_SIGNERS below, and create the database secret:
 #
 #   kubectl create secret generic signer --from-literal=database-url=postgres://user:password@db.example.com/prices
 #
-# This prints the address of the signer, for GP_SIGNERS: kubectl exec signer-0 -- node /app/dist/main.js keys show
-# With several replicas, set podManagementPolicy: Parallel.
+# The node creates its key on the first start. To print its address, which you then add to GP_SIGNERS:
+#
+#   kubectl exec signer-0 -- node /app/dist/main.js keys show
+#
+# If you run several replicas, set podManagementPolicy: Parallel, because a pod isn't ready until it has found other nodes.
 apiVersion: v1
 kind: Service
 metadata: { name: signer }
 spec:
   clusterIP: None
-  publishNotReadyAddresses: true # a node is ready only once it has found others
+  publishNotReadyAddresses: true # nodes must find each other before they become ready
   selector: { app: signer }
   ports: [{ name: p2p, port: 8000 }, { name: http, port: 8080 }]
 ---
 apiVersion: apps/v1
-kind: StatefulSet # never runs two pods on one volume
+kind: StatefulSet # guarantees that two pods never use the same volume, and thus the same key
 metadata: { name: signer }
 spec:
   serviceName: signer

@@ -60,7 +60,10 @@ it('the README starts a bootstrap node and three signers, and its queries return
     async () => (await connectionFile.find([join(directory, 'data/node1')]))[0],
     'the first signer has started its database',
   )
-  await until(async () => (await query(url, selectCurrentPrice).catch(ignoreMissingView)).length === 1, 'it has a price')
+  await until(
+    async () => (await query(url, selectCurrentPrice).catch(ignoreMissingView)).length === 1,
+    'it has a price',
+  )
   const [row] = await query(url, selectRows)
   assert.equal(row?.['signer_count'], 3)
 
