@@ -1,0 +1,35 @@
+name: CI
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+
+permissions:
+  contents: read
+
+# A new push to a pull request cancels the run for the previous one.
+concurrency:
+  group: ${{ github.workflow }}-${{ github.ref }}
+  cancel-in-progress: ${{ github.event_name == 'pull_request' }}
+
+jobs:
+  test:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 45
+    container:
+      # .ci/run installs Debian packages. One of them, chromium-headless-shell, is not available on Ubuntu.
+      image: node:24-bookworm
+      # --privileged: tests create network namespaces and mount small file systems.
+      # --init: tests kill parent processes and wait for the orphans to disappear, so something has to reap them.
+      # --shm-size: several Postgres servers run at once, and Docker's default is 64 MB.
+      options: --privileged --init --shm-size=1g
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+      # The job runs as root, and git refuses to use a repository that belongs to another user.
+      - name: Take ownership of the checkout
+        run: chown -R root:root .
+      - name: Check and test
+        run: .ci/run
