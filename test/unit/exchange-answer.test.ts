@@ -210,7 +210,7 @@ describe('the answers of exchanges', () => {
     })
   }
 
-  it('are simulated as nodes of commit 5586858 request them', () => {
+  it('are simulated at the URLs that release 0.2 requests', () => {
     const at = { seed: 'test', timeMs: REQUEST.observedAtMs, failure: undefined }
     const { last } = simulatedAnswer('bitstamp', '/api/v2/ticker/ethusd/', at) as { readonly last: string }
     assert.equal(Number(last), Number(simulatedRates('ETH', at)['USD']))

@@ -157,7 +157,7 @@ describe('rows that the database has', () => {
     assert.deepEqual(reopen().pendingRows.lost(all, new Set(), 10), [second])
   })
 
-  it('are stored in files of commit 80a74b8d, too, which that version can still open', () => {
+  it('can be stored in a file created by release 0.3, which that release can still open', () => {
     write({ keep: [first, second] })
     disk.close()
     const database = new Sqlite(join(directory, 'node.sqlite'))

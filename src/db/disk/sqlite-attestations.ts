@@ -34,7 +34,7 @@ function attestationOf(record: AttestationRecord): Attestation {
   }
 }
 
-/** Rows that the table has. Not a version of the schema: programs of commit 80a74b8d can still open the file. */
+/** Rows already written to Postgres. Created without a new schema version, so release 0.3 can still open the file. */
 const CREATE_WRITTEN = `
 CREATE TABLE IF NOT EXISTS written (
   network        TEXT    NOT NULL,
