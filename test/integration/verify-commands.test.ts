@@ -326,6 +326,7 @@ describe('gossip-price verify FILE', () => {
     }
     // The pair was added on the third day, and the last one was not signed yet.
     const named = ['2025-03-10', '2025-03-11', '2025-03-14']
+    // Files written by releases 0.3 and 0.4. They are named after the commits of those releases.
     for (const version of ['80a74b8d', 'd2fea960']) {
       const file = new URL(`../vectors/files/${version}-closes-unsigned.html.gz`, import.meta.url)
       const html = gunzipSync(await readFile(file)).toString('utf8')
@@ -364,7 +365,7 @@ describe('gossip-price verify FILE', () => {
     const { server } = await startApi(t, { components: { prices: readerOf(database) } })
     const answer = await (await fetch(`${server.url}/v1/prices/at?pair=ETH-USD&time=${moments[1]}`)).text()
     const { proof, ...rest } = JSON.parse(answer)
-    // As nodes of commit 80a74b8d return it.
+    // Release 0.3 returns the proof without the network's name.
     const { network, ...nameless } = proof
     const files = {
       'at.json': answer,

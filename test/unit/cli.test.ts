@@ -161,7 +161,7 @@ describe('the configuration of a command', () => {
   })
 })
 
-describe('a data directory that commit 9c81302 literally named ~ or $HOME', () => {
+describe('a data directory that release 0.1 literally named ~ or $HOME', () => {
   it('stays in use until it is moved with the printed command', async (test) => {
     const { directory, cli } = await cliIn(test)
     const written = '~/it’s "mine"'
