@@ -48,13 +48,20 @@ interface Attempt {
 /** Records of earlier days, without their rounds and signatures. */
 export type EarlierRecords = ReadonlyMap<DayNumber, DayRecord>
 
+/** Callers pass records together with their rounds. Those can be megabytes a day, and records are kept forever. */
+function withoutRounds({ id, record, historyDays }: UnsignedDay): UnsignedDay {
+  return { id, record, historyDays }
+}
+
 /**
  * How signers agree on the record of each day. It has no I/O and no clock.
  *
  * Tables can differ when a day ends, and each signer signs one record of a day, ever. So signers first announce which record
  * they compute, as often as it changes. A record that as many have announced as it needs signatures is permitted: those who
- * announced it sign it, if they have signed nothing for the day. Two records of a day are never complete while at most a
- * third of the signers is dishonest. They can leave a day without a record, which stops no other day.
+ * announced it sign it, if they have signed nothing for the day, and the others follow once more than a third have signed.
+ * Two records of a day are never complete while at most a third of the signers is dishonest. While honest tables differ,
+ * even one dishonest signer can get two records permitted and split the signatures. That day then has no record, which
+ * stops no other day.
  */
 export class DayAgreement {
   readonly #options: DayAgreementOptions
@@ -246,6 +253,11 @@ export class DayAgreement {
     }
   }
 
+  /** Whether the signatures for a day are split between several permitted records. */
+  isSplit(day: DayNumber): boolean {
+    return this.#permitted(day).filter(({ signatures }) => signatures.size > 0).length > 1
+  }
+
   /** What to sign, now that this node computes these records from its table. Only of days whose signing history is complete. */
   nextTask(computed: readonly UnsignedDay[]): DayTask | undefined {
     const { own, signersOf } = this.#options
@@ -256,7 +268,7 @@ export class DayAgreement {
     }
     for (const day of computed) {
       const number = day.record.day
-      const { needed, has } = signersOf(number)
+      const { has } = signersOf(number)
       if (!has(own) || this.#complete.has(number) || this.#isDecided(number)) continue
       const signed = this.#signed.get(number)
       if (signed !== undefined) {
@@ -268,20 +280,35 @@ export class DayAgreement {
         continue
       }
       const computedNow = this.#attempt(number, day.id)
-      computedNow.day = day
+      computedNow.day = withoutRounds(day)
       // Dishonest signers can change the tables again and again, by disputes: then the day may stay without a record.
       if (!computedNow.announced.has(own) && this.#countOf('announced', own, number) < ANNOUNCEMENTS_LIMIT) {
         return { kind: 'announce', day }
       }
-      // Of several permitted records, all sign the same one, as far as they know them.
-      const permitted = [...(this.#attempts.get(number)?.values() ?? [])]
-        .flatMap(({ day: known, announced }) =>
-          known && announced.has(own) && announced.size >= needed ? [known] : [],
-        )
-        .toSorted((one, other) => (one.id < other.id ? -1 : 1))
-      if (permitted[0] !== undefined) return { kind: 'sign', day: permitted[0] }
+      const chosen = this.#chooseRecord(number)
+      if (chosen !== undefined) return { kind: 'sign', day: chosen }
     }
     return undefined
+  }
+
+  /** The permitted record that this signer should sign, if there is one. */
+  #chooseRecord(day: DayNumber): UnsignedDay | undefined {
+    const { own, signersOf } = this.#options
+    const { needed } = signersOf(day)
+    const permitted = this.#permitted(day)
+    // Once more than a third have signed a record, the rest are too few to complete another. Signing it even if the local
+    // table differs saves the day from a signer who announced it and then withholds its signature.
+    const onlyCandidate = permitted.find(({ signatures }) => signatures.size >= needed / 2)
+    return (onlyCandidate ?? permitted.find(({ announced }) => announced.has(own)))?.day
+  }
+
+  /** Sorted by id, so that signers who know the same permitted records choose the same one. */
+  #permitted(day: DayNumber): readonly Attempt[] {
+    const { needed } = this.#options.signersOf(day)
+    return [...(this.#attempts.get(day) ?? [])]
+      .toSorted(([one], [other]) => (one < other ? -1 : 1))
+      .map(([, attempt]) => attempt)
+      .filter((attempt) => attempt.day !== undefined && attempt.announced.size >= needed)
   }
 
   hasSigned(day: DayNumber): boolean {
@@ -290,7 +317,7 @@ export class DayAgreement {
 
   /** Notes what this node signs. It has to be on the disk before. */
   decide(day: UnsignedDay): void {
-    this.#signed.set(day.record.day, day)
+    this.#signed.set(day.record.day, withoutRounds(day))
   }
 
   /** @returns whether it is new */
@@ -309,7 +336,8 @@ export class DayAgreement {
    * @param sent - records that came with it, for its `history`
    * @returns whether anything is new
    */
-  takeSignatures({ signatures, ...day }: SignedDay, sent: EarlierRecords = new Map()): boolean {
+  takeSignatures({ signatures, ...received }: SignedDay, sent: EarlierRecords = new Map()): boolean {
+    const day = withoutRounds(received)
     const number = day.record.day
     const known = this.get(number)
     if (known === undefined ? !this.#mayCount(day) : known.id !== day.id) return false

@@ -44,6 +44,8 @@ const REMEMBERED_SIGNATURES = 16_384
 const SAVE_MS = 1_000
 /** Complete records of so many days are exchanged whenever a peer lacks them; earlier ones when it asks. */
 const RECENT_DAYS = 2 * HISTORY_DELAY
+/** How many records are kept in memory after the table has changed. */
+const SUPERSEDED_LIMIT = 32
 
 /** The records in the database of a node. */
 export interface DayTable extends StatementTable {
@@ -89,6 +91,10 @@ export class DayLedger {
   /** The records in the table. */
   readonly #stored = new Map<DayNumber, DayRecordId>()
   readonly #unsaved = new Map<DayNumber, StoredDay>()
+  /** Records computed before the table changed. Signers may still complete one of them, and then its rounds are needed. */
+  #superseded: OpenDays['days'] = []
+  /** Days whose rounds don't fit into a message. Peers get only the signatures, and compute the rounds from their tables. */
+  readonly #oversized = new Set<DayNumber>()
 
   constructor(components: LedgerComponents) {
     this.#components = components
@@ -107,7 +113,8 @@ export class DayLedger {
       encode: encodeDays,
       decode: (bytes) => this.#decode(curve, bytes),
       messageFor: (other) => this.#messageFor(other),
-      isNewTo: ({ complete }) => complete.length > 0,
+      isNewTo: ({ complete, incomplete }) =>
+        complete.length > 0 || incomplete.some(({ record }) => this.#oversized.has(record.day)),
       take: (message) => this.#take(message),
     })
     this.#computing = new ScheduledTask(components, () => void this.#repeat())
@@ -187,7 +194,7 @@ export class DayLedger {
     const { logger } = this.#components
     await this.#run(async () => {
       await this.#load()
-      await this.#open.compute([...this.#agreement.openDays(this.#today), ...this.#daysWithoutRounds(RECORDS_LIMIT)])
+      await this.#compute()
       await this.#sign()
       await this.#save()
       this.#isFailing = false
@@ -198,6 +205,16 @@ export class DayLedger {
     })
     if (this.#isStopped) return
     this.#computing.runWithin(this.#pauseMs())
+  }
+
+  async #compute(): Promise<void> {
+    const days = [...this.#agreement.openDays(this.#today), ...this.#daysWithoutRounds(RECORDS_LIMIT)]
+    const previous = [...this.#superseded, ...this.#open.days]
+    await this.#open.compute(days)
+    const currentIds = new Set(this.#open.days.map(({ id }) => id))
+    this.#superseded = previous
+      .filter(({ id, record }) => days.includes(record.day) && !currentIds.has(id))
+      .slice(-SUPERSEDED_LIMIT)
   }
 
   /** How long to wait before records are computed again. */
@@ -275,7 +292,7 @@ export class DayLedger {
       this.#exchange.sendSoon()
     }
     // Takes what was completed, as far as its rounds are known.
-    for (const day of this.#open.days) {
+    for (const day of [...this.#open.days, ...this.#superseded]) {
       const signed = this.#agreement.get(day.record.day)
       if (signed?.record.prices === day.record.prices) this.#keep({ ...signed, rounds: day.rounds })
     }
@@ -327,17 +344,20 @@ export class DayLedger {
     // The newest ones say which earlier ones there are, and those prove their history.
     const news = recent.filter((day) => other?.has.includes(day) === false).toSorted((a, b) => b - a)
     const wanted = [...(other?.needs ?? []), ...news]
-    const sent = [...new Set(wanted)].filter((day) => this.#has(day)).slice(0, RECORDS_LIMIT)
+    const available = [...new Set(wanted)].filter((day) => this.#has(day))
+    const sent = available.filter((day) => !this.#oversized.has(day)).slice(0, RECORDS_LIMIT)
+    const complete = await this.#read(sent)
+    const oversized = available.filter((day) => this.#oversized.has(day)).toSorted((a, b) => b - a)
     const { days, ...pending } = this.#agreement.pending(today)
-    const withoutRounds = this.#daysWithoutRounds(LOST_LIMIT).flatMap((day) => this.#agreement.get(day) ?? [])
+    const withoutRounds = [...this.#daysWithoutRounds(LOST_LIMIT), ...oversized.slice(0, LOST_LIMIT)]
     return {
       network: constants.network,
       has: recent,
       needs: this.missing(),
-      complete: await this.#read(sent),
+      complete,
       earlier: this.#agreement.historyFor(sent, other?.has ?? []),
       ...pending,
-      incomplete: [...days, ...withoutRounds],
+      incomplete: [...days, ...withoutRounds.flatMap((day) => this.#agreement.get(day) ?? [])],
     }
   }
 
@@ -353,6 +373,7 @@ export class DayLedger {
       if (read === undefined) continue
       if (read.length === 0) this.reload()
       const { length } = JSON.stringify(read)
+      if (length > RECORDS_SIZE_LIMIT) this.#oversized.add(day)
       if (size + length > RECORDS_SIZE_LIMIT) continue
       size += length
       records.push(...read)
@@ -364,7 +385,7 @@ export class DayLedger {
   #decode(curve: Curve, bytes: Uint8Array): DaysMessage {
     return decodeDays(curve, bytes, {
       constants: this.#components.constants,
-      open: new Set(this.#agreement.wantedDays(this.#today)),
+      open: new Set([...this.#agreement.wantedDays(this.#today), ...this.#agreement.unknownDays()]),
       lacks: (day) => !this.#has(day),
       isPresent: (signer) => this.#isPresent(signer),
     })

@@ -37,6 +37,9 @@ export function overdueReason(day: DayNumber, { agreement, constants, lacksHisto
   if (lacksHistory) {
     return 'this node lacks records of earlier days. Connect it to nodes that have them, or restore the table signed_days from a backup'
   }
+  if (agreement.isSplit(day)) {
+    return 'the signers have signed different records of it while their tables differed. A signer never signs twice, so the day stays unsigned unless the remaining signers complete one of them. Other days are not affected'
+  }
   const round = firstRoundOf(day + 1, constants)
   const { silent, differing } = agreement.missing(day, constants.at(round).signers.signersAt(round))
   const names = (signers: readonly Address[]): string =>

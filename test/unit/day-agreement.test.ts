@@ -91,6 +91,21 @@ describe('DayAgreement', () => {
     for (const each of records) assert.deepEqual(agreement.nextTask([each]), { kind: 'sign', day: lowest })
   })
 
+  it('signs a record that it has not computed only if that is permitted and no other one can be completed', () => {
+    const [own, other] = [dayWith(100, 1), dayWith(100, 2)]
+    const taskAfter = (announcers: readonly Address[], signers: readonly Address[], signed: UnsignedDay[] = []) => {
+      const agreement = createAgreement(signed)
+      perform(agreement, [own])
+      announce(agreement, other, ...announcers)
+      agreement.takeSignatures(complete(other, signers))
+      return agreement.nextTask([own])
+    }
+    assert.deepEqual(taskAfter(OTHERS, [BOB, CAROL]), { kind: 'sign', day: other })
+    assert.equal(taskAfter(OTHERS, [BOB]), undefined)
+    assert.equal(taskAfter([BOB, CAROL], [BOB, CAROL]), undefined, 'two dishonest signers cannot make a record up')
+    assert.equal(taskAfter(OTHERS, [BOB, CAROL], [own]), undefined, 'it never signs two records')
+  })
+
   it('signs nothing for a day of which it is no signer, or that others have completed', () => {
     const day = dayWith(100, 1)
     const observer = createAgreement([], STRANGER)

@@ -11,6 +11,7 @@ import {
   announcementData,
   createDay,
 } from '../../src/protocol/days/day-record.ts'
+import { RECORDS_SIZE_LIMIT } from '../../src/protocol/days/record-size.ts'
 import { fromHex, toHex } from '../../src/protocol/hex.ts'
 import { type ConstantsByRound, fixedConstants } from '../../src/protocol/network.ts'
 import { createSignerSet } from '../../src/protocol/signer-set.ts'
@@ -41,6 +42,8 @@ class DayNode implements DayTable, SignedDaysMemory {
   /** Statements that this table lacks, by round. */
   readonly lacks = new Set<number>()
   isAway = false
+  /** Statements in each round; there are as many as signers, but a large number stands in for short rounds. */
+  statementsPerRound = 1
   signsFromMs = 0
   ledger: DayLedger
   handler: RequestHandler | undefined
@@ -119,9 +122,10 @@ class DayNode implements DayTable, SignedDaysMemory {
   async statementsBetween(from: Round, before: Round): Promise<readonly StatementsOfRound[]> {
     this.#answer()
     const rounds = Array.from({ length: before - from }, (_, index) => (from + index) as Round)
+    const idsOf = (round: Round) => Array.from({ length: this.statementsPerRound }, () => idOf(round))
     return rounds
       .filter((round) => !this.lacks.has(round) && round * this.#constants.intervalMs >= FIRST_DAY * DAY_MS)
-      .map((round) => ({ pair: 'ETH-USD', source: 'coinbase', round, ids: [idOf(round)] }))
+      .map((round) => ({ pair: 'ETH-USD', source: 'coinbase', round, ids: idsOf(round) }))
   }
 
   #answer(): void {
@@ -292,6 +296,91 @@ describe('DayLedger', () => {
       [0, 1],
       [0, 1],
     ])
+  })
+
+  describe('with a signer that announces a record and never signs it', () => {
+    const day = FIRST_DAY as DayNumber
+    const lateRound = FIRST_ROUND + 50
+    const announce = async (to: DayNode, id: DayRecordId) => {
+      const { address, privateKey } = SIGNERS[3] ?? assert.fail()
+      const { digest } = announcementData('test-network', day, id)
+      const signature = toHex(CURVE.sign(fromHex(digest), privateKey.reveal()))
+      await to.handler?.(messageOf({ announcements: [{ day, id, signer: address, signature }] }), 'peer')
+    }
+    const recordOf = async (node: DayNode) => {
+      const statements = await node.statementsBetween(FIRST_ROUND, (FIRST_ROUND + DAY_MS / INTERVAL_MS) as Round)
+      const ids = (round: number) => statements.find((statement) => statement.round === round)?.ids ?? []
+      const rounds = Array.from({ length: DAY_MS / INTERVAL_MS }, (_, index) => (FIRST_ROUND + index) as Round)
+      const contents = rounds.map((round) => ({ pair: 'ETH-USD', round, ids: ids(round) }))
+      return createDay({ network: 'test-network', day }, contents, []).id
+    }
+
+    it('signs the day although one of the three honest tables differs', async (t) => {
+      const { nodes, clock } = startNodes(t, 3)
+      const [first, second] = nodes as [DayNode, DayNode]
+      for (const node of [first, second]) node.lacks.add(lateRound)
+      await runTo(clock, 1.1)
+      const id = await recordOf(first)
+      await announce(first, id)
+      await runTo(clock, 1.11)
+      for (const node of nodes) assert.equal(node.stored.get(day)?.id, id)
+    })
+
+    it('still has the rounds of that record when its own table has changed since', async (t) => {
+      const { nodes, clock } = startNodes(t, 3)
+      const [first, second, third] = nodes as [DayNode, DayNode, DayNode]
+      for (const node of [first, second]) node.lacks.add(lateRound)
+      third.lacks.add(lateRound + 1)
+      await runTo(clock, 1.1)
+      const id = await recordOf(first)
+      for (const node of [first, second]) node.lacks.clear()
+      await runTo(clock, 1.2)
+      await announce(first, id)
+      await runTo(clock, 1.21)
+      for (const node of nodes) assert.equal(node.stored.get(day)?.id, id)
+    })
+
+    it('leaves the day unsigned, and says why, if honest signers have signed different records', async (t) => {
+      const { nodes, clock } = startNodes(t, 3)
+      const [first, second, third] = nodes as [DayNode, DayNode, DayNode]
+      for (const node of [first, second]) node.lacks.add(lateRound)
+      await runTo(clock, 1.1)
+      second.lacks.clear()
+      await runTo(clock, 1.2)
+      // Each record has two honest announcements. Both get a third one at the same time, at different nodes.
+      await announce(first, await recordOf(first))
+      await announce(third, await recordOf(third))
+      await announce(second, await recordOf(third))
+      await runTo(clock, 2.5)
+      assert.deepEqual(nodes.map(daysOf), [[1], [1], [1]], 'only the next day is signed')
+      assert.equal(new Set(nodes.map(({ signed }) => signed.get(day)?.id)).size, 2)
+      assert.match(third.ledger.overdue()[0]?.reason ?? '', /signed different records/)
+    })
+  })
+
+  it('completes a record that is too large for a message on nodes that were offline', async (t) => {
+    const { nodes, clock } = startNodes(t, 3)
+    const statementsPerRound = Math.ceil(RECORDS_SIZE_LIMIT / (DAY_MS / INTERVAL_MS) / JSON.stringify(idOf(1)).length)
+    for (const node of nodes) node.statementsPerRound = statementsPerRound
+    await runTo(clock, 1.1)
+    const late = new DayNode(clock, SIGNERS[3] ?? assert.fail(), nodes)
+    late.statementsPerRound = statementsPerRound
+    nodes.push(late)
+    await runTo(clock, 1.11)
+    assert.deepEqual(nodes.map(daysOf), [[0], [0], [0], [0]])
+  })
+
+  it('does not keep the rounds of signed days in memory', async (t) => {
+    const { nodes, clock } = startNodes(t)
+    await runTo(clock, 1.5)
+    for (const { ledger } of nodes) {
+      assert.deepEqual(Object.keys(ledger.signedDays()[0] ?? {}).toSorted(), [
+        'historyDays',
+        'id',
+        'record',
+        'signatures',
+      ])
+    }
   })
 
   it('continues after a restart with what the disk and the table have', async (t) => {

@@ -3,6 +3,14 @@ import { type DayRules, firstRoundOf } from './day-record.ts'
 /** How many bytes of complete records, with their rounds, a node puts into one message. */
 export const RECORDS_SIZE_LIMIT = 25_165_824
 
+/** The largest `jsonb` value that Postgres stores. */
+const STORABLE_SIZE_LIMIT = 268_435_455
+
+const UNSENDABLE =
+  'Each node has to compute the record from its own table, so a node whose rows differ cannot serve or prove that day.'
+const UNSTORABLE =
+  'Postgres cannot store a record of this size either: days will not be signed, and nodes can run out of memory when they try.'
+
 /** A time in 2030. Only the number of digits in its round matters. */
 const TYPICAL_TIME_MS = 1_900_000_000_000
 
@@ -28,7 +36,7 @@ export function getRecordSizeWarning(shape: RecordShape): string | undefined {
   const seconds = Math.ceil((shape.intervalMs / 1_000) * (size / RECORDS_SIZE_LIMIT))
   return (
     `With these settings, the record of a day needs about ${formatMegabytes(size)}, and nodes send at most ${formatMegabytes(RECORDS_SIZE_LIMIT)}. ` +
-    'Prices are still signed, but nodes cannot copy signed days from each other, so days may stay unsigned. ' +
+    `${size > STORABLE_SIZE_LIMIT ? UNSTORABLE : UNSENDABLE} ` +
     `Use fewer pairs, or a network with rounds of at least ${seconds} seconds (GP_FETCHPRICEINTERVAL).`
   )
 }
