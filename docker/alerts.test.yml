@@ -25,8 +25,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, job: gossip-price, instance: 'node1:8080', pair: ETH-USD }
             exp_annotations:
-              summary: node1:8080 had no quorum for ETH-USD in two rounds
-              description: Run `gossip-price why` for the newest statement. It names the missing signers and their reasons.
+              summary: node1:8080 has seen no quorum for ETH-USD in two rounds
+              description: Run `gossip-price health` on that node for the cause, and `gossip-price why ROUND` to see which signers did not sign and why.
               runbook: docs/operations.md#alerts
 
   - name: no quorum in two rounds of ten seconds, and one round that is missed
@@ -45,8 +45,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, job: gossip-price, instance: quick, pair: ETH-USD }
             exp_annotations:
-              summary: quick had no quorum for ETH-USD in two rounds
-              description: Run `gossip-price why` for the newest statement. It names the missing signers and their reasons.
+              summary: quick has seen no quorum for ETH-USD in two rounds
+              description: Run `gossip-price health` on that node for the cause, and `gossip-price why ROUND` to see which signers did not sign and why.
               runbook: docs/operations.md#alerts
 
   - name: fewer signers than a quorum takes
@@ -65,13 +65,13 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, instance: few }
             exp_annotations:
-              summary: few reaches 2 signers, fewer than a quorum needs
-              description: There are no prices until more of them are connected. `gossip-price status` on that node shows which are missing.
+              summary: few can reach only 2 of the signers, which is less than a quorum
+              description: No prices are written until more signers are connected. Run `gossip-price status` on that node to see which ones are missing.
               runbook: docs/operations.md#alerts
       # That alert is the louder one.
       - { eval_time: 8m, alertname: OneSignerToSpare, exp_alerts: [] }
 
-  - name: one signer above the threshold left
+  - name: at most one spare signer, on nodes that report only the reachable signers
     interval: 15s
     input_series:
       - { series: 'gp_minimum_signers{instance="five"}', values: 3x100 }
@@ -103,8 +103,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, instance: five }
             exp_annotations: &five
-              summary: 'Signers beyond a quorum that five reaches: 1'
-              description: If one or two more fail, there are no prices. Restart the missing ones.
+              summary: The number of spare signers is down to 1, according to five
+              description: Prices stop if more signers fail than there are spares. Run `gossip-price status` on that node to see which signers are offline or not signing.
               runbook: docs/operations.md#alerts
       - eval_time: 18m
         alertname: OneSignerToSpare
@@ -113,18 +113,63 @@ tests:
             exp_annotations: *five
           - exp_labels: { severity: warning, instance: four }
             exp_annotations:
-              summary: 'Signers beyond a quorum that four reaches: 0'
-              description: If one or two more fail, there are no prices. Restart the missing ones.
+              summary: The number of spare signers is down to 0, according to four
+              description: Prices stop if more signers fail than there are spares. Run `gossip-price status` on that node to see which signers are offline or not signing.
               runbook: docs/operations.md#alerts
           - exp_labels: { severity: warning, instance: late }
             exp_annotations:
-              summary: 'Signers beyond a quorum that late reaches: 0'
-              description: If one or two more fail, there are no prices. Restart the missing ones.
+              summary: The number of spare signers is down to 0, according to late
+              description: Prices stop if more signers fail than there are spares. Run `gossip-price status` on that node to see which signers are offline or not signing.
               runbook: docs/operations.md#alerts
           - exp_labels: { severity: warning, instance: open }
             exp_annotations:
-              summary: 'Signers beyond a quorum that open reaches: 1'
-              description: If one or two more fail, there are no prices. Restart the missing ones.
+              summary: The number of spare signers is down to 1, according to open
+              description: Prices stop if more signers fail than there are spares. Run `gossip-price status` on that node to see which signers are offline or not signing.
+              runbook: docs/operations.md#alerts
+
+  - name: one of four signers is connected, but stops signing one of two pairs
+    interval: 15s
+    input_series:
+      - { series: 'gp_minimum_signers{instance="node1"}', values: 3x60 }
+      - { series: 'gp_signers{instance="node1"}', values: 4x60 }
+      - { series: 'gp_reachable_signers{instance="node1"}', values: 4x60 }
+      - { series: 'gp_signing_signers{instance="node1",pair="BTC-USD"}', values: 4x60 }
+      - { series: 'gp_signing_signers{instance="node1",pair="ETH-USD"}', values: 4x19 3x40 }
+    alert_rule_test:
+      - { eval_time: 5m, alertname: OneSignerToSpare, exp_alerts: [] }
+      - { eval_time: 5m, alertname: SignerNotSigning, exp_alerts: [] }
+      - { eval_time: 8m, alertname: QuorumOutOfReach, exp_alerts: [] }
+      - eval_time: 8m
+        alertname: OneSignerToSpare
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: node1 }
+            exp_annotations:
+              summary: The number of spare signers is down to 0, according to node1
+              description: Prices stop if more signers fail than there are spares. Run `gossip-price status` on that node to see which signers are offline or not signing.
+              runbook: docs/operations.md#alerts
+      - eval_time: 8m
+        alertname: SignerNotSigning
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: node1 }
+            exp_annotations:
+              summary: 'Signers that are online but not signing, according to node1: 1'
+              description: Run `gossip-price health` on that node to see which signers and pairs are affected. A wrong price source is a common cause.
+              runbook: docs/operations.md#alerts
+
+  - name: one pair stays overdue, and another is overdue only briefly
+    interval: 15s
+    input_series:
+      - { series: 'gp_price_overdue{instance="node1",pair="ETH-EUR"}', values: 0x7 1x20 }
+      - { series: 'gp_price_overdue{instance="node1",pair="ETH-USD"}', values: 1 1 1 0x25 }
+    alert_rule_test:
+      - { eval_time: 1m, alertname: PriceOverdue, exp_alerts: [] }
+      - eval_time: 4m
+        alertname: PriceOverdue
+        exp_alerts:
+          - exp_labels: { severity: critical, instance: node1, pair: ETH-EUR }
+            exp_annotations:
+              summary: The ETH-EUR price in the database of node1 is overdue
+              description: Applications have no current price for this pair. Run `gossip-price health` on that node for the cause.
               runbook: docs/operations.md#alerts
 
   - name: outbox older than 5 minutes
@@ -139,8 +184,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, instance: node1 }
             exp_annotations:
-              summary: node1 has had rows waiting for the database for 6m 0s
-              description: Postgres is unavailable or rejects them. The log of the node says what to do; nothing is lost.
+              summary: Rows on node1 have been waiting for the database for 6m 0s
+              description: Postgres is unavailable or is rejecting the rows. They are safe on the node's disk. The node's log explains what to do.
               runbook: docs/operations.md#alerts
 
   - name: the table cannot be written
@@ -157,7 +202,7 @@ tests:
           - exp_labels: { severity: warning, instance: node1 }
             exp_annotations:
               summary: node1 cannot write to its database
-              description: Its log and /readyz have the reason. Rows wait on its disk.
+              description: Run `gossip-price health` on that node or read its log for the cause. Rows are kept on the node's disk until the database accepts them.
               runbook: docs/operations.md#alerts
 
   - name: no price in a whole round, of one pair of two
@@ -176,8 +221,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: gossip-price, instance: node1, pair: ETH-USD }
             exp_annotations:
-              summary: node1 got no price for ETH-USD in a whole round
-              description: Without a price it neither proposes nor co-signs. Its log has the response of the price source.
+              summary: node1 has not received a price for ETH-USD for a whole round
+              description: A node without a price neither proposes nor co-signs. The node's log shows the response from the price source.
               runbook: docs/operations.md#alerts
 
   - name: clock off by 1 s, in either direction
@@ -195,13 +240,13 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, instance: ahead }
             exp_annotations:
-              summary: The clock of ahead is off by 1.0 s
-              description: Fix its time synchronisation. Others do not sign its prices if it is 10 s ahead or 60 s behind.
+              summary: The clock on ahead is off by 1.0 s
+              description: Fix time synchronization on that machine. Other signers refuse its proposals once its clock is 10 seconds ahead or 60 seconds behind.
               runbook: docs/operations.md#alerts
           - exp_labels: { severity: warning, instance: behind }
             exp_annotations:
-              summary: The clock of behind is off by 1.5 s
-              description: Fix its time synchronisation. Others do not sign its prices if it is 10 s ahead or 60 s behind.
+              summary: The clock on behind is off by 1.5 s
+              description: Fix time synchronization on that machine. Other signers refuse its proposals once its clock is 10 seconds ahead or 60 seconds behind.
               runbook: docs/operations.md#alerts
 
   - name: a node that is not ready
@@ -217,7 +262,7 @@ tests:
           - exp_labels: { severity: warning, instance: node1 }
             exp_annotations:
               summary: node1 is not ready
-              description: Its /readyz lists the reasons.
+              description: Run `gossip-price health --ready` on that node, or open its /readyz, to see the reasons.
               runbook: docs/operations.md#alerts
 
   - name: a request to join that nobody decides on
@@ -232,8 +277,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, instance: node1, kind: request }
             exp_annotations:
-              summary: The network waits for a decision of the operator of node1
-              description: '`gossip-price members` on that node shows who asks to join, and which changes need approval.'
+              summary: The network is waiting for a decision from the operator of node1
+              description: Run `gossip-price members` on that node to see the join requests and proposed changes that need approval.
               runbook: docs/operations.md#alerts
 
   - name: a day that too few signers sign
@@ -248,8 +293,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, instance: node1 }
             exp_annotations:
-              summary: node1 knows of 1 days that too few signers have signed
-              description: '`gossip-price status` on that node names the missing signatures. A day can be signed for a week.'
+              summary: 'Days that too few signers have signed, according to node1: 1'
+              description: Run `gossip-price status` on that node to see whose signatures are missing. A day can still be signed up to a week later.
               runbook: docs/operations.md#alerts
 
   - name: a database that lacks signed prices
@@ -264,8 +309,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, instance: node1 }
             exp_annotations:
-              summary: The database of node1 lacks signed prices of 7 rounds
-              description: 'They come from nodes with another database, or from a backup. `gossip-price status` names the time.'
+              summary: The database of node1 is missing signed prices for 7 rounds
+              description: Connect a node whose database has these rows, or restore them from a backup. Run `gossip-price status` to see the affected period.
               runbook: docs/operations.md#alerts
 
   - name: a node that does not respond
@@ -282,8 +327,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: gossip-price, instance: node3 }
             exp_annotations:
-              summary: node3 does not respond
-              description: Check that it runs, and that its GP_HTTPADDR can be reached from Prometheus.
+              summary: node3 is not responding
+              description: Check that the node is running and that Prometheus can reach its GP_HTTPADDR.
               runbook: docs/operations.md#alerts
 
   - name: a node that starts again and again
@@ -299,8 +344,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: gossip-price, instance: node1 }
             exp_annotations:
-              summary: node1 has started 3 times in 15 minutes
-              description: The last lines of its log before each start have the reason.
+              summary: node1 has restarted 3 times in 15 minutes
+              description: Look for the cause in the node's log, just before each restart.
               runbook: docs/operations.md#alerts
 
   - name: a false row
@@ -315,8 +360,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, instance: node5 }
             exp_annotations:
-              summary: node5 has found false rows in its table
-              description: 'Its log names them (FALSE ROW). `gossip-price verify` checks the whole table. Find out who can write to it.'
+              summary: node5 has found invalid rows in its table
+              description: Search the node's log for FALSE ROW, and run `gossip-price verify` to check the whole table. Then find out who has write access to it.
               runbook: docs/operations.md#alerts
 
   - name: what happened once, for an hour
@@ -343,8 +388,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, instance: node1 }
             exp_annotations:
-              summary: node1 has proof that a signer signed twice
-              description: '`gossip-price evidence list` on that node names it. Remove it with `gossip-price members remove`, or give it a last round in GP_SIGNERS.'
+              summary: node1 has proof that a signer signed two different prices for the same slot
+              description: Run `gossip-price evidence list` on that node to identify the signer. Remove it with `gossip-price members remove`, or set its last round in GP_SIGNERS.
               runbook: docs/operations.md#alerts
       - { eval_time: 1m, alertname: DisputedSlot, exp_alerts: [] }
       - { eval_time: 70m, alertname: DisputedSlot, exp_alerts: [] }
@@ -353,8 +398,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, instance: node1, outcome: slot-taken }
             exp_annotations:
-              summary: node1 has a second price of a slot that reached a quorum
-              description: It is in the table `equivocations`. Remove who signed both with `gossip-price members remove`, or give them a last round in GP_SIGNERS.
+              summary: node1 has seen two different prices reach a quorum in the same slot
+              description: The second price is in the `equivocations` table. Remove the signers that signed both with `gossip-price members remove`, or set their last round in GP_SIGNERS.
               runbook: docs/operations.md#alerts
       - { eval_time: 1m, alertname: KeyElsewhere, exp_alerts: [] }
       - { eval_time: 70m, alertname: KeyElsewhere, exp_alerts: [] }
@@ -363,13 +408,13 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, instance: node1 }
             exp_annotations:
-              summary: Another process uses the signing key of node1
-              description: Stop every process but one with this key; if there is no other, the key was stolen.
+              summary: Another process is using the signing key of node1
+              description: Stop all but one of the processes that use this key. If you are running only one, the key has been stolen and must be replaced.
               runbook: docs/operations.md#alerts
           - exp_labels: { severity: critical, instance: node2 }
             exp_annotations:
-              summary: Another process uses the signing key of node2
-              description: Stop every process but one with this key; if there is no other, the key was stolen.
+              summary: Another process is using the signing key of node2
+              description: Stop all but one of the processes that use this key. If you are running only one, the key has been stolen and must be replaced.
               runbook: docs/operations.md#alerts
       - { eval_time: 1m, alertname: OtherConstants, exp_alerts: [] }
       - { eval_time: 70m, alertname: OtherConstants, exp_alerts: [] }
@@ -378,8 +423,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, instance: node1 }
             exp_annotations:
-              summary: node1 found nodes with different constants
-              description: Its log names the nodes and the variables, which must be the same on all nodes.
+              summary: node1 has found nodes with different network settings
+              description: The node's log lists these nodes and the variables that differ. Set them to the same values on all nodes.
               runbook: docs/operations.md#alerts
 
   - name: a feed that gossip-price push cannot keep up to date, and one that it can
@@ -397,8 +442,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, instance: push, feed: '0x1', pair: ETH-USD }
             exp_annotations:
-              summary: The ETH-USD feed 0x1 may get old
-              description: The log and /readyz of `gossip-price push` at push have the reason.
+              summary: The ETH-USD feed 0x1 is at risk of going stale
+              description: Check the log or /readyz of `gossip-price push` at push for the cause.
               runbook: docs/operations.md#alerts
       - { eval_time: 5m, alertname: PushBalanceLow, exp_alerts: [] }
       - eval_time: 12m
@@ -406,8 +451,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, instance: push, feed: '0x1', pair: ETH-USD }
             exp_annotations:
-              summary: The balance that pays for the ETH-USD feed lasts 6.5 days
-              description: Send ether to the address that the log of `gossip-price push` names.
+              summary: The account that pays for the ETH-USD feed will run out in 6.5 days
+              description: Send ether to the address shown in the log of `gossip-price push`.
               runbook: docs/operations.md#alerts
       - { eval_time: 60m, alertname: PushSignersUnlisted, exp_alerts: [] }
       - eval_time: 75m
@@ -415,11 +460,11 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, instance: push, feed: '0x1', pair: ETH-USD }
             exp_annotations:
-              summary: The ETH-USD feed 0x1 has other signers than its network
-              description: 'Former members can sign prices for it, and it may take no others. Its owner has to call setSigners: /readyz of `gossip-price push` at push has the transaction.'
+              summary: The signer list of the ETH-USD feed 0x1 does not match its network
+              description: The feed still accepts prices from former members and may reject prices from current ones. The feed's owner must call setSigners. The transaction is shown at /readyz of `gossip-price push` at push.
               runbook: docs/operations.md#alerts
           - exp_labels: { severity: warning, instance: push, feed: '0x2', pair: BTC-USD }
             exp_annotations:
-              summary: The BTC-USD feed 0x2 has other signers than its network
-              description: 'Former members can sign prices for it, and it may take no others. Its owner has to call setSigners: /readyz of `gossip-price push` at push has the transaction.'
+              summary: The signer list of the BTC-USD feed 0x2 does not match its network
+              description: The feed still accepts prices from former members and may reject prices from current ones. The feed's owner must call setSigners. The transaction is shown at /readyz of `gossip-price push` at push.
               runbook: docs/operations.md#alerts

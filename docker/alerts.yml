@@ -1,15 +1,26 @@
-# Alerts for the nodes of one network, scraped by a job named `gossip-price`. alerts.test.yml tests them. Times in rounds use the interval that each node reports.
+# Prometheus alert rules for the nodes of one network. They expect a scrape job named `gossip-price`, and adapt to the round
+# length that each node reports. The tests are in alerts.test.yml.
 groups:
   - name: gossip-price
     rules:
-      # Both metrics begin with the time at which the node started.
+      # The node decides when a price is overdue: with default settings, when the newest one in the table is 15 minutes old.
+      - alert: PriceOverdue
+        expr: gp_price_overdue == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: 'The {{ $labels.pair }} price in the database of {{ $labels.instance }} is overdue'
+          description: Applications have no current price for this pair. Run `gossip-price health` on that node for the cause.
+          runbook: docs/operations.md#alerts
+
+      # The timestamp starts out as the node's start time, so a node that has just started does not trigger this.
       - alert: NoQuorum
         expr: time() - gp_last_quorum_timestamp_seconds > on (job, instance) group_left () 2 * gp_interval_seconds
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: '{{ $labels.instance }} had no quorum for {{ $labels.pair }} in two rounds'
-          description: Run `gossip-price why` for the newest statement. It names the missing signers and their reasons.
+          summary: '{{ $labels.instance }} has seen no quorum for {{ $labels.pair }} in two rounds'
+          description: Run `gossip-price health` on that node for the cause, and `gossip-price why ROUND` to see which signers did not sign and why.
           runbook: docs/operations.md#alerts
 
       - alert: QuorumOutOfReach
@@ -17,29 +28,40 @@ groups:
         for: 2m
         labels: { severity: critical }
         annotations:
-          summary: '{{ $labels.instance }} reaches {{ $value }} signers, fewer than a quorum needs'
-          description: There are no prices until more of them are connected. `gossip-price status` on that node shows which are missing.
+          summary: '{{ $labels.instance }} can reach only {{ $value }} of the signers, which is less than a quorum'
+          description: No prices are written until more signers are connected. Run `gossip-price status` on that node to see which ones are missing.
           runbook: docs/operations.md#alerts
 
-      # In a network that never has more signers, it fires only when one of them is missing. The number of signers of an
-      # open network is not configured: it is the maximum of the last hours.
+      # Counts the signers that are signing, for the pair that has the fewest. Nodes of release 0.5 and earlier report only
+      # the reachable ones. The alert stays silent while no signer is missing, even in a small network. An open network has no
+      # configured size, so its peak over the past six hours is used instead.
       - alert: OneSignerToSpare
         expr: >-
-          (gp_reachable_signers - gp_minimum_signers) <= 1 >= 0
-          and gp_reachable_signers < (gp_signers > 0 or max_over_time(gp_reachable_signers[6h]))
+          ((min without (pair) (gp_signing_signers) or gp_reachable_signers) - gp_minimum_signers) <= 1 >= 0
+          and (min without (pair) (gp_signing_signers) or gp_reachable_signers)
+          < (gp_signers > 0 or max_over_time(gp_reachable_signers[6h]))
         for: 2m
         labels: { severity: warning }
         annotations:
-          summary: 'Signers beyond a quorum that {{ $labels.instance }} reaches: {{ $value }}'
-          description: If one or two more fail, there are no prices. Restart the missing ones.
+          summary: The number of spare signers is down to {{ $value }}, according to {{ $labels.instance }}
+          description: Prices stop if more signers fail than there are spares. Run `gossip-price status` on that node to see which signers are offline or not signing.
+          runbook: docs/operations.md#alerts
+
+      - alert: SignerNotSigning
+        expr: gp_reachable_signers - min without (pair) (gp_signing_signers) > 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: 'Signers that are online but not signing, according to {{ $labels.instance }}: {{ $value }}'
+          description: Run `gossip-price health` on that node to see which signers and pairs are affected. A wrong price source is a common cause.
           runbook: docs/operations.md#alerts
 
       - alert: OutboxWaits
         expr: gp_outbox_age_seconds > 300
         labels: { severity: critical }
         annotations:
-          summary: '{{ $labels.instance }} has had rows waiting for the database for {{ $value | humanizeDuration }}'
-          description: Postgres is unavailable or rejects them. The log of the node says what to do; nothing is lost.
+          summary: Rows on {{ $labels.instance }} have been waiting for the database for {{ $value | humanizeDuration }}
+          description: Postgres is unavailable or is rejecting the rows. They are safe on the node's disk. The node's log explains what to do.
           runbook: docs/operations.md#alerts
 
       - alert: TableAway
@@ -48,7 +70,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: '{{ $labels.instance }} cannot write to its database'
-          description: Its log and /readyz have the reason. Rows wait on its disk.
+          description: Run `gossip-price health` on that node or read its log for the cause. Rows are kept on the node's disk until the database accepts them.
           runbook: docs/operations.md#alerts
 
       - alert: FeedFails
@@ -56,8 +78,8 @@ groups:
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.instance }} got no price for {{ $labels.pair }} in a whole round'
-          description: Without a price it neither proposes nor co-signs. Its log has the response of the price source.
+          summary: '{{ $labels.instance }} has not received a price for {{ $labels.pair }} for a whole round'
+          description: A node without a price neither proposes nor co-signs. The node's log shows the response from the price source.
           runbook: docs/operations.md#alerts
 
       - alert: ClockOff
@@ -65,8 +87,8 @@ groups:
         for: 2m
         labels: { severity: warning }
         annotations:
-          summary: 'The clock of {{ $labels.instance }} is off by {{ printf "%.1f" $value }} s'
-          description: Fix its time synchronisation. Others do not sign its prices if it is 10 s ahead or 60 s behind.
+          summary: The clock on {{ $labels.instance }} is off by {{ printf "%.1f" $value }} s
+          description: Fix time synchronization on that machine. Other signers refuse its proposals once its clock is 10 seconds ahead or 60 seconds behind.
           runbook: docs/operations.md#alerts
 
       - alert: NotReady
@@ -75,7 +97,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: '{{ $labels.instance }} is not ready'
-          description: Its /readyz lists the reasons.
+          description: Run `gossip-price health --ready` on that node, or open its /readyz, to see the reasons.
           runbook: docs/operations.md#alerts
 
       - alert: DecisionWaits
@@ -83,8 +105,8 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: 'The network waits for a decision of the operator of {{ $labels.instance }}'
-          description: '`gossip-price members` on that node shows who asks to join, and which changes need approval.'
+          summary: The network is waiting for a decision from the operator of {{ $labels.instance }}
+          description: Run `gossip-price members` on that node to see the join requests and proposed changes that need approval.
           runbook: docs/operations.md#alerts
 
       - alert: DayUnsigned
@@ -92,8 +114,8 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.instance }} knows of {{ $value }} days that too few signers have signed'
-          description: '`gossip-price status` on that node names the missing signatures. A day can be signed for a week.'
+          summary: 'Days that too few signers have signed, according to {{ $labels.instance }}: {{ $value }}'
+          description: Run `gossip-price status` on that node to see whose signatures are missing. A day can still be signed up to a week later.
           runbook: docs/operations.md#alerts
 
       - alert: RoundsIncomplete
@@ -101,8 +123,8 @@ groups:
         for: 1h
         labels: { severity: warning }
         annotations:
-          summary: 'The database of {{ $labels.instance }} lacks signed prices of {{ $value }} rounds'
-          description: 'They come from nodes with another database, or from a backup. `gossip-price status` names the time.'
+          summary: The database of {{ $labels.instance }} is missing signed prices for {{ $value }} rounds
+          description: Connect a node whose database has these rows, or restore them from a backup. Run `gossip-price status` to see the affected period.
           runbook: docs/operations.md#alerts
 
       - alert: NodeDown
@@ -110,76 +132,76 @@ groups:
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.instance }} does not respond'
-          description: Check that it runs, and that its GP_HTTPADDR can be reached from Prometheus.
+          summary: '{{ $labels.instance }} is not responding'
+          description: Check that the node is running and that Prometheus can reach its GP_HTTPADDR.
           runbook: docs/operations.md#alerts
 
       - alert: NodeRestarts
         expr: changes(process_start_time_seconds{job="gossip-price"}[15m]) >= 3
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.instance }} has started {{ $value }} times in 15 minutes'
-          description: The last lines of its log before each start have the reason.
+          summary: '{{ $labels.instance }} has restarted {{ $value }} times in 15 minutes'
+          description: Look for the cause in the node's log, just before each restart.
           runbook: docs/operations.md#alerts
 
-      # The metric exists only from the first false row on, so increase() would miss that one.
+      # The series does not exist until the first invalid row is found, so increase() would miss that row.
       - alert: FalseRow
         expr: sum by (job, instance) (gp_false_rows_total) > 0
         labels: { severity: critical }
         annotations:
-          summary: '{{ $labels.instance }} has found false rows in its table'
-          description: 'Its log names them (FALSE ROW). `gossip-price verify` checks the whole table. Find out who can write to it.'
+          summary: '{{ $labels.instance }} has found invalid rows in its table'
+          description: Search the node's log for FALSE ROW, and run `gossip-price verify` to check the whole table. Then find out who has write access to it.
           runbook: docs/operations.md#alerts
 
-      # Fires for an hour after each event.
+      # This alert and the next three stay active for an hour after each event.
       - alert: Equivocation
         expr: increase(gp_equivocations_total[1h]) > 0
         labels: { severity: critical }
         annotations:
-          summary: '{{ $labels.instance }} has proof that a signer signed twice'
-          description: '`gossip-price evidence list` on that node names it. Remove it with `gossip-price members remove`, or give it a last round in GP_SIGNERS.'
+          summary: '{{ $labels.instance }} has proof that a signer signed two different prices for the same slot'
+          description: Run `gossip-price evidence list` on that node to identify the signer. Remove it with `gossip-price members remove`, or set its last round in GP_SIGNERS.
           runbook: docs/operations.md#alerts
 
       - alert: DisputedSlot
         expr: increase(gp_rows_total{outcome="slot-taken"}[1h]) > 0
         labels: { severity: critical }
         annotations:
-          summary: '{{ $labels.instance }} has a second price of a slot that reached a quorum'
-          description: It is in the table `equivocations`. Remove who signed both with `gossip-price members remove`, or give them a last round in GP_SIGNERS.
+          summary: '{{ $labels.instance }} has seen two different prices reach a quorum in the same slot'
+          description: The second price is in the `equivocations` table. Remove the signers that signed both with `gossip-price members remove`, or set their last round in GP_SIGNERS.
           runbook: docs/operations.md#alerts
 
       - alert: KeyElsewhere
         expr: increase(gp_foreign_signatures_total[1h]) + increase(gp_shared_key_total[1h]) > 0
         labels: { severity: critical }
         annotations:
-          summary: 'Another process uses the signing key of {{ $labels.instance }}'
-          description: Stop every process but one with this key; if there is no other, the key was stolen.
+          summary: Another process is using the signing key of {{ $labels.instance }}
+          description: Stop all but one of the processes that use this key. If you are running only one, the key has been stolen and must be replaced.
           runbook: docs/operations.md#alerts
 
       - alert: OtherConstants
         expr: increase(gp_other_constants_total[1h]) > 0
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.instance }} found nodes with different constants'
-          description: Its log names the nodes and the variables, which must be the same on all nodes.
+          summary: '{{ $labels.instance }} has found nodes with different network settings'
+          description: The node's log lists these nodes and the variables that differ. Set them to the same values on all nodes.
           runbook: docs/operations.md#alerts
 
-      # Of `gossip-price push`.
+      # The remaining alerts are for `gossip-price push`.
       - alert: PushNotReady
         expr: gp_push_ready == 0
         for: 5m
         labels: { severity: critical }
         annotations:
-          summary: 'The {{ $labels.pair }} feed {{ $labels.feed }} may get old'
-          description: 'The log and /readyz of `gossip-price push` at {{ $labels.instance }} have the reason.'
+          summary: The {{ $labels.pair }} feed {{ $labels.feed }} is at risk of going stale
+          description: Check the log or /readyz of `gossip-price push` at {{ $labels.instance }} for the cause.
           runbook: docs/operations.md#alerts
 
       - alert: PushBalanceLow
         expr: gp_push_balance_days < 7
         labels: { severity: warning }
         annotations:
-          summary: 'The balance that pays for the {{ $labels.pair }} feed lasts {{ printf "%.1f" $value }} days'
-          description: 'Send ether to the address that the log of `gossip-price push` names.'
+          summary: The account that pays for the {{ $labels.pair }} feed will run out in {{ printf "%.1f" $value }} days
+          description: Send ether to the address shown in the log of `gossip-price push`.
           runbook: docs/operations.md#alerts
 
       - alert: PushSignersUnlisted
@@ -187,6 +209,6 @@ groups:
         for: 1h
         labels: { severity: warning }
         annotations:
-          summary: 'The {{ $labels.pair }} feed {{ $labels.feed }} has other signers than its network'
-          description: 'Former members can sign prices for it, and it may take no others. Its owner has to call setSigners: /readyz of `gossip-price push` at {{ $labels.instance }} has the transaction.'
+          summary: The signer list of the {{ $labels.pair }} feed {{ $labels.feed }} does not match its network
+          description: The feed still accepts prices from former members and may reject prices from current ones. The feed's owner must call setSigners. The transaction is shown at /readyz of `gossip-price push` at {{ $labels.instance }}.
           runbook: docs/operations.md#alerts

@@ -19,7 +19,7 @@ const LINES_LIMIT = 40
 /** Of a database that is slow or away. */
 const TIMEOUT_MS = 2_000
 /** Answers in plain text that are short. */
-const SHORT_TEXTS = /\/(?:calldata|past|livez|readyz)$/
+const SHORT_TEXTS = /\/(?:calldata|past|livez|readyz|healthz)$/
 
 type Values = Readonly<Partial<Record<ParameterName, string | undefined>>>
 

@@ -180,7 +180,7 @@ function compileNoSchema(): never {
 }
 
 /** Health checks are often written with a slash at the end. */
-const SERVICE_WITH_SLASH = /^(\/(?:livez|readyz|metrics))\/(?=\?|$)/
+const SERVICE_WITH_SLASH = /^(\/(?:livez|readyz|healthz|metrics))\/(?=\?|$)/
 
 /**
  * Removes the path below which a reverse proxy serves the node: of `/eth/v1/prices` it leaves `/v1/prices`.

@@ -15,7 +15,10 @@ export interface MetricsText {
 }
 
 /** Health and metrics, for monitoring. */
-export function serviceRoutes(view: Pick<NodeView, 'readiness'>, metrics: MetricsText | undefined): Routes {
+export function serviceRoutes(
+  view: Pick<NodeView, 'readiness' | 'checkHealth'>,
+  metrics: MetricsText | undefined,
+): Routes {
   return {
     '/livez': {
       summary: 'Whether the process runs',
@@ -28,6 +31,19 @@ export function serviceRoutes(view: Pick<NodeView, 'readiness'>, metrics: Metric
       handle() {
         const reasons = view.readiness()
         return reasons.length === 0 ? plainText(['ready']) : plainText(reasons, 503)
+      },
+    },
+    '/healthz': {
+      summary: 'Whether prices are being written: `healthy`, or status 503 and one reason per line',
+      description:
+        'For uptime monitors. It fails if the node is not ready, if the newest price of any pair is overdue, or if the ' +
+        'signatures of this node have not counted for several rounds. A missing quorum makes it fail on every node, so ' +
+        'use /readyz for load balancers and /livez for restarts.',
+      content: { type: 'text/plain' },
+      cost: EXPENSIVE,
+      async handle() {
+        const reasons = await view.checkHealth()
+        return reasons.length === 0 ? plainText(['healthy']) : plainText(reasons, 503)
       },
     },
     '/metrics': {

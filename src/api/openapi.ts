@@ -45,7 +45,7 @@ export function operation(path: string, route: Route) {
   const responses: Readonly<Record<string, Response>> = {
     200: { description: summary, headers: query.includes('cursor') ? LINK : undefined, content: described },
     ...(hasEtag && { 304: { description: 'The client has it, according to If-None-Match' } }),
-    ...(path === '/readyz' && { 503: { description: 'One reason per line', content: described } }),
+    ...(['/readyz', '/healthz'].includes(path) && { 503: { description: 'One reason per line', content: described } }),
     ...Object.fromEntries([...COMMON_PROBLEMS, ...problems].map((status) => [status, problemResponse(status)])),
   }
   const parameters = [

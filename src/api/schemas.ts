@@ -105,10 +105,21 @@ const Node = object('A node according to its newest status; null for what the st
   behindBecause: string.orNull('Why it is behind; null otherwise'),
 })
 const Health = object({
-  ready: boolean,
+  ready: boolean.describe('Whether the node can do its own work, as in /readyz'),
   sentences: sentence.list('Why it is not ready'),
   codes: string.list(
     'A short code for each sentence; `signers`, `peers` and `mesh` are about the connection to others',
+  ),
+  healthy: boolean.describe('Whether the node is ready and `problems` is empty, as in /healthz'),
+  problems: object({
+    code: text(
+      '`overdue`: no recent price is in the table. `not-signing`: the signatures of this node do not count. `unreadable`: prices cannot be read from the database. Later versions may add codes',
+    ),
+    pairs: pair.list('The affected pairs; empty if the problem is not about particular pairs'),
+    sentence,
+  }).list('Problems with the prices. They do not affect `ready`'),
+  notSigning: object({ signer: address, pairs: pair.list(), sentence }).list(
+    'Signers, including this node, that are online but whose signatures have been on no statement with a quorum for several rounds',
   ),
 })
 

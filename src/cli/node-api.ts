@@ -26,7 +26,18 @@ const LARGEST_BYTES = 200_000_000
 
 /** `T` as nodes of commit 9c81302 send it, which leave out some members. */
 export type Since9c81302<T, Names extends keyof T> = Omit<T, Names> & Partial<Pick<T, Names>>
-export type NetworkAnswer = Since9c81302<ApiJson<'Network'>, 'names' | 'nextPrice' | 'requests' | 'sources'>
+export type NetworkAnswer = Since9c81302<
+  Omit<ApiJson<'Network'>, 'health'>,
+  'names' | 'nextPrice' | 'requests' | 'sources'
+> & {
+  readonly health: Since9c81302<ApiJson<'Health'>, 'healthy' | 'problems' | 'notSigning'>
+}
+
+/** What the operator should know, although it does not make this node unhealthy. */
+export function listWarnings({ requests = [], health, self }: NetworkAnswer): string[] {
+  const otherSigners = (health.notSigning ?? []).filter(({ signer }) => signer !== self)
+  return [...requests, ...otherSigners.map(({ sentence }) => sentence)]
+}
 
 /** A client for the HTTP API of a running node. */
 export class NodeApi {
@@ -54,7 +65,7 @@ export class NodeApi {
     const href = this.#urlOf(path)
     try {
       const { status, data } = await axios.get<Buffer>(href, {
-        timeout: /^\/(?:livez|readyz)$/.test(path) ? HEALTH_TIMEOUT_MS : TIMEOUT_MS,
+        timeout: /^\/(?:livez|readyz|healthz)$/.test(path) ? HEALTH_TIMEOUT_MS : TIMEOUT_MS,
         ...(signal && { signal }),
         maxContentLength: LARGEST_BYTES,
         maxRedirects: 0,
@@ -73,7 +84,7 @@ export class NodeApi {
   /** A proxy may serve a node below a path; URLs of health checks end with their own path. */
   #urlOf(path: string): string {
     const node = new URL(this.url)
-    node.pathname = node.pathname.replace(/\/(?:livez|readyz)?$/, '').concat('/')
+    node.pathname = node.pathname.replace(/\/(?:livez|readyz|healthz)?$/, '').concat('/')
     return new URL(`.${path}`, node).href
   }
 }

@@ -2,7 +2,7 @@ import type { ApiJson } from '../api/schemas.ts'
 import { clockError, enumerated, printable } from '../lib/text.ts'
 import { reportedSignerSet } from '../protocol/signer-set.ts'
 import { roundAt } from '../protocol/statement.ts'
-import type { NetworkAnswer, Since9c81302 } from './node-api.ts'
+import { type NetworkAnswer, type Since9c81302, listWarnings } from './node-api.ts'
 import { pendingLine, statementTable } from './statement-table.ts'
 import {
   type Cell,
@@ -62,7 +62,7 @@ export function overviewLines(answers: Overview, layout: OverviewLayout): readon
   const time = new Date(atMs).toISOString().slice(11, 19)
   const [title = '', ...titleRest] = wrap(`${network.network}, as the ${who} sees it at ${url}, ${time}Z`)
   // The last answer of a node that does not respond may be outdated.
-  const healthColour = problem !== undefined ? paint.dim : network.health.ready ? paint.green : paint.red
+  const healthColour = problem === undefined ? pickHealthColour(network, paint) : paint.dim
   const prices = typeof latest === 'string' ? [latest] : latest.map((price) => priceText(price, nowMs))
   const nodes = nodeTable(network, layout)
   return [
@@ -73,7 +73,7 @@ export function overviewLines(answers: Overview, layout: OverviewLayout): readon
     '',
     ...healthText(answers, nowMs).flatMap((line) => wrap(line, healthColour)),
     ...prices.flatMap((line) => wrap(`  ${line}`, paint.bold)),
-    ...(network.requests ?? []).flatMap((text) => wrap(`  ${text}`, paint.yellow)),
+    ...listWarnings(network).flatMap((text) => wrap(`  ${text}`, paint.yellow)),
     ...(network.sources ?? []).flatMap(({ name, pair, problem: fault }) =>
       fault === null ? [] : wrap(`  No usable price of ${pair} from ${name}: ${fault}`, paint.yellow),
     ),
@@ -86,28 +86,48 @@ export function overviewLines(answers: Overview, layout: OverviewLayout): readon
   ]
 }
 
-/** One line, and the reasons when the node is not ready. */
+function pickHealthColour({ health }: NetworkAnswer, paint: Layout['paint']): (text: string) => string {
+  if (!(health.healthy ?? health.ready)) return paint.red
+  return (health.notSigning ?? []).length === 0 ? paint.green : paint.yellow
+}
+
+/** One line, followed by the reasons if the node is not ready or not healthy. */
 function healthText({ network, latest }: Overview, nowMs: number): readonly string[] {
   const { health, nodes, self } = network
+  const problems = (health.problems ?? []).map(({ sentence }) => sentence)
+  const reasons = [...health.sentences, ...problems].map((sentence) => `  - ${sentence}`)
   if (!health.ready) {
     const { uptimeMs } = nodes.find(({ signer }) => signer === self) ?? {}
     const state = (uptimeMs ?? Infinity) < STARTING_MS ? 'Starting' : 'Not ready'
-    return [`● ${state}:`, ...health.sentences.map((sentence) => `  - ${sentence}`)]
+    return [`● ${state}:`, ...reasons]
   }
-  const expected = roundSigners(network, nowMs)
-  const signers = nodes.filter(({ listed, signer }) => listed && (expected?.has(signer) ?? true))
-  const online = signers.filter((node) => node.state === 'here' && !isUnconnected(node)).length
-  // Signers that never sent a status are missing in `nodes`.
-  const total = expected?.size ?? signers.length
-  const unconnected = signers.filter(isUnconnected).length
-  const text =
-    total === 0
-      ? 'no status of a signer received'
-      : `${online} of ${total} signers online${unconnected === 0 ? '' : `, ${unconnected} not connected`}`
-  if (typeof latest === 'string') return [`● Ready: ${text}.`]
+  const signers = formatSignerCount(network, nowMs)
+  if (problems.length > 0) return [`● Unhealthy: ${signers}.`, ...reasons]
+  if (typeof latest === 'string') return [`● Ready: ${signers}.`]
   const newestMs = Math.max(...latest.map(({ observedTime }) => Date.parse(observedTime)))
   const price = latest.length === 0 ? 'no price yet' : `newest price ${durationText(nowMs - newestMs)} old`
-  return [`● Ready: ${text}; ${price}${nextText(network, nowMs)}.`]
+  return [`● Ready: ${signers}; ${price}${nextText(network, nowMs)}.`]
+}
+
+/** A signer that is online but not signing is left out of the count, because it adds nothing to a quorum. */
+function formatSignerCount(network: NetworkAnswer, nowMs: number): string {
+  const expected = roundSigners(network, nowMs)
+  const signers = network.nodes.filter(({ listed, signer }) => listed && (expected?.has(signer) ?? true))
+  const online = signers.filter((node) => node.state === 'here' && !isUnconnected(node))
+  // Signers that never sent a status are missing in `nodes`.
+  const total = expected?.size ?? signers.length
+  if (total === 0) return 'no status of a signer received'
+  const notSigning = online.filter((node) => isNotSigning(node, network)).length
+  const unconnected = signers.filter(isUnconnected).length
+  const count =
+    notSigning === 0
+      ? `${online.length} of ${total} signers online`
+      : `${online.length - notSigning} of ${total} signers signing, ${notSigning} online but not signing`
+  return unconnected === 0 ? count : `${count}, ${unconnected} not connected`
+}
+
+function isNotSigning(node: Node, { health }: NetworkAnswer): boolean {
+  return health.notSigning?.some(({ signer }) => signer === node.signer) === true
 }
 
 /** When the next price comes. */
@@ -186,6 +206,7 @@ function nodeColumns(network: NetworkAnswer, { paint, nowMs }: OverviewLayout): 
     {
       heading: 'state',
       cell(node) {
+        if (node.state === 'here' && isNotSigning(node, network)) return yellow('◐ not signing')
         const { sign, text, colour } = states[node.state]
         return isUnconnected(node) ? yellow(`◌ ${text}`) : { text: `${sign} ${text}`, paint: colour }
       },
@@ -199,7 +220,11 @@ function nodeColumns(network: NetworkAnswer, { paint, nowMs }: OverviewLayout): 
       },
     },
     { heading: 'seen', align: 'right', cell: ({ heardAgoMs }) => durationText(heardAgoMs) },
-    { heading: 'signs', spare: 5, cell: ({ listed }) => (listed ? 'yes' : yellow('no')) },
+    {
+      heading: 'signs',
+      spare: 5,
+      cell: (node) => (node.listed && !isNotSigning(node, network) ? 'yes' : yellow('no')),
+    },
     {
       heading: 'up',
       align: 'right',

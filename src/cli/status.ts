@@ -16,13 +16,28 @@ import {
   wrapToWidth,
 } from './terminal.ts'
 
-/** How often a terminal shows the overview anew, milliseconds. */
+export const HELP = `
+Shows the network as one node sees it: the node's health, how many signers are online and signing, the newest price of each
+pair, every known node, and the statements that are not in the table yet.
+
+On a terminal, the overview is refreshed every 2 seconds until you press q. In a pipe, it is printed once.
+
+Examples:
+  gossip-price status
+  gossip-price status --once --url http://127.0.0.1:8080
+  gossip-price status --json | jq .health
+
+Exit codes:
+  0  The node responded, even if it is unhealthy. Use "gossip-price health" for monitoring.
+  1  The node does not respond.`
+
+/** How often the overview is refreshed on a terminal. */
 export const REFRESH_MS = 2_000
 
 /** `gossip-price status`: the network as a running node sees it. */
 export function register(command: Command): void {
   command
-    .option('--once', 'print it once, also on a terminal')
+    .option('--once', 'print the overview once, even on a terminal')
     .option('--json', 'print the response of /v1/network once, as one line of JSON')
   withNodeFlags(command).action(showStatus)
 }

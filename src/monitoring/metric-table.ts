@@ -1,14 +1,14 @@
-/** What a name of ours stands for; what is not declared here is not counted. */
+/** The definition of a metric. Values are recorded only for metrics that are declared in this file. */
 export interface DeclaredMetric {
   readonly kind: 'counter' | 'gauge' | 'histogram'
-  /** One sentence without a full stop. */
+  /** Shown in /metrics and in docs/metrics.md. It has no final period. */
   readonly help: string
   readonly labels: readonly string[]
-  /** Upper bounds, ascending; of histograms. */
+  /** The upper bounds of a histogram's buckets, in ascending order. */
   readonly buckets?: readonly number[]
 }
 
-// A node answers within a second or not at all; a statement may take a whole round.
+// Requests usually finish within a second, while a statement may need a whole round to reach its quorum.
 const SHORT_SECONDS = [0.005, 0.025, 0.1, 0.25, 0.5, 1, 2.5, 5, 10]
 const LONG_SECONDS = [0.1, 0.25, 0.5, 1, 2, 5, 10, 20, 30, 60, 120, 300, 600, 1_200]
 
@@ -21,119 +21,165 @@ const histogram = (help: string, buckets: readonly number[], ...labels: readonly
   buckets,
 })
 
-/** Every metric of ours, by name. */
+/** All metrics that gossip-price itself defines, by name. */
 export const METRICS: Readonly<Record<string, DeclaredMetric>> = {
-  gp_build_info: gauge('Always 1, with the version of the software', 'version'),
-  gp_secp256k1_loaded_total: counter('Starts, by the library that verifies signatures', 'implementation'),
-  gp_ready: gauge('1 if the node is ready, otherwise 0; /readyz has the reasons'),
+  gp_build_info: gauge('Always 1. The label is the software version', 'version'),
+  gp_secp256k1_loaded_total: counter(
+    'Process starts, by the secp256k1 library that verifies signatures',
+    'implementation',
+  ),
+  gp_ready: gauge('1 if the node is ready, otherwise 0. /readyz lists the reasons'),
+  gp_healthy: gauge(
+    '1 if the node is ready, no price is overdue and its signatures count, otherwise 0. /healthz lists the reasons',
+  ),
+  gp_price_overdue: gauge("1 if the pair's newest price in the table is overdue, otherwise 0", 'pair'),
   gp_interval_seconds: gauge('Length of a round'),
 
   gp_statements_proposed_total: counter('Statements that this node proposed', 'pair'),
-  gp_statements_co_signed_total: counter('Statements of other signers that this node co-signed', 'pair'),
-  gp_statements_moved_total: counter('Phases that statements reached', 'to'),
-  gp_statements: gauge('Current statements, by phase', 'phase'),
-  gp_rounds_missed_total: counter('Rounds that ended without a price from the source', 'pair'),
-  gp_observations_late_total: counter('Prices that arrived after the end of their round', 'pair'),
-  gp_quorum_seconds: histogram('Time from receiving or making a statement until its quorum', LONG_SECONDS, 'pair'),
-  gp_last_quorum_timestamp_seconds: gauge('Time of the last quorum; initially, the start of the node', 'pair'),
-  gp_last_committed_timestamp_seconds: gauge('Time at which the price of the newest known row was observed', 'pair'),
+  gp_statements_co_signed_total: counter('Proposals from other signers that this node co-signed', 'pair'),
+  gp_statements_moved_total: counter('Phase transitions of statements, by the phase entered', 'to'),
+  gp_statements: gauge('Statements currently in memory, by phase', 'phase'),
+  gp_rounds_missed_total: counter('Rounds in which the price source gave this node no price', 'pair'),
+  gp_observations_late_total: counter(
+    'Prices that were discarded because the source responded after the round had ended',
+    'pair',
+  ),
+  gp_quorum_seconds: histogram(
+    'Time from proposing or first receiving a statement until it reaches a quorum',
+    LONG_SECONDS,
+    'pair',
+  ),
+  gp_last_quorum_timestamp_seconds: gauge(
+    'When a statement last reached a quorum, or when the node started if none has yet',
+    'pair',
+  ),
+  gp_last_committed_timestamp_seconds: gauge('When the price in the newest committed row was observed', 'pair'),
   gp_last_price_timestamp_seconds: gauge(
-    'Time of the last price from the source; initially, the start of the node',
+    'When the price source last returned a price, or when the node started if it has not yet',
     'pair',
   ),
 
-  gp_minimum_signers: gauge('Signatures that a quorum needs'),
-  gp_signers: gauge('Signers in the signer set in this round; 0 in an open network'),
-  gp_signer_info: gauge('Always 1, with what the network calls each signer', 'signer', 'name'),
+  gp_minimum_signers: gauge('Signatures required for a quorum'),
+  gp_signers: gauge('Size of the signer set in the current round, or 0 in an open network'),
+  gp_signer_info: gauge('Always 1. Maps the address of each signer to its member name', 'signer', 'name'),
   gp_reachable_signers: gauge('Signers that this node can exchange messages with, including itself'),
-  gp_signatures_total: counter('Signatures of statements that were committed or expired', 'signer'),
+  gp_signing_signers: gauge(
+    'Reachable signers, minus those whose signatures have been on no statement with a quorum for several rounds',
+    'pair',
+  ),
+  gp_signatures_total: counter('Signatures on statements that were committed or expired, by signer', 'signer'),
   gp_signatures_missing_total: counter(
-    'Signatures that were missing when statements were committed or expired',
+    'Statements that were committed or expired without the signature of this signer',
     'signer',
   ),
   gp_late_signatures_total: counter(
-    'Signatures that arrived after a statement took no more, by the signer whose node sent them; not verified',
+    'Signatures that arrived too late to be included in the row. They are not verified, and are attributed to the signer whose node sent them',
     'signer',
   ),
   gp_remote_signer_seconds: histogram(
-    'Duration of requests to the remote signer, by what was to be signed and the outcome',
+    'Duration of requests to the remote signer, by message type and outcome',
     SHORT_SECONDS,
     'type',
     'outcome',
   ),
-  gp_refusals_total: counter('Statements that this node did not co-sign, by reason', 'code'),
-  gp_refusals_received_total: counter('Refusals of other signers, by reason', 'signer', 'reason'),
-  gp_equivocations_total: counter('Signers that signed two statements of one slot'),
-  gp_evidence_dropped_total: counter('Proofs of equivocations that could not be stored'),
-  gp_foreign_signatures_total: counter('Signatures with the key of this node that it did not make'),
-  gp_shared_key_total: counter('Status messages of other processes with the key of this node'),
-  gp_other_constants_total: counter('Status messages with different constants'),
+  gp_refusals_total: counter('Statements that this node refused to co-sign, by reason', 'code'),
+  gp_refusals_received_total: counter(
+    'Refusals to co-sign that other signers sent, by signer and reason',
+    'signer',
+    'reason',
+  ),
+  gp_equivocations_total: counter(
+    'Equivocations detected, in which one signer signed two different statements for the same slot',
+  ),
+  gp_evidence_dropped_total: counter('Equivocation proofs that could not be stored'),
+  gp_foreign_signatures_total: counter("Signatures that another process made with this node's key"),
+  gp_shared_key_total: counter("Status messages from another process that uses this node's key"),
+  gp_other_constants_total: counter("Status messages from nodes whose network settings differ from this node's"),
 
   gp_open_decisions: gauge(
-    'Requests to join and changes of the network that the operator of this node has not decided on',
+    "Join requests and proposed network changes that are waiting for this node's operator",
     'kind',
   ),
-  gp_missing_day_records: gauge('Days without a signed record an hour after they could have one; for a week'),
-  gp_incomplete_rounds: gauge('Rounds of signed days of which the database lacks prices'),
+  gp_missing_day_records: gauge(
+    'Days in the past week that are still unsigned an hour after they could have been signed',
+  ),
+  gp_incomplete_rounds: gauge('Rounds in signed days whose prices are missing from the database'),
 
-  gp_messages_received_total: counter('Messages by topic, validation result and code', 'topic', 'verdict', 'code'),
-  gp_topic_faults_total: counter('Messages whose validation failed because of a bug'),
-  gp_messages_published_total: counter('Price messages that were published'),
-  gp_attestations_published_total: counter('Attestations that were published'),
-  gp_published_bytes_total: counter('Size of the published price messages'),
-  gp_refusals_published_total: counter('Refusals that were published'),
-  gp_statuses_published_total: counter('Status messages that were published'),
+  gp_messages_received_total: counter(
+    'Gossip messages received, by topic, validation result and code',
+    'topic',
+    'verdict',
+    'code',
+  ),
+  gp_topic_faults_total: counter('Gossip messages whose validation threw an unexpected error, which indicates a bug'),
+  gp_messages_published_total: counter('Price messages published'),
+  gp_attestations_published_total: counter('Attestations published. One price message can contain several'),
+  gp_published_bytes_total: counter('Total size of the price messages published'),
+  gp_refusals_published_total: counter('Refusals published'),
+  gp_statuses_published_total: counter('Status messages published'),
 
   gp_peers: gauge('Connected peers'),
-  gp_topic_peers: gauge('Peers that have subscribed to a topic', 'topic'),
-  gp_mesh_peers: gauge('Peers in the mesh of a topic', 'topic'),
-  gp_nodes: gauge('Nodes known by their status, by state', 'state'),
-  gp_dials_total: counter('Dials by kind of peer and outcome', 'target', 'outcome'),
-  gp_peer_searches_total: counter('Searches for peers in the DHT'),
-  gp_peers_expelled_total: counter('Peers that were banned, by reason', 'reason'),
-  gp_clock_offset_seconds: gauge('Median difference of the clocks of other signers; positive if they are ahead'),
-  gp_clock_warnings_total: counter('Warnings that the clock of this node is wrong'),
+  gp_topic_peers: gauge('Peers subscribed to each gossip topic', 'topic'),
+  gp_mesh_peers: gauge('Peers in the gossipsub mesh of each topic', 'topic'),
+  gp_nodes: gauge('Nodes known from their status messages, by state: `here`, `behind` or `gone`', 'state'),
+  gp_dials_total: counter('Outgoing connection attempts, by kind of peer and outcome', 'target', 'outcome'),
+  gp_peer_searches_total: counter('DHT searches for peers'),
+  gp_peers_expelled_total: counter('Peers banned, by reason', 'reason'),
+  gp_clock_offset_seconds: gauge(
+    "Median offset of the other signers' clocks from this node's clock. Positive if they are ahead",
+  ),
+  gp_clock_warnings_total: counter("Warnings logged because this node's clock is wrong"),
 
-  gp_source_price: gauge('Latest price of each exchange, rounded to a floating-point number', 'source', 'pair'),
-  gp_source_price_timestamp_seconds: gauge('Time at which that price was received', 'source', 'pair'),
+  gp_source_price: gauge('Latest price from each exchange, rounded to a floating-point number', 'source', 'pair'),
+  gp_source_price_timestamp_seconds: gauge('When the latest price from each exchange was received', 'source', 'pair'),
   gp_source_left_out: gauge(
-    '1 if the latest price leaves out an exchange, which is down, stale or far from the others; otherwise 0',
+    '1 if an exchange was excluded from the latest price because it is down, stale or far from the others, otherwise 0',
     'source',
     'pair',
   ),
-  gp_feed_requests_total: counter('Requests to the price source by outcome', 'base', 'outcome'),
+  gp_feed_requests_total: counter('Requests to the price source, by base currency and outcome', 'base', 'outcome'),
   gp_feed_seconds: histogram('Duration of requests to the price source', SHORT_SECONDS, 'base', 'outcome'),
 
-  gp_outbox_rows: gauge('Rows that wait for the database'),
+  gp_outbox_rows: gauge('Rows waiting to be written to the database'),
   gp_outbox_age_seconds: gauge(
-    'Age of the oldest row that waits for the database, also across restarts; 0 if there is none',
+    'How long the oldest unwritten row has been waiting, including time before a restart. 0 if no row is waiting',
   ),
-  gp_outbox_restored_total: counter('Waiting rows that were restored from disk at the start'),
+  gp_outbox_restored_total: counter('Unwritten rows that were loaded from disk at startup'),
   gp_outbox_parked_total: counter('Rows that the database rejected permanently'),
-  gp_outbox_failures_total: counter('Rows that could not be stored on the disk of the node'),
-  gp_rows_total: counter('Rows by outcome; `present` means that another node had written them', 'outcome'),
-  gp_commit_conflicts_total: counter('Writes that found the same row, or another one in its slot', 'outcome'),
+  gp_outbox_failures_total: counter("Rows that could not be saved to the node's disk"),
+  gp_rows_total: counter(
+    'Row writes, by outcome. `present` means that another node had already written the row',
+    'outcome',
+  ),
+  gp_commit_conflicts_total: counter(
+    'Inserts that found the same row (`present`) or a different statement in the same slot (`slot-taken`)',
+    'outcome',
+  ),
   gp_table_available: gauge('1 if the database accepts rows, otherwise 0'),
   gp_table_failures_total: counter('Failed database operations, by reason', 'code'),
-  gp_sql_statements_total: counter('SQL statements by name', 'statement'),
+  gp_sql_statements_total: counter('SQL statements executed, by name', 'statement'),
 
-  gp_audited_rows: gauge('Rows that the audit has checked since the start'),
-  gp_false_rows_total: counter('Faults that the audit found in rows, by code', 'code'),
+  gp_audited_rows: gauge('Rows that the background audit has checked since the node started'),
+  gp_false_rows_total: counter('Problems that the background audit found in rows, by code', 'code'),
 
-  gp_sync_sessions_total: counter('Sync sessions with a peer, by outcome', 'outcome'),
-  gp_sync_asked_total: counter('Sync requests sent', 'question', 'outcome'),
-  gp_sync_answers_total: counter('Sync requests received', 'question', 'outcome'),
-  gp_sync_history_total: counter('Comparisons of committed history', 'outcome', 'reason'),
-  gp_sync_rows_total: counter('Rows received from the history of peers', 'outcome'),
-  gp_sync_streams_failed_total: counter('Sync streams that failed', 'code'),
+  gp_sync_sessions_total: counter('Sync sessions with peers, by outcome', 'outcome'),
+  gp_sync_asked_total: counter('Sync requests sent, by type and outcome', 'question', 'outcome'),
+  gp_sync_answers_total: counter('Sync requests received, by type and outcome', 'question', 'outcome'),
+  gp_sync_history_total: counter(
+    "Comparisons of this node's price history with a peer's, by outcome",
+    'outcome',
+    'reason',
+  ),
+  gp_sync_rows_total: counter("Rows received from peers' price histories, by outcome", 'outcome'),
+  gp_sync_streams_failed_total: counter('Failed sync streams, by error code', 'code'),
 
-  gp_http_requests_total: counter('HTTP requests by route and status', 'route', 'status'),
-  gp_http_request_seconds: histogram('Duration of HTTP requests, without event streams', SHORT_SECONDS, 'route'),
+  gp_http_requests_total: counter('HTTP requests, by route and status', 'route', 'status'),
+  gp_http_request_seconds: histogram('Duration of HTTP requests, excluding event streams', SHORT_SECONDS, 'route'),
   gp_http_streams: gauge('Open event streams'),
   gp_http_streams_ended_total: counter('Closed event streams, by reason', 'reason'),
 }
 
-/** What is wrong with counting `name` with these labels; undefined when nothing is. */
+/** Describes how this use of a metric differs from its declaration. Returns undefined if it matches. */
 export function undeclared(
   name: string,
   use: { readonly kind: DeclaredMetric['kind']; readonly labels: Readonly<Record<string, string>> },

@@ -9,6 +9,7 @@ import { VERSION } from '../version.ts'
 import type { NodeView } from '../api/node-view.ts'
 import type { ApiJson } from '../api/schemas.ts'
 import type { MonitoredNode } from './monitored-node.ts'
+import { isReachableSigner } from './reachability.ts'
 
 type Source = ApiJson<'Network'>['sources'][number]
 type Topics = Readonly<Record<string, Pick<Topic, 'peers' | 'meshPeers'>>>
@@ -17,6 +18,7 @@ type Topics = Readonly<Record<string, Pick<Topic, 'peers' | 'meshPeers'>>>
 export function measureNode(gauges: Gauges, topics: Topics, view: NodeView): void {
   gauges.watch('gp_build_info', () => [{ value: 1, labels: { version: VERSION } }])
   gauges.watch('gp_ready', () => (view.readiness().length === 0 ? 1 : 0))
+  gauges.watch('gp_healthy', () => (view.describe().health.healthy ? 1 : 0))
   gauges.watch('gp_peers', () => view.peers().peers.length)
   const named = Object.entries(topics)
   gauges.watch('gp_topic_peers', () => named.map(([topic, each]) => ({ value: each.peers(), labels: { topic } })))
@@ -51,9 +53,19 @@ export function measureGossipNode(
       return name === undefined ? [] : { value: 1, labels: { signer, name } }
     }),
   )
-  gauges.watch('gp_reachable_signers', () => {
-    const { nodes } = view.describe()
-    return nodes.filter((each) => each.listed && each.state !== 'gone' && each.connection !== 'none').length
+  gauges.watch('gp_reachable_signers', () => view.describe().nodes.filter(isReachableSigner).length)
+  const watchPairs = (name: string, measure: (network: ApiJson<'Network'>, pair: string) => number): void =>
+    gauges.watch(name, () => {
+      const network = view.describe()
+      const { pairs } = constantsAt(constants, clock.now().wallMs)
+      return pairs.map((pair) => ({ value: measure(network, pair), labels: { pair } }))
+    })
+  watchPairs('gp_price_overdue', ({ health }, pair) =>
+    Number(health.problems.some(({ code, pairs }) => code === 'overdue' && pairs.includes(pair))),
+  )
+  watchPairs('gp_signing_signers', ({ nodes, health }, pair) => {
+    const inactive = new Set(health.notSigning.filter(({ pairs }) => pairs.includes(pair)).map(({ signer }) => signer))
+    return nodes.filter((other) => isReachableSigner(other) && !inactive.has(other.signer)).length
   })
   gauges.watch('gp_statements', () =>
     Object.entries(node.engine.pool.census()).map(([phase, value]) => ({ value, labels: { phase } })),

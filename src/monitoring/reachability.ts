@@ -1,3 +1,4 @@
+import type { ApiJson } from '../api/schemas.ts'
 import type { Clock } from '../lib/clock.ts'
 import { counted, enumerated } from '../lib/text.ts'
 import type { KnownNode, NodeDirectory } from '../p2p/notices/node-directory.ts'
@@ -10,6 +11,11 @@ const NAMED_LIMIT = 3
 
 const CHECK_BOOTSTRAP = 'check that GP_BOOTSTRAPADDR leads to a running node, and that no firewall is in between'
 const OPEN_A_PORT = 'open the port of one node to all others and set its GP_ANNOUNCEADDR to the public address'
+
+/** Whether a node is a signer that this node can exchange messages with. */
+export function isReachableSigner({ listed, state, connection }: ApiJson<'Node'>): boolean {
+  return listed && state !== 'gone' && connection !== 'none'
+}
 
 /** Why this node can exchange messages with fewer signers than a quorum takes. */
 export interface ReachFault {

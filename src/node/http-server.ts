@@ -45,7 +45,7 @@ export async function serveNode(
   shutdown.add('HTTP server', () => server.close(), { atMostMs: HTTP_STOP_MS })
   await context.onHttp?.(server.url)
   server.passWebSockets(network.acceptWebSockets(server.url))
-  logger.info(`dashboard at ${server.url}, health at ${server.url}/readyz`)
+  logger.info(`dashboard at ${server.url}, health at ${server.url}/healthz`)
   return { ...node, httpUrl: server.url }
 }
 

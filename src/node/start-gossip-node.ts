@@ -127,9 +127,15 @@ export async function startGossipNode(starting: NodeContext, entry: Entry | unde
   const diskWatch = createDiskWatch(common, disk)
   shutdown.add('disk check', () => diskWatch.stop())
   const decisions = (): OpenDecisions => ledger?.openDecisions() ?? NO_OPEN_DECISIONS
+  const prices = createPostgresPriceReader(forPart(context, 'postgres'), {
+    url: table.url.reveal(),
+    network: constants.network,
+  })
+  shutdown.add('price reader', () => prices.close())
   const view = createGossipNodeView({
     ...common,
     node,
+    prices,
     peerList: peers.peerList,
     days,
     incompleteRounds,
@@ -149,11 +155,6 @@ export async function startGossipNode(starting: NodeContext, entry: Entry | unde
   if (ledger === undefined) measureDecisions(gauges, decisions)
   measureStatements({ events: node.events, own: key.address }, context)
 
-  const prices = createPostgresPriceReader(forPart(context, 'postgres'), {
-    url: table.url.reveal(),
-    network: constants.network,
-  })
-  shutdown.add('price reader', () => prices.close())
   const running = await serveNode(context, peers, { view, prices })
 
   view.start()

@@ -43,40 +43,49 @@ function answer(response: ServerResponse, status: number, text: string, type = '
 type Reading = (pusher: FeedPusher) => number | undefined | Readonly<Record<string, number>>
 
 const METRICS: Readonly<Record<string, readonly [help: string, read: Reading]>> = {
-  gp_push_ready: ['1 while /readyz has no problem of the feed', ({ status }) => Number(status.problems.length === 0)],
-  gp_push_feed_age_seconds: ['Age of the price in the feed', ({ state: { ageMs } }) => ageMs && ageMs / 1_000],
+  gp_push_ready: [
+    '1 if /readyz reports no problem for the feed, otherwise 0',
+    ({ status }) => Number(status.problems.length === 0),
+  ],
+  gp_push_feed_age_seconds: [
+    'Age of the price stored in the feed contract',
+    ({ state: { ageMs } }) => ageMs && ageMs / 1_000,
+  ],
   gp_push_due_seconds: [
-    'For how long the feed has needed another price; 0 if it does not',
+    'How long an update of the feed has been due, or 0 if none is due',
     ({ dueMs }) => dueMs / 1_000,
   ],
   gp_push_balance_ether: [
-    'Balance of the account that pays',
+    'Balance of the account that pays for transactions',
     ({ account: { balance } }) => (balance === undefined ? undefined : Number(balance) / 1e18),
   ],
   gp_push_balance_days: [
-    'Days that the balance lasts at current fees, if only the heartbeat makes pushes due',
+    'How many days the balance will last at current fees, counting only heartbeat updates',
     ({ account: { balanceDays } }) => balanceDays,
   ],
   gp_push_fee_limited: [
-    '1 while the fees of the chain are higher than permitted',
+    "1 if the chain's fees exceed the configured limit, otherwise 0",
     ({ status }) => Number(status.isFeeLimited),
   ],
-  gp_push_pending: ['1 while a transaction is in no block yet', ({ status }) => Number(status.isPending)],
+  gp_push_pending: [
+    '1 if a transaction is waiting to be included in a block, otherwise 0',
+    ({ status }) => Number(status.isPending),
+  ],
   gp_push_daily_fee_ratio: [
-    'Part of --max-fee-per-day that the transactions of 24 hours can cost',
+    'Maximum cost of the transactions of the past 24 hours, as a fraction of --max-fee-per-day',
     ({ dailyFeeRatio }) => dailyFeeRatio,
   ],
   gp_push_unlisted_signers: [
-    'Signers of the newest price that the feed does not know',
+    "Signers of the newest price that are not in the feed contract's signer list",
     ({ state: { unlisted } }) => unlisted.length,
   ],
   gp_push_outdated_signers_seconds: [
-    'For how long the feed has had other signers than its network, which --pin names; 0 if it has the same',
+    "How long the feed's signer list has differed from the members of the network given by --pin, or 0 if they match",
     ({ state: { outdatedMs } }) => outdatedMs && outdatedMs / 1_000,
   ],
-  gp_push_total: ['Prices of this program that the feed has taken', ({ status }) => status.prices],
+  gp_push_total: ['Prices from this process that the feed has accepted', ({ status }) => status.prices],
   gp_push_transactions_total: [
-    'Transactions by what happened: sent, replaced with higher fees, refused by servers, taken by the feed, reverted (paid for without effect), displaced by one of another program',
+    "Transactions, by event: sent, replaced with a higher fee, refused by the RPC endpoint, accepted by the feed, reverted (paid for but without effect), or displaced by another program's transaction",
     ({ status }) => status.transactions,
   ],
 }

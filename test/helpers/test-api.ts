@@ -121,7 +121,7 @@ const NETWORK: ApiJson<'Network'> = {
   signers: [alice, bob, carol, dave].map(({ address }) => address),
   version: null,
   names: {},
-  health: { ready: true, sentences: [], codes: [] },
+  health: healthOf([]),
   outage: null,
   nextPrice: { round: round(OBSERVED_AT / INTERVAL_MS + 1), time: timeText(OBSERVED_AT + INTERVAL_MS + 30_000) },
   clockOffsetMs: 4,
@@ -169,6 +169,7 @@ export class FakeNode implements NodeView {
   /** What it tells of the network, unlike the example. */
   described: Partial<ApiJson<'Network'>> = {}
   sentences: readonly string[] = []
+  problems: ApiJson<'Health'>['problems'] = []
   knowsRounds = true
   chain: VersionChain = []
   days: readonly SignedDay[] = []
@@ -181,8 +182,12 @@ export class FakeNode implements NodeView {
     return this.sentences
   }
 
+  checkHealth(): Promise<readonly string[]> {
+    return Promise.resolve([...this.sentences, ...this.problems.map(({ sentence }) => sentence)])
+  }
+
   describe(): ApiJson<'Network'> {
-    return { ...NETWORK, health: healthOf(this.sentences), ...this.described }
+    return { ...NETWORK, health: healthOf(this.sentences, this.problems), ...this.described }
   }
 
   statements(): readonly ApiJson<'Statement'>[] {
@@ -421,8 +426,14 @@ export function healthEvent(...sentences: readonly string[]): NodeEvent {
   return { kind: 'health', data: healthOf(sentences) }
 }
 
-function healthOf(sentences: readonly string[]): ApiJson<'Health'> {
-  return { ready: sentences.length === 0, sentences, codes: sentences.map(() => 'table') }
+/** @param sentences - why the node is not ready */
+export function healthOf(
+  sentences: readonly string[],
+  problems: ApiJson<'Health'>['problems'] = [],
+): ApiJson<'Health'> {
+  const ready = sentences.length === 0
+  const healthy = ready && problems.length === 0
+  return { ready, sentences, codes: sentences.map(() => 'table'), healthy, problems, notSigning: [] }
 }
 
 export interface TestApi {

@@ -2,6 +2,7 @@ import type { NodeEvent } from '../../src/api/node-view.ts'
 import type { ApiJson } from '../../src/api/schemas.ts'
 import { type NetworkViewOptions, createNetworkView } from '../../src/views/network-view.ts'
 import type { ReadinessFault } from '../../src/monitoring/readiness.ts'
+import type { PriceProblems } from '../../src/views/price-health.ts'
 import type { ManualClock } from './manual-clock.ts'
 import { RecordingLogger } from './recorders.ts'
 import { alice } from './statements.ts'
@@ -13,6 +14,7 @@ export function createTestView(clock: ManualClock, options: Partial<NetworkViewO
     published: [] as NodeEvent[],
     logger: new RecordingLogger(),
     faults: (): readonly ReadinessFault[] => [],
+    priceProblems: { problems: [], notSigning: [] } as PriceProblems,
     shown: (): readonly ApiJson<'Node'>[] => [],
     checks: 0,
   }
@@ -38,6 +40,7 @@ export function createTestView(clock: ManualClock, options: Partial<NetworkViewO
       directory: { signerOf: (peerId) => (peerId.startsWith('signer') ? (`0x${'1'.repeat(40)}` as never) : undefined) },
       seen: { noteConnection: () => undefined },
       readinessFaults: () => state.faults(),
+      priceHealth: { check: () => Promise.resolve(), current: () => state.priceProblems },
       ownPart: () => ({ self: alice.address, role: 'signer', nodes: state.shown(), ...nothing }),
       onCheck: () => void (state.checks += 1),
     },

@@ -43,6 +43,7 @@ function showSignedDay(node: TestApi['node'], table: TestApi['table']): void {
 const SAMPLES: readonly (readonly [path: string, target: string])[] = [
   ['/livez', '/livez'],
   ['/readyz', '/readyz'],
+  ['/healthz', '/healthz'],
   ['/metrics', '/metrics'],
   ['/openapi.json', '/openapi.json'],
   ['/v1/prices', '/v1/prices'],

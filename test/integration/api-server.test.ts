@@ -297,6 +297,7 @@ describe('request handling', () => {
     for (const path of [
       '/livez?_=1734',
       '/livez/',
+      '/healthz/',
       '/readyz?verbose&exclude=db',
       '/readyz/?a=1&a=2',
       '/?utm_source=x',

@@ -13,7 +13,7 @@ import { promisify } from 'node:util'
 import { httpAddressFile } from '../../src/cli/local-nodes.ts'
 import { VERSION } from '../../src/version.ts'
 import { freePorts } from '../helpers/ports.ts'
-import { type TestApi, committed, pending, startApi } from '../helpers/test-api.ts'
+import { type TestApi, committed, healthOf, pending, startApi } from '../helpers/test-api.ts'
 import { defer } from '../helpers/defer.ts'
 import { runCli } from '../helpers/run-cli.ts'
 import { temporaryDirectory } from '../helpers/temporary-directory.ts'
@@ -185,6 +185,18 @@ describe('gossip-price why', { timeout: 300_000 }, () => {
   })
 })
 
+/** Runs `health` against a server with these responses. `*` stands for all other paths. */
+async function checkServer(t: TestContext, responses: Record<string, [number, string]>, ...flags: string[]) {
+  const server = createServer(({ url = '' }, response) => {
+    const [status, body] = responses[url] ?? responses['*'] ?? [500, '']
+    response.writeHead(status).end(body)
+  })
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  defer(t, async () => void (await once(server.close(), 'close')))
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
+  return runCli(['health', '--url', url, ...flags], { directory: await temporaryDirectory(t) })
+}
+
 describe('gossip-price health', { timeout: 300_000 }, () => {
   it('exits with 0 when the node is ready, otherwise with 1 and the reasons', async (t) => {
     const { cli, node, server } = await startNodeWithCli(t)
@@ -197,7 +209,7 @@ describe('gossip-price health', { timeout: 300_000 }, () => {
       stderr: '',
     })
     const machine = await cli('health --json')
-    const report = { ready: false, reasons: node.sentences, requests: [], url: server.url }
+    const report = { ready: false, healthy: false, reasons: node.sentences, requests: [], url: server.url }
     assert.deepEqual([machine.exitCode, JSON.parse(machine.stdout)], [1, report])
     node.sentences = []
     node.described = { requests: ['The database lacks signed prices.'] }
@@ -206,6 +218,43 @@ describe('gossip-price health', { timeout: 300_000 }, () => {
       stdout: 'ready\n',
       stderr: 'The database lacks signed prices.\n',
     })
+  })
+
+  it('fails for an overdue price, unless it is asked only for readiness', async (t) => {
+    const { cli, node, server } = await startNodeWithCli(t)
+    node.described = { requests: [] }
+    node.problems = [{ code: 'overdue', pairs: ['ETH-USD'], sentence: 'ETH-USD is overdue.' }]
+    for (const args of ['health', `health --url ${server.url}/healthz`]) {
+      assert.deepEqual(await cli(args), { exitCode: 1, stdout: 'ETH-USD is overdue.\n', stderr: '' }, args)
+    }
+    for (const args of ['health --ready', `health --url ${server.url}/readyz`]) {
+      assert.deepEqual(await cli(args), { exitCode: 0, stdout: 'ready\n', stderr: '' }, args)
+    }
+  })
+
+  it('checks readiness as before with a node of release 0.5', async (t) => {
+    const released: Record<string, [number, string]> = {
+      '/readyz': [200, 'ready\n'],
+      '/v1/network': [200, '{"health":{"ready":true,"sentences":[],"codes":[]},"requests":[]}'],
+      '*': [404, '{"status":404,"detail":"Nothing is served at this URL."}'],
+    }
+    assert.deepEqual(await checkServer(t, released), { exitCode: 0, stdout: 'ready\n', stderr: '' })
+    const report = JSON.parse((await checkServer(t, released, '--json')).stdout) as object
+    assert.deepEqual(Object.keys(report), ['ready', 'reasons', 'requests', 'url'])
+    const founding = await checkServer(t, { '/readyz': [503, 'waiting\n'], '*': [503, '{"detail":"waiting"}'] })
+    assert.deepEqual(founding, { exitCode: 1, stdout: 'waiting\n', stderr: '' })
+  })
+
+  it('does not pass silently if a proxy does not forward /healthz', async (t) => {
+    const proxy: Record<string, [number, string]> = {
+      '/readyz': [200, 'ready\n'],
+      '*': [404, '<html>Not Found</html>'],
+    }
+    const { exitCode, stderr } = await checkServer(t, proxy)
+    assert.deepEqual([exitCode, stderr.startsWith('Only readiness was checked')], [0, true])
+    const health = healthOf([], [{ code: 'overdue', pairs: ['ETH-USD'], sentence: 'ETH-USD is overdue.' }])
+    const withApi = await checkServer(t, { ...proxy, '/v1/network': [200, JSON.stringify({ health })] })
+    assert.deepEqual(withApi, { exitCode: 1, stdout: 'ETH-USD is overdue.\n', stderr: '' })
   })
 })
 

@@ -28,6 +28,7 @@ import { outageText, withUnstoredRounds } from '../../src/web/dashboard/unstored
 import { verifyRow } from '../../src/web/dashboard/verify-row.ts'
 import type { Address } from '../../src/protocol/address.ts'
 import { type Member, SampleNetwork } from '../helpers/sample-network.ts'
+import { healthOf } from '../helpers/test-api.ts'
 import { INTERVAL_MS } from '../helpers/statements.ts'
 
 const QUIET_MS = 30_000
@@ -169,7 +170,7 @@ describe('a network without enough signers', () => {
   const own = new SampleNetwork({ rounds: 9, nodes: 4 })
   const [alice, bob, carol, dave] = own.members as [Member, Member, Member, Member]
   const nowMs = Date.now()
-  const health = { ready: false, sentences: ['A quorum takes 3 signers.'], codes: ['signers'] }
+  const health = { ...healthOf(['A quorum takes 3 signers.']), codes: ['signers'] }
   own.described = { health }
 
   it('promises no price, and names who is missing', () => {
@@ -223,8 +224,29 @@ describe('a network without enough signers', () => {
     assert.match(absenceText(atTime(known(own), 0)), / starting: .* 3 signers/)
     own.states.set(dave.peerId, 'here')
     assert.deepEqual(summaryOf(atTime(known(own), 0)), { text: '3 of 4 signers online', isWell: false })
-    own.described = { health: { ready: false, sentences: ['The disk is full.'], codes: ['disk'] } }
+    own.described = { health: { ...healthOf(['The disk is full.']), codes: ['disk'] } }
     assert.equal(summaryOf(atTime(known(own), 0)).text, 'this node has problems')
+  })
+})
+
+const problem = (code: string, ...pairs: string[]) => healthOf([], [{ code, pairs, sentence: 'Something is wrong.' }])
+
+describe('the header of a node that is ready', () => {
+  const own = new SampleNetwork({ rounds: 9, nodes: 4 })
+  const summaryWith = (health: ReturnType<typeof healthOf>) => {
+    own.described = { health }
+    return summaryOf(atTime(known(own), Date.now()))
+  }
+
+  it('shows overdue prices', () => {
+    assert.deepEqual(summaryWith(problem('overdue', 'ETH-EUR')), { text: 'ETH-EUR overdue', isWell: false })
+    assert.equal(summaryWith(problem('overdue', 'ETH-EUR', 'ETH-USD')).text, '2 pairs overdue')
+  })
+
+  it('shows that this node or another one is not signing', () => {
+    assert.deepEqual(summaryWith(problem('not-signing', 'ETH-USD')), { text: 'this node has problems', isWell: false })
+    const notSigning = [{ signer: own.members[3]?.address ?? '', pairs: ['ETH-USD'], sentence: 'It is not signing.' }]
+    assert.deepEqual(summaryWith({ ...healthOf([]), notSigning }), { text: '3 of 4 signers signing', isWell: false })
   })
 })
 

@@ -22,7 +22,8 @@ const peers = (about: number): ReadinessFault => ({ code: 'peers', about, reason
 
 function eventOf(...faults: readonly ReadinessFault[]): NodeEvent {
   const [codes, sentences] = [faults.map(({ code }) => code), faults.map(({ reason }) => asSentence(reason))]
-  return { kind: 'health', data: { ready: faults.length === 0, sentences, codes } }
+  const ready = faults.length === 0
+  return { kind: 'health', data: { ready, sentences, codes, healthy: ready, problems: [], notSigning: [] } }
 }
 
 function createView() {
@@ -62,6 +63,20 @@ describe('node readiness', () => {
     assert.equal(await eventsAfter(peers(0), clockOff('12.3 s behind')), 1)
     assert.equal(await eventsAfter(peers(0)), 1)
     assert.equal(await eventsAfter(), 1)
+  })
+
+  it('is not affected by an overdue price, which makes the node unhealthy and is published once', async () => {
+    const { clock, view, published } = createView()
+    view.start()
+    for (const sentence of ['Overdue in round 1.', 'Overdue in round 2.']) {
+      view.priceProblems = { problems: [{ code: 'overdue', pairs: ['ETH-USD'], sentence }], notSigning: [] }
+      await clock.advance(CHECK_MS)
+    }
+    assert.equal(published.length, 2)
+    const { ready, sentences, healthy } = view.describe().health
+    assert.deepEqual([ready, sentences, healthy, view.readiness()], [true, [], false, []])
+    view.faults = () => [PRICE]
+    assert.deepEqual(await view.checkHealth(), ['No price has come.', 'Overdue in round 2.'])
   })
 })
 

@@ -7,7 +7,7 @@ import type { ApiJson } from '../../src/api/schemas.ts'
 import { type Overview, overviewLines } from '../../src/cli/overview-listing.ts'
 import { roundAt } from '../../src/protocol/statement.ts'
 import { textWidth } from '../../src/cli/terminal.ts'
-import { FakeNode, committed, pending, seenNode } from '../helpers/test-api.ts'
+import { FakeNode, committed, healthOf, pending, seenNode } from '../helpers/test-api.ts'
 import { INTERVAL_MS, OBSERVED_AT, alice, bob, carol, dave, round, testSigner } from '../helpers/statements.ts'
 import { HOSTILE_NAMES } from '../helpers/version-chains.ts'
 
@@ -107,6 +107,31 @@ describe('gossip-price status', () => {
 
   it('shows which exchanges are left out', () => {
     assert.match(text(new FakeNode()), /\n {2}No usable price of ETH-USD from coinbase: it is unreachable\n/)
+  })
+
+  it('shows an overdue price in red, and after the reasons of a node that is not ready', () => {
+    const node = new FakeNode()
+    node.problems = [{ code: 'overdue', pairs: ['ETH-USD'], sentence: 'ETH-USD is overdue.' }]
+    assert.match(text(node), /\n● Unhealthy: 1 of 4 signers online\.\n {2}- ETH-USD is overdue\.\n/)
+    assert.ok(text(node, { paint: pc.createColors(true) }).includes('\u001b[31m● Unhealthy'))
+    node.sentences = ['The disk is full.']
+    assert.match(text(node), /\n● Not ready:\n {2}- The disk is full\.\n {2}- ETH-USD is overdue\.\n/)
+  })
+
+  it('does not count a signer that is online but not signing', () => {
+    const node = new FakeNode()
+    const notSigning = [{ signer: dave.address, pairs: ['ETH-USD'], sentence: 'Dave is not signing.' }]
+    node.described = { nodes: reachedBy('indirect'), health: { ...healthOf([]), notSigning } }
+    assert.match(text(node), /● Ready: 3 of 4 signers signing, 1 online but not signing;/)
+    assert.match(text(node), /\n {2}Dave is not signing\.\n/)
+    assert.match(text(node), new RegExp(`${short(dave.address)} +◐ not signing`))
+  })
+
+  it('shows a node of release 0.5, which reports only readiness', () => {
+    const overview = answered(new FakeNode())
+    const network = { ...overview.network, health: { ready: true, sentences: [], codes: [] } }
+    const lines = overviewLines({ ...overview, network }, { ...LAYOUT, paint: pc.createColors(true) })
+    assert.ok(lines.join('\n').includes('\u001b[32m● Ready: 1 of 4 signers online'))
   })
 
   it('does not show a lost node as ready', () => {

@@ -1,6 +1,7 @@
+import { counted } from '../../lib/text.ts'
 import { byId, setAttributes, showText } from './dom.ts'
 import type { PageState } from './page-state.ts'
-import { attendanceOf, faultsOf, isStarting } from './signers.ts'
+import { attendanceOf, faultsOf, getPriceProblems, isNotSigning, isStarting } from './signers.ts'
 
 /** Shows the state of the connection and of the signers, with a link to the view for operators. */
 export function renderHeader(state: PageState): void {
@@ -20,7 +21,16 @@ export function summaryOf(state: PageState): { readonly text: string; readonly i
   if (connection === 'lost') return { text: 'no connection', isWell: false }
   if (network === null) return { text: state.networkError ?? 'connecting…', isWell: state.networkError === null }
   if (faultsOf(state).own.length > 0) return { text: 'this node has problems', isWell: false }
-  const { signers, present, conditions } = attendanceOf(state)
+  const { signers, absent, present, conditions } = attendanceOf(state)
+  const problems = getPriceProblems(state)
+  const overdue = problems.flatMap(({ code, pairs }) => (code === 'overdue' ? pairs : []))
+  // With too few signers online, their number says more.
+  if (overdue.length > 0 && network.health.ready) {
+    return { text: `${overdue.length === 1 ? overdue.join() : counted(overdue.length, 'pair')} overdue`, isWell: false }
+  }
+  if (problems.some(({ code }) => code !== 'overdue')) return { text: 'this node has problems', isWell: false }
+  const notSigning = signers.filter((signer) => !absent.includes(signer) && isNotSigning(state, signer)).length
+  if (notSigning > 0) return { text: `${present - notSigning} of ${signers.length} signers signing`, isWell: false }
   const isReady = network.health.ready || isStarting(state)
   const isWell = isReady && [...conditions.values()].every((condition) => condition === 'here')
   return { text: `${present} of ${signers.length} signers online`, isWell }

@@ -17,10 +17,11 @@ import {
 import { readLink } from './page-link.ts'
 import type { Page, PageState } from './page-state.ts'
 import { statementsTable } from './price-tables.ts'
-import { attendanceOf, faultsOf, waitText } from './signers.ts'
+import { attendanceOf, faultsOf, getPriceProblems, isNotSigning, waitText } from './signers.ts'
 import { type Line, section, signerCell, table } from './table-view.ts'
 
 const HINT = 'Point at a node for its connections; open it for details.'
+const NOT_SIGNING = 'not signing'
 
 /** The signer or peer id of the node that the pointer or the focus is at. */
 let pointed: string | undefined
@@ -72,17 +73,31 @@ function scrolling(wide: HTMLElement): HTMLElement {
   return el('div', { class: 'scroll', tabindex: 0, role: 'group', 'aria-labelledby': `${wide.id}-title` }, wide)
 }
 
-function renderHealth(state: PageState, { requests, role }: Network): void {
+function renderHealth(state: PageState, { requests, role, health, self }: Network): void {
   const isLost = state.connection === 'lost'
   const { own, others } = faultsOf(state)
   const local = (text: string): string => localText(text, state.nowMs)
-  const problems = isLost ? ['It does not respond: this page may be outdated.'] : own.map(local)
+  const priceProblems = getPriceProblems(state)
+  const problems = isLost
+    ? ['It does not respond: this page may be outdated.']
+    : [...own, ...priceProblems.map(({ sentence }) => sentence)].map(local)
+  // An overdue price need not be the fault of this node.
+  const isOnlyOverdue = !isLost && own.length === 0 && priceProblems.every(({ code }) => code === 'overdue')
+  const headline = isOnlyOverdue ? 'Prices are overdue.' : 'This node has problems.'
   const isObserver = role === 'observer'
   const works = paragraph(`This node works${isObserver ? ', and signs no prices' : ''}.`, isObserver ? '' : 'works')
-  const verdict = problems.length === 0 ? works : paragraph('This node has problems.', 'bad strong')
+  const verdict = problems.length === 0 ? works : paragraph(headline, 'bad strong')
   const waiting = isLost ? '' : waitText(state) || local(others.join(' '))
+  const otherSigners = isLost ? [] : health.notSigning.filter(({ signer }) => signer !== self)
+  const warnings = [waiting, ...otherSigners.map(({ sentence }) => local(sentence))]
   setAttributes(byId('health'), { class: problems.length > 0 && 'verdict' })
-  patch(byId('health'), verdict, list(problems), paragraph(waiting, 'warn strong'), list(requests))
+  patch(
+    byId('health'),
+    verdict,
+    list(problems),
+    warnings.map((text) => paragraph(text, 'warn strong')),
+    list(requests),
+  )
 }
 
 /** @param open - called with the signer of a node, or the peer id of a bootstrap node */
@@ -94,9 +109,17 @@ function nodesTable(state: PageState, { self, names, links }: Network, open: (ke
     const condition = conditionOf(node)
     const role = node.signer === self ? 'this node' : node.listed ? 'signer' : 'observer'
     const connection = condition !== 'unconnected' && node.connection
-    const cells = [name, role, CONDITION_TEXTS[condition], connection, ...nodeCells(held, state)]
-    const button = { label: `${name.textContent}, ${conditionText(node)}. Details`, open: () => open(node.signer) }
-    return { key: node.signer, cells, button, state: condition }
+    const isInactive = condition === 'here' && isNotSigning(state, node.signer)
+    const cells = [
+      name,
+      role,
+      isInactive ? NOT_SIGNING : CONDITION_TEXTS[condition],
+      connection,
+      ...nodeCells(held, state),
+    ]
+    const label = `${name.textContent}, ${isInactive ? NOT_SIGNING : conditionText(node)}. Details`
+    const button = { label, open: () => open(node.signer) }
+    return { key: node.signer, cells, button, state: isInactive ? 'behind' : condition }
   })
   const bootstraps = Array.from(state.bootstraps, ([peerId, { isConnected }]): Line => {
     const name = shortPeerId(peerId)

@@ -8,7 +8,7 @@ import { nextPrice } from './next-price.ts'
 import { type Page, type PageState, constantsOf, hasFewPrices } from './page-state.ts'
 import { currencySign, decimalsIn, displayPrice, isDecimal } from './price-text.ts'
 import { type RowCheck, checkState, rowOf } from './row-checker.ts'
-import { absenceText, signersAt } from './signers.ts'
+import { absenceText, getPriceProblems, signersAt } from './signers.ts'
 import { outageText } from './unstored-rounds.ts'
 
 /** Shows the newest price, whether it is valid and current, and the title of the tab. */
@@ -126,5 +126,10 @@ function failureText(page: Page): string {
   const round = failedRound(page)
   const reason = round === undefined ? '' : page.reasonOf(round)
   const since = formatMinute(Date.parse(page.rounds[0]?.time ?? ''), page.nowMs)
-  return reason && `No price since ${since}: ${localText(reason)}.`
+  if (reason !== '') return `No price since ${since}: ${localText(reason)}.`
+  // The round has not ended yet, or the pair has never had a price.
+  const overdue = getPriceProblems(page).find(
+    ({ code, pairs }) => code === 'overdue' && pairs.includes(page.pair ?? ''),
+  )
+  return overdue === undefined ? '' : localText(overdue.sentence, page.nowMs)
 }

@@ -68,6 +68,16 @@ export function faultsOf({ network, selfPeerId }: PageState): Readonly<Record<'o
   return { own: sentences.filter(isOwn), others: sentences.filter((each, at) => !isOwn(each, at)) }
 }
 
+/** Whether a signer is online, but has not signed for several rounds. */
+export function isNotSigning({ network }: PageState, signer: string): boolean {
+  return network?.health.notSigning.some((entry) => entry.signer === signer) === true
+}
+
+/** The problems with the prices that make this page's node unhealthy, even if it is ready. */
+export function getPriceProblems({ network }: PageState): Network['health']['problems'] {
+  return network?.health.problems ?? []
+}
+
 /** Whom the network waits for, and since when; empty while there are enough signers. */
 export function waitText(state: PageState): string {
   const { present, absent } = attendanceOf(state)
