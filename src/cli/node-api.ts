@@ -24,13 +24,13 @@ const ADVICE: readonly (readonly [code: RegExp, advice: string])[] = [
 /** The largest answer is a signed day: 40 MB where rounds last a second and four signers propose. */
 const LARGEST_BYTES = 200_000_000
 
-/** `T` as nodes of commit 9c81302 send it, which leave out some members. */
-export type Since9c81302<T, Names extends keyof T> = Omit<T, Names> & Partial<Pick<T, Names>>
-export type NetworkAnswer = Since9c81302<
+/** `T` with the fields `Names` made optional, because release 0.1 doesn't send them. */
+export type WithOptionalFields<T, Names extends keyof T> = Omit<T, Names> & Partial<Pick<T, Names>>
+export type NetworkAnswer = WithOptionalFields<
   Omit<ApiJson<'Network'>, 'health'>,
   'names' | 'nextPrice' | 'requests' | 'sources'
 > & {
-  readonly health: Since9c81302<ApiJson<'Health'>, 'healthy' | 'problems' | 'notSigning'>
+  readonly health: WithOptionalFields<ApiJson<'Health'>, 'healthy' | 'problems' | 'notSigning'>
 }
 
 /** What the operator should know, although it does not make this node unhealthy. */

@@ -2,7 +2,7 @@ import type { ApiJson } from '../api/schemas.ts'
 import { clockError, enumerated, printable } from '../lib/text.ts'
 import { reportedSignerSet } from '../protocol/signer-set.ts'
 import { roundAt } from '../protocol/statement.ts'
-import { type NetworkAnswer, type Since9c81302, listWarnings } from './node-api.ts'
+import { type NetworkAnswer, type WithOptionalFields, listWarnings } from './node-api.ts'
 import { pendingLine, statementTable } from './statement-table.ts'
 import {
   type Cell,
@@ -31,7 +31,8 @@ const LEGEND: Readonly<Record<string, string>> = {
 }
 
 type Node = ApiJson<'Node'>
-export type LatestPrice = Since9c81302<ApiJson<'Latest'>['latest'][number], 'price' | 'time'>
+/** Release 0.1 doesn't send `price` and `time`. */
+export type LatestPrice = WithOptionalFields<ApiJson<'Latest'>['latest'][number], 'price' | 'time'>
 
 export interface Overview {
   readonly network: NetworkAnswer
