@@ -21,12 +21,12 @@ export function serviceRoutes(
 ): Routes {
   return {
     '/livez': {
-      summary: 'Whether the process runs',
+      summary: 'Liveness check: whether the process is running',
       content: { type: 'text/plain' },
       handle: () => plainText(['live']),
     },
     '/readyz': {
-      summary: 'Whether the node works: `ready`, or status 503 and one reason per line',
+      summary: 'Readiness check: returns `ready`, or status 503 with one reason per line',
       content: { type: 'text/plain' },
       handle() {
         const reasons = view.readiness()
@@ -47,7 +47,7 @@ export function serviceRoutes(
       },
     },
     '/metrics': {
-      summary: 'Metrics in the text format of Prometheus',
+      summary: 'Metrics in the Prometheus text format',
       content: { type: 'text/plain' },
       problems: [404],
       cost: EXPENSIVE,
@@ -67,12 +67,12 @@ const NODE_ROUTE = { problems: [404] }
 export function nodeRoutes(view: NodeView, prices: PriceReader | undefined): Routes {
   return withDefaults(NODE_ROUTE, {
     '/v1/statements': {
-      summary: 'Statements that are not committed yet, and who has signed them',
+      summary: 'The statements that have not been committed yet, and who has signed them',
       content: { schema: 'Statements' },
       handle: () => json({ statements: view.statements() }),
     },
     '/v1/statements/{id}/why': {
-      summary: 'Why a statement is, or is not, committed',
+      summary: 'An explanation of why a statement was or was not committed',
       content: { schema: 'Story' },
       problems: [404, 503],
       cost: EXPENSIVE,
@@ -88,7 +88,7 @@ export function nodeRoutes(view: NodeView, prices: PriceReader | undefined): Rou
       },
     },
     '/v1/rounds/{round}/why': {
-      summary: 'Why a round has the prices that it has, or none',
+      summary: "An explanation of a round's prices, or of why it has none",
       content: { schema: 'RoundStory' },
       cost: EXPENSIVE,
       async handle({ parameters }) {
@@ -99,12 +99,12 @@ export function nodeRoutes(view: NodeView, prices: PriceReader | undefined): Rou
       },
     },
     '/v1/peers': {
-      summary: 'The peers of this node',
+      summary: 'The peers that this node is connected to',
       content: { schema: 'Peers' },
       handle: () => json(view.peers()),
     },
     '/v1/network': {
-      summary: 'The whole network as this node sees it',
+      summary: "The network's settings, nodes and health, as this node sees them",
       content: { schema: 'Network' },
       handle: () => json(view.describe()),
     },

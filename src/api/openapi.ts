@@ -16,10 +16,12 @@ export function openApiDocument(routes: Routes) {
     info: {
       title: 'gossip-price',
       version: VERSION,
-      summary: 'Prices signed by a network of nodes, each with its proof',
+      summary: 'Prices signed by a network of nodes, with proofs that anyone can verify',
       description:
-        'Prices are exact decimal text. Times are RFC 3339 in UTC. Ids, addresses and signatures are 0x and lower-case ' +
-        'hexadecimal digits. What is signed is EIP-712 typed data: a proof can be checked without trust in this server.',
+        'Prices are exact decimal strings, and times are RFC 3339 in UTC. Ids, addresses and signatures are lowercase ' +
+        'hexadecimal with a 0x prefix. In each round, every signer proposes a price, called a statement. A statement is ' +
+        'committed (written to the database) once a quorum of signers has signed it. Statements are EIP-712 typed data, ' +
+        'so you can verify a proof without trusting this server.',
       license: { name: 'MIT', identifier: 'MIT' },
     },
     // Relative to this document: a reverse proxy may serve both below a path.
@@ -44,7 +46,7 @@ export function operation(path: string, route: Route) {
   }
   const responses: Readonly<Record<string, Response>> = {
     200: { description: summary, headers: query.includes('cursor') ? LINK : undefined, content: described },
-    ...(hasEtag && { 304: { description: 'The client has it, according to If-None-Match' } }),
+    ...(hasEtag && { 304: { description: 'Not modified: the ETag matches If-None-Match' } }),
     ...(['/readyz', '/healthz'].includes(path) && { 503: { description: 'One reason per line', content: described } }),
     ...Object.fromEntries([...COMMON_PROBLEMS, ...problems].map((status) => [status, problemResponse(status)])),
   }
@@ -70,12 +72,15 @@ function problemResponse(status: number): Response {
 const TEXT = { schema: string.json }
 
 const LINK = {
-  Link: { description: 'The next page, relative to this one: <…>; rel="next". Absent on the last page', ...TEXT },
+  Link: {
+    description: 'The relative URL of the next page, in the form <…>; rel="next". Absent on the last page',
+    ...TEXT,
+  },
 }
 
 const RETRY_AFTER = {
   'Retry-After': {
-    description: 'Seconds to wait before the next attempt',
+    description: 'The number of seconds to wait before retrying',
     required: true,
     schema: { type: 'integer' },
   },
@@ -97,7 +102,8 @@ const LAST_EVENT_ID = {
   name: 'Last-Event-ID',
   in: 'header',
   required: false,
-  description: 'The id of the last event received; browsers send it themselves',
+  description:
+    'The id of the last event that you received. Browsers send this header automatically when they reconnect',
   ...TEXT,
 }
 

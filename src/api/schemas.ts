@@ -15,100 +15,115 @@ import {
   whileProvisional,
 } from './price-schemas.ts'
 
-const peerId = text('libp2p peer id')
-const sentence = text('For people')
-const reason = text('A short code')
+const peerId = text('A libp2p peer id')
+const sentence = text('A human-readable message')
+const reason = text('A short, machine-readable code')
 const signerEntry = matching('^0x[0-9a-f]{40}(@[0-9]*-[0-9]*)?$')
-const minimum = count('Signers that make a quorum')
-const maximum = count('Signers at which a set closes')
-const quietPeriod = milliseconds('Time without a new signature before a row is written')
+const minimum = count('The number of signatures needed for a quorum')
+const maximum = count('The number of signatures after which a statement accepts no more')
+const quietPeriod = milliseconds(
+  'The quiet period: how long a statement must go without a new signature before its row is written',
+)
 const PHASES = ['collecting', 'quorum', 'closed', 'committed', 'disputed', 'parked', 'expired'] as const
 
-const NetworkVersion = object('The message that its signers signed (EIP-712)', {
-  network: string,
-  number: count('Grows from version to version, not always by one'),
-  parent: hash('EIP-712 digest of the version before; zeros for the first one'),
-  firstRound: count('The first round to which the version applies'),
-  pairs: pair.list(),
-  source: string,
-  interval: intervalMs,
-  quietPeriod,
-  minimum,
-  maximum,
-  deviation: count('How far a price may be from the price that a co-signer observed, in parts of 10^9'),
-  members: object({
-    signer: address,
-    name: text('What the members call the signer: any text, also none'),
-    fromRound: count('The first round in which it may sign; 0: since ever'),
-    toRound: count('The last round in which it may sign; 0: there is none yet'),
-  }).list('Former ones, too'),
-})
+const NetworkVersion = object(
+  "One version of a network's members and settings, as the EIP-712 message that the members signed",
+  {
+    network: string,
+    number: count('The version number. It always increases, but not always by one'),
+    parent: hash('The EIP-712 hash of the previous version, or all zeros for the first version'),
+    firstRound: count('The first round to which the version applies'),
+    pairs: pair.list(),
+    source: string,
+    interval: intervalMs,
+    quietPeriod,
+    minimum,
+    maximum,
+    deviation: count("How far a proposed price may be from a co-signer's own price, in parts per billion"),
+    members: object({
+      signer: address,
+      name: text("The member's display name. It is an arbitrary string, and may be empty"),
+      fromRound: count('The first round in which the member may sign, or 0 if it could sign from the start'),
+      toRound: count('The last round in which the member may sign, or 0 if it has not left'),
+    }).list('The current and former members'),
+  },
+)
 const SignedVersion = object({ version: ref('NetworkVersion', NetworkVersion), signatures })
 
 const Refusal = object({ signer: address, reason, sentence })
-const Statement = object('A statement that is not committed yet', {
+const Statement = object('A statement that has not been written to the database yet', {
   id,
   ...proposal,
   phase: oneOf(...PHASES),
-  signers: object({ signer: address, time: time.optional('When this node received it; absent when unknown') }).list(),
-  missing: address.list('Signers of the set that have not signed'),
+  signers: object({
+    signer: address,
+    time: time.optional('When this node received the signature. Absent if unknown'),
+  }).list(),
+  missing: address.list("The network's signers that have not signed it"),
   refusals: ref('Refusal', Refusal).list(),
   minimum,
-  maximum: count('Signers at which the set closes'),
-  quietEndsInMs: milliseconds('Until the row is written, without further signatures').orNull(),
-  closesInMs: milliseconds('Until no further signature is accepted').orNull(),
+  maximum: count('The number of signatures after which the statement accepts no more'),
+  quietEndsInMs: milliseconds('The time until the row is written, if no more signatures arrive').orNull(),
+  closesInMs: milliseconds('The time until signatures are no longer accepted').orNull(),
   ...whileProvisional,
 })
-const Story = object('Why a statement is, or is not, committed', {
+const Story = object('An explanation of why a statement was or was not committed', {
   id,
   phase: oneOf(...PHASES, 'unknown'),
-  sentences: sentence.list('What is known'),
-  missing: ref('Refusal', Refusal).list('Who has not signed, and why'),
-  wouldPass: string.orNull('What it needs for a quorum'),
+  sentences: sentence.list('What this node knows about the statement, as human-readable messages'),
+  missing: ref('Refusal', Refusal).list('The signers that have not signed it, and why'),
+  wouldPass: string.orNull('What the statement would need to reach a quorum'),
   statement: object({
     ...proposal,
     signers: address.list(),
-    minimum: minimum.optional('Signers that make a quorum; absent when this node has not seen the statement itself'),
-  }).optional('What was proposed, and who has signed it; absent when this is not known'),
-  price: price.optional('Its row in the table'),
+    minimum: minimum.optional(
+      'The number of signatures needed for a quorum. Absent if this node did not see the statement itself',
+    ),
+  }).optional('What was proposed and who has signed it. Absent if unknown'),
+  price: price.optional("The statement's row in the database, if it has one"),
 })
 
-const Node = object('A node according to its newest status; null for what the status does not contain', {
-  signer: address,
-  peerId,
-  agent: text('Software and version'),
-  listed: boolean.describe('Whether it is in the signer set'),
-  connection: oneOf('direct', 'relayed', 'indirect', 'none', null).describe(
-    'How this node reaches it: connected directly; through a relay; not connected, but other nodes forward messages (indirect); not at all (none). Null for this node',
-  ),
-  heardAgoMs: milliseconds('Since its last status was received'),
-  lostTime: time.orNull('When its connection to this node ended, if no status has come since'),
-  sentTime: time.describe('When it sent that status, on its own clock'),
-  uptimeMs: milliseconds('Since it started').orNull(),
-  peers: peerId.list('Its peers').orNull(),
-  clockOffsetMs: milliseconds('How far other clocks are ahead of its own, as it measures').orNull(),
-  received: object({
+const Node = object(
+  'A node, as described by its latest status message. Fields that the message does not include are null',
+  {
     signer: address,
-    statements: count('Statements that this signer proposed'),
-    signatures: count('Signatures of this signer'),
-  })
-    .list('What it received, by signer')
-    .orNull(),
-  outbox: count('Rows waiting to be written to its table').orNull(),
-  lastCommittedTime: time.orNull(),
-  historyRoot: hash(
-    'Nodes with the same one have the same history. They differ for about 15 s in every round; null in an open network, and for some time after a start',
-  ).orNull(),
-  state: oneOf('here', 'behind', 'gone').describe(
-    'behind: a status is late, or its newest row is two rounds older than that of half of the signers; gone: no status for three intervals, for a day',
-  ),
-  behindBecause: string.orNull('Why it is behind; null otherwise'),
-})
+    peerId,
+    agent: text("The node's software and version"),
+    listed: boolean.describe("Whether the node is one of the network's signers"),
+    connection: oneOf('direct', 'relayed', 'indirect', 'none', null).describe(
+      'How the responding node reaches this one: `direct`, `relayed` (through a relay), `indirect` (other nodes forward its messages) or `none`. Null for the responding node itself',
+    ),
+    heardAgoMs: milliseconds('The time since its last status message arrived'),
+    lostTime: time.orNull(
+      'When its connection to the responding node was lost. Null if it has sent a status message since then',
+    ),
+    sentTime: time.describe('When it sent that status message, according to its own clock'),
+    uptimeMs: milliseconds('The time since the node started').orNull(),
+    peers: peerId.list('The peers that it is connected to').orNull(),
+    clockOffsetMs: milliseconds("How far ahead of its own clock it measures the other nodes' clocks to be").orNull(),
+    received: object({
+      signer: address,
+      statements: count('The number of statements proposed by this signer'),
+      signatures: count('The number of signatures by this signer'),
+    })
+      .list('What the node has received from each signer')
+      .orNull(),
+    outbox: count('The number of rows waiting to be written to its database').orNull(),
+    lastCommittedTime: time.orNull(),
+    historyRoot: hash(
+      "A hash of the node's price history. Nodes with equal roots have the same history, but roots normally differ for about 15 s in each round. Null in an open network, and for a while after the node starts",
+    ).orNull(),
+    state: oneOf('here', 'behind', 'gone').describe(
+      '`here`: the node is up to date. `behind`: a status message is late, or its newest row is two rounds older than that of half of the signers. `gone`: it has missed three status messages, or fewer after its connection was lost, and stays listed for a day',
+    ),
+    behindBecause: string.orNull('Why the node is behind. Null if it is not'),
+  },
+)
 const Health = object({
   ready: boolean.describe('Whether the node can do its own work, as in /readyz'),
-  sentences: sentence.list('Why it is not ready'),
+  sentences: sentence.list('The reasons why the node is not ready'),
   codes: string.list(
-    'A short code for each sentence; `signers`, `peers` and `mesh` are about the connection to others',
+    'A machine-readable code for each entry in `sentences`. The codes `signers`, `peers` and `mesh` indicate connectivity problems',
   ),
   healthy: boolean.describe('Whether the node is ready and `problems` is empty, as in /healthz'),
   problems: object({
@@ -127,38 +142,40 @@ const Health = object({
 export const SCHEMAS = {
   ...PRICE_SCHEMAS,
 
-  NetworkVersions: ref('SignedVersion', SignedVersion).list('Oldest first'),
+  NetworkVersions: ref('SignedVersion', SignedVersion).list('The signed versions, oldest first'),
   SignedVersion,
   NetworkVersion,
 
   Refusal,
   Statement,
-  Statements: object({ statements: ref('Statement', Statement).list('Newest observed first') }),
+  Statements: object({
+    statements: ref('Statement', Statement).list('The pending statements, most recently observed first'),
+  }),
   Story,
-  RoundStory: object('Why a round has the prices that it has, or none', {
+  RoundStory: object("An explanation of a round's prices, or of why it has none", {
     round,
     startTime: time,
     endTime: time,
-    known: boolean.describe('Whether the node or its table has information on the round'),
-    sentences: sentence.list('What is known about the round as a whole'),
-    failures: object({ pair, reason: text('The end of a sentence') }).list(
-      'Pairs without a price, and why, once the round has ended',
+    known: boolean.describe('Whether the node or its database has any information about the round'),
+    sentences: sentence.list('What this node knows about the round as a whole, as human-readable messages'),
+    failures: object({ pair, reason: text('Why the pair has no price, as a human-readable phrase') }).list(
+      'The pairs that have no price. Empty until the round has ended',
     ),
-    statements: ref('Story', Story).list('Those that this node received, and those in its table'),
+    statements: ref('Story', Story).list('The statements that this node received or has in its database'),
   }),
 
   Peers: object({
     peerId,
-    addresses: text('Multiaddr').list('Of this node'),
+    addresses: text('A libp2p multiaddr').list('The addresses of this node'),
     peers: object({
       peerId,
       signer: address.orNull(),
-      agent: string.orNull('Software and version; null until identified'),
-      bootstrap: boolean.describe('Whether it identifies as a bootstrap node'),
-      addresses: text('Multiaddr').list(),
+      agent: string.orNull("The peer's software and version. Null until the peer has identified itself"),
+      bootstrap: boolean.describe('Whether the peer identifies itself as a bootstrap node'),
+      addresses: text('A libp2p multiaddr').list(),
       connectedSince: time,
       direction: oneOf('inbound', 'outbound'),
-      connection: oneOf('direct', 'relayed').describe('relayed: through a relay'),
+      connection: oneOf('direct', 'relayed').describe('Whether the connection is direct or goes through a relay'),
     }).list(),
   }),
   Node,
@@ -168,76 +185,91 @@ export const SCHEMAS = {
     simulated: boolean.describe('Whether the prices are simulated'),
     private: boolean.describe('Whether peers need the network key to connect'),
     pin: hash(
-      'What a browser peer trusts: the hash of the newest signed version or, without versions, of the constants; null on a bootstrap node without a signer set',
+      'The hash that a browser peer trusts: that of the newest signed version, or of the settings in a statically configured network. Null on a bootstrap node that has no list of signers',
     ).orNull(),
     client: object({
-      pin: hash('The newest signed version of the network').optional(),
+      pin: hash("The fingerprint of the network's newest signed version").optional(),
       network: string.optional(),
       signers: signerEntry.list().optional(),
       minimum: minimum.optional(),
       intervalMs: intervalMs.optional(),
     }).orNull(
-      'Options that clients need apart from `nodes`, as this node reports them; null in an open network and on a bootstrap node without a signer set',
+      'The options that the JavaScript and Python clients need in addition to `nodes`. Use them only if you trust this node. Null in an open network, and on a bootstrap node that has no list of signers',
     ),
     role: oneOf('signer', 'observer', 'bootstrap'),
-    self: address.orNull('Of this node; null on a bootstrap node'),
-    constants: object('What all nodes of the network must agree on; null on a bootstrap node without a signer set', {
-      pairs: pair.list('The first one is shown where a link names none'),
-      source: string,
-      intervalMs,
-      quietPeriodMs: quietPeriod,
-      minimumSigners: minimum,
-      maximumSigners: maximum,
-      maxDeviationPercent: text('How far a price may be from the price that a co-signer observed, as decimal text'),
-      signerCount: count('Entries of the signer set; 0 in an open network'),
-      signersHash: hash('keccak256 over the signer set'),
-    }).orNull(),
+    self: address.orNull('The signing address of this node. Null on a bootstrap node'),
+    constants: object(
+      'The settings that all nodes in the network must share. Null on a bootstrap node that has no list of signers',
+      {
+        pairs: pair.list('The pairs that the network signs. The dashboard shows the first one by default'),
+        source: string,
+        intervalMs,
+        quietPeriodMs: quietPeriod,
+        minimumSigners: minimum,
+        maximumSigners: maximum,
+        maxDeviationPercent: text(
+          "How far a proposed price may be from a co-signer's own price, in percent, as a decimal string",
+        ),
+        signerCount: count('The number of entries in the list of signers, or 0 in an open network'),
+        signersHash: hash('The keccak256 hash of the list of signers'),
+      },
+    ).orNull(),
     signers: signerEntry
       .list()
       .orNull(
-        'Who may sign, as ADDRESS or ADDRESS@FROM-TO for rounds; null in an open network and on a bootstrap node without a signer set',
+        'The addresses that may sign, each as ADDRESS, or as ADDRESS@FROM-TO if it is limited to a range of rounds. Null in an open network, and on a bootstrap node that has no list of signers',
       ),
-    version: object('The newest signed version of the network; null if it is configured by variables', {
-      id: hash('The hash to pin: EIP-712 digest of the version'),
-      number: count('Grows from version to version'),
-      firstRound: count('The first round to which it applies'),
+    version: object('The newest signed version of the network. Null in a statically configured network', {
+      id: hash('The fingerprint to pin, which is the EIP-712 hash of the version'),
+      number: count('The version number'),
+      firstRound: count('The first round to which the version applies'),
     }).orNull(),
-    names: record('What the members call a signer, by address: any text. Signers without a name are left out', string),
+    names: record(
+      "The members' display names, keyed by address. Names are arbitrary strings, so escape them. Signers without a name are omitted",
+      string,
+    ),
     health: ref('Health', Health),
     outage: object({
-      since: time.describe('When writing began to fail'),
-      waitingRows: count('Rows with a quorum that are on the disk of this node until they are written'),
-    }).orNull(
-      'Since when the database takes no rows, which `health` has the reason for; null while it does, as far as is known',
-    ),
-    nextPrice: object({ round, time: time.describe('In the past when the price is late') }).orNull(
-      'The round after the newest one with a price, and when its price is expected; null on a bootstrap node',
-    ),
-    clockOffsetMs: milliseconds('How far the clocks of other nodes are ahead of this one (median)').orNull(),
+      since: time.describe('When writes started to fail'),
+      waitingRows: count("The number of signed rows that are waiting on this node's disk"),
+    }).orNull('The current database outage, whose cause is in `health`. Null if writes are not known to be failing'),
+    nextPrice: object({
+      round,
+      time: time.describe('When the price is expected. This time is in the past if the price is late'),
+    }).orNull('The round after the newest one that has a price. Null on a bootstrap node'),
+    clockOffsetMs: milliseconds(
+      "The median amount by which the other nodes' clocks are ahead of this node's clock",
+    ).orNull(),
     nodes: ref('Node', Node).list(),
-    links: object({ from: peerId, to: peerId }).list('Connections, as reported by the node at `from`'),
-    requests: sentence.list('What the operator of this node should decide, or tell other members'),
-    stampRoots: text('A certificate of GP_TIMESTAMPROOTS, in base64').list(),
+    links: object({ from: peerId, to: peerId }).list(
+      'The connections between nodes, each as reported by the node in `from`',
+    ),
+    requests: sentence.list("Things that this node's operator needs to decide, or to pass on to other members"),
+    stampRoots: text('A certificate from GP_TIMESTAMPROOTS, in base64').list(),
     sources: object({
-      name: text('An exchange in GP_SOURCE'),
+      name: text('The name of an exchange in GP_SOURCE'),
       pair,
       price: decimal.orNull(),
       time: time.orNull(),
-      problem: string.orNull('Why it is left out now; null when it is not'),
+      problem: string.orNull('Why the exchange is currently being ignored. Null if it is in use'),
     }).list('The latest price that this node received from each exchange'),
   }),
   SignatureEvent: object({ id, pair, round, signer: address, time, ...whileProvisional }),
   RefusalEvent: object({ id, signer: address, reason, sentence }),
   PeerEvent: object({ peerId, up: boolean }),
   ResetEvent: object({ detail: sentence }),
-  Problem: object('RFC 9457', {
+  Problem: object('An error, as an RFC 9457 problem document', {
     type: string,
     title: string,
     status: new Schema<number>({ type: 'integer', minimum: 400, maximum: 599 }),
     detail: sentence,
     errors: object({ parameter: string, detail: sentence }).list().optional(),
-    before: time.orNull('Of /v1/prices/at: when the last price before that time was observed').optional(),
-    after: time.orNull('Of /v1/prices/at: when the first price after that time was observed').optional(),
+    before: time
+      .orNull('Only for `/v1/prices/at`: when the last price before the requested time was observed')
+      .optional(),
+    after: time
+      .orNull('Only for `/v1/prices/at`: when the first price after the requested time was observed')
+      .optional(),
   }),
 }
 
