@@ -43,6 +43,8 @@ export interface CommandOptions {
   readonly through?: readonly string[]
   /** Arguments of the interpreter. */
   readonly nodeArguments?: readonly string[]
+  /** The `dist/main.js` of another version. @default this version's */
+  readonly main?: string
   /** Receives every line that it prints. */
   readonly onLine?: (line: string) => void
 }
@@ -51,9 +53,9 @@ export interface CommandOptions {
 export function startCommand(
   t: TestContext,
   args: readonly string[],
-  { directory, env = {}, through = [], nodeArguments = [], onLine }: CommandOptions,
+  { directory, env = {}, through = [], nodeArguments = [], main = MAIN, onLine }: CommandOptions,
 ): Command {
-  const [file = process.execPath, ...rest] = [...through, process.execPath, ...nodeArguments, MAIN, ...args]
+  const [file = process.execPath, ...rest] = [...through, process.execPath, ...nodeArguments, main, ...args]
   const child = spawn(file, rest, {
     cwd: directory,
     env: { PATH: process.env['PATH'], HOME: directory, ...env },

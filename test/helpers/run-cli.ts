@@ -25,14 +25,16 @@ export interface CliOptions {
 export interface ProcessOptions extends CliOptions {
   /** Arguments of the interpreter. */
   readonly nodeArguments?: readonly string[]
+  /** The `dist/main.js` of another version. @default this version's */
+  readonly main?: string
 }
 
 /** Starts `gossip-price` with `args`. */
 export function spawnCli(
   args: readonly string[],
-  { directory, env = {}, nodeArguments = [] }: Omit<ProcessOptions, 'stdin'>,
+  { directory, env = {}, nodeArguments = [], main = MAIN }: Omit<ProcessOptions, 'stdin'>,
 ): ChildProcessWithoutNullStreams {
-  return spawn(process.execPath, [...nodeArguments, MAIN, ...args], {
+  return spawn(process.execPath, [...nodeArguments, main, ...args], {
     cwd: directory,
     env: environmentOf({ directory, env }),
     stdio: ['pipe', 'pipe', 'pipe'],

@@ -1,0 +1,175 @@
+import assert from 'node:assert/strict'
+import { type TestContext, describe, it } from 'node:test'
+import { startCoinbaseMock } from '../helpers/coinbase-mock.ts'
+import { defer } from '../helpers/defer.ts'
+import { MemberMachine } from '../helpers/mixed-network.ts'
+import { createTestDatabase } from '../helpers/postgres.ts'
+import { type Program, THIS_VERSION, buildRelease } from '../helpers/release.ts'
+import { until } from '../helpers/until.ts'
+
+const INTERVAL_MS = 4_000
+/** In a simulated network, a day has 60 rounds. */
+const NETWORK = 'mixed-simulated'
+const SETTINGS = {
+  GP_SOURCE: 'simulated',
+  GP_MINIMUMSIGNERCOUNT: '3',
+  GP_FETCHPRICEINTERVAL: `${INTERVAL_MS / 1_000}`,
+  GP_QUIETPERIOD: '1',
+}
+/** Longer than a simulated day and the wait before it is signed. */
+const PATIENCE = { timeoutMs: 600_000 }
+
+/** Runs a step as a subtest. Each step builds on the previous one, so the first failure ends the test. */
+async function step(t: TestContext, name: string, run: () => Promise<void>) {
+  let hasPassed = false
+  await t.test(name, async () => {
+    await run()
+    hasPassed = true
+  })
+  assert.ok(hasPassed, `failed: ${name}`)
+}
+
+/** Starts nodes with the invitation of `member`, and waits until it has their requests. */
+async function join(member: MemberMachine, newcomers: readonly MemberMachine[]) {
+  const invitation = (await member.run(['network', 'invite'])).trim()
+  for (const machine of newcomers) machine.start(['join', invitation, '--name', machine.name])
+  for (const { name } of newcomers) await waitForRequest(member, name)
+}
+
+async function waitForRequest(member: MemberMachine, name: string) {
+  const hasRequest = async () => (await member.membership()).requests.some((request) => request.name === name)
+  await until(hasRequest, `${member.name} has the request of ${name}`, PATIENCE)
+}
+
+/** Approves a change on some nodes, and waits until all of `machines` have the same new version and it has begun. */
+async function change(
+  args: readonly string[],
+  approvers: readonly MemberMachine[],
+  machines: readonly MemberMachine[],
+) {
+  const [proposer = assert.fail()] = approvers
+  const before = (await proposer.membership()).version?.id
+  for (const machine of approvers) await machine.run(args)
+  const hasBegun = async () => {
+    const versions = []
+    for (const machine of machines) versions.push((await machine.membership()).version)
+    const [first] = versions
+    if (first === undefined || first.id === before || versions.some((version) => version?.id !== first.id)) return false
+    return first.firstRound * INTERVAL_MS <= Date.now()
+  }
+  await until(hasBegun, `all nodes have the version of "${args.join(' ')}"`, PATIENCE)
+}
+
+/** Waits until each table has a new price from each member that all members have signed. */
+async function expectPricesFromAll(members: readonly MemberMachine[], pair = 'ETH-USD') {
+  const fromRound = Math.ceil(Date.now() / INTERVAL_MS)
+  const select = 'SELECT DISTINCT first_signer FROM prices WHERE pair = $1 AND round >= $2 AND signer_count = $3'
+  for (const machine of members) {
+    await machine.process.printed(/committed /)
+    const hasAll = async () =>
+      (await machine.query(select, [pair, fromRound, members.length])).length === members.length
+    await until(hasAll, `the table of ${machine.name} has ${pair} from all members`, PATIENCE)
+  }
+}
+
+/** Waits until all tables have the same record for a day. */
+async function expectSignedDay(machines: readonly MemberMachine[], day: number) {
+  const ids = new Set()
+  for (const machine of machines) {
+    const find = async () =>
+      (await machine.query<{ id: string }>('SELECT id FROM signed_days WHERE day = $1', [day]))[0]
+    ids.add((await until(find, `${machine.name} has the record of day ${day}`, PATIENCE)).id)
+  }
+  assert.equal(ids.size, 1)
+}
+
+async function verifyTables(machines: readonly MemberMachine[], programs: readonly Program[]) {
+  for (const machine of machines) {
+    const pin = (await machine.membership()).version?.id ?? assert.fail()
+    const args = ['verify', '--pin', pin, '--database', await machine.databaseUrl()]
+    for (const program of programs) await machine.run(args, program)
+    assert.deepEqual(await machine.query('SELECT id FROM equivocations'), [])
+  }
+}
+
+describe('a network of this version and a release', { timeout: 3_600_000 }, () => {
+  it('works together, from its creation to the upgrade of a node', async (t) => {
+    const release = await buildRelease()
+    t.diagnostic(`the other version is ${release.name}`)
+    const source = await startCoinbaseMock()
+    defer(t, () => source.close())
+    source.setPrice('ETH-EUR', '2781.4')
+    const shared = await createTestDatabase(t, { migrated: false })
+    const create = (name: string, program: Program, databaseUrl?: string) =>
+      MemberMachine.create(t, { name, program, databaseUrl, priceUrl: source.url })
+    // With two of each version and a quorum of three, nothing is decided by one version alone.
+    const oldFounder = await create('old-founder', release)
+    const oldSharing = await create('old-sharing', release, shared.url)
+    const newSharing = await create('new-sharing', THIS_VERSION, shared.url)
+    const newAlone = await create('new-alone', THIS_VERSION)
+    const newcomer = await create('newcomer', THIS_VERSION, shared.url)
+    const firstMembers = [oldFounder, oldSharing, newSharing, newAlone]
+    const lastMembers = [oldFounder, oldSharing, newSharing, newcomer]
+    let firstDay = 0
+
+    await step(t, 'nodes of both versions create the network and sign prices', async () => {
+      const founder = oldFounder.start(['network', 'create', NETWORK, '--name', oldFounder.name], SETTINGS)
+      await founder.printed(/waiting for a signed version/)
+      const others = firstMembers.slice(1)
+      await join(oldFounder, others)
+      await change(['members', 'add', ...others.map(({ name }) => name)], [oldFounder], firstMembers)
+      await expectPricesFromAll(firstMembers)
+      firstDay = Math.floor(Date.now() / (60 * INTERVAL_MS))
+    })
+
+    await step(t, 'a change completes that mostly released nodes approve', async () => {
+      await change(['network', 'change', '--add-pair', 'ETH-EUR'], [oldFounder, oldSharing, newAlone], firstMembers)
+      await expectPricesFromAll(firstMembers, 'ETH-EUR')
+    })
+
+    await step(t, 'they sign a day', () => expectSignedDay(firstMembers, firstDay))
+
+    await step(t, 'verify of each version accepts every table', async () => {
+      await verifyTables([oldFounder, newSharing, newAlone], [release, THIS_VERSION])
+    })
+
+    await step(t, 'a member is added with mostly new nodes approving', async () => {
+      await join(newAlone, [newcomer])
+      const approvers = [newAlone, newSharing, oldSharing]
+      for (const machine of approvers) await waitForRequest(machine, newcomer.name)
+      await change(['members', 'add', newcomer.name], approvers, [...firstMembers, newcomer])
+      await expectPricesFromAll([...firstMembers, newcomer])
+    })
+
+    await step(t, 'a member that is offline is removed, which needs all the others', async () => {
+      await newAlone.stop()
+      await change(['members', 'remove', newAlone.name], lastMembers, lastMembers)
+      await expectPricesFromAll(lastMembers)
+    })
+
+    await step(t, 'this version opens the data directory and embedded Postgres of the release', async () => {
+      const before = await oldFounder.membership()
+      const rows = await oldFounder.query<{ id: string }>('SELECT id FROM prices')
+      const peerIdOf = async () => (await oldFounder.process.printed(/listening on .*\/p2p\/(\w+)/))[0]?.[1]
+      const peerId = await peerIdOf()
+      // Without peers, the node cannot copy anything that the upgrade has lost.
+      for (const machine of lastMembers) await machine.stop()
+      oldFounder.program = THIS_VERSION
+      await oldFounder.start(['node']).printed(/signing as/)
+      assert.equal(await peerIdOf(), peerId)
+      const after = await oldFounder.membership()
+      assert.deepEqual([after.own, after.version, after.members], [before.own, before.version, before.members])
+      const kept = await oldFounder.query('SELECT id FROM prices WHERE id = ANY ($1)', [rows.map(({ id }) => id)])
+      assert.equal(kept.length, rows.length)
+      assert.doesNotMatch(oldFounder.process.lines.join('\n'), /"level":"error"|no complete signing history/)
+
+      for (const machine of lastMembers.slice(1)) machine.start(['node'])
+      await expectPricesFromAll(lastMembers)
+    })
+
+    await step(t, 'verify of each version still accepts the tables', async () => {
+      await verifyTables([oldFounder, oldSharing], [release, THIS_VERSION])
+      for (const machine of lastMembers) await machine.stop()
+    })
+  })
+})
