@@ -39,7 +39,7 @@ export async function startGossipNode(starting: NodeContext, entry: Entry | unde
   const logger = starting.logger.child('node')
   const { rpc, dataDir: directory } = starting.config
 
-  const { pool, fault: rpcFault } = await openPool(rpc, clock)
+  const { pool, fault: rpcFault } = await openPool(rpc, clock, logger)
   if (rpcFault !== undefined) logger.warn(rpcFault)
   const disk = new NodeDisk({ clock, logger }, { directory })
   shutdown.add('disk', () => disk.close())
