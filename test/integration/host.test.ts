@@ -3,10 +3,12 @@ import { once } from 'node:events'
 import { type AddressInfo, createServer } from 'node:net'
 import { afterEach, describe, it } from 'node:test'
 import { generateKeyPair, publicKeyToProtobuf } from '@libp2p/crypto/keys'
+import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import { lpStream } from '@libp2p/utils'
 import { multiaddr } from '@multiformats/multiaddr'
 import { describeDialError } from '../../src/p2p/dialer.ts'
 import { DHT_PROTOCOL } from '../../src/p2p/host.ts'
+import { KNOWN_LIMIT } from '../../src/p2p/known-peers.ts'
 import { Libp2pNetwork, type NodeOptions, allConnected } from '../helpers/libp2p-network.ts'
 import { until } from '../helpers/until.ts'
 
@@ -49,6 +51,32 @@ describe('the libp2p host', { timeout: 300_000 }, () => {
     assert.deepEqual(listenAddrs.map(String), [b.address, '/dns4/node.example/tcp/443/wss'])
     const announce = [`/ip4/192.0.2.1/tcp/1/p2p/${a.peerId}`]
     await refuses({ announce }, /^GP_ANNOUNCEADDR: .* names another peer than this node, which is 12D3/)
+  })
+
+  it('forgets the oldest departed peers when there are too many, but never a connected one', async () => {
+    const [node, staying, leaving] = await network.nodes(3, { idle: true })
+    assert.ok(node && staying && leaving)
+    const { peerStore } = node.host
+    for (const peer of [staying, leaving]) {
+      await peer.dial(node)
+      await until(() => peerStore.has(peer.host.peerId), 'the peer is stored')
+    }
+    await leaving.stop()
+    await until(() => node.host.getPeers().length === 1, 'the peer has left')
+
+    const addPeers = async (count: number) => {
+      for (let index = 0; index < count; index++) {
+        const peerId = peerIdFromPrivateKey(await generateKeyPair('Ed25519'))
+        await peerStore.merge(peerId, { protocols: ['/reported-by-others'] })
+      }
+    }
+    await addPeers(KNOWN_LIMIT - 1)
+    assert.equal(await peerStore.has(leaving.host.peerId), true)
+    await addPeers(100)
+    assert.equal(await peerStore.has(leaving.host.peerId), false)
+    assert.equal(await peerStore.has(staying.host.peerId), true)
+    const others = async () => (await peerStore.all()).filter(({ id }) => !id.equals(node.host.peerId))
+    await until(async () => (await others()).length === KNOWN_LIMIT + 1, 'the store is at its limit')
   })
 
   it('dials DNS names and IP addresses, with or without a peer id', async () => {

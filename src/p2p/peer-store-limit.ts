@@ -1,0 +1,31 @@
+import type { Libp2p, PeerId } from '@libp2p/interface'
+import type { Logger } from '../lib/logger.ts'
+import { KNOWN_LIMIT } from './known-peers.ts'
+
+/**
+ * Limits how many disconnected peers stay in libp2p's peer store, by deleting those that were updated longest ago.
+ *
+ * libp2p deletes an expired entry only when it is read, which never happens for a peer that is gone. Each entry holds
+ * about 8 kB, and every visit to the browser peer's page comes with a new peer id.
+ */
+export function limitPeerStore(host: Libp2p, logger: Logger): void {
+  /** Oldest first. */
+  const disconnected = new Map<string, PeerId>()
+
+  const track = (peerId: PeerId): void => {
+    disconnected.delete(peerId.toString())
+    if (peerId.equals(host.peerId) || host.getConnections(peerId).length > 0) return
+    disconnected.set(peerId.toString(), peerId)
+    const [oldest] = disconnected.values()
+    if (oldest === undefined || disconnected.size <= KNOWN_LIMIT) return
+    disconnected.delete(oldest.toString())
+    host.peerStore.delete(oldest).catch((error: unknown) => {
+      logger.debug('cannot delete a peer from the peer store', { peer: oldest.toString(), error })
+    })
+  }
+
+  // Peers also enter the store without ever connecting, when the DHT reports them.
+  host.addEventListener('peer:update', ({ detail }) => track(detail.peer.id))
+  host.addEventListener('peer:connect', ({ detail }) => track(detail))
+  host.addEventListener('peer:disconnect', ({ detail }) => track(detail))
+}
