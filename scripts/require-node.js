@@ -19,3 +19,8 @@ if (Number.parseInt(process.versions.node, 10) < NEEDED) {
   )
   process.exit(78)
 }
+
+if (!isInstalled('')) {
+  process.stderr.write('gossip-price: the dependencies are not installed. Run npm ci in this directory first.\n')
+  process.exit(78)
+}
