@@ -40,9 +40,21 @@ function requireNodeVersion() {
 }
 
 function installBuildDependencies() {
-  const args = ['ci', '--prefix', ROOT, '--omit=dev', '--include=optional', '--ignore-scripts', '--no-audit', '--no-fund']
+  const args = [
+    'ci',
+    '--prefix',
+    ROOT,
+    '--omit=dev',
+    '--include=optional',
+    '--ignore-scripts',
+    '--no-audit',
+    '--no-fund',
+  ]
   const localEnv = { ...env, npm_config_global: 'false', npm_config_location: 'project' }
-  const { status } = spawnSync(process.execPath, [env['npm_execpath'] ?? 'npm', ...args], { env: localEnv, stdio: 'inherit' })
+  const { status } = spawnSync(process.execPath, [env['npm_execpath'] ?? 'npm', ...args], {
+    env: localEnv,
+    stdio: 'inherit',
+  })
   if (status !== 0) process.exit(status ?? 1)
 }
 

@@ -24,7 +24,7 @@ import { type JsonFlag, printResult } from './terminal.ts'
 export type ApprovalFlags = DirectoryFlags & JsonFlag
 
 export function withApprovalFlags(command: Command): Command {
-  const help = 'one JSON object: the change, who has approved it, and how many must'
+  const help = 'print the change and its approvals as JSON'
   return withDirectoryFlag(command).option('--json', help)
 }
 

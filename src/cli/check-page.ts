@@ -3,25 +3,30 @@ import type { ApiJson } from '../api/schemas.ts'
 import { createCheckPage } from '../api/check-page.ts'
 import { VERSIONS } from '../protocol/days/day-files.ts'
 import { CommandError } from './failure.ts'
-import { type NodeFlags, helpText, withNodeFlags } from './flags.ts'
+import { type NodeFlags, withNodeFlags } from './flags.ts'
 import { findNode } from './node-api.ts'
 import { writeHere } from './write-files.ts'
 
-const HELP = `
-The page checks receipts and all other files with prices, without a program or a connection. Put it on the web site of your
-organisation, where people who receive such files find it, or on a computer. It is one file, and knows the signers that the node
-knows. Write it again after an update, and after changes of GP_SIGNERS.`
+export const HELP = `
+Writes a single HTML file that checks receipts and other proof files in the browser, without a connection. Put it on your
+organization's website, so that people who receive such files can check them.
+
+The page trusts the signers that the node knows. Write it again after you upgrade gossip-price or change GP_SIGNERS.
+
+Examples:
+  gossip-price check-page
+  gossip-price check-page check-prices.html --url https://prices.example.com`
 
 /** `gossip-price check-page`: the page `/check` of a node as a file. */
 export function register(command: Command): void {
-  withNodeFlags(command.argument('[file]', 'name of the new file', 'check.html'))
-    .addHelpText('after', helpText(HELP))
-    .action(async (file: string, flags: NodeFlags) => {
+  withNodeFlags(command.argument('[file]', 'the file to write', 'check.html')).action(
+    async (file: string, flags: NodeFlags) => {
       const node = await findNode(flags)
       const { network, client, stampRoots } = await node.get<ApiJson<'Network'>>('/v1/network')
       if (client === undefined) throw new CommandError(`${node.url} does not say who signs its prices: update it`)
       const versions = await node.get<readonly unknown[]>(`/${VERSIONS}`)
       const { text } = await createCheckPage({ network, client, stampRoots, versions })
       process.stdout.write(`${await writeHere(file, text)}\n`)
-    })
+    },
+  )
 }

@@ -14,29 +14,46 @@ import { createProcessLogger, runUntilStopped } from './run.ts'
 import { hasColours, hasEscapeSequences, layoutOf } from './terminal.ts'
 
 export const HELP = `
-A terminal shows an overview of the network; another output gets the log, and so does a terminal if GP_HTTPADDR is empty.
+Starts Postgres, a bootstrap node and several signing nodes, and runs them until you press Ctrl-C. Keys and prices are kept in the
+data directory for the next start. In a clone of the repository, npm start runs this command.
 
-Postgres, a bootstrap node and signing nodes run on this machine until Ctrl-C; their data is kept in the data directory. All
-nodes get the GP_* variables of the environment; with GP_DATABASEURL no Postgres is started. The first signing node serves
-the dashboard, at GP_HTTPADDR or the first free port from 8080. If the price source cannot be reached at the start, the
-cluster prints a warning and uses simulated prices, in a separate network.`
+The nodes inherit your GP_* variables. If GP_DATABASEURL is set, they use that database and no Postgres is started. The first
+signing node serves the dashboard, at GP_HTTPADDR or on the first free port from 8080.
+
+If the price source is unreachable at startup, the cluster prints a warning and uses simulated prices in a separate network.
+
+A terminal shows a live overview. You get the log instead with --verbose, in a pipe, or if GP_HTTPADDR is empty.
+
+Examples:
+  gossip-price cluster
+  gossip-price cluster --simulate --interval 10
+  gossip-price cluster --nodes 5 --data-dir ~/test-cluster --verbose
+
+Exit codes:
+  0   The cluster was stopped with Ctrl-C or SIGTERM.
+  1   It could not start, for example because a port is in use.
+  78  The configuration is invalid.`
 
 /** `gossip-price cluster`: a whole network on this machine. */
 export function register(command: Command): void {
   command
-    .option('--nodes <number>', 'signing nodes, beside the bootstrap node', wholeNumber(1, 64), 4)
+    .option('--nodes <number>', 'number of signing nodes, not counting the bootstrap node', wholeNumber(1, 64), 4)
     .option('--interval <seconds>', 'length of a round (default: 600)', wholeNumber(1, 604_800))
     .option(
       '--quiet-period <seconds>',
-      'time without a new signature before a row is written (default: a fifth of a round, at most 30)',
+      'how long to wait after the last signature before writing a price (default: a fifth of a round, at most 30)',
       parser('a number of seconds above 0', (text) =>
         /^\d+(\.\d+)?$/.test(text) && Number(text) > 0 ? Number(text) : undefined,
       ),
     )
-    .option('--simulate', 'use simulated prices')
-    .option('--verbose', 'print the log, which otherwise goes to cluster.log in the data directory')
-    .option('--data-dir <directory>', 'directory for keys, the data of the nodes and the database', DEFAULT_DATA_DIR)
-    .option('--port-base <port>', 'first of the ports to use (default: free ones from 8000)', wholeNumber(1, 65_000))
+    .option('--simulate', 'use simulated prices instead of an exchange')
+    .option('--verbose', 'print the log instead of writing it to cluster.log in the data directory')
+    .option('--data-dir <directory>', 'where to keep keys, node data and the database', DEFAULT_DATA_DIR)
+    .option(
+      '--port-base <port>',
+      'first port for the nodes and Postgres (default: free ports from 8000)',
+      wholeNumber(1, 65_000),
+    )
     .action(runCluster)
 }
 

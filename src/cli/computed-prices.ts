@@ -23,9 +23,10 @@ export interface RpcFlags {
 export const SETTLED_MS = 90_000
 
 export function rpcOption(purpose: string): Option {
-  return new Option('--rpc <url>', `Ethereum server, or @FILE with its URL: ${purpose}`).argParser((text) =>
-    parseOption('--rpc', text, VARIABLES.rpc),
-  )
+  return new Option(
+    '--rpc <url>',
+    `${purpose}, using this Ethereum RPC endpoint (a URL, or @FILE with the URL)`,
+  ).argParser((text) => parseOption('--rpc', text, VARIABLES.rpc))
 }
 
 /**

@@ -6,15 +6,42 @@ import { redact } from '../config/problem.ts'
 import { type Environment, VARIABLES, type Variable } from '../config/variables.ts'
 import { EXCHANGES } from '../exchanges/exchanges.ts'
 import { type JsonFlag, printResult } from './terminal.ts'
+import { addSubcommandHelp } from './help.ts'
 
 const ALL: readonly Variable<unknown>[] = Object.values<Variable<unknown>>(VARIABLES)
+
+export const HELP = `
+Nodes and commands read GP_* variables from the environment, and then from a .env file in the current directory.
+
+Examples:
+  gossip-price config print
+  gossip-price config example > .env`
+
+/** The text below the options of each subcommand. */
+const SUBCOMMAND_HELP = {
+  print: `
+Examples:
+  gossip-price config print
+  gossip-price config print --json | jq .GP_PAIRS
+
+Exit codes:
+  0   The configuration is valid.
+  78  It is invalid. All problems are listed.`,
+  example: `
+Examples:
+  gossip-price config example > .env`,
+  table: `
+Examples:
+  gossip-price config table
+  gossip-price config table --json | jq -r .name`,
+}
 
 /** `gossip-price config`: what can be configured, and what is. */
 export function register(config: Command): void {
   config
     .command('print')
-    .description('print the effective configuration, without secrets; fails when it has problems')
-    .option('--json', 'one JSON object: the value of each variable, and whether it is the default')
+    .description('Check and print the effective configuration, without secrets')
+    .option('--json', "print a JSON object with each variable's value and whether it is the default")
     .action((flags: JsonFlag) => {
       const env = readEnvironment()
       requireConfig(env)
@@ -24,13 +51,13 @@ export function register(config: Command): void {
 
   config
     .command('example')
-    .description('print the file .env.example, which explains every variable')
+    .description('Print a .env template that explains every variable')
     .action(() => void process.stdout.write(renderEnvExample()))
 
   config
     .command('table')
-    .description('print a table of all variables in Markdown')
-    .option('--json', 'one JSON object a line and variable')
+    .description('Print all variables as a Markdown table')
+    .option('--json', 'print one JSON object per variable')
     .action((flags: JsonFlag) => {
       const all = ALL.map((each) => ({
         name: each.name,
@@ -39,6 +66,8 @@ export function register(config: Command): void {
       }))
       printResult(flags, all, renderVariableTable(ALL))
     })
+
+  addSubcommandHelp(config, SUBCOMMAND_HELP)
 }
 
 interface EffectiveValue {

@@ -10,8 +10,12 @@ import { createCommandLogger } from './run.ts'
 import { type JsonFlag, printNote } from './terminal.ts'
 
 export const HELP = `
-Deploys a GossipPriceFeed with the signers and settings of a network, and prints the command that keeps it up to date. The
-account of the key pays about 1,500,000 gas, and owns the feed. See docs/contracts.md.`
+Deploys a GossipPriceFeed contract with the signers and settings of a network, and prints the push command that keeps it up to
+date. The account in --key-file pays about 1,500,000 gas and becomes the owner of the feed. See docs/contracts.md.
+
+Examples:
+  gossip-price deploy --rpc @rpc-url.txt --node https://prices.example.com \\
+    --key-file key.json --password-file key.password --signers @signers.txt`
 
 /** The options that `push` has, too. */
 const SHARED = ['rpc', 'chain-id', 'key-file', 'password-file', 'node', 'pin', 'heartbeat'] as const
@@ -29,11 +33,19 @@ interface Flags extends JsonFlag {
 /** `gossip-price deploy`: creates a feed contract. */
 export function register(command: Command): void {
   addOptions(command, SHARED)
-    .addOption(new Option('--signers <signers>', 'of a network without versions, as in GP_SIGNERS').conflicts('pin'))
-    .option('--pair <pair>', 'as ETH-USD (default: the only one of the network)', parsePair)
-    .option('--source <exchanges>', 'as in GP_SOURCE, if the network is about to change it')
-    .option('--max-fee <ether>', 'the largest fee of the deployment (default: 10 times that of a push)')
-    .option('--json', 'one JSON object: the feed, its chain, the command for push, and the age for latestPrice')
+    .addOption(
+      new Option(
+        '--signers <signers>',
+        'the signers of a statically configured network; same format as GP_SIGNERS',
+      ).conflicts('pin'),
+    )
+    .option('--pair <pair>', "the feed's pair, for example ETH-USD (default: the network's only pair)", parsePair)
+    .option('--source <exchanges>', 'the price source, if the network is about to change it; same format as GP_SOURCE')
+    .option('--max-fee <ether>', 'maximum fee for the deployment (default: 10 times the maximum for a push)')
+    .option(
+      '--json',
+      'print a JSON object with the feed address, the chain, the push command and the maximum age to pass to latestPrice',
+    )
     .action(runDeploy)
 }
 

@@ -21,6 +21,7 @@ import { checksumAddress } from '../protocol/address.ts'
 import { nobleSecp256k1 } from '../protocol/noble-secp256k1.ts'
 import { formatPrice } from '../protocol/price.ts'
 import { CommandError } from './failure.ts'
+import { addSubcommandHelp } from './help.ts'
 import { findDataDirectory } from './local-nodes.ts'
 import { type JsonFlag, printResult } from './terminal.ts'
 import { writeNew } from './write-files.ts'
@@ -30,8 +31,12 @@ interface EvidenceFlags extends JsonFlag {
 }
 
 export const HELP = `
-An equivocation is two statements of one slot with signatures of one signer. A file of evidence contains both.
-The signer can be recovered from the signatures over its typed data (EIP-712), without this program.`
+A signer equivocates when it signs two different statements for the same network, pair, round and proposer. A node that notices
+this saves both signed statements in an evidence file. They are EIP-712 typed data, so any Ethereum library can recover the signer.
+
+Examples:
+  gossip-price evidence
+  gossip-price evidence check proof.json`
 
 const FAULTS: Readonly<Record<EquivocationFault, string>> = {
   'same-statement': 'both statements are the same',
@@ -41,10 +46,30 @@ const FAULTS: Readonly<Record<EquivocationFault, string>> = {
   'other-signer': 'a signature is of another signer',
 }
 
+/** The text below the options of each subcommand. */
+const SUBCOMMAND_HELP = {
+  list: `
+Examples:
+  gossip-price evidence list
+  gossip-price evidence list --dir /var/lib/gossip-price/evidence --json`,
+  show: `
+Examples:
+  gossip-price evidence show "$NAME" --out proof.json`,
+  check: `
+Examples:
+  gossip-price evidence check proof.json
+
+Exit codes:
+  0  Every file proves an equivocation.
+  1  A file is invalid or cannot be read.`,
+}
+
 /** `gossip-price evidence`: proofs against signers who signed two statements of one slot. */
 export function register(evidence: Command): void {
-  withDirectory(evidence.command('list', { isDefault: true }).description('list the evidence of this node'))
-    .option('--json', 'one JSON object a line')
+  withDirectory(
+    evidence.command('list', { isDefault: true }).description("List this node's evidence files (the default)"),
+  )
+    .option('--json', 'print one JSON object per file')
     .action(async (flags: EvidenceFlags) => {
       const directory = await directoryOf(flags)
       if (statSync(dirname(directory), { throwIfNoEntry: false }) === undefined) {
@@ -59,19 +84,19 @@ export function register(evidence: Command): void {
       }
     })
 
-  withDirectory(evidence.command('show').description('print a file of evidence'))
-    .argument('<file>', 'the file, or its name in the directory')
-    .option('--out <file>', 'write it there instead')
-    .option('--json', 'no effect: the file is JSON')
+  withDirectory(evidence.command('show').description('Print an evidence file'))
+    .argument('<file>', 'a path, or a name from "gossip-price evidence list"')
+    .option('--out <file>', 'write to this file instead of standard output')
+    .option('--json', 'has no effect, because the output is always JSON')
     .action(async (file: string, flags: EvidenceFlags & { readonly out?: string }) => {
       const text = await readFile(file, flags)
       if (flags.out === undefined) process.stdout.write(text)
       else await writeNew(flags.out, Readable.from(text), '--out')
     })
 
-  withDirectory(evidence.command('check').description('verify files of evidence; exit code 1 if one is invalid'))
-    .argument('<file...>', 'the files, or their names in the directory')
-    .option('--json', 'one JSON object a line')
+  withDirectory(evidence.command('check').description('Verify the signatures in evidence files'))
+    .argument('<file...>', 'paths, or names from "gossip-price evidence list"')
+    .option('--json', 'print one JSON object per file')
     .action(async (files: readonly string[], flags: EvidenceFlags) => {
       for (const file of files) {
         const text = await readFile(file, flags)
@@ -82,10 +107,12 @@ export function register(evidence: Command): void {
         printResult(flags, { file, true: isTrue, ...(claim && factsOf(claim)), fault }, [`${file}: ${result}`])
       }
     })
+
+  addSubcommandHelp(evidence, SUBCOMMAND_HELP)
 }
 
 function withDirectory(command: Command): Command {
-  return command.option('--dir <directory>', 'directory of the files (default: evidence in GP_DATADIR)')
+  return command.option('--dir <directory>', 'directory with the evidence files (default: evidence/ in GP_DATADIR)')
 }
 
 async function directoryOf({ dir }: EvidenceFlags): Promise<string> {

@@ -1,26 +1,9 @@
-import { type Command, Help, InvalidArgumentError } from 'commander'
+import { type Command, InvalidArgumentError } from 'commander'
 import { HOURS_TEXT, MOMENT_TEXT, TIME_ZONE_TEXT, isTimeZone, readHours, readMoment } from '../lib/moment.ts'
 import { printable } from '../lib/text.ts'
 import type { VersionId } from '../protocol/members/network-version.ts'
 import { isPair } from '../protocol/statement.ts'
 import { CommandError } from './failure.ts'
-
-/**
- * Text below the options of a command, wrapped to the width of the terminal as they are.
- *
- * @param text - paragraphs with an empty line between them; other line breaks have no effect
- */
-export function helpText(text: string): () => string {
-  const paragraphs = text
-    .trim()
-    .split(/\n{2,}/)
-    .map((paragraph) => paragraph.replaceAll('\n', ' '))
-  return () => {
-    const { isTTY, columns } = process.stdout
-    const width = isTTY && columns > 0 ? Math.min(columns, 120) : 80
-    return `\n${paragraphs.map((paragraph) => new Help().boxWrap(paragraph, width)).join('\n\n')}`
-  }
-}
 
 /**
  * Parses an option or an argument.
@@ -51,10 +34,10 @@ export function several(text: string, before: readonly string[] = []): readonly 
 const parseMoment = parser(MOMENT_TEXT, readMoment)
 export const parseHours = parser(HOURS_TEXT, readHours)
 export const parseTimeZone = parser(TIME_ZONE_TEXT, (text) => (isTimeZone(text) ? text : undefined))
-export const parsePair = parser('a pair, as ETH-USD', (text) =>
+export const parsePair = parser('a pair, for example ETH-USD', (text) =>
   isPair(text.toUpperCase()) ? text.toUpperCase() : undefined,
 )
-export const parseNodeUrl = parser('a URL, as http://127.0.0.1:8080', (text) =>
+export const parseNodeUrl = parser('a URL, for example http://127.0.0.1:8080', (text) =>
   /^https?:$/.test(URL.parse(text)?.protocol ?? '') ? text : undefined,
 )
 export const parseVersionId = parser('0x and 64 hexadecimal digits', (text) =>
@@ -66,7 +49,7 @@ export const parseStatementName = parser(
 )
 
 /** A statement as {@link parseStatementName} takes it. */
-export const STATEMENT_HELP = 'id of a price, or its first digits, or latest'
+export const STATEMENT_HELP = 'the id of a price (its first 6 digits are enough), or "latest"'
 
 /**
  * The price that `latest` means.
@@ -87,15 +70,14 @@ export interface NodeFlags extends DirectoryFlags {
   readonly url?: string
 }
 
-const NODE_HELP = `
-Without --url it is the node at GP_HTTPADDR; where that is not set, the one that was started last in this directory, then the
-one at 127.0.0.1:8080.`
-
 export function withNodeFlags(command: Command): Command {
   return command
-    .option('--url <url>', 'URL of the node, as http://127.0.0.1:8080', parseNodeUrl)
-    .option('--data-dir <directory>', 'data directory of the cluster or node')
-    .addHelpText('after', helpText(NODE_HELP))
+    .option(
+      '--url <url>',
+      'HTTP address of the node (default: GP_HTTPADDR, else the node that was started last in this directory, else http://127.0.0.1:8080)',
+      parseNodeUrl,
+    )
+    .option('--data-dir <directory>', 'use the node or cluster with this data directory')
 }
 
 /** The node that a command controls; it must run on this machine. */
@@ -112,14 +94,13 @@ export interface DatabaseFlags extends DirectoryFlags {
   readonly database?: string
 }
 
-const DATABASE_HELP = `
-Without --database and GP_DATABASEURL, it is the database of the cluster or the node that was started in this directory.`
-
 export function withDatabaseFlags(command: Command): Command {
   return command
-    .option('--database <url>', 'Postgres URL of the database')
-    .option('--data-dir <directory>', 'data directory of the cluster or node that runs the database')
-    .addHelpText('after', helpText(DATABASE_HELP))
+    .option(
+      '--database <url>',
+      'Postgres URL (default: GP_DATABASEURL, else the database of the node or cluster that was started in this directory)',
+    )
+    .option('--data-dir <directory>', 'use the database of the node or cluster with this data directory')
 }
 
 /** Whose prices are meant; by default those of all networks and pairs. */
@@ -130,8 +111,8 @@ export interface FeedFlags {
 
 export function withFeedFlags(command: Command): Command {
   return command
-    .option('--network <name>', 'prices of one network only')
-    .option('--pair <pair>', 'prices of one pair only, as ETH-USD', parsePair)
+    .option('--network <name>', 'use only the prices of this network')
+    .option('--pair <pair>', 'use only the prices of this pair, for example ETH-USD', parsePair)
 }
 
 /** A range of rows by the time of their observation, milliseconds since the Unix epoch. */
@@ -141,10 +122,10 @@ export interface TimeFlags {
 }
 
 export function withTimeFlags(command: Command): Command {
-  const from = 'observed then or later: a day in UTC, as 2026-01-31, or a time, as 2026-01-31T12:00:00Z'
+  const from = 'start of the range, inclusive: a day in UTC (2026-01-31) or a time (2026-01-31T12:00:00Z)'
   return command
     .option('--from <time>', from, parseMoment)
-    .option('--to <time>', 'observed before then; a day itself is not included', parseMoment)
+    .option('--to <time>', 'end of the range, exclusive', parseMoment)
 }
 
 /** @throws {CommandError} when the range is empty */

@@ -11,13 +11,24 @@ export interface StartFlags extends DirectoryFlags {
 }
 
 export const HELP = `
-The node makes itself a key, and observes the network until its members add it: they see its request with gossip-price
-members. Later starts, with gossip-price node, do not need the invitation.`
+Creates a signing key, starts a node and asks to become a member. The node only observes the network until the members add it.
+They see your request with "gossip-price members".
+
+You need the invitation only once. After that, start the node with "gossip-price node".
+
+Examples:
+  gossip-price join @invitation.txt --name oslo
+  gossip-price join @invitation.txt --name oslo --data-dir /srv/prices
+
+Exit codes:
+  0   The node was stopped with Ctrl-C or SIGTERM.
+  1   The invitation is not usable, or the node failed.
+  78  The configuration is invalid, or the data directory belongs to another network.`
 
 /** `gossip-price join`: a node for a network that exists. */
 export function register(command: Command): void {
   withStartFlags(command)
-    .argument('<invitation...>', 'gp1…, as gossip-price network invite prints it, or @FILE with it')
+    .argument('<invitation...>', 'the invitation (gp1…) from "gossip-price network invite", or @FILE')
     .action(async (texts: readonly string[], flags: StartFlags) => {
       // Mail programs break long lines.
       const text = texts.join('')
@@ -31,10 +42,14 @@ export function register(command: Command): void {
 }
 
 export function withStartFlags(command: Command): Command {
-  return withDirectoryFlag(command).option('--name <name>', 'what the members call this node', (text) => {
-    if (isMemberName(text)) return text
-    throw new InvalidArgumentError('It should have at most 40 visible characters.')
-  })
+  return withDirectoryFlag(command).option(
+    '--name <name>',
+    'the name under which the other members see this node',
+    (text) => {
+      if (isMemberName(text)) return text
+      throw new InvalidArgumentError('It should have at most 40 visible characters.')
+    },
+  )
 }
 
 /** Runs a node that enters a network, with the variables of this process. */

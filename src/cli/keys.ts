@@ -14,6 +14,7 @@ import { provisionSigner } from '../node/data-directory.ts'
 import { type Address, checksumAddress } from '../protocol/address.ts'
 import { toHex } from '../protocol/hex.ts'
 import { CommandError } from './failure.ts'
+import { addSubcommandHelp } from './help.ts'
 import { createCommandLogger, readSettings } from './run.ts'
 import { type JsonFlag, printLines, printResult } from './terminal.ts'
 
@@ -31,15 +32,48 @@ interface SourceFlags extends JsonFlag {
 }
 
 export const HELP = `
-A keystore is a Web3 Secret Storage file (version 3), as geth and other wallets read it. Its password is the first line of a
-file beside it; where there is none, a password is generated. Only their owner can read both.`
+Keys are stored in encrypted keystores (Web3 Secret Storage, version 3), which geth and other wallets can read. The password is
+the first line of a file next to the keystore, and is generated if that file does not exist. Only their owner can read the two files.
 
-const JSON_HELP = 'one JSON object a line and key, never with the key itself'
+Examples:
+  gossip-price keys show
+  gossip-price keys new --out key.json`
+
+const JSON_HELP = 'print one JSON object per key, without the private key'
+
+/** The text below the options of each subcommand. */
+const SUBCOMMAND_HELP = {
+  new: `
+An existing keystore is never overwritten.
+
+Examples:
+  gossip-price keys new
+  gossip-price keys new --out key.json --password-file key.password`,
+  show: `
+Examples:
+  gossip-price keys show
+  gossip-price keys show --key-file key.json --address-only`,
+  import: `
+A private key on standard input must be 64 hexadecimal digits, with or without 0x.
+
+Examples:
+  gossip-price keys import --out key.json < private-key.txt
+  gossip-price keys import wallet.json --key-password-file wallet.password`,
+  export: `
+Examples:
+  gossip-price keys export --out backup.json --password-file backup.password
+  gossip-price keys export --raw`,
+  provision: `
+Creates a key and a signing history in each data directory. Existing keys are kept, so it is safe to run this again.
+
+Examples:
+  gossip-price keys provision node1 node2 node3 --signers signers.txt`,
+}
 
 /** `gossip-price keys`: signing keys, without showing them. */
 export function register(keys: Command): void {
-  withOutput(keys.command('new').description('generate a signing key'))
-    .option('--if-missing', 'when the keystore exists already, show it and succeed')
+  withOutput(keys.command('new').description('Generate a signing key'))
+    .option('--if-missing', 'if the keystore already exists, show it instead of failing')
     .action(async (flags: OutputFlags & { readonly ifMissing?: boolean }) => {
       const files = outputFiles(flags)
       const existing = flags.ifMissing === true ? await readKeyFiles(files, createCommandLogger()) : undefined
@@ -47,27 +81,23 @@ export function register(keys: Command): void {
       else report(existing.address, { keystore: files.file, password: files.passwordFile }, flags)
     })
 
-  withSource(keys.command('show').description("show the signing key's address and file, never the key"))
-    .option('--address-only', 'print the address and nothing else')
+  withSource(keys.command('show').description("Show the signing key's address and file"))
+    .option('--address-only', 'print only the address')
     .option('--json', JSON_HELP)
     .action(showKey)
 
   withOutput(keys.command('import'))
-    .description('write a key into a keystore: a private key from standard input, or the key of another keystore')
-    .argument('[keystore]', 'keystore to take the key from')
-    .option('--key-password-file <file>', 'file with the password of that keystore (default: beside it)')
-    .addHelpText(
-      'after',
-      '\nA private key is 64 hexadecimal digits:\n  gossip-price keys import --out key.json < private-key.txt',
-    )
+    .description('Import a private key or another keystore')
+    .argument('[keystore]', 'keystore to import (default: read a private key from standard input)')
+    .option('--key-password-file <file>', 'password file of the imported keystore (default: next to it)')
     .action(async (keyFile: string | undefined, flags: OutputFlags & SourceFlags) => {
       const key = keyFile === undefined ? await readStandardInput() : await readKey(findSource({ ...flags, keyFile }))
       await writeKey(key, flags)
     })
 
-  const rawHelp = 'print the private key itself to standard output: whoever has it signs as this node'
+  const rawHelp = 'print the unencrypted private key; anyone who has it can sign as this node'
   withOutput(withSource(keys.command('export')))
-    .description('copy the signing key into a keystore with another password')
+    .description('Copy the signing key to a keystore with a new password')
     .addOption(new Option('--raw', rawHelp).conflicts('out'))
     .action(async (flags: OutputFlags & SourceFlags & { readonly raw?: boolean }) => {
       if (flags.raw !== true && flags.out === undefined) {
@@ -80,9 +110,9 @@ export function register(keys: Command): void {
 
   keys
     .command('provision')
-    .description('create what nodes need to sign, each in its data directory, unless it is there already')
+    .description('Create signing keys for several nodes at once')
     .argument('<data-dir...>', 'data directories of the nodes')
-    .option('--signers <file>', 'write their addresses there, for GP_SIGNERS=@FILE')
+    .option('--signers <file>', 'write the addresses to this file, for use with GP_SIGNERS=@FILE')
     .option('--json', JSON_HELP)
     .action(async (directories: readonly string[], flags: JsonFlag & { readonly signers?: string }) => {
       const logger = createCommandLogger()
@@ -95,20 +125,25 @@ export function register(keys: Command): void {
       printResult(flags, signers, lines)
       if (flags.signers !== undefined) await writeWhole(flags.signers, `${lines.join('\n')}\n`)
     })
+
+  addSubcommandHelp(keys, SUBCOMMAND_HELP)
 }
 
 function withOutput(command: Command): Command {
   return command
-    .option('--out <file>', 'keystore to write (default: where a node with this GP_DATADIR looks for its key)')
-    .option('--password-file <file>', 'file with its password, created when it is missing (default: beside it)')
-    .option('--light', "geth's light derivation: quick to open, for a password that cannot be guessed")
+    .option('--out <file>', "keystore to write (default: the node's keystore in GP_DATADIR)")
+    .option(
+      '--password-file <file>',
+      'password file of the new keystore, generated if it is missing (default: next to the keystore)',
+    )
+    .option('--light', "use geth's light key derivation, which opens faster but is safe only with a random password")
     .option('--json', JSON_HELP)
 }
 
 function withSource(command: Command): Command {
   return command
     .option('--key-file <file>', 'keystore to read (default: the key that a node would use)')
-    .option('--key-password-file <file>', 'file with its password (default: beside it)')
+    .option('--key-password-file <file>', 'password file of that keystore (default: next to it)')
 }
 
 function findSource({ keyFile, keyPasswordFile }: SourceFlags): KeySource {

@@ -8,6 +8,7 @@ import { formatSigner } from '../protocol/signer-set.ts'
 import { type ApprovalFlags, approveChange, findControl, withApprovalFlags } from './approve-change.ts'
 import { CommandError } from './failure.ts'
 import { type DirectoryFlags, wholeNumber, withDirectoryFlag } from './flags.ts'
+import { addSubcommandHelp } from './help.ts'
 import { findDataDirectory } from './local-nodes.ts'
 import { membersLines } from './members-listing.ts'
 import { addMembers, find, findChange, removeMembers, renameMembers, replaceMember } from './network-change.ts'
@@ -19,13 +20,66 @@ interface QuorumFlags extends ApprovalFlags {
 }
 
 export const HELP = `
-A member is named by its address, the beginning of that, or its name. One member proposes a change, and others approve it,
-with the same command or with approve. Once enough have, their nodes make it.`
+These commands talk to the running node on this machine. You can refer to a member by its name, its address, or the first digits
+of its address.
+
+One member proposes a change. The others approve it by running the same command, or "gossip-price members approve". The change
+takes effect once enough members have approved it.
+
+Examples:
+  gossip-price members
+  gossip-price members add oslo lima
+  gossip-price members approve`
+
+/** The text below the options of each subcommand. */
+const SUBCOMMAND_HELP = {
+  list: `
+Examples:
+  gossip-price members list
+  gossip-price members list --json | jq .requests`,
+  add: `
+If the current quorum would be unsafe with more members, it is raised as part of the change.
+
+Examples:
+  gossip-price members add oslo lima pune
+  gossip-price members add kyoto --minimum 4`,
+  remove: `
+Prices that a removed member has signed stay valid. If a price would need the signatures of all remaining members, the quorum is
+lowered as part of the change.
+
+Examples:
+  gossip-price members remove pune`,
+  replace: `
+Use this when a member has lost its key or moves to a new one.
+
+Examples:
+  gossip-price members replace oslo oslo-new`,
+  rename: `
+Examples:
+  gossip-price members rename 0x342e oslo
+  gossip-price members rename oslo "Nord AG" lima "Sur SA"`,
+  dismiss: `
+Other nodes still show the request, and it comes back when the requesting node restarts.
+
+Examples:
+  gossip-price members dismiss kyoto`,
+  approve: `
+Without an id, the command shows the pending change and asks you to confirm it.
+
+Examples:
+  gossip-price members approve
+  gossip-price members approve 0x5c1e07b2`,
+  signers: `
+Use the output for statically configured nodes, or with the --signers option of other commands.
+
+Examples:
+  gossip-price members signers > signers.txt`,
+}
 
 /** `gossip-price members`: who signs the prices of a network, and who decides that. */
 export function register(members: Command): void {
   withDirectoryFlag(members)
-    .option('--json', 'one JSON object')
+    .option('--json', 'print the result as JSON')
     // An option of this command is none of `members add`.
     .enablePositionalOptions()
     // Subcommands also take the options that are written before their name.
@@ -35,44 +89,42 @@ export function register(members: Command): void {
     .action(listMembers)
 
   withDirectoryFlag(members.command('list'))
-    .description('list the members, requests to join and pending changes (the default)')
-    .option('--json', 'one JSON object')
+    .description('List members, join requests and pending changes (the default)')
+    .option('--json', 'print the result as JSON')
     .action(listMembers)
 
   withQuorum(members.command('add'))
-    .description('add members, with a larger quorum where the present one would be unsafe')
-    .argument('<who...>', 'one or more: ADDRESS [NAME], or the name of who asks to join')
+    .description('Add members')
+    .argument('<who...>', 'for each new member, the name in its join request, or ADDRESS [NAME]')
     .action((who: readonly string[], flags: QuorumFlags) =>
       approveChange(flags, (membership) => addMembers(membership, who, flags.minimum)),
     )
 
   withQuorum(members.command('remove'))
-    .description(
-      'remove members, with a smaller quorum where a price would need all others; what they have signed stays valid',
-    )
-    .argument('<who...>', 'the members')
+    .description('Remove members')
+    .argument('<who...>', 'the members to remove')
     .action((who: readonly string[], flags: QuorumFlags) =>
       approveChange(flags, (membership) => removeMembers(membership, who, flags.minimum)),
     )
 
   withApprovalFlags(members.command('replace'))
-    .description('give the place of a member to another key')
-    .argument('<old>', 'the member')
-    .argument('<new>', 'address of the new key, or the name by which it asks to join')
+    .description("Replace a member's key")
+    .argument('<old>', 'the member to replace')
+    .argument('<new>', 'the address of the new key, or the name in its join request')
     .action((old: string, successor: string, flags: ApprovalFlags) =>
       approveChange(flags, (membership) => replaceMember(membership, old, successor)),
     )
 
   withApprovalFlags(members.command('rename'))
-    .description('give names to members')
-    .argument('<who-and-name...>', 'one or more: MEMBER NAME')
+    .description('Rename members')
+    .argument('<who-and-name...>', 'one or more pairs of MEMBER NEW_NAME')
     .action((names: readonly string[], flags: ApprovalFlags) =>
       approveChange(flags, (membership) => renameMembers(membership, names)),
     )
 
   withDirectoryFlag(members.command('dismiss'))
-    .description('forget requests to join, on this node; who restarts its node asks again')
-    .argument('<who...>', 'who asks to join')
+    .description('Dismiss join requests on this node')
+    .argument('<who...>', 'the names or addresses in the requests')
     .action(async (who: readonly string[], flags: DirectoryFlags) => {
       const node = findControl(flags)
       const { requests } = await node.membership()
@@ -82,23 +134,25 @@ export function register(members: Command): void {
     })
 
   withApprovalFlags(members.command('approve'))
-    .description('approve a proposed change; without an id, it is shown first')
-    .argument('[id]', 'the first digits of its id')
+    .description('Approve a change that another member has proposed')
+    .argument('[id]', "the first digits of the change's id")
     .action((id: string | undefined, flags: ApprovalFlags) =>
       approveChange(flags, (membership) => findChange(membership, id), { confirm: id === undefined }),
     )
 
   withDirectoryFlag(members.command('signers'))
-    .description('print the members as the value of GP_SIGNERS, for nodes without the signed versions of the network')
+    .description('Print the members in the format of GP_SIGNERS')
     .action(async (flags: DirectoryFlags) => {
       const membership = await readMembership(flags)
       if (membership.members.length === 0) throw new CommandError(`${membership.network} has no members yet`)
       process.stdout.write(`${signerEntries(membership).map(formatSigner).join(',')}\n`)
     })
+
+  addSubcommandHelp(members, SUBCOMMAND_HELP)
 }
 
 function withQuorum(command: Command): Command {
-  const help = 'the quorum from then on: signatures that a price needs'
+  const help = 'the new quorum: how many signatures a price needs'
   return withApprovalFlags(command).option('--minimum <count>', help, wholeNumber(1, 64))
 }
 

@@ -6,11 +6,19 @@ import { CommandError } from './failure.ts'
 import { createCommandLogger } from './run.ts'
 import { printResult } from './terminal.ts'
 
+export const HELP = `
+Applies the pending migrations and builds missing indexes. Nodes do this themselves at startup if their database role is allowed
+to. You need this command when they use a restricted role such as prices_writer. It is safe to run several times, even at once.
+
+Examples:
+  gossip-price migrate
+  gossip-price migrate --database postgres://owner@db.example.com/prices`
+
 /** `gossip-price migrate`: creates the tables, or brings them up to date. */
 export function register(command: Command): void {
   command
-    .option('--database <url>', 'Postgres URL of a role that may create tables (default: GP_DATABASEURL)')
-    .option('--json', 'one JSON object: the migrations that were applied')
+    .option('--database <url>', 'Postgres URL with a role that can create tables (default: GP_DATABASEURL)')
+    .option('--json', 'print the applied migrations as JSON')
     .action(async (flags: { readonly database?: string; readonly json?: boolean }) => {
       const url = configuredDatabase(flags)
       if (url === undefined) {

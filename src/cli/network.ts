@@ -7,31 +7,62 @@ import { UNISWAP } from '../protocol/uniswap-v3.ts'
 import { peerPageLink } from '../web/dashboard/peer-page-link.ts'
 import { type ApprovalFlags, approveChange, findControl, withApprovalFlags } from './approve-change.ts'
 import { CommandError } from './failure.ts'
-import {
-  type DirectoryFlags,
-  type NodeFlags,
-  helpText,
-  several,
-  wholeNumber,
-  withDirectoryFlag,
-  withNodeFlags,
-} from './flags.ts'
+import { type DirectoryFlags, type NodeFlags, several, wholeNumber, withDirectoryFlag, withNodeFlags } from './flags.ts'
+import { addSubcommandHelp } from './help.ts'
 import { type StartFlags, startNode, withStartFlags } from './join.ts'
 import { type ConstantsFlags, adoptConstants, changeConstants } from './network-change.ts'
 import { findNode } from './node-api.ts'
 import { hasColours, printLines, widthOf } from './terminal.ts'
 
-const HELP = `
-The constants of the network come from GP_* variables, as GP_PAIRS and GP_MINIMUMSIGNERCOUNT. Later starts of the node, with
-gossip-price node, do not need them.`
+export const HELP = `
+One node creates the network and prints an invitation. The others use it with "gossip-price join", and are then added with
+"gossip-price members add". See docs/node.md.
+
+Examples:
+  gossip-price network create acme-eth --name lagos
+  gossip-price network invite
+  gossip-price network change --add-pair BTC-USD`
+
+/** The text below the options of each subcommand. */
+const SUBCOMMAND_HELP = {
+  create: `
+The initial settings come from GP_* variables such as GP_PAIRS and GP_MINIMUMSIGNERCOUNT. They are saved with the network, so
+you don't need them when you restart the node with "gossip-price node".
+
+Examples:
+  gossip-price network create acme-eth --name lagos
+  GP_PAIRS=ETH-USD,BTC-USD gossip-price network create acme --name lagos
+  gossip-price network create acme-eth --adopt
+
+Exit codes:
+  0   The node was stopped with Ctrl-C or SIGTERM, or --adopt was approved.
+  1   The command or the node failed.
+  78  The configuration is invalid, or the data directory belongs to another network.`,
+  invite: `
+The node must be running. Anyone who has the invitation can connect to the network and ask to become a member.
+
+Examples:
+  gossip-price network invite`,
+  page: `
+The page receives prices directly from the network and verifies them in the browser. It also works on a phone.
+
+Examples:
+  gossip-price network page
+  gossip-price network page --url https://prices.example.com`,
+  change: `
+The change takes effect once enough members have approved it. They run the same command, or "gossip-price members approve".
+
+Examples:
+  gossip-price network change --add-pair BTC-USD
+  gossip-price network change --source coinbase,kraken,bitstamp`,
+}
 
 /** `gossip-price network`: creates a network, and changes what its nodes have agreed on. */
 export function register(commands: Command): void {
   withStartFlags(commands.command('create'))
-    .description('create a network, print an invitation to it, and run its first node')
+    .description('Create a network, print an invitation and run its first node')
     .argument('<network>', 'name of the network')
-    .option('--adopt', 'instead let the members of a running network, configured by variables, agree on changes')
-    .addHelpText('after', helpText(HELP))
+    .option('--adopt', 'convert the running, statically configured network, so that its signers can vote on changes')
     .action(async (network: string, flags: StartFlags & { readonly adopt?: boolean }) => {
       if (flags.adopt === true) return approveChange(flags, (membership) => adoptConstants(membership, network))
       process.env['GP_NETWORK'] = network
@@ -42,7 +73,7 @@ export function register(commands: Command): void {
     })
 
   withDirectoryFlag(commands.command('invite'))
-    .description('print the invitation to the network of the running node')
+    .description("Print an invitation to this node's network")
     .action(async (flags: DirectoryFlags) => {
       const { state, network, invitation } = await findControl(flags).membership()
       if (state === 'configured') {
@@ -55,20 +86,28 @@ export function register(commands: Command): void {
     })
 
   withNodeFlags(commands.command('page'))
-    .description('print a link to a page that receives and verifies prices itself, also on a phone')
+    .description('Print a link to a page that joins the network as a peer')
     .action(printPeerPage)
 
   withApprovalFlags(commands.command('change'))
-    .description('change settings of the network; others approve it with the same command, or with members approve')
-    .option('--minimum <count>', 'the quorum: signatures that a price needs', wholeNumber(1, 64))
-    .option('--add-pair <pair>', 'sign prices of this pair, too, as BTC-USD', several)
-    .option('--remove-pair <pair>', 'sign no more prices of this pair', several)
-    .option('--source <names>', `exchange, several for their median, or ${UNISWAP.source}, as GP_SOURCE`)
-    .option('--quiet-period <seconds>', 'as GP_QUIETPERIOD')
-    .option('--max-deviation <percent>', 'as GP_MAXDEVIATION')
+    .description("Propose or approve a change to the network's settings")
+    .option('--minimum <count>', 'the quorum: how many signatures a price needs', wholeNumber(1, 64))
+    .option('--add-pair <pair>', 'start signing this pair, for example BTC-USD (can be repeated)', several)
+    .option('--remove-pair <pair>', 'stop signing this pair (can be repeated)', several)
+    .option(
+      '--source <names>',
+      `an exchange, several exchanges for their median, or ${UNISWAP.source}; same format as GP_SOURCE`,
+    )
+    .option('--quiet-period <seconds>', 'how long to wait after the last signature before writing a price')
+    .option(
+      '--max-deviation <percent>',
+      "how far a price may differ from a signer's own price for the signer to co-sign it",
+    )
     .action(async (flags: ApprovalFlags & ConstantsFlags) => {
       await approveChange(flags, (membership) => changeConstants(membership, flags))
     })
+
+  addSubcommandHelp(commands, SUBCOMMAND_HELP)
 }
 
 /**

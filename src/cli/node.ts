@@ -8,7 +8,22 @@ import { type DirectoryFlags, withDirectoryFlag } from './flags.ts'
 import { httpAddressFile } from './local-nodes.ts'
 import { createProcessLogger, runUntilStopped } from './run.ts'
 
-export const HELP = 'GP_BOOTSTRAP=true makes it a bootstrap node, through which others find each other.'
+export const HELP = `
+Runs until you stop it. If the data directory has joined or created a network, the node continues in that network. Otherwise it
+is configured by GP_* variables, from the environment or from a .env file. Run "gossip-price config table" to list them.
+
+With GP_BOOTSTRAP=true, this is a bootstrap node: it signs nothing, and helps the other nodes find each other. A signing node
+starts its own Postgres unless GP_DATABASEURL is set.
+
+Examples:
+  gossip-price node
+  gossip-price node --data-dir /var/lib/gossip-price
+  GP_BOOTSTRAP=true gossip-price node --data-dir bootstrap
+
+Exit codes:
+  0   The node was stopped with Ctrl-C or SIGTERM.
+  1   It failed, for example because a port is in use. A restart may help.
+  78  The configuration is invalid. Restarting won't help until you fix it.`
 
 /** `gossip-price node`: one node, bootstrap or gossip, until it is stopped. */
 export function register(command: Command): void {

@@ -46,40 +46,48 @@ const CONFLICTS: Readonly<Record<string, readonly string[]>> = {
 }
 
 export const HELP = `
-Each round has one price: the middle one of its proposals, which is a row with its own signatures. It can change until the
-round is final.
+Prints the price of each round, newest first. That price is the median of the signers' proposals, and it can change until the
+round is final. The table shortens each id; prove and why accept the short form, and --csv, --json and --xlsx contain the full id.
 
-The price at a moment is the last one that was observed before or at it. A price belongs to the day in which its round
-begins. With --timezone, days and times without an offset are those of that time zone. --at takes several times, a file with
-one on each line as @FILE, and - for the standard input.
+With --at, you get the last price that was observed at or before each time. Pass several times, @FILE with one time per line, or
+- for standard input. With --daily, a price belongs to the day on which its round begins. Days, and times without an offset, are
+in the --timezone.
 
-With --follow, a round is printed about a second after its first proposal was written, and again only if a later one changes
-its price: the last line of a round counts.
+With --follow, a round is printed about a second after its first proposal is written. It is printed again if a later proposal
+changes its price, so the last line of a round is the one that counts.
 
-With --rpc, ETH-USDC is computed from Uniswap's pool for moments, rounds and days that the network lacks, of a day only its close.
-The column origin marks these prices: nobody has signed them. Those older than two hours need an archive node.
+With --rpc, ETH-USDC prices that the network is missing are computed from Uniswap's pool (for a day, only the close). Nobody has
+signed them, and the origin column says so. Prices older than two hours need an archive node.
 
-The id is shortened: gossip-price prove and why accept it so. --csv, --json and --xlsx have it whole.`
+Examples:
+  gossip-price prices
+  gossip-price prices --follow --json
+  gossip-price prices --at "2026-11-20 14:05" --timezone Europe/Berlin
+  gossip-price prices --daily --year 2026 --xlsx`
 
 /** `gossip-price prices`: the price of each round, or every row of the table. */
 export function register(command: Command): void {
-  const limitHelp = `how many (default: ${DEFAULT_LIMIT}, or all with --from or --xlsx)`
+  const limitHelp = `maximum number of prices (default: ${DEFAULT_LIMIT}, or all with --from or --xlsx)`
   command
-    .option('--all', 'print every row: one for each proposal')
+    .option('--all', "print every signer's proposal instead of one price per round")
     .option('--limit <number>', limitHelp, wholeNumber(1, 100_000))
-  withTimeFlags(command).option('--year <year>', 'all of a year in UTC, in place of --from and --to', parseYear)
+  withTimeFlags(command).option('--year <year>', 'use a whole year in UTC as the range', parseYear)
   withFeedFlags(command)
-    .option('--follow', 'print the newest last, and then new ones until Ctrl-C')
-    .option('--at <times...>', 'print the price at each of these moments')
-    .option('--max-age <seconds>', 'how old it can be at that moment (default: two rounds)', wholeNumber(0, 1e9))
-    .option('--daily', 'print open, high, low, close and mean of each day')
-    .option('--timezone <name>', 'time zone for --at and --daily, as Asia/Tokyo (default: UTC)', parseTimeZone)
-    .option('--hours <from-to>', 'only these hours of each day for --daily, as 15:00-16:00', parseHours)
-    .addOption(new Option('--xlsx [file]', 'write a spreadsheet, with all prices of the range').preset('prices.xlsx'))
-    .option('--html', 'write a file for auditors: the last price of each day, which proves itself')
-    .addOption(rpcOption('compute prices that the network lacks'))
-    .option('--csv', 'comma-separated values, for programs')
-    .option('--json', 'every row as a JSON object on one line, with all that is needed to prove it')
+    .option('--follow', 'print oldest first, and keep printing new prices until Ctrl-C')
+    .option('--at <times...>', 'print the price at each of these times')
+    .option(
+      '--max-age <seconds>',
+      'with --at, how old the price may be at that time (default: two rounds)',
+      wholeNumber(0, 1e9),
+    )
+    .option('--daily', "print each day's open, high, low, close and mean")
+    .option('--timezone <name>', 'time zone for --at and --daily, for example Asia/Tokyo (default: UTC)', parseTimeZone)
+    .option('--hours <from-to>', 'with --daily, use only these hours of each day, for example 15:00-16:00', parseHours)
+    .addOption(new Option('--xlsx [file]', 'write all prices in the range to an Excel file').preset('prices.xlsx'))
+    .option('--html', 'write the daily closes to a self-verifying HTML file for auditors')
+    .addOption(rpcOption('compute prices that the network is missing'))
+    .option('--csv', 'print CSV')
+    .option('--json', 'print one JSON object per price, including its signatures')
   for (const option of command.options) option.conflicts([...(CONFLICTS[option.name()] ?? [])])
   withDatabaseFlags(command).action(({ year, ...given }: Partial<PricesFlags> & { readonly year?: number }) => {
     const flags = year === undefined ? given : { ...given, from: Date.UTC(year), to: Date.UTC(year + 1) }

@@ -24,17 +24,21 @@ import { latestPrice, networkOf, queryDatabase, readPrices, readRows } from './d
 import { writeHere } from './write-files.ts'
 
 export const HELP = `
-latest is the price of the newest round. If the database has several networks or pairs, name one.
+By default, the proof is a JSON object with EIP-712 typed data and the signatures over it. The digest of the data is the id of the
+price. You can verify it with viem, ethers or cast, as described in docs/audit.md. Once the day is signed, the signedDay field
+also shows whether this was the price of its round.
 
-The proof is one JSON object: typed data (EIP-712) whose digest is the id, and signatures over it. viem, ethers and cast
-verify it without this program; docs/audit.md says how. When the day of the price is signed, signedDay shows whether it
-was the price of its round.
+"latest" means the price of the newest round. If the database has several networks or pairs, choose one with --network or --pair.
 
-With --html it is a file for auditors and archives, such as eth-usd-2026-12-20T10-10Z.html, and the command prints its
-name. The file shows the price and its signers, and verifies itself in any browser without a connection.
+With --html, the command writes a receipt, such as eth-usd-2026-12-20T10-10Z.html, and prints its name. The receipt shows the
+price and its signers, and verifies itself in any browser without a connection.
 
-With --calldata it is what GossipPriceFeed.submit takes, and with --past what GossipPrice.pastPrice takes in a contract of
-your own, on any later day; docs/contracts.md describes both.`
+--calldata and --past produce the input for GossipPriceFeed.submit and GossipPrice.pastPrice. See docs/contracts.md.
+
+Examples:
+  gossip-price prove latest --html
+  gossip-price prove 0x882c3bf8 > proof.json
+  gossip-price prove latest --pair ETH-USD --calldata`
 
 interface ProveFlags extends DatabaseFlags, FeedFlags {
   readonly calldata?: true
@@ -45,12 +49,15 @@ interface ProveFlags extends DatabaseFlags, FeedFlags {
 /** `gossip-price prove`: a row with its signatures, for others to verify. */
 export function register(command: Command): void {
   withFeedFlags(command.argument('<id>', STATEMENT_HELP, parseStatementName))
-    .option('--calldata', 'print the data of a transaction that submits the price to a feed contract')
-    .addOption(new Option('--html', 'write a file that shows the price and verifies itself').conflicts('calldata'))
+    .option('--calldata', 'print the calldata that submits the price to a feed contract')
+    .addOption(new Option('--html', 'write a self-verifying HTML receipt').conflicts('calldata'))
     .addOption(
-      new Option('--past', 'print the proof of a price of a signed day for a contract').conflicts(['calldata', 'html']),
+      new Option(
+        '--past',
+        'print a proof that a contract can check on any later day; the day must be signed',
+      ).conflicts(['calldata', 'html']),
     )
-    .option('--json', 'no effect: the proof is JSON')
+    .option('--json', 'has no effect, because the proof is JSON by default')
   withDatabaseFlags(command).action(async (name: string, flags: ProveFlags) => {
     process.stdout.write(`${await queryDatabase(flags, (url) => prove(url, name, flags))}\n`)
   })

@@ -14,10 +14,17 @@ import { createCommandLogger } from './run.ts'
 const IN_COMPOSE = 'docker compose exec postgres psql -U postgres prices'
 
 export const HELP = `
-All other options and arguments are those of psql, as -c "SELECT price FROM current_price WHERE network = 'gossip-price'".
-Write -- before one that this command has too, as in: psql -- --help
+Runs psql, which must be installed, and passes all other options and arguments on to it. If psql has an option with the same name
+as one above, put -- before it.
 
-With docker compose, the container of Postgres has its own: ${IN_COMPOSE}`
+With Docker Compose, use the psql in the Postgres container instead: ${IN_COMPOSE}
+
+The exit code is that of psql, or 1 if psql is not installed or the database is unreachable.
+
+Examples:
+  gossip-price psql
+  gossip-price psql -c "SELECT network, pair, price, time FROM current_price"
+  gossip-price psql -- --help`
 
 const NOT_INSTALLED = `psql is not installed. To install it:
 
@@ -31,7 +38,7 @@ With docker compose, use that of the container:
 
 /** `gossip-price psql`: a database shell. */
 export function register(command: Command): void {
-  command.argument('[arguments...]', "arguments of psql, as -c 'SELECT …'").allowUnknownOption()
+  command.argument('[arguments...]', 'options and arguments for psql').allowUnknownOption()
   withDatabaseFlags(command).action(async (args: readonly string[], flags: DatabaseFlags) => {
     const env = libpqEnvironment(await queryDatabase(flags, requireReachable))
     // Ctrl-C is for psql, which cancels a query.

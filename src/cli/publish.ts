@@ -32,19 +32,27 @@ import { type TrustFlags, readTrusted, withTrustFlags } from './trust-flags.ts'
 const LATE_DAYS = 2
 
 export const HELP = `
-The directory is an archive: any web server that has it answers for nodes, and clients take its address in nodes. Its files are
-those of /v1/days and /v1/stamps at a node. Everything is verified before it is written, and each file is written whole. Only what is missing is
-read, so run it every hour or every day; the exit code is 1 when the newest signed day is more than two days old, or a file is
-missing.
+Downloads a network's signed days, verifies them and writes them to an archive directory. Serve that directory with any web
+server, and clients can use its URL like a node's. The files are the same as those under /v1/days and /v1/stamps on a node.
 
-Check the whole directory with gossip-price verify DIRECTORY.`
+Only missing files are downloaded, and each file is written atomically, so you can run this every hour or every day. To check a
+whole archive, run "gossip-price verify DIRECTORY".
+
+Examples:
+  gossip-price publish /var/www/prices --url https://prices.example.com \\
+    --pin "$FINGERPRINT"
+  gossip-price publish archive --url http://127.0.0.1:8080 --signers @signers.txt
+
+Exit codes:
+  0  The archive is complete and up to date.
+  1  A file is missing or invalid, the newest signed day is more than two days old, or the node does not respond.`
 
 /** `gossip-price publish`: keeps the signed days of a network as files. */
 export function register(command: Command): void {
   command
-    .argument('<directory>', 'where the files are, or will be')
-    .requiredOption('--url <url>', 'URL of a node, or of another archive', parseNodeUrl)
-    .option('--network <name>', 'the network that it must be')
+    .argument('<directory>', 'the archive directory to create or update')
+    .requiredOption('--url <url>', 'the node or archive to download from', parseNodeUrl)
+    .option('--network <name>', 'fail unless the prices belong to this network')
   withTrustFlags(command).action(async (directory: string, flags: TrustFlags & { readonly url: string }) => {
     const node = new NodeApi(flags.url)
     const faults = await publish(directory, node, flags).catch((cause: unknown) => {

@@ -69,26 +69,31 @@ const parseDuration: Parse<number> = (text) => {
 
 /** The options of a feed, on the command line and in a file with several feeds: argument, help, parser and default. */
 export const OPTIONS = {
-  feed: ['<address>', 'the GossipPriceFeed contract', parseOneAddress],
-  rpc: ['<url...>', 'JSON-RPC servers of the chain; @FILE reads URLs that contain a secret', parseRpc],
-  'chain-id': ['<number>', 'never pay on another chain (default: the chain of the first server)', parseChainId],
-  'key-file': ['<file>', 'keystore of the account that pays: gossip-price keys new creates one', parsePath],
-  'password-file': ['<file>', 'the file whose first line is its password', parsePath],
-  node: ['<url...>', 'nodes of the network; several are safer', parseNodes],
-  pin: ['<hash>', 'the fingerprint of the network: the feed gets its signers, if the account owns it', parsePin],
-  heartbeat: ['<time>', 'the greatest age of the price in the feed', parseDuration, '1h'],
-  deviation: ['<percent>', 'the least change that makes a new price due', parseDeviation, '0.5'],
-  delay: ['<time>', 'wait so long before each push, in which another program can send it first', parseDuration, '0s'],
+  feed: ['<address>', 'address of the GossipPriceFeed contract', parseOneAddress],
+  rpc: ['<url...>', 'RPC endpoints of the chain; use @FILE for URLs that contain a secret', parseRpc],
+  'chain-id': ['<number>', 'refuse to pay on any other chain (default: the chain of the first endpoint)', parseChainId],
+  'key-file': ['<file>', 'keystore of the account that pays; create one with "gossip-price keys new"', parsePath],
+  'password-file': ['<file>', "file with the keystore's password on its first line", parsePath],
+  node: ['<url...>', 'nodes to read prices from; several are safer than one', parseNodes],
+  pin: [
+    '<hash>',
+    "the network's fingerprint; if the account owns the feed, the feed's signers follow the network's members",
+    parsePin,
+  ],
+  heartbeat: ['<time>', 'maximum age of the price in the feed', parseDuration, '1h'],
+  deviation: ['<percent>', 'minimum price change that triggers an update', parseDeviation, '0.5'],
+  delay: [
+    '<time>',
+    'wait this long before each update, so that another push process can send it first',
+    parseDuration,
+    '0s',
+  ],
   'max-fee': [
     '<ether>',
-    'the largest fee of a transaction, in the currency of the chain (default: 0.01, or what fits the chain)',
+    "maximum fee per transaction, in the chain's currency (default: 0.01, adjusted for some chains)",
     parseFee,
   ],
-  'max-fee-per-day': [
-    '<ether>',
-    'the largest fee of all transactions in 24 hours (default: 25 times --max-fee)',
-    parseFee,
-  ],
+  'max-fee-per-day': ['<ether>', 'maximum total fees in 24 hours (default: 25 times --max-fee)', parseFee],
 } as const
 
 export type OptionName = keyof typeof OPTIONS

@@ -9,21 +9,39 @@ import { OPTIONS, type OptionName, OptionReader, addOptions, loadPush } from './
 import { createProcessLogger, readSettings, runUntilStopped } from './run.ts'
 
 export const HELP = `
-The account of the key pays for the transactions, so it needs some ether, and a key of its own. Pair, signers and the length
-of a round come from the feed. Health is at /readyz and metrics are at /metrics of the address in --listen.
+Runs until you stop it, and sends a new price to the feed when the price has moved by --deviation or the --heartbeat is due. The
+pair, the signers and the round length are read from the contract. To create a feed, run "gossip-price deploy".
 
-For several feeds, --feeds names a JSON file with a list: [{"feed": "0x…", "heartbeat": "1h"}, …]. Its members have the names
-of these options, which apply to each feed that lacks them.
+The account in --key-file pays for the transactions, so it needs some ether. Use a separate key for it, not a node's signing key.
+docs/contracts.md estimates the yearly cost.
 
-gossip-price deploy creates a feed. docs/contracts.md says what a year costs.`
+To update several feeds, pass --feeds with a JSON file such as [{"feed": "0x…", "heartbeat": "1h"}, …]. Its fields have the same
+names as the options above, and the options are the defaults for every feed.
+
+The address in --listen serves a health check at /readyz and metrics at /metrics.
+
+Examples:
+  gossip-price push --feed "$FEED" --rpc @rpc-url.txt \\
+    --node https://prices.example.com --node https://prices.example.org \\
+    --key-file key.json --password-file key.password
+  gossip-price push --feeds feeds.json --heartbeat 15m
+
+Exit codes:
+  0   The command was stopped with Ctrl-C or SIGTERM.
+  1   It could not start, for example because an option is missing.
+  78  Restarting won't help, for example because the key's password is wrong.`
 
 const NAMES = Object.keys(OPTIONS) as readonly OptionName[]
 
 /** `gossip-price push`: sends prices to feed contracts, until it is stopped. */
 export function register(command: Command): void {
   addOptions(command, NAMES)
-    .option('--feeds <file>', 'a JSON file with several feeds')
-    .option('--listen <host:port>', 'address for health and metrics; empty for none', '127.0.0.1:8091')
+    .option('--feeds <file>', 'a JSON file that lists several feeds')
+    .option(
+      '--listen <host:port>',
+      'address for the health check and metrics; pass an empty string to turn them off',
+      '127.0.0.1:8091',
+    )
     .action(runPush)
 }
 

@@ -23,19 +23,30 @@ interface ResyncFlags extends JsonFlag {
 }
 
 export const HELP = `
-For a database that was restored from an old backup, or lost. It joins the network by the GP_* variables of the node,
-which must not be running; a running node synchronises by itself. The id of each row is checked, every signature, and that
-it has a quorum of the signers of its round. Existing rows stay as they are.
+Use this after losing a database or restoring it from an old backup. Stop the node first, and run the command with the node's GP_*
+variables. (A running node catches up by itself, as far back as GP_HISTORY.)
 
-It can be stopped at any time; the next run continues from there. Exit code 0 if the history then equals that of all
-connected nodes; 1 if no node serves a history, a node sent false responses or did not finish, statements were left out, or
-it was stopped.`
+Every downloaded row is verified: its id, its signatures, and that it has a quorum of the signers of its round. Existing rows are
+not changed. You can stop the command at any time, and the next run continues where it left off.
+
+Examples:
+  gossip-price resync
+  gossip-price resync --from 2026-01-01
+
+Exit codes:
+  0   The history now matches that of all connected nodes.
+  1   It may be incomplete: no node serves a history, a node sent invalid responses or did not finish, statements were skipped, or the command was interrupted.
+  78  The configuration is invalid.`
 
 /** `gossip-price resync`: restores committed history from other nodes. */
 export function register(command: Command): void {
   command
-    .option('--from <date>', 'how far back, as 2025-01-31 (default: as GP_HISTORY says)', parseDay)
-    .option('--json', 'the result as a JSON object')
+    .option(
+      '--from <date>',
+      'the first day to restore, for example 2025-01-31 (default: as far back as GP_HISTORY)',
+      parseDay,
+    )
+    .option('--json', 'print the result as JSON')
     .action(resyncHistory)
 }
 

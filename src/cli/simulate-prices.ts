@@ -7,8 +7,15 @@ import { CommandError } from './failure.ts'
 import { createProcessLogger, readSettings, runUntilStopped } from './run.ts'
 
 export const HELP = `
-Nodes use it with GP_PRICEURL, GP_SOURCE=simulated and a GP_NETWORK that ends in -simulated. To try several exchanges, name
-them in GP_SOURCE, and use a GP_NETWORK of its own.`
+Serves made-up prices over HTTP, in the formats of all supported exchanges. "gossip-price cluster --simulate" starts such a server
+for you.
+
+To point a node at it, set GP_PRICEURL to its URL, GP_SOURCE to simulated, and GP_NETWORK to a name that ends in -simulated. To
+test several exchanges, list them in GP_SOURCE instead, and use a GP_NETWORK that has no real prices.
+
+Examples:
+  gossip-price simulate-prices
+  gossip-price simulate-prices --listen 127.0.0.1:9000 --fail kraken=stale`
 
 interface Flags {
   readonly listen: string
@@ -19,9 +26,13 @@ interface Flags {
 /** `gossip-price simulate-prices`: the server of simulated prices in a process of its own. */
 export function register(command: Command): void {
   command
-    .option('--listen <host:port>', 'address to listen on; port 0 is any free one', '127.0.0.1:8090')
-    .option('--seed <text>', 'the same seed gives the same prices at the same time', 'gossip-price')
-    .option('--fail <exchange=failure>', `make an exchange fail: ${FAILURES.join(', ')} (may be repeated)`, readFailure)
+    .option('--listen <host:port>', 'address to listen on; port 0 picks a free port', '127.0.0.1:8090')
+    .option('--seed <text>', 'servers with the same seed return the same prices at the same time', 'gossip-price')
+    .option(
+      '--fail <exchange=failure>',
+      `make an exchange fail in one of these ways: ${FAILURES.join(', ')} (can be repeated)`,
+      readFailure,
+    )
     .action(async ({ listen, seed, fail }: Flags) => {
       const address = parseHttpAddress(listen)
       if (!('value' in address) || address.value.kind === 'off') {

@@ -16,11 +16,17 @@ export interface TrustFlags {
 
 export function withTrustFlags(command: Command): Command {
   return command
-    .option('--signers <signers>', 'the only addresses whose signatures count, or @FILE, as in GP_SIGNERS')
-    .option('--threshold <number>', 'distinct signers that make a quorum', wholeNumber(1, 9_999))
-    .option('--interval <seconds>', 'length of a round, as in GP_FETCHPRICEINTERVAL', wholeNumber(1, 604_800))
+    .option(
+      '--signers <signers>',
+      'the addresses that you trust, separated by commas, or @FILE; same format as GP_SIGNERS',
+    )
+    .option('--threshold <number>', 'how many of those signers must have signed each price', wholeNumber(1, 9_999))
+    .option('--interval <seconds>', "the network's round length (GP_FETCHPRICEINTERVAL)", wholeNumber(1, 604_800))
     .addOption(
-      new Option('--pin <hash>', 'the fingerprint of a network that you trust, in place of the three options above')
+      new Option(
+        '--pin <hash>',
+        'the fingerprint of a network that you trust; replaces --signers, --threshold and --interval',
+      )
         .argParser(parseVersionId)
         .conflicts(['signers', 'threshold', 'interval']),
     )

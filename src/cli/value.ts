@@ -26,47 +26,72 @@ export interface ValueFlags extends TrustFlags, RpcFlags, JsonFlag, Answers {
 }
 
 export const HELP = `
-The files are CSV or .xlsx tables with a payment on each line. The result is the same tables with more columns: a code for the proof,
-price, value, time of the price, and its id, or the reason why there is none. Another file proves all prices, and shows no names or
-amounts. All are written beside the first, and replace none. What a table leaves open is asked for, with the options that answer.
+Reads CSV or Excel files with one payment per row, and writes copies with extra columns: a code that links the row to the proof,
+the price, the value, and the time and id of the price, or the reason why there is none. It also writes one proof for all the
+prices, which contains no names or amounts. The new files go next to the first input file, and nothing is overwritten.
 
-The price of a payment is the last one before or at its time. Dates without a time need --rule: close is the last price of the day
-in --timezone, mean that of all its prices.
+Columns and formats are detected automatically. If something is ambiguous, the command stops and tells you which option to add.
 
-Prices come from the node of this directory, whose signers are trusted, or from the nodes and archives at --url. These need
---signers or --pin. They are asked for whole days, and do not learn when a payment was.
+A payment gets the last price at or before its time. For dates without a time, choose a --rule: close is the last price of the day
+in --timezone, and mean is the average of that day's prices.
 
-With --check, the prices in a ledger are compared with the price at the time of each payment, and with the close and mean of its day.
-The new file has these prices.
+Prices come from the node in this directory, whose signers are trusted. To use other nodes or archives, pass --url together with
+--signers or --pin. Prices are requested for whole days, so those servers don't learn when your payments were made.
 
-Exit code: 0 when all payments have a price, or with --check when a rule explains each, 1 otherwise.`
+With --check, the prices already in your ledger are compared with the price at the time of each payment, and with that day's close
+and mean. The new file contains all three. See docs/payments.md.
+
+Examples:
+  gossip-price value payments.csv --timezone Europe/Berlin
+  gossip-price value payments.xlsx --currency EUR --rates eurofxref-hist.zip
+  gossip-price value ledger.csv --check Price
+
+Exit codes:
+  0  Every payment has a price. With --check: every price is explained by one of the rules.
+  1  At least one does not, or the command failed.`
 
 /** `gossip-price value`: finds the values of payments. */
 export function register(command: Command): void {
   withTrustFlags(
     command
-      .argument('<files...>', 'CSV or .xlsx tables')
-      .option('--timezone <name>', 'time zone of the times in the file, as Europe/Berlin', parseTimeZone)
-      .addOption(new Option('--rule <rule>', 'which price counts').choices(RULES).conflicts('check'))
-      .option('--time <column>', 'heading or letter of the column with the times')
-      .option('--amount <column>', 'of that with the amounts')
-      .option('--out <column>', 'of that with what went out, if it has one of its own')
-      .option('--asset <column>', 'of that with the assets')
-      .option('--unit <unit>', 'what the amounts are in, as ETH or wei')
-      .option('--types <types>', 'types or states of lines that are payments, as "deposit,sale"')
-      .option('--sent <types>', 'those of lines that went out and have no minus, or none')
-      .option('--sheet <names>', 'sheets of a workbook, as "May,June" (default: all with payments)')
-      .addOption(new Option('--dates <order>', 'order of numbers in dates').choices(DATE_ORDERS))
-      .addOption(new Option('--decimal <mark>', 'decimal mark of amounts').choices(['point', 'comma']))
-      .option('--pair <pair>', 'what is paid, and the currency of its value (default: that of the network)', parsePair)
-      .addOption(new Option('--url <url...>', 'URLs of nodes or archives').argParser(parseUrls))
-      .option('--network <name>', 'the network that it must be')
-      .addOption(rpcOption('compute prices that the network lacks, in USDC').conflicts('check'))
-      .option('--currency <currency>', 'the currency of your books; it needs --rates unless the network signs it')
-      .option('--rates <file>', 'official daily rates, as eurofxref-hist.zip of the European Central Bank')
-      .addOption(new Option('--own-prices <ignore>', 'values in the file may differ').choices(['ignore']))
-      .option('--check <column>', 'compare the prices or values in this column with those of each rule')
-      .option('--json', 'print the result as a JSON object'),
+      .argument('<files...>', 'CSV or .xlsx files')
+      .option('--timezone <name>', 'time zone of the times in the file, for example Europe/Berlin', parseTimeZone)
+      .addOption(
+        new Option('--rule <rule>', "use the price at the time of the payment, the day's close, or the day's mean")
+          .choices(RULES)
+          .conflicts('check'),
+      )
+      .option('--time <column>', 'header or letter of the column with the times')
+      .option('--amount <column>', 'header or letter of the column with the amounts')
+      .option('--out <column>', 'header or letter of a separate column for outgoing amounts')
+      .option('--asset <column>', 'header or letter of the column with the assets')
+      .option('--unit <unit>', 'unit of the amounts, for example ETH or wei')
+      .option('--types <types>', 'types or statuses of the rows that are payments, for example "deposit,sale"')
+      .option('--sent <types>', 'types of the rows that are outgoing but have no minus sign, or "none"')
+      .option('--sheet <names>', 'sheets to read, for example "May,June" (default: all sheets with payments)')
+      .addOption(new Option('--dates <order>', 'order of day, month and year in dates').choices(DATE_ORDERS))
+      .addOption(new Option('--decimal <mark>', 'decimal separator in amounts').choices(['point', 'comma']))
+      .option(
+        '--pair <pair>',
+        "the asset and the currency to value it in, for example ETH-USD (default: the network's pair)",
+        parsePair,
+      )
+      .addOption(new Option('--url <url...>', 'nodes or archives to read prices from').argParser(parseUrls))
+      .option('--network <name>', 'fail unless the prices belong to this network')
+      .addOption(rpcOption('compute missing prices in USDC').conflicts('check'))
+      .option(
+        '--currency <currency>',
+        'your accounting currency; requires --rates unless the network signs prices in it',
+      )
+      .option('--rates <file>', "official daily exchange rates, such as the European Central Bank's eurofxref-hist.zip")
+      .addOption(
+        new Option(
+          '--own-prices <ignore>',
+          "continue even if the file's own prices or values disagree with the network's",
+        ).choices(['ignore']),
+      )
+      .option('--check <column>', "compare the prices or values in this column with the network's, under each rule")
+      .option('--json', 'print the result as JSON'),
   ).action(async (names: readonly string[], flags: ValueFlags) =>
     withPaymentFiles(names, flags, async (named, request) =>
       flags.check === undefined

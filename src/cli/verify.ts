@@ -32,54 +32,61 @@ export interface Verification extends VerifyFlags {
 }
 
 export const HELP = `
-With files, the prices in each of them are verified instead of a database: what prove or prices --json prints, what a node
-returns with a proof, or a file of prove --html or prices --html. - is the standard input. With --signers, --threshold is 3 unless you
-change it. Present signers are enough once the day of a price is signed. Otherwise, name signers who have left as ADDRESS@-ROUND,
-and set --interval: their keys could sign prices of today.
+Without arguments, verifies every row in the prices and equivocations tables. It recomputes each id and recovers each signature,
+and does not rely on the database's constraints or indexes. For signed days, it also reports rows that were removed, added or
+changed. Someone who can delete rows can delete the newest signed days too, so use --url to compare them with a node's.
 
-A file is NOT PROVEN, with exit code 2, if its signatures are valid, but not all that it can show follows from them. Then the signed
-prices are printed.
+Valid signatures don't show that the right people signed. Say whom you trust, either with --signers and --threshold, or with --pin.
+With --pin, each price must match the network version of its round: signers, quorum, pairs, source and round length. The versions
+are read from the database, or from the node at --url. Without these options, a database is compared with the signers of the local
+node, if one is running; that result is printed, but doesn't affect the exit code.
 
-With the directory of an archive (see gossip-price publish), every file in it is verified, and each byte: name who signs with
---signers or --pin.
+With files, verifies the prices in them: the output of prove or prices --json, a node's response with a proof, or an HTML file from
+prove, prices or value. Pass - to read standard input. For files, --threshold defaults to 3 if you pass --signers. A file is
+reported as NOT PROVEN if its signatures are valid but don't prove everything that it displays. The signed prices are then printed.
 
-Every row of prices and equivocations is verified by itself: its id is computed again from its columns, and every signature
-is recovered. Constraints and indexes of the table are not trusted. The table cannot show whether the signers are the right
-ones: name them with --signers, as in GP_SIGNERS (ADDRESS, ADDRESS@FROM-TO, or @FILE), and how many make a quorum with
---threshold.
+Once a price's day is signed, the current signers are enough to verify it. Until then, list former signers as ADDRESS@-LAST_ROUND
+and pass --interval, so that their keys are not accepted for newer prices.
 
-If the network is described by signed versions, the hash of one is enough: with --pin, each price must comply with the version
-of its round (signers, quorum, pairs, source and the length of rounds). The versions are read from the database, or from the
-node at --url.
+With a directory, verifies every file of an archive that publish has written. This requires --signers or --pin.
 
-The signers of a network sign which rows each day has: rows of signed days that are missing, added or changed are reported
-with their rounds. With --url the signed days are also compared with those of a node, since whoever deletes rows can delete
-the newest signed days, too.
+A timestamp proves since when a price has existed, but a price is valid without one. If two different records of the same day turn
+up among the files or in --stamps, the command reports ANOTHER PAST.
 
-A time-stamp says since when a price is certain; without one it is valid, too. Two records of one day, among the files or beside
-the stamps of --stamps, are reported as ANOTHER PAST, with exit code 1.
+Examples:
+  gossip-price verify
+  gossip-price verify --signers @signers.txt --threshold 3
+  gossip-price verify receipt.html --pin "$FINGERPRINT"
+  gossip-price verify /var/www/prices --pin "$FINGERPRINT"
 
-Exit code: 0 when all rows are true and none is missing, 1 otherwise, 2 when they could not be verified, 78 when --signers, --database
-or GP_* are invalid.`
+Exit codes:
+  0   Everything is valid, and no signed row is missing.
+  1   Something is invalid or missing, or there is ANOTHER PAST.
+  2   The check could not be completed, or a file is NOT PROVEN.
+  78  --signers, --database or a GP_* variable is invalid.`
 
 /** `gossip-price verify`: verifies every row again. */
 export function register(command: Command): void {
-  command.argument('[file...]', 'proofs or receipts, or the directory of an archive')
-  withTimeFlags(command).option('--network <name>', 'rows of one network only')
+  command.argument('[file...]', 'proofs or receipts, or one archive directory (default: verify the database)')
+  withTimeFlags(command).option('--network <name>', 'verify only the prices of this network')
   withTrustFlags(command)
     .option(
       '--url <url>',
-      'URL of a node to compare signed days with, and to read the versions of --pin from',
+      'a node to compare signed days with, and to read network versions from for --pin',
       parseNodeUrl,
     )
-    .option('--table <file>', 'compare a table of gossip-price value with its proof; repeat it for others', several)
+    .option(
+      '--table <file>',
+      'compare a spreadsheet from "gossip-price value" with its proof (can be repeated)',
+      several,
+    )
     .option(
       '--stamps <directory>',
-      'time-stamps or an archive that you have kept: report days that have another record now',
+      'timestamps or an archive that you saved earlier; reports days whose record has changed since',
     )
-    .option('--stamp-roots <file>', 'certificates (PEM) of time-stamp authorities other than Sectigo and DigiCert')
-    .addOption(rpcOption('compute each row of the source uniswap-v3 again'))
-    .option('--json', 'one JSON object a line: every false row and signed day, and a summary last')
+    .option('--stamp-roots <file>', 'PEM certificates of timestamp authorities other than Sectigo and DigiCert')
+    .addOption(rpcOption('recompute each uniswap-v3 price'))
+    .option('--json', 'print one JSON object per invalid row or day, and then a summary')
   withDatabaseFlags(command)
     // A mistyped option must not look like a false row.
     .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : EXIT.notVerified))

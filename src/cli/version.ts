@@ -5,7 +5,11 @@ import { type JsonFlag, printResult } from './terminal.ts'
 
 export const HELP = `
 The commit is known in a git checkout, and in a package that was built from one. It ends in -dirty if the checkout had
-uncommitted changes. gossip-price --version prints only the version number.`
+uncommitted changes. To print only the number, run "gossip-price --version".
+
+Examples:
+  gossip-price version
+  gossip-price version --json`
 
 /** `gossip-price version` */
 export function register(command: Command): void {
