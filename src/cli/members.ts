@@ -89,7 +89,7 @@ export function register(members: Command): void {
     .action(listMembers)
 
   withDirectoryFlag(members.command('list'))
-    .description('List members, join requests and pending changes (the default)')
+    .description('List members, join requests and changes (the default)')
     .option('--json', 'print the result as JSON')
     .action(listMembers)
 

@@ -41,7 +41,7 @@ whole archive, run "gossip-price verify DIRECTORY".
 Examples:
   gossip-price publish /var/www/prices --url https://prices.example.com \\
     --pin "$FINGERPRINT"
-  gossip-price publish archive --url http://127.0.0.1:8080 --signers @signers.txt
+  gossip-price publish days --url http://127.0.0.1:8080 --signers @signers.txt
 
 Exit codes:
   0  The archive is complete and up to date.
