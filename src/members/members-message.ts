@@ -2,7 +2,6 @@ import type { VerificationBudget } from '../core/gossip/signature-verifier.ts'
 import { valid } from '../lib/fault.ts'
 import { type Json, decodeObject, isObject, readObjects } from '../lib/json.ts'
 import { type Address, isAddress } from '../protocol/address.ts'
-import { type Approval, type SignedApproval, approvalData } from '../protocol/members/approval.ts'
 import { isHash, toHex } from '../protocol/hex.ts'
 import { type NetworkChange, type VersionId, isMemberName, versionId } from '../protocol/members/network-version.ts'
 import type { Curve } from '../protocol/signature.ts'
@@ -16,8 +15,16 @@ import {
   readVersion,
   signedVersionJson,
 } from '../protocol/members/version-json.ts'
+import {
+  ITEMS_LIMIT,
+  approvalJson,
+  certificateJson,
+  proposedVersionJson,
+  readApprovals,
+  readCertificates,
+} from './approval-json.ts'
+import type { PendingVersion } from './attempt-pool.ts'
 import { type SignedJoinRequest, joinRequestData } from './join-requests.ts'
-import type { PendingVersion } from './network-agreement.ts'
 import { type ProposedVersion, NextVersion } from './next-version.ts'
 
 export const MEMBERS_PROTOCOL = {
@@ -25,9 +32,6 @@ export const MEMBERS_PROTOCOL = {
   requestLimit: 1_048_576,
   responseLimit: 16_777_216,
 } as const
-
-/** Items of each kind in a message. */
-const ITEMS_LIMIT = 256
 
 /** What two nodes tell each other of the members of their network. */
 export interface MembersMessage {
@@ -51,10 +55,8 @@ export function encodeMembers({ network, sender, newest, versions, pending, requ
     versions: versions.map(signedVersionJson),
     changes: pending.changes,
     approvals: pending.approvals.map(approvalJson),
-    proposed: pending.proposed.map((proposed) => ({
-      ...signedVersionJson(proposed),
-      approvals: proposed.approvals.map(approvalJson),
-    })),
+    proposed: pending.proposed.map(proposedVersionJson),
+    certificates: pending.certificates?.map(certificateJson),
     requests: requests.map(({ signer, signature, ...request }) => ({
       ...request,
       signer,
@@ -90,6 +92,7 @@ export function decodeMembers(curve: Curve, bytes: Uint8Array, wanted: WantedMem
   const sender = json['sender'] as Address | null | undefined
   if (sender !== undefined && sender !== null && !isAddress(sender)) throw new Error('sender is no address')
   const { versions, next } = readOfferedVersions(curve, versionsIn(json), wanted)
+  const electorate = { network, electors: next.electors, parentId: next.parentId }
   return {
     network,
     sender,
@@ -97,15 +100,16 @@ export function decodeMembers(curve: Curve, bytes: Uint8Array, wanted: WantedMem
     versions,
     pending: {
       changes: readObjects(json['changes'], ITEMS_LIMIT).map((change): NetworkChange => valid(readChange(change))),
-      approvals: readApprovals(curve, json, { network, next }),
+      approvals: readApprovals(curve, json['approvals'], electorate),
       proposed: readObjects(json['proposed'], ITEMS_LIMIT)
         .filter(isVersion)
         .filter(({ version }) => version.parent === next.parentId)
         .map((proposed): ProposedVersion => {
           const { id, version, signatures } = readDecidedVersion(curve, proposed, next)
           if (signatures.size === 0) throw new Error('nobody who decides has signed a proposed version')
-          return { id, version, signatures, approvals: readApprovals(curve, proposed, { network, next }) }
+          return { id, version, signatures, approvals: readApprovals(curve, proposed['approvals'], electorate) }
         }),
+      certificates: readCertificates(curve, json['certificates'] ?? [], electorate),
     },
     requests: readObjects(json['requests'], ITEMS_LIMIT).flatMap((request) =>
       budget.hasTime() ? [budget.spend(() => readJoinRequest(curve, request, network))] : [],
@@ -136,31 +140,6 @@ function parse(bytes: Uint8Array, network: string): Json {
   // Before anything is verified, since signatures of another network are about something else.
   if (json['network'] !== network) throw new Error('it is about another network')
   return json
-}
-
-function approvalJson({ approval, signer, signature }: SignedApproval): Json {
-  const { network: _network, ...rest } = approval
-  return { ...rest, signer, signature: toHex(signature) }
-}
-
-/** The approvals in a message, or of a proposed version, that can count here. */
-function readApprovals(
-  curve: Curve,
-  json: Json,
-  { network, next }: Pick<WantedMembers, 'network' | 'next'>,
-): readonly SignedApproval[] {
-  const ofNext = readObjects(json['approvals'], ITEMS_LIMIT).filter(({ parent }) => parent === next.parentId)
-  const bySigner = new Map(ofNext.map((approval) => [approval['signer'], approval]))
-  return next.electors.flatMap((elector) => {
-    const item = bySigner.get(elector)
-    if (item === undefined) return []
-    const { parent, number, leader, change, signedNumber, signedChange } = item as unknown as Approval
-    const areValid =
-      [parent, change, signedChange].every(isHash) && [number, signedNumber].every(isCount) && isAddress(leader)
-    if (!areValid) throw new Error('an approval is malformed')
-    const approval = { network, parent, number, leader, change, signedNumber, signedChange }
-    return { approval, ...valid(readSignature(curve, approvalData(approval).digest, item)) }
-  })
 }
 
 function readJoinRequest(curve: Curve, json: Json, network: string): SignedJoinRequest {

@@ -15,6 +15,7 @@ import type { JoinRequest } from './join-requests.ts'
 import type { NetworkAgreement } from './network-agreement.ts'
 import { isBlocked } from './next-version.ts'
 import type { SavedNetwork } from './saved-network.ts'
+import { getSignatureClaims } from './signed-changes.ts'
 
 /** The members of a network and what they decide on, as one node knows it. Names are text that others chose. */
 export interface Membership {
@@ -56,8 +57,10 @@ export interface PendingChange {
   readonly change: NetworkChange
   /** In the order of {@link Membership.electors}. */
   readonly approvedBy: readonly Address[]
-  /** Members may have made it already: no other change is possible before it is approved. */
+  /** Whether it may be complete without this node knowing, so that other changes may have to wait until it is made. */
   readonly comesFirst: boolean
+  /** The members that report having signed it. Without `comesFirst`, that is only their word. Missing up to release 0.5. */
+  readonly claimedBy?: readonly Address[]
   /** Who has signed the version that makes it, in the latest attempt. */
   readonly signedBy?: readonly Address[]
 }
@@ -116,7 +119,7 @@ export function describeMembership(
 
 /** What members have proposed. */
 export function pendingChanges(agreement: NetworkAgreement): readonly PendingChange[] {
-  const { pending, next, decisions, repeatedChange } = agreement
+  const { pending, next, decisions } = agreement
   const latestFirst = pending.proposed.toSorted((a, b) => b.version.number - a.version.number)
   // The founder may have named other members before.
   const [latest] = latestFirst.map(({ version }) => changeOf(version))
@@ -130,6 +133,9 @@ export function pendingChanges(agreement: NetworkAgreement): readonly PendingCha
     const approvedBy = next.electors.filter((elector) => approvals.some(({ signer }) => signer === elector))
     const proposed = latestFirst.find(({ version }) => changeIdOf(version) === id)
     const signedBy = [...(proposed?.signatures.keys() ?? [])]
-    return { id, change, approvedBy, comesFirst: repeatedChange === id, signedBy }
+    const { comesFirst, claimedBy } = getSignatureClaims(agreement, id)
+    const isAbandoned = approvedBy.length === 0 && claimedBy.length === 0 && change !== decisions.change
+    if (isAbandoned && next.founder === undefined) return []
+    return { id, change, approvedBy, comesFirst, claimedBy, signedBy }
   })
 }

@@ -13,10 +13,11 @@ import type { Secp256k1 } from '../protocol/signature.ts'
 import { createSignerSet } from '../protocol/signer-set.ts'
 import { type VersionChain, chainFault } from '../protocol/members/version-chain.ts'
 import { readChain, signedVersionJson } from '../protocol/members/version-json.ts'
+import { certificateJson, readCertificates } from './approval-json.ts'
 import type { DismissedRequests } from './join-requests.ts'
 import { addAddresses } from './known-addresses.ts'
 import { type OwnDecisions, NO_DECISIONS } from './network-agreement.ts'
-import type { NetworkOrigin } from './next-version.ts'
+import { type NetworkOrigin, NextVersion } from './next-version.ts'
 
 /** What a node knows of a network that is described by signed versions. */
 export interface SavedNetwork extends NetworkOrigin {
@@ -55,7 +56,15 @@ export async function readNetwork(curve: Secp256k1, dataDir: string): Promise<Sa
     // What this node wrote itself; signatures are verified again, since others may have written to the disk.
     const { versions, networkKey, ...saved } = JSON.parse(text)
     const chain = valid(readChain(curve, versions))
-    return { ...saved, chain, networkKey: networkKey === undefined ? undefined : fromHex(networkKey) }
+    const { electors } = new NextVersion(saved, chain)
+    const { certificates } = saved.decisions
+    const decisions = {
+      ...saved.decisions,
+      ...(certificates && {
+        certificates: readCertificates(curve, certificates, { network: saved.network, electors }),
+      }),
+    }
+    return { ...saved, chain, decisions, networkKey: networkKey === undefined ? undefined : fromHex(networkKey) }
   } catch (error) {
     const place = `${file} is damaged (${messageOf(error)})`
     const expected = 'no such file: remove it, and join the network again by an invitation'
@@ -65,7 +74,13 @@ export async function readNetwork(curve: Secp256k1, dataDir: string): Promise<Sa
 
 /** Whole or not at all, and on the disk when this resolves. Only the owner can read it: it may have the network key. */
 export async function writeNetwork(dataDir: string, { chain, networkKey, ...rest }: SavedNetwork): Promise<void> {
-  const json = { ...rest, networkKey: networkKey && toHex(networkKey), versions: chain.map(signedVersionJson) }
+  const decisions = { ...rest.decisions, certificates: rest.decisions.certificates?.map(certificateJson) }
+  const json = {
+    ...rest,
+    decisions,
+    networkKey: networkKey && toHex(networkKey),
+    versions: chain.map(signedVersionJson),
+  }
   await writeWhole(networkFileIn(dataDir), `${JSON.stringify(json, undefined, 2)}\n`, { mode: 0o600 })
 }
 
@@ -119,7 +134,11 @@ export async function findNetwork({ config, curve, own, entry }: FindOptions): P
   if (invitation !== undefined) return acceptInvitation(invitation, name)
   if (constants.signers.open) return undefined
   // Until there is a version, the variables can change; what was signed remains.
-  return { ...configuredNetwork(constants, networkKey), ...(saved && { decisions: saved.decisions }) }
+  const network = configuredNetwork(constants, networkKey)
+  if (saved === undefined) return network
+  // Certificates contain signatures for the old name, which would not verify under the new one.
+  const isRenamed = saved.network !== network.network
+  return { ...network, decisions: isRenamed ? { ...saved.decisions, certificates: undefined } : saved.decisions }
 }
 
 /** Whether an invitation can be to this network. Of a version that is not known here, only peers can tell. */

@@ -25,7 +25,7 @@ const EMPTY: MembersMessage = {
   network,
   newest: null,
   versions: [],
-  pending: { changes: [], approvals: [], proposed: [] },
+  pending: { changes: [], approvals: [], proposed: [], certificates: [] },
   requests: [],
 }
 
@@ -110,6 +110,7 @@ describe('of a message about members', () => {
       changes: [],
       approvals: approvals.slice(0, 1),
       proposed: [{ ...proposed, approvals: approvals.slice(0, 1) }],
+      certificates: [],
     })
     assert.deepEqual(read({ pending }).pending, EMPTY.pending)
   })

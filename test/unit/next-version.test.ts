@@ -57,6 +57,7 @@ test('a version may be signed once enough members have approved exactly what it 
     'one in the attempt of another member': lastApproves({ leader: bob.address }),
     'no signature of its leader': signVersion(proposed.version, [bob]),
     'a change of what members cannot change': signVersion({ ...proposed.version, interval: 1_000 }, [alice]),
+    'a first round that is not after its parent': signVersion({ ...proposed.version, firstRound: 0 as Round }, [alice]),
     'another version before it': signVersion({ ...proposed.version, parent: OTHER }, [alice]),
   }
   for (const [name, changed] of Object.entries(wrong)) assert.equal(permits(changed), false, name)
@@ -67,7 +68,24 @@ test('a change that may have been signed in an earlier attempt has to be repeate
   for (const [signed, expected] of [
     [[{}, {}, { ...other, signedNumber: 4 }], false],
     [[{}, {}, { ...same, signedNumber: 4 }], true],
-    [[{}, { ...other, signedNumber: 3 }, { ...same, signedNumber: 4 }], true],
+    [[{}, { ...other, signedNumber: 3 }, { ...same, signedNumber: 4 }], false],
+    [
+      [
+        { ...same, signedNumber: 4 },
+        { ...other, signedNumber: 3 },
+        { ...same, signedNumber: 4 },
+      ],
+      true,
+    ],
+    [
+      [
+        { ...same, signedNumber: 2 },
+        { ...other, signedNumber: 3 },
+        { ...same, signedNumber: 4 },
+      ],
+      false,
+    ],
+    [[{}, {}, {}, { ...other, signedNumber: 4 }], true],
     [[{}, { ...other, signedNumber: 4 }, { ...same, signedNumber: 4 }], false],
     [[{}, { ...other, signedNumber: 4 }, { ...same, signedNumber: 3 }], false],
     [[{}, {}, { ...other, signedNumber: 3 }, { ...other, signedNumber: 4 }], false],
@@ -80,6 +98,16 @@ test('a change that may have been signed in an earlier attempt has to be repeate
     [founding.areEnough([approve(alice)]), founding.areEnough([approve(bob)]), founding.areEnough([])],
     [true, false, false],
   )
+})
+
+test('members that have signed the version are witnesses that an earlier one was abandoned', () => {
+  const approvals = [
+    approve(alice, { signedNumber: 3, signedChange: OTHER }),
+    approve(bob, { signedNumber: 4, signedChange: changeId(CHANGE) }),
+    approve(carol),
+  ]
+  assert.equal(afterFirst.areEnough(approvals, [bob.address]), false, 'each witness counts once')
+  assert.equal(afterFirst.areEnough(approvals, [alice.address]), true)
 })
 
 test('a version begins after two whole rounds, the first one of a founder in the next round', () => {

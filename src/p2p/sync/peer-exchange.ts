@@ -1,6 +1,6 @@
 import type { Components } from '../../lib/components.ts'
 import { ScheduledTask } from '../../lib/scheduled-task.ts'
-import { TokenBuckets } from '../../lib/token-bucket.ts'
+import { TokenBucket, TokenBuckets } from '../../lib/token-bucket.ts'
 import type { RequestStreams } from './request-streams.ts'
 
 /** News are passed on after this time, together, milliseconds. */
@@ -10,6 +10,11 @@ const REPEAT_MS = 300_000
 const TIMEOUT_MS = 10_000
 /** Requests of a peer that this node verifies; a long one counts once for each MiB. */
 const MESSAGES = { capacity: 60, refillPerSecond: 2, limit: 512 }
+/**
+ * How often this node tells its peers about news. Each time takes up to two requests, so it stays within their {@link MESSAGES}.
+ * Otherwise a peer that keeps producing news could make honest nodes drop each other's requests.
+ */
+const BROADCASTS = { capacity: 25, refillPerSecond: 1 }
 
 type ExchangeComponents = Pick<Components, 'clock' | 'random' | 'logger'>
 
@@ -32,6 +37,7 @@ export class PeerExchange<Message, Sent = Message> {
   readonly #components: ExchangeComponents
   readonly #options: ExchangeOptions<Message, Sent>
   readonly #messages = new TokenBuckets<string>(MESSAGES)
+  readonly #broadcasts: TokenBucket
   readonly #stopping = new AbortController()
   readonly #sending: ScheduledTask
   readonly #repeating: ScheduledTask
@@ -40,7 +46,9 @@ export class PeerExchange<Message, Sent = Message> {
   constructor(components: ExchangeComponents, options: ExchangeOptions<Message, Sent>) {
     this.#components = components
     this.#options = options
+    this.#broadcasts = new TokenBucket(BROADCASTS, components.clock.now().monoMs)
     this.#sending = new ScheduledTask(components, () => {
+      this.#broadcasts.charge(1, components.clock.now().monoMs)
       for (const peerId of this.peers()) void this.#exchange(peerId)
     })
     this.#repeating = new ScheduledTask(components, () => {
@@ -68,7 +76,8 @@ export class PeerExchange<Message, Sent = Message> {
 
   /** Tells all peers what is new here. */
   sendSoon(): void {
-    if (!this.#stopping.signal.aborted) this.#sending.runWithin(GATHER_MS)
+    if (this.#stopping.signal.aborted) return
+    this.#sending.runWithin(Math.max(GATHER_MS, this.#broadcasts.debtMs(this.#components.clock.now().monoMs)))
   }
 
   stop(): void {
