@@ -1,13 +1,13 @@
 import type { Random } from '../src/lib/clock.ts'
 import type { Address } from '../src/protocol/address.ts'
 import { changeId, changeIdOf, changeOf } from '../src/protocol/members/network-version.ts'
-import type { Round } from '../src/protocol/statement.ts'
 import { electorsOf } from '../src/protocol/members/version-chain.ts'
 import {
   type AgreementMessage,
   type AgreementNode,
   DRAFT,
   approve,
+  createAddresses,
   exchangeAll,
   messageOf,
   openNode,
@@ -29,7 +29,7 @@ export interface FoundingRun {
  * @throws when there are two first versions, or none although everything works again
  */
 export function simulateFounding(random: Random, { steps = 300 } = {}): FoundingRun {
-  const addresses = Array.from({ length: 6 }, (_, index) => `0x${`${index + 1}`.repeat(40)}` as Address)
+  const addresses = createAddresses(6)
   const founder = addresses[0] as Address
   const nodes = addresses.map((own) =>
     openNode({ root: { kind: 'founder', founder }, own, draft: own === founder ? DRAFT : undefined }),
@@ -38,7 +38,7 @@ export function simulateFounding(random: Random, { steps = 300 } = {}): Founding
   const underWay: { readonly to: AgreementNode; readonly message: AgreementMessage }[] = []
   const first = new Set<string>()
   const late = new Set<string>()
-  let round = 100 as Round
+  let nowMs = 100 * DRAFT.interval
 
   const name = (others: readonly Address[]): void => {
     const members = [founder, ...others].map((signer) => ({ signer, name: '' }))
@@ -61,24 +61,24 @@ export function simulateFounding(random: Random, { steps = 300 } = {}): Founding
     else if (chance < 0.85) {
       // In any order, and some of them never.
       const [delivered] = underWay.splice(drawWhole(random, 0, underWay.length), 1)
-      if (delivered !== undefined) receive(delivered.to, delivered.message)
-      if (delivered !== undefined) work(delivered.to, round)
+      if (delivered !== undefined) receive(delivered.to, delivered.message, nowMs)
+      if (delivered !== undefined) work(delivered.to, nowMs)
     } else if (chance < 0.88) restart(node)
-    else if (chance < 0.92) round = (round + 1) as Round
-    else if (chance < 0.95) founding.agreement.retry(round)
+    else if (chance < 0.92) nowMs += DRAFT.interval
+    else if (chance < 0.95) founding.agreement.retry(nowMs)
     else name(drawSome(random, addresses.slice(1), drawWhole(random, 1, 5)))
-    work(node, round, () => random() < 0.02)
+    work(node, nowMs, () => random() < 0.02)
     for (const each of nodes) check(each)
   }
 
   name(addresses.slice(1))
   for (let turn = 0; nodes.some(({ disk }) => disk.chain.length === 0); turn++) {
     if (turn > 10) throw new Error('there is no first version although everything works')
-    founding.agreement.retry(round)
-    work(founding, round)
-    exchangeAll(nodes, round)
+    founding.agreement.retry(nowMs)
+    work(founding, nowMs)
+    exchangeAll(nodes, nowMs)
     for (const node of nodes) check(node)
-    round = (round + 1) as Round
+    nowMs += DRAFT.interval
   }
   return { late: late.size }
 }

@@ -4,9 +4,13 @@ import process from 'node:process'
 import { createProgressBar } from '../src/cli/progress-bar.ts'
 import { hasColours } from '../src/cli/terminal.ts'
 import { runCommand } from './command.ts'
+import { runMembersCommand } from './members-command.ts'
 import { WorkerPool } from './worker-pool.ts'
 
-process.exitCode = await runCommand(
+const args = process.argv.slice(2)
+const isMembers = args[0] === 'members'
+
+process.exitCode = await (isMembers ? runMembersCommand : runCommand)(
   {
     write: (text) => process.stdout.write(text),
     writeError: (text) => process.stderr.write(text),
@@ -17,5 +21,5 @@ process.exitCode = await runCommand(
     cores: availableParallelism(),
     openWorkers: (count) => new WorkerPool(count),
   },
-  process.argv.slice(2),
+  isMembers ? args.slice(1) : args,
 )
