@@ -36,7 +36,7 @@ export const MEMBERS_PROTOCOL = {
 /** What two nodes tell each other of the members of their network. */
 export interface MembersMessage {
   readonly network: string
-  /** The signer of the sender, as it says; null: it has none. Undefined in messages of 5586858 and before. */
+  /** The signer that the sender claims to be, or null if it has none. Release 0.2 doesn't send this field. */
   readonly sender?: Address | null | undefined
   /** The newest version that the sender has. */
   readonly newest: VersionId | null
