@@ -64,8 +64,8 @@ it('the README starts a bootstrap node and three signers, and its queries return
     async () => (await query(url, selectCurrentPrice).catch(ignoreMissingView)).length === 1,
     'it has a price',
   )
-  const [row] = await query(url, selectRows)
-  assert.equal(row?.['signer_count'], 3)
+  const [row] = await query<{ signer_count: number }>(url, selectRows)
+  assert.equal(row?.signer_count, 3)
 
   const prices = runInShell(listPrices)
   assert.equal(await prices.ended, 0)
