@@ -110,7 +110,7 @@ function members(schema: JsonSchema, { isOpen = false }: { readonly isOpen?: boo
     const inner = members(each)
     const row = memberRow(name, each, resolve(each).description)
     if (inner.text === '') return row
-    const summary = html`<summary>Members of <code>${name}</code></summary>`
+    const summary = html`<summary>Fields of <code>${name}</code></summary>`
     return html`${row}
       <tr>
         <td colspan="3">
