@@ -17,6 +17,15 @@ export function documents(): string[] {
   return [...top, ...below.map((name) => `docs/${name.replaceAll('\\', '/')}`)]
 }
 
+/** The link targets of a document within this repository. Links in code are ignored. */
+export function linksOf(text: string): string[] {
+  const prose = text.replaceAll(/```[\s\S]*?```/g, '').replaceAll(/`[^`\n]*`/g, '')
+  const links = [...prose.matchAll(/\]\(([^)\s]+)\)|<(?:img|source) [^>]*src(?:set)?="([^"]+)"/g)].map(
+    ([, link, image]) => link ?? image ?? '',
+  )
+  return links.filter((link) => !/^[a-z]+:/.test(link))
+}
+
 /** A document of this repository. Its tables and code blocks are found by the text before them. */
 export class Document {
   readonly text: string

@@ -2,16 +2,7 @@ import assert from 'node:assert/strict'
 import { existsSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { describe, it } from 'node:test'
-import { ROOT, documents, textOf } from '../helpers/documents.ts'
-
-/** The link targets of a document within this repository. Links in code are ignored. */
-function linksOf(text: string): string[] {
-  const prose = text.replaceAll(/```[\s\S]*?```/g, '').replaceAll(/`[^`\n]*`/g, '')
-  const links = [...prose.matchAll(/\]\(([^)\s]+)\)|<img [^>]*src="([^"]+)"/g)].map(
-    ([, link, image]) => link ?? image ?? '',
-  )
-  return links.filter((link) => !/^[a-z]+:/.test(link))
-}
+import { ROOT, documents, linksOf, textOf } from '../helpers/documents.ts'
 
 /** The anchors that GitHub generates for headings. */
 function anchorsOf(text: string): Set<string> {
