@@ -1,3 +1,4 @@
+import { LEFT_OUT_REASONS } from '../core/consensus/honest-range.ts'
 import { Schema, boolean, count, hash, matching, object, oneOf, record, ref, string, text } from './json-schema.ts'
 import {
   PRICE_SCHEMAS,
@@ -18,6 +19,9 @@ import {
 const peerId = text('A libp2p peer id')
 const sentence = text('A human-readable message')
 const reason = text('A short, machine-readable code')
+const leftOut = oneOf(...LEFT_OUT_REASONS).optional(
+  "Present if the statement has no quorum for a normal reason, in a round that has a price: it is at the edge of the round's proposals, or it is late",
+)
 const signerEntry = matching('^0x[0-9a-f]{40}(@[0-9]*-[0-9]*)?$')
 const minimum = count('The number of signatures needed for a quorum')
 const maximum = count('The number of signatures after which a statement accepts no more')
@@ -65,6 +69,7 @@ const Statement = object('A statement that has not been written to the database 
   maximum: count('The number of signatures after which the statement accepts no more'),
   quietEndsInMs: milliseconds('The time until the row is written, if no more signatures arrive').orNull(),
   closesInMs: milliseconds('The time until signatures are no longer accepted').orNull(),
+  leftOut,
   ...whileProvisional,
 })
 const Story = object('An explanation of why a statement was or was not committed', {
@@ -73,6 +78,7 @@ const Story = object('An explanation of why a statement was or was not committed
   sentences: sentence.list('What this node knows about the statement, as human-readable messages'),
   missing: ref('Refusal', Refusal).list('The signers that have not signed it, and why'),
   wouldPass: string.orNull('What the statement would need to reach a quorum'),
+  leftOut,
   statement: object({
     ...proposal,
     signers: address.list(),

@@ -6,7 +6,7 @@ type Story = ApiJson<'Story'>
 type Pending = ApiJson<'Statement'>
 
 /** A statement as the API explains or lists it. */
-interface Line extends Pick<Story, 'id' | 'phase' | 'statement'>, Partial<Pick<Pending, 'quietEndsInMs'>> {
+interface Line extends Pick<Story, 'id' | 'phase' | 'statement' | 'leftOut'>, Partial<Pick<Pending, 'quietEndsInMs'>> {
   /** Who has not signed, and why if that is known. */
   readonly missing: readonly { readonly signer: string; readonly reason?: string | undefined }[]
 }
@@ -19,10 +19,10 @@ export function statementTable(rows: readonly Line[], { width, paint }: Layout):
     { heading: 'price', align: 'right', cell: ({ statement }) => statement?.price },
     { heading: 'round', align: 'right', spare: 2, cell: ({ statement }) => statement?.round },
     { heading: 'proposer', cell: ({ statement }) => statement && firstDigits(statement.proposer) },
-    { heading: 'signed', cell: ({ statement }) => statement && signedCell(statement, paint) },
-    { heading: 'state', cell: (row) => ({ text: stateText(row), paint: phasePaint(paint, row.phase) }) },
+    { heading: 'signed', cell: (row) => signedCell(row, paint) },
+    { heading: 'state', cell: (row) => ({ text: stateText(row), paint: statePaint(paint, row) }) },
     { heading: 'by', spare: 1, cell: ({ statement }) => statement?.signers.map(firstDigits).join(' ') },
-    { heading: 'missing', cell: ({ missing }) => ({ text: missing.map(missingText).join(', '), paint: paint.yellow }) },
+    { heading: 'missing', cell: (row) => missingCell(row, paint) },
   ]
   return layOutTable(columns, { rows, width, paint }).lines
 }
@@ -51,23 +51,37 @@ const COLOURS: Readonly<Partial<Record<Story['phase'], 'green' | 'yellow' | 'red
   expired: 'red',
 }
 
-/** The colour of a phase; none for one that only later versions have. */
-export function phasePaint(paint: Paint, phase: Story['phase']): (text: string) => string {
-  const colour = COLOURS[phase]
+/** The colour of a statement's state. Being left out is normal and has none, nor do phases that only later versions know. */
+export function statePaint(
+  paint: Paint,
+  { phase, leftOut }: Pick<Line, 'phase' | 'leftOut'>,
+): (text: string) => string {
+  const colour = leftOut === undefined ? COLOURS[phase] : undefined
   return colour === undefined ? String : paint[colour]
 }
 
-function signedCell({ signers, minimum = 0 }: NonNullable<Line['statement']>, paint: Paint): Cell {
-  return signers.length < minimum
-    ? { text: `${signers.length} of ${minimum}`, paint: paint.yellow }
-    : { text: `${signers.length}`, paint: paint.green }
+function signedCell({ statement, leftOut }: Line, paint: Paint): Cell {
+  if (statement === undefined) return undefined
+  const { signers, minimum = 0 } = statement
+  if (signers.length >= minimum) return { text: `${signers.length}`, paint: paint.green }
+  return { text: `${signers.length} of ${minimum}`, paint: leftOut === undefined ? paint.yellow : String }
+}
+
+/** Nobody is expected to sign a statement that was left out. */
+function missingCell({ missing, leftOut }: Line, paint: Paint): Cell {
+  return { text: leftOut === undefined ? missing.map(missingText).join(', ') : '', paint: paint.yellow }
 }
 
 function missingText({ signer, reason }: Line['missing'][number]): string {
   return `${firstDigits(signer)}${reason ? ` (${reason})` : ''}`
 }
 
-function stateText({ phase, quietEndsInMs = null }: Line): string {
+export function stateText({
+  phase,
+  leftOut,
+  quietEndsInMs = null,
+}: Pick<Line, 'phase' | 'leftOut' | 'quietEndsInMs'>): string {
+  if (leftOut !== undefined) return `left out (${leftOut})`
   if (quietEndsInMs === null) return phase
   return quietEndsInMs > 0 ? `row in ${Math.ceil(quietEndsInMs / 1_000)} s` : 'row is due'
 }

@@ -4,7 +4,7 @@ import { printable } from '../lib/text.ts'
 import { EXIT } from '../node/process.ts'
 import { type NodeFlags, STATEMENT_HELP, onlyLatest, parsePair, parseStatementName, withNodeFlags } from './flags.ts'
 import { type NodeApi, findNode } from './node-api.ts'
-import { phasePaint, statementTable } from './statement-table.ts'
+import { statePaint, stateText, statementTable } from './statement-table.ts'
 import { type JsonFlag, type Layout, layoutOf, printResult, wrapToWidth } from './terminal.ts'
 
 export const HELP = `
@@ -51,14 +51,14 @@ async function latestId(node: NodeApi, pair: string | undefined): Promise<string
   return onlyLatest(latest, (price) => `--pair ${price.pair}`).id
 }
 
-export function explanationLines(
-  { id, phase, sentences, missing, wouldPass }: ApiJson<'Story'>,
-  { paint, width }: Layout,
-): readonly string[] {
+export function explanationLines(story: ApiJson<'Story'>, { paint, width }: Layout): readonly string[] {
+  const { id, sentences, wouldPass, leftOut } = story
+  // Nobody is expected to sign a statement that was left out.
+  const missing = leftOut === undefined ? story.missing : []
   const wrap = (text: string, indent: string): readonly string[] =>
     wrapToWidth(`${indent}${printable(text)}`, { width, indent })
   return [
-    `${paint.bold(printable(id))}: ${phasePaint(paint, phase)(printable(phase))}`,
+    `${paint.bold(printable(id))}: ${statePaint(paint, story)(printable(stateText(story)))}`,
     ...sentences.flatMap((sentence) => wrap(sentence, '  ')),
     ...(missing.length === 0 ? [] : ['  Missing:', ...missing.flatMap(({ sentence }) => wrap(sentence, '    '))]),
     ...(wouldPass === null ? [] : wrap(`What would make it pass: ${wouldPass}`, '  ')),

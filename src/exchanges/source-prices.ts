@@ -1,6 +1,6 @@
 import type { PoolReader } from '../chain/pool-reader.ts'
 import { UNISWAP, uniswapFaults } from '../protocol/uniswap-v3.ts'
-import { deviates, formatDeviation } from '../core/consensus/co-signer.ts'
+import { deviates, formatDeviation } from '../core/consensus/deviation.ts'
 import type { Logger } from '../lib/logger.ts'
 import { memoize } from '../lib/memoize.ts'
 import { EXCHANGES, type Exchange, isExchange, namesInSource, signedSource } from './exchanges.ts'

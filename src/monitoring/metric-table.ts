@@ -37,7 +37,10 @@ export const METRICS: Readonly<Record<string, DeclaredMetric>> = {
 
   gp_statements_proposed_total: counter('Statements that this node proposed', 'pair'),
   gp_statements_co_signed_total: counter('Proposals from other signers that this node co-signed', 'pair'),
-  gp_statements_moved_total: counter('Phase transitions of statements, by the phase entered', 'to'),
+  gp_statements_moved_total: counter(
+    'Phase transitions of statements, by the phase entered. Proposals that were left out of a round also expire',
+    'to',
+  ),
   gp_statements: gauge('Statements currently in memory, by phase', 'phase'),
   gp_rounds_missed_total: counter('Rounds in which the price source gave this node no price', 'pair'),
   gp_observations_late_total: counter(
@@ -69,7 +72,7 @@ export const METRICS: Readonly<Record<string, DeclaredMetric>> = {
   ),
   gp_signatures_total: counter('Signatures on statements that were committed or expired, by signer', 'signer'),
   gp_signatures_missing_total: counter(
-    'Statements that were committed or expired without the signature of this signer',
+    'Statements that were committed or expired without the signature of this signer, except proposals that were left out of a round with a price',
     'signer',
   ),
   gp_late_signatures_total: counter(

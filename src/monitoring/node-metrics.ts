@@ -9,6 +9,7 @@ import { VERSION } from '../version.ts'
 import type { NodeView } from '../api/node-view.ts'
 import type { ApiJson } from '../api/schemas.ts'
 import type { MonitoredNode } from './monitored-node.ts'
+import { isEdgeRefusal } from './refusal-text.ts'
 import { isReachableSigner } from './reachability.ts'
 
 type Source = ApiJson<'Network'>['sources'][number]
@@ -109,10 +110,16 @@ export function measureStatements(
   }
   startCounters()
 
-  const countEnded = ({ statement, signatures }: HeldStatement): void => {
+  const countEnded = ({ statement, signatures, refusals, leftOut }: HeldStatement): void => {
     for (const address of signatures.keys()) counters.add('gp_signatures_total', { signer: address })
+    if (leftOut !== undefined) return
+    const { minimumSigners } = constants.at(statement.round)
     for (const address of signers.signersAt(statement.round)) {
-      if (!signatures.has(address)) counters.add('gp_signatures_missing_total', { signer: address })
+      // Nodes without the range check can give a quorum to a proposal that this signer was right to leave out.
+      const refusal = refusals.get(address)?.refusal
+      const isExcused =
+        signatures.size >= minimumSigners && refusal !== undefined && isEdgeRefusal(refusal, statement, constants)
+      if (!signatures.has(address) && !isExcused) counters.add('gp_signatures_missing_total', { signer: address })
     }
   }
   events.subscribe((activity) => {

@@ -1,5 +1,6 @@
-import { formatDeviation } from '../core/consensus/co-signer.ts'
+import { deviates, formatDeviation } from '../core/consensus/deviation.ts'
 import { enumerated } from '../lib/text.ts'
+import type { ConstantsByRound } from '../protocol/network.ts'
 import { formatPrice } from '../protocol/price.ts'
 import type { Refusal, RefusalReason } from '../protocol/refusal.ts'
 import type { PriceStatement } from '../protocol/statement.ts'
@@ -7,7 +8,7 @@ import type { PriceStatement } from '../protocol/statement.ts'
 /** What a signer did that refused a statement, to follow its name. */
 export const REFUSED: Readonly<Record<RefusalReason, string>> = {
   deviation: 'observed another price',
-  'outside-window': 'found it too old or too new by its clock',
+  'outside-window': 'found it too late for its round, or too old or too new by its clock',
   'feed-down': 'had no price of its own',
   'slot-signed': 'had signed another statement of the slot',
   'slot-contested': 'knew two statements of the slot',
@@ -16,11 +17,24 @@ export const REFUSED: Readonly<Record<RefusalReason, string>> = {
   disk: 'could not write to its disk',
 }
 
+/**
+ * Whether a signer refused a price only because it is at the edge of the round's proposals. That has no refusal reason of
+ * its own, which released nodes wouldn't know: it is a `deviation` from a local price that is within the allowed deviation.
+ */
+export function isEdgeRefusal({ ownPrice }: Refusal, statement: PriceStatement, constants: ConstantsByRound): boolean {
+  const { maxDeviation } = constants.at(statement.round)
+  return ownPrice !== undefined && !deviates(statement.price, { price: ownPrice, maxDeviation })
+}
+
 /** Why a signer refused a statement, to follow its name. */
-export function refusalText({ reason, ownPrice }: Refusal, { price }: PriceStatement): string {
-  return ownPrice === undefined
-    ? REFUSED[reason]
-    : `observed ${formatPrice(ownPrice)} (deviation ${formatDeviation(price, ownPrice)})`
+export function refusalText(refusal: Refusal, statement: PriceStatement, constants: ConstantsByRound): string {
+  const { reason, ownPrice } = refusal
+  if (ownPrice === undefined) return REFUSED[reason]
+  const observed = `observed ${formatPrice(ownPrice)}`
+  if (isEdgeRefusal(refusal, statement, constants)) {
+    return `${observed} and found this price at the edge of the round's proposals`
+  }
+  return `${observed} (deviation ${formatDeviation(statement.price, ownPrice)})`
 }
 
 /** What signers did instead of signing, and who: `had no price of its own: 0x12…, 0x34…; no response: 0x56…`. */

@@ -1,5 +1,6 @@
 import type { RowAnswer } from '../api/node-view.ts'
 import type { ApiJson } from '../api/schemas.ts'
+import type { LeftOutReason } from '../core/consensus/honest-range.ts'
 import { collectWindowEnd } from '../core/consensus/timing.ts'
 import { asSentence, counted, utcText } from '../lib/text.ts'
 import { REFUSED, absencesText } from '../monitoring/refusal-text.ts'
@@ -21,9 +22,20 @@ interface Circumstances {
   readonly tableFault?: string | undefined
 }
 
+/** Why a proposal was left out of a round that has a price. Follows the words "was left out because". */
+const LEFT_OUT_CAUSES: Readonly<Record<LeftOutReason, string>> = {
+  edge: "its price is at the edge of the round's proposals, and no single signer may pull the price up or down",
+  late: 'it was observed after the other signers had already agreed on a price',
+}
+
+/** @param subject - the start of the sentence, for example `It` */
+export function explainLeftOut(subject: string, reason: LeftOutReason): string {
+  return `${subject} was left out because ${LEFT_OUT_CAUSES[reason]}. This is normal: the round has a price from other proposals.`
+}
+
 /** The sentences about a statement: what was proposed, who has signed it, and what became of it. */
 export function statementTexts(
-  { phase, statement }: Pick<Story, 'phase' | 'statement'>,
+  { phase, statement, leftOut }: Pick<Story, 'phase' | 'statement' | 'leftOut'>,
   constants: ConstantsByRound,
   { row, causes = [], quietEndsInMs = 0, tableFault }: Circumstances,
 ): readonly string[] {
@@ -43,11 +55,14 @@ export function statementTexts(
     parked: 'It has a quorum, and the database refuses its row for good: the log of this node has the reason.',
     expired: `It had no quorum when collecting ended, at ${endsAt}: it cannot reach one any more, and later rounds have prices of their own.`,
   }
+  const outcome: string[] = []
+  if (leftOut !== undefined) outcome.push(explainLeftOut('It', leftOut))
+  else if (phase !== 'committed' && phase !== 'unknown') outcome.push(outlook[phase])
   return [
     `${pair} at ${price}, proposed by ${nameOf(proposer)} in round ${round}, observed at ${utcText(Date.parse(observedTime))}.`,
     `${signers.length} ${signers.length === 1 ? 'signer has' : 'signers have'} signed${quorum}: ${signers.map(nameOf).join(', ')}.`,
     ...causes,
-    ...(phase === 'committed' || phase === 'unknown' ? [] : [outlook[phase]]),
+    ...outcome,
     ...rowTexts(phase, row),
   ]
 }

@@ -9,7 +9,7 @@ import { asSentence, counted, utcText } from '../lib/text.ts'
 import type { Address } from '../protocol/address.ts'
 import { signerText } from '../protocol/network.ts'
 import type { PriceStatement, Round } from '../protocol/statement.ts'
-import { failureText } from './explanation-text.ts'
+import { explainLeftOut, failureText } from './explanation-text.ts'
 import type { StatementExplanations, StatementExplanationsOptions } from './statement-explanation.ts'
 
 /** Rounds that can be explained. */
@@ -91,12 +91,19 @@ export class RoundExplanations {
       known: notes !== undefined || clock.now().wallMs < startMs || incomplete.length > 0 || statements.length > 0,
       sentences: [
         ...this.#describe(round, notes, statements.slice(0, remembered.length)),
+        ...statements.flatMap((story) => this.#describeLeftOut(story)),
         ...incomplete.map((pair) => `The database lacks prices of ${pair} that were signed in this round.`),
         inTable,
       ],
       statements,
       failures: clock.now().wallMs < endMs ? [] : this.#failures(round, statements, incomplete),
     }
+  }
+
+  #describeLeftOut({ statement, leftOut }: ApiJson<'Story'>): readonly string[] {
+    if (statement === undefined || leftOut === undefined) return []
+    const proposer = signerText(this.#options.constants, statement.proposer as Address)
+    return [explainLeftOut(`The proposal of ${statement.pair} at ${statement.price} by ${proposer}`, leftOut)]
   }
 
   /** Why pairs have no price. */
@@ -157,7 +164,8 @@ export class RoundExplanations {
 
 function countText(arrived: number, statements: Stories): string {
   if (arrived === 0) return 'No statement of it arrived: no node that this one can reach proposed a price.'
-  const counts = [...Map.groupBy(statements, ({ phase }) => phase)].map(([phase, those]) => `${those.length} ${phase}`)
+  const byState = Map.groupBy(statements, ({ phase, leftOut }) => (leftOut === undefined ? phase : 'left out'))
+  const counts = Array.from(byState, ([state, stories]) => `${stories.length} ${state}`)
   const forgotten = arrived - statements.length
   return `${counted(arrived, 'statement')} of it arrived: ${[...counts, ...(forgotten > 0 ? [`${forgotten} forgotten`] : [])].join(', ')}.`
 }

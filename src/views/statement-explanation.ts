@@ -27,7 +27,7 @@ const FINAL_PHASES: ReadonlySet<Phase> = new Set(['committed', 'disputed', 'park
 const UNEXPLAINED: ReadonlySet<string> = new Set(['silent', 'not-connected', 'never-heard'])
 
 /** What was known of a statement at some time. */
-interface Known extends Pick<Story, 'phase' | 'missing' | 'wouldPass'> {
+interface Known extends Pick<Story, 'phase' | 'missing' | 'wouldPass' | 'leftOut'> {
   readonly statement: NonNullable<Story['statement']>
   readonly quietEndsInMs: number | undefined
   readonly causes: readonly string[]
@@ -78,10 +78,10 @@ export class StatementExplanations {
   explain(id: StatementId, row: RowAnswer): Story {
     const { constants, node } = this.#options
     const known = this.#ended.get(id) ?? this.#describeHeld(id)
-    const { phase = 'unknown', statement, missing = [], wouldPass = null } = known ?? {}
+    const { phase = 'unknown', statement, missing = [], wouldPass = null, leftOut } = known ?? {}
     const fields =
       typeof row === 'string'
-        ? { id, phase, missing, wouldPass, ...(statement && { statement }) }
+        ? { id, phase, missing, wouldPass, ...(statement && { statement }), ...(leftOut && { leftOut }) }
         : {
             id,
             phase: row.excluded ? ('disputed' as const) : ('committed' as const),
@@ -109,17 +109,19 @@ export class StatementExplanations {
   }
 
   #describe(held: HeldStatement): Known {
-    const { statement, phase, quietEndsInMs } = held
+    const { statement, phase, quietEndsInMs, leftOut } = held
     const { constants, own, node } = this.#options
     const incompatible = node.incompatiblePeers()
     const missing = this.#missing(held, incompatible.length > 0)
-    const fault = phase === 'collecting' || phase === 'expired' ? node.reachFault() : undefined
+    const isMissingQuorum = (phase === 'collecting' || phase === 'expired') && leftOut === undefined
+    const fault = isMissingQuorum ? node.reachFault() : undefined
     const unlisted = missing.length - MISSING_LIMIT
     return {
       phase,
       statement: { ...proposalJson(held), minimum: constants.at(statement.round).minimumSigners },
       missing: missing.slice(0, MISSING_LIMIT),
-      wouldPass: phase === 'collecting' ? this.#neededText(held, missing.length) : null,
+      wouldPass: phase === 'collecting' && leftOut === undefined ? this.#neededText(held, missing.length) : null,
+      ...(leftOut && { leftOut }),
       quietEndsInMs,
       causes: [
         ...(fault === undefined ? [] : [asSentence(fault.reason)]),
@@ -189,6 +191,6 @@ export function refusalJson(
   statement: PriceStatement,
   constants: ConstantsByRound,
 ): ApiJson<'Refusal'> {
-  const sentence = `${signerText(constants, signer)} refused: it ${refusalText(refusal, statement)}.`
+  const sentence = `${signerText(constants, signer)} refused: it ${refusalText(refusal, statement, constants)}.`
   return { signer, reason: refusal.reason, sentence }
 }

@@ -1,4 +1,4 @@
-import type { OwnObservations } from '../../src/core/consensus/co-signer.ts'
+import type { OwnObservations } from '../../src/core/consensus/price-check.ts'
 import type { Engine } from '../../src/core/consensus/engine.ts'
 import { coSignTurn } from '../../src/core/consensus/timing.ts'
 import type { EngineDriver } from '../../src/core/engine-driver.ts'
@@ -65,6 +65,8 @@ export function createCoSigningNetwork({
     .map(({ key }) => key)
   const living = inTurn.slice(dead, inTurn.length - hasty)
   const proposed = attestFake(signed, proposer, ...inTurn.slice(inTurn.length - hasty))
+  const supporter = inTurn.at(-1) ?? proposer
+  const support = attestFake(statement({ proposer: supporter.address }), supporter)
   const rules = constants([proposer, ...others])
   const counts = { signatures: 0, refusals: 0, prices: 0 }
   const look =
@@ -107,6 +109,8 @@ export function createCoSigningNetwork({
         tell(node, ({ driver: other }) => other.handle({ kind: 'refused', refusal }), REFUSAL_DELAY_MS)
       },
     })
+    // It bypasses the driver, so that it supports the statement without being co-signed itself.
+    engine.handle({ kind: 'received', attestation: support, reemit: false }, clock.now())
     const node = { key, engine, driver }
     return node
   }

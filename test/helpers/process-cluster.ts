@@ -33,6 +33,8 @@ export interface ClusterPlan {
   readonly coinbase?: CoinbaseMock
   /** Further variables of all nodes. */
   readonly env?: Readonly<Record<string, string>>
+  /** Further variables of one node, by its index. They take precedence over all others. */
+  readonly envOf?: (number: number) => Readonly<Record<string, string>>
   /** The number of nodes that are started later. @default 0 */
   readonly late?: number
 }
@@ -95,6 +97,7 @@ export async function createProcessCluster(t: TestContext, plan: ClusterPlan): P
           GP_DATABASEURL: databaseUrl === undefined ? '' : onHost(databaseUrl, place.servicesHost),
           GP_PRICEURL: onHost(coinbase.url, place.servicesHost),
           ...plan.env,
+          ...plan.envOf?.(number),
         },
       },
     )

@@ -1,4 +1,5 @@
-import { CoSigner, ANSWER_DELAY_MS, type OwnObservations } from '../../src/core/consensus/co-signer.ts'
+import { CoSigner, ANSWER_DELAY_MS } from '../../src/core/consensus/co-signer.ts'
+import type { OwnObservations } from '../../src/core/consensus/price-check.ts'
 import { Engine } from '../../src/core/consensus/engine.ts'
 import type { Equivocation } from '../../src/core/consensus/equivocation.ts'
 import { PendingRows } from '../../src/core/consensus/pending-rows.ts'
@@ -33,7 +34,7 @@ export const attest = attestBy(curve)
 export function constants(signers: readonly TestSigner[]): NetworkConstants {
   const entries = signers.map(({ address }) => ({ address, fromRound: undefined, toRound: undefined }))
   const { network, pair, source } = statement()
-  return { ...RULES, network, pairs: [pair], source, maxDeviation: 10_000_000n, signers: createSignerSet(entries) }
+  return { ...RULES, network, pairs: [pair], source, signers: createSignerSet(entries) }
 }
 
 export interface DriverOptions {
@@ -44,6 +45,8 @@ export interface DriverOptions {
   readonly logger?: RecordingLogger
   /** @default the price of `sees` */
   readonly near?: OwnObservations['near']
+  /** @default finds nothing, immediately */
+  readonly lookAgain?: OwnObservations['lookAgain']
   readonly onPublished?: (attestation: Attestation | undefined, attempt: number) => void
   readonly onRefused?: (refusal: SignedRefusal) => void
 }
@@ -57,6 +60,7 @@ export function createDriver(
     clock = new ManualClock(),
     logger = new RecordingLogger(),
     near,
+    lookAgain = async () => undefined,
     onPublished,
     onRefused,
   }: DriverOptions = {},
@@ -100,7 +104,10 @@ export function createDriver(
       coSigner: new CoSigner(
         {
           signer,
-          observations: { near: near ?? (async (pair, { observedAtMs }) => ({ pair, price: own, observedAtMs })) },
+          observations: {
+            near: near ?? (async (pair, { observedAtMs }) => ({ pair, price: own, observedAtMs })),
+            lookAgain,
+          },
           clock,
           pool,
           expectedStatements: () => expected.statements,

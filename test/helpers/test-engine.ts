@@ -4,6 +4,7 @@ import type { PriceRow, WriteOutcome } from '../../src/core/consensus/price-rows
 import type { EngineRules, StatementRules } from '../../src/core/consensus/statement-state.ts'
 import type { Price } from '../../src/protocol/price.ts'
 import type { RefusalReason, SignedRefusal } from '../../src/protocol/refusal.ts'
+import { createSignerSet } from '../../src/protocol/signer-set.ts'
 import type { Attestation, StatementId } from '../../src/protocol/statement.ts'
 import { createKeyedHashCurve } from './keyed-hash-curve.ts'
 import { ManualClock } from './manual-clock.ts'
@@ -18,6 +19,8 @@ export const RULES: FixedRules = {
   quietPeriodMs: 30_000,
   minimumSigners: 3,
   maximumSigners: 16,
+  maxDeviation: 10_000_000n,
+  signers: createSignerSet([]),
   signersPerRound: Number.POSITIVE_INFINITY,
 }
 

@@ -123,7 +123,10 @@ const driver = new EngineDriver(
     coSigner: new CoSigner(
       {
         signer,
-        observations: { near: async (pair, { observedAtMs }) => ({ pair, price: price(`${run + 2}`), observedAtMs }) },
+        observations: {
+          near: async (pair, { observedAtMs }) => ({ pair, price: price(`${run + 2}`), observedAtMs }),
+          lookAgain: async () => undefined,
+        },
         clock,
         pool,
         expectedStatements: () => Number.POSITIVE_INFINITY,

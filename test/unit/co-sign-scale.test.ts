@@ -89,7 +89,10 @@ describe('co-signing of one statement', () => {
     assert.deepEqual(new Set(refusalsHeld(network)), new Set([maximumSigners]))
     assert.ok(network.counts.refusals <= 2 * maximumSigners, `${network.counts.refusals}`)
     await network.clock.advance(2 * RULES.intervalMs)
-    const warnings = network.logger.at('warn').filter((line) => line.startsWith('no quorum for'))
+    const proposer = network.proposed.statement.proposer.slice(0, 8)
+    const warnings = network.logger
+      .at('warn')
+      .filter((line) => line.startsWith(`no quorum for ETH-USD 3021.455 by ${proposer}`))
     assert.equal(warnings.length, 39)
     for (const line of warnings) assert.match(line, /1 of 3 signers; observed 2000 .*: .* and 12 more; /)
   })

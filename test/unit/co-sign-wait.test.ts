@@ -1,11 +1,8 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import {
-  type CoSignAnswer,
-  type CoSignOptions,
-  type OwnObservations,
-  coSign,
-} from '../../src/core/consensus/co-signer.ts'
+import { type CoSignAnswer, type CoSignOptions, coSign } from '../../src/core/consensus/co-signer.ts'
+import type { OwnObservations } from '../../src/core/consensus/price-check.ts'
+import { ProposalChanges } from '../../src/core/consensus/proposal-changes.ts'
 import { Signer } from '../../src/core/consensus/signer.ts'
 import { createLocalSigner } from '../../src/keys/typed-data-signer.ts'
 import { CO_SIGN_LONGEST_MS, CO_SIGN_WAIT_MS, coSignDelayMs } from '../../src/core/consensus/timing.ts'
@@ -66,6 +63,8 @@ function consider(
   clock.jumpWall(arrivesAfterMs)
   const received = attest(of, proposer)
   engine.receive(received)
+  // A second proposal of the same price puts the statement within the honest range.
+  engine.receive(attest({ ...of, proposer: own.address }, own))
   const startMs = clock.now().monoMs
   const requests: number[] = []
   const answers: { readonly atMs: number; readonly answer: CoSignAnswer | { readonly thrown: unknown } }[] = []
@@ -77,10 +76,11 @@ function consider(
       requests.push(clock.now().monoMs - startMs)
       return near(pair, about)
     },
+    lookAgain: async () => undefined,
   }
   const constants = { ...RULES, maxDeviation: 10n ** 7n, signers: closed }
   coSign(
-    { signer, observations, clock, pool: engine.engine.pool },
+    { signer, observations, clock, pool: engine.engine.pool, changes: new ProposalChanges(clock) },
     { id: received.id, statement: of, constants, ...options },
   ).then(note, (thrown: unknown) => note({ thrown }))
   return { engine, clock, history, requests, answers }

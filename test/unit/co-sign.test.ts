@@ -1,13 +1,9 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import {
-  type CoSignAnswer,
-  type CoSignOptions,
-  type Objection,
-  type OwnObservations,
-  coSign,
-  refusalFor,
-} from '../../src/core/consensus/co-signer.ts'
+import { type CoSignAnswer, type CoSignOptions, coSign } from '../../src/core/consensus/co-signer.ts'
+import { type Objection, refusalFor } from '../../src/core/consensus/objection.ts'
+import type { OwnObservations } from '../../src/core/consensus/price-check.ts'
+import { ProposalChanges } from '../../src/core/consensus/proposal-changes.ts'
 import { Signer } from '../../src/core/consensus/signer.ts'
 import { createLocalSigner } from '../../src/keys/typed-data-signer.ts'
 import type { Observation, Price } from '../../src/protocol/price.ts'
@@ -36,7 +32,10 @@ const POOL = {
   get: () => ({ isOpen: true, signatures: new Map() }),
   isContested: () => false,
   signersAround: () => [],
+  // A second proposal of the same price puts every statement within the honest range.
+  getProposals: (one: PriceStatement) => ({ all: [one, { ...one, proposer: bob.address }], withQuorum: [] }),
 }
+const lookAgain = async () => undefined
 
 interface PriceRequest {
   readonly pair: string
@@ -58,6 +57,7 @@ function createCoSigner(observe: OwnObservations['near'] = (pair) => Promise.res
   const constants: CoSignOptions['constants'] = {
     intervalMs: INTERVAL_MS,
     maxDeviation: ONE_PERCENT,
+    minimumSigners: 3,
     maximumSigners: 3,
     signers: createSignerSet([]),
   }
@@ -66,12 +66,13 @@ function createCoSigner(observe: OwnObservations['near'] = (pair) => Promise.res
       requests.push({ pair, ...options })
       return observe(pair, options)
     },
+    lookAgain,
   }
   let signatures: SignatureSet = new Map()
   let contested = false
   const decide = async (one: PriceStatement, others = constants): Promise<ReturnType<typeof reported>> => {
     const pool = { ...POOL, get: () => ({ isOpen: true, signatures }), isContested: () => contested }
-    const components = { signer, observations, clock, pool }
+    const components = { signer, observations, clock, pool, changes: new ProposalChanges(clock) }
     const answer = coSign(components, { id: digest(one), statement: one, constants: others })
     await clock.settle()
     await clock.advance(0)
@@ -206,9 +207,13 @@ describe('the published refusal', () => {
 
   it('contains the observed price for a deviation, and the signed statement for a signed slot', async () => {
     const { signer, clock, constants } = createCoSigner()
-    const observations = { near: (pair: string) => Promise.resolve(observation(pair)) }
+    const observations = { near: (pair: string) => Promise.resolve(observation(pair)), lookAgain }
+    const changes = new ProposalChanges(clock)
     const ask = async (one: PriceStatement) => {
-      const answer = coSign({ signer, observations, clock, pool: POOL }, { id: digest(one), statement: one, constants })
+      const answer = coSign(
+        { signer, observations, clock, changes, pool: POOL },
+        { id: digest(one), statement: one, constants },
+      )
       await clock.advance(0)
       const settled = await answer
       return 'objection' in settled ? refusalFor(settled.objection, about) : undefined
@@ -222,9 +227,9 @@ describe('the published refusal', () => {
 describe('a node refuses', () => {
   it('while its feed is down, with the error message of the feed', async () => {
     const { clock, signer, history, constants } = createCoSigner()
-    const observations = { near: () => Promise.resolve({ reason: 'api.coinbase.com does not answer' }) }
+    const observations = { near: () => Promise.resolve({ reason: 'api.coinbase.com does not answer' }), lookAgain }
     const answer = await coSign(
-      { signer, observations, clock, pool: POOL },
+      { signer, observations, clock, changes: new ProposalChanges(clock), pool: POOL },
       { id: digest(proposed), statement: proposed, constants },
     )
     assert.deepEqual(answer, { objection: { code: 'feed-down', message: 'api.coinbase.com does not answer' } })

@@ -12,6 +12,14 @@ const proposed = statement({ proposer: bob.address })
 const quorum = attest(proposed, bob, carol, dave)
 const SIGNERS = constants([alice, bob, carol, dave])
 
+/** Creates a driver that holds a second proposal, which puts `proposed` within the honest range and is not co-signed itself. */
+function createSupportedDriver() {
+  const node = createDriver(SIGNERS)
+  const attestation = attest(statement({ proposer: carol.address }), carol)
+  node.engine.handle({ kind: 'received', attestation, reemit: false }, node.clock.now())
+  return node
+}
+
 /** Creates a driver whose store already contains `quorum`, as after a restart. */
 function restart({ rules = SIGNERS, late = 0 }: { readonly rules?: NetworkConstants; readonly late?: number } = {}) {
   const store = new PendingRowsInMemory()
@@ -24,7 +32,7 @@ function restart({ rules = SIGNERS, late = 0 }: { readonly rules?: NetworkConsta
 
 describe('a statement with quorum', () => {
   it('is stored on disk before this node publishes the signature that completes the quorum and before its row is committed', async () => {
-    const { receive, clock, published, sent, onDisk, rows } = createDriver(SIGNERS)
+    const { receive, clock, published, sent, onDisk, rows } = createSupportedDriver()
     await receive(attest(proposed, bob, carol))
     assert.deepEqual(published, [quorum.id])
     assert.equal(sent[0]?.signatures.size, 3)
@@ -92,7 +100,7 @@ describe('a statement with quorum', () => {
   })
 
   it('is published and committed when writing to the disk fails, and the error is logged', async () => {
-    const { receive, clock, store, logger, published, rows } = createDriver(SIGNERS)
+    const { receive, clock, store, logger, published, rows } = createSupportedDriver()
     store.refuses = new Error('database or disk is full')
     await receive(attest(proposed, bob, carol))
     await clock.advance(QUIET_MS)
@@ -119,7 +127,7 @@ describe('a restarted driver', () => {
   }
 
   it('reports no missing quorum when the table has what it signed before', async () => {
-    const first = createDriver(SIGNERS)
+    const first = createSupportedDriver()
     await first.receive(attest(proposed, bob))
     for (const isInTable of [false, true]) {
       const second = createDriver(SIGNERS)
@@ -170,7 +178,7 @@ describe('a restarted driver', () => {
   })
 
   it('does not sign a conflicting statement, and republishes its signed statement with all signatures', async () => {
-    const first = createDriver(SIGNERS)
+    const first = createSupportedDriver()
     await first.receive(attest(proposed, bob, carol))
     await first.receive(attest(proposed, bob, dave))
     first.pendingRows.flush()

@@ -22,7 +22,7 @@ interface TestPublisher {
   fails: boolean
 }
 
-function createPublisher(): TestPublisher {
+function createPublisher(intervalMs = 600_000): TestPublisher {
   const clock = new ManualClock()
   const sent: WireRefusalMessage[] = []
   const { engine } = createTestInbox()
@@ -44,7 +44,7 @@ function createPublisher(): TestPublisher {
       counters,
       logger,
     },
-    { network: 'test-network' },
+    { network: 'test-network', intervalMs },
   )
   const work: TestPublisher = { publisher, clock, sent, counters, logger, fails: false }
   return work
@@ -59,6 +59,13 @@ const shape = ({ sent }: TestPublisher): { attempt: number; refusals: number }[]
   sent.map(({ attempt, refusals }) => ({ attempt, refusals: refusals.length }))
 
 describe('Refuser: publishing', () => {
+  it('waits only a quarter of a short round, so that refusals arrive while they still count', async () => {
+    const node = createPublisher(1_000)
+    for (const refusal of many(1)) node.publisher.publish(refusal)
+    await node.clock.advance(250)
+    assert.deepEqual(shape(node), [{ attempt: 0, refusals: 1 }])
+  })
+
   it('publishes refusals in batches after a delay of one second', async () => {
     const node = createPublisher()
     const refusals = many(REFUSALS_LIMIT + 1)

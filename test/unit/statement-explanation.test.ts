@@ -28,6 +28,7 @@ import {
   bob,
   carol,
   dave,
+  price,
   statement,
   testSigner,
 } from '../helpers/statements.ts'
@@ -170,7 +171,10 @@ describe('StatementExplanations and statement metrics', () => {
     assert.deepEqual(why(), then)
     assert.equal(then.missing.find(({ signer }) => signer === bob.address)?.reason, 'never-heard')
     const refused = then.missing.find(({ signer }) => signer === carol.address)
-    assert.equal(refused?.sentence, `${carol.address} refused: it found it too old or too new by its clock.`)
+    assert.equal(
+      refused?.sentence,
+      `${carol.address} refused: it found it too late for its round, or too old or too new by its clock.`,
+    )
     assert.match(then.sentences.join(' '), /cannot reach one /)
   })
 
@@ -414,5 +418,64 @@ describe('StatementExplanations and statement metrics', () => {
     handle({ kind: 'outcome', id, outcome: { kind: 'written' } })
     assert.match(why('no row').sentences.join(' '), /It was committed,.* deleted or changed\.$/)
     assert.match(why('unavailable').sentences.join(' '), /It was committed\. .*database/)
+  })
+})
+
+describe('a proposal without a quorum in a round that has a price', () => {
+  /** Alice proposes with these fields, after bob, carol and dave have agreed on 3021.455. */
+  async function createLeftOut(fields: Parameters<typeof statement>[0]) {
+    const node = createExplained(RULES, statement(fields))
+    const signers = [bob, carol, dave]
+    for (const { address } of signers) {
+      node.handle({
+        kind: 'received',
+        attestation: attest(statement({ proposer: address }), ...signers),
+        reemit: false,
+      })
+    }
+    await node.clock.advance(30_000)
+    node.receive(alice)
+    const expire = async () => {
+      await node.clock.advance(2 * INTERVAL_MS)
+      node.handle({ kind: 'tick' })
+    }
+    const countMissing = async () => {
+      const samples = (await node.metrics.text()).matchAll(/^gp_signatures_missing_total\{.*\} (\d+)$/gm)
+      return [...samples].reduce((sum, [, count]) => sum + Number(count), 0)
+    }
+    return { ...node, expire, countMissing }
+  }
+
+  for (const [reason, fields, cause] of [
+    ['edge', { price: price('3000') }, /left out because its price is at the edge .* This is normal/],
+    ['late', { observedAt: OBSERVED_AT + 30_000 }, /left out because it was observed after .* This is normal/],
+  ] as const) {
+    it(`is explained as normal, and counts against no signer: ${reason}`, async () => {
+      const { why, expire, countMissing } = await createLeftOut(fields)
+      const pending = why()
+      await expire()
+      for (const story of [pending, why()]) {
+        assert.deepEqual([story.leftOut, story.wouldPass], [reason, null])
+        assert.match(story.sentences.join(' '), cause)
+      }
+      assert.equal(await countMissing(), 0)
+    })
+  }
+
+  it('is not called normal if it is further from that price than the allowed deviation', async () => {
+    const { why, expire, countMissing } = await createLeftOut({ price: price('1') })
+    await expire()
+    assert.deepEqual([why().phase, why().leftOut, await countMissing()], ['expired', undefined, 4])
+  })
+
+  it('does not count against a signer that left it out while released nodes signed it', async () => {
+    const { handle, receive, why, countMissing } = await createLeftOut({ price: price('3000') })
+    const { id: edge } = why()
+    const refusal = refusalOf(edge as typeof id, { signer: dave, reason: 'deviation', ownPrice: price('3021.455') })
+    handle({ kind: 'refused', refusal })
+    receive(alice, bob, carol, testSigner(5))
+    handle({ kind: 'outcome', id: edge as typeof id, outcome: { kind: 'written' } })
+    assert.match(why().missing[0]?.sentence ?? '', /observed 3021\.455 and found this price at the edge/)
+    assert.equal(await countMissing(), 0)
   })
 })

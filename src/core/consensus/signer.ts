@@ -15,7 +15,7 @@ import {
   slotOf,
 } from '../../protocol/statement.ts'
 import { priceTypedData } from '../../protocol/typed-data.ts'
-import type { Objection } from './co-signer.ts'
+import type { Objection } from './objection.ts'
 import { CO_SIGN_PAST_MS, OTHER_CLOCKS_AHEAD_MS, collectWindowEnd, oldestOpenRound } from './timing.ts'
 
 /** What one key has signed, on this node's own disk. It prevents that a restart makes it sign two statements of a slot. */

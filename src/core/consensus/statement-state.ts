@@ -12,10 +12,11 @@ import {
   isQuorum,
 } from '../../protocol/statement.ts'
 import type { SignedStatement } from './equivocation.ts'
+import { type LeftOutReason, type RangeRules, type RoundProposals, findLeftOutReason } from './honest-range.ts'
 import type { PriceRow } from './price-rows.ts'
 
 /** The constants of its round that decide what becomes of a statement. */
-export type StatementRules = Pick<NetworkConstants, 'quietPeriodMs' | 'minimumSigners' | 'maximumSigners'>
+export type StatementRules = RangeRules & Pick<NetworkConstants, 'quietPeriodMs' | 'maximumSigners'>
 
 /** The rules of a network that decide which statements are held, and what becomes of them. */
 export interface EngineRules {
@@ -46,6 +47,8 @@ export interface HeldStatement extends Attestation {
   readonly quietEndsInMs: number | undefined
   /** Until the set takes no more signatures; likewise. */
   readonly closesInMs: number | undefined
+  /** Set if the statement has no quorum for a normal reason, in a round that has a price. */
+  readonly leftOut: LeftOutReason | undefined
 }
 
 /** In an open network keys cost nothing: the first so many signers are kept in a round. */
@@ -78,11 +81,18 @@ export type StatementView = Pick<
   | 'snapshot'
 >
 
+interface NewStatement extends Pick<Attestation, 'id' | 'statement'> {
+  readonly now: Instant
+  /** The live set of all statements for the same pair and round, to which the caller adds the new one. */
+  readonly siblings: ReadonlySet<StatementState>
+}
+
 /** One statement: the only place where its signatures and its phase change. */
 export class StatementState {
   readonly id: StatementId
   readonly statement: PriceStatement
   readonly #rules: StatementRules
+  readonly #siblings: ReadonlySet<StatementState>
   readonly #heldSinceMs: number
   readonly #signatures = new Map<Address, Signature>()
   readonly #signedAtMs = new Map<Address, number>()
@@ -96,11 +106,9 @@ export class StatementState {
   #handedOut = false
   #published: { readonly firstAtMs: number; repeats: number } | undefined
 
-  constructor(
-    rules: StatementRules,
-    { id, statement, now }: { readonly id: StatementId; readonly statement: PriceStatement; readonly now: Instant },
-  ) {
+  constructor(rules: StatementRules, { id, statement, now, siblings }: NewStatement) {
     this.#rules = rules
+    this.#siblings = siblings
     this.id = id
     this.statement = statement
     this.#heldSinceMs = now.monoMs
@@ -245,7 +253,18 @@ export class StatementState {
       refusals: new Map(this.#refusals),
       quietEndsInMs: this.hasQuorum ? Math.max(0, this.#commitAtMs() - now.monoMs) : undefined,
       closesInMs: this.hasQuorum ? (this.isOpen ? Math.max(0, this.#closesAtMs() - now.monoMs) : 0) : undefined,
+      leftOut: this.#findLeftOutReason(),
     }
+  }
+
+  #findLeftOutReason(): LeftOutReason | undefined {
+    if (this.#phase !== 'collecting') return undefined
+    const wasRefusedForPrice = [...this.#refusals.values()].some(({ refusal }) => refusal.reason === 'deviation')
+    return findLeftOutReason(
+      { statement: this.statement, wasRefusedForPrice },
+      toProposals(this.#siblings),
+      this.#rules,
+    )
   }
 
   /** The next monotonic time at which something is due, milliseconds; Infinity when nothing is. */
@@ -272,4 +291,15 @@ export class StatementState {
     const { firstAtMs, repeats } = this.#published
     return firstAtMs + (REPEAT_AFTER_MS[repeats] ?? Number.POSITIVE_INFINITY)
   }
+}
+
+/** @param states - all statements for one pair and round */
+export function toProposals(states: Iterable<StatementState>): RoundProposals {
+  const all: PriceStatement[] = []
+  const withQuorum: PriceStatement[] = []
+  for (const { statement, hasQuorum, phase } of states) {
+    all.push(statement)
+    if (hasQuorum || phase === 'committed') withQuorum.push(statement)
+  }
+  return { all, withQuorum }
 }

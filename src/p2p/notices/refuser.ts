@@ -1,4 +1,4 @@
-import { type Objection, refusalFor } from '../../core/consensus/co-signer.ts'
+import { type Objection, refusalFor } from '../../core/consensus/objection.ts'
 import type { EngineEvent } from '../../core/consensus/engine.ts'
 import type { NoticeSigner } from '../../core/consensus/notice-signer.ts'
 import type { PoolView } from '../../core/consensus/statement-pool.ts'
@@ -6,13 +6,16 @@ import type { Topic } from '../../core/gossip/topics.ts'
 import { SigningError } from '../../keys/typed-data-signer.ts'
 import type { Components } from '../../lib/components.ts'
 import { partsOf } from '../../lib/lists.ts'
+import type { NetworkConstants } from '../../protocol/network.ts'
 import type { SignedRefusal } from '../../protocol/refusal.ts'
 import type { StatementId } from '../../protocol/statement.ts'
 import { REFUSALS_LIMIT, encodeRefusalMessage } from './refusal-message.ts'
 
-/** Refusals wait until other nodes hold their statement, milliseconds, and share messages… */
+/** Refusals wait until other nodes hold their statement, and so that several can share a message. */
 const REFUSAL_DELAY_MS = 1_000
-/** …and are repeated once while the statement is below quorum, for nodes that received it later. */
+/** In short rounds they wait only for this fraction of a round, because they must arrive before the collect window ends. */
+const LONGEST_DELAY_IN_ROUNDS = 0.25
+/** Refusals are repeated once while the statement has no quorum, for nodes that received it later. */
 const REFUSAL_REPEAT_MS = 20_000
 
 interface RefuserComponents extends Pick<Components, 'clock' | 'counters' | 'logger'> {
@@ -27,12 +30,17 @@ interface RefuserComponents extends Pick<Components, 'clock' | 'counters' | 'log
 export class Refuser {
   readonly #components: RefuserComponents
   readonly #network: string
+  readonly #delayMs: number
   readonly #stopping = new AbortController()
   readonly #gathered: SignedRefusal[] = []
 
-  constructor(components: RefuserComponents, { network }: { readonly network: string }) {
+  constructor(
+    components: RefuserComponents,
+    { network, intervalMs }: Pick<NetworkConstants, 'network' | 'intervalMs'>,
+  ) {
     this.#components = components
     this.#network = network
+    this.#delayMs = Math.min(REFUSAL_DELAY_MS, intervalMs * LONGEST_DELAY_IN_ROUNDS)
   }
 
   /** Signs a refusal, and publishes it if its statement has room for another one. */
@@ -63,7 +71,7 @@ export class Refuser {
 
   async #publishGathered(): Promise<void> {
     const { clock, pool } = this.#components
-    await clock.sleep(REFUSAL_DELAY_MS, this.#stopping.signal)
+    await clock.sleep(this.#delayMs, this.#stopping.signal)
     const refusals = this.#gathered.splice(0)
     this.#send(refusals, 0)
     await clock.sleep(REFUSAL_REPEAT_MS, this.#stopping.signal)

@@ -53,7 +53,8 @@ export async function explain(path: string): Promise<Content> {
   const explanation = await fetchJson<Explanation>(path)
   const { sentences, failures = [], statements = [], wouldPass = null } = explanation
   // A signer is missing for each statement of a round, usually for the same reason.
-  const absences = explanation.missing ?? statements.flatMap((statement) => statement.missing ?? [])
+  // Nobody is expected to sign a statement that was left out.
+  const absences = [explanation, ...statements].flatMap(({ missing = [], leftOut }) => (leftOut ? [] : missing))
   const missing = [...new Map(absences.map(({ signer, sentence }) => [signer, localText(sentence)])).values()]
   return [
     failures.map(({ pair, reason }) => paragraph(localText(`${pair}: ${reason}.`), 'verification')),

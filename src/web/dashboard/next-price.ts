@@ -36,6 +36,7 @@ export function nextPrice(state: PageState): NextPrice | null {
   const dotOf = (signer: string): DotState => (absent.includes(signer) ? 'absent' : 'missing')
   const [pending] = statements
     .filter((each) => each.pair === pair && each.round > (rounds[0]?.round ?? -1) && PENDING.has(each.phase))
+    .filter(({ leftOut }) => leftOut === undefined)
     .toSorted((a, b) => quietLeftMs(state, a) - quietLeftMs(state, b) || b.signers.length - a.signers.length)
   if (pending === undefined) {
     const dots = (signersAt(state, next.round * intervalMs) ?? expected).map(dotOf)
@@ -125,7 +126,7 @@ export function explainNext(state: PageState): readonly string[] {
     collecting: `${signed}; ${minimumSigners} are needed.`,
     quiet: `${signed}, which is enough. The price is stored in ${duration((next.leftMs ?? 0) + 999)}; a further signature extends this time.`,
   }[next.phase]
-  const rule = `Every ${duration(intervalMs)}, each signer proposes the price that it sees, and signs the proposals that are close to it. A price is stored with at least ${minimumSigners} signatures, once no further one has arrived for ${duration(quietPeriodMs)}.`
+  const rule = `Every ${duration(intervalMs)}, each signer proposes the price that it sees, and signs the proposals that are close to that price and not at the edge of the range. A price is stored with at least ${minimumSigners} signatures, once no further one has arrived for ${duration(quietPeriodMs)}.`
   return [now, rule]
 }
 

@@ -138,7 +138,8 @@ export function statementsTable(page: Page): HTMLElement {
   ])
 }
 
-function phaseText({ phase, minimum }: PendingStatement, leftMs: number): string {
+function phaseText({ phase, minimum, leftOut }: PendingStatement, leftMs: number): string {
+  if (leftOut !== undefined) return leftOut === 'late' ? 'left out: came late' : 'left out: edge of the range'
   if (phase === 'parked') return 'rejected by the database'
   if (leftMs === Infinity) return `waits for a quorum of ${minimum}`
   return leftMs > 0 ? `stored in ${duration(leftMs + 999)}` : 'being stored'

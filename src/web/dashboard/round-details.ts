@@ -12,12 +12,15 @@ import { type Page, constantsOf, shownRounds } from './page-state.ts'
 import { decimalsIn, decimalsOf, displayPrice, priceWithSign } from './price-text.ts'
 import { type Checked, checkState, rowOf, rowOfPrice } from './row-checker.ts'
 import { finalityText } from './signed-days.ts'
+import { signersAt } from './signers.ts'
 import { signerCell } from './table-view.ts'
 
 /** Of a request whose result somebody waits for. */
 const ATTEMPTS = 2
 /** More than the largest networks have. */
 const PROPOSALS_LIMIT = 500
+const FEWER_PROPOSALS =
+  'It is normal for a round to have fewer proposals than signers. Late proposals are left out, and so are the highest and the lowest if they are more than 0.1% from the others. That way no single signer can choose the price.'
 
 export function openRound({ open }: Page, round: PriceOfRound | undefined): void {
   open((page) => round && roundContent(page, round))
@@ -98,6 +101,7 @@ async function roundDetails(page: Page, round: PriceOfRound, link: string): Prom
     const faultText = !isChosen && fault && paragraph(fault)
     return el('details', { open: isChosen }, summary, faultText, priceDetails(page, check), receipt)
   }
+  const signerCount = signersAt(page, Date.parse(round.time))?.length ?? 0
   const chosen = rows.length > 1 ? 'the middle one' : 'that one'
   const receipt = checkState(own) !== 'false' && unstored === undefined && receiptLink(round.id)
   const address = el('span', { class: 'visually-hidden' }, link)
@@ -107,6 +111,7 @@ async function roundDetails(page: Page, round: PriceOfRound, link: string): Prom
     paragraph(
       `Enough signers agreed to ${counted(rows.length, 'proposal')} of this round. The price of the round is ${chosen}${round.final ? '' : '; it can still change while others are signed'}.`,
     ),
+    rows.length < signerCount && paragraph(FEWER_PROPOSALS),
     unstored && paragraph('It is not in the database yet. There is a receipt once it is.'),
     await Promise.all(rows.map(proposal)),
   ]
@@ -123,7 +128,7 @@ export function statementContent(page: Page, id: string): DialogContent | undefi
   const pending = page.statements.find((each) => each.id === id)
   if (price === undefined) {
     const load = (): Promise<Content> => explain(`/v1/statements/${encodeURIComponent(id)}/why`)
-    const version = [pending?.phase, pending?.signers.length, pending?.refusals.length].join()
+    const version = [pending?.phase, pending?.signers.length, pending?.refusals.length, pending?.leftOut].join()
     return pending && { title: titleOf(pending, pending.observedTime), load, version }
   }
   const load = async (): Promise<Content> => {

@@ -1,0 +1,25 @@
+import { DEVIATION_SCALE } from '../../protocol/network.ts'
+import type { Price } from '../../protocol/price.ts'
+
+/**
+ * Whether `price` is further from `from.price` than `maxDeviation` allows. A price exactly at the limit doesn't deviate.
+ *
+ * @param from - `maxDeviation` is in parts of {@link DEVIATION_SCALE}
+ */
+export function deviates(price: Price, from: { readonly price: Price; readonly maxDeviation: bigint }): boolean {
+  return distance(price, from.price) * DEVIATION_SCALE > from.price * from.maxDeviation
+}
+
+/** The distance between two prices as a percentage of the observed one, for example `1.8 %`. */
+export function formatDeviation(proposed: Price, observed: Price): string {
+  return formatPercent((distance(proposed, observed) * DEVIATION_SCALE) / observed)
+}
+
+/** @param parts - of {@link DEVIATION_SCALE} */
+export function formatPercent(parts: bigint): string {
+  return `${Number((parts * 100_000n) / DEVIATION_SCALE) / 1000} %`
+}
+
+function distance(a: Price, b: Price): bigint {
+  return a > b ? a - b : b - a
+}

@@ -1,0 +1,52 @@
+import { withTimeout } from '../../lib/async.ts'
+import type { Clock } from '../../lib/clock.ts'
+import { getOrInsert } from '../../lib/memoize.ts'
+import type { PriceStatement } from '../../protocol/statement.ts'
+
+type PairAndRound = Pick<PriceStatement, 'pair' | 'round'>
+
+/** Wakes up pending co-sign decisions when a proposal for their pair and round arrives or changes its phase. */
+export class ProposalChanges {
+  readonly #clock: Clock
+  readonly #listeners = new Map<string, Set<() => void>>()
+
+  constructor(clock: Clock) {
+    this.#clock = clock
+  }
+
+  notify(subject: PairAndRound): void {
+    for (const listener of this.#listeners.get(toKey(subject)) ?? []) listener()
+  }
+
+  /** @returns a function that ends the subscription */
+  subscribe(subject: PairAndRound, listener: () => void): () => void {
+    const key = toKey(subject)
+    const listeners = getOrInsert(this.#listeners, key, () => new Set())
+    listeners.add(listener)
+    return () => {
+      listeners.delete(listener)
+      if (listeners.size === 0) this.#listeners.delete(key)
+    }
+  }
+
+  /**
+   * Waits for the next change, but no longer than `timeoutMs`.
+   *
+   * @throws the reason of the signal when it aborts
+   */
+  async next(subject: PairAndRound, timeoutMs: number, signal?: AbortSignal): Promise<void> {
+    signal?.throwIfAborted()
+    const { promise: woken, resolve: wake } = Promise.withResolvers<void>()
+    const unsubscribe = this.subscribe(subject, wake)
+    await withTimeout({ clock: this.#clock, ms: timeoutMs, signal }, (ended) => {
+      ended.addEventListener('abort', () => wake())
+      return woken
+    })
+    unsubscribe()
+    signal?.throwIfAborted()
+  }
+}
+
+function toKey({ pair, round }: PairAndRound): string {
+  return `${pair} ${round}`
+}

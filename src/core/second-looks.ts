@@ -1,0 +1,76 @@
+import type { Clock } from '../lib/clock.ts'
+import { getOrInsert } from '../lib/memoize.ts'
+import { ScheduledTask } from '../lib/scheduled-task.ts'
+
+/** The time before the first second look at a pair, and between further ones. Sources cache their prices for seconds. */
+export const PAIR_INTERVAL_MS = 5_000
+/**
+ * The least time between two second looks, whatever their pairs. Most exchanges need one request per pair. This rate is
+ * below Kraken's limit of one request per second, and leaves room for 64 regular requests in Gemini's 120 per minute.
+ */
+export const REQUEST_SPACING_MS = 1_250
+
+interface WantedPair {
+  /** Requests the price of this pair once. */
+  readonly fetch: (signal: AbortSignal) => void
+  readonly cancellation: AbortController
+  holders: number
+  /** On the monotonic clock. */
+  dueAtMs: number
+}
+
+/** Schedules the extra requests that a node makes in a fast market, one pair at a time and in turn. */
+export class SecondLooks {
+  readonly #clock: Clock
+  readonly #wanted = new Map<string, WantedPair>()
+  readonly #task: ScheduledTask
+  /** On the monotonic clock. */
+  #lastRequestAtMs = Number.NEGATIVE_INFINITY
+
+  constructor(clock: Clock) {
+    this.#clock = clock
+    this.#task = new ScheduledTask({ clock }, () => this.#fetchDuePair())
+  }
+
+  /**
+   * Fetches a pair repeatedly until the returned function is called. Callers with the same key share their requests.
+   *
+   * @param key - identifies the pair and its source
+   */
+  request(key: string, fetch: WantedPair['fetch']): () => void {
+    const wanted = getOrInsert(this.#wanted, key, () => {
+      const dueAtMs = this.#clock.now().monoMs + PAIR_INTERVAL_MS
+      return { fetch, cancellation: new AbortController(), holders: 0, dueAtMs }
+    })
+    wanted.holders += 1
+    this.#schedule()
+    return () => {
+      wanted.holders -= 1
+      if (wanted.holders > 0) return
+      this.#wanted.delete(key)
+      wanted.cancellation.abort()
+      this.#schedule()
+    }
+  }
+
+  #findNextPair(): WantedPair | undefined {
+    return [...this.#wanted.values()].toSorted((a, b) => a.dueAtMs - b.dueAtMs)[0]
+  }
+
+  #schedule(): void {
+    this.#task.cancel()
+    const next = this.#findNextPair()
+    if (next === undefined) return
+    const atMs = Math.max(next.dueAtMs, this.#lastRequestAtMs + REQUEST_SPACING_MS)
+    this.#task.runWithin(atMs - this.#clock.now().monoMs)
+  }
+
+  #fetchDuePair(): void {
+    const next = this.#findNextPair()
+    if (next === undefined) return
+    this.#lastRequestAtMs = this.#clock.now().monoMs
+    next.dueAtMs = this.#lastRequestAtMs + PAIR_INTERVAL_MS
+    next.fetch(next.cancellation.signal)
+    this.#schedule()
+  }
+}
