@@ -9,6 +9,7 @@ import { type SignatureSet, type StatementId, slotOf } from '../src/protocol/sta
 import type { SignedStatus } from '../src/protocol/status.ts'
 import { statementId } from '../src/protocol/typed-data.ts'
 import type { Database } from './database.ts'
+import { HonestRangeCheck } from './honest-range-check.ts'
 import { ProcessRecord, ReceivedStatuses } from './process-record.ts'
 import type { NodeProcess, ProcessObserver } from './node-process.ts'
 import { EPOCH_MS } from './process-clock.ts'
@@ -23,15 +24,28 @@ export interface Tally {
   refusals: number
   equivocations: number
   honestExpelled: number
+  /** Pairs and rounds with a price, and how many of them the guarantee of the honest range covers. */
+  pricedRounds: number
+  coveredRounds: number
 }
 
 /** Observes all nodes and reports violations of the invariants. */
 export class Checks implements ProcessObserver {
-  readonly tally: Tally = { quorums: 0, rows: 0, disputes: 0, refusals: 0, equivocations: 0, honestExpelled: 0 }
+  readonly tally: Tally = {
+    quorums: 0,
+    rows: 0,
+    disputes: 0,
+    refusals: 0,
+    equivocations: 0,
+    honestExpelled: 0,
+    pricedRounds: 0,
+    coveredRounds: 0,
+  }
   /** Rows that an honest node stored at quorum: in the end they must be in the table. */
   readonly kept = new Map<StatementId, PriceRow>()
   /** Statements of nodes whose clock was ahead: others accept them later. */
   readonly futureStatements = new Set<StatementId>()
+  readonly #honestRange: HonestRangeCheck
   readonly #world: World
   readonly #records = new WeakMap<NodeProcess, ProcessRecord>()
   readonly #received = new WeakMap<NodeProcess, ReceivedStatuses>()
@@ -59,6 +73,7 @@ export class Checks implements ProcessObserver {
     this.#honestPeers = options.honestPeers
     this.#honestSigners = options.honestSigners
     this.#fail = options.fail
+    this.#honestRange = new HonestRangeCheck(world.scenario, options.honestSigners)
   }
 
   get #trueMs(): number {
@@ -85,6 +100,7 @@ export class Checks implements ProcessObserver {
       this.#sign(process.machine.key.address, { id: event.id, slot: slotOf(event.statement) })
       if (event.statement.observedAt > this.#trueMs + AHEAD_MS) this.futureStatements.add(event.id)
     }
+    this.#honestRange.record(process, effects, now)
     const created = record.take(event, { now, setOf: (id) => openSetOf(process, id) })
     for (const effect of effects) {
       if (effect.kind === 'refused') this.tally.refusals += 1
@@ -199,6 +215,13 @@ export class Checks implements ProcessObserver {
     else if (other !== id && !this.#mayDispute(statement.proposer)) {
       this.#fail(new Violation('one-row-a-slot', `${slot} has two statements at quorum, ${other} and ${id}`))
     }
+  }
+
+  /** Called at the end of the run, because a late honest proposal can still widen the range. */
+  checkHonestRange(): void {
+    const { pricedRounds, coveredRounds, violation } = this.#honestRange.evaluate()
+    Object.assign(this.tally, { pricedRounds, coveredRounds })
+    if (violation !== undefined) this.#fail(violation)
   }
 
   isCommitted(id: StatementId): boolean {

@@ -12,11 +12,12 @@ import {
 import { encodeStatusMessage } from '../src/p2p/notices/status-message.ts'
 import { type Hex, fromHex } from '../src/protocol/hex.ts'
 import { agreedConstants } from '../src/protocol/network.ts'
-import { type Price, isPriceTextFault, parsePrice } from '../src/protocol/price.ts'
+import { formatPrice, isPriceTextFault, parsePrice } from '../src/protocol/price.ts'
 import { recoverSigner } from '../src/protocol/signature.ts'
 import {
   type Attestation,
   type PriceStatement,
+  type Round,
   type Signature,
   type StatementId,
   roundAt,
@@ -24,6 +25,7 @@ import {
 import type { NodeReport } from '../src/protocol/status.ts'
 import { statementId, statusData } from '../src/protocol/typed-data.ts'
 import { answerDishonestly } from './dishonest-answers.ts'
+import { type ProposalPlan, choosePrice, planProposal } from './dishonest-proposals.ts'
 import type { GossipMember } from './gossip-member.ts'
 import { peerIdOf } from './machine.ts'
 import { EPOCH_MS } from './process-clock.ts'
@@ -38,8 +40,8 @@ const UNSHARED_LIMIT = 20
 const REPLAY_LIMIT = 200
 
 /**
- * A signer that violates the protocol: it equivocates, co-signs everything, withholds or delays signatures, replays
- * messages and forges signatures.
+ * A signer that violates the protocol: it proposes early, late and at the edge of the range, equivocates, co-signs
+ * everything, withholds or delays signatures, replays messages and forges signatures.
  */
 export class DishonestSigner {
   readonly #world: World
@@ -93,37 +95,51 @@ export class DishonestSigner {
     }
     every(STATUS_US, () => this.#publishStatus())
     every(ATTACK_US, () => this.#attack())
-    const roundUs = scenario.constants.intervalMs * 1_000
+    const { intervalMs, pairs } = scenario.constants
     const eachRound = (): void => {
       if (scheduler.nowUs >= untilUs) return
-      for (const pair of scenario.constants.pairs) {
-        scheduler.after(this.#random() ** 3 * 30_000_000, () => this.#propose(pair))
+      const round = (roundAt(this.#nowMs, intervalMs) + 1) as Round
+      for (const pair of pairs) {
+        const plan = planProposal(this.#random, { round, intervalMs })
+        scheduler.after(Math.max(0, plan.sendAtMs - this.#nowMs) * 1_000, () => {
+          if (scheduler.nowUs < untilUs) this.#propose(pair, plan)
+        })
       }
-      scheduler.after(roundUs, eachRound)
+      scheduler.after(intervalMs * 1_000, eachRound)
     }
-    scheduler.after(this.#random() * 1_000_000, eachRound)
+    eachRound()
   }
 
   get #nowMs(): number {
     return Math.floor(EPOCH_MS + this.#world.scheduler.nowUs / 1_000)
   }
 
-  #propose(pair: string): void {
-    const how = drawOne(this.#random, ['equivocate', 'equivocate', 'withhold', 'false-price', 'correct'])
-    if (this.#unshared.length < UNSHARED_LIMIT) this.#unshared.push(this.#sign(this.#statement(pair, { off: 0.9 })))
+  #propose(pair: string, plan: ProposalPlan): void {
+    const { round, observedAt, delivery } = plan
+    const propose = (price: number): Attestation => this.#sign(this.#statement({ pair, round, observedAt }, price))
+    const marketPrice = this.#world.prices.centsOf(pair) / 100
+    const seenPrices = [...this.#known.values()]
+      .filter(({ statement }) => statement.pair === pair && statement.round === round)
+      .map(({ statement }) => Number(formatPrice(statement.price)))
+    const drawPrice = (): number => choosePrice(this.#random, plan, { marketPrice, seenPrices })
+
+    if (this.#unshared.length < UNSHARED_LIMIT) this.#unshared.push(propose(0.9 * marketPrice))
     const peers = this.#member.connectedPeers()
-    const first = this.#sign(this.#statement(pair, { off: how === 'false-price' ? 1.2 : 1 }))
-    this.#world.trace.note(`n${this.#member.place}`, `proposes dishonestly: ${how}`)
-    if (how === 'equivocate') {
-      const second = this.#sign(this.#statement(pair, { off: 1.001 }))
+    const first = propose(drawPrice())
+    this.#world.trace.note(
+      `n${this.#member.place}`,
+      `proposes dishonestly: ${plan.timing}, ${plan.pricing}, ${delivery}`,
+    )
+    if (delivery === 'equivocate') {
+      const second = propose(drawPrice() * 1.001)
       for (const [index, to] of drawSome(this.#random, peers, peers.length).entries()) {
         this.#member.sendTo(this.#prices, { data: this.#message([index % 2 === 0 ? first : second]), to })
       }
-    } else if (how === 'withhold') {
+    } else if (delivery === 'withhold') {
       for (const to of drawSome(this.#random, peers, 2)) {
         this.#member.sendTo(this.#prices, { data: this.#message([first]), to })
       }
-    } else this.#publish([first])
+    } else if (delivery === 'publish') this.#publish([first])
   }
 
   /** Co-signs every statement, immediately or late. */
@@ -225,24 +241,11 @@ export class DishonestSigner {
     return { id, statement: shaped.statement, signatures: new Map(signatures) }
   }
 
-  #statement(pair: string, { off }: { readonly off: number }): PriceStatement {
-    const { constants } = this.#world.scenario
-    const observedAt = this.#nowMs
-    return {
-      network: constants.network,
-      pair,
-      price: this.#price(pair, off),
-      round: roundAt(observedAt, constants.intervalMs),
-      observedAt,
-      source: constants.source,
-      proposer: this.#key.address,
-    }
-  }
-
-  #price(pair: string, off: number): Price {
-    const price = parsePrice((Math.round(this.#world.prices.centsOf(pair) * off) / 100).toFixed(2))
-    if (isPriceTextFault(price)) throw new RangeError(`no price of ${pair}`)
-    return price
+  #statement(fields: Pick<PriceStatement, 'pair' | 'round' | 'observedAt'>, amount: number): PriceStatement {
+    const { network, source } = this.#world.scenario.constants
+    const price = parsePrice(amount.toFixed(2))
+    if (isPriceTextFault(price)) throw new RangeError(`${amount} is not a valid price for ${fields.pair}`)
+    return { ...fields, network, source, price, proposer: this.#key.address }
   }
 
   #sign(statement: PriceStatement): Attestation {

@@ -28,6 +28,7 @@ export function openBackends(process: NodeProcess, { world, observer, random }: 
   const { scheduler, prices, curve, network, router, scenario } = world
   const { clock, machine } = process
   const isAlive = (): boolean => process.isAlive
+  const cachePhase = world.streams(`cache of node ${machine.index}, process ${process.number}`)()
   const handle = { disk: machine.disk, isAlive }
   const connection: ConnectionComponents = {
     scheduler,
@@ -42,7 +43,7 @@ export function openBackends(process: NodeProcess, { world, observer, random }: 
     signingHistory: signOnceOn(handle),
     pendingRows: pendingRowsOn(handle, (row) => observer.onStored(process, row)),
     evidence: { keep: () => undefined },
-    priceSource: createSimulatedSource({ clock, random, world: prices }, machine.sourceState),
+    priceSource: createSimulatedSource({ clock, random, world: prices }, machine.sourceState, cachePhase),
     table: {
       table: createSimulatedTable(connection),
       name: 'the simulated database',

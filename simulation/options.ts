@@ -1,4 +1,5 @@
 import { parseArgs } from 'node:util'
+import { SIGNATURES_LIMIT } from '../src/protocol/network.ts'
 import { drawWhole, randomStreams } from './random-streams.ts'
 import { ALL_FAULTS, FAULTS, type Fault, type ScenarioOptions } from './scenario.ts'
 import { DAY_SIGNERS_LIMIT } from './signed-days.ts'
@@ -18,6 +19,7 @@ export interface Options {
   readonly forMs: number
   /** Undefined: by seed. */
   readonly nodes: number | undefined
+  readonly quorum?: number | undefined
   readonly rounds: number | undefined
   readonly days: number | undefined
   readonly faults: readonly Fault[]
@@ -44,6 +46,7 @@ prints the shortest command that reproduces it, and exits with 1.
 Options:
   --seed S        seed of all random values, 0 to ${SEED_LIMIT} (default: random)
   --nodes N       number of signers, including dishonest ones, at most ${MOST_NODES} (default: ${SMALL_NODES.from} to ${SMALL_NODES.to}, by seed)
+  --quorum Q      signatures that make a quorum (default: 2 to a majority, by seed)
   --rounds R      number of rounds (default: ${SMALL_ROUNDS.from} to ${SMALL_ROUNDS.to}, by seed); faults end two rounds before the last
   --days D        number of signed days, in a network of their own with at most ${DAY_SIGNERS_LIMIT} signers (default: ${SMALL_DAYS.from} to ${SMALL_DAYS.to}, by seed)
   --faults F,…    faults to inject, or all, or none (default: all)
@@ -80,6 +83,7 @@ export function readOptions(args: readonly string[]): Options {
     seeds: seeds ?? (forMs === undefined ? 1 : Number.POSITIVE_INFINITY),
     forMs: forMs ?? Number.POSITIVE_INFINITY,
     nodes: readNumber('nodes', values.nodes, { from: 1, to: MOST_NODES }),
+    quorum: readNumber('quorum', values.quorum, { from: 1, to: SIGNATURES_LIMIT }),
     rounds: readNumber('rounds', values.rounds, { from: 1, to: 1_000_000 }),
     days: readNumber('days', values.days, { from: 0, to: MOST_DAYS }),
     faults: readFaults(values.faults),
@@ -95,6 +99,7 @@ export function scenarioOf(
   seed: number,
   {
     nodes,
+    quorum,
     rounds,
     days,
     faults,
@@ -109,6 +114,7 @@ export function scenarioOf(
   return {
     seed,
     nodes: nodes ?? drawnNodes,
+    ...(quorum !== undefined && { quorum }),
     rounds: rounds ?? drawnRounds,
     days: days ?? drawnDays,
     faults,
@@ -118,10 +124,12 @@ export function scenarioOf(
 }
 
 /** The command that runs a scenario. */
-export function commandOf({ seed, nodes, rounds, days = 0, faults, realKeys, tables }: ScenarioOptions): string {
+export function commandOf(options: ScenarioOptions): string {
+  const { seed, nodes, quorum, rounds, days = 0, faults, realKeys, tables } = options
+  const size = `--nodes ${nodes}${quorum === undefined ? '' : ` --quorum ${quorum}`}`
   const named = faults.length === 0 ? 'none' : faults.length === ALL_FAULTS.length ? 'all' : faults.join(',')
   const rest = `${tables === undefined ? '' : ` --tables ${tables}`}${realKeys === true ? ' --real-keys' : ''}`
-  return `npm run simulate -- --nodes ${nodes} --rounds ${rounds} --days ${days} --seed ${seed} --faults ${named}${rest}`
+  return `npm run simulate -- ${size} --rounds ${rounds} --days ${days} --seed ${seed} --faults ${named}${rest}`
 }
 
 function parse(args: readonly string[]) {
@@ -133,6 +141,7 @@ function parse(args: readonly string[]) {
         seeds: { type: 'string' },
         for: { type: 'string' },
         nodes: { type: 'string' },
+        quorum: { type: 'string' },
         rounds: { type: 'string' },
         days: { type: 'string' },
         faults: { type: 'string' },

@@ -8,9 +8,13 @@ import type { Scheduler } from './scheduler.ts'
 /** The price changes at this interval, milliseconds. */
 const STEP_MS = 10_000
 const START_CENTS = 300_000
-/** Maximum relative change per step, and maximum relative difference between sources. */
-const MOVE = 0.000_4
+/** Maximum relative change per step in a calm market, and maximum relative difference between sources. */
+const CALM_MOVE = 0.000_4
 const DISAGREEMENT = 0.000_5
+/** The maximum change per step that gives a standard deviation of 2% per minute. */
+const FASTEST_MOVE = 0.014
+/** In a moving market, the source of each node renews its cached price at this interval. */
+const CACHE_MS = 30_000
 
 /** Latency of a response, milliseconds: the minimum, and the normal random part. */
 const LEAST_LATENCY_MS = 20
@@ -33,25 +37,34 @@ export function workingSource(): SourceState {
 export class MarketPrices {
   readonly #scheduler: Scheduler
   readonly #seed: number
+  readonly #isMoving: boolean
   readonly #paths = new Map<string, { readonly random: Random; readonly cents: number[] }>()
 
-  constructor(scheduler: Scheduler, seed: number) {
+  constructor(scheduler: Scheduler, { seed, isMoving }: { readonly seed: number; readonly isMoving: boolean }) {
     this.#scheduler = scheduler
     this.#seed = seed
+    this.#isMoving = isMoving
   }
 
-  /** The current price in cents. */
-  centsOf(pair: string): number {
+  /**
+   * The price in cents.
+   *
+   * @param cachePhase - from 0 to 1: when the cache through which a moving market is seen is renewed. Undefined: no cache
+   */
+  centsOf(pair: string, cachePhase?: number): number {
     let path = this.#paths.get(pair)
     if (path === undefined) {
       path = { random: randomStreams(this.#seed)(`price of ${pair}`), cents: [START_CENTS] }
       this.#paths.set(pair, path)
     }
     const { cents, random } = path
-    const step = Math.floor(this.#scheduler.nowUs / 1_000 / STEP_MS)
+    const nowMs = this.#scheduler.nowUs / 1_000
+    const ageMs = this.#isMoving && cachePhase !== undefined ? (nowMs + cachePhase * CACHE_MS) % CACHE_MS : 0
+    const step = Math.floor((nowMs - ageMs) / STEP_MS)
     while (cents.length <= step) {
       const last = cents.at(-1) ?? START_CENTS
-      cents.push(last * (1 + MOVE * (2 * random() - 1)))
+      const largestMove = this.#isMoving ? FASTEST_MOVE * Math.sqrt(random()) : CALM_MOVE
+      cents.push(last * (1 + largestMove * (2 * random() - 1)))
     }
     return cents[step] ?? START_CENTS
   }
@@ -61,6 +74,7 @@ export class MarketPrices {
 export function createSimulatedSource(
   { clock, random, world }: { readonly clock: ProcessClock; readonly random: Random; readonly world: MarketPrices },
   state: SourceState,
+  cachePhase: number,
 ): PriceSource {
   return {
     async fetch(pairs, signal) {
@@ -68,7 +82,7 @@ export function createSimulatedSource(
       if (state.isDown) throw new SourceError('unreachable', 'the simulated source is down')
       const observedAtMs = clock.now().wallMs
       const observations = pairs.map((pair) => {
-        const seen = world.centsOf(pair) * state.factor * (1 + DISAGREEMENT * (2 * random() - 1))
+        const seen = world.centsOf(pair, cachePhase) * state.factor * (1 + DISAGREEMENT * (2 * random() - 1))
         const price = parsePrice((Math.round(seen) / 100).toFixed(2))
         if (isPriceTextFault(price)) throw new RangeError(`no price of ${pair} at ${observedAtMs - EPOCH_MS} ms`)
         return { pair, price, observedAtMs }

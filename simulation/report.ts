@@ -18,6 +18,7 @@ export function formatReport(runs: Totals, { colour }: ReportOptions): string {
       'rows',
       `${count(rows)} committed of ${count(runs.quorums)} statements at quorum, ${count(runs.disputes)} lost their slot`,
     ],
+    ['range', `checked in ${count(runs.coveredRounds)} of ${count(runs.pricedRounds)} rounds with a price`],
     [
       'messages',
       `${count(runs.messages)}, ${each(runs.messages)} a row; ${each(runs.bytes)} bytes a row; ${count(runs.questions)} sync requests`,
@@ -92,6 +93,8 @@ export function addUp(runs: readonly RunSummary[]): Totals {
     refusals: ofTally('refusals'),
     equivocations: ofTally('equivocations'),
     honestExpelled: ofTally('honestExpelled'),
+    pricedRounds: ofTally('pricedRounds'),
+    coveredRounds: ofTally('coveredRounds'),
   }
 }
 

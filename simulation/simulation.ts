@@ -1,4 +1,5 @@
 import process from 'node:process'
+import { fixedConstants } from '../src/protocol/network.ts'
 import { Checks, type Tally, describeRow } from './checks.ts'
 import { Database } from './database.ts'
 import { DishonestSigner } from './dishonest-signer.ts'
@@ -7,7 +8,7 @@ import { Machine, SYNC_INTERVAL_MS, peerIdOf } from './machine.ts'
 import { type Scenario, type ScenarioOptions, createScenario } from './scenario.ts'
 import { checkHistory, checkPending, checkFinalRows } from './final-checks.ts'
 import { Violation } from './violation.ts'
-import { createWorld } from './world.ts'
+import { type World, createWorld } from './world.ts'
 
 /** Faults begin when the nodes are connected, and end this number of rounds, and this time, before the last round. */
 const FIRST_FAULT_MS = 20_000
@@ -15,7 +16,7 @@ const LAST_ROUNDS = 2
 const LAST_MS = 120_000
 
 /** Safeguards that can be disabled, to test that the checks detect it. */
-export type Guard = 'sync' | 'sign-once'
+export type Guard = 'sync' | 'sign-once' | 'honest-range'
 
 export interface SimulationOptions {
   /** @default none */
@@ -122,6 +123,7 @@ export async function simulate(
     await scheduler.run(scheduler.nowUs + (2 * intervalMs + 4 * quietPeriodMs + RECOVERY_MS) * 1_000, shouldContinue)
     if (shouldContinue()) checkFinalRows(cluster, { checks, fail, describeRow })
     if (shouldContinue()) checkHistory(cluster, { fail })
+    if (shouldContinue()) checks.checkHonestRange()
   }
 }
 
@@ -151,7 +153,7 @@ function createCluster({
   const machines = honest.map((key, index) => {
     const [ahead, fast] = [random(), random()]
     return new Machine(
-      { world, observer: checks },
+      { world: without.includes('honest-range') ? withoutRangeCheck(world) : world, observer: checks },
       {
         index,
         key,
@@ -164,6 +166,13 @@ function createCluster({
     )
   })
   return { world, machines, databases }
+}
+
+/** Nodes skip the range check when the network has no signer to spare, so this world makes them believe that. */
+function withoutRangeCheck(world: World): World {
+  const { constants } = world.scenario
+  const signers = { ...constants.signers, sizeAt: () => constants.minimumSigners }
+  return { ...world, constants: fixedConstants({ ...constants, signers }) }
 }
 
 function totalsOf({ world, machines, databases }: Cluster) {

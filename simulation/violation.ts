@@ -3,6 +3,8 @@ export const INVARIANTS = {
   'signed-once': 'an honest signer signs one statement of a slot, also after crashes',
   'valid-row': 'a row has a quorum of distinct allowed signers over exactly its content',
   'one-row-a-slot': 'a slot has one row, unless dishonest signers suffice for two quorums',
+  'honest-range':
+    "a price with a quorum is within 0.1% of the honest proposals' range, unless too many signers are dishonest or late",
   'collected-once': 'a committed statement is not collected again while its collect window is open',
   'not-before-quiet': 'no row is written before its quiet period is over',
   'not-too-late': 'a row is written as soon as the design allows',

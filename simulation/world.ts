@@ -37,7 +37,7 @@ export function createWorld(
     streams,
     network: new GossipNetwork(scheduler, streams),
     router: new RequestRouter(),
-    prices: new MarketPrices(scheduler, scenario.seed),
+    prices: new MarketPrices(scheduler, { seed: scenario.seed, isMoving: scenario.faults.includes('market') }),
     curve: memoizedCurve(scenario.realKeys ? loadSecp256k1().curve : createKeyedHashCurve()),
     trace: createTrace({ nowUs: () => scheduler.nowUs, write }),
   }

@@ -9,6 +9,23 @@ const CASES: readonly { readonly guard: Guard; readonly what: string; readonly f
   { guard: 'sign-once', what: 'loses its signing history on a restart', finds: 'signed-once' },
 ]
 
+describe('the honest range', () => {
+  const options = { seed: 2, nodes: 4, quorum: 3, rounds: 6, faults: ['dishonest'] } as const
+
+  it('is violated by one dishonest signer of four if nodes skip the range check', async () => {
+    const { violation } = await summarize(options, { without: ['honest-range'] })
+    assert.equal(violation?.invariant, 'honest-range')
+  })
+
+  it('holds against the same signer with the range check, also in a moving market', async () => {
+    for (const faults of [options.faults, [...options.faults, 'market', 'skew']] as const) {
+      const { violation, tally } = await summarize({ ...options, faults })
+      assert.equal(violation, undefined)
+      assert.ok(tally.coveredRounds >= 4, `${tally.coveredRounds} rounds were checked`)
+    }
+  })
+})
+
 describe('the simulator detects a node that', () => {
   for (const { guard, what, finds } of CASES) {
     it(what, async () => {
