@@ -32,7 +32,7 @@ export function register(command: Command): void {
     if (flags.json === true) return printResult(flags, statements.length === 0 ? answer : statements, [])
     const layout = layoutOf(process.stdout)
     const blocks = [
-      // Nodes of commit d2fea960 and before say only in sentences what was proposed.
+      // Release 0.4 and earlier describe the proposals only in `sentences`.
       isRound && statements.some(({ statement }) => statement !== undefined) ? statementTable(statements, layout) : [],
       sentences.flatMap((sentence) => wrapToWidth(printable(sentence), layout)),
       ...statements.map((statement) => explanationLines(statement, layout)),
