@@ -20,6 +20,7 @@ import {
 } from '../members/network-text.ts'
 import { readSettings } from './run.ts'
 import { type JsonFlag, printResult } from './terminal.ts'
+import { describeWaiting } from './waiting-changes.ts'
 
 export type ApprovalFlags = DirectoryFlags & JsonFlag
 
@@ -71,9 +72,11 @@ export async function approveChange(
   await node.approve(change)
   const after = await node.membership()
   const approvedBy = approversOf(after, id)
-  const next = outcome(after, { id, change, missing: after.needed - approvedBy.length })
+  const missing = after.needed - approvedBy.length
+  const waiting = after.pending.some((pending) => pending.id === id) ? describeWaiting(after, id) : []
+  const next = waiting.length > 0 && missing <= 0 ? 'Approved.' : outcome(after, { id, change, missing })
   const faultTolerance = getFaultTolerance(change.members.length, change.minimum)
-  printResult(flags, { id, change, approvedBy, needed: after.needed, faultTolerance, warnings }, [next])
+  printResult(flags, { id, change, approvedBy, needed: after.needed, faultTolerance, warnings }, [next, ...waiting])
 }
 
 /** What the network tolerates after its first version, or after a change of its size or quorum. */

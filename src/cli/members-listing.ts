@@ -1,7 +1,7 @@
 import { formatFaultTolerance, formatPlannedFaultTolerance } from '../members/fault-tolerance.ts'
 import type { JoinRequest } from '../members/join-requests.ts'
 import type { Membership, PendingChange } from '../members/membership.ts'
-import { counted, printable, shortId, utcText } from '../lib/text.ts'
+import { counted, shortId, utcText } from '../lib/text.ts'
 import { type Address, checksumAddress } from '../protocol/address.ts'
 import type { Member } from '../protocol/members/network-version.ts'
 import {
@@ -23,6 +23,7 @@ import {
   shortName,
   wrapToWidth,
 } from './terminal.ts'
+import { describeClaims, describeWaiting, formatMembers } from './waiting-changes.ts'
 
 type Listed = Omit<Membership, 'invitation'>
 
@@ -175,18 +176,20 @@ function requestHints(membership: Listed, others: readonly Named[], online: Read
   ]
 }
 
-function pendingLines(membership: Listed, { id, change, approvedBy, comesFirst }: PendingChange): readonly string[] {
+function pendingLines(membership: Listed, pending: PendingChange): readonly string[] {
+  const { id, change, approvedBy } = pending
   const { current, electors, needed, own } = membership
   const missing = needed - approvedBy.length
-  const state = missing > 0 ? `${counted(missing, 'approval')} missing` : 'approved, and about to be signed'
-  const names = new Map(current?.members.map(({ signer, name }) => [signer, name]))
-  const by = approvedBy.map((signer) => printable(names.get(signer) || '') || shortId(signer))
+  const waiting = describeWaiting(membership, id)
+  const approved = waiting.length > 0 ? 'approved, but waiting' : 'approved, and about to be signed'
+  const state = missing > 0 ? `${counted(missing, 'approval')} missing` : approved
+  const by = approvedBy.length === 0 ? '' : `; approved by ${formatMembers(membership, approvedBy)}`
   return [
     '',
-    `Proposed change ${shortId(id)}: ${state}${by.length === 0 ? '' : `; approved by ${by.join(', ')}`}`,
+    `Proposed change ${shortId(id)}: ${state}${by}`,
     ...(current === undefined ? [] : changeLines(current, change)).map((line) => `  ${line}`),
     ...[...faultToleranceLines(current, change), ...recordSizeWarnings(membership, change)].map((line) => `  ${line}`),
-    ...(comesFirst ? ['  Some members may have signed it: it comes before other changes.'] : []),
+    ...[...describeClaims(membership, pending), ...waiting].map((line) => `  ${line}`),
     ...(electors.includes(own) && !approvedBy.includes(own)
       ? [`  To approve it: gossip-price members approve ${shortId(id)}`]
       : []),

@@ -68,6 +68,16 @@ describe('gossip-price members', { timeout: 300_000 }, () => {
     assert.deepEqual(control.approved[2]?.pairs, ['ETH-USD', 'BTC-USD'])
   })
 
+  it('says when an approved change has to wait behind a signed one', async (t) => {
+    const { current = assert.fail(), electors } = testMembership()
+    const change = { ...current, deviation: 1 }
+    const id = changeId(change)
+    const pending = [{ id, change, approvedBy: [], comesFirst: true, claimedBy: electors.slice(1, 2) }]
+    const { cli } = await startWithCli(t, testMembership({ pending }))
+    const { stdout } = await cli('members', 'remove', 'pune')
+    assert.match(stdout, new RegExp(`signed by oslo\\..*members approve ${id.slice(0, 10)}`, 's'))
+  })
+
   it('says that a member whose approval is needed cannot be removed against its will', async (t) => {
     const { current = assert.fail(), electors, ...rest } = testMembership()
     const three = { ...current, members: current.members.slice(0, 3) }

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import pc from 'picocolors'
 import { membersLines } from '../../src/cli/members-listing.ts'
-import type { Membership } from '../../src/members/membership.ts'
+import type { Membership, PendingChange } from '../../src/members/membership.ts'
 import { changeId } from '../../src/protocol/members/network-version.ts'
 import { round } from '../helpers/statements.ts'
 import { ADDRESSES, testMembership } from '../helpers/test-membership.ts'
@@ -16,7 +16,35 @@ function listingOf(changed: Partial<Membership>, width = Infinity): string {
   return membersLines(testMembership({ interval: INTERVAL_MS, ...changed }), layout, 100 * INTERVAL_MS).join('\n')
 }
 
+/** A listing in which three members want to remove pune, while a change of the deviation is reported as signed. */
+function listClaim(claim: Pick<PendingChange, 'comesFirst' | 'claimedBy'>): { text: string; signedId: string } {
+  const signed = { ...current, deviation: 1 }
+  const removal = { ...current, members: current.members.slice(0, 3) }
+  const pending = [
+    { id: changeId(signed), change: signed, approvedBy: [], ...claim },
+    { id: changeId(removal), change: removal, approvedBy: [lagos, oslo, lima], comesFirst: false },
+  ]
+  return { text: listingOf({ pending }), signedId: changeId(signed).slice(0, 10) }
+}
+
 describe('the list of members', () => {
+  it('says which signed change another one waits behind, who claims it, and what to run', () => {
+    const { text, signedId } = listClaim({ comesFirst: true, claimedBy: [oslo] })
+    assert.match(text, /approved, but waiting/)
+    assert.match(
+      text,
+      new RegExp(`waits behind change ${signedId}, .* by oslo\\.(?:.*\n){3} +gossip-price members approve ${signedId}`),
+    )
+    assert.match(text, /Unless 3 other members/)
+    assert.doesNotMatch(listClaim({ comesFirst: true, claimedBy: [oslo, lima] }).text, /Unless/)
+  })
+
+  it('does not advise to approve a change on the word of one member', () => {
+    const { text } = listClaim({ comesFirst: false, claimedBy: [oslo] })
+    assert.match(text, /signed by oslo, but this node has seen no proof/)
+    assert.doesNotMatch(text, /waits behind|comes before/)
+  })
+
   it('says whose signature the first version lacks, and whether its node is connected', () => {
     const pending = [
       { id: changeId(current), change: current, approvedBy: [lagos], comesFirst: false, signedBy: [lagos, oslo] },
