@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import process from 'node:process'
 
-/** Checks simulation/model/agreement.pml with the Spin model checker. */
+// Checks simulation/model/agreement.pml with the Spin model checker.
 
 const MODEL = 'agreement.pml'
 
