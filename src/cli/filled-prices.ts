@@ -114,7 +114,9 @@ async function dayLines({ reader, intervalMs, newestMs }: Source, flags: PastFla
   return days.flatMap((day) => {
     const closeMs = (Math.ceil(timeOnDay(day, ends, timezone) / intervalMs) - 1) * intervalMs
     const startMs = Math.min(closeMs, newestMs)
-    const withPrice = (close: string | null): Json => ({ day, pair, close, final: startMs === closeMs, signed: false })
+    // Until the network's day is final, a signed close can still replace the computed one.
+    const final = startMs === closeMs && found.every((stored) => stored.day !== day || stored.final)
+    const withPrice = (close: string | null): Json => ({ day, pair, close, final, signed: false })
     const own = found.find((each) => each.day === day && each.close !== null)
     return startMs < timeOnDay(day, begins, timezone) ? [] : { own, startMs, withPrice }
   })

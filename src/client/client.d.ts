@@ -208,6 +208,8 @@ export interface PricesOfDay {
   readonly until: Date
   /** The length of a round, milliseconds. */
   readonly intervalMs: number
+  /** The network's longest quiet period during this day. It is only known with the option `pin`. */
+  readonly quietPeriodMs?: number | undefined
   /** In ascending order, without rounds that have none. */
   readonly prices: readonly VerifiedPrice[]
   /**

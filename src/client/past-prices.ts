@@ -2,6 +2,7 @@ import { inParallel } from '../lib/async.ts'
 import { DAY_MS, HOUR_MS, dayOf, nextDay, startOfDay, timeOnDay } from '../lib/moment.ts'
 import type { Range } from '../lib/ranges.ts'
 import type { DayNumber } from '../protocol/days/day-record.ts'
+import type { VersionChain } from '../protocol/members/version-chain.ts'
 import { formatPrice, meanPrice } from '../protocol/price.ts'
 import { roundsOf } from '../protocol/proofs/verify-moments.ts'
 import { roundAt } from '../protocol/statement.ts'
@@ -185,6 +186,16 @@ export const pricesWithProof: typeof Api.pricesWithProof = async (pair, moments,
       // Requests for other days would take as long.
       if (fault.code === 'unreachable') lost = fault
     }
-    return { start, end, until, intervalMs, prices: found, proof: proofs.get(day), leaves: leaves.get(day), error }
+    const timing = { intervalMs, quietPeriodMs: findLongestQuietPeriodMs(settings.trust.versions, { first, last }) }
+    return { start, end, until, ...timing, prices: found, proof: proofs.get(day), leaves: leaves.get(day), error }
   })
+}
+
+/** Returns undefined if none of the versions applies to these rounds. */
+function findLongestQuietPeriodMs(versions: VersionChain = [], { first, last }: Range): number | undefined {
+  const applicable = versions.filter(({ version }, index) => {
+    const endRound = versions[index + 1]?.version.firstRound ?? Infinity
+    return version.firstRound <= last && endRound > first
+  })
+  return applicable.length === 0 ? undefined : Math.max(...applicable.map(({ version }) => version.quietPeriod))
 }

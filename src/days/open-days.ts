@@ -1,5 +1,4 @@
 import type { RoundRange } from '../core/consensus/price-rows.ts'
-import { collectWindowEnd } from '../core/consensus/timing.ts'
 import type { Clock } from '../lib/clock.ts'
 import {
   type DayNumber,
@@ -10,12 +9,11 @@ import {
   firstRoundOf,
   recordId,
 } from '../protocol/days/day-record.ts'
+import { computeFinalTimeMs } from '../protocol/finality.ts'
 import type { ConstantsByRound } from '../protocol/network.ts'
 import type { Round } from '../protocol/statement.ts'
 import type { DayAgreement } from './day-agreement.ts'
 
-/** Rows of the last round are written within this time after its collect window, milliseconds. */
-const WRITTEN_AFTER_MS = 60_000
 /** So many days after its end, a day is signed without earlier records that too few signers have: operators can restore them. */
 const UNCONFIRMED_DAYS = 3
 
@@ -59,9 +57,8 @@ export class OpenDays {
   /** When all rows of a day should be in the table, milliseconds since the Unix epoch. */
   settledAt(day: number): number {
     const { constants } = this.#components
-    const next = firstRoundOf(day + 1, constants)
-    const { quietPeriodMs } = constants.at(next)
-    return collectWindowEnd((next - 1) as Round, constants.intervalMs) + quietPeriodMs + WRITTEN_AFTER_MS
+    const lastRound = (firstRoundOf(day + 1, constants) - 1) as Round
+    return computeFinalTimeMs(lastRound, constants.intervalMs, constants.at(lastRound).quietPeriodMs)
   }
 
   /** When the next day settles of which there is no record yet. */

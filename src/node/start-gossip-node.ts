@@ -56,7 +56,8 @@ export async function startGossipNode(starting: NodeContext, entry: Entry | unde
   }
   const sources = createCurrentPrices(forPart(context, 'feed'), { ...config, pool, constants })
   checkRpc(logger, config)
-  const table = await openTable(context)
+  const { quietPeriodMs } = constantsAt(constants, clock.now().wallMs)
+  const table = await openTable(context, { signer: key.address, durationMs: quietPeriodMs })
   const expected = expectedRules(context, disk)
   const network = await joinPeers(
     context,

@@ -4,6 +4,7 @@ import { describeDatabase, forgetEnvironment } from '../db/connection/database-t
 import { startEmbeddedPostgres } from '../db/embedded/embedded-postgres.ts'
 import { buildIndexes } from '../db/connection/indexes.ts'
 import { PostgresPriceHistory } from '../db/read/price-history.ts'
+import type { SignerQuietPeriod } from '../db/write/prepared-database.ts'
 import { PostgresPriceTable } from '../db/write/price-table.ts'
 import { createRowReader } from '../verify/row-reader.ts'
 import { KEPT_MS } from '../core/consensus/pending-rows.ts'
@@ -29,13 +30,13 @@ export interface PostgresTable extends TableBackend {
 }
 
 /** Opens the table in the configured database, or in an embedded Postgres of this node's own. */
-export async function openTable(context: NodeContext): Promise<PostgresTable> {
+export async function openTable(context: NodeContext, quietPeriod?: SignerQuietPeriod): Promise<PostgresTable> {
   const components = forPart(context, 'postgres')
   const { config, logger, shutdown } = components
   const { network, intervalMs } = config.constants
   const url = config.databaseUrl?.reveal() ?? (await startOwnPostgres(components))
   const database = { url, network, intervalMs }
-  const table = new PostgresPriceTable(components, database)
+  const table = new PostgresPriceTable(components, { ...database, quietPeriod })
   shutdown.add('table', () => table.close())
   const history = new PostgresPriceHistory(components, database)
   shutdown.add('history', () => history.close())

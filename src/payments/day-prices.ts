@@ -5,6 +5,7 @@ import type { Fault } from '../lib/fault.ts'
 import { DAY_MS } from '../lib/moment.ts'
 import type { Range } from '../lib/ranges.ts'
 import { utcText } from '../lib/text.ts'
+import { computeFinalTimeMs } from '../protocol/finality.ts'
 import { type Price, formatPrice, meanPrice } from '../protocol/price.ts'
 import { MOST_ROUNDS, type MomentRule, roundsOf } from '../protocol/proofs/verify-moments.ts'
 import type { Payment, Rule } from './payments.ts'
@@ -78,8 +79,9 @@ export async function readDayPrices(
   function findSigned(rule: MomentRule): FoundPrice | NoPrice {
     const range = roundsOf(rule, { intervalMs, timeZone })
     const isAtMoment = rule.rule === undefined
-    // Until then, later proposals can change the price of the last round, and next year the value would be another one.
-    const finalMs = (range.last + 2) * intervalMs
+    // Until then, a late row can change the price of the last round, and an audit would later find a different value.
+    const lastDay = days.findLast((day) => day.start.getTime() <= range.last * intervalMs)
+    const finalMs = computeFinalTimeMs(range.last, intervalMs, lastDay?.quietPeriodMs)
     if (finalMs > Date.now()) {
       const reason = isAtMoment ? 'its price can still change' : 'the day has not ended'
       return { fault: `${reason}: try again after ${utcText(finalMs)}` }

@@ -1,5 +1,6 @@
 import type { PriceRow, WriteResult } from '../../src/core/consensus/price-rows.ts'
 import { type PostgresPriceReader, createPostgresPriceReader } from '../../src/db/read/postgres-price-reader.ts'
+import type { SignerQuietPeriod } from '../../src/db/write/prepared-database.ts'
 import { PostgresPriceTable } from '../../src/db/write/price-table.ts'
 import type { StatementId } from '../../src/protocol/statement.ts'
 import type { TestDatabase } from './postgres.ts'
@@ -11,14 +12,23 @@ export interface TableOptions {
   readonly network?: string
   readonly intervalMs?: number
   readonly counters?: RecordingCounters
+  readonly logger?: RecordingLogger
+  readonly quietPeriod?: SignerQuietPeriod | undefined
 }
 
 /** The table of a test database, closed after the test. */
 export function tableOf(database: Pick<TestDatabase, 'url' | 'defer'>, options: TableOptions = {}): PostgresPriceTable {
-  const { url = database.url, network = 'test-network', intervalMs = INTERVAL_MS, counters } = options
+  const {
+    url = database.url,
+    network = 'test-network',
+    intervalMs = INTERVAL_MS,
+    counters,
+    logger,
+    quietPeriod,
+  } = options
   const table = new PostgresPriceTable(
-    { logger: new RecordingLogger(), counters: counters ?? new RecordingCounters() },
-    { url, network, intervalMs },
+    { logger: logger ?? new RecordingLogger(), counters: counters ?? new RecordingCounters() },
+    { url, network, intervalMs, quietPeriod },
   )
   database.defer(() => table.close())
   return table

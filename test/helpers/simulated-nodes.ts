@@ -27,6 +27,8 @@ export interface SimulatedNode {
   readonly daysFail?: (request: number, limit: number) => boolean
   /** Signed days as files, by path. @default the node is of an earlier version */
   readonly files?: ReadonlyMap<string, string>
+  /** The signed versions of the network, as JSON. */
+  readonly versions?: readonly unknown[]
   /** Nodes of the first release have proofs at `/v1/prices/ID` only. */
   readonly isFirstRelease?: boolean
 }
@@ -59,6 +61,7 @@ export function simulateNodes(
       const text = files?.get(pathname.slice(pathname.indexOf('v1/')))
       return new Response(text ?? null, { status: text === undefined ? 404 : 200 })
     }
+    if (pathname === '/v1/network/versions' && node.versions !== undefined) return Response.json(node.versions)
     const isOfDays = pathname === '/v1/rounds/signed'
     const key = `${hostname} ${isOfDays}`
     const number = requests.get(key) ?? 0

@@ -160,12 +160,15 @@ it('tables that somebody has removed are named, with a way out', async (t) => {
   assert.deepEqual(await migrate({ logger: new RecordingLogger() }, { url: database.url }), NAMES)
 })
 
-it('the steps for logical replication publish all tables but the lists of migrations', async (t) => {
+it('the steps for logical replication publish all tables except those that nodes fill on each server', async (t) => {
   const database = await createTestDatabase(t)
   await database.query(/^CREATE PUBLICATION [^;]*/m.exec(textOf('docs/database.md'))?.[0] ?? '')
   const others = await database.query(`
     SELECT tablename FROM pg_tables WHERE schemaname = 'public' EXCEPT SELECT tablename FROM pg_publication_tables ORDER BY 1`)
-  assert.deepEqual(others, [{ tablename: 'gossip_price_migrations' }, { tablename: 'pgmigrations' }])
+  assert.deepEqual(
+    others,
+    ['gossip_price_migrations', 'pgmigrations', 'signer_quiet_periods'].map((tablename) => ({ tablename })),
+  )
 })
 
 it('the first migration causes no error in the server log', async (t) => {

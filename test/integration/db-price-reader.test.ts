@@ -4,11 +4,11 @@ import { priceCursor, readPriceCursor, readRoundCursor, roundCursor } from '../.
 import type { PriceRow } from '../../src/core/consensus/price-rows.ts'
 import {
   FIND_IDS,
-  READ_LATEST,
-  READ_ROUNDS,
   boundsOf,
+  readLatest,
   readPrices,
   readPricesOf,
+  readRounds,
 } from '../../src/db/read/price-reader-sql.ts'
 import { createPostgresPriceReader } from '../../src/db/read/postgres-price-reader.ts'
 import type { CommittedRound, PriceMark, PriceReader, RoundMark } from '../../src/db/read/price-reader.ts'
@@ -398,10 +398,10 @@ describe('queries of the price reader', () => {
       [readPrices(true), ['ETH-USD', null, null, null, middleMs, zero, 5]],
       [readPrices(true), ['ETH-USD', middleMs, middleMs + INTERVAL_MS, null, null, null, 5]],
       [readPrices(true), [null, null, null, `0x${'2'.repeat(40)}`, null, null, 5]],
-      [READ_ROUNDS, [null, null, null, 5]],
-      [READ_ROUNDS, ['ETH-USD', 1_500, 'ETH-USD', 5]],
-      [READ_LATEST, [null]],
-      [READ_LATEST, ['ETH-USD']],
+      [readRounds(true), [null, null, null, 5]],
+      [readRounds(true), ['ETH-USD', 1_500, 'ETH-USD', 5]],
+      [readLatest(true), [null]],
+      [readLatest(true), ['ETH-USD']],
       [readPricesOf(true), [[zero]]],
       [FIND_IDS, ['0x123456', ...boundsOf('0x123456')]],
     ]

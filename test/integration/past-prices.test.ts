@@ -71,8 +71,8 @@ describe('the price at a moment', () => {
 
   it('is final when no other price can be observed before it, and unknown in the future', async (t) => {
     const now = Date.now()
-    const reader = await readerWith(t, [priceRow({ observedAt: now - 2 * INTERVAL_MS })])
-    const recent = await reader.priceAt({ pair, timeMs: now })
+    const reader = await readerWith(t, [priceRow({ observedAt: now - 3 * INTERVAL_MS })])
+    const recent = await reader.priceAt({ pair, timeMs: now, maxAgeMs: 4 * INTERVAL_MS })
     // Its own round is final, but not that of the moment.
     assert.deepEqual([recent.price?.isFinal, recent.isFinal], [true, false])
     const future = await reader.priceAt({ pair, timeMs: now + 120_000, maxAgeMs: 1e12 })

@@ -2,10 +2,11 @@ import assert from 'node:assert/strict'
 import { type TestContext, describe, it } from 'node:test'
 import type { PriceOptions } from '../../src/client/client.d.ts'
 import { checkPrices } from '../../src/payments/check-prices.ts'
-import type { ChainPrices } from '../../src/payments/day-prices.ts'
+import { type ChainPrices, readDayPrices } from '../../src/payments/day-prices.ts'
 import type { Rule } from '../../src/payments/payments.ts'
 import { readPaymentFiles } from '../../src/payments/read-files.ts'
 import { type ValuedPayments, valuePayments } from '../../src/payments/value-payments.ts'
+import { signedVersionJson } from '../../src/protocol/members/version-json.ts'
 import { judgeList } from '../../src/protocol/proofs/price-list.ts'
 import { readMoments } from '../../src/protocol/proofs/verify-moments.ts'
 import { createSignerSet } from '../../src/protocol/signer-set.ts'
@@ -22,6 +23,7 @@ import {
   price,
   statement,
 } from '../helpers/statements.ts'
+import { firstVersion } from '../helpers/version-chains.ts'
 
 const DAY_MS = 86_400_000
 /** 2025-03-29. */
@@ -199,6 +201,37 @@ describe('payments of many days without a record', () => {
     const later = mock.calls.filter((call) => new URL(call.arguments[0]).searchParams.has('cursor'))
     assert.equal(others.filter(({ kind }) => kind === 'fault').length, 30)
     assert.ok(later.length < 10, `${later.length} further pages were read`)
+  })
+})
+
+describe('a payment in a round that is not signed as part of a day yet', () => {
+  const windowEndMs = END + 4 * INTERVAL_MS
+  const paidAt = END + 2.5 * INTERVAL_MS
+
+  async function findPrice(t: TestContext, nowMs: number, quietPeriod?: number): Promise<string> {
+    const version = firstVersion(
+      SIGNERS.map((signer) => [signer, ''] as const),
+      { quietPeriod: quietPeriod ?? 1 },
+    )
+    const run = simulateNodes(t, { node: { rows, versions: [signedVersionJson(version)] } }, nowMs)
+    const signers = SIGNERS.map(({ address }) => address)
+    const trusted = quietPeriod === undefined ? { signers, network: 'test-network' } : { pin: version.id }
+    const client = { nodes: ['http://node'], ...trusted } as PriceOptions
+    const { find } = await run(readDayPrices([{ at: paidAt }], 'UTC', { pair: 'ETH-USD', client }))
+    const found = find({ at: paidAt })
+    return 'fault' in found ? found.fault : found.price
+  }
+
+  it('has no price while the last rows of its round may still be in their quiet period', async (t) => {
+    assert.match(await findPrice(t, windowEndMs + 89_000), /can still change: try again after .*00:41:30/)
+  })
+
+  it('has a price once its round is final', async (t) => {
+    assert.equal(await findPrice(t, windowEndMs + 90_000), '7')
+  })
+
+  it('waits for the quiet period of a pinned network', async (t) => {
+    assert.match(await findPrice(t, windowEndMs + 90_000, 120_000), /can still change: try again after .*00:43:00/)
   })
 })
 

@@ -170,7 +170,7 @@ function explanationsOf(error: unknown, url: string, holder: string | undefined)
       code: 'no-permission',
       text:
         `The role of ${database} lacks a right (${reason}): grant it SELECT and INSERT on prices, equivocations, ` +
-        'network_versions, signed_days and day_stamps, and SELECT, INSERT and UPDATE on networks.',
+        'network_versions, signed_days and day_stamps, and SELECT, INSERT and UPDATE on networks and signer_quiet_periods.',
     },
     { when: ['42P01', '42703', '42883'].includes(state), code: 'not-migrated', text: notMigrated(url).message },
     // The first table that migrations create: it is ours, or they would not have begun.

@@ -32,7 +32,8 @@ SELECT
   string_agg(name, ', ') FILTER (WHERE oid IS NOT NULL AND attname IS NULL) AS foreign
 FROM (VALUES ('networks', 'interval_seconds'), ('prices', 'first_signer'), ('equivocations', 'first_signer'),
   ('network_versions', 'first_round'), ('signed_days', 'history_days'), ('excluded_statements', 'id'),
-  ('undisputed_prices', 'first_signer')) AS own (name, member)
+  ('undisputed_prices', 'first_signer'), ('signer_quiet_periods', 'since_time'), ('price_finality', 'first_open_round')
+) AS own (name, member)
 LEFT JOIN pg_class ON oid = to_regclass('public.' || name)
 LEFT JOIN pg_attribute ON attrelid = oid AND attname = member`
 
@@ -63,7 +64,7 @@ CREATE TABLE IF NOT EXISTS public.gossip_price_migrations (
   name         text PRIMARY KEY,
   applied_time timestamptz NOT NULL DEFAULT now()
 );
-COMMENT ON TABLE public.gossip_price_migrations IS 'Which migrations of gossip-price were applied.';
+COMMENT ON TABLE public.gossip_price_migrations IS 'The migrations of gossip-price that have been applied to this database.';
 GRANT SELECT ON public.gossip_price_migrations TO PUBLIC`
 const ADD_TO_LIST = `INSERT INTO public.gossip_price_migrations SELECT unnest($1::text[]) ON CONFLICT DO NOTHING`
 
@@ -74,7 +75,7 @@ CREATE TABLE public.pgmigrations (
   name   varchar(255) NOT NULL,
   run_on timestamp NOT NULL
 );
-COMMENT ON TABLE public.pgmigrations IS 'Only for earlier versions of gossip-price. Drop it if another program needs this name.';
+COMMENT ON TABLE public.pgmigrations IS 'Only used by gossip-price 0.4 and earlier. Drop it if another program needs this name.';
 GRANT SELECT ON public.pgmigrations TO PUBLIC`
 /** Logical replication copies rows, but no sequences. */
 const CONTINUE_SHARED_LIST = `SELECT setval(pg_get_serial_sequence('public.pgmigrations', 'id'), max(id)) FROM public.pgmigrations`

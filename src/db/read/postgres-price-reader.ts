@@ -1,3 +1,4 @@
+import type { QueryResultRow } from 'pg'
 import { presentTimeZone } from '../../lib/moment.ts'
 import type { Address } from '../../protocol/address.ts'
 import { medianStatement } from '../../protocol/median-statement.ts'
@@ -57,7 +58,7 @@ export class PostgresPriceReader extends SignedDayReader {
 
   /** Newest first. Rounds without a price are left out, so a page can have fewer than `limit`. */
   async rounds({ pair, after, limit }: Prices.RoundQuery): Promise<Prices.RoundPage> {
-    const records = await this.ask<RoundRecord>(sql.READ_ROUNDS, [pair, after?.round, after?.pair, limit])
+    const records = await this.#askForRounds<RoundRecord>(sql.readRounds, [pair, after?.round, after?.pair, limit])
     const last = records.length < limit ? undefined : records.at(-1)
     const next = last && { round: Number(last.round) as Round, pair: last.pair }
     return { rounds: await this.#withPrices(records), next }
@@ -66,11 +67,11 @@ export class PostgresPriceReader extends SignedDayReader {
   /** Those of these rounds that have a price, oldest first. */
   async roundsOf(rounds: readonly Prices.RoundMark[]): Promise<readonly Prices.CommittedRound[]> {
     const values = [rounds.map(({ pair }) => pair), rounds.map(({ round }) => round)]
-    return this.#withPrices(await this.ask(sql.READ_ROUNDS_OF, values))
+    return this.#withPrices(await this.#askForRounds(sql.readRoundsOf, values))
   }
 
   async priceAt({ pair, timeMs, maxAgeMs }: Prices.MomentQuery): Promise<Prices.PriceAtMoment> {
-    const [found] = await this.ask<MomentRecord>(sql.FIND_ROUNDS_AT, [pair, timeMs])
+    const [found] = await this.#askForRounds<MomentRecord>(sql.findRoundsAt, [pair, timeMs])
     const { rounds = [], final = false, future = false, interval_ms: intervalMs = 0 } = found ?? {}
     const near = await this.roundsOf(rounds.map((round) => ({ pair, round: Number(round) as Round })))
     const last = near.findLast(({ price }) => observedAt(price) <= timeMs)
@@ -105,7 +106,9 @@ export class PostgresPriceReader extends SignedDayReader {
 
   /** In ascending order of pair. */
   async latest({ pair }: Pick<Prices.PriceFilter, 'pair'>): Promise<readonly Prices.LatestRound[]> {
-    const records = await this.ask<RoundRecord & { rows: readonly CommittedColumns[] }>(sql.READ_LATEST, [pair])
+    const records = await this.#askForRounds<RoundRecord & { rows: readonly CommittedColumns[] }>(sql.readLatest, [
+      pair,
+    ])
     return records.flatMap((record) => {
       const prices = this.#readable(record.rows)
       const [round] = committedRounds([record], prices)
@@ -116,6 +119,14 @@ export class PostgresPriceReader extends SignedDayReader {
   /** Ends the connections, also while a query runs; idempotent. Later calls are rejected. */
   close(): Promise<void> {
     return this.source.pool.close()
+  }
+
+  /** Runs a query that reports whether rounds are final, in the variant that this database supports. */
+  async #askForRounds<R extends QueryResultRow>(
+    buildQuery: (hasFinality: boolean) => string,
+    values: readonly unknown[],
+  ): Promise<R[]> {
+    return this.ask<R>(buildQuery(await this.canRead('price_finality')), values)
   }
 
   /** Leaves out invalid rows, which only the owner of the table can write, and reports them. */

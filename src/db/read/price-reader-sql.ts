@@ -1,3 +1,4 @@
+import { ASSUMED_QUIET_PERIOD_MS, WRITE_MARGIN_MS } from '../../protocol/finality.ts'
 import { STORED_COLUMNS, millisecondsOf, time } from '../write/price-sql.ts'
 
 /**
@@ -37,6 +38,20 @@ const HAS_BEGUN = `(
   FROM public.networks
   WHERE networks.network = $1
 )`
+
+/**
+ * The first round that is not final. A database that has not been migrated to release 1.0 has no view `price_finality` and
+ * doesn't know the quiet period, so the default is assumed.
+ */
+function selectFirstOpenRound(hasFinality: boolean): string {
+  if (hasFinality) return '(SELECT first_open_round FROM public.price_finality WHERE price_finality.network = $1)'
+  const delaySeconds = (ASSUMED_QUIET_PERIOD_MS + WRITE_MARGIN_MS) / 1_000
+  return `(
+    SELECT floor((extract(epoch FROM now()) - ${delaySeconds}) / interval_seconds) - 1
+    FROM public.networks
+    WHERE networks.network = $1
+  )`
+}
 
 /** Comparing texts of megabytes, which a false row may have, takes Postgres seconds. */
 const HAS_SHORT_SOURCE = `octet_length(source) <= 64`
@@ -175,15 +190,11 @@ function writtenTo(table: string): string {
  * The undisputed proposals of the rounds in `places`, null when there are none, and their exact median: times 0.5,
  * because numeric division rounds.
  */
-const ROUNDS_OF_PLACES = `
+const selectRoundsOfPlaces = (hasFinality: boolean): string => `
 SELECT
   place.pair,
   place.round,
-  (
-    SELECT extract(epoch FROM now()) >= (place.round + 2) * interval_seconds
-    FROM public.networks
-    WHERE networks.network = $1
-  ) AS final,
+  place.round < ${selectFirstOpenRound(hasFinality)} AS final,
   in_round.*
 FROM places AS place
 CROSS JOIN LATERAL (
@@ -206,7 +217,7 @@ CROSS JOIN LATERAL (
  * $2 pair, $3 and $4 the round and pair after which the page begins, $5 limit. A round without a price takes a place of the
  * page, so that paging goes on after it.
  */
-export const READ_ROUNDS = `-- name: read_rounds
+export const readRounds = (hasFinality: boolean): string => `-- name: read_rounds
 WITH RECURSIVE ${FEEDS},
 places AS (
   SELECT pairs.pair, newest.round
@@ -224,17 +235,17 @@ places AS (
   ORDER BY newest.round DESC, pairs.pair
   LIMIT $5
 )
-${ROUNDS_OF_PLACES}
+${selectRoundsOfPlaces(hasFinality)}
 ORDER BY place.round DESC, place.pair`
 
 /**
  * $2 pair, $3 a time in milliseconds. The rounds around it that have a price: the newest two up to its own round, in which
  * the price may be observed later, and the next one.
  */
-export const FIND_ROUNDS_AT = `-- name: find_rounds_at
+export const findRoundsAt = (hasFinality: boolean): string => `-- name: find_rounds_at
 SELECT
   interval_seconds * 1000 AS interval_ms,
-  extract(epoch FROM now()) >= (own.round + 2) * interval_seconds AS final,
+  own.round < ${selectFirstOpenRound(hasFinality)} AS final,
   -- Clocks differ.
   ${time('$3')} > now() + interval '1 minute' AS future,
   ARRAY(
@@ -284,17 +295,17 @@ export const READ_HOURS = READ_DAYS.replace('read_days', 'read_hours').replace(
 )
 
 /** $2 pairs, $3 the round of each. */
-export const READ_ROUNDS_OF = `-- name: read_rounds_of
+export const readRoundsOf = (hasFinality: boolean): string => `-- name: read_rounds_of
 WITH places AS (
   SELECT DISTINCT pair, round
   FROM unnest($2::text[], $3::bigint[]) AS requested (pair, round)
   WHERE round <= ${HAS_BEGUN}
 )
-${ROUNDS_OF_PLACES}
+${selectRoundsOfPlaces(hasFinality)}
 ORDER BY place.round, place.pair`
 
 /** $2 pair. The newest round of each pair that has an undisputed price, with all its rows. */
-export const READ_LATEST = `-- name: read_latest
+export const readLatest = (hasFinality: boolean): string => `-- name: read_latest
 WITH RECURSIVE ${FEEDS},
 places AS (
   SELECT pairs.pair, row.round
@@ -321,5 +332,5 @@ SELECT rounds.*, ARRAY(
     ORDER BY observed_time DESC, id
   ) AS row
 ) AS rows
-FROM (${ROUNDS_OF_PLACES}) AS rounds
+FROM (${selectRoundsOfPlaces(hasFinality)}) AS rounds
 ORDER BY pair`

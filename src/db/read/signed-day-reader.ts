@@ -180,11 +180,16 @@ export class SignedDayReader {
     this.source.logger.warn(fault)
   }
 
-  /** No rows while the role may not read the table. That is asked again: a node migrates its database after its start. */
-  async #askOf<R extends QueryResultRow>(table: sql.OptionalTable, text: string, values: unknown[] = []): Promise<R[]> {
-    if (!this.#readable.has(table) && !(await sql.mayRead(this.source.pool, table))) return []
+  /** Whether the table exists and this role may read it. Only a yes is cached, because a node migrates after it has started. */
+  protected async canRead(table: sql.OptionalTable): Promise<boolean> {
+    if (!this.#readable.has(table) && !(await sql.mayRead(this.source.pool, table))) return false
     this.#readable.add(table)
-    return this.ask<R>(text, values)
+    return true
+  }
+
+  /** Returns no rows if the table can't be read. */
+  async #askOf<R extends QueryResultRow>(table: sql.OptionalTable, text: string, values: unknown[] = []): Promise<R[]> {
+    return (await this.canRead(table)) ? this.ask<R>(text, values) : []
   }
 
   async #readPage(query: SignedRoundsQuery): Promise<SignedRoundsPage> {

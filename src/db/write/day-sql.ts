@@ -4,7 +4,7 @@ import { millisecondsOf } from './price-sql.ts'
 /** SQL that reads signed days, their stamps, and versions of the network. */
 
 /** Databases of earlier versions lack these, and not every role may read them. */
-export type OptionalTable = 'signed_days' | 'day_stamps' | 'network_versions'
+export type OptionalTable = 'signed_days' | 'day_stamps' | 'network_versions' | 'price_finality'
 
 /** Whether the database has a table, and this role may read it. */
 export async function mayRead(pool: ConnectionPool, table: OptionalTable): Promise<boolean> {

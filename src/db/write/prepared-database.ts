@@ -1,6 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { DatabaseError } from 'pg'
 import { TableUnavailableError } from '../../core/consensus/price-rows.ts'
+import { codeOf } from '../../lib/error-code.ts'
+import type { Address } from '../../protocol/address.ts'
 import { ConnectionPool, type PoolComponents } from '../connection/connection-pool.ts'
 import { migrate } from '../connection/migrations.ts'
 import { millisecondsOf } from './price-sql.ts'
@@ -11,6 +13,13 @@ export interface NetworkDatabase {
   readonly network: string
   /** The network's fetch interval, milliseconds. */
   readonly intervalMs: number
+  /** Set by nodes that write new rows, so that the views can tell when a round is final. */
+  readonly quietPeriod?: SignerQuietPeriod | undefined
+}
+
+export interface SignerQuietPeriod {
+  readonly signer: Address
+  readonly durationMs: number
 }
 
 // One that writes, one that reads.
@@ -21,6 +30,27 @@ const QUESTIONS = { size: 1, connectTimeoutMs: 3_000, statementTimeoutMs: 10_000
 const STANDBY_CHECK_MS = 2_000
 /** SQLSTATE of the trigger that refuses to change the interval of a network that has prices. */
 const INTERVAL_FIXED = 'GP001'
+
+/**
+ * A new value applies from the first round that is not final yet, so that a longer quiet period doesn't reopen final rounds.
+ * The first registration of a network applies to all rounds, because until then the views could only assume the default.
+ */
+const REGISTER_QUIET_PERIOD = `-- name: register_quiet_period
+INSERT INTO public.signer_quiet_periods AS registered (network, signer, seconds, since_time)
+SELECT
+  network,
+  $2,
+  trim_scale($3::numeric / 1000),
+  CASE
+    WHEN EXISTS (SELECT FROM public.signer_quiet_periods WHERE network = $1)
+    THEN to_timestamp(first_open_round * interval_seconds)
+    ELSE 'epoch'
+  END
+FROM public.networks
+JOIN public.price_finality USING (network)
+WHERE network = $1
+ON CONFLICT (network, signer) DO UPDATE SET seconds = EXCLUDED.seconds, since_time = EXCLUDED.since_time
+WHERE registered.seconds <> EXCLUDED.seconds`
 
 /** The connections of a node to the database that it writes to. Connects when it is first asked, and whenever it has to. */
 export class PreparedDatabase {
@@ -33,6 +63,7 @@ export class PreparedDatabase {
   /** Schema and interval are checked once, until something fails: the database that comes back may be another one. */
   #prepared: Promise<void> | undefined
   #onLost: (() => void) | undefined
+  #hasWarnedOfQuietPeriod = false
 
   constructor(components: PoolComponents, options: NetworkDatabase) {
     this.#components = components
@@ -98,7 +129,25 @@ export class PreparedDatabase {
     await migrate(this.#components, this.options)
     await this.pool.requireAllRows()
     await this.claimInterval()
+    await this.#registerQuietPeriod()
     this.system = await this.#findSystem()
+  }
+
+  async #registerQuietPeriod(): Promise<void> {
+    const { network, quietPeriod } = this.options
+    if (quietPeriod === undefined) return
+    try {
+      await this.pool.query(REGISTER_QUIET_PERIOD, [network, quietPeriod.signer, quietPeriod.durationMs])
+    } catch (error) {
+      // A role with only the privileges that release 0.5 needed must still be able to write prices.
+      if (codeOf(error) !== 'no-permission') throw error
+      if (this.#hasWarnedOfQuietPeriod) return
+      this.#hasWarnedOfQuietPeriod = true
+      this.#components.logger.warn(
+        `Cannot register GP_QUIETPERIOD in ${this.pool.name}, so rounds may be reported as final too early. Run ` +
+          'sql/prices-writer.sql again, or grant this role SELECT, INSERT and UPDATE on signer_quiet_periods. Then restart the node.',
+      )
+    }
   }
 
   async #findSystem(): Promise<string | undefined> {

@@ -1,0 +1,17 @@
+/** The quiet period that readers assume when they don't know a network's: the default of GP_QUIETPERIOD. */
+export const ASSUMED_QUIET_PERIOD_MS = 30_000
+
+/** How long a row may take to reach the table after its quiet period. Nodes take turns to write, and their clocks differ. */
+export const WRITE_MARGIN_MS = 60_000
+
+/**
+ * Returns the time, in milliseconds since the Unix epoch, from which a round is final. A signature can arrive until the next
+ * round ends, and its row is written one quiet period later. The view `price_finality` applies the same rule in SQL.
+ */
+export function computeFinalTimeMs(
+  round: number,
+  intervalMs: number,
+  quietPeriodMs: number = ASSUMED_QUIET_PERIOD_MS,
+): number {
+  return (round + 2) * intervalMs + quietPeriodMs + WRITE_MARGIN_MS
+}
