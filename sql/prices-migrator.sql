@@ -1,9 +1,12 @@
--- A role that owns the tables: `gossip-price migrate` creates and updates them with it. Run this as an administrator, in the
--- database of the prices, before the first migration; running it again does no harm:
+-- Creates prices_migrator, the role that owns the tables and runs `gossip-price migrate`.
+--
+-- Run this file as an administrator in the prices database, before the first migration. It is safe to run it again.
 --
 --   psql "$GP_DATABASEURL" -f sql/prices-migrator.sql
 --
--- Then give it a password, in psql so that no log has it: \password prices_migrator
+-- Then set a password. Use this psql command, which keeps the password out of the server log:
+--
+--   \password prices_migrator
 
 DO $$
 BEGIN
@@ -14,5 +17,6 @@ END
 $$;
 
 GRANT CREATE ON SCHEMA public TO prices_migrator;
--- On managed databases the administrator is no superuser, and can grant rights on tables only as a member of their owner.
+-- On managed databases the administrator is not a superuser. To grant privileges on the tables, it must be a member of the
+-- role that owns them.
 GRANT prices_migrator TO CURRENT_USER;

@@ -1,9 +1,12 @@
--- A role for nodes, which adds prices, and can neither change nor delete them. Run this as an administrator, in the database of
--- the prices, after `gossip-price migrate`; running it again does no harm:
+-- Creates prices_writer, the role for nodes. It can add prices, but cannot change or delete them.
+--
+-- Run this file as an administrator in the prices database, after `gossip-price migrate`. It is safe to run it again.
 --
 --   psql "$GP_DATABASEURL" -f sql/prices-writer.sql
 --
--- Then give it a password, in psql so that no log has it: \password prices_writer
+-- Then set a password. Use this psql command, which keeps the password out of the server log:
+--
+--   \password prices_writer
 
 DO $$
 BEGIN
@@ -17,4 +20,4 @@ GRANT SELECT, INSERT ON public.prices TO prices_writer;
 GRANT SELECT, INSERT ON public.equivocations TO prices_writer;
 GRANT SELECT, INSERT ON public.network_versions, public.signed_days, public.day_stamps TO prices_writer;
 GRANT SELECT ON public.undisputed_prices TO prices_writer;
-GRANT SELECT, INSERT, UPDATE ON public.networks TO prices_writer;
+GRANT SELECT, INSERT, UPDATE ON public.networks, public.signer_quiet_periods TO prices_writer;

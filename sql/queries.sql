@@ -1,41 +1,42 @@
--- Queries to begin with, for the network gossip-price and the pair ETH-USD: gossip-price psql -f sql/queries.sql runs all.
+-- Example queries for the pair ETH-USD. Replace 'gossip-price' with the name of your network, which is listed in the table
+-- networks. To run them all: gossip-price psql -f sql/queries.sql
 
--- the price now, and how old it is
+-- The current price and its age.
 SELECT price, now() - time AS age
   FROM current_price
  WHERE network = 'gossip-price' AND pair = 'ETH-USD';
 
--- the price at a moment: the last one that was observed before or at it. Check how old it is
+-- The price at a given time, which is the last one observed at or before that time. Check that it isn't too old.
 SELECT price, time, id
   FROM price_rounds
  WHERE network = 'gossip-price' AND pair = 'ETH-USD' AND time <= '2026-11-20T14:05:00Z'
  ORDER BY time DESC LIMIT 1;
 
--- the closing prices of the last 365 days, and today
+-- Closing prices for the last 365 days, and the latest price of today.
 SELECT day, close, missing, close_id
   FROM daily_prices
  WHERE network = 'gossip-price' AND pair = 'ETH-USD' AND day >= current_date - 365
  ORDER BY day;
 
--- a price to settle with: that of the last final round
+-- A price for settlement: the price of the newest final round.
 SELECT price, round, id
   FROM price_rounds
  WHERE network = 'gossip-price' AND pair = 'ETH-USD' AND final
  ORDER BY round DESC LIMIT 1;
 
--- a chart of the last day
+-- One point per round for a chart of the last 24 hours.
 SELECT time, price
   FROM price_rounds
  WHERE network = 'gossip-price' AND pair = 'ETH-USD' AND time > now() - interval '1 day'
  ORDER BY time;
 
--- the last day by the hour
+-- Hourly low, high and mean for the last 24 hours.
 SELECT date_trunc('hour', time) AS hour, min(lowest) AS low, max(highest) AS high, avg(price) AS mean
   FROM price_rounds
  WHERE network = 'gossip-price' AND pair = 'ETH-USD' AND time > now() - interval '1 day'
  GROUP BY 1 ORDER BY 1 DESC;
 
--- disputed slots, and who signed both statements
+-- Disputed slots, with the signers that signed both of the conflicting statements.
 SELECT prices.pair, prices.round, prices.first_signer, one ->> 'signer' AS signed_both
   FROM prices
   JOIN equivocations AS other USING (network, pair, round, first_signer)

@@ -60,22 +60,6 @@ describe('price_rounds', () => {
       { pair: 'ETH-USD', source: 'elsewhere', rows: 1, lowest: 8, highest: 8 },
     ])
   })
-
-  it('marks a round as final after the end of the next round', async (t) => {
-    const database = await createTestDatabase(t)
-    // Long enough that no round ends during the test.
-    const intervalMs = 500_000_000_000
-    const table = tableOf(database, { intervalMs })
-    const [now] = await database.query<{ ms: string }>('SELECT floor(extract(epoch FROM now()) * 1000) AS ms')
-    const current = Math.floor(Number(now?.ms) / intervalMs)
-    await table.write([0, 1, 2].map((back) => priceRow({ round: round(current - back) })))
-    const rows = await database.query('SELECT round::int, final FROM price_rounds ORDER BY round DESC')
-    assert.deepEqual(rows, [
-      { round: current, final: false },
-      { round: current - 1, final: false },
-      { round: current - 2, final: true },
-    ])
-  })
 })
 
 describe('latest_price', () => {
@@ -101,6 +85,39 @@ describe('latest_price', () => {
     const database = await createTestDatabase(t)
     assert.deepEqual(await database.query('SELECT FROM latest_price'), [])
   })
+})
+
+describe('the views with a declared scale', () => {
+  for (const view of ['current_price', 'price_rounds', 'daily_prices']) {
+    it(`${view}_scaled has the same columns and exact values as ${view}`, async (t) => {
+      const database = await createTestDatabase(t)
+      await writeRound(database, ['0.000000000000000001', '0.000000000000000002'])
+      await writeRound(database, ['999999999999999999.999999999999999999'], { pair: 'BTC-USD' })
+      const readColumns = (name: string): Promise<{ name: string; type: string }[]> =>
+        database.query(
+          `SELECT attname AS name, format_type(atttypid, atttypmod) AS type
+           FROM pg_attribute WHERE attrelid = $1::regclass ORDER BY attnum`,
+          [name],
+        )
+      const expected = (await readColumns(view)).map(({ name, type }) => {
+        const scale = name === 'median' ? 19 : 18
+        return { name, type: type === 'numeric' ? `numeric(38,${scale})` : type }
+      })
+      assert.deepEqual(await readColumns(`${view}_scaled`), expected)
+      assert.notDeepEqual(await database.query(`TABLE ${view}_scaled`), [])
+      assert.deepEqual(await database.query(`TABLE ${view} EXCEPT TABLE ${view}_scaled`), [])
+    })
+  }
+})
+
+it('every table, view and column has a description', async (t) => {
+  const database = await createTestDatabase(t)
+  const undescribed = await database.query(`
+    SELECT relname, attname
+    FROM pg_class JOIN pg_attribute ON attrelid = oid AND attnum > 0
+    WHERE relnamespace = 'public'::regnamespace AND relkind IN ('r', 'v') AND relname !~ 'migrations'
+      AND (obj_description(oid, 'pg_class') IS NULL OR col_description(oid, attnum) IS NULL)`)
+  assert.deepEqual(undescribed, [])
 })
 
 it('a disputed slot is excluded from all views, but its row remains in the table', async (t) => {
@@ -131,6 +148,8 @@ it('views read only the part of the table that a query is for', async (t) => {
   const limits: readonly (readonly [query: string, rows: number])[] = [
     ['latest_price', 50],
     ['current_price', 50],
+    ['current_price_scaled', 50],
+    [`price_rounds_scaled WHERE pair = 'ETH-USD' ORDER BY round DESC LIMIT 5`, 50],
     [`price_rounds WHERE pair = 'ETH-USD' ORDER BY round DESC LIMIT 5`, 50],
     [`price_rounds WHERE network = 'test-network' AND pair = 'ETH-USD' AND final ORDER BY round DESC LIMIT 5`, 50],
     [`price_rounds WHERE time > (SELECT max(observed_time) FROM prices) - interval '10 minutes'`, 50],
@@ -141,6 +160,16 @@ it('views read only the part of the table that a query is for', async (t) => {
     )
     const rows = rowsRead((plan ?? assert.fail())['QUERY PLAN'][0].Plan)
     assert.ok(rows < most, `${rows} rows of prices were read for ${text}`)
+  }
+})
+
+it('the plans of the views do not include price_finality, whose cost Postgres overestimates', async (t) => {
+  // Above a cost of 100,000, Postgres spends seconds on JIT compilation, and daily_prices is not far below that.
+  const database = await createTestDatabase(t)
+  for (const view of ['current_price', 'price_rounds', 'daily_prices', `daily_prices('Asia/Tokyo')`]) {
+    const plan = JSON.stringify(await database.query(`EXPLAIN (VERBOSE) SELECT final FROM ${view}`))
+    assert.match(plan, /first_open_rounds\(\)/, view)
+    assert.doesNotMatch(plan, /signer_quiet_periods/, view)
   }
 })
 

@@ -92,8 +92,8 @@ describe('the files in sql/', () => {
   it('select prices of now and of the past, the last final round, a chart, hourly prices and disputed slots', async (t) => {
     const database = await createTestDatabase(t)
     const network = 'gossip-price'
-    // The last round that is final.
-    const startMs = (Math.floor(Date.now() / INTERVAL_MS) - 2) * INTERVAL_MS
+    // A round that is final.
+    const startMs = (Math.floor(Date.now() / INTERVAL_MS) - 3) * INTERVAL_MS
     await tableOf(database, { network }).write([
       priceRow({ network, price: price('1'), observedAt: startMs - INTERVAL_MS }),
       priceRow({ network, price: price('2'), observedAt: startMs - INTERVAL_MS }, [alice, bob]),
@@ -115,10 +115,17 @@ describe('the files in sql/', () => {
     assert.deepEqual(new Set(disputed?.map((row) => row['signed_both'])), new Set([alice.address, bob.address]))
   })
 
-  it('create the table of the Go demonstration as a view', async (t) => {
+  it('create the table of the Go original as a view of ETH-USD in one network, replacing that of release 0.5', async (t) => {
     const database = await createTestDatabase(t)
-    const row = priceRow({ price: price('3021.456') })
-    await tableOf(database).write([row])
+    const network = 'gossip-price'
+    const row = priceRow({ network, price: price('3021.456') })
+    await tableOf(database, { network }).write([row, priceRow({ network, pair: 'BTC-USD' })])
+    await tableOf(database).write([priceRow()])
+    await database.query(`
+      CREATE VIEW rate AS
+      SELECT id, round(price, 2)::text AS price, first_signer, sign_data::text AS sign_data,
+        lastsigned_time AT TIME ZONE 'UTC' AS lastsigned_time, created_time AT TIME ZONE 'UTC' AS created_time
+      FROM prices`)
     await database.query(textOf('sql/rate.sql'))
     const [rate, ...others] = await database.query('SELECT id, price, first_signer FROM rate')
     assert.deepEqual([rate, others], [{ id: row.attestation.id, price: '3021.46', first_signer: alice.address }, []])

@@ -38,6 +38,10 @@ describe('sql/prices-reader.sql', () => {
       'price_rounds',
       'current_price',
       'daily_prices',
+      'current_price_scaled',
+      'price_rounds_scaled',
+      'daily_prices_scaled',
+      'signer_quiet_periods',
       `daily_prices('Asia/Tokyo')`,
     ]) {
       await query(url, `SELECT * FROM ${relation}`)
