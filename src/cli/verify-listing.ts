@@ -54,6 +54,8 @@ export class FindingList {
   readonly #layout: { readonly json: boolean; readonly width: number }
   /** The first and the last one. */
   readonly #unlisted: DayFault[] = []
+  /** For each network whose oldest days have no rows: how many such days there are, and when the last one ends. */
+  readonly #removed = new Map<string, { readonly days: number; readonly beforeMs: number }>()
 
   /** @param layout - `width`: cells of the terminal, or Infinity */
   constructor(layout: { readonly json: boolean; readonly width: number }) {
@@ -78,6 +80,10 @@ export class FindingList {
   /** A line for each of the first findings of days. */
   day(fault: DayFault): string {
     const { json, width } = this.#layout
+    if (!json && fault.removedBeforeMs !== undefined) {
+      this.#noteRemovedDay(fault.network, fault.removedBeforeMs)
+      return ''
+    }
     const isListed = ++this.counts.dayFaults <= LISTED_FAULTS
     this.counts.codes.add(fault.code)
     if (json) return faultJson(fault)
@@ -86,8 +92,26 @@ export class FindingList {
     return ''
   }
 
-  /** One line for the other findings of days. */
+  #noteRemovedDay(network: string, beforeMs: number): void {
+    const known = this.#removed.get(network)
+    if (known?.beforeMs !== beforeMs) this.#removed.set(network, { days: (known?.days ?? 0) + 1, beforeMs })
+  }
+
+  /** Returns the lines that summarize findings of days. Call it once, after the last finding. */
   end(): string {
+    const unlisted = this.#formatUnlisted()
+    // All removed days of a network count as one finding.
+    this.counts.dayFaults += this.#removed.size
+    if (this.#removed.size > 0) this.counts.codes.add('removed-days')
+    const removed = Array.from(this.#removed, ([network, { days, beforeMs }]) => {
+      const before = utcText(beforeMs).replace('T00:00:00Z', '')
+      const line = `${printable(network)}: days before ${before} are not in this table (${counted(days, 'signed day')})`
+      return wrapped(line, this.#layout.width)
+    })
+    return unlisted + removed.join('')
+  }
+
+  #formatUnlisted(): string {
     const [first, last = first] = this.#unlisted.map(placeOf)
     if (first === undefined) return ''
     const more = counted(this.counts.dayFaults - LISTED_FAULTS, 'more finding')
@@ -156,6 +180,8 @@ const ADVICE: Readonly<Record<string, string>> = {
     'if signers have left or joined, name the present ones, and former ones as ADDRESS@-ROUND, with their last round',
   'missing-rows':
     'running nodes write missing rows of the last 14 days again within two minutes; gossip-price resync copies earlier ones from nodes with another database',
+  'removed-days':
+    'if you deleted those days on purpose, pass that date with --from; otherwise restore a backup, or run gossip-price resync',
   'missing-record': 'running nodes write missing records of days again, or copy them from others',
 }
 

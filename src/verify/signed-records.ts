@@ -31,6 +31,11 @@ export interface DayFault {
   readonly message: string
   /** The rows that are missing, added or changed. */
   readonly content?: RoundContent & { readonly startMs: number }
+  /**
+   * Set if this day and all earlier ones have no rows at all, as after old rows were deleted. It is the time at which this day
+   * ends.
+   */
+  readonly removedBeforeMs?: number
 }
 
 export interface RecordOptions {

@@ -1,5 +1,11 @@
 import { counted } from '../lib/text.ts'
-import { type DayNumber, type RoundContent, daysBetween, firstRoundOf } from '../protocol/days/day-record.ts'
+import {
+  type DayNumber,
+  type RoundContent,
+  daysBetween,
+  firstRoundOf,
+  startOfDay,
+} from '../protocol/days/day-record.ts'
 import type { RecordToDate } from '../protocol/stamps/verify-stamps.ts'
 import type { Round } from '../protocol/statement.ts'
 import type { RowOfDay, RowReader } from './row-reader.ts'
@@ -48,33 +54,52 @@ export async function verifyDays(records: SignedRecords, options: DayVerificatio
     else note({ code: 'false-record', day, message: `the node has another one: ${id}` })
   }
   let lateRows = 0
-  for (const day of days) lateRows += await compareRows(records, day, options)
+  let hasEarlierRows = false
+  for (const day of days) {
+    const compared = await compareRows(records, day, { ...options, hasEarlierRows })
+    lateRows += compared.lateRows
+    hasEarlierRows ||= compared.hasRows
+  }
   // Rounds can be longer than days.
   const hasRounds = (day: DayNumber): boolean => firstRoundOf(day, rules) < firstRoundOf(day + 1, rules)
   const unsigned = daysBetween(days).filter((day) => !faulty.has(day) && hasRounds(day))
   return { network, signed: days, unsigned, lateRows }
 }
 
-/** Compares the rows of a day with its record. @returns how many others there are that count for no price */
+interface ComparedDay {
+  /** Whether the table has any row of the day. False for a day that was not compared. */
+  readonly hasRows: boolean
+  /** The number of rows that are not in the record and count for no price. */
+  readonly lateRows: number
+}
+
+const NOT_COMPARED: ComparedDay = { hasRows: false, lateRows: 0 }
+
+/** Compares the rows of a day with its record. */
 async function compareRows(
   records: SignedRecords,
   day: DayNumber,
-  { source, range: { fromMs = -Infinity, toMs = Infinity }, changedRows, onFault }: DayVerificationOptions,
-): Promise<number> {
+  options: DayVerificationOptions & { readonly hasEarlierRows: boolean },
+): Promise<ComparedDay> {
+  const { source, range, changedRows, hasEarlierRows, onFault } = options
+  const { fromMs = -Infinity, toMs = Infinity } = range
   const { network, rules } = records
   const isInRange = (round: Round): boolean => round * rules.intervalMs >= fromMs && round * rules.intervalMs < toMs
-  const noteRows = (code: keyof typeof ROWS, content: RoundContent): void => {
-    const message = `${counted(content.ids.length, 'row')} ${ROWS[code]}`
-    onFault({ code, network, day, message, content: { ...content, startMs: content.round * rules.intervalMs } })
-  }
   const [from, before] = [firstRoundOf(day, rules), firstRoundOf(day + 1, rules)]
-  if (before * rules.intervalMs <= fromMs || from * rules.intervalMs >= toMs) return 0
+  if (before * rules.intervalMs <= fromMs || from * rules.intervalMs >= toMs) return NOT_COMPARED
   const rounds = await records.roundsOf(day)
   if (typeof rounds === 'string') {
     onFault({ code: 'false-record', network, day, message: rounds })
-    return 0
+    return NOT_COMPARED
   }
   const rows = new Map((await source.rows(network, { from, before })).map((row) => [row.id, row]))
+  const hasRows = rows.size > 0
+  const removal = hasRows || hasEarlierRows ? {} : { removedBeforeMs: startOfDay(day + 1, rules) }
+  const noteRows = (code: keyof typeof ROWS, content: RoundContent): void => {
+    const message = `${counted(content.ids.length, 'row')} ${ROWS[code]}`
+    const startMs = content.round * rules.intervalMs
+    onFault({ code, network, day, message, content: { ...content, startMs }, ...(code === 'missing-rows' && removal) })
+  }
   for (const content of rounds.filter(({ round }) => isInRange(round))) {
     const codes = Map.groupBy(content.ids, (id) => {
       if (changedRows.has(id)) return 'changed-rows'
@@ -91,7 +116,7 @@ async function compareRows(
     const [{ pair, round }] = inRound as [RowOfDay]
     noteRows('added-rows', { pair, round, ids: inRound.map(({ id }) => id as RoundContent['ids'][number]) })
   }
-  return others.length - added.length
+  return { hasRows, lateRows: others.length - added.length }
 }
 
 const ROWS = {

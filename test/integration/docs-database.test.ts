@@ -33,7 +33,14 @@ function readDocumentedColumns(relation: string): string[][] {
   assert.ok(section !== undefined, `docs/database.md has no section for ${relation}`)
 
   const sameAs = /same\s+columns\s+as\s+\[`(?<relation>\w+)`\]/.exec(section)?.groups?.['relation']
-  if (sameAs !== undefined) return readDocumentedColumns(sameAs)
+  if (sameAs !== undefined) {
+    // Such a section can declare a type for all prices, and a different one for single columns.
+    const priceType = /prices\s+as\s+`(?<type>[^`]+)`/.exec(section)?.groups?.['type'] ?? 'numeric'
+    return readDocumentedColumns(sameAs).map(([name = '', type = '']) => {
+      const ownType = new RegExp(`\`${name}\` is \`(?<type>[^\`]+)\``).exec(section)?.groups?.['type']
+      return [name, ownType ?? (type === 'numeric' ? priceType : type)]
+    })
+  }
 
   return manual.table(heading).map(([name, type, description]) => {
     assert.ok(description, `${relation}.${name} has no description`)

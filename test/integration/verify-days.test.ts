@@ -248,6 +248,25 @@ describe('verifying signed days', () => {
     assert.equal(exitCode, 1)
   })
 
+  it('summarizes the oldest days if they have no rows, and still lists each round that is missing later', async (t) => {
+    const database = await databaseWith(t, signDays())
+    const deleted = [0, 1, 2, 5].flatMap((index) => idsOf(at(index)))
+    await manipulate(database, `DELETE FROM prices WHERE id IN ('${deleted.join("', '")}')`)
+    const directory = await temporaryDirectory(t)
+    const cli = (...args: string[]) => runCli(['verify', ...args], { directory, env: { GP_DATABASEURL: database.url } })
+    const { exitCode, stdout } = await cli()
+    const [hole, removed, summary] = stdout.split('\n')
+    assert.match(hole ?? '', / at 2025-01-06T12:00:00Z: 2 rows missing$/)
+    assert.equal(removed, 'test-network: days before 2025-01-04 are not in this table (3 signed days)')
+    assert.match(summary ?? '', /: 2 findings above$/)
+    assert.equal(exitCode, 1)
+
+    const json = await cli('--json')
+    assert.equal(json.stdout.match(/"code":"missing-rows"/g)?.length, 4, 'programs still get every round')
+    assert.equal((await cli('--from', '2025-01-04')).exitCode, 1)
+    assert.equal((await cli('--from', '2025-01-07')).exitCode, 0)
+  })
+
   it('notices with a node that the newest records were deleted with their rows', async (t) => {
     const records = signDays()
     const database = await databaseWith(t, records)

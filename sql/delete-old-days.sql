@@ -1,0 +1,78 @@
+-- Deletes the rows of signed days that are older than keep_days. This cannot be undone. Publish an archive and set GP_HISTORY
+-- first, as described under "Remove old rows" in docs/database.md. Then run this file with psql, as the owner of the tables:
+--
+--   gossip-price psql -v network=gossip-price -v keep_days=90 -f sql/delete-old-days.sql
+--
+-- The records in signed_days are kept, because newer records refer to them. Days that were never signed are kept as well,
+-- because no archive contains them. Nodes can keep running, and it is safe to interrupt this file and run it again.
+
+\set ON_ERROR_STOP on
+\set QUIET on
+
+\if :{?network}
+\else
+  \set network ''
+\endif
+\if :{?keep_days}
+\else
+  \set keep_days ''
+\endif
+-- psql doesn't substitute its variables inside a DO block.
+SET gossip_price.network = :'network';
+SET gossip_price.keep_days = :'keep_days';
+SET statement_timeout = 0;
+
+DO $$
+DECLARE
+  network_name text := current_setting('gossip_price.network');
+  keep_days integer := substring(current_setting('gossip_price.keep_days') FROM '^\s*(\d{1,5})\s*$');
+  round_seconds numeric := (SELECT interval_seconds FROM public.networks WHERE network = network_name);
+  first_kept_day date := (now() AT TIME ZONE 'UTC')::date - keep_days;
+  first_kept_round bigint := ceil(extract(epoch FROM first_kept_day) / round_seconds);
+  old_day record;
+  deleted_now bigint;
+  deleted_rows bigint := 0;
+  unsigned_rows bigint;
+BEGIN
+  IF round_seconds IS NULL THEN
+    RAISE EXCEPTION 'This database has no network "%". Pass its name with -v network=NAME.', network_name
+      USING HINT = 'Networks in this database: '
+        || coalesce((SELECT string_agg(network, ', ' ORDER BY network) FROM public.networks), 'none');
+  END IF;
+  IF keep_days IS NULL OR keep_days < 14 THEN
+    RAISE EXCEPTION 'Pass the number of days to keep with -v keep_days=DAYS. The minimum is 14, because nodes rewrite the last 14 days.';
+  END IF;
+
+  -- One short transaction per day, because disabling a trigger blocks the nodes' inserts until the commit. Other sessions
+  -- never see the triggers disabled.
+  FOR old_day IN
+    SELECT first_round, end_round
+    FROM public.signed_days
+    WHERE network = network_name AND end_round <= first_kept_round
+    ORDER BY day
+  LOOP
+    CONTINUE WHEN NOT EXISTS (
+      SELECT FROM public.prices WHERE network = network_name AND round >= old_day.first_round AND round < old_day.end_round
+    );
+    ALTER TABLE public.prices DISABLE TRIGGER prices_append_only;
+    ALTER TABLE public.equivocations DISABLE TRIGGER equivocations_append_only;
+    DELETE FROM public.prices
+    WHERE network = network_name AND round >= old_day.first_round AND round < old_day.end_round;
+    GET DIAGNOSTICS deleted_now = ROW_COUNT;
+    DELETE FROM public.equivocations
+    WHERE network = network_name AND round >= old_day.first_round AND round < old_day.end_round;
+    DELETE FROM public.excluded_statements
+    WHERE network = network_name AND round >= old_day.first_round AND round < old_day.end_round;
+    ALTER TABLE public.prices ENABLE TRIGGER prices_append_only;
+    ALTER TABLE public.equivocations ENABLE TRIGGER equivocations_append_only;
+    COMMIT;
+    deleted_rows := deleted_rows + deleted_now;
+  END LOOP;
+
+  RAISE INFO 'Deleted % rows from the signed days of % before %.', deleted_rows, network_name, to_char(first_kept_day, 'YYYY-MM-DD');
+  SELECT count(*) INTO unsigned_rows FROM public.prices WHERE network = network_name AND round < first_kept_round;
+  IF unsigned_rows > 0 THEN
+    RAISE WARNING 'Kept % older rows, because their days are not signed and no archive contains them.', unsigned_rows;
+  END IF;
+END
+$$;
