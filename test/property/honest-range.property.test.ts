@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import fc from 'fast-check'
 import { countToleratedFaults, judgeRange } from '../../src/core/consensus/honest-range.ts'
 import type { Price } from '../../src/protocol/price.ts'
 import { createSignerSet } from '../../src/protocol/signer-set.ts'
+import * as fc from '../helpers/fast-check.ts'
 import { OBSERVED_AT, statement, testSigners } from '../helpers/statements.ts'
 import { constants } from '../helpers/test-driver.ts'
 
-const OPTIONS = { seed: 63, numRuns: 300 }
+const OPTIONS = { numRuns: 300 }
 const SIGNERS = testSigners(13)
 const { round } = statement()
 

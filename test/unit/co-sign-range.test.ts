@@ -185,16 +185,16 @@ describe('a late proposal in a round that has a price', () => {
   }
 })
 
-describe('a supported proposal that is far from the local price', () => {
-  async function receiveFallenPrices() {
-    const node = createNode()
-    await node.propose()
-    const middle = proposal(bob, '2955')
-    await node.receive(middle)
-    await node.receive(proposal(carol, '2940'))
-    return { node, middle }
-  }
+async function receiveFallenPrices() {
+  const node = createNode()
+  await node.propose()
+  const middle = proposal(bob, '2955')
+  await node.receive(middle)
+  await node.receive(proposal(carol, '2940'))
+  return { node, middle }
+}
 
+describe('a supported proposal that is far from the local price', () => {
   it('is signed once the source confirms it', async () => {
     const { node, middle } = await receiveFallenPrices()
     await node.clock.advance(PAIR_INTERVAL_MS)

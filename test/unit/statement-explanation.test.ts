@@ -403,8 +403,8 @@ describe('StatementExplanations and statement metrics', () => {
     receive(alice)
     await clock.advance(2 * INTERVAL_MS)
     handle({ kind: 'tick' })
-    const { phase, price, sentences, missing, wouldPass } = why(row)
-    assert.deepEqual([phase, price?.id, wouldPass], ['committed', id, null])
+    const { phase, price: stored, sentences, missing, wouldPass } = why(row)
+    assert.deepEqual([phase, stored?.id, wouldPass], ['committed', id, null])
     assert.ok(!missing.some(({ signer }) => signatures.has(signer as Address)))
     assert.match(sentences.join(' '), /: 0x[^.]+\. Committed at \S+ with 3 signatures\.$/)
     assert.equal(why({ ...row, excluded: true }).phase, 'disputed')
@@ -421,31 +421,31 @@ describe('StatementExplanations and statement metrics', () => {
   })
 })
 
-describe('a proposal without a quorum in a round that has a price', () => {
-  /** Alice proposes with these fields, after bob, carol and dave have agreed on 3021.455. */
-  async function createLeftOut(fields: Parameters<typeof statement>[0]) {
-    const node = createExplained(RULES, statement(fields))
-    const signers = [bob, carol, dave]
-    for (const { address } of signers) {
-      node.handle({
-        kind: 'received',
-        attestation: attest(statement({ proposer: address }), ...signers),
-        reemit: false,
-      })
-    }
-    await node.clock.advance(30_000)
-    node.receive(alice)
-    const expire = async () => {
-      await node.clock.advance(2 * INTERVAL_MS)
-      node.handle({ kind: 'tick' })
-    }
-    const countMissing = async () => {
-      const samples = (await node.metrics.text()).matchAll(/^gp_signatures_missing_total\{.*\} (\d+)$/gm)
-      return [...samples].reduce((sum, [, count]) => sum + Number(count), 0)
-    }
-    return { ...node, expire, countMissing }
+/** Alice proposes with these fields, after bob, carol and dave have agreed on 3021.455. */
+async function createLeftOut(fields: Parameters<typeof statement>[0]) {
+  const node = createExplained(RULES, statement(fields))
+  const signers = [bob, carol, dave]
+  for (const { address } of signers) {
+    node.handle({
+      kind: 'received',
+      attestation: attest(statement({ proposer: address }), ...signers),
+      reemit: false,
+    })
   }
+  await node.clock.advance(30_000)
+  node.receive(alice)
+  const expire = async () => {
+    await node.clock.advance(2 * INTERVAL_MS)
+    node.handle({ kind: 'tick' })
+  }
+  const countMissing = async () => {
+    const samples = (await node.metrics.text()).matchAll(/^gp_signatures_missing_total\{.*\} (\d+)$/gm)
+    return [...samples].reduce((sum, [, count]) => sum + Number(count), 0)
+  }
+  return { ...node, expire, countMissing }
+}
 
+describe('a proposal without a quorum in a round that has a price', () => {
   for (const [reason, fields, cause] of [
     ['edge', { price: price('3000') }, /left out because its price is at the edge .* This is normal/],
     ['late', { observedAt: OBSERVED_AT + 30_000 }, /left out because it was observed after .* This is normal/],
