@@ -12,6 +12,8 @@ async function allReceive(nodes: readonly TestNode[], text: string): Promise<voi
   await until(() => nodes.every(receives), `all nodes receive "${text}"`)
 }
 
+const timeOut = (): Promise<number> => Promise.reject(new Error('timed out'))
+
 describe('peer discovery', { timeout: 300_000 }, () => {
   const network = new Libp2pNetwork()
   afterEach(() => network.stop())
@@ -25,6 +27,23 @@ describe('peer discovery', { timeout: 300_000 }, () => {
       assert.equal(logger.at('info').filter((line) => line === 'joined the network').length, 1)
       assert.deepEqual(logger.at('warn'), [])
     }
+  })
+
+  it('connects a node whose DHT routing table is empty because its first ping timed out', async (t) => {
+    const hub = await network.node()
+    const { ping } = hub.host.services
+    const realPing = ping.ping.bind(ping)
+    const hubPing = t.mock.method(ping, 'ping', timeOut)
+    const first = await network.node({ bootstrap: [hub.address] })
+    const firstPing = t.mock.method(first.host.services.ping, 'ping', timeOut)
+    await until(() => hubPing.mock.callCount() > 0 && firstPing.mock.callCount() > 0, 'both pings have failed')
+    // The hub must not learn of the first node, or the second one would find it.
+    hubPing.mock.mockImplementation((peer, options) =>
+      first.host.peerId.equals(peer) ? timeOut() : realPing(peer, options),
+    )
+    const second = await network.node({ bootstrap: [hub.address] })
+    firstPing.mock.restore()
+    await allConnected([hub, first, second])
   })
 
   it('works with any gossip node as bootstrap address', async () => {

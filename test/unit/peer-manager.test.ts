@@ -49,7 +49,7 @@ class FakeHost extends EventTarget {
   }
   readonly services = {
     connectedPeers: { identified: (peerId: string) => ({ agentVersion: this.agents.get(peerId) }) },
-    dht: { getClosestPeers: () => this.#search() },
+    dht: { routingTable: { size: 1 }, getClosestPeers: () => this.#search() },
   }
 
   getPeers = (): PeerId[] => [...this.#connected].map((id) => peerIdFromString(id))
