@@ -173,10 +173,11 @@ export class PriceHealth {
   }
 
   #explainAbsence(signer: Address, { pair, lastStatement }: MissedPair): string | undefined {
-    const { own, statements } = this.#options
+    const { constants, own, statements } = this.#options
     const failure = signer === own ? this.#proposalFailures.get(pair) : undefined
     if (failure !== undefined) return asSentence(`it proposes no price: ${failure}`)
-    return statements.explain(lastStatement, 'no table').missing.find((absence) => absence.signer === signer)?.sentence
+    const { missing } = statements.explain(lastStatement, 'no table')
+    return missing.find((absence) => absence.signer === signer)?.sentence.replace(signerText(constants, signer), 'It')
   }
 
   /** Nothing else logs this condition, because every round still has a price. */
