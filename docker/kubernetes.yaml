@@ -35,6 +35,7 @@ spec:
             - { name: GP_SIGNERS, value: '0x…,0x…,0x…,0x…' }
             - { name: GP_DATABASEURL, valueFrom: { secretKeyRef: { name: signer, key: database-url } } }
           ports: [{ name: p2p, containerPort: 8000 }, { name: http, containerPort: 8080 }]
+          # Don't probe /healthz here: it fails on every node when the network has no quorum.
           livenessProbe: { httpGet: { path: /livez, port: http }, timeoutSeconds: 5, failureThreshold: 6 }
           readinessProbe: { httpGet: { path: /readyz, port: http }, timeoutSeconds: 5 }
           volumeMounts: [{ name: data, mountPath: /data }]
