@@ -38,6 +38,7 @@ const MOST_DAYS = 10_000
 const UNITS_MS: Readonly<Record<string, number>> = { s: 1_000, m: 60_000, h: 3_600_000 }
 
 export const HELP = `Usage: npm run simulate -- [options]
+       npm run simulate -- members [options]   (dishonest members; see members --help)
 
 Runs networks of real nodes in one process, on a virtual clock, with simulated network, disks, price feeds and databases
 that fail, and checks that no row is lost or written twice. All random values depend on the seed. At the first violation it
