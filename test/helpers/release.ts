@@ -11,9 +11,8 @@ const ROOT = join(import.meta.dirname, '..', '..')
 /** Not in node_modules, where Node refuses to run the TypeScript of a release's build script. */
 const CACHE = join(ROOT, '.cache', 'releases')
 
-/** Releases that have no tag. Release 0.1 is missing because it has neither `members` nor `verify`. */
+/** Releases that have no tag. Releases 0.1 and 0.2 are missing because they don't sign days. */
 const UNTAGGED_RELEASES: Readonly<Record<string, string>> = {
-  '0.2': '5586858',
   '0.3': '80a74b8d',
   '0.4': 'd2fea960',
   '0.5': '3a9813aa',
