@@ -38,7 +38,7 @@ const STANDARD_VARIABLES = `## Standard variables
 
 Nodes also honor these variables, which are not specific to gossip-price.
 
-| variable | meaning |
+| Variable | Meaning |
 | --- | --- |
 | \`PGPASSWORD\` | Password for \`GP_DATABASEURL\`, so that you don't have to escape it in the URL. It can also be set in \`.env\`. |
 | \`HTTPS_PROXY\`, \`HTTP_PROXY\` | Proxy for requests to exchanges and timestamp servers. |

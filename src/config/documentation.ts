@@ -79,7 +79,7 @@ export function renderVariableTable(variables: readonly DocumentedVariable[]): r
     const defaultCell = typeof variable.default === 'string' ? `\`${variable.default}\`` : variable.default.text
     return `| \`${variable.name}\` | ${defaultCell} | ${variable.description.replaceAll('|', '\\|')} |`
   })
-  return ['| variable | default | meaning |', '| --- | --- | --- |', ...rows]
+  return ['| Variable | Default | Meaning |', '| --- | --- | --- |', ...rows]
 }
 
 /** The contents of `.env.example`. Every assignment is commented out, so copying the file changes nothing. */

@@ -296,7 +296,7 @@ export const VARIABLES = {
     section: 'storage',
     default: 'all',
     description:
-      'How much history to copy from nodes that use a different database: off, all, or a number of days. Nothing is copied in an open network.',
+      'How much history to copy from nodes that use a different database: off, all, or a number of days. Nothing is copied in a network without a list of signers.',
     parse: parseHistory,
   }),
   stampServers: define({
