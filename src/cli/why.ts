@@ -8,18 +8,26 @@ import { statePaint, stateText, statementTable } from './statement-table.ts'
 import { type JsonFlag, type Layout, layoutOf, printResult, wrapToWidth } from './terminal.ts'
 
 export const HELP = `
-Exit code: 0 if the node has an explanation, also for a round without statements or in the future; 1 if it does not know
-the statement or round, or does not respond.
+Asks a running node what happened to a statement or a round: who signed, who did not and why, and whether the price was written.
 
-A node keeps expired statements, and which nodes were online, since its start. If it was started recently, use --url with
-another one.`
+A node only knows about expired statements, and about which nodes were online, since it was started. If it was restarted recently,
+ask another node with --url.
+
+Examples:
+  gossip-price why latest
+  gossip-price why 0x882c3bf8
+  gossip-price why 2995921 --url https://prices.example.com
+
+Exit codes:
+  0  The node has an explanation, even if the round is empty or in the future.
+  1  The node does not know the statement or round, or does not respond.`
 
 /** `gossip-price why`: why a statement is in the table, or is not. */
 export function register(command: Command): void {
   command
-    .argument('<id | round>', `${STATEMENT_HELP}; or the number of a round`, parseSubject)
-    .option('--pair <pair>', 'the pair of which latest is meant, as ETH-USD', parsePair)
-    .option('--json', 'one JSON object a line and statement, as in the HTTP API')
+    .argument('<id | round>', `${STATEMENT_HELP}, or a round number`, parseSubject)
+    .option('--pair <pair>', 'the pair that "latest" refers to, for example ETH-USD', parsePair)
+    .option('--json', 'print one JSON object per statement, as the HTTP API returns it')
   withNodeFlags(command).action(async (subject: string, flags: NodeFlags & JsonFlag & { readonly pair?: string }) => {
     const node = await findNode(flags)
     const isRound = /^\d+$/.test(subject)
