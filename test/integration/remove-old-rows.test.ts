@@ -66,9 +66,10 @@ describe('removing old rows', { skip, timeout: 480_000 }, () => {
     const database = await createHistory(t)
     const run = await createShell(t, database)
     const [, history = ''] = /^ +GP_HISTORY=(\d+)$/m.exec(SECTION) ?? assert.fail('the manual sets GP_HISTORY')
-    const env = { GP_SIGNERS: SIGNERS.join(), GP_HISTORY: history, GP_HTTPADDR: '127.0.0.1:0' }
+    const env = { GP_SIGNERS: SIGNERS.join(), GP_HISTORY: history, GP_SYNCINTERVAL: '2', GP_HTTPADDR: '127.0.0.1:0' }
     const nodes = await NodeNetwork.open(t, { databaseUrl: database.url, signers: 0, env })
-    const { httpUrl = '' } = await nodes.node('node')
+    const node = await nodes.node('node')
+    const { httpUrl = '' } = node
     await nodes.until(async () => (await fetch(`${httpUrl}/v1/days/index.json`)).ok, 'the node serves signed days')
 
     const commands = Array.from(SECTION.matchAll(/^ +gossip-price (.*)$/gm), ([, command = '']) =>
@@ -120,6 +121,25 @@ describe('removing old rows', { skip, timeout: 480_000 }, () => {
     await runDocumented(publish)
     await runDocumented(verifyArchive)
     await runDocumented(remove)
+
+    // A peer with another database still has the deleted days. GP_HISTORY keeps the node from copying them.
+    const peerDatabase = await createTestDatabase(t)
+    peerDatabase.defer(() => peer.stop())
+    const onlyAtPeer = priceRow({ observedAt: (TODAY - 80) * DAY_MS, proposer: carol.address })
+    const deleted = priceRow({ observedAt: (firstKeptDay - 1) * DAY_MS })
+    await tableOf(peerDatabase).write([onlyAtPeer, deleted])
+    const peer = await nodes.node('peer', {
+      GP_DATABASEURL: peerDatabase.url,
+      GP_HISTORY: 'all',
+      GP_BOOTSTRAPADDR: node.address,
+    })
+    const isSynced = (): boolean =>
+      node.counters.count('gp_sync_history_total', { outcome: 'complete', reason: '' }) > 0
+    await nodes.until(isSynced, 'the node has compared its history with the peer')
+    const copied = await database.query('SELECT id FROM prices WHERE id = ANY ($1)', [
+      [onlyAtPeer, deleted].map(({ attestation }) => attestation.id),
+    ])
+    assert.deepEqual(copied, [{ id: onlyAtPeer.attestation.id }])
   })
 
   it('deletes nothing if a setting is missing or unsafe', async (t) => {
