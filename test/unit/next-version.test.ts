@@ -110,6 +110,14 @@ test('members that have signed the version are witnesses that an earlier one was
   assert.equal(afterFirst.areEnough(approvals, [alice.address]), true)
 })
 
+test('a leader cannot add its delay to that of a version that has not begun yet', () => {
+  const parent = nextVersion(first, { ...CHANGE, firstRound: 200 }, [alice, bob, carol])
+  const next = new NextVersion({ root: { kind: 'version', id: first.id } }, [first, parent])
+  const isInTime = (firstRound: number): boolean =>
+    next.isInTime(nextVersion(parent, { firstRound }, []).version, 100 as Round)
+  assert.deepEqual([isInTime(201), isInTime(202)], [true, false])
+})
+
 test('a version begins after two whole rounds, the first one of a founder in the next round', () => {
   const { version } = firstVersion([alice, bob, carol].map((signer) => [signer, '']))
   const founder = { root: { kind: 'founder', founder: alice.address }, draft: version } as const
