@@ -8,6 +8,7 @@ import { asSentence, enumerated, utcText } from '../lib/text.ts'
 import type { MonitoredNode } from '../monitoring/monitored-node.ts'
 import { type OverduePrice, OverduePrices, WRITE_ALLOWANCE_MS } from '../monitoring/overdue-prices.ts'
 import { isReachableSigner } from '../monitoring/reachability.ts'
+import { RoundGaps } from '../monitoring/round-gaps.ts'
 import { type MissedPair, SignerActivity } from '../monitoring/signer-activity.ts'
 import type { Address } from '../protocol/address.ts'
 import { type ConstantsByRound, constantsAt, signerText } from '../protocol/network.ts'
@@ -40,6 +41,7 @@ export class PriceHealth {
   readonly #options: PriceHealthOptions
   readonly #prices: OverduePrices
   readonly #signers = new SignerActivity()
+  readonly #gaps = new RoundGaps()
   /** By pair: why this node has not proposed a price since it last observed one. */
   readonly #proposalFailures = new Map<string, string>()
   #overdueProblems: readonly Problem[] = []
@@ -55,7 +57,11 @@ export class PriceHealth {
     if (activity.kind === 'observed') this.#proposalFailures.delete(activity.observation.pair)
     if (activity.kind === 'not-proposed') this.#proposalFailures.set(activity.pair, activity.reason)
     if (activity.kind === 'table' && activity.event.kind === 'committed') {
-      for (const { attestation } of activity.event.rows) if (attestation) this.#prices.recordRow(attestation.statement)
+      for (const { attestation } of activity.event.rows) {
+        if (attestation === undefined) continue
+        this.#prices.recordRow(attestation.statement)
+        this.#gaps.recordRow(attestation.statement)
+      }
     }
     if (activity.kind !== 'engine') return
     for (const effect of activity.effects) {
@@ -97,6 +103,12 @@ export class PriceHealth {
     const self = notSigning.find(({ signer }) => signer === this.#options.own)
     if (self !== undefined) problems.push({ code: 'not-signing', pairs: self.pairs, sentence: self.sentence })
     return { problems, notSigning }
+  }
+
+  /** What the operator should know about the prices, although it does not make the node unhealthy. */
+  warnings(): readonly string[] {
+    const { clock, constants } = this.#options
+    return this.#gaps.warnings(roundAt(clock.now().wallMs, constants.intervalMs))
   }
 
   get #isTableDown(): boolean {

@@ -55,7 +55,8 @@ describe('the health of real nodes', { timeout: 480_000 }, () => {
     const report = JSON.parse(health.stdout) as { ready: boolean; healthy: boolean; reasons: string[] }
     assert.deepEqual([health.exitCode, report.ready, report.healthy], [1, true, false])
     assert.match(report.reasons.join(), /^ETH-USD is overdue: the newest price in the table is from /)
-    assert.deepEqual(await cli(first, 'health', '--ready'), { exitCode: 0, stdout: 'ready\n', stderr: '' })
+    const readiness = await cli(first, 'health', '--ready')
+    assert.deepEqual([readiness.exitCode, readiness.stdout], [0, 'ready\n'])
     assert.match((await cli(first, 'status')).stdout, /● Unhealthy: 3 of 3 signers online\.\n {2}- ETH-USD is overdue/)
     const metrics = await first.metrics.text()
     for (const line of ['gp_ready 1', 'gp_healthy 0', 'gp_price_overdue{pair="ETH-USD"} 1']) {
@@ -91,7 +92,7 @@ describe('the health of real nodes', { timeout: 480_000 }, () => {
     await signingSigners(4)
     lastSource.always(answers.ok('1.00'))
 
-    await healthz(last, /^This node is online but not signing ETH-USD: .* refused: it observed 1 /)
+    await healthz(last, /^This node is online but not signing ETH-USD: .* It refused: it observed 1 /)
     assert.equal((await cli(last, 'health')).exitCode, 1)
     assert.equal((await cli(last, 'health', '--ready')).exitCode, 0)
 
