@@ -20,7 +20,7 @@ const ATTEMPTS = 2
 /** More than the largest networks have. */
 const PROPOSALS_LIMIT = 500
 const FEWER_PROPOSALS =
-  'It is normal for a round to have fewer proposals than signers. Late proposals are left out, and so are the highest and the lowest if they are more than 0.1% from the others. That way no single signer can choose the price.'
+  'A round has fewer proposals than signers if a signer is offline, or if a proposal is left out. That is normal for late proposals, and for the highest and the lowest if they are more than 0.1% from the others. It keeps any single signer from choosing the price.'
 
 export function openRound({ open }: Page, round: PriceOfRound | undefined): void {
   open((page) => round && roundContent(page, round))
