@@ -6,6 +6,7 @@ import { duration, localText, shortHex, shortPeerId, unbroken, zoneOf } from './
 import { highlight, networkPicture } from './network-picture.ts'
 import {
   CONDITION_TEXTS,
+  NOT_SIGNING,
   conditionOf,
   conditionText,
   networkSummary,
@@ -21,7 +22,6 @@ import { attendanceOf, faultsOf, getPriceProblems, isNotSigning, waitText } from
 import { type Line, section, signerCell, table } from './table-view.ts'
 
 const HINT = 'Point at a node for its connections; open it for details.'
-const NOT_SIGNING = 'not signing'
 
 /** The signer or peer id of the node that the pointer or the focus is at. */
 let pointed: string | undefined

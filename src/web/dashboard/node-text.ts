@@ -21,6 +21,9 @@ export const CONDITION_TEXTS: Readonly<Record<NodeCondition, string>> = {
   unknown: 'not seen yet',
 }
 
+/** Shown instead of "online" for a signer whose signatures don't count. */
+export const NOT_SIGNING = 'not signing'
+
 /**
  * How many nodes are online, and what is wrong with the others. Observers count while they are online.
  *

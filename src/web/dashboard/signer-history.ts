@@ -6,9 +6,9 @@ import { type DialogContent, list, paragraph } from './dialog.ts'
 import { el, svg } from './dom.ts'
 import { localText, signerText, timeText } from './format.ts'
 import { endedRound, fetchReason } from './missing-rounds.ts'
-import { CONDITION_TEXTS } from './node-text.ts'
+import { CONDITION_TEXTS, NOT_SIGNING } from './node-text.ts'
 import { LINES, type Page, type PageState, constantsOf } from './page-state.ts'
-import { attendanceOf, signersAt } from './signers.ts'
+import { attendanceOf, isNotSigning, signersAt } from './signers.ts'
 import { type Line, section, signerCell, table } from './table-view.ts'
 
 /** What a signer did in a round: `none` when the round has no price at all, `absent` when it could not sign, or nothing is known. */
@@ -24,15 +24,22 @@ interface SignerHistory {
 
 /** The signers, each with its last rounds and its condition. */
 export function signersSection(page: Page): HTMLElement {
-  const signers = Array.from(attendanceOf(page).conditions)
+  const signers = Array.from(attendanceOf(page).conditions, ([signer, condition]) => {
+    const isInactive = condition === 'here' && isNotSigning(page, signer)
+    return {
+      signer,
+      state: isInactive ? 'behind' : condition,
+      text: isInactive ? NOT_SIGNING : CONDITION_TEXTS[condition],
+    }
+  })
   // With many signers, those with problems first.
-  if (signers.length > LINES) signers.sort(([, a], [, b]) => Number(a === 'here') - Number(b === 'here'))
-  const lines = signers.slice(0, LINES).map(([signer, condition]): Line => {
-    const [text, history] = [CONDITION_TEXTS[condition], signerHistory(page, signer)]
+  if (signers.length > LINES) signers.sort((a, b) => Number(a.state === 'here') - Number(b.state === 'here'))
+  const lines = signers.slice(0, LINES).map(({ signer, state, text }): Line => {
+    const history = signerHistory(page, signer)
     const name = signerCell(signer, page.network?.names)
     const label = `${name.textContent}, ${text}, ${historyText(history)}: reasons`
     const button = { label, open: () => page.open((now) => signerContent(now, signer)) }
-    return { key: signer, state: condition, cells: [name, historyBar(history), text], button }
+    return { key: signer, state, cells: [name, historyBar(history), text], button }
   })
   const columns = { Name: 'who', [`Last ${SHOWN} rounds`]: 'rounds', Now: 'state' }
   const all = el('a', { id: 'all-signers', href: '#network' }, `All ${signers.length} signers`)
