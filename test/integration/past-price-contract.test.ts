@@ -139,7 +139,7 @@ describe('GossipPrice.pastPrice', () => {
     )
     await settlement.send(alice, 'settle', data)
     const gas = Number(await settlement.send(alice, 'settle', data))
-    const [, documented = ''] = /price of a year ago costs ([\d,]+) gas/.exec(textOf('docs/contracts.md')) ?? []
+    const [, documented = ''] = /year-old price costs ([\d,]+) gas/.exec(textOf('docs/contracts.md')) ?? []
     assert.ok(Math.abs(gas / Number(documented.replaceAll(',', '')) - 1) < 0.02, `${gas}`)
   })
 })
