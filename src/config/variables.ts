@@ -200,7 +200,7 @@ export const VARIABLES = {
     name: 'GP_MAXDEVIATION',
     section: 'network',
     default: '1',
-    description: 'A node only co-signs a price that is within this many percent of a price it fetched itself.',
+    description: 'Maximum difference, in percent, between a price that a node co-signs and one it fetched itself.',
     parse: parsePercent,
   }),
   dataDir: define({
@@ -288,7 +288,7 @@ export const VARIABLES = {
     name: 'GP_SYNCINTERVAL',
     section: 'connections',
     default: '20',
-    description: 'Seconds between requests to a connected peer for anything that this node has missed.',
+    description: 'How often, in seconds, the node asks a connected peer for anything that it has missed.',
     parse: parseSeconds,
   }),
   historyMs: define({
