@@ -67,7 +67,7 @@ export const METRICS: Readonly<Record<string, DeclaredMetric>> = {
   gp_signer_info: gauge('Always 1. Maps the address of each signer to its member name', 'signer', 'name'),
   gp_reachable_signers: gauge('Signers that this node can exchange messages with, including itself'),
   gp_signing_signers: gauge(
-    'Reachable signers, minus those whose signatures have been on no statement with a quorum for several rounds',
+    'Reachable signers, excluding those that have not contributed to a quorum for several rounds',
     'pair',
   ),
   gp_signatures_total: counter('Signatures on statements that were committed or expired, by signer', 'signer'),
