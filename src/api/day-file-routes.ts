@@ -66,7 +66,7 @@ export function dayFileRoutes(prices: PriceReader | undefined, view: NodeView): 
         const [name = '', kind] = request.parameters.stamp?.split('.') ?? []
         const day = dayOfName(name, view.network)
         const stamp = day === undefined ? undefined : await requireTable(prices).stamps.read(day)
-        if (stamp === undefined) throw new Problem(404, `This day has no time-stamp: see /${STAMP_LIST}.`)
+        if (stamp === undefined) throw new Problem(404, `This day has no timestamp: see /${STAMP_LIST}.`)
         // Not kept for ever: behind one address, nodes can have other stamps of a day, whose files do not fit together.
         if (kind === 'json') return cached(stamp.text, MINUTE_SECONDS)
         return cached(Buffer.from(stamp.token, 'base64'), MINUTE_SECONDS, 'application/timestamp-reply')

@@ -50,22 +50,26 @@ export async function checkFile(
 }
 
 function tableOf({ rules, lines }: CheckedPrices): readonly string[] {
-  const explains = `explains, within ${percent(TOLERANCE)}`
+  const matches = `matches within ${percent(TOLERANCE)}`
   const columns: readonly TextColumn<CheckedPrices['rules'][number]>[] = [
     { heading: '', cell: ({ rule }) => NAMES[rule] },
-    { heading: explains, align: 'right', cell: (each) => `${each.explained} of ${lines.length}` },
+    { heading: matches, align: 'right', cell: (each) => `${each.explained} of ${lines.length}` },
     {
       heading: 'median difference',
       align: 'right',
       cell: (each) => (each.compared === 0 ? null : percent(each.median)),
     },
-    { heading: 'greatest', align: 'right', cell: (each) => (each.compared === 0 ? null : percent(each.greatest)) },
+    {
+      heading: 'largest difference',
+      align: 'right',
+      cell: (each) => (each.compared === 0 ? null : percent(each.greatest)),
+    },
   ]
   return layOutTable(columns, { rows: rules, width: Infinity }).lines
 }
 
 function percent(part: number): string {
-  return `${(100 * part).toFixed(2)} %`
+  return `${(100 * part).toFixed(2)}%`
 }
 
 /** Lines that the best rule does not explain: those of another one, and those of none. */

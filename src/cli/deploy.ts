@@ -78,6 +78,6 @@ async function runDeploy(flags: Flags): Promise<void> {
 
   ${command}
 
-Contracts read it with latestPrice(${maxAgeSeconds}): the heartbeat and 10 minutes.`
+In your contracts, call latestPrice(${maxAgeSeconds}). That maximum age, in seconds, is the heartbeat plus 10 minutes.`
   process.stdout.write(`${json ? JSON.stringify({ feed, chainId: Number(chainId), command, maxAgeSeconds }) : text}\n`)
 }

@@ -55,9 +55,9 @@ function describeQuestions({ questions, message }: QuestionError): string {
   const command = ['gossip-price', ...shown.map(quoted), ...open.map((option) => `${option} ANSWER`)].join(' ')
   const lines = message.split('\n').map((line) => `  - ${line}`)
   return [
-    'nothing was valued yet, since something is not known.',
+    'nothing was valued, because more information is needed.',
     ...lines,
-    `Run it with your answers:`,
+    `Run the command again with your answers:`,
     `  ${command}`,
   ].join('\n')
 }

@@ -192,7 +192,7 @@ async function writeStamps(index: VerifiedIndex, { archive, node, faults }: Publ
     const stamp = await source.read(day)
     const { fault } = await dateRecord({ day, id, stamp: { ...stamp, historyPath: [] } }, rules, reader)
     if (stamp === undefined || isDamaged(fault)) {
-      faults.push(`${node.url}/${tokenFile} is no time-stamp of the record: ${fault?.message}`)
+      faults.push(`${node.url}/${tokenFile} is not a valid timestamp for the record: ${fault?.message}`)
       continue
     }
     await archive.write(textFile, stamp.text)

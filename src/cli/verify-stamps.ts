@@ -73,7 +73,7 @@ export class PastComparison {
     if (length === 0) process.exitCode ??= EXIT.notVerified
     const days =
       records.length === 0 ? 'it has no signed day' : `${length} of its ${counted(records.length, 'signed day')}`
-    printNote(`${place}: ${length === 0 ? 'NOT compared' : 'compared'} with the time-stamps in ${directory}: ${days}`)
+    printNote(`${place}: ${length === 0 ? 'NOT compared' : 'compared'} with the timestamps in ${directory}: ${days}`)
   }
 
   /** Prints the days that have several records, and sets the exit code. @returns how many there are */
@@ -113,7 +113,7 @@ export class PastComparison {
     const days = await source.days()
     if (days.length === 0) {
       throw new CommandError(
-        `${directory} has no time-stamps: name an archive, or a directory with DATE.json and DATE.tsr`,
+        `${directory} has no timestamps: specify an archive, or a directory with DATE.json and DATE.tsr`,
       )
     }
     const own: DatedRecord[] = []
@@ -128,7 +128,7 @@ export class PastComparison {
     for (const [reason, same] of Map.groupBy(faults.keys(), (day) => faults.get(day))) {
       process.exitCode ??= EXIT.notVerified
       printNote(
-        `${directory}: no time-stamp of ${enumerated(same.map((day) => dayText(day, network)))} counts: ${reason}`,
+        `${directory}: no valid timestamp for ${enumerated(same.map((day) => dayText(day, network)))}: ${reason}`,
       )
     }
     // Nobody has signed the index: its ids count as far as a stamp contains them.
@@ -156,8 +156,8 @@ export function stampJson({ name, id, stamp, isLate = false, fault }: DatedRecor
 }
 
 function describeRecord({ id, place, stamp }: FoundRecord): string {
-  const since = stamp && `existed on ${minuteText(stamp.timeMs)}, by a time-stamp of ${stamp.authority}`
-  return `  ${id} in ${place}: ${since ?? 'no time-stamp that counts'}`
+  const since = stamp && `existed on ${minuteText(stamp.timeMs)}, according to a timestamp from ${stamp.authority}`
+  return `  ${id} in ${place}: ${since ?? 'no valid timestamp'}`
 }
 
 function earlier(a: FoundRecord, b: FoundRecord): FoundRecord {

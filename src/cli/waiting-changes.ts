@@ -34,7 +34,7 @@ export function describeWaiting(membership: Listed, id: Hex): readonly string[] 
   const canBypass = electors.length - claimedBy.length >= needed
   const condition = canBypass ? `Unless ${counted(needed, 'other member')} can approve this one, all` : 'All'
   return [
-    `This change waits behind change ${shortId(earlier.id)}, which is reported as signed by ${names}.`,
+    `This change is blocked by change ${shortId(earlier.id)}, which is reported as signed by ${names}.`,
     `Until that one is made, approvals of other changes by ${names} don't count.`,
     `${condition} members should run the command below, and then propose this change again:`,
     `  gossip-price members approve ${shortId(earlier.id)}`,

@@ -75,9 +75,9 @@ export class DayStamper {
   /** What an operator has to know; undefined while there are stamps. */
   problem(): string | undefined {
     const [lastMs, fault] = [this.#lastMs, this.#fault]
-    if (lastMs === undefined) return fault && `this node has no time-stamp yet: ${fault}`
+    if (lastMs === undefined) return fault && `this node has no timestamp yet: ${fault}`
     if (this.#options.clock.now().wallMs - lastMs <= OLD_MS) return undefined
-    return `the last time-stamp is from ${utcText(lastMs)}: ${fault ?? 'no day was signed since'}`
+    return `the last timestamp is from ${utcText(lastMs)}: ${fault ?? 'no day was signed since'}`
   }
 
   /** Stamps what is new, and every hour what has failed, or what the table has lost. It runs by itself, and never rejects. */
@@ -97,7 +97,7 @@ export class DayStamper {
     } catch (error) {
       if (signal.aborted) return
       this.#fault = (error as Error).message
-      logger.warn(`a signed day has no time-stamp, which is tried again in an hour: ${this.#fault}`)
+      logger.warn(`could not get a timestamp for a signed day, retrying in an hour: ${this.#fault}`)
     } finally {
       if (!signal.aborted) this.#checking.runWithin((0.5 + random() / 2) * CHECK_MS)
     }
@@ -176,7 +176,7 @@ function describeFault(error: unknown): string {
   const advice = 'check GP_TIMESTAMPURL, or add another server there'
   if (!isAxiosError(error)) {
     const roots = error instanceof UnknownAuthorityError && 'if you trust it, name its certificate in GP_TIMESTAMPROOTS'
-    return `gave no valid time-stamp (${(error as Error).message}): ${roots || advice}`
+    return `gave no valid timestamp (${(error as Error).message}): ${roots || advice}`
   }
   if (error.code === 'ERR_CANCELED') return `gave no answer in ${TIMEOUT_MS / 1_000} s: ${advice}`
   const status = error.response?.status

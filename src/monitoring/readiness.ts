@@ -84,12 +84,12 @@ function peerFaults({ node, clock, constants }: ReadinessOptions, isSettled: boo
   const wanted = minimumSigners - 1
   const fault = node.reachFault()
   if (fault !== undefined && isSettled) {
-    const reason = `a quorum takes ${counted(minimumSigners, 'signer')}, and ${fault.reason}`
+    const reason = `a quorum requires ${counted(minimumSigners, 'signer')}, and ${fault.reason}`
     return [{ code: 'signers', about: fault.about, reason }]
   }
   // Until the first statuses arrive, nobody knows which peers are signers.
   if (fault !== undefined && peers < wanted) {
-    const reason = `connected to ${counted(peers, 'node')} of the network: a quorum takes ${counted(wanted, 'other')}`
+    const reason = `connected to ${counted(peers, 'node')} of the network: a quorum requires ${counted(wanted, 'other')}`
     return [{ code: 'peers', about: peers, reason }]
   }
   if (peers === 0 || prices.meshPeers() > 0) return []

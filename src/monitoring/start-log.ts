@@ -28,7 +28,7 @@ export function logStart({ logger, clock, signer, constants }: StartLogOptions):
   const size = largestSize(signers, round)
   if (signers.open) {
     logger.warn(
-      'this network is open: anybody can create as many signers as a quorum takes. Set GP_SIGNERS to the addresses you trust',
+      'this network is open: anybody can create enough signers for a quorum. Set GP_SIGNERS to the addresses you trust',
     )
   } else if (disputable(minimumSigners, size)) {
     const safeQuorum = smallestSafeQuorum(size)

@@ -185,7 +185,7 @@ function startStamper(
   const { stampServers: servers, stampRoots: roots } = config
   if (servers.length === 0) return undefined
   if (isSimulatedNetwork(constants.network))
-    logger.warn('GP_TIMESTAMPURL is not used: simulated prices get no time-stamps')
+    logger.warn('GP_TIMESTAMPURL is not used: simulated prices are not timestamped')
   else if (days === undefined) logger.warn('GP_TIMESTAMPURL is not used: without GP_SIGNERS, no days are signed')
   else return new DayStamper({ clock, random, logger, table, servers, roots, signedDays: () => days.signedDays() })
   return undefined

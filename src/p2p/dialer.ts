@@ -115,12 +115,13 @@ class NoAddressError extends Error {
 const REASONS = {
   self: 'it is this node itself',
   refused: 'nothing listens there',
-  'no-answer': 'no answer came in time',
+  'no-answer': 'it did not respond in time',
   'unknown-name': 'its name does not resolve',
   unreachable: 'there is no way to it from here',
   'no-web-socket':
     'no WebSocket opens there: see that something listens, that its certificate is trusted, and that a proxy before it passes WebSocket on',
-  handshake: 'what listens there does not speak our protocol, has another GP_NETWORKKEY, or is too busy to answer',
+  handshake:
+    'the handshake failed: it is not a gossip-price node, uses a different GP_NETWORKKEY, or is too busy to answer',
   'not-allowed': 'GP_ALLOWPEERS does not name it',
 } as const
 

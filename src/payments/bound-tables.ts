@@ -136,7 +136,7 @@ export async function compareTables(files: readonly NamedBytes[], list: PriceLis
         const faults = [...row.read, ...row.added].flatMap((right, column) =>
           isSame(found[column], right)
             ? []
-            : `"${columns[column]?.name}" is ${textOf(found[column]) || 'empty'}, right is ${/^-?\d+\.\d+$/.test(right) ? groupedText(right) : right || 'empty'}`,
+            : `"${columns[column]?.name}" is ${textOf(found[column]) || 'empty'}, but should be ${/^-?\d+\.\d+$/.test(right) ? groupedText(right) : right || 'empty'}`,
         )
         return { state: faults.length === 0 ? 'right' : 'changed', place: where, text: faults.join('; ') || row.text }
       }
@@ -152,7 +152,7 @@ export async function compareTables(files: readonly NamedBytes[], list: PriceLis
   })
   for (const { read, text } of missing) compared.push({ state: 'missing', place: read[0] ?? '', text })
   const byState = Map.groupBy(compared, ({ state }) => state)
-  const counts = Array.from(byState, ([state, same]) => `${same.length} ${state}`)
+  const counts = Array.from(byState, ([state, same]) => `${same.length} ${state === 'right' ? 'correct' : state}`)
   const unproven = proven.filter(({ isProven }) => !isProven).length
   const total = `${groupedText(sumOf(proven.map(({ added }) => added[1] ?? '0')))} ${list.pair.split('-')[1]}`
   return {

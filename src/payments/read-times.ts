@@ -75,7 +75,7 @@ export function readTimes(lines: readonly Line[], sheet: PaymentSheet): ReadTime
       const timeMs = momentOf({ ...written, zoneName: written.zoneName ?? ofLine?.zoneName }, zone)
       if (typeof timeMs === 'number') return { timeMs, hasTime: true, day: clockText(timeMs, timeZone).slice(0, 10) }
       if (zone === undefined && written.offset === undefined && !isZoneAsked) {
-        const text = `"${time.name}" does not say its time zone. Exports are often in UTC, and what people write is in the time of their place`
+        const text = `"${time.name}" has no time zone. Exports often use UTC, and times entered by hand are usually local. Specify the zone`
         questions.push({ option: 'timezone', text, answers: ['UTC', 'Europe/Berlin'], kind: 'examples' })
         isZoneAsked = true
       }

@@ -31,7 +31,7 @@ export function summarize(
 ): PaymentSummary {
   const [asset = '', currency = ''] = pair.split('-')
   const isOfToday = unprovenMs !== undefined && unprovenMs >= nowMs - (nowMs % DAY_MS)
-  const later = `, ${count - proven - computed} ${isOfToday ? 'from tomorrow on' : 'when their day is signed'}`
+  const later = `, ${count - proven - computed} can be proven ${isOfToday ? 'tomorrow' : 'once the day is signed'}`
   const unsigned = computed === 0 ? '' : `, ${computed} ${UNISWAP.computed}`
   const other = converted === undefined ? '' : `, ${groupedText(converted.total)} ${converted.currency}`
   const byKind = Object.groupBy(others, ({ kind }) => kind)
@@ -39,7 +39,7 @@ export function summarize(
   const parts = [
     counted(count, 'payment'),
     assets.length > 0 && `${assets.length} of other assets (${sumsOf(assets)})`,
-    none.length > 0 && `${none.length} ${none.length === 1 ? 'is no payment' : 'are no payments'}`,
+    none.length > 0 && `${none.length} ${none.length === 1 ? 'is not a payment' : 'are not payments'}`,
     empty.length > 0 && `${empty.length} without an amount`,
     faults.length > 0 && `${faults.length} without a price`,
   ]

@@ -45,7 +45,7 @@ export function statementTexts(
   }
   const { pair, price, round, proposer, observedTime, signers, minimum } = statement
   const nameOf = (signer: string): string => signerText(constants, signer as Address)
-  const quorum = minimum === undefined ? '' : `, and a quorum takes ${minimum}`
+  const quorum = minimum === undefined ? '' : `, and a quorum requires ${minimum}`
   const endsAt = utcText(collectWindowEnd(round as Round, constants.intervalMs))
   const outlook = {
     collecting: `It has no quorum yet. Without one it expires at ${endsAt}.`,

@@ -142,7 +142,10 @@ export class RoundExplanations {
     const wasOff = startMs < this.#startedAtMs
     const head = wasOff ? [times, `This node was started during it, at ${startedAt}.`] : [times]
     if (notes === undefined) {
-      return [...head, wasOff ? 'This node received nothing of it.' : 'It is longer ago than this node remembers.']
+      return [
+        ...head,
+        wasOff ? 'This node received nothing for this round.' : 'It is longer ago than this node remembers.',
+      ]
     }
     const { arrived, faults, mostPeers, reachFault } = notes
     const notProposed = constants.at(round).pairs.flatMap((pair) => {
@@ -163,9 +166,9 @@ export class RoundExplanations {
 }
 
 function countText(arrived: number, statements: Stories): string {
-  if (arrived === 0) return 'No statement of it arrived: no node that this one can reach proposed a price.'
+  if (arrived === 0) return 'No statements arrived for this round: no reachable node proposed a price.'
   const byState = Map.groupBy(statements, ({ phase, leftOut }) => (leftOut === undefined ? phase : 'left out'))
   const counts = Array.from(byState, ([state, stories]) => `${stories.length} ${state}`)
   const forgotten = arrived - statements.length
-  return `${counted(arrived, 'statement')} of it arrived: ${[...counts, ...(forgotten > 0 ? [`${forgotten} forgotten`] : [])].join(', ')}.`
+  return `${counted(arrived, 'statement')} arrived for this round: ${[...counts, ...(forgotten > 0 ? [`${forgotten} forgotten`] : [])].join(', ')}.`
 }

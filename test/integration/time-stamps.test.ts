@@ -86,6 +86,7 @@ const linesOf = (text: string) =>
     .split('\n')
     .map((line) => JSON.parse(line))
 const EXISTED = /existed on \d{4}-\d\d-\d\d \d\d:\d\d UTC, by a time-stamp of Local Trust GmbH/
+const CONFLICT_EXISTED = /existed on \d{4}-\d\d-\d\d \d\d:\d\d UTC, according to a timestamp from Local Trust GmbH/
 const LATER = /all signers together could have written the record later/
 
 describe('time-stamps', { skip: WITHOUT_OPENSSL }, () => {
@@ -196,7 +197,7 @@ describe('time-stamps', { skip: WITHOUT_OPENSSL }, () => {
     const { exitCode: code, stdout } = await few.verify('archive')
     assert.deepEqual([code, /: valid: /.test(stdout), /can have joined/.test(stdout)], [0, true, true])
     const { stderr } = await few.verify(await few.prove(13), '--stamps', 'archive')
-    assert.match(stderr, /^archive: no time-stamp of .* and 4 more counts: 2 of the signers.*\n.*NOT compared.*\n$/)
+    assert.match(stderr, /^archive: no valid timestamp for .* and 4 more: 2 of the signers.*\n.*NOT compared.*\n$/)
 
     const { table, publish, archive } = await startPast(t, authority, { stamped: [12] })
     const day = (FIRST + 13) as DayNumber
@@ -243,7 +244,7 @@ describe('time-stamps', { skip: WITHOUT_OPENSSL }, () => {
       [1, `ANOTHER PAST: the signers of test-network have signed 2 records of ${nameOf(7)}`],
     )
     for (const [index, { days }] of [genuine, forged].entries()) {
-      assert.match(records[index] ?? '', new RegExp(`${days[7]?.id} in .*${EXISTED.source}`))
+      assert.match(records[index] ?? '', new RegExp(`${days[7]?.id} in .*${CONFLICT_EXISTED.source}`))
     }
 
     const daysOf = async (...args: string[]) => {
@@ -258,7 +259,7 @@ describe('time-stamps', { skip: WITHOUT_OPENSSL }, () => {
     assert.deepEqual(await daysOf('--stamps', kept), all.slice(1))
 
     const unrelated = await forged.verify(await forged.prove(0), '--stamps', await temporaryDirectory(t))
-    assert.deepEqual([unrelated.exitCode, /has no time-stamps/.test(unrelated.stderr)], [2, true])
+    assert.deepEqual([unrelated.exitCode, /has no timestamps/.test(unrelated.stderr)], [2, true])
     const uncompared = await genuine.verify(await genuine.prove(0), '--stamps', kept)
     assert.deepEqual([uncompared.exitCode, /NOT compared/.test(uncompared.stderr)], [2, true])
   })

@@ -86,7 +86,7 @@ describe('a table and its proof', () => {
       faults.map((fault) => fault.split(':')[0]),
       ['changed', 'added', 'added', 'missing'],
     )
-    assert.match(faults[0] ?? '', new RegExp(`right is ${right.replace('2', '2,')}$`))
+    assert.match(faults[0] ?? '', new RegExp(`but should be ${right.replace('2', '2,')}$`))
     assert.match(faults[3] ?? '', / 7 ETH at 2025-04-05 10:05:00/)
     assert.match(
       (await faultsOf([heading, first.replace(',1000,', ',1001,'), second, third].join('\n'), list))[0] ?? '',

@@ -170,7 +170,7 @@ describe('a network without enough signers', () => {
   const own = new SampleNetwork({ rounds: 9, nodes: 4 })
   const [alice, bob, carol, dave] = own.members as [Member, Member, Member, Member]
   const nowMs = Date.now()
-  const health = { ...healthOf(['A quorum takes 3 signers.']), codes: ['signers'] }
+  const health = { ...healthOf(['A quorum requires 3 signers.']), codes: ['signers'] }
   own.described = { health }
 
   it('promises no price, and names who is missing', () => {

@@ -111,7 +111,7 @@ describe('a node with a time-stamp server', { skip: WITHOUT_OPENSSL }, () => {
       clock.compute(HOUR_MS / 2)
     }
     assert.deepEqual([requests, logger.at('warn').length], [4 * 24, 4 * 24])
-    assert.match(stamper.problem() ?? '', /^the last time-stamp is from .*HTTP 503.*GP_TIMESTAMPURL/)
+    assert.match(stamper.problem() ?? '', /^the last timestamp is from .*HTTP 503.*GP_TIMESTAMPURL/)
     isDown = false
     await stamper.check()
     assert.deepEqual([stamped(), stamper.problem()], [[0, 1, 2, 3, 4], undefined])
@@ -136,7 +136,7 @@ describe('a node with a time-stamp server', { skip: WITHOUT_OPENSSL }, () => {
     'an expired certificate': { days: -1, reason: /expired/ },
     'a clock that is an hour ahead': { behindMs: HOUR_MS, reason: /clocks is wrong/ },
     'a clock that is an hour behind': { behindMs: -HOUR_MS, reason: /clocks is wrong/ },
-    'a web page': { answer: Buffer.from('<h1>Log in</h1>'), reason: /no valid time-stamp/ },
+    'a web page': { answer: Buffer.from('<h1>Log in</h1>'), reason: /no valid timestamp/ },
   }
   for (const [name, fault] of Object.entries(FAULTS)) {
     it(`stores no answer with ${name}, and says why`, async (t) => {

@@ -179,7 +179,7 @@ describe('list of invalid rows', () => {
 const EXPLANATION: ApiJson<'Story'> = {
   id: `0x${'12'.repeat(32)}`,
   phase: 'collecting',
-  sentences: ['2 signers have signed, and a quorum takes 3.', 'It has no quorum yet.'],
+  sentences: ['2 signers have signed, and a quorum requires 3.', 'It has no quorum yet.'],
   missing: [
     { signer: '0xca', reason: 'deviation', sentence: 'carol refused: it saw 3050 (deviation 1.8 %).' },
     { signer: '0xda', reason: 'never-heard', sentence: 'dave was never received.' },

@@ -28,12 +28,14 @@ function listClaim(claim: Pick<PendingChange, 'comesFirst' | 'claimedBy'>): { te
 }
 
 describe('the list of members', () => {
-  it('says which signed change another one waits behind, who claims it, and what to run', () => {
+  it('says which signed change blocks another one, who claims it, and what to run', () => {
     const { text, signedId } = listClaim({ comesFirst: true, claimedBy: [oslo] })
     assert.match(text, /approved, but waiting/)
     assert.match(
       text,
-      new RegExp(`waits behind change ${signedId}, .* by oslo\\.(?:.*\n){3} +gossip-price members approve ${signedId}`),
+      new RegExp(
+        `is blocked by change ${signedId}, .* by oslo\\.(?:.*\n){3} +gossip-price members approve ${signedId}`,
+      ),
     )
     assert.match(text, /Unless 3 other members/)
     assert.doesNotMatch(listClaim({ comesFirst: true, claimedBy: [oslo, lima] }).text, /Unless/)
@@ -42,7 +44,7 @@ describe('the list of members', () => {
   it('does not advise to approve a change on the word of one member', () => {
     const { text } = listClaim({ comesFirst: false, claimedBy: [oslo] })
     assert.match(text, /signed by oslo, but this node has seen no proof/)
-    assert.doesNotMatch(text, /waits behind|comes before/)
+    assert.doesNotMatch(text, /is blocked by|comes before/)
   })
 
   it('says whose signature the first version lacks, and whether its node is connected', () => {

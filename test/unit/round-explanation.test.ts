@@ -60,7 +60,7 @@ describe('RoundExplanations', () => {
     const { rounds, now, why } = createRounds()
     rounds.noteConnections(now(), 0, undefined)
     rounds.noteNotProposed(now(), 'ETH-USD', 'coinbase answers with status 500')
-    assert.match(why(), /^Round \d+ lasts from \S+Z to \S+Z\. No statement of it arrived: /)
+    assert.match(why(), /^Round \d+ lasts from \S+Z to \S+Z\. No statements arrived for this round: /)
     assert.match(why(), /This node proposed no price of ETH-USD: coinbase answers with status 500\./)
     assert.match(why(), /This node was connected to no other node of the network\.$/)
   })
@@ -70,7 +70,7 @@ describe('RoundExplanations', () => {
     rounds.noteConnections(now(), 1, undefined)
     assert.match(why(), /Z\. Its price is not confirmed by the chain yet\. This node was connected/)
     await clock.advance(60_000)
-    assert.match(why(), /No statement of it arrived/)
+    assert.match(why(), /No statements arrived for this round/)
   })
 
   it('reports why a quorum was out of reach, if this lasted the whole round and no statement was received', () => {
@@ -111,7 +111,7 @@ describe('RoundExplanations', () => {
     remembered.clear()
     const reason = 'not known, since this node remembers newer rounds only'
     assert.deepEqual(explain(first).failures, [{ pair: 'ETH-USD', reason }])
-    assert.match(why(first), /1 statement of it arrived: 1 forgotten\./)
+    assert.match(why(first), /1 statement arrived for this round: 1 forgotten\./)
   })
 
   it('says that the table lacks signed prices, also of rounds that this node knows nothing else of', () => {
@@ -128,7 +128,7 @@ describe('RoundExplanations', () => {
     rounds.noteNotProposed(now(), 'ETH-USD', 'nobody answers')
     receive(now(), alice)
     assert.doesNotMatch(why(), /proposed no price/)
-    assert.match(why(), /1 statement of it arrived: 1 expired\./)
+    assert.match(why(), /1 statement arrived for this round: 1 expired\./)
   })
 
   it('reports that an observer does not propose prices, and its maximum number of connected nodes', () => {
@@ -144,7 +144,7 @@ describe('RoundExplanations', () => {
     await clock.advance(INTERVAL_MS / 2)
     const late = createRounds(alice, clock)
     await clock.advance(INTERVAL_MS)
-    assert.match(late.why(first), /was started during it, at \S+Z\. This node received nothing of it\.$/)
+    assert.match(late.why(first), /was started during it, at \S+Z\. This node received nothing for this round\.$/)
     assert.match(late.why(first - 1), /lasted from .* This node was started later, at \S+Z\.$/)
     assert.deepEqual([late.isKnown(first), isKnown(first)], [false, false])
   })
@@ -177,7 +177,7 @@ describe('RoundExplanations', () => {
         [other.attestation.id, 'committed'],
       ],
     )
-    assert.match(sentences.join(' '), /1 statement of it arrived: 1 committed\. .* 2 prices for this round\.$/)
+    assert.match(sentences.join(' '), /1 statement arrived for this round: 1 committed\. .* 2 prices for this round\.$/)
     assert.match(rounds.explain(now(), undefined).sentences.at(-1) ?? '', /database does not answer/)
   })
 })
