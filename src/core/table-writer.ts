@@ -200,9 +200,9 @@ export class TableWriter {
     return pending.filter((round) => round >= rounds.from && round < rounds.before).length
   }
 
-  /** Whether the table has a statement, as far as its last answers say. */
-  has(id: StatementId): boolean {
-    return this.#reported.has(id)
+  /** How the table stores a statement, according to its recent responses; undefined if it isn't known to store it. */
+  findRow(id: StatementId): 'committed' | 'disputed' | undefined {
+    return this.#reported.get(id)
   }
 
   /** Names the server that takes the rows, as {@link TableContents} does; undefined while there is none. */

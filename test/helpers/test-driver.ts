@@ -74,6 +74,8 @@ export function createDriver(
   const onDisk: (number | undefined)[] = []
   const sent: (Attestation | undefined)[] = []
   const rows: PriceRow[] = []
+  /** Statements that the table is known to store. */
+  const inTable = new Set<StatementId>()
   const refusals: SignedRefusal[] = []
   const evidence: Equivocation[] = []
   const disk: { refuses: Error | undefined } = { refuses: undefined }
@@ -138,6 +140,7 @@ export function createDriver(
       ),
       pendingRows,
       writer: {
+        findRow: (id) => (inTable.has(id) ? 'committed' : undefined),
         enqueue: (row) => {
           rows.push(row)
           onDisk.push(store.signaturesOf(row.attestation.id))
@@ -176,7 +179,7 @@ export function createDriver(
   const settle = (id: StatementId, outcome: WriteOutcome): void => {
     for (const row of rows) if (row.attestation.id === id) driver.settle(row, outcome)
   }
-  const recorded = { published, onDisk, sent, rows, refusals, evidence }
+  const recorded = { published, onDisk, sent, rows, inTable, refusals, evidence }
   return {
     driver,
     engine,

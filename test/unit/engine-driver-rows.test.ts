@@ -139,6 +139,15 @@ describe('a restarted driver', () => {
     }
   })
 
+  it('reports no missing quorum for a statement that arrives with too few signatures after its row was seen', async () => {
+    const { receive, inTable, engine, clock, logger } = createDriver(SIGNERS)
+    inTable.add(quorum.id)
+    await receive(attest(proposed, bob, carol))
+    assert.equal(engine.pool.get(quorum.id)?.phase, 'committed')
+    await clock.advance(2 * INTERVAL_MS)
+    assert.deepEqual(logger.at('warn'), [])
+  })
+
   it('omits signatures of signers that are no longer allowed', async () => {
     const store = new PendingRowsInMemory()
     const attestation = attest(proposed, alice, bob, carol, dave)
