@@ -10,10 +10,10 @@ import { toHex } from '../../src/protocol/hex.ts'
 import { type NetworkConstants, agreedConstants } from '../../src/protocol/network.ts'
 import { nobleSecp256k1 } from '../../src/protocol/noble-secp256k1.ts'
 import { type PriceStatement, roundAt } from '../../src/protocol/statement.ts'
+import { answers } from './coinbase-mock.ts'
 import { createTestDatabase } from './postgres.ts'
 import { type RawPeer, type RawPeerOptions, startRawPeer } from './raw-peer.ts'
 import { RecordingLogger } from './recorders.ts'
-import { tableRows } from './row-proof.ts'
 import { type ObservedNode, NodeNetwork } from './running-node.ts'
 import { noticeSigner, report } from './signed-notices.ts'
 import { type TestSigner, statement } from './statements.ts'
@@ -47,6 +47,9 @@ export interface HostileNetwork {
   statement(proposer: TestSigner, overrides?: Partial<PriceStatement>): PriceStatement
 }
 
+/** The source has no price for this pair until a test provides one, so a proposal for it is never late. */
+export const UNPRICED_PAIR = 'ETH-EUR'
+
 const NAMES = ['node1', 'node2', 'node3', 'node4'] as const
 
 export async function openHostileNetwork(
@@ -57,7 +60,9 @@ export async function openHostileNetwork(
   // Created before the network, so that it is removed after the nodes have stopped.
   const honest = await Promise.all(NAMES.map((name) => provision(t, name)))
   const network = await NodeNetwork.open(t, { databaseUrl: database.url, signers: 0 })
+  network.coinbase.always(answers.without('EUR'))
   const own = {
+    GP_PAIRS: `ETH-USD,${UNPRICED_PAIR}`,
     GP_NETWORK: 'test-network',
     GP_QUIETPERIOD: '1',
     GP_FETCHPRICEINTERVAL: `${intervalMs / 1_000}`,
@@ -72,7 +77,7 @@ export async function openHostileNetwork(
   )
   // A node that connects late does not see what the others have written by then.
   await network.committed(nodes, 1)
-  await network.until(async () => (await tableRows(database.url)).length >= nodes.length, 'each node has a row')
+  await network.until(() => nodes.every((node) => node.line('info', /^proposed /)), 'each node has proposed')
   const addresses = nodes.map(({ address }) => address)
   return {
     network,

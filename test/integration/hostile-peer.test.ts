@@ -16,10 +16,12 @@ import { SYNC_PROTOCOL } from '../../src/p2p/sync/sync-messages.ts'
 import { equalBytes, toHex } from '../../src/protocol/hex.ts'
 import { nobleSecp256k1 } from '../../src/protocol/noble-secp256k1.ts'
 import type { Attestation } from '../../src/protocol/statement.ts'
+import { answers } from '../helpers/coinbase-mock.ts'
 import { floodUntilBanned, memoryInUse, newMessage, withUnlistedSigners } from '../helpers/hostile-flood.ts'
 import {
   type HonestNode,
   TOPICS,
+  UNPRICED_PAIR,
   announceSignerPeer,
   bannedPeers,
   openHostileNetwork,
@@ -118,8 +120,9 @@ describe('dishonest peers and signers', { timeout: 480_000 }, () => {
       (await query<{ id: string }>(databaseUrl, `SELECT id FROM ${table} ORDER BY id`)).map(({ id }) => id)
     const isBannedFor = (reason: string) => (): boolean => bannedPeers(node1, reason) === 1
 
-    const good = attest(hostile.statement(alice), alice)
-    const valid = attest(hostile.statement(bob), bob)
+    // The round already has a price, so honest nodes may find these too late to co-sign. They bring their own quorum.
+    const good = attest(hostile.statement(alice), alice, bob, carol)
+    const valid = attest(hostile.statement(bob), bob, alice, carol)
 
     await t.test('invalid messages are counted by reason and not forwarded, and their valid parts are', async () => {
       const forged = attest(hostile.statement(carol), UNLISTED_SIGNER)
@@ -253,8 +256,10 @@ describe('dishonest peers and signers', { timeout: 480_000 }, () => {
       }
     })
 
-    await t.test('statements of others are still committed, and every node is ready', async () => {
-      const honest = attest(hostile.statement(grace), grace)
+    await t.test('statements of others are still co-signed and committed, and every node is ready', async () => {
+      network.coinbase.setPrice(UNPRICED_PAIR, '2800')
+      network.coinbase.always(answers.ok())
+      const honest = attest(hostile.statement(grace, { pair: UNPRICED_PAIR, price: price('2800') }), grace)
       await listener.publish(message([honest]))
       const rows = await untilCommitted(honest)
       await Promise.all(rows.map(prove))

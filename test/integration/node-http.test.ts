@@ -9,6 +9,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { askAt } from '../helpers/test-api.ts'
 import { Contract } from '../helpers/api-contract.ts'
 import { requestWithRetry } from '../helpers/request-with-retry.ts'
+import { answers } from '../helpers/coinbase-mock.ts'
 import { defer } from '../helpers/defer.ts'
 import { ROOT } from '../helpers/documents.ts'
 import { openStream } from '../helpers/event-reader.ts'
@@ -54,6 +55,9 @@ describe('the HTTP API of a running node', { timeout: 480_000 }, () => {
     const nodes = await NodeNetwork.open(t, { databaseUrl: database.url, signers: 4, env })
     const otherPriceServer = await nodes.addPriceServer()
     otherPriceServer.setPrice('ETH-USD', '3172.52775')
+    // The sources have no price until all nodes are waiting for one. Otherwise the last node to start could be left out as late.
+    const sources = [nodes.coinbase, otherPriceServer]
+    for (const source of sources) source.always(answers.without('USD'))
     const bootstrap = await nodes.bootstrap(ANY_PORT)
     const watched = await nodes.node('node1', ANY_PORT)
     const { url, contract, get, text } = await openNode(watched)
@@ -62,6 +66,9 @@ describe('the HTTP API of a running node', { timeout: 480_000 }, () => {
       await nodes.nodes('node2', 'node3'),
       await nodes.node('node4', { GP_PRICEURL: otherPriceServer.url }),
     ]
+    const isWaiting = (node: ObservedNode): boolean => node.line('warn', /No price for ETH-USD/) !== undefined
+    await nodes.until(() => [watched, ...others, deviating].every(isWaiting), 'all nodes wait for a price')
+    for (const source of sources) source.always(answers.ok())
     await nodes.committed([watched, ...others], 3)
 
     for (const row of await tableRows(database.url)) {

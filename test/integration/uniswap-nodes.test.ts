@@ -32,17 +32,16 @@ describe('nodes with the source uniswap-v3', () => {
         return network.node(name, { GP_RPC: provider.url, GP_HTTPADDR: '127.0.0.1:0' })
       }),
     )
-    await network.committed(nodes, 3)
+    // The proposal of the last node to start may be left out as late.
+    await network.committed(nodes, 2)
 
     const rows = await query<{ price: string; signer_count: number }>(
       databaseUrl,
       'SELECT price, signer_count FROM prices',
     )
     const right = [chain.priceAt(startMs), 3]
-    assert.deepEqual(
-      rows.map((row) => [parsePrice(row.price), row.signer_count]),
-      [right, right, right],
-    )
+    assert.ok(rows.length === 2 || rows.length === 3, `${rows.length} rows`)
+    for (const row of rows) assert.deepEqual([parsePrice(row.price), row.signer_count], right)
     await network.until(() => nodes[0]?.line('warn', /0\.01 % apart, more than 0 %/) ?? false, 'node1 has refused')
     for (const { httpUrl, logger } of nodes) {
       const pages = ['/v1/network', '/metrics', '/readyz'].map(async (path) =>
