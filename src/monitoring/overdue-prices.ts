@@ -10,10 +10,10 @@ import type { PriceStatement } from '../protocol/statement.ts'
 export const WRITE_ALLOWANCE_MS = 10_000
 /** A node needs this long to find its peers, however short the rounds are. */
 const STARTUP_MS = 60_000
-/** How often the table is read while a price is overdue. */
-const READ_WHILE_OVERDUE_MS = 15_000
-/** How often it is read otherwise, in case rows disappear after the database has confirmed them. */
-const READ_WHILE_CURRENT_MS = 600_000
+/** How often the result is renewed while there is a problem. */
+const REFRESH_WHILE_OVERDUE_MS = 15_000
+/** The table is read at least this often, in case rows disappear after the database has confirmed them. */
+const READ_INTERVAL_MS = 600_000
 
 export interface OverduePrice {
   readonly pair: string
@@ -31,6 +31,11 @@ export interface OverduePricesOptions {
   readonly isTableDown: () => boolean
 }
 
+export interface RefreshOptions {
+  /** Skip the query if the rows that the writer has confirmed are enough. */
+  readonly mayUseConfirmations?: boolean
+}
+
 /** The age at which a price is overdue: just after clients start to reject it as too old. */
 export function overdueAfterMs(constants: NetworkConstants): number {
   return greatestAgeMs(constants) + sourceDelayMs(constants.source) + WRITE_ALLOWANCE_MS
@@ -39,9 +44,9 @@ export function overdueAfterMs(constants: NetworkConstants): number {
 /**
  * Finds the pairs whose newest price in the table is too old.
  *
- * The verdict comes from the query that serves `/v1/prices/latest`, so it also covers rows that other nodes wrote, and rows
- * that were deleted or disputed afterwards. The writer's confirmations only make that query unnecessary while prices keep
- * arriving, and stand in for it while the database is down.
+ * A health check runs the query that serves `/v1/prices/latest`, so it also covers rows that other nodes wrote, and rows that
+ * were deleted or disputed afterwards. Between checks, the rows that the writer confirms stand in for that query, unless there
+ * is a reason to doubt them.
  */
 export class OverduePrices {
   readonly #options: OverduePricesOptions
@@ -51,11 +56,17 @@ export class OverduePrices {
   #newestAtMs = new Map<string, number>()
   #overdue: readonly OverduePrice[] = []
   #readError: string | undefined
+  /** Both on the monotonic clock. */
   #nextReadAtMs: number
+  #nextRefreshAtMs = Number.POSITIVE_INFINITY
+  /** Since the last query, the table has gained a row whose pair and time this node doesn't know. */
+  #hasUnknownRows = false
+  /** A query found a price overdue although the writer had confirmed a newer row, and the problem has lasted since. */
+  #areConfirmationsWrong = false
 
   constructor(options: OverduePricesOptions) {
     this.#options = options
-    this.#nextReadAtMs = options.clock.now().monoMs + READ_WHILE_CURRENT_MS
+    this.#nextReadAtMs = options.clock.now().monoMs + READ_INTERVAL_MS
     this.#updatePairs()
   }
 
@@ -73,32 +84,48 @@ export class OverduePrices {
   recordRow({ pair, observedAt }: Pick<PriceStatement, 'pair' | 'observedAt'>): void {
     if (observedAt <= (this.#newestAtMs.get(pair) ?? -Infinity)) return
     this.#newestAtMs.set(pair, observedAt)
-    if (this.#isReported(pair)) this.#nextReadAtMs = 0
+    if (this.#isReported(pair)) this.#nextRefreshAtMs = 0
+  }
+
+  /** Records a row that another node wrote, and whose statement this node hasn't received. */
+  recordUnknownRow(): void {
+    this.#hasUnknownRows = true
   }
 
   /** Whether the last result may be out of date. Call it every few seconds: it also notices new pairs. */
   needsRefresh(): boolean {
     this.#updatePairs()
     const isNewlyOverdue = this.#findOverdue().some(({ pair }) => !this.#isReported(pair))
-    return isNewlyOverdue || this.#options.clock.now().monoMs >= this.#nextReadAtMs
+    return isNewlyOverdue || this.#options.clock.now().monoMs >= Math.min(this.#nextRefreshAtMs, this.#nextReadAtMs)
   }
 
-  /** Reads the newest prices from the table and updates {@link overdue} and {@link readError}. Never rejects. */
-  async refresh(): Promise<void> {
+  /** Updates {@link overdue} and {@link readError}. Never rejects. */
+  async refresh({ mayUseConfirmations = false }: RefreshOptions = {}): Promise<void> {
+    const { clock } = this.#options
+    const isInDoubt = this.#hasUnknownRows || this.#areConfirmationsWrong || this.#readError !== undefined
+    if (!mayUseConfirmations || isInDoubt || clock.now().monoMs >= this.#nextReadAtMs) await this.#readTable()
+    this.#updatePairs()
+    this.#overdue = this.#findOverdue()
+    const isCurrent = this.#overdue.length === 0 && this.#readError === undefined
+    if (isCurrent) this.#areConfirmationsWrong = false
+    this.#nextRefreshAtMs = isCurrent ? Number.POSITIVE_INFINITY : clock.now().monoMs + REFRESH_WHILE_OVERDUE_MS
+  }
+
+  async #readTable(): Promise<void> {
     const { clock, prices, isTableDown } = this.#options
+    this.#nextReadAtMs = clock.now().monoMs + READ_INTERVAL_MS
     try {
       if (!isTableDown()) {
+        this.#hasUnknownRows = false
         const latest = await prices.latest({})
+        const expected = new Set(this.#findOverdue().map(({ pair }) => pair))
         this.#newestAtMs = new Map(latest.map(({ pair, price }) => [pair, price.attestation.statement.observedAt]))
+        this.#areConfirmationsWrong ||= this.#findOverdue().some(({ pair }) => !expected.has(pair))
       }
       this.#readError = undefined
     } catch (error) {
       this.#readError = messageOf(error)
     }
-    this.#updatePairs()
-    this.#overdue = this.#findOverdue()
-    const isCurrent = this.#overdue.length === 0 && this.#readError === undefined
-    this.#nextReadAtMs = clock.now().monoMs + (isCurrent ? READ_WHILE_CURRENT_MS : READ_WHILE_OVERDUE_MS)
   }
 
   #isReported(pair: string): boolean {

@@ -6,7 +6,12 @@ import { waitAtMost } from '../lib/async.ts'
 import type { Components } from '../lib/components.ts'
 import { asSentence, enumerated, utcText } from '../lib/text.ts'
 import type { MonitoredNode } from '../monitoring/monitored-node.ts'
-import { type OverduePrice, OverduePrices, WRITE_ALLOWANCE_MS } from '../monitoring/overdue-prices.ts'
+import {
+  type OverduePrice,
+  OverduePrices,
+  type RefreshOptions,
+  WRITE_ALLOWANCE_MS,
+} from '../monitoring/overdue-prices.ts'
 import { isReachableSigner } from '../monitoring/reachability.ts'
 import { RoundGaps } from '../monitoring/round-gaps.ts'
 import { type MissedPair, SignerActivity } from '../monitoring/signer-activity.ts'
@@ -58,7 +63,10 @@ export class PriceHealth {
     if (activity.kind === 'not-proposed') this.#proposalFailures.set(activity.pair, activity.reason)
     if (activity.kind === 'table' && activity.event.kind === 'committed') {
       for (const { attestation } of activity.event.rows) {
-        if (attestation === undefined) continue
+        if (attestation === undefined) {
+          this.#prices.recordUnknownRow()
+          continue
+        }
         this.#prices.recordRow(attestation.statement)
         this.#gaps.recordRow(attestation.statement)
       }
@@ -79,12 +87,12 @@ export class PriceHealth {
       pairs,
     )
     this.#logNewlyInactiveSigners()
-    if (this.#prices.needsRefresh()) void this.#refresh()
+    if (this.#prices.needsRefresh()) void this.#refresh({ mayUseConfirmations: true })
   }
 
   /** Queries the table now. If the database is slow, the result arrives in {@link current} after this has resolved. */
   async check(): Promise<void> {
-    await waitAtMost(this.#options.clock, CHECK_TIMEOUT_MS, this.#refresh())
+    await waitAtMost(this.#options.clock, CHECK_TIMEOUT_MS, this.#refresh({ mayUseConfirmations: false }))
   }
 
   current(): PriceProblems {
@@ -116,16 +124,16 @@ export class PriceHealth {
   }
 
   /** Concurrent callers share one query. */
-  #refresh(): Promise<void> {
-    this.#refreshing ??= this.#updateOverdueProblems().finally(() => {
+  #refresh(options: RefreshOptions): Promise<void> {
+    this.#refreshing ??= this.#updateOverdueProblems(options).finally(() => {
       this.#refreshing = undefined
     })
     return this.#refreshing
   }
 
-  async #updateOverdueProblems(): Promise<void> {
+  async #updateOverdueProblems(options: RefreshOptions): Promise<void> {
     try {
-      await this.#prices.refresh()
+      await this.#prices.refresh(options)
       this.#overdueProblems = this.#describeOverdue(this.#prices.overdue)
     } catch (error) {
       this.#options.logger.error('The health check failed. Please report this', { error })

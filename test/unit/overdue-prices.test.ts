@@ -53,7 +53,7 @@ function createWatch(settings: Partial<NetworkConstants> = {}) {
   const overdueAfter = async (ms: number): Promise<string[]> => {
     for (let passedMs = 0; passedMs < ms; passedMs += TICK_MS) {
       await clock.advance(TICK_MS)
-      if (watch.needsRefresh()) await watch.refresh()
+      if (watch.needsRefresh()) await watch.refresh({ mayUseConfirmations: true })
     }
     return watch.overdue.map(({ pair }) => pair)
   }
@@ -151,6 +151,23 @@ describe('the query for the newest prices', () => {
       assert.deepEqual(await overdueAfter(10_000), [])
     }
     assert.equal(world.queries, 2)
+  })
+
+  it('does not run because prices stop and resume', async () => {
+    const { world, write, overdueAfter } = createWatch({ intervalMs: 10_000, quietPeriodMs: 2_000 })
+    write('ETH-USD')
+    assert.deepEqual(await overdueAfter(2 * MINUTE), ['ETH-USD'])
+    write('ETH-USD')
+    assert.deepEqual([await overdueAfter(TICK_MS), world.queries], [[], 0])
+  })
+
+  it('runs before a price is called overdue if the table has gained rows that this node has not received', async () => {
+    const { watch, insert, overdueAfter } = createWatch({ intervalMs: 10_000, quietPeriodMs: 2_000 })
+    for (let rounds = 0; rounds < 30; rounds++) {
+      insert('ETH-USD')
+      watch.recordUnknownRow()
+      assert.deepEqual(await overdueAfter(10_000), [])
+    }
   })
 
   it('reports its error, and is retried', async () => {
