@@ -48,6 +48,10 @@ async function openNode(node: ObservedNode) {
   return { url, contract, get, text: async (target: string) => (await requestWithRetry(url, target)).body }
 }
 
+function isWaitingForPrice(node: ObservedNode): boolean {
+  return node.line('warn', /No price for ETH-USD/) !== undefined
+}
+
 describe('the HTTP API of a running node', { timeout: 480_000 }, () => {
   it('returns prices, signatures, refusals, peers and nodes, and streams them as events', async (t) => {
     const database = await createTestDatabase(t)
@@ -66,8 +70,7 @@ describe('the HTTP API of a running node', { timeout: 480_000 }, () => {
       await nodes.nodes('node2', 'node3'),
       await nodes.node('node4', { GP_PRICEURL: otherPriceServer.url }),
     ]
-    const isWaiting = (node: ObservedNode): boolean => node.line('warn', /No price for ETH-USD/) !== undefined
-    await nodes.until(() => [watched, ...others, deviating].every(isWaiting), 'all nodes wait for a price')
+    await nodes.until(() => [watched, ...others, deviating].every(isWaitingForPrice), 'all nodes wait for a price')
     for (const source of sources) source.always(answers.ok())
     await nodes.committed([watched, ...others], 3)
 
