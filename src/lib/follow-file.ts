@@ -1,4 +1,5 @@
 import { statSync } from 'node:fs'
+import { messageOf } from './error-code.ts'
 import type { Logger } from './logger.ts'
 
 interface FollowedFile {
@@ -27,7 +28,7 @@ export function followFile(logger: Logger, { path, initial, read }: FollowedFile
       value = current
       lastProblem = undefined
     } catch (error) {
-      const problem = error instanceof Error ? error.message : String(error)
+      const problem = messageOf(error)
       if (problem !== lastProblem)
         logger.warn(`cannot reload ${path}, so its previous content is still used: ${problem}`)
       lastProblem = problem
