@@ -13,7 +13,10 @@ import { codeOf } from '../lib/error-code.ts'
 import type { SecretValue } from '../lib/secret-value.ts'
 import { utcText } from '../lib/text.ts'
 import type { Price } from '../protocol/price.ts'
+import { CommandError } from './failure.ts'
 import { createProgressBar } from './progress-bar.ts'
+import { readSettings } from './run.ts'
+import { printNote } from './terminal.ts'
 
 export interface RpcFlags {
   readonly rpc?: SecretValue<string>
@@ -27,6 +30,27 @@ export function rpcOption(purpose: string): Option {
     '--rpc <url>',
     `${purpose}, using this Ethereum RPC endpoint (a URL, or @FILE with the URL)`,
   ).argParser((text) => parseOption('--rpc', text, VARIABLES.rpc))
+}
+
+/**
+ * Returns the round length for computed prices. If neither `--interval` nor a network determines it, prints which one is assumed.
+ *
+ * @param intervalSeconds - the value of `--interval`
+ * @param networkIntervalMs - undefined if no network has prices of the pair
+ * @throws {CommandError} if the two differ
+ */
+export function chooseIntervalMs(intervalSeconds: number | undefined, networkIntervalMs: number | undefined): number {
+  const requestedMs = intervalSeconds === undefined ? undefined : 1_000 * intervalSeconds
+  if (networkIntervalMs !== undefined) {
+    if (requestedMs === undefined || requestedMs === networkIntervalMs) return networkIntervalMs
+    throw new CommandError(
+      `--interval is ${intervalSeconds}, but the network's rounds last ${networkIntervalMs / 1_000} seconds. Leave out --interval.`,
+    )
+  }
+  if (requestedMs !== undefined) return requestedMs
+  const { intervalMs } = readSettings('intervalMs')
+  printNote(`Assuming rounds of ${intervalMs / 1_000} seconds. To use another length, pass --interval SECONDS.`)
+  return intervalMs
 }
 
 /**

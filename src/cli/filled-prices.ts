@@ -1,7 +1,7 @@
 import { DAY_COLUMNS, ROUND_COLUMNS } from '../api/csv.ts'
 import { priceAtJson, roundPriceJson, timeText } from '../api/price-json.ts'
 import type { Json } from '../lib/json.ts'
-import { UNISWAP } from '../protocol/uniswap-v3.ts'
+import { UNISWAP, findComputedRoundStartMs } from '../protocol/uniswap-v3.ts'
 import type { NetworkPrices } from '../db/read/network-prices.ts'
 import type { PriceReader } from '../db/read/price-reader.ts'
 import { systemClock } from '../lib/clock.ts'
@@ -10,14 +10,18 @@ import type { SecretValue } from '../lib/secret-value.ts'
 import { counted, enumerated, utcText } from '../lib/text.ts'
 import { formatPrice } from '../protocol/price.ts'
 import { roundAt } from '../protocol/statement.ts'
-import { SETTLED_MS, computePrices } from './computed-prices.ts'
+import { SETTLED_MS, chooseIntervalMs, computePrices } from './computed-prices.ts'
 import { latestPrice } from './database.ts'
 import { CommandError } from './failure.ts'
 import { type PastFlags, daysOf, readPriceAt, readTimes } from './past-prices.ts'
 import { listOf, printList } from './price-formats.ts'
-import { readSettings } from './run.ts'
 
 const { pair } = UNISWAP
+
+export interface FilledFlags extends PastFlags {
+  /** The round length in seconds. */
+  readonly interval?: number
+}
 
 /** A line of a list: what the network has, or else the round to compute, and the line with its price. */
 interface Line {
@@ -36,7 +40,7 @@ interface Source {
 }
 
 /** `prices --rpc`: prints the prices of the network, and computes those that it lacks. @throws {CommandError} */
-export async function printFilled(rpc: SecretValue<string>, flags: PastFlags, prices?: NetworkPrices): Promise<void> {
+export async function printFilled(rpc: SecretValue<string>, flags: FilledFlags, prices?: NetworkPrices): Promise<void> {
   const source = await sourceOf(prices, flags)
   const [columns, lines] =
     flags.at !== undefined
@@ -61,21 +65,21 @@ export async function printFilled(rpc: SecretValue<string>, flags: PastFlags, pr
   throw new CommandError(`the chain has no price of ${rounds}: its pool began in May 2021, and a price takes a minute`)
 }
 
-async function sourceOf(all: NetworkPrices | undefined, flags: PastFlags): Promise<Source> {
+async function sourceOf(all: NetworkPrices | undefined, flags: FilledFlags): Promise<Source> {
   const hasPrices = all !== undefined && (await all.latest(flags.pair)).length > 0
   const { statement } = hasPrices ? await latestPrice(all, flags.pair) : {}
   const other = statement?.pair ?? flags.pair ?? pair
   if (other !== pair) throw new CommandError(`--rpc computes ${pair}, and not ${other}: for that, use --pair ${pair}`)
   const reader = statement && all?.of(statement.network)
   // By default, a price can be two rounds old.
-  const { maxAgeMs = 2 * readSettings('intervalMs').intervalMs } = (await reader?.priceAt({ pair, timeMs: 0 })) ?? {}
-  const intervalMs = maxAgeMs / 2
+  const maxAgeMs = (await reader?.priceAt({ pair, timeMs: 0 }))?.maxAgeMs
+  const intervalMs = chooseIntervalMs(flags.interval, maxAgeMs === undefined ? undefined : maxAgeMs / 2)
   const newest = Math.max(roundAt(systemClock.now().wallMs - SETTLED_MS, intervalMs), statement?.round ?? 0)
   return { prices: reader && all, reader, intervalMs, newestMs: newest * intervalMs }
 }
 
 function roundLine(own: Json | undefined, startMs: number, intervalMs: number, first: Json = {}): Line {
-  const time = timeText(startMs)
+  const time = timeText(startMs + UNISWAP.delayMs)
   const withPrice = (price: string | null): Json => ({ ...first, time, pair, price, round: startMs / intervalMs })
   return { own: own && { ...first, ...own }, startMs, withPrice }
 }
@@ -84,7 +88,7 @@ async function momentLines({ reader, intervalMs }: Source, flags: PastFlags): Pr
   const lines: Line[] = []
   for (const timeMs of await readTimes(flags)) {
     const own = reader && (await readPriceAt(reader, { ...flags, pair, timeMs })).price
-    lines.push(roundLine(own, roundAt(timeMs, intervalMs) * intervalMs, intervalMs, { at: timeText(timeMs) }))
+    lines.push(roundLine(own, findComputedRoundStartMs(timeMs, intervalMs), intervalMs, { at: timeText(timeMs) }))
   }
   return lines
 }

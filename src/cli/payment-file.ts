@@ -12,10 +12,9 @@ import type { ValueRequest } from '../payments/value-files.ts'
 import { VERSIONS } from '../protocol/days/day-files.ts'
 import { formatSigner } from '../protocol/signer-set.ts'
 import { UNISWAP } from '../protocol/uniswap-v3.ts'
-import { computePrices } from './computed-prices.ts'
+import { chooseIntervalMs, computePrices } from './computed-prices.ts'
 import { CommandError } from './failure.ts'
 import { findNode } from './node-api.ts'
-import { readSettings } from './run.ts'
 import { printNote } from './terminal.ts'
 import type { ValueFlags } from './value.ts'
 import { type TrustFlags, readTrusted, withThreshold } from './trust-flags.ts'
@@ -84,7 +83,11 @@ async function withChain({ rpc, ...flags }: ValueFlags): Promise<ValueSource> {
     if (fault !== undefined) throw new CommandError(fault)
     return prices
   }
-  return { ...source, chain: { intervalMs: readSettings('intervalMs').intervalMs, compute } }
+  const chain: ChainPrices = {
+    chooseIntervalMs: (networkIntervalMs) => chooseIntervalMs(flags.interval, networkIntervalMs),
+    compute,
+  }
+  return { ...source, chain }
 }
 
 /**

@@ -8,7 +8,7 @@ import type { Attestation } from '../protocol/statement.ts'
 import { type RpcFlags, rpcOption } from './computed-prices.ts'
 import { writeCloses } from './daily-closes-file.ts'
 import { CommandError } from './failure.ts'
-import { printFilled } from './filled-prices.ts'
+import { type FilledFlags, printFilled } from './filled-prices.ts'
 import {
   type DatabaseFlags,
   parseHours,
@@ -20,12 +20,12 @@ import {
   withTimeFlags,
 } from './flags.ts'
 import { type PriceList, ROUND_LIST, ROW_LIST, createFormat, printList } from './price-formats.ts'
-import { type PastFlags, printDays, printPricesAt } from './past-prices.ts'
+import { printDays, printPricesAt } from './past-prices.ts'
 import { NoDatabaseError, readPrices } from './database.ts'
 import { createCommandLogger, runUntilStopped } from './run.ts'
 import { printLines } from './terminal.ts'
 
-interface PricesFlags extends DatabaseFlags, PastFlags, RpcFlags {
+interface PricesFlags extends DatabaseFlags, FilledFlags, RpcFlags {
   readonly all?: boolean
   readonly follow?: boolean
   readonly html?: true
@@ -86,6 +86,11 @@ export function register(command: Command): void {
     .addOption(new Option('--xlsx [file]', 'write all prices in the range to an Excel file').preset('prices.xlsx'))
     .option('--html', 'write the daily closes to a self-verifying HTML file for auditors')
     .addOption(rpcOption('compute prices that the network is missing'))
+    .option(
+      '--interval <seconds>',
+      "with --rpc, the round length (default: the network's, or else GP_FETCHPRICEINTERVAL)",
+      wholeNumber(1, 604_800),
+    )
     .option('--csv', 'print CSV')
     .option('--json', 'print one JSON object per price, including its signatures')
   for (const option of command.options) option.conflicts([...(CONFLICTS[option.name()] ?? [])])
@@ -109,6 +114,7 @@ async function printPrices(flags: PricesFlags): Promise<void> {
   if (rpc !== undefined && limit === Infinity && (at ?? from) === undefined) {
     throw new CommandError('with --rpc, --xlsx needs --from, --year or --limit')
   }
+  if (flags.interval !== undefined && rpc === undefined) throw new CommandError('--interval needs --rpc')
   if (hours !== undefined && daily !== true) throw new CommandError('--hours needs --daily')
   const filter = { pair, fromMs: from, toMs: to, limit }
   await readPrices(flags, async (prices, network) => {

@@ -8,6 +8,7 @@ import { utcText } from '../lib/text.ts'
 import { computeFinalTimeMs } from '../protocol/finality.ts'
 import { type Price, formatPrice, meanPrice } from '../protocol/price.ts'
 import { MOST_ROUNDS, type MomentRule, roundsOf } from '../protocol/proofs/verify-moments.ts'
+import { findComputedRoundStartMs } from '../protocol/uniswap-v3.ts'
 import type { Payment, Rule } from './payments.ts'
 
 /** The price that counts at a moment or for a day. */
@@ -26,8 +27,8 @@ export interface FoundPrice {
 
 /** Computes prices of rounds from a chain. */
 export interface ChainPrices {
-  /** The length of rounds where no network says it, milliseconds. */
-  readonly intervalMs: number
+  /** Returns the round length to use. The argument is the network's, or undefined if no network has prices of the pair. */
+  chooseIntervalMs(networkIntervalMs: number | undefined): number
   compute(starts: readonly number[]): Promise<ReadonlyMap<number, ComputedPrice>>
 }
 
@@ -72,7 +73,8 @@ export async function readDayPrices(
     if (chain === undefined || !isLacking(error)) throw error
     return []
   })
-  const intervalMs = days[0]?.intervalMs ?? chain?.intervalMs ?? DAY_MS
+  const networkIntervalMs = days[0]?.intervalMs
+  const intervalMs = chain?.chooseIntervalMs(networkIntervalMs) ?? networkIntervalMs ?? DAY_MS
   const incomplete = days.filter(({ until, end }) => until < end)
   const byRound = new Map(days.flatMap(({ prices }) => prices.map((price) => [price.round, price])))
 
@@ -113,6 +115,7 @@ export async function readDayPrices(
   /** Of the rounds that a computed price needs; none unless the network lacks the price. */
   function startsOf(rule: MomentRule, signed: FoundPrice | NoPrice): readonly number[] {
     if (!('fault' in signed) || signed.isLacking !== true) return []
+    if (rule.rule === undefined) return [findComputedRoundStartMs(rule.at, intervalMs)]
     const { first, last } = roundsOf(rule, { intervalMs, timeZone })
     const length = rule.rule === 'mean' ? last + 1 - first : 1
     return Array.from({ length }, (_, index) => (last + 1 - length + index) * intervalMs)

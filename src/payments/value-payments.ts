@@ -146,7 +146,7 @@ function addedHeadings(currency: string, timeZone: string, rates: OfficialRates 
 
 function valuedCells({ table, payment, rule, found, value, converted, rate }: ValuedPayment): readonly AddedCell[] {
   const { price, single, computed } = found
-  const timeMs = single?.time.getTime() ?? computed?.startMs ?? 0
+  const timeMs = computed === undefined ? (single?.time.getTime() ?? 0) : computed.startMs + UNISWAP.delayMs
   const time = rule.rule === 'mean' ? payment.day : clockText(timeMs, table.timeZone)
   const id = computed ? `${UNISWAP.computed}: block ${computed.block}` : single ? shortId(single.id) : MEAN_ID
   const cells = [{ decimal: price }, { decimal: value }, { time }, { text: id }]

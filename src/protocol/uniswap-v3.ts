@@ -18,6 +18,14 @@ export const UNISWAP = {
   computed: 'computed, not signed',
 } as const
 
+/**
+ * Returns the start of the round whose computed price applies at a time. A signed price applies from when it was observed, so a
+ * computed price applies from when nodes usually observe it, and both give the same result.
+ */
+export function findComputedRoundStartMs(timeMs: number, intervalMs: number): number {
+  return Math.floor((timeMs - UNISWAP.delayMs) / intervalMs) * intervalMs
+}
+
 /** The decimal places of powers: enough that no valid price differs from the exact one. */
 const ONE = 10n ** 90n
 

@@ -113,12 +113,12 @@ describe('gossip-price prices --rpc', () => {
   it('needs no node, and names a pair or a time that the chain does not have', async (t) => {
     const { run, priceAt, provider, directory } = await prepare(t)
     await writeFile(join(directory, 'url.txt'), `${provider.url}\r\n`)
-    const found = await run('prices', '--json', '--at', '2025-03-02', '2020-01-01', '--rpc', '@url.txt')
+    const found = await run('prices', '--json', '--at', '2025-03-02T00:01Z', '2020-01-01T00:01Z', '--rpc', '@url.txt')
     assert.deepEqual(linesOf(found, 'price', 'origin'), [
       [priceAt(24), COMPUTED],
       [null, null],
     ])
-    assert.match(found.stderr, /none is signed\n.*no price of 1 round, at 2020-01-01/)
+    assert.match(found.stderr, /none is signed\n.*\n.*no price of 1 round, at 2020-01-01/)
     assert.equal(found.exitCode, 1)
     assert.match((await run('prices', '--pair', 'ETH-USD')).stderr, /computes ETH-USDC, and not ETH-USD/)
     assert.match((await run('prices')).stderr, /is behind: its newest block is of 2025-03-04/)
@@ -127,7 +127,7 @@ describe('gossip-price prices --rpc', () => {
 
   it('continues where a server has stopped answering', async (t) => {
     const { run, priceAt, provider, directory } = await prepare(t)
-    const command = ['prices', '--json', '--at', '2025-03-04', '2025-03-02']
+    const command = ['prices', '--json', '--at', '2025-03-04T00:01Z', '2025-03-02T00:01Z']
     provider.quota = 3
     const stopped = await run(...command)
     assert.deepEqual([stopped.exitCode, stopped.stdout], [1, ''])
@@ -140,6 +140,66 @@ describe('gossip-price prices --rpc', () => {
   })
 })
 
+describe('the round of a computed price', () => {
+  // The swap at 23:48:20 gives the rounds at 23:40, 23:50 and 00:00 three different prices.
+  const times = ['2025-03-01T23:50:20Z', '2025-03-01T23:50:51Z', '2025-03-01T23:50:52Z', '2025-03-02T00:00:20Z']
+  const payments = `time,ETH\n${times.map((time) => `${time},1\n`).join('')}`
+
+  it('is the one whose signed price would apply at that time', async (t) => {
+    const { run, chain, database, directory } = await prepare(t, [48])
+    const computed = await run('prices', '--json', '--at', ...times)
+    assert.deepEqual(linesOf(computed, 'time', 'origin'), [
+      ['2025-03-01T23:40:52.000Z', COMPUTED],
+      ['2025-03-01T23:40:52.000Z', COMPUTED],
+      ['2025-03-01T23:50:52.000Z', COMPUTED],
+      ['2025-03-01T23:50:52.000Z', COMPUTED],
+    ])
+    await writeFile(join(directory, 'a.csv'), payments)
+    await run('value', 'a.csv')
+    const valued = (await readFile(join(directory, 'a-valued.csv'), 'utf8')).trim().split('\n').slice(1)
+
+    const rows = [-2, -1, 0].map((round) => {
+      const startMs = START + 24 * HOUR + round * INTERVAL_MS
+      const price = chain.priceAt(startMs)
+      return priceRow({ source: 'uniswap-v3', pair: 'ETH-USDC', price, observedAt: startMs + 51_200 })
+    })
+    await tableOf(database ?? assert.fail()).write(rows)
+    const signed = await run('prices', '--json', '--at', ...times)
+    assert.deepEqual(new Set(linesOf(signed, 'origin').flat()), new Set(['network']))
+    assert.deepEqual(linesOf(computed, 'round', 'price'), linesOf(signed, 'round', 'price'))
+    for (const [index, [price]] of linesOf(signed, 'price').entries()) {
+      assert.ok(valued[index]?.includes(`,${String(price)},`), valued[index])
+    }
+  })
+
+  it('has the length of --interval, or an assumed length that is printed', async (t) => {
+    const { run, chain, directory } = await prepare(t)
+    await writeFile(join(directory, 'a.csv'), 'time,ETH\n2025-03-01T23:53:00Z,1\n')
+    const expected = formatPrice(chain.priceAt(Date.parse('2025-03-01T23:52:00Z')))
+    const prices = ['prices', '--json', '--at', '2025-03-01T23:53:00Z']
+    const chosen = await run(...prices, '--interval', '60')
+    assert.deepEqual(linesOf(chosen, 'price'), [[expected]])
+    const valued = await run('value', 'a.csv', '--interval', '60')
+    assert.ok((await readFile(join(directory, 'a-valued.csv'), 'utf8')).includes(`,${expected},`))
+    assert.doesNotMatch(chosen.stderr + valued.stderr, /Assuming/)
+
+    for (const command of [prices, ['value', 'a.csv']]) {
+      assert.match((await run(...command)).stderr, /Assuming rounds of 600 seconds.*--interval/)
+    }
+    assert.match((await runCli(['prices', '--interval', '60'], { directory })).stderr, /--interval needs --rpc/)
+  })
+
+  it("has the network's length, which --interval must not contradict", async (t) => {
+    const { run } = await prepare(t, [48])
+    const prices = ['prices', '--at', '2025-03-01T23:53:00Z']
+    assert.doesNotMatch((await run(...prices)).stderr, /Assuming/)
+    assert.equal((await run(...prices, '--interval', '600')).exitCode, 0)
+    const { exitCode, stderr } = await run(...prices, '--interval', '60')
+    assert.equal(exitCode, 1)
+    assert.match(stderr, /--interval is 60, but the network's rounds last 600 seconds/)
+  })
+})
+
 describe('gossip-price value --rpc', () => {
   it('values payments without a node, marks the prices, and writes no proof', async (t) => {
     const { run, priceAt, directory, chain } = await prepare(t)
@@ -148,7 +208,7 @@ describe('gossip-price value --rpc', () => {
     assert.equal(exitCode, 0, stderr)
     assert.match(stdout, /^0 prices are proven, 1 computed, not signed$/m)
     const valued = await readFile(join(directory, 'a-valued.csv'), 'utf8')
-    assert.match(valued, new RegExp(`,${priceAt(28)},[\\d.]+,2025-03-02 04:00:00,"${COMPUTED}: block \\d+"`))
+    assert.match(valued, new RegExp(`,${priceAt(28)},[\\d.]+,2025-03-02 04:00:52,"${COMPUTED}: block \\d+"`))
     assert.deepEqual(
       (await readdir(directory)).filter((name) => name.includes('proof')),
       [],

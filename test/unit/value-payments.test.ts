@@ -79,13 +79,13 @@ describe('the value of payments', () => {
         asked.push(...starts)
         return new Map(starts.map((startMs) => [startMs, { startMs, price: price('9'), block: 77 }]))
       }
-      const chain = { intervalMs: 1, compute }
+      const chain = { chooseIntervalMs: (networkIntervalMs = 1) => networkIntervalMs, compute }
       const valued = await value(t, ['2024-06-01 10:05,2', '2025-04-01 10:05,1'], {
         chain,
         ...(archive && { archive }),
       })
       assert.deepEqual(asked, [Date.parse('2024-06-01T10:00Z')])
-      assert.deepEqual(rowOf(valued, 1), ['9', '18.00', '2024-06-01 10:00:00', 'computed, not signed: block 77'])
+      assert.deepEqual(rowOf(valued, 1), ['9', '18.00', '2024-06-01 10:00:52', 'computed, not signed: block 77'])
       assert.deepEqual([valued.count, valued.proven, valued.computed, valued.unprovenMs], [2, 1, 1, undefined])
       assert.deepEqual(valued.proof?.moments, [{ at: Date.parse('2025-04-01T10:05Z') }])
     })
