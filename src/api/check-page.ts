@@ -10,6 +10,7 @@ import { readBuilt, readReceiptAssets } from './receipt-assets.ts'
 import { dataElement, hashOf, newestVersion } from './receipt-page.ts'
 import { type ApiResponse, HTML_TYPE } from './route.ts'
 import type { ApiJson } from './schemas.ts'
+import { type SiteHeaderOptions, renderSiteHeader } from './site-header.ts'
 
 /** What the page knows: members of `/v1/network`, and `/v1/network/versions`. */
 export type CheckedNetwork = Pick<ApiJson<'Network'>, 'network' | 'client'> & {
@@ -28,10 +29,12 @@ export interface CheckPageData extends CheckedNetwork {
  * The page that checks files with prices: one file, for a node or any other web server, which works without a connection. Its
  * script is `src/web/check/main.ts`.
  *
+ * @param navigation - left out for the offline file, which has no other pages to link to
  * @returns its text, and its Content-Security-Policy, by which it cannot send anything
  */
 export async function createCheckPage(
   network: CheckedNetwork,
+  navigation: Pick<SiteHeaderOptions, 'page' | 'isBootstrap'> = {},
 ): Promise<{ readonly text: string; readonly policy: string }> {
   const [script, style] = [await readBuilt('check/check.js'), await readBuilt('check/style.css')]
   // Its typeface is in it, and need not be waited for.
@@ -39,6 +42,8 @@ export async function createCheckPage(
   const policy = `default-src 'none'; script-src ${hashOf(script)}; style-src ${hashOf(css)}; font-src data:; base-uri 'none'; form-action 'none'`
   const data: CheckPageData = { ...network, pageCode: codeHashes(await readReceiptAssets()) }
   const fingerprint = network.client?.pin
+  const logo = new Html(await readBuilt('dashboard/favicon.svg'))
+  const header = renderSiteHeader({ ...navigation, isSimulated: isSimulatedNetwork(network.network), logo })
   const { text } = html`<!doctype html>
     <html lang="en">
       <head>
@@ -50,20 +55,17 @@ export async function createCheckPage(
         ${new Html(`<style>${css}</style>`)}
       </head>
       <body>
-        <header>
-          <p class="brand">${new Html(await readBuilt('dashboard/favicon.svg'))} gossip-price</p>
-          ${isSimulatedNetwork(network.network) && html`<p class="simulated">simulated: worth nothing</p>`}
-        </header>
+        ${header}
         <main>
           <h1>Is this price genuine?</h1>
           <p class="soft">${describeSigners(network)}</p>
           <p id="broken">This page needs JavaScript and a current browser. If this text stays, use another browser.</p>
           <p id="summary" role="status" tabindex="-1"></p>
           <div id="results"></div>
-          <label class="file" id="form" hidden>
+          <label class="drop-zone" id="drop" hidden>
             <strong>Drop files here</strong>
             <span class="soft">A receipt, a list of daily prices or a proof of payments</span>
-            <span class="button">Choose files</span>
+            <span class="button primary">Choose files</span>
             <input type="file" id="files" class="visually-hidden" multiple />
             <span class="soft">Files stay in your browser: this page cannot send anything.</span>
           </label>
@@ -77,9 +79,12 @@ export async function createCheckPage(
 
 /** The page that checks files, as a node serves it. */
 export async function checkPageResponse(view: NodeView): Promise<ApiResponse> {
-  const { network, client, stampRoots } = view.describe()
+  const { network, client, stampRoots, role } = view.describe()
   const versions = view.versions().map(signedVersionJson)
-  const { text, policy } = await createCheckPage({ network, client, stampRoots, versions })
+  const { text, policy } = await createCheckPage(
+    { network, client, stampRoots, versions },
+    { page: 'check', isBootstrap: role === 'bootstrap' },
+  )
   return { type: HTML_TYPE, body: text, headers: { 'content-security-policy': `${policy}; frame-ancestors 'none'` } }
 }
 

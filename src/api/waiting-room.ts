@@ -3,7 +3,9 @@ import type { Membership } from '../members/membership.ts'
 import { type Named, addCommand, reachText } from '../members/network-text.ts'
 import { type Address, checksumAddress } from '../protocol/address.ts'
 import { parseInvitation } from '../protocol/members/invitation.ts'
+import { isSimulatedNetwork } from '../protocol/network.ts'
 import { type Html, type HtmlValue, html } from './html.ts'
+import { renderSiteHeader } from './site-header.ts'
 
 /**
  * The page of a node whose network has no members yet: how others join, who asks to, and how the founder adds them. Its
@@ -33,9 +35,7 @@ export function waitingRoomPage(membership: Membership): string {
         <noscript><meta http-equiv="refresh" content="5" /></noscript>
       </head>
       <body>
-        <header>
-          <p class="brand"><img src="favicon.svg" alt="" /> gossip-price</p>
-        </header>
+        ${renderSiteHeader({ isSimulated: isSimulatedNetwork(network) })}
         <main id="waiting-room">
           <h1>${network} waits for its first members</h1>
           <p>${nextStep(membership)} This page then becomes the dashboard by itself.</p>

@@ -49,20 +49,4 @@ describe('the dashboard when something is wrong', { skip: WITHOUT_BROWSER }, () 
     await page.locator('#newest[data-state=current]').waitFor()
     assert.equal(await page.locator('#rounds tr[data-state=missing]').count(), 0)
   })
-
-  it('has all that people can do there in one place', async (t) => {
-    const world = new SampleNetwork({ nodes: 4, rounds: 3 })
-    const { page } = await openDashboard(t, { browser, world, context: { viewport: PHONE } })
-    const actions = page.getByRole('navigation', { name: 'What you can do here' })
-    for (const [role, name] of [
-      ['link', 'Value payments'],
-      ['link', 'Check a file'],
-      ['button', 'Use this price'],
-    ] as const)
-      assert.ok(await actions.getByRole(role, { name }).isVisible(), name)
-    for (const link of await actions.getByRole('link').all()) {
-      const answer = await fetch(new URL((await link.getAttribute('href')) ?? '', page.url()))
-      assert.match(answer.headers.get('content-type') ?? '', /^text\/html/)
-    }
-  })
 })

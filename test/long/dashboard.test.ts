@@ -588,10 +588,10 @@ describe('the dashboard of a mocked network', { skip: WITHOUT_BROWSER }, () => {
     const paper = async (): Promise<string> =>
       page.evaluate('getComputedStyle(document.documentElement).backgroundColor')
     const light = await paper()
-    await page.getByRole('button', { name: 'Dark colours', pressed: false }).click()
+    await page.getByRole('button', { name: 'Dark theme', pressed: false }).click()
     assert.notEqual(await paper(), light)
     await page.reload()
-    await page.getByRole('button', { name: 'Dark colours', pressed: true }).waitFor()
+    await page.getByRole('button', { name: 'Dark theme', pressed: true }).waitFor()
     assert.notEqual(await paper(), light)
   })
 })

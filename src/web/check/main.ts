@@ -11,6 +11,8 @@ import { describeStamps } from '../../protocol/stamps/verify-stamps.ts'
 import type { Round } from '../../protocol/statement.ts'
 import { byId, el, setText } from '../dashboard/dom.ts'
 import { readTrust } from '../receipt/trust.ts'
+import { initDropZone } from '../site/drop-zone.ts'
+import { initThemeButton } from '../site/header.ts'
 import { type FileDescription, describeFile } from './describe-file.ts'
 import { isTableFile, scrollingTable, tableComparison } from './table-comparison.ts'
 
@@ -90,7 +92,6 @@ const summary = byId('summary', HTMLElement)
 let latest: readonly File[] = []
 
 async function checkAll(chosen: readonly File[]): Promise<void> {
-  if (chosen.length === 0) return
   // Tables belong to the one proof of payments that comes with them, or that is shown.
   const proofs = (chosen.every(isTableFile) ? latest : chosen).filter((file) => !isTableFile(file))
   const [proof, another] = proofs
@@ -116,20 +117,8 @@ async function checkAll(chosen: readonly File[]): Promise<void> {
   summary.focus()
 }
 
-const form = byId('form', HTMLElement)
-const input = byId('files', HTMLInputElement)
-input.addEventListener('change', () => {
-  void checkAll([...(input.files ?? [])])
-  // The same file can be chosen again after it was changed.
-  input.value = ''
-})
-// Also beside the field: a browser would otherwise open the file, which can show anything.
-for (const type of ['dragover', 'dragleave', 'drop']) {
-  document.addEventListener(type, (event) => {
-    event.preventDefault()
-    form.classList.toggle('over', type === 'dragover')
-  })
-}
-document.addEventListener('drop', ({ dataTransfer }) => void checkAll([...(dataTransfer?.files ?? [])]))
-form.hidden = false
+const dropZone = byId('drop')
+initThemeButton()
+initDropZone(dropZone, (files) => void checkAll(files))
+dropZone.hidden = false
 byId('broken', HTMLElement).hidden = true

@@ -1,9 +1,10 @@
+import { initThemeButton, markCurrentPage } from '../site/header.ts'
 import { createChartView } from './chart-view.ts'
 import { createDialog } from './dialog.ts'
 import { announce, byId, patch, showText } from './dom.ts'
 import { watchEvents } from './event-stream.ts'
 import { formatDate } from './format.ts'
-import { initThemeButton, renderHeader } from './header-view.ts'
+import { renderHeader } from './header-view.ts'
 import { initNetworkPage, renderNetwork } from './network-page.ts'
 import { nextContent, renderNext } from './next-price.ts'
 import { createStore } from './page-data.ts'
@@ -48,6 +49,7 @@ function render(): void {
   showText('link-fault', fault ?? '')
   const isNetwork = network.role === 'bootstrap' || location.hash === '#network'
   document.documentElement.dataset['role'] = network.role
+  markCurrentPage(isNetwork ? 'network' : 'price')
   byId('loading').hidden = isShown
   byId('price').hidden = !isShown || isNetwork
   byId('network').hidden = !isShown || !isNetwork

@@ -1,3 +1,4 @@
+import { initThemeButton } from '../site/header.ts'
 import { copyButton } from './dialog.ts'
 
 /** The script of the page that a node shows until its network has members. */
@@ -24,5 +25,6 @@ function withCopyButtons(main: HTMLElement): HTMLElement {
   return main
 }
 
+initThemeButton()
 await refresh()
 setInterval(() => void refresh(), REFRESH_MS)

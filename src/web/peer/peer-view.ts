@@ -7,11 +7,11 @@ import { greatestAgeMs } from '../../protocol/price-rules.ts'
 import { type Attestation, type Round, roundAt } from '../../protocol/statement.ts'
 import { announce, byId, el, patch, setAttributes, setText, showText } from '../dashboard/dom.ts'
 import { ago, shortPeerId, timeCell, zoneOf } from '../dashboard/format.ts'
-import { showSimulated } from '../dashboard/header-view.ts'
 import { currencySign, decimalsOf, displayPrice } from '../dashboard/price-text.ts'
 import { linkFault, pairAmong, readLink } from '../dashboard/page-link.ts'
 import { showPairs, showPrice } from '../dashboard/price-view.ts'
 import { type Line, section, table } from '../dashboard/table-view.ts'
+import { showNetworkInHeader } from '../site/header.ts'
 import type { PriceStore } from './price-store.ts'
 import { type PinnedNetwork, signerLines } from './trusted-network.ts'
 
@@ -54,7 +54,7 @@ export function renderPeer(state: PeerState, nowMs: number): void {
   ])
   const summary = peers.length > 0 ? `connected to ${counted(peers.length, 'node')}` : 'no connection'
   showText('summary', summary, { 'data-connection': peers.length > 0 ? 'live' : 'connecting' })
-  showSimulated(isSimulatedNetwork(constants.network))
+  showNetworkInHeader({ simulated: isSimulatedNetwork(constants.network) })
   showText('link-fault', linkFault(location.search, pairs) ?? '')
   showPairs(pairs, pair)
   showNewest(medians[0], state, decimals, nowMs)

@@ -6,21 +6,22 @@ import type { NamedBytes } from '../../payments/table-file.ts'
 import { type ValueRequest, valueFiles } from '../../payments/value-files.ts'
 import { fetchJson } from '../dashboard/api-client.ts'
 import { byId, el } from '../dashboard/dom.ts'
+import { initDropZone } from '../site/drop-zone.ts'
+import { type HeaderNetwork, initThemeButton, showNetworkInHeader } from '../site/header.ts'
 
 /** The page that finds the values of payments. Their files never leave the browser. */
 
 /** What the node says of its network: a part of `/v1/network`. */
-interface NetworkAnswer {
+interface NetworkAnswer extends HeaderNetwork {
   readonly constants: { readonly pairs: readonly string[] } | null
   readonly client: SignerOptions | PinOptions | null
 }
 
 const result = byId('result', HTMLElement)
-const input = byId('file', HTMLInputElement)
-const drop = byId('drop', HTMLElement)
 const form = byId('form', HTMLFormElement)
 const questions = byId('questions', HTMLElement)
 const button = form.querySelector('button')
+let chosenFiles: readonly File[] = []
 const network = fetchJson<NetworkAnswer>('/v1/network')
 
 async function requestText(path: string): Promise<string> {
@@ -83,6 +84,7 @@ async function showValues(chosen: readonly File[]): Promise<void> {
     const page = createMomentsPage(valued.proof, { nowMs, versions, assets: { script, css } })
     links.push(saveLink(withEnd(chosen[0]?.name ?? '', '-proof', '.html'), page, 'text/html'))
   }
+  if (chosen !== chosenFiles) return
   const { source, value, proof, lines, others, faults } = summary
   const missing = faults.length === 0 ? [] : [el('strong', {}, 'Without a price:'), ...faults.map(withFields)]
   show(
@@ -135,16 +137,18 @@ function forgetAnswers(): void {
 }
 
 async function submit(): Promise<void> {
-  const chosen = Array.from(input.files ?? [])
+  const chosen = chosenFiles
   if (chosen.length === 0 || button === null) return
   button.disabled = true
   try {
     await showValues(chosen)
   } catch (error) {
+    // Other files were chosen in the meantime.
+    if (chosen !== chosenFiles) return
     if (error instanceof QuestionError) ask(error.questions)
     else show('bad', withFields((error as Error).message))
   } finally {
-    button.disabled = false
+    if (chosen === chosenFiles) button.disabled = false
   }
 }
 
@@ -152,16 +156,13 @@ form.addEventListener('submit', (event) => {
   event.preventDefault()
   void submit()
 })
-input.addEventListener('change', forgetAnswers)
-for (const type of ['dragover', 'dragleave', 'drop']) {
-  drop.addEventListener(type, (event) => {
-    event.preventDefault()
-    drop.classList.toggle('over', type === 'dragover')
-  })
-}
-drop.addEventListener('drop', ({ dataTransfer }) => {
-  if (dataTransfer === null || dataTransfer.files.length === 0) return
-  input.files = dataTransfer.files
+initThemeButton()
+initDropZone(byId('drop'), (files) => {
+  chosenFiles = files
+  byId('chosen').textContent = files.map(({ name }) => name).join(', ')
+  // From now on, the primary action is to submit the form again with answers or other settings.
+  byId('choose').classList.remove('primary')
+  button?.removeAttribute('hidden')
   forgetAnswers()
   void submit()
 })
@@ -170,7 +171,8 @@ byId('zones', HTMLDataListElement).append(
   ...['UTC', here, ...Intl.supportedValuesOf('timeZone')].map((name) => el('option', { value: name })),
 )
 try {
-  const { constants } = await network
+  const { constants, ...headerNetwork } = await network
+  showNetworkInHeader(headerNetwork)
   byId('pair', HTMLSelectElement).append(...(constants?.pairs ?? []).map((pair) => el('option', {}, pair)))
 } catch (error) {
   show('bad', `The node does not respond: ${(error as Error).message}`)

@@ -1,0 +1,81 @@
+import { type Html, html } from './html.ts'
+
+/**
+ * The header of every page that a node serves. `src/web/page/header.css` styles it, and `src/web/site/header.ts` makes it
+ * interactive. All links are relative, because a reverse proxy may serve the node below a path.
+ */
+
+export type SitePage = 'price' | 'network' | 'payments' | 'check' | 'api' | 'peer'
+
+export interface SiteHeaderOptions {
+  /** Without a page, the header has no links. The waiting room and the offline check page have nothing to link to. */
+  readonly page?: SitePage | undefined
+  /** Static pages leave this and `isBootstrap` out, and their script calls `showNetworkInHeader` instead. */
+  readonly isSimulated?: boolean
+  readonly isBootstrap?: boolean
+  /** Replaces the logo's image file, for a page that must not load other files. */
+  readonly logo?: Html
+}
+
+export const SIMULATED_LABEL = 'Simulated prices'
+
+interface NavigationLink {
+  readonly page: SitePage
+  readonly label: string
+  readonly href: string
+  /** The link that the dashboard uses for its own views. It keeps the query, and doesn't reload the page. */
+  readonly fragment?: string
+}
+
+const LINKS: readonly NavigationLink[] = [
+  { page: 'price', label: 'Price', href: './', fragment: '#price' },
+  { page: 'network', label: 'Network', href: './#network', fragment: '#network' },
+  { page: 'payments', label: 'Payments', href: 'value.html' },
+  { page: 'check', label: 'Check', href: 'check' },
+  { page: 'api', label: 'API', href: 'docs' },
+]
+
+export function renderSiteHeader(options: SiteHeaderOptions): Html {
+  const { page, isSimulated = false, isBootstrap = false, logo = html`<img src="favicon.svg" alt="" />` } = options
+  // A hidden badge has no text, because previews of saved pages also show hidden elements.
+  const badge = isSimulated
+    ? html`<p class="simulated" id="simulated">${SIMULATED_LABEL}</p>`
+    : html`<p class="simulated" id="simulated" hidden></p>`
+  return html`<header class="site-header${isBootstrap && ' bootstrap'}">
+    ${renderBrand(logo, page)} ${badge} ${renderStatus(page)} ${page && renderNavigation(page)}
+    <button type="button" id="theme" aria-label="Dark theme" title="Switch between the light and dark themes"></button>
+  </header>`
+}
+
+/** Replaces the comment `<!-- site-header: PAGE -->` in a static page with the header. The build calls this. */
+export function insertSiteHeader(source: string): string {
+  return source.replace(/<!-- site-header: (\w+) -->/, (_, page: SitePage) => renderSiteHeader({ page }).text)
+}
+
+function isDashboard(page: SitePage | undefined): boolean {
+  return page === 'price' || page === 'network'
+}
+
+function renderBrand(logo: Html, page: SitePage | undefined): Html {
+  if (page === undefined) return html`<p class="brand">${logo} gossip-price</p>`
+  return html`<a class="brand" href="${isDashboard(page) ? '#price' : './'}">${logo} gossip-price</a>`
+}
+
+/** Only the pages that keep a connection open have a status to show. */
+function renderStatus(page: SitePage | undefined): Html | undefined {
+  if (isDashboard(page)) {
+    return html`<span role="status"><a class="summary" id="summary" href="#network">Connecting…</a></span>`
+  }
+  if (page !== 'peer') return undefined
+  return html`<span class="summary" id="summary" role="status" data-connection="connecting">Connecting…</span>`
+}
+
+function renderNavigation(currentPage: SitePage): Html {
+  const links = LINKS.map(({ page, label, href, fragment = href }) => {
+    const target = isDashboard(currentPage) ? fragment : href
+    return html`<a href="${target}" data-page="${page}" aria-current="${page === currentPage ? 'page' : 'false'}"
+      >${label}</a
+    >`
+  })
+  return html`<nav aria-label="Main">${links}</nav>`
+}

@@ -1,0 +1,33 @@
+/**
+ * Makes a `.drop-zone` label accept files, whether they are dropped or picked with the file input inside it.
+ *
+ * @param onFiles - called with at least one file. The input is cleared afterwards, so the caller must keep the files.
+ */
+export function initDropZone(zone: HTMLElement, onFiles: (files: readonly File[]) => void): void {
+  const input = zone.querySelector('input')
+  if (input === null) throw new Error('the drop zone has no file input')
+  const acceptFiles = (list: FileList | null | undefined): void => {
+    const files = Array.from(list ?? [])
+    if (files.length > 0) onFiles(files)
+  }
+  input.addEventListener('change', () => {
+    acceptFiles(input.files)
+    // Otherwise the browser would ignore a file that is picked again after it was edited.
+    input.value = ''
+  })
+  // The whole page accepts drops. If a file missed the zone, the browser would leave the page and open the file instead.
+  for (const type of ['dragover', 'dragleave', 'drop'] as const) {
+    document.addEventListener(type, (event) => {
+      const isForZone = !isFileInput(event.target)
+      zone.classList.toggle('over', isForZone && type === 'dragover')
+      if (!isForZone) return
+      event.preventDefault()
+      if (type === 'drop') acceptFiles(event.dataTransfer?.files)
+    })
+  }
+}
+
+/** Other file inputs on the page handle their own drops. The zone's input is hidden, so nothing is dropped on it. */
+function isFileInput(target: EventTarget | null): boolean {
+  return target instanceof HTMLInputElement && target.type === 'file'
+}

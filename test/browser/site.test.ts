@@ -1,0 +1,94 @@
+import assert from 'node:assert/strict'
+import { type TestContext, after, before, describe, it } from 'node:test'
+import type { Browser, Page } from 'playwright-core'
+import { createCheckPage } from '../../src/api/check-page.ts'
+import { findLargeFiles, loadAssets } from '../../src/web/assets.ts'
+import { WITHOUT_BROWSER, closeBrowser, openBrowser } from '../helpers/chromium.ts'
+import { PHONE, accessibilityProblems, overflowOf } from '../helpers/dashboard-browser.ts'
+import { defer } from '../helpers/defer.ts'
+import { startPathProxy } from '../helpers/path-proxy.ts'
+import { SampleNetwork } from '../helpers/sample-network.ts'
+import { startApi } from '../helpers/test-api.ts'
+import { TIMEOUT_MS } from '../helpers/until.ts'
+
+const PUBLIC_HOST = 'prices.example.org'
+const LINKS = ['Price', 'Network', 'Payments', 'Check', 'API']
+
+const findNavigation = (page: Page) => page.getByRole('navigation', { name: 'Main' })
+
+describe('the pages of a node', { skip: WITHOUT_BROWSER }, () => {
+  let browser: Browser
+
+  before(async () => {
+    browser = await openBrowser()
+  })
+
+  after(closeBrowser)
+
+  /** Serves the network below a path, as a reverse proxy would, and opens an empty tab on a phone. */
+  async function openSite(t: TestContext, world: SampleNetwork): Promise<{ page: Page; url: string }> {
+    const files = [...(await loadAssets()), ...(await findLargeFiles())]
+    const prices = world.describe().role === 'bootstrap' ? undefined : world.table
+    const { server } = await startApi(t, { hosts: [PUBLIC_HOST], components: { view: world, prices, files } })
+    const url = await startPathProxy(t, { url: server.url, path: '/eth/', host: PUBLIC_HOST })
+    const context = await browser.newContext({ viewport: PHONE, colorScheme: 'light' })
+    context.setDefaultTimeout(TIMEOUT_MS)
+    defer(t, () => context.close())
+    return { page: await context.newPage(), url }
+  }
+
+  it('share their navigation, badge, typeface and theme', async (t) => {
+    const { page, url } = await openSite(t, new SampleNetwork({ nodes: 4, rounds: 3, network: 'test-simulated' }))
+    await page.goto(`${url}check`)
+    await page.getByRole('button', { name: 'Dark theme', pressed: false }).click()
+    for (const name of ['Payments', 'Network', 'Price', 'Check']) {
+      await findNavigation(page).getByRole('link', { name }).click()
+      await findNavigation(page).locator('[aria-current=page]', { hasText: name }).waitFor()
+      await page.getByRole('banner').getByText('Simulated prices').waitFor()
+      await page.getByRole('button', { name: 'Dark theme', pressed: true }).waitFor()
+      await page.locator('main:not([hidden])').waitFor()
+      assert.ok(page.url().startsWith(url), page.url())
+      assert.deepEqual(await findNavigation(page).getByRole('link').allInnerTexts(), LINKS, name)
+      assert.match(await page.evaluate('getComputedStyle(document.body).fontFamily'), /^Inter/, name)
+      assert.equal(await overflowOf(page), 0, name)
+      assert.deepEqual(await accessibilityProblems(page), [], name)
+    }
+    await page.goto(`${url}peer`)
+    assert.deepEqual(await findNavigation(page).getByRole('link').allInnerTexts(), LINKS)
+  })
+
+  it('link to no prices on a bootstrap node', async (t) => {
+    const world = new SampleNetwork({ nodes: 4, rounds: 0 })
+    world.described = { ...world.described, role: 'bootstrap' }
+    const { page, url } = await openSite(t, world)
+    for (const path of ['', 'check']) {
+      await page.goto(`${url}${path}`)
+      await findNavigation(page).locator('[data-page=payments]').waitFor({ state: 'hidden' })
+      assert.deepEqual(await findNavigation(page).getByRole('link').allInnerTexts(), ['Network', 'Check', 'API'])
+    }
+  })
+
+  it('start valuing a dropped file, and show one primary action at a time', async (t) => {
+    const { page, url } = await openSite(t, new SampleNetwork({ nodes: 4, rounds: 3 }))
+    await page.goto(`${url}value.html`)
+    const primaryActions = page.locator('.primary:visible')
+    assert.deepEqual(await primaryActions.allInnerTexts(), ['Choose files'])
+    // A drop next to the zone counts, too.
+    await page.evaluate(`{
+      const dataTransfer = new DataTransfer()
+      dataTransfer.items.add(new File(['Date,Amount\\n01/02/2026 10:00,1.5\\n'], 'april.csv'))
+      document.querySelector('h1').dispatchEvent(new DragEvent('drop', { dataTransfer, bubbles: true }))
+    }`)
+    await page.locator('.drop-zone').getByText('april.csv').waitFor()
+    await page.locator('#questions').waitFor()
+    assert.equal(await primaryActions.count(), 1)
+    assert.equal(await primaryActions.getAttribute('type'), 'submit')
+  })
+
+  it('leave out the navigation in the offline check page', async () => {
+    const { text } = await createCheckPage({ network: 'test-simulated', client: null, versions: [] })
+    const [header] = /<header[^]*?<\/header>/.exec(text) ?? assert.fail('the page has no header')
+    assert.match(header, /Simulated prices/)
+    assert.doesNotMatch(header, /<nav|href=|src=/)
+  })
+})
