@@ -39,6 +39,8 @@ export interface MomentsProof extends ListProof {
   readonly moments: readonly MomentProof[]
   /** The payments at these moments, encrypted: see `src/payments/bound-tables.ts`. */
   readonly payments?: string
+  /** The mappings and the rows without a value, encrypted like `payments`. Missing in files written before release 1.0. */
+  readonly ledger?: string
 }
 
 /** Some rounds of a UTC day, with what the record of the day says of them. */
@@ -87,7 +89,7 @@ interface Feed extends Pick<ListProof, 'network' | 'pair'> {
 export function readMoments(json: unknown): PriceList {
   const proof = (json ?? {}) as MomentsProof
   const readRecord = readRecords(proof)
-  const { network, pair, timeZone, offsets, days, moments, payments } = proof
+  const { network, pair, timeZone, offsets, days, moments, payments, ledger } = proof
   if (typeof timeZone !== 'string' || !Array.isArray(days) || !Array.isArray(moments)) {
     throw new RangeError('it is incomplete')
   }
@@ -104,7 +106,7 @@ export function readMoments(json: unknown): PriceList {
   const feed = { network, pair, timeZone: clock, intervalMs: intervalOf(rounds.values()), rounds, complete }
   const prices = moments.map((moment) => readMoment(moment, feed))
   const zone = typeof clock === 'string' ? '' : offsetsText(clock)
-  return { network, pair, about: [timeZone], prices, offsets: zone, payments }
+  return { network, pair, about: [timeZone], prices, offsets: zone, payments, ledger }
 }
 
 /** Nobody has signed them. @throws {RangeError} when the time zone never had one */
