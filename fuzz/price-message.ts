@@ -153,7 +153,7 @@ function openInbox(): (input: Uint8Array) => Promise<string> {
     PRICE_RULES,
   )
   const inbox = new Inbox(
-    { scores: withoutLimits(), incompatiblePeers: { validated() {} }, counters: { add() {} }, logger },
+    { scores: withoutLimits(), incompatiblePeers: { validated() {} }, clock, counters: { add() {} }, logger },
     { topic: silentTopic, label: 'prices', validator },
   )
   return async (input) => {

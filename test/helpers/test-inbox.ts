@@ -93,7 +93,7 @@ export function createTestInbox(
   )
   const openInbox = (topic: Topic): Inbox =>
     new Inbox(
-      { scores, incompatiblePeers: { validated: () => undefined }, counters, logger },
+      { scores, incompatiblePeers: { validated: () => undefined }, clock, counters, logger },
       { topic, label: 'prices', validator },
     )
   const behind = openInbox(silentTopic)

@@ -98,7 +98,7 @@ export function createTestNotices(): TestNotices {
     intervalMs: RULES.intervalMs,
     signers: createSignerSet(ALLOWED.map(({ address }) => ({ address, fromRound: undefined, toRound: undefined }))),
   }
-  const components = { scores, incompatiblePeers: { validated: () => undefined }, counters, logger }
+  const components = { scores, incompatiblePeers: { validated: () => undefined }, clock, counters, logger }
   const receiver = new StatusReceiver({
     clock,
     counters,

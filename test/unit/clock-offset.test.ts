@@ -3,6 +3,7 @@ import { describe, it } from 'node:test'
 import { ClockMonitor } from '../../src/core/consensus/clock-offset.ts'
 import { fixedConstants } from '../../src/protocol/network.ts'
 import { createSignerSet } from '../../src/protocol/signer-set.ts'
+import { STATUS_INTERVAL_MS } from '../../src/protocol/status.ts'
 import { ManualClock } from '../helpers/manual-clock.ts'
 import { RecordingCounters, RecordingLogger } from '../helpers/recorders.ts'
 import { signStatus } from '../helpers/test-notices.ts'
@@ -44,13 +45,20 @@ function createOffset({ signers = 5, minimumSigners = 3, open = false }: Options
   /** Receives one status of each other signer, in order. */
   const receive = (...aheadMs: readonly number[]): void =>
     aheadMs.forEach((ms, index) => void receiveFrom(others[index], ms))
-  return { offset, clock, receiveFrom, receive }
+  /** Receives the same clock readings in three status intervals. */
+  const receiveSteadily = async (...aheadMs: readonly number[]): Promise<void> => {
+    for (let interval = 0; interval < 3; interval++) {
+      await clock.advance(STATUS_INTERVAL_MS)
+      receive(...aheadMs)
+    }
+  }
+  return { offset, clock, receiveFrom, receive, receiveSteadily }
 }
 
 describe('the offset of a wall clock', () => {
-  it('is how far it is ahead of the median clock of the other signers', () => {
-    const { offset, receive } = createOffset()
-    receive(-3_200, -3_100, -9_000)
+  it('is how far it is ahead of the median clock of the other signers', async () => {
+    const { offset, receiveSteadily } = createOffset()
+    await receiveSteadily(-3_200, -3_100, -9_000)
     assert.deepEqual(offset.offset(), { ms: 3_200, signers: 3 })
   })
 
@@ -124,12 +132,16 @@ describe('the offset of a wall clock', () => {
     assert.equal(offset.offset(), undefined)
   })
 
-  it('uses the status with the highest sequence number, even when the clock of its signer was set back', () => {
-    const { offset, receiveFrom, receive } = createOffset()
+  it('follows the sequence numbers, even when the clocks of the signers were set back', async () => {
+    const { offset, clock, receiveFrom, receive } = createOffset()
     receive(0, 0, 0)
-    assert.equal(receiveFrom(others[0], -5_000, OBSERVED_AT + 1), true)
-    assert.equal(receiveFrom(others[1], -5_000, OBSERVED_AT + 1), true)
-    assert.equal(offset.offset()?.ms, 5_000)
+    for (let interval = 1; interval <= 3; interval++) {
+      await clock.advance(STATUS_INTERVAL_MS)
+      assert.equal(receiveFrom(others[0], -60_000, OBSERVED_AT + interval), true)
+      assert.equal(receiveFrom(others[1], -60_000, OBSERVED_AT + interval), true)
+      receiveFrom(others[2], 0)
+    }
+    assert.equal(offset.offset()?.ms, 60_000)
   })
 })
 

@@ -4,6 +4,7 @@ import { FairQueue, Inbox, QUEUE_LIMIT } from '../../src/core/gossip/inbox.ts'
 import type { TopicLabel } from '../../src/core/gossip/incompatible-peers.ts'
 import type { TrafficLimits } from '../../src/core/gossip/traffic-limits.ts'
 import { type ValidationResult, accept, ignore, reject } from '../../src/core/gossip/validation-result.ts'
+import type { Instant } from '../../src/lib/clock.ts'
 import { attestFake } from '../helpers/test-engine.ts'
 import { createTestInbox, message } from '../helpers/test-inbox.ts'
 import { createTestScores } from '../helpers/test-scores.ts'
@@ -53,12 +54,14 @@ function createBlocked(label: TopicLabel = 'prices', limits: Partial<TrafficLimi
   const work = createTestScores({}, limits)
   const gate = Promise.withResolvers<void>()
   const validated: string[] = []
+  const arrivalTimesMs: number[] = []
   const results: string[] = []
   const validator = {
     bytesLimit: 10,
     encoding: PriceMessage,
-    async validate(data: Uint8Array, { peerId }: { readonly peerId: string }): Promise<ValidationResult> {
+    async validate(data: Uint8Array, { peerId }: { readonly peerId: string }, receivedAt: Instant): Promise<ValidationResult> {
       validated.push(peerId)
+      arrivalTimesMs.push(receivedAt.monoMs)
       await gate.promise
       return data.at(-1) === 0 ? accept : reject('high-s')
     },
@@ -71,6 +74,7 @@ function createBlocked(label: TopicLabel = 'prices', limits: Partial<TrafficLimi
     ...work,
     inbox,
     validated,
+    arrivalTimesMs,
     results,
     release: () => gate.resolve(),
     async send(from: string, byte = 0) {
@@ -148,5 +152,17 @@ describe('a topic with an inbox', () => {
     assert.equal((await receive?.(usual.slice(1), 'peer'))?.kind, 'reject')
     for (let i = 0; i < 6; i++) work.scores.penalize('peer', { code: 'high-s', severity: 'grave' })
     assert.deepEqual(await receive?.(next, 'peer'), ignore('flood'))
+  })
+})
+
+describe('the arrival time of a message', () => {
+  it('does not include the time that it waits in the queue', async () => {
+    const node = createBlocked('status')
+    const arrivedAtMs = node.clock.now().monoMs
+    const sending = [node.send('first'), node.send('second')]
+    await node.clock.advance(13_000)
+    node.release()
+    await Promise.all(sending)
+    assert.deepEqual(node.arrivalTimesMs, [arrivedAtMs, arrivedAtMs])
   })
 })

@@ -52,7 +52,7 @@ async function createValidator({ isFull = false } = {}): Promise<TestValidator> 
   )
   let wasted = 0
   const sender = { ...scores.senderOf(SIGNER_PEER), wasted: () => void (wasted += 1) }
-  return { validate: async (data) => validator.validate(data, sender), wasted: () => wasted }
+  return { validate: async (data) => validator.validate(data, sender, clock.now()), wasted: () => wasted }
 }
 
 describe('RefusalValidator: unusable refusals', () => {

@@ -47,7 +47,7 @@ function createReceiver(signers: readonly TestSigner[]) {
     directory,
   })
   new Inbox(
-    { scores, incompatiblePeers: { validated: () => undefined }, counters, logger },
+    { scores, incompatiblePeers: { validated: () => undefined }, clock, counters, logger },
     { topic, label: 'status', validator: receiver },
   ).start()
   const peerList = {

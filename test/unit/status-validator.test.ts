@@ -102,7 +102,7 @@ describe('StatusReceiver', () => {
     const kinds: string[] = []
     for (const signer of [alice, bob, carol, dave]) {
       const data = encodeStatusMessage(signStatus(signer, { peerId: signer.address }))
-      kinds.push((await validator.validate(data, scores.senderOf(SIGNER_PEER))).kind)
+      kinds.push((await validator.validate(data, scores.senderOf(SIGNER_PEER), clock.now())).kind)
     }
     assert.deepEqual(kinds, ['accept', 'accept', 'accept', 'ignore'])
   })

@@ -3,6 +3,7 @@ import type { PeerScores, Sender } from './peer-scores.ts'
 import type { Topic } from './topics.ts'
 import { type ValidationResult, ignore, isNotValidated, reject } from './validation-result.ts'
 import { WIRE_VERSION, versionOfMessage } from './header.ts'
+import type { Instant } from '../../lib/clock.ts'
 import type { Components } from '../../lib/components.ts'
 import { type Decoded, MalformedMessageError, type MessageType } from '../../lib/protobuf.ts'
 
@@ -18,11 +19,14 @@ export interface Validator {
   readonly bytesLimit: number
   /** Reads encodings that the validator rejects and other protobuf libraries accept. */
   readonly encoding: Pick<MessageType<unknown>, 'decodeAny' | 'encode'>
-  /** @throws {MalformedMessageError} when the bytes are no message of the topic */
-  validate(data: Uint8Array, sender: Sender): ValidationResult | Promise<ValidationResult>
+  /**
+   * @param receivedAt - when the message arrived, before it waited in the queue
+   * @throws {MalformedMessageError} when the bytes are no message of the topic
+   */
+  validate(data: Uint8Array, sender: Sender, receivedAt: Instant): ValidationResult | Promise<ValidationResult>
 }
 
-interface InboxComponents extends Pick<Components, 'counters' | 'logger'> {
+interface InboxComponents extends Pick<Components, 'clock' | 'counters' | 'logger'> {
   readonly scores: PeerScores
   /** Is told of every result. */
   readonly incompatiblePeers: Pick<IncompatiblePeers, 'validated'>
@@ -38,6 +42,7 @@ export interface InboxOptions {
 interface Message {
   readonly data: Uint8Array
   readonly from: string
+  readonly receivedAt: Instant
   readonly resolve: (result: ValidationResult) => void
 }
 
@@ -83,14 +88,15 @@ export class Inbox {
   }
 
   #admit(data: Uint8Array, from: string): ValidationResult | Promise<ValidationResult> {
-    const { scores } = this.#components
+    const { scores, clock } = this.#components
     const { validator, label } = this.#options
     if (data.length > validator.bytesLimit) return reject('oversize')
     // By its status an unknown peer becomes known, so there the others must not be in its way.
     const isShared = label !== 'status'
     if (!scores.admitsMessage(from, { bytes: data.length, isShared })) return ignore('flood')
     const { promise, resolve } = Promise.withResolvers<ValidationResult>()
-    const dropped = this.#queue.push(isShared ? scores.queueOf(from) : from, { data, from, resolve })
+    const message = { data, from, receivedAt: clock.now(), resolve }
+    const dropped = this.#queue.push(isShared ? scores.queueOf(from) : from, message)
     dropped?.resolve(ignore('overload'))
     if (!this.#isBusy) void this.#work()
     return promise
@@ -104,21 +110,21 @@ export class Inbox {
     this.#isBusy = false
   }
 
-  async #validate({ data, from }: Message): Promise<ValidationResult> {
+  async #validate(message: Message): Promise<ValidationResult> {
     const { scores, logger } = this.#components
     try {
-      if (scores.isBanned(from)) return ignore('flood')
-      return await this.#validateNormalized(data, from, await this.#read(data, from))
+      if (scores.isBanned(message.from)) return ignore('flood')
+      return await this.#validateNormalized(message, await this.#read(message))
     } catch (error) {
       logger.error('a message could not be validated; please report this', { error })
       return ignore('internal-error')
     }
   }
 
-  async #read(data: Uint8Array, from: string): Promise<ValidationResult> {
+  async #read({ data, from, receivedAt }: Message): Promise<ValidationResult> {
     try {
       if (versionOfMessage(data) !== WIRE_VERSION) return ignore('version')
-      return await this.#options.validator.validate(data, this.#components.scores.senderOf(from))
+      return await this.#options.validator.validate(data, this.#components.scores.senderOf(from), receivedAt)
     } catch (error) {
       if (error instanceof MalformedMessageError) return reject('malformed')
       throw error
@@ -129,14 +135,14 @@ export class Inbox {
    * Validates what standard protobuf libraries read in a message that was not accepted, if that is something else: who
    * forwards it means well. Older nodes would ban this node for it, so it is forwarded in the usual encoding.
    */
-  async #validateNormalized(data: Uint8Array, from: string, first: ValidationResult): Promise<ValidationResult> {
+  async #validateNormalized(message: Message, first: ValidationResult): Promise<ValidationResult> {
     // A message field in several parts can be well formed and not be what was signed. Then its signer is unknown.
     if (first.kind === 'accept' || (first.kind === 'ignore' && first.code !== 'signer-not-allowed')) return first
     const { encoding } = this.#options.validator
-    const read = decodeAny(encoding, data)
+    const read = decodeAny(encoding, message.data)
     if (read === undefined || read.differences.size === 0) return first
     const bytes = encoding.encode(read.message)
-    const second = await this.#read(bytes, from)
+    const second = await this.#read({ ...message, data: bytes })
     if (second.kind === 'reject' || (first.kind === 'ignore' && second.kind === 'ignore')) return first
     if (isNotValidated(second)) return second
     const copy = second.kind === 'accept' ? bytes : undefined

@@ -4,6 +4,7 @@ import type { Validator } from '../../core/gossip/inbox.ts'
 import type { Sender } from '../../core/gossip/peer-scores.ts'
 import type { SignatureVerifier } from '../../core/gossip/signature-verifier.ts'
 import { type ValidationResult, accept, acceptFromAuthor, ignore, reject } from '../../core/gossip/validation-result.ts'
+import type { Instant } from '../../lib/clock.ts'
 import { type Components, forPart } from '../../lib/components.ts'
 import { Emitter } from '../../lib/emitter.ts'
 import { TokenBuckets } from '../../lib/token-bucket.ts'
@@ -62,7 +63,7 @@ export class StatusReceiver implements Validator {
     this.events = new Emitter(logger)
   }
 
-  async validate(data: Uint8Array, sender: Sender): Promise<ValidationResult> {
+  async validate(data: Uint8Array, sender: Sender, receivedAt: Instant): Promise<ValidationResult> {
     const { constants, directory, verifier, clock, own } = this.#components
     const wire = StatusMessage.decode(data)
     if (wire.network !== constants.network) return reject('wrong-network')
@@ -91,7 +92,7 @@ export class StatusReceiver implements Validator {
     const near = [round - 1, round, round + 1] as Round[]
     const listed = this.#knowsSigners && near.some((each) => constants.signers.allows(signer, each))
     // The clock of this node may be wrong, so that of a status counts even when it is far away.
-    if (listed) this.clockMonitor.update(checked, at)
+    if (listed) this.clockMonitor.update(checked, receivedAt)
     if (distance !== undefined || (!listed && !isOfSender)) {
       // Not held against the sender: while a signer is added, some nodes allow it before others.
       verifier.remember(signed, signer)

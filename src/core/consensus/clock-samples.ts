@@ -1,0 +1,65 @@
+import type { Instant } from '../../lib/clock.ts'
+import { STATUS_INTERVAL_MS } from '../../protocol/status.ts'
+
+/**
+ * How many samples are kept for each signer. More would bridge a longer overload, but a wrong clock must show in all of
+ * them within a minute, and statuses are up to 21 s apart in the largest networks.
+ */
+const SAMPLE_COUNT = 3
+/** Statuses that arrive closer together, such as a backlog after the event loop was blocked, count as one sample. */
+const SAMPLE_SPACING_MS = STATUS_INTERVAL_MS / 2
+/** The delay of statuses varies by this much on a healthy network. */
+const NORMAL_JITTER_MS = 200
+/** Even the fastest of a few statuses may have been delayed by several times as much as their delays differ. */
+const DELAY_PER_JITTER = 5
+/** A status counts as punctual if the time in it is this close to the local wall clock when it arrives. */
+const PUNCTUAL_MS = 1_000
+
+interface Sample {
+  /** On the local monotonic clock. */
+  readonly receivedAtMs: number
+  /** The signer's wall clock minus the local monotonic clock, which stays valid when the local wall clock is set. */
+  readonly wallMinusMonoMs: number
+  readonly wasPunctual: boolean
+}
+
+/** How far the local clock is ahead of a signer's clock. Negative values mean that it is behind. */
+export interface OffsetRange {
+  /** The offset according to the least delayed status. Delay only ever adds to it, so the true offset can't be larger. */
+  readonly atMostMs: number
+  /** The part of the offset that delay is unlikely to explain. It is -Infinity until there are enough samples. */
+  readonly atLeastMs: number
+}
+
+/**
+ * The recent readings of one signer's clock. A status shows the sum of the clock offset and its own delay. The two can be
+ * told apart because an offset is the same in every status, while the delay on an overloaded machine keeps changing.
+ */
+export class ClockSamples {
+  /** Oldest first. */
+  #samples: readonly Sample[] = []
+
+  /** @param sentAtMs - the time in the status, on the signer's wall clock */
+  add(sentAtMs: number, receivedAt: Instant): void {
+    const receivedAtMs = receivedAt.monoMs
+    const wasPunctual = Math.abs(receivedAt.wallMs - sentAtMs) < PUNCTUAL_MS
+    const wallMinusMonoMs = sentAtMs - receivedAtMs
+    const latest = this.#samples.at(-1)
+    if (latest === undefined || receivedAtMs - latest.receivedAtMs >= SAMPLE_SPACING_MS) {
+      this.#samples = [...this.#samples, { receivedAtMs, wallMinusMonoMs, wasPunctual }].slice(-SAMPLE_COUNT)
+    } else if (wallMinusMonoMs > latest.wallMinusMonoMs) {
+      this.#samples = this.#samples.with(-1, { ...latest, wallMinusMonoMs, wasPunctual })
+    }
+  }
+
+  /** @param localWallMinusMonoMs - the current difference between the two local clocks */
+  estimateOffset(localWallMinusMonoMs: number): OffsetRange {
+    const offsets = this.#samples.map(({ wallMinusMonoMs }) => localWallMinusMonoMs - wallMinusMonoMs)
+    const atMostMs = Math.min(...offsets)
+    // A punctual status was not delayed. If it shows an offset now, the local clock has been set since it arrived.
+    if (this.#samples.some(({ wasPunctual }) => wasPunctual)) return { atMostMs, atLeastMs: atMostMs }
+    if (offsets.length < SAMPLE_COUNT) return { atMostMs, atLeastMs: Number.NEGATIVE_INFINITY }
+    const unusualJitterMs = Math.max(0, Math.max(...offsets) - atMostMs - NORMAL_JITTER_MS)
+    return { atMostMs, atLeastMs: atMostMs - DELAY_PER_JITTER * unusualJitterMs }
+  }
+}
