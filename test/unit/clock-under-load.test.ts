@@ -57,7 +57,9 @@ function createNetwork(size: number, { localAheadMs = 0 } = {}) {
       }
       const arriving = inFlight.filter(({ arrivesAtMs }) => arrivesAtMs <= stepEndMs)
       inFlight = inFlight.filter(({ arrivesAtMs }) => arrivesAtMs > stepEndMs)
-      for (const { sender, sequence, sentAt, arrivesAtMs } of arriving.toSorted((a, b) => a.arrivesAtMs - b.arrivesAtMs)) {
+      for (const { sender, sequence, sentAt, arrivesAtMs } of arriving.toSorted(
+        (a, b) => a.arrivesAtMs - b.arrivesAtMs,
+      )) {
         clock.compute(arrivesAtMs - clock.now().monoMs)
         monitor.update({ signer: sender.signer, status: { ...exampleStatus, sequence, sentAt } }, clock.now())
       }
@@ -73,25 +75,37 @@ for (const size of [4, 31, 64]) {
   describe(`a correct clock among ${size} signers`, () => {
     it('is not blamed for an overload that delays every status since startup', () => {
       const { run, random, logger } = createNetwork(size)
-      assert.equal(run(5 * MINUTE_MS, () => 10_000 + 20_000 * random()), 0)
+      assert.equal(
+        run(5 * MINUTE_MS, () => 10_000 + 20_000 * random()),
+        0,
+      )
       assert.deepEqual(logger.lines, [])
     })
 
     it('is not blamed for a backlog that keeps growing', () => {
       const { run, logger } = createNetwork(size)
-      assert.equal(run(2 * MINUTE_MS, (sentAtMs) => 11_000 + sentAtMs / 2), 0)
+      assert.equal(
+        run(2 * MINUTE_MS, (sentAtMs) => 11_000 + sentAtMs / 2),
+        0,
+      )
       assert.deepEqual(logger.lines, [])
     })
 
     it('is not blamed for an event loop that is blocked for 40 s at a time', () => {
       const { run, logger } = createNetwork(size)
-      assert.equal(run(5 * MINUTE_MS, (sentAtMs) => 40_000 - (sentAtMs % 40_000)), 0)
+      assert.equal(
+        run(5 * MINUTE_MS, (sentAtMs) => 40_000 - (sentAtMs % 40_000)),
+        0,
+      )
       assert.deepEqual(logger.lines, [])
     })
 
     it('is not blamed for a busy machine that delays statuses by a few seconds', () => {
       const { run, random, logger } = createNetwork(size)
-      assert.equal(run(5 * MINUTE_MS, () => 4_000 * random()), 0)
+      assert.equal(
+        run(5 * MINUTE_MS, () => 4_000 * random()),
+        0,
+      )
       assert.deepEqual(logger.lines, [])
     })
   })

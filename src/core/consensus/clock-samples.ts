@@ -2,16 +2,18 @@ import type { Instant } from '../../lib/clock.ts'
 import { STATUS_INTERVAL_MS } from '../../protocol/status.ts'
 
 /**
- * How many samples are kept for each signer. More would bridge a longer overload, but a wrong clock must show in all of
+ * How many of the latest samples determine the offset. More would bridge a longer overload, but a wrong clock must show in all of
  * them within a minute, and statuses are up to 21 s apart in the largest networks.
  */
-const SAMPLE_COUNT = 3
+const OFFSET_SAMPLES = 3
+/** The latest samples can agree by chance, so the jitter is also measured over a longer period. */
+const JITTER_SAMPLES = 8
 /** Statuses that arrive closer together, such as a backlog after the event loop was blocked, count as one sample. */
 const SAMPLE_SPACING_MS = STATUS_INTERVAL_MS / 2
 /** The delay of statuses varies by this much on a healthy network. */
 const NORMAL_JITTER_MS = 200
-/** Even the fastest of a few statuses may have been delayed by several times as much as their delays differ. */
-const DELAY_PER_JITTER = 5
+/** Even the fastest of a few statuses may have been delayed by many times as much as their delays differ. */
+const DELAY_PER_JITTER = 10
 /** A status counts as punctual if the time in it is this close to the local wall clock when it arrives. */
 const PUNCTUAL_MS = 1_000
 
@@ -46,7 +48,7 @@ export class ClockSamples {
     const wallMinusMonoMs = sentAtMs - receivedAtMs
     const latest = this.#samples.at(-1)
     if (latest === undefined || receivedAtMs - latest.receivedAtMs >= SAMPLE_SPACING_MS) {
-      this.#samples = [...this.#samples, { receivedAtMs, wallMinusMonoMs, wasPunctual }].slice(-SAMPLE_COUNT)
+      this.#samples = [...this.#samples, { receivedAtMs, wallMinusMonoMs, wasPunctual }].slice(-JITTER_SAMPLES)
     } else if (wallMinusMonoMs > latest.wallMinusMonoMs) {
       this.#samples = this.#samples.with(-1, { ...latest, wallMinusMonoMs, wasPunctual })
     }
@@ -54,12 +56,20 @@ export class ClockSamples {
 
   /** @param localWallMinusMonoMs - the current difference between the two local clocks */
   estimateOffset(localWallMinusMonoMs: number): OffsetRange {
-    const offsets = this.#samples.map(({ wallMinusMonoMs }) => localWallMinusMonoMs - wallMinusMonoMs)
+    const latest = this.#samples.slice(-OFFSET_SAMPLES)
+    const offsets = latest.map(({ wallMinusMonoMs }) => localWallMinusMonoMs - wallMinusMonoMs)
     const atMostMs = Math.min(...offsets)
     // A punctual status was not delayed. If it shows an offset now, the local clock has been set since it arrived.
-    if (this.#samples.some(({ wasPunctual }) => wasPunctual)) return { atMostMs, atLeastMs: atMostMs }
-    if (offsets.length < SAMPLE_COUNT) return { atMostMs, atLeastMs: Number.NEGATIVE_INFINITY }
-    const unusualJitterMs = Math.max(0, Math.max(...offsets) - atMostMs - NORMAL_JITTER_MS)
-    return { atMostMs, atLeastMs: atMostMs - DELAY_PER_JITTER * unusualJitterMs }
+    if (latest.some(({ wasPunctual }) => wasPunctual)) return { atMostMs, atLeastMs: atMostMs }
+    if (latest.length < OFFSET_SAMPLES) return { atMostMs, atLeastMs: Number.NEGATIVE_INFINITY }
+    const jitterMs = Math.max(Math.max(...offsets) - atMostMs, this.#measureTypicalJitterMs())
+    return { atMostMs, atLeastMs: atMostMs - DELAY_PER_JITTER * Math.max(0, jitterMs - NORMAL_JITTER_MS) }
+  }
+
+  /** The median change from one sample to the next. Unlike the spread, it ignores that the signer's clock was set once. */
+  #measureTypicalJitterMs(): number {
+    const readings = this.#samples.map(({ wallMinusMonoMs }) => wallMinusMonoMs)
+    const changes = readings.slice(1).map((reading, index) => Math.abs(reading - (readings[index] ?? reading)))
+    return changes.toSorted((a, b) => a - b)[Math.floor(changes.length / 2)] ?? 0
   }
 }
