@@ -203,8 +203,13 @@ export class PriceHealth {
   /** Nothing else logs this condition, because every round still has a price. */
   #logNewlyInactiveSigners(): void {
     const { notSigning } = this.current()
-    for (const { signer, sentence } of notSigning) {
-      if (!this.#loggedSigners.has(signer)) this.#options.logger.warn(sentence)
+    const { constants, logger } = this.#options
+    const [first, ...others] = notSigning.filter(({ signer }) => !this.#loggedSigners.has(signer))
+    if (first !== undefined) {
+      const names = enumerated(others.map(({ signer }) => signerText(constants, signer as Address, 10)))
+      const alsoInactive =
+        others.length === 0 ? '' : ` Also not signing: ${names}. "gossip-price health" gives the reasons.`
+      logger.warn(first.sentence + alsoInactive)
     }
     this.#loggedSigners = new Set(notSigning.map(({ signer }) => signer))
   }

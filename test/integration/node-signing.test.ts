@@ -100,7 +100,7 @@ describe('a signer', { timeout: 480_000, concurrency: true }, () => {
     const other = network.signer('node2')
     const cause = `this node can exchange messages with no other: ${other.slice(0, 10)} is known but not connected; GP_ALLOWPEERS of this node`
     const line = await network.until(
-      () => node.line('warn', new RegExp(`^no quorum for .*: 1 of 2 signers; ${cause}`)) ?? false,
+      () => node.line('warn', new RegExp(`^no quorum for .*: (?:at most )?1 of 2 signers; ${cause}`)) ?? false,
       'the log contains the cause',
     )
     assert.match(line, /: add 12D3\w+, and check/)

@@ -127,7 +127,8 @@ describe('a proposal outside the range of the others', () => {
     await node.clock.advance(2 * INTERVAL_MS)
     const warnings = node.logger.at('warn').join('\n')
     assert.match(warnings, /^not co-signed: proposed 1, observed here 3000/m)
-    assert.match(warnings, /^no quorum for ETH-USD 1 by/m)
+    assert.match(warnings, /^no quorum for 3 statements of ETH-USD .*; observed another price: /m)
+    assert.match(node.logger.at('debug').join('\n'), /^no quorum for ETH-USD 1 by/m)
   })
 
   it('is signed where the quorum has no signer to spare', async () => {

@@ -90,11 +90,14 @@ describe('co-signing of one statement', () => {
     assert.ok(network.counts.refusals <= 2 * maximumSigners, `${network.counts.refusals}`)
     await network.clock.advance(2 * RULES.intervalMs)
     const proposer = network.proposed.statement.proposer.slice(0, 8)
-    const warnings = network.logger
-      .at('warn')
+    const details = network.logger
+      .at('debug')
       .filter((line) => line.startsWith(`no quorum for ETH-USD 3021.455 by ${proposer}`))
+    assert.equal(details.length, 39)
+    for (const line of details) assert.match(line, /1 of 3 signers; observed 2000 .*: .* and 12 more; /)
+    const warnings = network.logger.at('warn').filter((line) => line.startsWith('no quorum for '))
     assert.equal(warnings.length, 39)
-    for (const line of warnings) assert.match(line, /1 of 3 signers; observed 2000 .*: .* and 12 more; /)
+    for (const line of warnings) assert.match(line, /1 of 3 signers; observed another price: .* and \d+ more; /)
   })
 
   it('is done by a limited number of signers when all feeds recover at once, and refused by a limited number if they do not', async () => {

@@ -59,7 +59,11 @@ function createBlocked(label: TopicLabel = 'prices', limits: Partial<TrafficLimi
   const validator = {
     bytesLimit: 10,
     encoding: PriceMessage,
-    async validate(data: Uint8Array, { peerId }: { readonly peerId: string }, receivedAt: Instant): Promise<ValidationResult> {
+    async validate(
+      data: Uint8Array,
+      { peerId }: { readonly peerId: string },
+      receivedAt: Instant,
+    ): Promise<ValidationResult> {
       validated.push(peerId)
       arrivalTimesMs.push(receivedAt.monoMs)
       await gate.promise

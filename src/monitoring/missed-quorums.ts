@@ -1,0 +1,98 @@
+import type { HeldStatement } from '../core/consensus/statement-state.ts'
+import type { Logger } from '../lib/logger.ts'
+import { enumerated } from '../lib/text.ts'
+import type { Address } from '../protocol/address.ts'
+import { type ConstantsByRound, signerText } from '../protocol/network.ts'
+import { formatPrice } from '../protocol/price.ts'
+import type { PriceStatement, StatementId } from '../protocol/statement.ts'
+import { REFUSED, absencesText, refusalText } from './refusal-text.ts'
+
+const GENERAL_ADVICE = 'check that enough nodes run and observe the same price'
+
+/** A statement that expired without a quorum, and not because it was left out of a round that has a price. */
+export interface MissedQuorum extends Pick<HeldStatement, 'statement' | 'signatures' | 'refusals'> {
+  readonly id: StatementId
+}
+
+interface MissedQuorumContext {
+  readonly logger: Logger
+  readonly constants: ConstantsByRound
+  /** Why this node can't reach enough signers for a quorum; undefined if it can. */
+  readonly connectionProblem: string | undefined
+}
+
+/** Formats a statement for the log, for example `ETH-USD 3021.455 by 0x12ab34`. */
+export function describeStatement({ pair, price, proposer }: PriceStatement, constants: ConstantsByRound): string {
+  return `${pair} ${formatPrice(price)} by ${signerText(constants, proposer, 8)}`
+}
+
+/** Logs one warning for each round. If it covers several statements, the details of each go to the debug level. */
+export function logMissedQuorums(missed: readonly MissedQuorum[], context: MissedQuorumContext): void {
+  const { logger } = context
+  for (const [round, statements] of Map.groupBy(missed, ({ statement }) => statement.round)) {
+    const closest = statements.reduce((best, next) => (next.signatures.size > best.signatures.size ? next : best))
+    const facts = { ...collectFacts(closest), round }
+    if (statements.length === 1) {
+      logger.warn(explainStatement(closest, context), facts)
+      continue
+    }
+    for (const statement of statements) logger.debug(explainStatement(statement, context), collectFacts(statement))
+    logger.warn(explainRound(statements, closest, context), facts)
+  }
+}
+
+function collectFacts({ id, signatures, refusals }: MissedQuorum): Record<string, unknown> {
+  return { id, signers: [...signatures.keys()], refusedBy: [...refusals.keys()] }
+}
+
+function explainStatement({ statement, signatures, refusals }: MissedQuorum, context: MissedQuorumContext): string {
+  const { constants } = context
+  const refused = Array.from(refusals.values(), ({ signer, refusal }) => ({
+    did: refusalText(refusal, statement, constants),
+    name: signerText(constants, signer, 10),
+  }))
+  const count = `${signatures.size} of ${constants.at(statement.round).minimumSigners} signers`
+  return `no quorum for ${describeStatement(statement, constants)}: ${count}; ${listCauses(absencesText(refused), context)}`
+}
+
+/** @param closest - the statement with the most signatures */
+function explainRound(missed: readonly MissedQuorum[], closest: MissedQuorum, context: MissedQuorumContext): string {
+  const { constants } = context
+  const { round } = closest.statement
+  const formatName = (signer: Address): string => signerText(constants, signer, 10)
+  const formatList = (items: readonly string[]): string => enumerated([...new Set(items)])
+
+  const pairs = formatList(missed.map(({ statement }) => statement.pair))
+  const proposers = formatList(missed.map(({ statement }) => formatName(statement.proposer)))
+  const count = `at most ${closest.signatures.size} of ${constants.at(round).minimumSigners} signers`
+
+  // Refusals are grouped by reason and not by price, so that the line stays short in a large network.
+  const refusals = missed.flatMap((statement) => [...statement.refusals.values()])
+  const refusalsByReason = Map.groupBy(refusals, ({ refusal }) => refusal.reason)
+  const absences = Array.from(refusalsByReason, ([reason, group]) => {
+    return `${REFUSED[reason]}: ${formatList(group.map(({ signer }) => formatName(signer)))}`
+  })
+  const silent = findSilentSigners(missed, constants.signers.signersAt(round))
+  if (silent.length > 0) absences.push(`no response: ${formatList(silent.map(formatName))}`)
+
+  const subject = `${missed.length} statements of ${pairs} in round ${round}, proposed by ${proposers}`
+  const causes = listCauses(absences.join('; '), context)
+  return `no quorum for ${subject}: ${count}; ${causes}. For details, run "gossip-price why ${round}"`
+}
+
+/** The signers that neither co-signed nor refused any of the statements that others proposed. */
+function findSilentSigners(missed: readonly MissedQuorum[], signers: readonly Address[]): readonly Address[] {
+  return signers.filter((signer) => {
+    const proposedByOthers = missed.filter(({ statement }) => statement.proposer !== signer)
+    const hasResponded = proposedByOthers.some(
+      ({ signatures, refusals }) => signatures.has(signer) || refusals.has(signer),
+    )
+    return proposedByOthers.length > 0 && !hasResponded
+  })
+}
+
+/** A connection problem comes first, because it explains more than refusals do. It includes its own advice. */
+function listCauses(absences: string, { connectionProblem }: MissedQuorumContext): string {
+  const causes = connectionProblem === undefined ? [absences, GENERAL_ADVICE] : [connectionProblem, absences]
+  return causes.filter((cause) => cause !== '').join('; ')
+}
