@@ -60,24 +60,27 @@ function explainRound(missed: readonly MissedQuorum[], closest: MissedQuorum, co
   const { constants } = context
   const { round } = closest.statement
   const formatName = (signer: Address): string => signerText(constants, signer, 10)
-  const formatList = (items: readonly string[]): string => enumerated([...new Set(items)])
 
-  const pairs = formatList(missed.map(({ statement }) => statement.pair))
-  const proposers = formatList(missed.map(({ statement }) => formatName(statement.proposer)))
+  const pairs = listDistinct(missed.map(({ statement }) => statement.pair))
+  const proposers = listDistinct(missed.map(({ statement }) => formatName(statement.proposer)))
   const count = `at most ${closest.signatures.size} of ${constants.at(round).minimumSigners} signers`
 
   // Refusals are grouped by reason and not by price, so that the line stays short in a large network.
   const refusals = missed.flatMap((statement) => [...statement.refusals.values()])
   const refusalsByReason = Map.groupBy(refusals, ({ refusal }) => refusal.reason)
   const absences = Array.from(refusalsByReason, ([reason, group]) => {
-    return `${REFUSED[reason]}: ${formatList(group.map(({ signer }) => formatName(signer)))}`
+    return `${REFUSED[reason]}: ${listDistinct(group.map(({ signer }) => formatName(signer)))}`
   })
   const silent = findSilentSigners(missed, constants.signers.signersAt(round))
-  if (silent.length > 0) absences.push(`no response: ${formatList(silent.map(formatName))}`)
+  if (silent.length > 0) absences.push(`no response: ${listDistinct(silent.map(formatName))}`)
 
   const subject = `${missed.length} statements of ${pairs} in round ${round}, proposed by ${proposers}`
   const causes = listCauses(absences.join('; '), context)
   return `no quorum for ${subject}: ${count}; ${causes}. For details, run "gossip-price why ${round}"`
+}
+
+function listDistinct(items: readonly string[]): string {
+  return enumerated([...new Set(items)])
 }
 
 /** The signers that neither co-signed nor refused any of the statements that others proposed. */

@@ -50,7 +50,7 @@ export class ClockSamples {
     if (latest === undefined || receivedAtMs - latest.receivedAtMs >= SAMPLE_SPACING_MS) {
       this.#samples = [...this.#samples, { receivedAtMs, wallMinusMonoMs, wasPunctual }].slice(-JITTER_SAMPLES)
     } else if (wallMinusMonoMs > latest.wallMinusMonoMs) {
-      this.#samples = this.#samples.with(-1, { ...latest, wallMinusMonoMs, wasPunctual })
+      this.#samples = [...this.#samples.slice(0, -1), { ...latest, wallMinusMonoMs, wasPunctual }]
     }
   }
 
