@@ -4,6 +4,7 @@ import { REDACTED, type SecretValue } from '../lib/secret-value.ts'
 import { parseJson, printable } from '../lib/text.ts'
 import { TokenBucket } from '../lib/token-bucket.ts'
 import type { Hex } from '../protocol/hex.ts'
+import { type RpcErrorKind, classifyRpcError } from './rpc-errors.ts'
 import { isFromFile } from './rpc-url-file.ts'
 
 /** For a whole request, milliseconds. */
@@ -24,10 +25,6 @@ const QUIET_MS = 600_000
 /** The longest time without a request that a server can ask for, milliseconds. */
 const LONGEST_WAIT_MS = 3_600_000
 
-/** Codes of errors with which servers limit requests, whatever the HTTP status: EIP-1474, Alchemy, QuickNode, Base, TheRPC. */
-const LIMIT_CODES = new Set<unknown>([-32_005, 429, -32_007, -32_012, -32_016, -32_029])
-/** EIP-1474: a resource is not found, or not available. */
-const MISSING_CODES = new Set<unknown>([-32_001, -32_002])
 /** Parts of a URL that are at least as long can be secrets, unlike `v3`. */
 const SECRET_LENGTH = 4
 
@@ -45,16 +42,24 @@ interface ChainClientOptions {
   readonly logger?: Logger | undefined
 }
 
+interface ChainErrorOptions {
+  readonly kind?: RpcErrorKind
+  readonly data?: Hex | undefined
+  readonly isTemporary?: boolean
+}
+
 /** The chain gave no result. */
 export class ChainError extends Error {
   override readonly name = 'ChainError'
+  readonly kind: RpcErrorKind
   /** What a contract returned when it reverted, if the server says so. */
   readonly data: Hex | undefined
   /** Whether the same request may succeed in a moment. */
   readonly isTemporary: boolean
 
-  constructor(message: string, { data, isTemporary = false }: { data?: Hex | undefined; isTemporary?: boolean } = {}) {
+  constructor(message: string, { kind = 'other', data, isTemporary = false }: ChainErrorOptions = {}) {
     super(message)
+    this.kind = kind
     this.data = data
     this.isTemporary = isTemporary
   }
@@ -114,6 +119,7 @@ export class ChainClient {
     if (pauseMs > TIMEOUT_MS) {
       throw this.#error(
         `has refused requests since there were too many, and gets none for ${Math.ceil(pauseMs / 1_000)} s`,
+        { kind: 'rate-limited' },
       )
     }
     if (this.#slowness > 1 && nowMs >= this.#refusedMs + QUIET_MS) {
@@ -160,26 +166,13 @@ export class ChainClient {
     })
     const { status, headers } = response
     const answer = parseJson(text) as Answer | undefined
-    const { code, message, data } = answer?.error ?? {}
-    const isLimited = status === 429 || LIMIT_CODES.has(code)
-    if (isLimited) this.#slowDown(headers.get('retry-after'))
-    const isBusy = isLimited || status >= 500
-    if (answer?.error !== undefined && answer.error !== null) {
-      const reason = printable(redact(String(message), endpoint)).slice(0, MESSAGE_LIMIT)
-      // Hardhat has an object here.
-      const returned = isHex(data) ? data : (data as { readonly data?: unknown } | null | undefined)?.data
-      throw this.#error(`answers ${method} with "${reason}"`, {
-        data: isHex(returned) ? returned : undefined,
-        // Behind a load balancer, the next server may not have the newest block yet.
-        isTemporary:
-          isBusy ||
-          MISSING_CODES.has(code) ||
-          /(?:header|block|state|resource) (?:is )?not (?:found|available)|unknown block/i.test(reason),
-      })
-    }
-    if (status >= 300) {
-      const advice = isBusy ? '' : ': check the URL'
-      throw this.#error(`answers ${method} with HTTP ${status}${advice}`, { isTemporary: isBusy })
+    const hasError = answer?.error !== undefined && answer.error !== null
+    if (hasError || status >= 300) {
+      const { kind, isTemporary, message, data, advice } = classifyRpcError(status, answer?.error)
+      if (kind === 'rate-limited') this.#slowDown(headers.get('retry-after'))
+      const reason = message === undefined ? `HTTP ${status}` : quoteMessage(message, endpoint)
+      const description = `answers ${method} with ${reason}`
+      throw this.#error(advice === undefined ? description : `${description}: ${advice}`, { kind, isTemporary, data })
     }
     if (answer?.result === undefined || answer.id !== id) {
       throw this.#error(`does not answer ${method} as an Ethereum node does: check the URL`)
@@ -188,7 +181,7 @@ export class ChainClient {
   }
 
   /** @param text - what follows the name of the server */
-  #error(text: string, options?: ConstructorParameters<typeof ChainError>[1]): ChainError {
+  #error(text: string, options?: ChainErrorOptions): ChainError {
     return new ChainError(`${this.host} ${text}`, options)
   }
 }
@@ -223,19 +216,19 @@ function redact(text: string, { secrets }: Endpoint): string {
   return secrets.reduce((rest, secret) => rest.replaceAll(secret, REDACTED), text)
 }
 
+function quoteMessage(message: string, endpoint: Endpoint): string {
+  return `"${printable(redact(message, endpoint)).slice(0, MESSAGE_LIMIT)}"`
+}
+
 interface Answer {
   readonly id?: unknown
   readonly result?: unknown
-  readonly error?: { readonly code?: unknown; readonly message?: unknown; readonly data?: unknown } | null
+  readonly error?: unknown
 }
 
 /** Whether a value is a number, as Ethereum nodes write it. */
 export function isQuantity(value: unknown): value is Hex {
-  return isHex(value) && value.length > 2
-}
-
-function isHex(value: unknown): value is Hex {
-  return typeof value === 'string' && /^0x[0-9a-f]*$/i.test(value)
+  return typeof value === 'string' && /^0x[0-9a-f]+$/i.test(value)
 }
 
 /** In Node.js, the message of the error itself is only "fetch failed". */

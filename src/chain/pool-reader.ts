@@ -1,17 +1,25 @@
 import { utcText } from '../lib/text.ts'
 import { type Price, priceFromInteger } from '../protocol/price.ts'
-import { type ChainClient, ChainError } from './chain-client.ts'
 import { UNISWAP, priceAtTick } from '../protocol/uniswap-v3.ts'
+import { type ChainClient, ChainError } from './chain-client.ts'
+import {
+  SLOT0_CALL,
+  decodeObservationIndex,
+  decodeObservationTimeMs,
+  decodeTickCumulatives,
+  encodeObservations,
+  encodeObserve,
+} from './pool-abi.ts'
 
 /** Ethereum has at most one block in this time. */
 export const SLOT_MS = 12_000
 /** How far back a block has prices: the pool keeps an observation of each of the last 723 blocks with a swap. */
 const REACH_MS = 8_100_000
-/** The selector of `observe(uint32[])`. */
-const OBSERVE = '0x883bdbfd'
-/** How servers say that they lack the state of a block. */
-const NO_STATE = / with ".*(?:trie|state|prun|archiv|histor|range)/i
-const NO_ARCHIVE = 'it is no archive node, and has prices of about two hours only'
+/** No pool's tick can be greater than this, or less than its negative. */
+const MAX_TICK = 887_272
+
+const NO_ARCHIVE = 'it is not an archive node, which prices older than about two hours require'
+const NOT_SYNCED = 'it is missing the state of its newest block, so it may still be syncing'
 
 export interface Block {
   readonly number: number
@@ -28,6 +36,9 @@ export interface ComputedPrice {
   readonly block: number
 }
 
+/** `overwritten`: the pool no longer has an observation that is old enough. `no-pool`: the pool did not exist yet. */
+type Observed = readonly (Price | undefined)[] | 'overwritten' | 'no-pool'
+
 /** The server is of another chain. A fork of Ethereum has the same pool, with other prices. */
 export class OtherChainError extends ChainError {}
 
@@ -35,6 +46,7 @@ export class OtherChainError extends ChainError {}
 export class PoolReader {
   readonly #client: Pick<ChainClient, 'host' | 'call' | 'number'>
   #isEthereum = false
+  #hasCheckedPastState = false
 
   constructor(client: Pick<ChainClient, 'host' | 'call' | 'number'>) {
     this.#client = client
@@ -64,14 +76,15 @@ export class PoolReader {
       const oldestMs = (block.timeMs > newestMs + reachMs ? newestMs : block.timeMs) - reachMs
       let end = next + 1
       while ((starts[end] ?? -Infinity) >= oldestMs) end++
-      const observed = await this.#observe(starts.slice(next, end), block)
-      if (observed === 'forgotten' && reachMs > 0) {
+      const observed = await this.#readPrices(starts.slice(next, end), block, block.number === newest.number)
+      if (observed === 'overwritten' && reachMs > 0) {
         // The pool kept fewer observations in its first months.
         reachMs = reachMs > 4 * SLOT_MS ? reachMs / 2 : 0
         continue
       }
       if (observed === 'no-pool') end = starts.length
-      const [prices, { number }] = [typeof observed === 'string' ? [] : observed, block]
+      const prices = typeof observed === 'string' ? [] : observed
+      const { number } = block
       yield starts.slice(next, end).map((startMs, index) => ({ startMs, price: prices[index], block: number }))
       next = end
     }
@@ -97,8 +110,10 @@ export class PoolReader {
   }
 
   async #block(tag: string): Promise<Block> {
-    const answer = await this.#ask('eth_getBlockByNumber', tag, false)
-    const { number, hash, timestamp } = (answer ?? {}) as Readonly<Record<string, unknown>>
+    const result = await this.#client.call('eth_getBlockByNumber', tag, false).catch((error: unknown) => {
+      throw explainMissingState(error, tag === 'latest')
+    })
+    const { number, hash, timestamp } = (result ?? {}) as Readonly<Record<string, unknown>>
     const block = { number: Number(number), hash: String(hash), timeMs: Number(timestamp) * 1_000 }
     const isAsked = tag === 'latest' ? Number.isSafeInteger(block.number) : block.number === Number(tag)
     if (isAsked && Number.isSafeInteger(block.timeMs)) return block
@@ -106,47 +121,95 @@ export class PoolReader {
     throw new ChainError(`${this.#client.host} has no ${which}`)
   }
 
-  /** @returns `forgotten` if the pool has no observation that is old enough for the last one; `no-pool` before it existed */
-  async #observe(
-    starts: readonly number[],
-    block: Block,
-  ): Promise<readonly (Price | undefined)[] | 'forgotten' | 'no-pool'> {
-    const times = starts.flatMap((startMs) => [startMs - UNISWAP.windowMs, startMs])
-    const words = [32, times.length, ...times.map((timeMs) => (block.timeMs - timeMs) / 1_000)]
-    const data = OBSERVE + words.map((word) => word.toString(16).padStart(64, '0')).join('')
-    let result: unknown
+  async #readPrices(starts: readonly number[], block: Block, isNewest: boolean): Promise<Observed> {
     try {
-      // By its hash: behind a load balancer, or after a reorganisation, its number can be that of a block of another time.
-      result = await this.#ask('eth_call', { to: UNISWAP.pool, data }, { blockHash: block.hash })
+      const observed = await this.#observe(starts, block)
+      if (!isNewest && !this.#hasCheckedPastState && typeof observed !== 'string') {
+        await this.#checkNewestObservation(block)
+        this.#hasCheckedPastState = true
+      }
+      return observed
     } catch (error) {
-      // The pool reverts with "OLD".
-      const { message, data: returned = '' } = error as ChainError
-      if (/\bOLD\b/.test(message) || returned.includes('4f4c44')) return 'forgotten'
-      throw error
+      throw explainMissingState(error, isNewest)
     }
-    if (result === '0x') return 'no-pool'
-    // Two offsets, and two lists with their lengths: the first has the sums of the tick over all seconds.
-    const answered = /^0x[0-9a-f]+$/i.test(String(result)) ? (String(result).slice(2).match(/.{64}/g) ?? []) : []
-    if (answered.length !== 4 + 2 * times.length) {
-      throw new ChainError(
-        `${this.#client.host} does not answer for the time ${utcText(block.timeMs)} as the pool does`,
-      )
-    }
-    const sumAt = (index: number): bigint => BigInt.asIntN(56, BigInt(`0x${answered[3 + index]}`))
-    return starts.map((_, index) => {
-      const tick = Math.floor(Number(sumAt(2 * index + 1) - sumAt(2 * index)) / (UNISWAP.windowMs / 1_000))
-      // No pool has greater ticks, whose powers would take for ever.
-      const price = priceFromInteger(Math.abs(tick) < 2 ** 20 ? priceAtTick(tick) : 0n)
-      return typeof price === 'bigint' ? price : undefined
-    })
   }
 
-  async #ask(method: string, ...params: readonly unknown[]): Promise<unknown> {
+  async #observe(starts: readonly number[], block: Block): Promise<Observed> {
+    const times = starts.flatMap((startMs) => [startMs - UNISWAP.windowMs, startMs])
+    let result: unknown
     try {
-      return await this.#client.call(method, ...params)
+      result = await this.#callPool(encodeObserve(times.map((timeMs) => (block.timeMs - timeMs) / 1_000)), block)
     } catch (error) {
-      const { message } = error as ChainError
-      throw NO_STATE.test(message) ? new ChainError(`${message}: ${NO_ARCHIVE}`) : error
+      if (isOldRevert(error)) return 'overwritten'
+      throw error
     }
+    if (result === '0x') {
+      // Calling an address without code returns nothing, but so does Erigon when it has pruned the state.
+      if (times.every((timeMs) => timeMs < UNISWAP.createdMs + UNISWAP.windowMs)) return 'no-pool'
+      throw this.#createStateError('returns nothing', block)
+    }
+    const cumulatives = decodeTickCumulatives(result, times.length) ?? this.#failMalformed(block)
+    if (!cumulatives.every((cumulative) => isPossibleCumulative(cumulative, block))) {
+      throw this.#createStateError('returns a later state', block)
+    }
+    return starts.map((_, index) =>
+      computePrice(cumulatives[2 * index] as bigint, cumulatives[2 * index + 1] as bigint),
+    )
   }
+
+  /**
+   * Detects a server that ignores the requested block and runs every call on its newest one. Its results look plausible, unlike
+   * those that {@link isPossibleCumulative} rejects. The check costs two requests, so it is made only for the first past block.
+   */
+  async #checkNewestObservation(block: Block): Promise<void> {
+    const slot0 = await this.#callPool(SLOT0_CALL, block)
+    const index = decodeObservationIndex(slot0) ?? this.#failMalformed(block)
+    const observation = await this.#callPool(encodeObservations(index), block)
+    const observedMs = decodeObservationTimeMs(observation) ?? this.#failMalformed(block)
+    if (observedMs > block.timeMs) throw this.#createStateError('returns a later state', block)
+  }
+
+  /** Specifies the block by its hash. Behind a load balancer or after a reorganization, its number may refer to another block. */
+  #callPool(data: string, block: Block): Promise<unknown> {
+    return this.#client.call('eth_call', { to: UNISWAP.pool, data }, { blockHash: block.hash })
+  }
+
+  #createStateError(behavior: string, { number, timeMs }: Block): ChainError {
+    const message = `${this.#client.host} ${behavior} for the pool at block ${number} (${utcText(timeMs)})`
+    return new ChainError(message, { kind: 'missing-state' })
+  }
+
+  #failMalformed({ number, timeMs }: Block): never {
+    throw new ChainError(
+      `${this.#client.host} returns a malformed result for the pool at block ${number} (${utcText(timeMs)})`,
+    )
+  }
+}
+
+/** Whether the pool reverted with the reason `OLD`. Some servers return the reason only as bytes. */
+function isOldRevert(error: unknown): boolean {
+  return error instanceof ChainError && (/\bOLD\b/.test(error.message) || error.data?.includes('4f4c44') === true)
+}
+
+/**
+ * Some Erigon versions run a call with the requested block's header but with a later state. The pool's newest observation is then
+ * in the future, and its 32-bit clock wraps around: it adds 136 years at the current tick, which is far more than its age allows.
+ */
+function isPossibleCumulative(tickCumulative: bigint, block: Block): boolean {
+  const ageSeconds = (block.timeMs - UNISWAP.createdMs) / 1_000
+  return Math.abs(Number(tickCumulative)) <= MAX_TICK * ageSeconds
+}
+
+/** Computes a price from the cumulative ticks at the start and the end of its window. */
+function computePrice(startCumulative: bigint, endCumulative: bigint): Price | undefined {
+  const tick = Math.floor(Number(endCumulative - startCumulative) / (UNISWAP.windowMs / 1_000))
+  if (Math.abs(tick) > MAX_TICK) return undefined
+  const price = priceFromInteger(priceAtTick(tick))
+  return typeof price === 'bigint' ? price : undefined
+}
+
+/** Adds the likely cause to an error about missing state. Other errors are returned unchanged. */
+function explainMissingState(error: unknown, isNewestBlock: boolean): unknown {
+  if (!(error instanceof ChainError) || error.kind !== 'missing-state') return error
+  return new ChainError(`${error.message}: ${isNewestBlock ? NOT_SYNCED : NO_ARCHIVE}`, { kind: error.kind })
 }

@@ -66,8 +66,9 @@ export async function computePrices(
 ): Promise<{ readonly prices: ReadonlyMap<number, ComputedPrice>; readonly fault?: string }> {
   const wanted = [...new Set(starts)].toSorted((a, b) => b - a)
   if (wanted.length === 0) return { prices: new Map() }
+  // The prefix keeps the progress of release 0.5 from being resumed. That release saved wrong prices from some pruned servers.
   const name = createHash('sha256')
-    .update(`${rpc.reveal()} ${wanted.at(-1)}`)
+    .update(`checked ${rpc.reveal()} ${wanted.at(-1)}`)
     .digest('hex')
   const file = join(process.env['XDG_CACHE_HOME'] || join(homedir(), '.cache'), 'gossip-price', name)
   const prices = await readProgress(file)

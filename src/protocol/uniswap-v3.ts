@@ -7,6 +7,8 @@ export const UNISWAP = {
   chainId: 1n,
   /** USDC/WETH with a fee of 0.05 %. */
   pool: '0x88e6A0c2dDD26FEEb64F039a2c41296FcB3f5640',
+  /** The pool was created in block 12,376,729, at 2021-05-05T21:42:11Z. */
+  createdMs: 1_620_250_931_000,
   /** The price of a round is a mean over this time before its start. */
   windowMs: 300_000,
   /** It counts when a block is this long after the start: three blocks in a row are hardly ever replaced. */

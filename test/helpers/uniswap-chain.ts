@@ -127,6 +127,11 @@ function rootAt(tick: number): bigint {
   return BigInt(Math.round(1.0001 ** ((tick + 0.5) / 2) * 2 ** 96))
 }
 
+interface BlockJson {
+  readonly number: string
+  readonly timestamp: string
+}
+
 /** In the path of each {@link Provider}. */
 export const KEY = 'k3y-of-the-provider'
 
@@ -140,6 +145,14 @@ export class Provider {
   lag = 0
   /** Of how many blocks it has the state. */
   states = Infinity
+  /**
+   * How it responds to a call for a block whose state it doesn't have. `empty` and `later-state` are bugs of Erigon
+   * (erigontech/erigon#5274 and #12977): the latter runs the call with the block's time and the newest state. `newest-block`
+   * ignores the requested block altogether.
+   */
+  withoutState: 'error' | 'empty' | 'later-state' | 'newest-block' = 'error'
+  /** Returns the `error` field of the response, or undefined to let the request through. */
+  errorFor: (method: string) => unknown = () => undefined
   /** How many ticks it adds to each mean. */
   lie = 0
   /** How many requests its plan allows. */
@@ -157,6 +170,8 @@ export class Provider {
     const server = createServer((request, response) => {
       void json(request).then(async (body) => {
         const { id, method, params } = body as { id: number; method: string; params: unknown[] }
+        const injected = provider.errorFor(method)
+        if (injected !== undefined) return response.end(JSON.stringify({ jsonrpc: '2.0', id, error: injected }))
         const answer = await provider.#answer(method, params).then(
           (result) => ({ result }),
           (error: RpcFault) => ({ error: error.fault }),
@@ -180,9 +195,9 @@ export class Provider {
     if (params[0] === 'latest') return this.#dev.call(method, `0x${head.toString(16)}`, false)
     if (method !== 'eth_call') return this.#dev.call(method, ...params)
     const { blockHash } = params[1] as { readonly blockHash: string }
-    const block = (await this.#dev.call('eth_getBlockByHash', blockHash, false)) as { readonly number: string } | null
+    const block = (await this.#dev.call('eth_getBlockByHash', blockHash, false)) as BlockJson | null
     if (block === null) throw new RpcFault({ code: -32_000, message: 'header for hash not found' })
-    if (head - Number(block.number) >= this.states) throw new RpcFault({ code: -32_000, message: 'missing trie node' })
+    if (head - Number(block.number) >= this.states) return this.#callWithoutState(params[0], block)
     const result = String(await this.#dev.call(method, ...params))
     // The fifth word is the sum at the start of the first round.
     let index = 0
@@ -193,5 +208,12 @@ export class Provider {
             .padStart(64, '0')
         : word,
     )
+  }
+
+  async #callWithoutState(call: unknown, { timestamp }: BlockJson): Promise<unknown> {
+    if (this.withoutState === 'error') throw new RpcFault({ code: -32_000, message: 'missing trie node' })
+    if (this.withoutState === 'empty') return '0x'
+    const blockOverrides = this.withoutState === 'later-state' ? { time: timestamp } : {}
+    return this.#dev.call('eth_call', call, 'latest', {}, blockOverrides)
   }
 }

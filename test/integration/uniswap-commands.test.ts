@@ -68,7 +68,7 @@ describe('gossip-price verify --rpc', () => {
     provider.states = 2
     const { exitCode, stdout, stderr } = await run('verify')
     assert.deepEqual([exitCode, stdout], [2, ''])
-    assert.match(stderr, /it is no archive node.* 1 of 2 prices were computed, back to 2025-03-04T00:00:00Z/)
+    assert.match(stderr, /it is not an archive node.* 1 of 2 prices were computed, back to 2025-03-04T00:00:00Z/)
     const none = await run('verify', '--to', '2025-01-01')
     assert.deepEqual([none.exitCode, /there are none/.test(none.stderr)], [2, true])
     assert.match((await run('verify', 'receipt.html')).stderr, /--rpc is for a database/)
@@ -135,8 +135,55 @@ describe('gossip-price prices --rpc', () => {
     provider.quota = Infinity
     provider.requests.length = 0
     assert.deepEqual(linesOf(await run(...command), 'price').flat(), [priceAt(72), priceAt(24)])
-    assert.equal(provider.requests.filter((method) => method === 'eth_call').length, 1)
+    // One call computes the remaining price, and two check that the server has the state of its block.
+    assert.equal(provider.requests.filter((method) => method === 'eth_call').length, 3)
     assert.deepEqual(await readdir(join(directory, '.cache/gossip-price')), [])
+  })
+})
+
+describe('commands with a misbehaving RPC endpoint', () => {
+  const PRICES = ['prices', '--json', '--at', '2025-03-01T04:05Z']
+
+  for (const withoutState of ['later-state', 'empty'] as const) {
+    it(`fail instead of using a wrong price or blaming a correct row: ${withoutState}`, async (t) => {
+      const { run, provider, directory } = await prepare(t, [72, 24])
+      provider.states = 2
+      provider.withoutState = withoutState
+      await writeFile(join(directory, 'a.csv'), 'time,ETH\n2025-03-01T04:05:00Z,2\n')
+      const results = [await run(...PRICES), await run('value', 'a.csv'), await run('verify')]
+      for (const { stdout, stderr } of results) {
+        assert.equal(stdout, '')
+        assert.match(stderr, /it is not an archive node/)
+      }
+      assert.deepEqual(
+        results.map(({ exitCode }) => exitCode),
+        [1, 1, 2],
+      )
+    })
+  }
+
+  it("retry when a server behind a load balancer doesn't have the block yet", async (t) => {
+    const { run, provider, priceAt } = await prepare(t)
+    const errors = [{ code: -32_000, message: 'header for hash not found' }]
+    provider.errorFor = (method) => (method === 'eth_call' ? errors.pop() : undefined)
+    assert.deepEqual(linesOf(await run(...PRICES), 'price'), [[priceAt(4)]])
+    assert.deepEqual(errors, [])
+  })
+
+  it('report a rate limit as such, and show an error that is a string', async (t) => {
+    const { run, provider } = await prepare(t)
+    const message =
+      'Your app has exceeded its compute units per second capacity. If you have retries enabled, ignore this.'
+    provider.errorFor = (method) => (method === 'eth_call' ? { code: 429, message } : undefined)
+    const limited = await run(...PRICES)
+    assert.match(limited.stderr, /its rate limit was exceeded/)
+    assert.doesNotMatch(limited.stderr, /archive/)
+
+    provider.errorFor = () => 'message: API key is not allowed to access blockchain'
+    assert.match(
+      (await run(...PRICES)).stderr,
+      /eth_chainId with "message: API key is not allowed to access blockchain"/,
+    )
   })
 })
 

@@ -10,9 +10,11 @@ import { OwnPrices } from '../../src/core/own-prices.ts'
 import { RoundObserver } from '../../src/core/round-observer.ts'
 import { createCurrentPrices } from '../../src/exchanges/source-prices.ts'
 import { type Clock, systemClock } from '../../src/lib/clock.ts'
+import { DAY_MS } from '../../src/lib/moment.ts'
 import { SecretValue } from '../../src/lib/secret-value.ts'
 import { fixedConstants } from '../../src/protocol/network.ts'
 import type { Observation } from '../../src/protocol/price.ts'
+import { UNISWAP } from '../../src/protocol/uniswap-v3.ts'
 import { startCoinbaseMock } from '../helpers/coinbase-mock.ts'
 import { defer } from '../helpers/defer.ts'
 import { ManualClock } from '../helpers/manual-clock.ts'
@@ -37,6 +39,13 @@ async function read(provider: Provider, starts: readonly number[]): Promise<read
   const found: ComputedPrice[] = []
   for await (const some of reader.prices(starts, await reader.newestBlock())) found.push(...some)
   return found.map(({ price }) => price)
+}
+
+/** The chain has one block with a swap at START, and one on each of the next two days. */
+async function startPrunedProvider(t: TestContext) {
+  const chain = await UniswapChain.start(t, { timeMs: START - ROUND })
+  for (const day of [0, 1, 2]) await chain.swap(START + day * DAY_MS + 48 * SECOND, USUAL_TICK + 1 + day)
+  return { chain, provider: await Provider.start(t, chain) }
 }
 
 describe('the pool of uniswap-v3', () => {
@@ -73,13 +82,48 @@ describe('the pool of uniswap-v3', () => {
     for (let step = 0; step < 16; step++)
       await chain.swap(START + step * 150_000 - 500_000, USUAL_TICK + (step % 5) * 31 + 1)
     const starts = [3, 2, 1, 0].map((rounds) => START + rounds * ROUND - 60_000)
-    const before = [START - ROUND, START - 3 * ROUND]
+    const before = [START - ROUND, Date.UTC(2021, 0, 1)]
     const expected = [...starts.map((startMs) => chain.priceAt(startMs)), undefined, undefined]
     assert.deepEqual(await read(provider, [...starts, ...before]), expected)
 
     provider.states = 2
     assert.deepEqual(await read(provider, starts.slice(0, 1)), expected.slice(0, 1))
-    await assert.rejects(read(provider, starts), /missing trie node": it is no archive node/)
+    await assert.rejects(read(provider, starts), /missing trie node": it is not an archive node/)
+  })
+
+  it('has no price before it was created', async (t) => {
+    const chain = await UniswapChain.start(t, { timeMs: UNISWAP.createdMs })
+    const provider = await Provider.start(t, chain)
+    const firstMs = Math.ceil(UNISWAP.createdMs / ROUND) * ROUND
+    await chain.mine(firstMs + ROUND)
+    const starts = [firstMs, firstMs - ROUND, firstMs - 100 * ROUND]
+    assert.deepEqual(await read(provider, starts), [chain.priceAt(firstMs), undefined, undefined])
+  })
+
+  for (const withoutState of ['empty', 'later-state', 'newest-block'] as const) {
+    it(`is not read from a server that hides its missing state: ${withoutState}`, async (t) => {
+      const { provider } = await startPrunedProvider(t)
+      provider.withoutState = withoutState
+      provider.states = 1
+      await assert.rejects(read(provider, [START]), /for the pool at block \d+ \(2025-03-01T.*not an archive node/)
+    })
+  }
+
+  it('is not read from a later state after a past block was read correctly', async (t) => {
+    const { chain, provider } = await startPrunedProvider(t)
+    provider.withoutState = 'later-state'
+    provider.states = 2
+    const reader = readerOf(provider)
+    const batches = reader.prices([START + DAY_MS, START], await reader.newestBlock())
+    assert.equal((await batches.next()).value?.[0]?.price, chain.priceAt(START + DAY_MS))
+    await assert.rejects(batches.next(), /returns a later state.*not an archive node/)
+  })
+
+  it("doesn't ask for an archive node if the state of the newest block is missing", async (t) => {
+    const { provider } = await startPrunedProvider(t)
+    provider.withoutState = 'empty'
+    provider.states = 0
+    await assert.rejects(read(provider, [START + 2 * DAY_MS]), /returns nothing.*may still be syncing/)
   })
 
   it('is not read on another chain, and errors have no part of the URL', async (t) => {

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { ChainError } from '../../src/chain/chain-client.ts'
+import { SLOT0_CALL, encodeObservations } from '../../src/chain/pool-abi.ts'
 import { PoolReader } from '../../src/chain/pool-reader.ts'
 import { priceAtTick } from '../../src/protocol/uniswap-v3.ts'
 import { DAY_MS } from '../../src/lib/moment.ts'
@@ -34,7 +35,10 @@ describe('requests for past prices', () => {
         return { number, hash: number, timestamp: blocks[number] }
       }
       const number = Number((second as { readonly blockHash: string }).blockHash)
-      const words = (first as { readonly data: string }).data.slice(10).match(/.{64}/g) ?? []
+      const { data } = first as { readonly data: string }
+      if (data === SLOT0_CALL) return `0x${'0'.repeat(7 * 64)}`
+      if (data === encodeObservations(0)) return `0x${'0'.repeat(4 * 64)}`
+      const words = data.slice(10).match(/.{64}/g) ?? []
       const oldest = Math.max(...words.slice(2).map((word) => Number.parseInt(word, 16)))
       if (oldest > Number(blocks[number]) - Number(blocks[number - 722])) throw new ChainError('reverted: OLD')
       return `0x${'0'.repeat(128 * words.length)}`
@@ -48,11 +52,11 @@ describe('requests for past prices', () => {
     return requests
   }
 
-  it('are at most 6 for a moment of the last year', async (t) => {
+  it('are at most 8 for a time in the last year, two of which check that the server has an archive', async (t) => {
     const counts: number[] = []
     for (let day = 0; day < 365; day++) counts.push(await requestsFor([FIRST + day * (DAY_MS + 60_000)]))
     t.diagnostic(`${counts.reduce((sum, count) => sum + count) / counts.length} on average`)
-    assert.ok(Math.max(...counts) <= 6, counts.join())
+    assert.ok(Math.max(...counts) <= 8, counts.join())
   })
 
   it('are at most 1,301 for the daily closes of a year', async (t) => {

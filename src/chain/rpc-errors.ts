@@ -1,0 +1,143 @@
+import type { Hex } from '../protocol/hex.ts'
+
+export type RpcErrorKind =
+  | 'reverted'
+  | 'rate-limited'
+  | 'missing-state'
+  | 'unknown-block'
+  | 'access-denied'
+  | 'server-error'
+  | 'other'
+
+/** An error response of an RPC endpoint. */
+export interface RpcError {
+  readonly kind: RpcErrorKind
+  /** Whether the same request may succeed a second later. */
+  readonly isTemporary: boolean
+  /** The endpoint's own words, which may contain secrets. It is undefined if the response had only an HTTP status. */
+  readonly message: string | undefined
+  /** What the contract returned when it reverted. */
+  readonly data: Hex | undefined
+  /** What the user can do, written to follow a colon. */
+  readonly advice: string | undefined
+}
+
+/** A rule applies if any one of its JSON-RPC codes, HTTP statuses or patterns matches. */
+interface Rule {
+  readonly kind: RpcErrorKind
+  readonly isTemporary: boolean
+  readonly codes?: readonly number[]
+  readonly matchesStatus?: (status: number) => boolean
+  readonly patterns?: readonly RegExp[]
+  readonly advice?: string
+}
+
+/**
+ * The first rule that applies wins. Most servers use the code -32000 for everything, so their messages have to be matched.
+ * Match whole phrases, because single words also occur in unrelated messages. test/unit/rpc-errors.test.ts has real examples.
+ */
+const RULES: readonly Rule[] = [
+  {
+    // This rule is first because a contract can put any text into its revert reason.
+    kind: 'reverted',
+    isTemporary: false,
+    codes: [3],
+    patterns: [/\brevert/i, /VM execution error/i],
+  },
+  {
+    kind: 'rate-limited',
+    isTemporary: true,
+    // These are the codes of EIP-1474, Alchemy, QuickNode (two), Base and TheRPC.
+    codes: [-32_005, 429, -32_007, -32_012, -32_016, -32_029],
+    matchesStatus: (status) => status === 429,
+    patterns: [
+      /\brate[ -]?(?:limit|exceeded)/i,
+      /too many requests/i,
+      /\b(?:request|RPS) limit/i,
+      /exceeded its .* capacity/i,
+    ],
+    advice: 'its rate limit was exceeded, so try again later or use a plan with a higher limit',
+  },
+  {
+    // Behind a load balancer, the next server may have the state. The same errors occur while a new block is being executed.
+    kind: 'missing-state',
+    isTemporary: true,
+    // This is the code for blocks that have expired under EIP-4444.
+    codes: [4_444],
+    patterns: [
+      /missing ?trie ?node/i,
+      /historical state/i,
+      /no state available/i,
+      /\bstate (?:\S+ )?(?:is )?(?:not found|not available|unavailable)/i,
+      /\bprun(?:ed|ing)\b/i,
+      /data before txNum/i,
+      /\barchiv(?:e|al),? (?:state|node|data|request|debug)/i,
+    ],
+  },
+  {
+    // Behind a load balancer, the server that gets a request may not have the newest block yet.
+    kind: 'unknown-block',
+    isTemporary: true,
+    // In EIP-1474, these codes mean that a resource was not found or is unavailable.
+    codes: [-32_001, -32_002],
+    patterns: [
+      /\b(?:header|block|resource) (?:for hash |\S*\d\S* )?(?:is )?not (?:found|available)/i,
+      /0x[0-9a-f]+ could not be found/i,
+      /unknown block/i,
+    ],
+  },
+  {
+    kind: 'access-denied',
+    isTemporary: false,
+    matchesStatus: (status) => status === 401 || status === 403,
+    patterns: [/\bunauthorized\b/i, /\bAPI key\b/i],
+    advice: 'check the URL and its API key',
+  },
+  { kind: 'server-error', isTemporary: true, matchesStatus: (status) => status >= 500 },
+]
+
+/** Only the start of a message is matched, because some servers append a whole stack trace. */
+const MATCHED_LENGTH = 500
+
+/**
+ * Classifies the response to a failed request.
+ *
+ * @param error - the `error` field of the response, which is undefined or null if only the HTTP status indicates the failure
+ */
+export function classifyRpcError(status: number, error: unknown): RpcError {
+  const { code, message, data } = parseErrorField(error)
+  const messageStart = message?.slice(0, MATCHED_LENGTH) ?? ''
+  const rule = RULES.find(
+    ({ codes = [], matchesStatus, patterns = [] }) =>
+      codes.includes(code as number) ||
+      matchesStatus?.(status) === true ||
+      patterns.some((pattern) => pattern.test(messageStart)),
+  )
+  if (rule !== undefined) return { kind: rule.kind, isTemporary: rule.isTemporary, message, data, advice: rule.advice }
+  const advice = message === undefined ? 'check the URL' : undefined
+  return { kind: 'other', isTemporary: false, message, data, advice }
+}
+
+interface ErrorField {
+  readonly code?: unknown
+  readonly message?: string
+  readonly data?: Hex | undefined
+}
+
+function parseErrorField(error: unknown): ErrorField {
+  if (error === undefined || error === null) return {}
+  // Ankr sends a string instead of an object.
+  if (typeof error === 'string') return { message: error }
+  const { code, message, data } = error as Readonly<Record<string, unknown>>
+  let fullMessage = typeof message === 'string' ? message : JSON.stringify(error)
+  // Nethermind sends a generic message, and puts the details into `data`.
+  if (typeof data === 'string' && !data.startsWith('0x')) fullMessage += ` (${data})`
+  return { code, message: fullMessage, data: parseRevertData(data) }
+}
+
+/** Hardhat wraps the bytes in an object, and Nethermind puts a word in front of them. */
+function parseRevertData(data: unknown): Hex | undefined {
+  const unwrapped = (data as { readonly data?: unknown } | null | undefined)?.data ?? data
+  if (typeof unwrapped !== 'string') return undefined
+  return /^(?:Reverted |err: )?(?<bytes>0x[0-9a-f]*)(?: |$)/i.exec(unwrapped)?.groups?.['bytes'] as Hex | undefined
+}
