@@ -34,7 +34,7 @@ const TIME = readTimeStamp(ANSWER, DATA, { subtle: crypto.subtle, roots: [ROOT] 
 
 export const timeStamp: Target = {
   name: 'time-stamp',
-  about: 'answers of time-stamp servers',
+  about: 'responses of timestamp servers',
   form: 'bytes',
   seeds: () => [ANSWER],
   open: () => async (input) => {
@@ -43,10 +43,15 @@ export const timeStamp: Target = {
       rule(found.timeMs === (await TIME).timeMs, 'an authority has signed the time')
       return 'a time'
     } catch (error) {
-      if (error instanceof RangeError) return error.message.replace(/^.* is no authority/, 'it is no authority')
+      if (error instanceof RangeError) return removeDetails(error.message)
       throw error
     }
   },
+}
+
+/** Removes names and object identifiers, which would make every mutation a new outcome. */
+function removeDetails(message: string): string {
+  return message.replace(/^.* is not a trusted/, 'it is not a trusted').replace(/: .*| \d+\.[\d.]+/, '')
 }
 
 function bytesIn(base64: string): Uint8Array {

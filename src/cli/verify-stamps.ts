@@ -8,7 +8,7 @@ import { type DayIndex, DAY_INDEX, daysOf } from '../protocol/days/day-files.ts'
 import { type DayNumber, type DayRules, dayText } from '../protocol/days/day-record.ts'
 import { stampRoots } from '../protocol/stamps/authorities.ts'
 import { STAMPS, type StampSource, findStamps } from '../protocol/stamps/day-stamps.ts'
-import { UnknownAuthorityError } from '../protocol/stamps/time-stamp.ts'
+import { UnknownAuthorityError } from '../protocol/stamps/stamp-errors.ts'
 import {
   type DatedRecord,
   type StampReader,
@@ -147,7 +147,7 @@ export class PastComparison {
 export function stampNotes(records: readonly DatedRecord[]): readonly string[] {
   const { texts, faults } = describeStamps(records, { one: 'the record', several: 'the records', timeText: minuteText })
   if (!records.some(({ fault }) => fault instanceof UnknownAuthorityError)) return [...texts, ...faults]
-  return [...texts, ...faults, 'if you trust this authority, name its certificate with --stamp-roots FILE']
+  return [...texts, ...faults, 'if you trust this authority, pass its certificate with --stamp-roots FILE']
 }
 
 export function stampJson({ name, id, stamp, isLate = false, fault }: DatedRecord): object {

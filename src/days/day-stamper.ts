@@ -10,7 +10,8 @@ import type { DayStamp } from '../protocol/days/day-proof.ts'
 import { type DayNumber, type SignedDay, dayText } from '../protocol/days/day-record.ts'
 import { toBase64, toHex } from '../protocol/hex.ts'
 import { stampRoots } from '../protocol/stamps/authorities.ts'
-import { UnknownAuthorityError, readTimeStamp, timeStampRequest } from '../protocol/stamps/time-stamp.ts'
+import { UnknownAuthorityError } from '../protocol/stamps/stamp-errors.ts'
+import { readTimeStamp, timeStampRequest } from '../protocol/stamps/time-stamp.ts'
 import { listSignatures } from '../protocol/statement.ts'
 
 /** A stamp that this node has verified. */
@@ -48,7 +49,7 @@ const OLD_MS = 3 * DAY_MS
 /** Ten times as much as a usual answer. */
 const LARGEST_BYTES = 65_536
 
-/** Gets a time-stamp for each complete record. Nothing else in a node depends on it. */
+/** Gets a timestamp for each complete record. Nothing else in a node depends on it. */
 export class DayStamper {
   readonly #options: StamperOptions
   readonly #checking: ScheduledTask

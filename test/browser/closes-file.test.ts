@@ -95,7 +95,7 @@ describe('an auditor with a list of present signers', () => {
     assert.equal(receipt, 'eth-usd-2024-01-01T12-00Z.html')
     const valid = await cli('verify', receipt, '--signers', PRESENT_LIST ?? '')
     assert.deepEqual([valid.exitCode, valid.stderr], [0, ''])
-    assert.match(valid.stdout, / by 3 of your signers; without an independent time-stamp/)
+    assert.match(valid.stdout, / by 3 of your signers; without an independent timestamp/)
     assert.equal((await cli('verify', receipt, '--signers', FORMER_LIST ?? '')).exitCode, 0)
     const page = await open(t, join(directory, receipt))
     assert.equal(await judge(page, PRESENT_LIST), 'good')

@@ -21,8 +21,8 @@ import { TIMEOUT_MS } from '../helpers/until.ts'
 
 const SIGNERS = [alice, bob, carol].map(({ address }) => address)
 const EXISTED =
-  /^The prices of the day existed on \d+ \w+ \d{4} at \d\d:\d\d UTC, by a time-stamp of Local Trust GmbH\.$/
-const NOT_CLAIMED = /Without an independent time-stamp, all signers together could have written/
+  /^The prices of the day existed on \d+ \w+ \d{4} at \d\d:\d\d UTC, according to a timestamp from Local Trust GmbH\.$/
+const NOT_CLAIMED = /Without an independent timestamp, all signers together could have written/
 
 async function openPage(t: TestContext, options: { readonly bypassCSP?: boolean } = {}): Promise<Page> {
   const context = await (await openBrowser()).newContext(options)

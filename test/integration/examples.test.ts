@@ -60,7 +60,7 @@ describe('the examples', { timeout: 300_000 }, () => {
     assert.deepEqual(await receipts(), [])
     assert.match(
       await run('sh', ['receipt.sh']),
-      /html: valid: ETH-USD 2500 at .* 3 of your signers; without an independent time-stamp/m,
+      /html: valid: ETH-USD 2500 at .* 3 of your signers; without an independent timestamp/m,
     )
     assert.equal((await receipts()).length, 1)
 

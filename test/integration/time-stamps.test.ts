@@ -85,8 +85,7 @@ const linesOf = (text: string) =>
     .trim()
     .split('\n')
     .map((line) => JSON.parse(line))
-const EXISTED = /existed on \d{4}-\d\d-\d\d \d\d:\d\d UTC, by a time-stamp of Local Trust GmbH/
-const CONFLICT_EXISTED = /existed on \d{4}-\d\d-\d\d \d\d:\d\d UTC, according to a timestamp from Local Trust GmbH/
+const EXISTED = /existed on \d{4}-\d\d-\d\d \d\d:\d\d UTC, according to a timestamp from Local Trust GmbH/
 const LATER = /all signers together could have written the record later/
 
 describe('time-stamps', { skip: WITHOUT_OPENSSL }, () => {
@@ -114,7 +113,7 @@ describe('time-stamps', { skip: WITHOUT_OPENSSL }, () => {
     )
     const unknown = await run('verify', files[0] ?? '', ...SIGNERS)
     assert.equal(unknown.exitCode, 0)
-    assert.match(unknown.stdout, /later; .*Local Trust GmbH is no authority that is known here.*--stamp-roots/)
+    assert.match(unknown.stdout, /later; .*Local Trust GmbH is not a trusted authority.*--stamp-roots/)
   })
 
   it('do not count with too few signatures, with unknown signers, or for another record', async (t) => {
@@ -244,7 +243,7 @@ describe('time-stamps', { skip: WITHOUT_OPENSSL }, () => {
       [1, `ANOTHER PAST: the signers of test-network have signed 2 records of ${nameOf(7)}`],
     )
     for (const [index, { days }] of [genuine, forged].entries()) {
-      assert.match(records[index] ?? '', new RegExp(`${days[7]?.id} in .*${CONFLICT_EXISTED.source}`))
+      assert.match(records[index] ?? '', new RegExp(`${days[7]?.id} in .*${EXISTED.source}`))
     }
 
     const daysOf = async (...args: string[]) => {

@@ -251,7 +251,7 @@ describe('gossip-price verify FILE', () => {
     const verify = (...args: string[]) => runCli(['verify', ...args], { directory })
     const valid = await verify(receipt, 'proof.json', '--signers', SIGNERS)
     const result =
-      'valid: ETH-USD 3021.455 at 2025-01-01T00:00:00.000Z in test-network, signed by 3 of your signers; without an independent time-stamp, all signers together could have written it later'
+      'valid: ETH-USD 3021.455 at 2025-01-01T00:00:00.000Z in test-network, signed by 3 of your signers; without an independent timestamp, all signers together could have written it later'
     assert.deepEqual([valid.exitCode, valid.stdout], [0, `${receipt}: ${result}\nproof.json: ${result}\n`])
     assert.match((await verify(receipt)).stdout, /signed by 3 signers: .*--signers or --pin;/)
 
@@ -350,7 +350,7 @@ describe('gossip-price verify FILE', () => {
     const verify = (pin: string) => runCli(['verify', receipt, '--pin', pin], { directory })
     const { exitCode, stdout, stderr } = await verify(TEST_CHAIN[0]?.id ?? '')
     assert.deepEqual([exitCode, stderr], [0, ''])
-    assert.match(stdout, /: valid: ETH-USD .* signed by 3 of your signers; without an independent time-stamp/)
+    assert.match(stdout, /: valid: ETH-USD .* signed by 3 of your signers; without an independent timestamp/)
     const other = await verify(`0x${'1'.repeat(64)}`)
     assert.equal(other.exitCode, 1)
     assert.match(other.stdout, /: INVALID: its network has another fingerprint/)

@@ -59,7 +59,7 @@ function createStamper(t: TestContext, { servers, trusted, behindMs = 0, stamps 
   return { stamper, clock, logger, node, stamps, stamped: () => stamps.map(({ day }) => day - FIRST) }
 }
 
-describe('a node with a time-stamp server', { skip: WITHOUT_OPENSSL }, () => {
+describe('a node with a timestamp server', { skip: WITHOUT_OPENSSL }, () => {
   it('stamps a record with its signatures by itself, and sends only a hash', async (t) => {
     const trusted = await createAuthority(t, CURVE)
     const requests: Uint8Array[] = []
@@ -131,8 +131,8 @@ describe('a node with a time-stamp server', { skip: WITHOUT_OPENSSL }, () => {
 
   const FAULTS = {
     'the wrong nonce': { change: changed(4), reason: /another request/ },
-    'the wrong hash': { change: changed(20), reason: /something else/ },
-    'an unknown root': { isUnknown: true, reason: /Local Trust GmbH is no authority.*GP_TIMESTAMPROOTS/ },
+    'the wrong hash': { change: changed(20), reason: /different data/ },
+    'an unknown root': { isUnknown: true, reason: /Local Trust GmbH is not a trusted authority.*GP_TIMESTAMPROOTS/ },
     'an expired certificate': { days: -1, reason: /expired/ },
     'a clock that is an hour ahead': { behindMs: HOUR_MS, reason: /clocks is wrong/ },
     'a clock that is an hour behind': { behindMs: -HOUR_MS, reason: /clocks is wrong/ },

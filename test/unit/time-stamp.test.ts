@@ -10,7 +10,7 @@ const { subtle } = globalThis.crypto
 const DATA = encodeUtf8('the record of a day')
 const NONCE = '0x0123456789abcdef'
 
-describe('a time-stamp', { skip: WITHOUT_OPENSSL }, () => {
+describe('a timestamp', { skip: WITHOUT_OPENSSL }, () => {
   for (const curve of [undefined, 'P-256', 'P-384', 'P-521']) {
     it(`counts that an authority has signed with ${curve ?? 'RSA'}`, async (t) => {
       const authority = await createAuthority(t, { ...(curve && { curve }) })
@@ -25,7 +25,7 @@ describe('a time-stamp', { skip: WITHOUT_OPENSSL }, () => {
   it('counts for nothing else, and for no other request', async (t) => {
     const authority = await createAuthority(t, { curve: 'P-256' })
     const [answer, options] = [stamp(authority), { subtle, roots: [authority.root] }]
-    await assert.rejects(readTimeStamp(answer, encodeUtf8('another record'), options), /something else/)
+    await assert.rejects(readTimeStamp(answer, encodeUtf8('another record'), options), /different data/)
     await assert.rejects(readTimeStamp(answer, DATA, { ...options, nonce: '0x0123456789abcdee' }), /another request/)
   })
 
@@ -35,7 +35,7 @@ describe('a time-stamp', { skip: WITHOUT_OPENSSL }, () => {
       await createAuthority(t, { curve: 'P-256' }),
     ]
     for (const roots of [[], [other.root]]) {
-      await assert.rejects(readTimeStamp(stamp(authority), DATA, { subtle, roots }), /no authority that is known/)
+      await assert.rejects(readTimeStamp(stamp(authority), DATA, { subtle, roots }), /is not a trusted authority/)
     }
   })
 
@@ -47,7 +47,7 @@ describe('a time-stamp', { skip: WITHOUT_OPENSSL }, () => {
   it('does not count if its authority may only certify websites', async (t) => {
     const authority = await createAuthority(t, { curve: 'P-256', isForWebsites: true })
     const options = { subtle, roots: [authority.root] }
-    await assert.rejects(readTimeStamp(stamp(authority), DATA, options), /no authority that is known/)
+    await assert.rejects(readTimeStamp(stamp(authority), DATA, options), /may not certify timestamp authorities/)
   })
 
   it('does not count after any change of its bytes that matter', async (t) => {

@@ -1,7 +1,7 @@
 import { fromBase64 } from '../hex.ts'
 
 /**
- * The certificates of the time-stamp servers that the documentation names. Systems lack the first, and drop the second in 2029,
+ * The certificates of the timestamp servers that the documentation names. Systems lack the first, and drop the second in 2029,
  * since they keep those for websites.
  */
 

@@ -6,7 +6,7 @@ import type { DayStamp, ListedStamp, StampProof } from '../days/day-proof.ts'
 import { type DayNumber, type DayRecordId, HISTORY_DELAY, recordsPath } from '../days/day-record.ts'
 import { toBase64, toHex } from '../hex.ts'
 
-/** Time-stamps of signed records: where they are kept, and which one belongs to a day. Nothing here verifies them. */
+/** Timestamps of signed records: where they are kept, and which one belongs to a day. Nothing here verifies them. */
 
 /** The stamps of a network in a database, a node or an archive. */
 export interface StampSource {

@@ -15,9 +15,10 @@ import {
 import { fromBase64 } from '../hex.ts'
 import { recoverAddress } from '../recover-address.ts'
 import type { Curve } from '../signature.ts'
-import { type StampTrust, type TimeStamp, UnknownAuthorityError, readTimeStamp } from './time-stamp.ts'
+import { UnverifiedStampError } from './stamp-errors.ts'
+import { type StampTrust, type TimeStamp, readTimeStamp } from './time-stamp.ts'
 
-/** Commands and pages judge time-stamps by this code. A price is valid whatever its stamp is. */
+/** Commands and pages judge timestamps by this code. A price is valid whatever its stamp is. */
 
 /** The record of a day that counts for a reader, with what a file or table has as its stamp: nothing of that is trusted. */
 export interface RecordToDate {
@@ -43,7 +44,7 @@ export interface DatedRecord {
 }
 
 /** Too few of the reader's signers have signed a stamped record. Its day can have had other ones. */
-class OtherSignersError extends RangeError {}
+class OtherSignersError extends UnverifiedStampError {}
 
 /** A day without a stamp of its own is covered by that of the eighth day after it. */
 const LATE_DAYS = 10
@@ -142,9 +143,9 @@ export function asFault(error: unknown): RangeError {
   throw error
 }
 
-/** Whether a stamp counts for nobody, whichever signers and authorities they know. */
+/** Whether a timestamp is invalid for every reader, whichever signers, authorities and algorithms they accept. */
 export function isDamaged(fault: RangeError | undefined): boolean {
-  return fault !== undefined && !(fault instanceof UnknownAuthorityError || fault instanceof OtherSignersError)
+  return fault !== undefined && !(fault instanceof UnverifiedStampError)
 }
 
 /** How a text speaks of days and times. */
@@ -174,18 +175,16 @@ export function describeStamps(
     const each = open.length === 0 ? ', each within ten days after its day' : ''
     texts.push(
       records.length === 1
-        ? `${one} of the day existed on ${time}, by a time-stamp of ${authorities}`
-        : `${several} of ${counted(stamps.length, 'day')} existed on ${time} or earlier${each}, by time-stamps of ${authorities}`,
+        ? `${one} of the day existed on ${time}, according to a timestamp from ${authorities}`
+        : `${several} of ${counted(stamps.length, 'day')} existed on ${time} or earlier${each}, according to timestamps from ${authorities}`,
     )
   }
   if (open.length > 0 || records.length === 0) {
     const late = open.some(({ isLate }) => isLate === true) ? ' from the ten days after the day' : ''
     const what = ['it', one][records.length] ?? `${several} of ${counted(open.length, 'day')}`
     const names = open.length < records.length ? `: ${enumerated(open.map(({ name }) => name))}` : ''
-    texts.push(
-      `without an independent time-stamp${late}, all signers together could have written ${what} later${names}`,
-    )
+    texts.push(`without an independent timestamp${late}, all signers together could have written ${what} later${names}`)
   }
   const faults = new Set(records.flatMap(({ fault }) => fault?.message ?? []))
-  return { texts, faults: Array.from(faults, (fault) => `a time-stamp does not count: ${fault}`) }
+  return { texts, faults: Array.from(faults, (fault) => `a timestamp does not count: ${fault}`) }
 }
