@@ -56,7 +56,7 @@ function emptyAnswer(node: string, problem?: NodeProblem): NodeAnswer {
 }
 
 async function readNode(node: string, settings: Settings, options: AskOptions & Turn): Promise<NodeAnswer> {
-  const { firstRound = -Infinity, isRange = false, signal, onDelivered, onRead } = options
+  const { firstRound = -Infinity, endMs, isRange = false, signal, onDelivered, onRead } = options
   const answer = emptyAnswer(node)
   let oldest = Infinity
   let hasPrices = false
@@ -80,8 +80,8 @@ async function readNode(node: string, settings: Settings, options: AskOptions & 
       onRead?.(answer.completeFrom)
     }
     answer.completeFrom = firstRound
-    // A range may be of a time before the network.
-    if (isRange) return answer
+    // A range with an end may be from before the network started. Without an end, no prices means that the pair has none.
+    if (isRange && (hasPrices || endMs !== undefined)) return answer
     if (hasPrices) onDelivered()
     else answer.problem = { node, code: 'no-price', message: `it has no price of ${settings.pair}` }
   } catch (error) {

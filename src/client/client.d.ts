@@ -11,7 +11,8 @@ export declare function latestPrice(pair: string, options: PriceOptions): Promis
 /**
  * The newest price, and then the price of every later round. A round comes again, with another `id`, when its median
  * changes because more of its statements are stored, or with `provisional: false` when a provisional price is stored.
- * Reconnects and continues after interruptions, for as long as it takes.
+ * Reconnects and continues after interruptions, for as long as it takes. Without `onProblem`, it warns on the console once
+ * per interruption, so that a wrong option doesn't look like the wait for the next round.
  *
  * @throws {PriceError} with the code `options`, and no other
  */
@@ -139,7 +140,7 @@ export interface NodeOptions {
   readonly afterRound?: number | undefined
   /** Ends the iteration of `watchPrices`; other functions throw its reason. */
   readonly signal?: AbortSignal | undefined
-  /** Is told of nodes that do not respond or return invalid data. */
+  /** Called for each node that doesn't respond or returns invalid data. It replaces the warnings of `watchPrices`. */
   readonly onProblem?: ((problem: NodeProblem) => void) | undefined
   /** Is told how much of a long request is done, from 0 to 1. */
   readonly onProgress?: ((part: number) => void) | undefined

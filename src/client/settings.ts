@@ -92,6 +92,12 @@ function readTrust(options: PriceOptions, pin: string | undefined): Trust {
     // No price has a quorum before the versions are known.
     return { network, signers: createSignerSet([]), at: () => ({ minimumSigners: Infinity }) }
   }
+  if (signers === undefined || signers === null) {
+    throw new PriceError(
+      'options',
+      "pin or signers is required: pass the network's fingerprint, or its signers' addresses",
+    )
+  }
   const entries = listOf('signers', signers).map((text) => {
     const entry = parseSigner(text.trim())
     return 'expected' in entry ? fail('signers', text, entry.expected) : entry

@@ -6,6 +6,7 @@ import type * as Api from './client.d.ts'
 import { FIRST_RETRY_MS, request, resourceUrl } from './request.ts'
 import { pricesOfRounds } from './round-prices.ts'
 import { type Settings, readSettings } from './settings.ts'
+import { isStalled, warnAboutStall } from './stall-warning.ts'
 
 /** Rounds that are read again after events were missed, since their prices may have changed. */
 const REPEATED_ROUNDS = 12
@@ -34,6 +35,8 @@ export const watchPrices: typeof Api.watchPrices = async function* watchPrices(p
   let changed = newest
   /** Whether rounds were missed, all of which have to be read. */
   let isRange = afterRound !== undefined
+  /** There is at most one warning until prices flow again. */
+  let hasWarned = false
   /** Has the nodes asked again, after what is under way. */
   let wake: (() => void) | undefined
   const onRound = (round: number): void => {
@@ -64,6 +67,11 @@ export const watchPrices: typeof Api.watchPrices = async function* watchPrices(p
       changed = Math.min(changed, unsettledRound)
       const isComplete = !wasRange || firstRound === undefined || completeSince(answers, firstRound) <= firstRound
       const hasFailed = answers.every(({ statements, problem }) => statements.size === 0 && problem !== undefined)
+      const isInterrupted = isStalled({ answers, prices, problems, isComplete }, settings.maxAgeMs)
+      if (isInterrupted && !hasWarned && !onProblem) {
+        warnAboutStall(problems, settings)
+        hasWarned = true
+      }
       if (!isComplete || hasFailed) {
         changed = Math.min(changed, firstRound ?? Infinity)
         await waited(systemClock, RETRY_MS, end.signal)
@@ -80,6 +88,7 @@ export const watchPrices: typeof Api.watchPrices = async function* watchPrices(p
         if (first === undefined || round < first || isKnown) continue
         returned.set(round, { id, provisional })
         newest = Math.max(newest, round)
+        if (!isInterrupted) hasWarned = false
         yield price
       }
       await woken

@@ -10,6 +10,7 @@ import type { CompiledContract } from '../../scripts/compile-contracts.ts'
 import type { Address } from '../../src/protocol/address.ts'
 import type { Hex } from '../../src/protocol/hex.ts'
 import { ChainError } from '../../src/chain/chain-client.ts'
+import { classifyRpcError } from '../../src/chain/rpc-errors.ts'
 import { defer } from './defer.ts'
 import { ROOT } from './documents.ts'
 import { temporaryDirectory } from './temporary-directory.ts'
@@ -22,7 +23,7 @@ export class RpcFault extends ChainError {
   readonly fault: { readonly code: number; readonly message: string; readonly data?: Hex }
 
   constructor(fault: RpcFault['fault']) {
-    super(fault.message, { data: fault.data })
+    super(fault.message, { kind: classifyRpcError(200, fault).kind, data: fault.data })
     this.fault = fault
   }
 }

@@ -11,7 +11,8 @@ from ._events import follow_rounds
 from ._nodes import ask_nodes, complete_since
 from ._pages import StatementRange
 from ._rounds import prices_of_rounds
-from ._settings import Options, Settings, read_settings
+from ._settings import Options, Settings, ignore, read_settings
+from ._stall_warning import is_stalled, warn_about_stall
 from ._trust import with_trust
 from ._types import Price, PriceError, error_of
 
@@ -53,7 +54,8 @@ def watch_prices(pair: str, **options: Unpack[Options]) -> Iterator[Price]:
 
     A round comes again, with another `id`, when its median changes because more of its statements are stored, or with
     `provisional` false when a provisional price is stored. Reconnects and continues after interruptions, for as long as
-    it takes.
+    it takes. Without `on_problem`, it issues one RuntimeWarning per interruption, so that a wrong option doesn't look like
+    the wait for the next round.
 
     :param options: see :class:`Options`
     """
@@ -68,6 +70,8 @@ def _watch(settings: Settings) -> Iterator[Price]:
     """The oldest round that may have changed."""
     is_range = first is not None
     """Whether rounds were missed, all of which have to be read."""
+    has_warned = False
+    """There is at most one warning until prices flow again."""
     lock, is_due, stop = threading.Lock(), threading.Event(), threading.Event()
 
     def on_round(round_: float) -> None:
@@ -97,14 +101,19 @@ def _watch(settings: Settings) -> Iterator[Price]:
                 on_verified = settings.on_progress if was_range else lambda part: None
                 answers = ask_nodes(settings, StatementRange(first_round, is_range=was_range), on_verified=on_verified)
                 result = prices_of_rounds(answers, settings)
-                problems = result.problems
+                prices, problems = result.prices, result.problems
             except PriceError as error:
-                answers, problems = [], error.problems
+                answers, prices, problems = [], [], error.problems
             for problem in problems:
                 settings.on_problem(problem)
             is_complete = not was_range or first_round is None or (
                 bool(answers) and complete_since(answers, first_round) <= first_round
             )
+            cannot_catch_up = not is_complete and bool(problems)
+            is_interrupted = cannot_catch_up or is_stalled(answers, prices, problems, settings.max_age)
+            if is_interrupted and not has_warned and settings.on_problem is ignore:
+                warn_about_stall(problems, settings)
+                has_warned = True
             if not is_complete or not any(answer.statements for answer in answers):
                 with lock:
                     changed = min(changed, math.inf if first_round is None else first_round)
@@ -114,7 +123,7 @@ def _watch(settings: Settings) -> Iterator[Price]:
             if result.unsettled_round is not None:
                 with lock:
                     changed = min(changed, result.unsettled_round)
-            for price in result.prices:
+            for price in prices:
                 if first is None and price.time.timestamp() >= time.time() - settings.max_age:
                     first = price.round
                 id_, was_provisional = returned.get(price.round, ("", False))
@@ -123,6 +132,8 @@ def _watch(settings: Settings) -> Iterator[Price]:
                     continue
                 returned[price.round] = price.id, price.provisional
                 newest = max(newest, price.round)
+                if not is_interrupted:
+                    has_warned = False
                 yield price
             is_due.wait()
     finally:

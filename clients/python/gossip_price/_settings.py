@@ -50,7 +50,7 @@ class Options(TypedDict, total=False):
     after_round: int | None
     """For `watch_prices`: begin with the round after this one, to continue where an earlier process stopped."""
     on_problem: Callable[[NodeProblem], None] | None
-    """Is told of nodes that do not respond or return invalid data."""
+    """Called for each node that doesn't respond or returns invalid data. It replaces the warnings of `watch_prices`."""
     on_progress: Callable[[float], None] | None
     """Is told how much of a long request is done, from 0 to 1."""
 
@@ -127,6 +127,8 @@ def read_settings(pair: str, options: Mapping[str, Any]) -> Settings:
         is_alone = signers is None and minimum == 3 and network == "gossip-price" and interval is None
         if not is_alone or not re.fullmatch(r"0x[0-9a-f]{64}", str(pin)):
             _fail("pin", pin, "the fingerprint of a network, without signers, minimum, network and interval")
+    elif signers is None:
+        raise PriceError("options", "pin or signers is required: pass the network's fingerprint, or its signers' addresses")
     else:
         for text in _texts("signers", signers):
             address, first, last = _read_signer(text)

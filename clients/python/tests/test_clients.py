@@ -48,6 +48,9 @@ class Handler(BaseHTTPRequestHandler):
 
     def do_GET(self) -> None:
         _, node, _, resource, *rest = urlsplit(self.path).path.split("/")
+        if resource == "days":
+            self.send_error(404)
+            return
         is_provisional = rest == ["provisional"]
         # Release 0.1 serves proofs only at /v1/prices/ID. None of these mock nodes serves signed days.
         is_refused = resource == "rounds" or (self.server.is_first_release and (is_provisional or "proof=" in self.path))
