@@ -46,12 +46,12 @@ export const EXPENSIVE = 5
 
 const ALLOWED_METHODS = 'GET, HEAD, OPTIONS'
 
-function contentSecurityPolicy(scripts = "'self'", connections = "'self'"): string {
+function contentSecurityPolicy({ scripts = "'self'", connections = "'self'", images = "'self'" } = {}): string {
   return [
     "default-src 'none'",
     `script-src ${scripts}`,
     "style-src 'self'",
-    "img-src 'self'",
+    `img-src ${images}`,
     "font-src 'self'",
     `connect-src ${connections}`,
     "manifest-src 'self'",
@@ -63,8 +63,14 @@ function contentSecurityPolicy(scripts = "'self'", connections = "'self'"): stri
 
 /** A browser peer also connects to other nodes, and the cipher of private networks is WebAssembly. */
 export const PEER_HEADERS = {
-  'content-security-policy': contentSecurityPolicy("'self' 'wasm-unsafe-eval'", "'self' ws: wss:"),
+  'content-security-policy': contentSecurityPolicy({
+    scripts: "'self' 'wasm-unsafe-eval'",
+    connections: "'self' ws: wss:",
+  }),
 }
+
+/** Swagger UI's stylesheet embeds its icons as data URLs. */
+export const DOCS_HEADERS = { 'content-security-policy': contentSecurityPolicy({ images: "'self' data:" }) }
 
 /** Clients use no connection that some gateway may have forgotten: they do so after 240 s or more. Load balancers ignore it. */
 const CONNECTION_HEADERS = { 'keep-alive': 'timeout=60' }

@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs'
 import { readFile, readdir } from 'node:fs/promises'
 import { extname, join } from 'node:path'
 import { PEER_HEADERS } from '../api/access-control.ts'
@@ -8,6 +9,7 @@ import { PACKAGE_DIRECTORY } from '../version.ts'
 const DIRECTORY = join(PACKAGE_DIRECTORY, 'dist/dashboard')
 /** Made by scripts/build.ts from `peer/`; the largest file is compressed. */
 const PEER_DIRECTORY = join(PACKAGE_DIRECTORY, 'dist/peer')
+const SWAGGER_UI_DIRECTORY = join(PACKAGE_DIRECTORY, 'dist/swagger-ui')
 /** What the programs under "Use this price" need. */
 const ARCHIVE = 'gossip-price.tgz'
 
@@ -35,19 +37,32 @@ export async function loadAssets(): Promise<ReadonlyMap<string, StaticFile>> {
   return files
 }
 
-/** Files that few need, to be read when they are requested: the page of browser peers, and the archive for programs. */
-export async function findLargeFiles(): Promise<ReadonlyMap<string, () => Promise<StaticFile>>> {
-  const names = await readdir(PEER_DIRECTORY)
+type ReadFile = () => Promise<StaticFile>
+
+/**
+ * Lists the large files that few visitors need: the browser peer page, Swagger UI and the package archive. They are read from
+ * disk for each request, so that a node doesn't keep them in memory.
+ */
+export async function findLargeFiles(): Promise<ReadonlyMap<string, ReadFile>> {
+  const readArchive: ReadFile = async () =>
+    staticFile(typeOf(ARCHIVE), await readFile(join(PACKAGE_DIRECTORY, 'dist', ARCHIVE)))
   return new Map([
-    [`/${ARCHIVE}`, async () => staticFile(typeOf(ARCHIVE), await readFile(join(PACKAGE_DIRECTORY, 'dist', ARCHIVE)))],
-    ...names.map((file) => {
-      const name = file.replace('.gz', '')
-      const headers = name === file ? PEER_HEADERS : { ...PEER_HEADERS, ...GZIP_HEADERS }
-      const read = async (): Promise<StaticFile> =>
-        staticFile(typeOf(name), await readFile(join(PEER_DIRECTORY, file)), headers)
-      return [`/${name.replace('.html', '')}`, read] as const
-    }),
+    [`/${ARCHIVE}`, readArchive],
+    ...(await listFiles(PEER_DIRECTORY, PEER_HEADERS)),
+    ...(await listFiles(SWAGGER_UI_DIRECTORY)),
   ])
+}
+
+/** Lists a directory's files by URL path, which has no `.gz` or `.html`. A directory that doesn't exist has no files. */
+async function listFiles(directory: string, headers: StaticFile['headers'] = {}): Promise<[string, ReadFile][]> {
+  // The package archive includes neither the browser peer page nor Swagger UI.
+  if (!existsSync(directory)) return []
+  return (await readdir(directory)).map((file) => {
+    const name = file.replace('.gz', '')
+    const allHeaders = name === file ? headers : { ...headers, ...GZIP_HEADERS }
+    const read: ReadFile = async () => staticFile(typeOf(name), await readFile(join(directory, file)), allHeaders)
+    return [`/${name.replace('.html', '')}`, read]
+  })
 }
 
 function typeOf(name: string): string {

@@ -41,7 +41,7 @@ describe('the pages of a node', { skip: WITHOUT_BROWSER }, () => {
     const { page, url } = await openSite(t, new SampleNetwork({ nodes: 4, rounds: 3, network: 'test-simulated' }))
     await page.goto(`${url}check`)
     await page.getByRole('button', { name: 'Dark theme', pressed: false }).click()
-    for (const name of ['Payments', 'Network', 'Price', 'Check']) {
+    for (const name of ['Payments', 'API', 'Network', 'Price', 'Check']) {
       await findNavigation(page).getByRole('link', { name }).click()
       await findNavigation(page).locator('[aria-current=page]', { hasText: name }).waitFor()
       await page.getByRole('banner').getByText('Simulated prices').waitFor()
@@ -61,7 +61,7 @@ describe('the pages of a node', { skip: WITHOUT_BROWSER }, () => {
     const world = new SampleNetwork({ nodes: 4, rounds: 0 })
     world.described = { ...world.described, role: 'bootstrap' }
     const { page, url } = await openSite(t, world)
-    for (const path of ['', 'check']) {
+    for (const path of ['', 'check', 'docs']) {
       await page.goto(`${url}${path}`)
       await findNavigation(page).locator('[data-page=payments]').waitFor({ state: 'hidden' })
       assert.deepEqual(await findNavigation(page).getByRole('link').allInnerTexts(), ['Network', 'Check', 'API'])

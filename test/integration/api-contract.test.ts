@@ -10,7 +10,7 @@ import {
   pending,
   startApi,
 } from '../helpers/test-api.ts'
-import { loadAssets } from '../../src/web/assets.ts'
+import { findLargeFiles, loadAssets } from '../../src/web/assets.ts'
 import { dayOf } from '../../src/protocol/days/day-record.ts'
 import { signDay } from '../helpers/signed-days.ts'
 import { listSignedDays } from '../helpers/signed-rounds.ts'
@@ -97,6 +97,16 @@ describe('the OpenAPI document', () => {
     const result = await new Validator().validate(answer.json() as SpecData)
     assert.deepEqual(result, { valid: true })
     assert.equal((answer.json() as { openapi: string }).openapi, '3.1.0')
+  })
+
+  it('puts every route in one of its groups', async (t) => {
+    const { ask } = await startApi(t)
+    const { tags, paths } = (await ask('/openapi.json')).json() as {
+      tags: { name: string }[]
+      paths: Record<string, { get: { tags: string[] } }>
+    }
+    const usedTags = new Set(Object.values(paths).map(({ get }) => get.tags.join()))
+    assert.deepEqual(usedTags, new Set(tags.map(({ name }) => name)))
   })
 
   it('describes every successful response', async (t) => {
@@ -196,36 +206,33 @@ describe('the OpenAPI document', () => {
 })
 
 describe('GET /docs', () => {
-  it('describes every path without inline scripts or styles, or requests to other hosts', async (t) => {
-    const { ask, contract } = await startWithContract(t)
+  const loadAllFiles = async () => [...(await loadAssets()), ...(await findLargeFiles())]
+
+  it('loads only files of this node, and adds nothing but data: images to the content security policy', async (t) => {
+    const { ask } = await startApi(t, { components: { files: await loadAllFiles() } })
     const { status, headers, body } = await ask('/docs')
     assert.equal(status, 200)
     assert.equal(headers['content-type'], 'text/html; charset=utf-8')
-    for (const path of contract.paths) assert.ok(body.includes(path), path)
+    const defaultPolicy = String((await ask('/')).headers['content-security-policy'])
+    assert.equal(headers['content-security-policy'], defaultPolicy.replace("img-src 'self'", "img-src 'self' data:"))
     assert.doesNotMatch(body, /<script>|style=|<[^>]*\/\/|(?:href|src)="\//)
     const files = [...body.matchAll(/<(?:link|script) [^>]*(?:href|src)="(.*?)"/g)].map(([, name]) => `/${name}`)
-    assert.deepEqual(files, ['/favicon.svg', '/docs.css', '/early.js'])
-    const assets = await loadAssets()
-    for (const name of files) assert.ok(assets.has(name), name)
+    assert.ok(files.includes('/swagger-ui-bundle.js'))
+    for (const name of files) assert.equal((await ask(name)).status, 200, name)
   })
 
-  it('has examples that work, with their responses', async (t) => {
-    const { ask, contract, node, table } = await startWithContract(t, { components: { metrics: METRICS } })
-    showSignedDay(node, table)
-    const { body } = await ask('/docs')
-    const urls = [...body.matchAll(/<h3>Example<\/h3>\s*<p>\s*<a href="([^"]+)"/g)].map(([, url = '']) => url)
-    // All but the document itself, this page and the stream.
-    assert.ok(urls.length >= contract.paths.length - 2, urls.join('\n'))
-    for (const url of urls) assert.equal((await ask(`/${url.replaceAll('&#38;', '&')}`)).status, 200, url)
-    assert.match(body, /<pre [^>]*>\{\n {2}&#34;pair&#34;: &#34;ETH-USD&#34;,/)
+  it('does not keep Swagger UI in memory', async () => {
+    const inMemory = [...(await loadAssets()).keys()]
+    assert.doesNotMatch(inMemory.join(), /swagger/)
+    assert.equal(typeof (await findLargeFiles()).get('/swagger-ui-bundle.js'), 'function')
   })
 
-  it('says why it has no examples while the database is away', async (t) => {
-    const { ask, table } = await startApi(t)
-    table.isDown = true
+  it('links to the OpenAPI document in an installation without Swagger UI', async (t) => {
+    const { ask } = await startApi(t, { components: { files: await loadAssets() } })
     const { status, body } = await ask('/docs')
-    assert.equal(status, 200)
-    assert.match(body, /no example now/)
+    assert.equal(status, 404)
+    assert.match(body, /doesn't include Swagger UI[^]*href="openapi\.json"/)
+    assert.doesNotMatch(body, /swagger-ui/)
   })
 })
 

@@ -28,14 +28,21 @@ export function markCurrentPage(page: SitePage): void {
   }
 }
 
-/** Makes the theme button switch between light and dark. `early.js` applies the stored choice before the first paint. */
-export function initThemeButton(): void {
+/**
+ * Makes the theme button switch between light and dark. `early.js` applies the stored choice before the first paint.
+ *
+ * @param onTheme - called immediately, and again whenever the theme changes
+ */
+export function initThemeButton(onTheme?: (isDark: boolean) => void): void {
   const button = findInHeader('#theme')
   const { dataset } = document.documentElement
   const systemPrefersDark = matchMedia('(prefers-color-scheme: dark)')
   const isDark = (): boolean =>
     dataset['theme'] === undefined ? systemPrefersDark.matches : dataset['theme'] === 'dark'
-  const updateButton = (): void => button.setAttribute('aria-pressed', String(isDark()))
+  const updateButton = (): void => {
+    button.setAttribute('aria-pressed', String(isDark()))
+    onTheme?.(isDark())
+  }
   button.addEventListener('click', () => {
     const theme = isDark() ? 'light' : 'dark'
     // Choosing the system's theme removes the override, so that the page follows the system again.

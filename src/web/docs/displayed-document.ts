@@ -1,0 +1,61 @@
+/** Adapts the node's OpenAPI document, so that Swagger UI shows it concisely and its requests work without editing. */
+
+interface Parameter {
+  readonly name: string
+  readonly required: boolean
+  readonly schema: Readonly<Record<string, unknown>>
+}
+
+interface ResponseDescription {
+  readonly description: string
+  readonly content?: Readonly<Record<string, unknown>>
+}
+
+export interface Operation {
+  readonly operationId: string
+  readonly tags: readonly string[]
+  readonly parameters: readonly Parameter[]
+  readonly responses: Readonly<Record<string, ResponseDescription>>
+}
+
+export interface OpenApiDocument {
+  readonly paths: Readonly<Record<string, { readonly get: Operation }>>
+  readonly servers: readonly { readonly url: string }[]
+}
+
+/** Values that exist on this node, by parameter name. */
+export type ExampleValues = Readonly<Record<string, string | number | undefined>>
+
+export function adaptDocument(document: OpenApiDocument, serverUrl: string, examples: ExampleValues): OpenApiDocument {
+  const paths = Object.entries(document.paths).map(([path, { get }]) => {
+    const parameters = get.parameters.map((parameter) => withExample(parameter, examples))
+    return [path, { get: { ...get, parameters, responses: mergeProblems(get.responses) } }] as const
+  })
+  return { ...document, servers: [{ url: serverUrl }], paths: Object.fromEntries(paths) }
+}
+
+/**
+ * Swagger UI fills each field with its example, and sends it. An optional parameter therefore gets no example, because a filter
+ * such as `from` would hide all prices.
+ */
+function withExample(parameter: Parameter, examples: ExampleValues): Parameter {
+  const example = parameter.required ? examples[parameter.name] : undefined
+  // The `anyOf` of a time lists its formats, which Swagger UI would display as the type "string | (string | string)".
+  const { examples: _examples, anyOf: _formats, ...schema } = parameter.schema
+  return { ...parameter, schema, ...(example !== undefined && { example }) }
+}
+
+/** Every route has about ten error statuses with the same schema. They are shown as a single default response. */
+function mergeProblems(responses: Operation['responses']): Operation['responses'] {
+  const entries = Object.entries(responses)
+  const problems = entries.filter(([, response]) => isProblem(response))
+  const otherResponses = entries.filter(([, response]) => !isProblem(response))
+  const statuses = problems.map(([status, { description }]) => `${status} ${description}`).join(', ')
+  const description = `An error: ${statuses}. After a 429 or 503, wait for the number of seconds in \`Retry-After\`.`
+  const content = problems[0]?.[1].content ?? {}
+  return { ...Object.fromEntries(otherResponses), default: { description, content } }
+}
+
+function isProblem({ content = {} }: ResponseDescription): boolean {
+  return 'application/problem+json' in content
+}

@@ -1,0 +1,38 @@
+import type { ApiJson } from '../../api/schemas.ts'
+import { DAY_INDEX, dayName } from '../../protocol/days/day-files.ts'
+import type { DayNumber } from '../../protocol/days/day-record.ts'
+import { STAMP_LIST } from '../../protocol/stamps/day-stamps.ts'
+import type { ExampleValues } from './displayed-document.ts'
+
+/** The reference waits for the examples, so a slow database must not hold it up for long. */
+const TIMEOUT_MS = 3_000
+
+/** Looks up the newest price, signed day and timestamp. A value is undefined if the node can't provide it right now. */
+export async function findExampleValues(): Promise<ExampleValues> {
+  const [latest, dayIndex, stampedDays] = await Promise.all([
+    fetchOptional<ApiJson<'Latest'>>('v1/prices/latest'),
+    fetchOptional<ApiJson<'DayIndex'>>(DAY_INDEX),
+    fetchOptional<ApiJson<'StampedDays'>>(STAMP_LIST),
+  ])
+  const price = latest?.latest[0]
+  const signedDay = Object.keys(dayIndex?.days ?? {}).at(-1)
+  const stampedDay = stampedDays?.at(-1)
+  return {
+    id: price?.id,
+    pair: price?.pair,
+    round: price?.round,
+    time: price?.time,
+    day: signedDay && `${dayName(Number(signedDay) as DayNumber, dayIndex?.network ?? '')}.json`,
+    stamp: stampedDay && `${stampedDay}.json`,
+  }
+}
+
+async function fetchOptional<Body>(path: string): Promise<Body | undefined> {
+  try {
+    const response = await fetch(path, { signal: AbortSignal.timeout(TIMEOUT_MS) })
+    return response.ok ? ((await response.json()) as Body) : undefined
+  } catch {
+    // The field stays empty. If the user then sends the request, Swagger UI shows the node's error.
+    return undefined
+  }
+}

@@ -1,0 +1,65 @@
+import { initThemeButton } from '../site/header.ts'
+import { type OpenApiDocument, adaptDocument } from './displayed-document.ts'
+import { findExampleValues } from './example-values.ts'
+
+/** The script of `/docs`, which starts Swagger UI. */
+
+/** The page loads this global from `swagger-ui-bundle.js`. */
+declare const SwaggerUIBundle: (options: object) => unknown
+
+/** Swagger UI waits for a response to end, so it can't show the event stream. */
+const disableStreamRequests = {
+  statePlugins: {
+    spec: { wrapSelectors: { allowTryItOutFor: () => (_state: unknown, path: string) => path !== '/v1/stream' } },
+  },
+}
+
+async function fetchDocument(): Promise<OpenApiDocument> {
+  const response = await fetch('openapi.json')
+  if (!response.ok) throw new Error(`the node returned status ${response.status} for openapi.json`)
+  return (await response.json()) as OpenApiDocument
+}
+
+/**
+ * Rewrites a link such as `#pricesLatest` to Swagger UI's own form, `#/Prices/pricesLatest`.
+ *
+ * @returns whether the URL was rewritten
+ */
+function translateOperationLink({ paths }: OpenApiDocument): boolean {
+  const operation = Object.values(paths).find(({ get }) => location.hash === `#${get.operationId}`)?.get
+  if (operation === undefined) return false
+  history.replaceState(null, '', `#/${operation.tags[0]}/${operation.operationId}`)
+  return true
+}
+
+async function startSwaggerUi(container: HTMLElement): Promise<void> {
+  const [openApiDocument, examples] = await Promise.all([fetchDocument(), findExampleValues()])
+  translateOperationLink(openApiDocument)
+  addEventListener('hashchange', () => {
+    // Swagger UI only follows a link when it starts.
+    if (translateOperationLink(openApiDocument)) location.reload()
+  })
+  SwaggerUIBundle({
+    domNode: container,
+    spec: adaptDocument(openApiDocument, new URL('.', location.href).href, examples),
+    // By default, Swagger UI sends the document's URL to validator.swagger.io.
+    validatorUrl: null,
+    deepLinking: true,
+    tryItOutEnabled: true,
+    // Generated example responses are random strings, while the schemas explain each field.
+    defaultModelRendering: 'model',
+    plugins: [disableStreamRequests],
+  })
+}
+
+function showFailure(container: HTMLElement, error: unknown): void {
+  const reason = error instanceof Error ? error.message : String(error)
+  container.className = 'problem'
+  container.role = 'alert'
+  container.textContent = `Cannot load the API reference: ${reason}. Reload the page to try again.`
+}
+
+initThemeButton((isDark) => document.documentElement.classList.toggle('dark-mode', isDark))
+// An installation without Swagger UI shows an explanation instead.
+const container = document.getElementById('swagger-ui')
+if (container !== null) await startSwaggerUi(container).catch((error: unknown) => showFailure(container, error))
