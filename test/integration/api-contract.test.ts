@@ -1,4 +1,6 @@
 import assert from 'node:assert/strict'
+import { execFileSync } from 'node:child_process'
+import { join } from 'node:path'
 import { describe, it, type TestContext } from 'node:test'
 import { type SpecData, Validator } from '@seriousme/openapi-schema-validator'
 import { hashTypedData } from 'viem'
@@ -10,6 +12,7 @@ import {
   pending,
   startApi,
 } from '../helpers/test-api.ts'
+import { PACKAGE_DIRECTORY } from '../../src/version.ts'
 import { findLargeFiles, loadAssets } from '../../src/web/assets.ts'
 import { dayOf } from '../../src/protocol/days/day-record.ts'
 import { signDay } from '../helpers/signed-days.ts'
@@ -206,10 +209,8 @@ describe('the OpenAPI document', () => {
 })
 
 describe('GET /docs', () => {
-  const loadAllFiles = async () => [...(await loadAssets()), ...(await findLargeFiles())]
-
   it('loads only files of this node, and adds nothing but data: images to the content security policy', async (t) => {
-    const { ask } = await startApi(t, { components: { files: await loadAllFiles() } })
+    const { ask } = await startApi(t, { components: { files: [...(await loadAssets()), ...(await findLargeFiles())] } })
     const { status, headers, body } = await ask('/docs')
     assert.equal(status, 200)
     assert.equal(headers['content-type'], 'text/html; charset=utf-8')
@@ -225,6 +226,12 @@ describe('GET /docs', () => {
     const inMemory = [...(await loadAssets()).keys()]
     assert.doesNotMatch(inMemory.join(), /swagger/)
     assert.equal(typeof (await findLargeFiles()).get('/swagger-ui-bundle.js'), 'function')
+  })
+
+  it('leaves Swagger UI out of the package archive', async () => {
+    const names = execFileSync('tar', ['-tzf', join(PACKAGE_DIRECTORY, 'dist/gossip-price.tgz')], { encoding: 'utf8' })
+    assert.match(names, /dist\/main\.js/)
+    assert.doesNotMatch(names, /swagger/)
   })
 
   it('links to the OpenAPI document in an installation without Swagger UI', async (t) => {
