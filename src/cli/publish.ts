@@ -4,39 +4,46 @@ import { loadSecp256k1 } from '../keys/native-secp256k1.ts'
 import { systemClock } from '../lib/clock.ts'
 import { counted, printable } from '../lib/text.ts'
 import { EXIT } from '../node/process.ts'
-import { type DayFile, type DayIndex, DAY_INDEX, VERSIONS, dayFile, daysOf } from '../protocol/days/day-files.ts'
-import { readRecord } from '../protocol/days/day-json.ts'
-import { type DayNumber, type DayRecordId, dayText, recordId, startOfDay } from '../protocol/days/day-record.ts'
+import { type DayIndex, DAY_INDEX, VERSIONS, daysOf } from '../protocol/days/day-files.ts'
+import { type DayNumber, dayText, recordId, startOfDay } from '../protocol/days/day-record.ts'
 import { fromBase64 } from '../protocol/hex.ts'
+import { contradictionIn } from '../protocol/members/version-chain.ts'
 import { STAMP_LIST, stampFiles, stampListText, stampsInFiles } from '../protocol/stamps/day-stamps.ts'
 import { asFault, dateRecord, isDamaged } from '../protocol/stamps/verify-stamps.ts'
 import {
   ArchiveVerifier,
-  type VerifiedFile,
+  UNRECOGNIZED_DAYS_ADVICE,
+  UntrustedIndexError,
   type VerifiedIndex,
   describeDays,
-  isComplete,
+  formatDays,
   readIndex,
-  versionsText,
 } from '../verify/archive.ts'
+import { type VerifiedVersions, parseVersions, verifyVersions } from '../verify/archive-versions.ts'
 import { ArchiveDirectory } from './archive-directory.ts'
 import { CommandError } from './failure.ts'
 import { parseNodeUrl } from './flags.ts'
 import { NodeApi } from './node-api.ts'
 import { trustIn } from './pinned-versions.ts'
 import { createProgressBar } from './progress-bar.ts'
+import { type Publication, publishDay } from './publish-day.ts'
 import { printLines, printNote } from './terminal.ts'
 import { type TrustFlags, readTrusted, withTrustFlags } from './trust-flags.ts'
 
 /** Days after which a newer one should be signed. */
 const LATE_DAYS = 2
+const UNTRUSTED_ADVICE =
+  'Check --signers, --threshold or --pin. If the signers have just been replaced, try again once they have signed a day'
 
 export const HELP = `
 Downloads a network's signed days, verifies them and writes them to an archive directory. Serve that directory with any web
 server, and clients can use its URL like a node's. The files are the same as those under /v1/days and /v1/stamps on a node.
 
-Only missing files are downloaded, and each file is written atomically, so you can run this every hour or every day. To check a
-whole archive, run "gossip-price verify DIRECTORY".
+Existing files are verified again, and only missing or invalid ones are downloaded. Each file is written atomically, so you can run
+this every hour or every day. To check an archive without changing it, run "gossip-price verify DIRECTORY".
+
+If --signers lists only the current signers, recent days that their predecessors signed are left out with a warning. They are added
+about a week later, when a newer day confirms them.
 
 Examples:
   gossip-price publish /var/www/prices --url https://prices.example.com \\
@@ -44,7 +51,7 @@ Examples:
   gossip-price publish days --url http://127.0.0.1:8080 --signers @signers.txt
 
 Exit codes:
-  0  The archive is complete and up to date.
+  0  The archive contains every day that your signers vouch for, and is up to date.
   1  A file is missing or invalid, the newest signed day is more than two days old, or the node does not respond.`
 
 /** `gossip-price publish`: keeps the signed days of a network as files. */
@@ -55,24 +62,27 @@ export function register(command: Command): void {
     .option('--network <name>', 'fail unless the prices belong to this network')
   withTrustFlags(command).action(async (directory: string, flags: TrustFlags & { readonly url: string }) => {
     const node = new NodeApi(flags.url)
-    const faults = await publish(directory, node, flags).catch((cause: unknown) => {
-      const { message } = asFault(cause)
-      throw new CommandError(`the files of ${node.url} are not what your signers have signed: ${message}`, { cause })
+    const problems = await publish(directory, node, flags).catch((cause: unknown) => {
+      const message = `the files of ${node.url} are not what your signers have signed: ${asFault(cause).message}`
+      throw new CommandError(cause instanceof UntrustedIndexError ? `${message}. ${UNTRUSTED_ADVICE}` : message, {
+        cause,
+      })
     })
-    for (const fault of faults) printNote(`gossip-price: ${fault}`)
-    if (faults.length > 0) process.exitCode = EXIT.failed
+    for (const problem of problems) printNote(`gossip-price: ${problem}`)
+    if (problems.length > 0) process.exitCode = EXIT.failed
   })
 }
 
 /**
- * Reads the signed days that a directory lacks, verifies them, and writes them as files, the index last.
+ * Downloads the signed days that a directory is missing, verifies them and writes them. The index is written after the days, so
+ * that it never lists a file that isn't there yet.
  *
- * @returns what is missing
+ * @returns the problems that make the command fail
  */
 async function publish(directory: string, node: NodeApi, flags: TrustFlags): Promise<readonly string[]> {
   const named = readTrusted(flags)
-  const versions = (await read(node, VERSIONS))?.toString()
-  const trusted = trustIn(versions, named, flags.pin)
+  const versionsText = (await read(node, VERSIONS))?.toString()
+  const trusted = trustIn(versionsText, named, flags.pin)
   const text = (await read(node, DAY_INDEX))?.toString()
   if (text === undefined) {
     const reason = 'no day is signed yet, or it is a bootstrap node or of an earlier version'
@@ -80,43 +90,107 @@ async function publish(directory: string, node: NodeApi, flags: TrustFlags): Pro
   }
   const listed = readIndex(text, trusted.network)
   const { network } = listed
-  const [archive, verifier] = [new ArchiveDirectory(directory), new ArchiveVerifier(network, trusted)]
-  verifier.verifyIndex(listed)
-  await requireSameDays(archive, listed)
+  const archive = new ArchiveDirectory(directory)
+  const verifier = new ArchiveVerifier(network, trusted)
+  const { unrecognized } = verifier.verifyIndex(listed)
+  const versions = versionsText === undefined ? undefined : verifyVersions(versionsText, { ...trusted, network })
+  const localIndex = await archive.index()
+  if (localIndex !== undefined) requireSameDays(archive, localIndex, listed)
+  if (versions?.isConfirmed === false) await requireSameVersions(archive, versions)
+  const accepted = omitUnrecognizedDays(listed, unrecognized, localIndex)
 
-  const faults: string[] = []
-  const publication = { archive, node, verifier, faults }
-  const [numbers, bar] = [daysOf(listed), createProgressBar(process.stderr)]
-  let written = 0
-  for (const [done, day] of numbers.entries()) {
-    written += await writeDay(day, listed, publication)
-    bar.at((done + 1) / numbers.length, () => dayText(day, network))
-  }
-  bar.clear()
-  if (versions !== undefined) await archive.write(VERSIONS, versionsText(versions, trusted))
+  const download = (path: string): Promise<Buffer | undefined> => read(node, path)
+  const publication: Publication = { archive, verifier, sourceUrl: node.url, download, problems: [], repairs: [] }
+  let written = await publishDays(accepted, publication)
+  if (versions !== undefined) await archive.write(VERSIONS, versions.text)
   const { days } = await archive.days(network)
   const pairs = listed.pairs.filter((pair) => days.some((file) => file.pair === pair))
-  const index = verifier.verifyIndex({ ...listed, pairs })
+  const index = verifier.verifyIndex({ ...accepted, pairs })
   await archive.write(DAY_INDEX, index.text)
   written += await writeStamps(index, publication)
 
-  const { summary, gaps } = describeDays(index)
+  const omitted = unrecognized.filter((day) => index.days[day] === undefined)
+  const { summary, gaps } = describeDays(index, omitted)
   const result = `${printable(directory)}: ${summary}; ${counted(written, 'new file')}`
-  printLines([result, `Not in the files: ${gaps.join('; ')}`])
+  printLines([...publication.repairs, result, `Not in the files: ${gaps.join('; ')}`])
+  if (omitted.length > 0) {
+    const reason = `left out ${formatDays(omitted, network)}, which too few of your signers have signed`
+    printNote(`gossip-price: ${reason}. ${UNRECOGNIZED_DAYS_ADVICE}`)
+  }
+  if (versions?.isConfirmed === false) {
+    printLines([
+      `Copied ${VERSIONS}, although too few of your signers have signed this member list. Use --pin to check it.`,
+    ])
+  }
+
   const newest = newestOf(listed)
-  if (systemClock.now().wallMs <= startOfDay(newest + 1 + LATE_DAYS, listed)) return faults
+  if (systemClock.now().wallMs <= startOfDay(newest + 1 + LATE_DAYS, listed)) return publication.problems
   return [
-    ...faults,
+    ...publication.problems,
     `the newest signed day is ${dayText(newest, network)}: gossip-price status --url of a node says why`,
   ]
 }
 
+/** @returns the number of files written */
+async function publishDays(index: DayIndex, publication: Publication): Promise<number> {
+  const days = daysOf(index)
+  const bar = createProgressBar(process.stderr)
+  let written = 0
+  for (const [done, day] of days.entries()) {
+    written += await publishDay(day, index, publication)
+    bar.at((done + 1) / days.length, () => dayText(day, index.network))
+  }
+  bar.clear()
+  return written
+}
+
+/**
+ * Removes the days that could be forged from a node's index. Once in the archive, a forged day would conflict with the genuine one
+ * and block all later runs. A day that the archive already contains stays, with the signatures that it was accepted with.
+ */
+function omitUnrecognizedDays(
+  listed: DayIndex,
+  unrecognized: readonly DayNumber[],
+  localIndex: DayIndex | undefined,
+): DayIndex {
+  const days = { ...listed.days }
+  const signed = listed.signed.flatMap((entry) => {
+    const { day } = entry.record
+    if (!unrecognized.includes(day)) return entry
+    const localEntry = localIndex?.signed.find(({ record }) => recordId(record) === days[day])
+    if (localEntry === undefined) delete days[day]
+    return localEntry ?? []
+  })
+  return { ...listed, signed, days }
+}
+
+/**
+ * Keeps a member list that the reader's signers haven't signed from replacing a different one. Readers with a pin depend on it.
+ *
+ * @throws {CommandError}
+ */
+async function requireSameVersions(archive: ArchiveDirectory, { chain }: VerifiedVersions): Promise<void> {
+  const localText = (await archive.read(VERSIONS))?.toString() ?? '[]'
+  let localChain: VerifiedVersions['chain']
+  try {
+    localChain = parseVersions(localText)
+  } catch (error) {
+    // A corrupt file is of no use to anybody, so it can be replaced.
+    if (error instanceof RangeError) return
+    throw error
+  }
+  if (chain.length >= localChain.length && contradictionIn(localChain, chain) === undefined) return
+  throw new CommandError(
+    `the node's member list doesn't continue the one in ${archive.pathOf(VERSIONS)}, and too few of your signers have signed it: use --pin, or try another node`,
+  )
+}
+
 /** @throws {CommandError} when the directory has days of another network, or newer or other ones than the node */
-async function requireSameDays(archive: ArchiveDirectory, index: DayIndex): Promise<void> {
+function requireSameDays(archive: ArchiveDirectory, own: DayIndex, index: DayIndex): void {
   const { network, days } = index
-  const own = await archive.index()
-  if (own === undefined) return
-  const [place, newest, ownNewest] = [archive.pathOf(''), newestOf(index), newestOf(own)]
+  const place = archive.pathOf('')
+  const newest = newestOf(index)
+  const ownNewest = newestOf(own)
   if (own.network !== network) {
     throw new CommandError(`${place} has days of ${own.network}, not of ${network}: name another directory`)
   }
@@ -134,52 +208,19 @@ function newestOf(index: DayIndex): DayNumber {
   return Math.max(...daysOf(index)) as DayNumber
 }
 
-interface Publication {
-  readonly archive: ArchiveDirectory
-  readonly node: NodeApi
-  readonly verifier: ArchiveVerifier
-  /** Gets what is wrong with the files of the node. */
-  readonly faults: string[]
-}
-
-/** Writes the files of a day that are missing or damaged. @returns how many */
-async function writeDay(day: DayNumber, { network, pairs, days }: DayIndex, publication: Publication): Promise<number> {
-  const { archive, node, verifier, faults } = publication
-  const pathOf = (pair: string): string => dayFile(pair, day, network)
-  const own = new Map<string, string | undefined>()
-  for (const pair of pairs) own.set(pair, (await archive.read(pathOf(pair)))?.toString())
-  if (pairs.every((pair) => isIntact(own.get(pair), days[day], network))) return 0
-  const verified: VerifiedFile[] = []
-  /** Takes the file of a pair, and writes it unless it is there. @returns why it is not what was signed */
-  const take = async (pair: string, text: string | undefined): Promise<string | undefined> => {
-    if (text === undefined) return undefined
-    const file = await verifier.file(pair, day, text).catch(asFault)
-    if (file instanceof RangeError) return file.message
-    if (recordId(file.record) !== days[day]) return 'its record is not the one that was signed'
-    verified.push(file)
-    if (file.text !== own.get(pair)) await archive.write(pathOf(pair), file.text)
-    return undefined
-  }
-  for (const [pair, text] of own) await take(pair, text)
-  for (const pair of pairs.filter((each) => !verified.some((file) => file.pair === each))) {
-    // The network did not have the other pairs on that day.
-    if (isComplete(verified)) break
-    const fault = await take(pair, (await read(node, pathOf(pair)))?.toString())
-    if (fault !== undefined) faults.push(`${node.url}/${pathOf(pair)} is not what was signed: ${fault}`)
-  }
-  if (!isComplete(verified)) faults.push(`${node.url} lacks a pair of ${dayText(day, network)}: name another node`)
-  return verified.filter(({ pair, text }) => text !== own.get(pair)).length
-}
-
 /**
- * Copies the time-stamps that are missing or damaged. Others stay, since they can be the oldest ones. Which authorities count is
+ * Copies the timestamps that are missing or corrupt. Valid ones are never replaced, since they can be the oldest. Which authorities count is
  * left to readers.
  *
  * @returns how many files
  */
-async function writeStamps(index: VerifiedIndex, { archive, node, faults }: Publication): Promise<number> {
+async function writeStamps(
+  index: VerifiedIndex,
+  { archive, sourceUrl, download, problems }: Publication,
+): Promise<number> {
   const { network, days, rules } = index
-  const [own, source] = [archive.stamps(network), stampsInFiles((path) => read(node, path), index)]
+  const own = archive.stamps(network)
+  const source = stampsInFiles(download, index)
   const reader = { subtle: crypto.subtle, roots: [], curve: loadSecp256k1().curve }
   let written = 0
   for (const day of await source.days()) {
@@ -192,7 +233,7 @@ async function writeStamps(index: VerifiedIndex, { archive, node, faults }: Publ
     const stamp = await source.read(day)
     const { fault } = await dateRecord({ day, id, stamp: { ...stamp, historyPath: [] } }, rules, reader)
     if (stamp === undefined || isDamaged(fault)) {
-      faults.push(`${node.url}/${tokenFile} is not a valid timestamp for the record: ${fault?.message}`)
+      problems.push(`${sourceUrl}/${tokenFile} is not a valid timestamp for the record: ${fault?.message}`)
       continue
     }
     await archive.write(textFile, stamp.text)
@@ -202,19 +243,6 @@ async function writeStamps(index: VerifiedIndex, { archive, node, faults }: Publ
   const stamped = await own.days()
   if (stamped.length > 0) await archive.write(STAMP_LIST, stampListText(stamped, network))
   return written
-}
-
-/**
- * Whether a file is as it was written, as far as this can be seen without computing thousands of hashes: a full disk or a copy
- * that was interrupted leaves a part of it, and editors change its end.
- */
-function isIntact(text: string | undefined, id: DayRecordId | undefined, network: string): boolean {
-  try {
-    const json = JSON.parse(text ?? '') as Partial<DayFile>
-    return JSON.stringify(json) === text && recordId(readRecord(json.record, network)) === id
-  } catch {
-    return false
-  }
 }
 
 const ATTEMPTS = 5

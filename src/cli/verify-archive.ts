@@ -6,13 +6,16 @@ import { STAMPS, STAMP_LIST, stampFiles, stampListText } from '../protocol/stamp
 import { type DatedRecord, asFault, isDamaged } from '../protocol/stamps/verify-stamps.ts'
 import {
   ArchiveVerifier,
+  UNRECOGNIZED_DAYS_ADVICE,
+  UntrustedIndexError,
   type VerifiedFile,
   type VerifiedIndex,
   describeDays,
-  isComplete,
+  formatDays,
+  hasAllPrices,
   readIndex,
-  versionsText,
 } from '../verify/archive.ts'
+import { verifyVersions } from '../verify/archive-versions.ts'
 import type { ValidationData } from '../verify/validation-data.ts'
 import { type ArchivedDay, ArchiveDirectory } from './archive-directory.ts'
 import { CommandError } from './failure.ts'
@@ -25,10 +28,13 @@ const SPACED =
   'its content is right, but an editor or a copy has added spaces or line ends: gossip-price publish removes them'
 const ADVICE =
   'Move these files to another directory, and run gossip-price publish, which writes what is missing. Keep them until it has: they can be the last copies.'
+const UNTRUSTED_ADVICE =
+  'The current signers have not signed the newest day, so nothing in this archive is proven. Check --signers, --threshold or --pin. If the signers were replaced after the archive was last updated, keep all its files and run gossip-price publish again once they have signed a day.'
+const UNCONFIRMED_MEMBERS = 'the member list, which too few of your signers have signed (use --pin to check it)'
 
 /**
  * Makes every file of an archive again from what was verified, compares all bytes, and prints the files that differ. The exit
- * code is 1 if one does.
+ * code is 1 if one does, and 2 if the reader's signers can't vouch for some days.
  */
 export async function verifyArchive(directory: string, flags: Verification): Promise<void> {
   const archive = new CheckedArchive(directory)
@@ -40,21 +46,36 @@ export async function verifyArchive(directory: string, flags: Verification): Pro
   }
   if (archive.faults.size > 0 || index === undefined) {
     process.exitCode = EXIT.failed
-    if (flags.json !== true) process.stderr.write(`${ADVICE}\n`)
+    if (flags.json !== true) process.stderr.write(`${archive.isUntrusted ? UNTRUSTED_ADVICE : ADVICE}\n`)
     return
   }
-  const { network, pairs } = index
-  const { summary, gaps } = describeDays(index)
+  const { network, pairs, unrecognized } = index
+  const { summary, gaps: dayGaps } = describeDays(index)
+  const gaps = archive.areMembersConfirmed ? dayGaps : [...dayGaps, UNCONFIRMED_MEMBERS]
   const json = { network, pairs, days: daysOf(index).length, notProven: gaps, stamps: dated.map(stampJson) }
-  printResult(flags, { file: directory, valid: true, ...json }, [
-    `${printable(directory)}: valid: ${summary}. It does not prove ${gaps.join('; ')}`,
-    printable(stampNotes(dated).map(asSentence).join(' ')),
+  const stampLine = printable(stampNotes(dated).map(asSentence).join(' '))
+  if (unrecognized.length === 0) {
+    printResult(flags, { file: directory, valid: true, ...json }, [
+      `${printable(directory)}: valid: ${summary}. It does not prove ${gaps.join('; ')}`,
+      stampLine,
+    ])
+    return
+  }
+  process.exitCode ??= EXIT.notVerified
+  const fault = `too few of your signers have signed ${formatDays(unrecognized, network)}`
+  printResult(flags, { file: directory, valid: false, fault, ...json, notProven: [fault, ...gaps] }, [
+    `${printable(directory)}: NOT PROVEN: ${fault}. ${UNRECOGNIZED_DAYS_ADVICE}`,
+    `The archive has ${summary}. Its other days are valid. It also does not prove ${gaps.join('; ')}`,
+    stampLine,
   ])
 }
 
 class CheckedArchive extends ArchiveDirectory {
   /** What is wrong with files, by path. */
   readonly faults = new Map<string, string>()
+  /** Whether the index failed because of who signed it. Moving files away wouldn't help then. */
+  isUntrusted = false
+  areMembersConfirmed = true
 
   /** @returns the index; undefined if it has a fault, so that its days are not known to be signed */
   async checkDays(flags: Verification): Promise<VerifiedIndex | undefined> {
@@ -85,7 +106,8 @@ class CheckedArchive extends ArchiveDirectory {
         ids.set(file, recordId(made.record))
         this.#compare(file.path, bytes, made.text)
       }
-      if (!files.some(({ path }) => faults.has(path)) && !isComplete(verified)) incomplete.set(day, verified)
+      if (!files.some(({ path }) => faults.has(path)) && !hasAllPrices(verified, index?.pairs ?? []))
+        incomplete.set(day, verified)
     }
     if (index === undefined) return undefined
 
@@ -109,10 +131,13 @@ class CheckedArchive extends ArchiveDirectory {
   }
 
   /** Stamps of authorities or signers that the reader does not know are no faults. @returns all days */
-  async checkStamps({ network, days, rules }: VerifiedIndex, { past }: Verification): Promise<readonly DatedRecord[]> {
+  async checkStamps(index: VerifiedIndex, { past }: Verification): Promise<readonly DatedRecord[]> {
+    const { network, days, rules, unrecognized } = index
     const { faults } = this
     const dated = await past.date(days, this.stamps(network), rules)
-    await past.add(this.pathOf(''), dated, rules)
+    // A record that anybody could have signed is no evidence that the signers have rewritten a day.
+    const recognized = dated.filter(({ day }) => !unrecognized.includes(day))
+    await past.add(this.pathOf(''), recognized, rules)
     const stamped = await this.stamps(network).days()
     for (const day of stamped) {
       const [, path] = stampFiles(day, network)
@@ -134,7 +159,9 @@ class CheckedArchive extends ArchiveDirectory {
     const trusted = (await this.#attempt(VERSIONS, () => trustIn(versions?.toString(), named, pin))) ?? {}
     if (versions === undefined) this.faults.set(VERSIONS, 'it is missing')
     else if (!this.faults.has(VERSIONS)) {
-      await this.#attempt(VERSIONS, () => this.#compare(VERSIONS, versions, versionsText(versions.toString(), trusted)))
+      const verified = await this.#attempt(VERSIONS, () => verifyVersions(versions.toString(), trusted))
+      if (verified !== undefined) this.#compare(VERSIONS, versions, verified.text)
+      this.areMembersConfirmed = verified?.isConfirmed === true
     }
     return trusted
   }
@@ -145,9 +172,7 @@ class CheckedArchive extends ArchiveDirectory {
     const parts = files.filter(({ isWhole }) => !isWhole)
     for (const pair of missing) this.faults.set(dayFile(pair, day, network), 'it is missing')
     for (const { pair } of parts) this.faults.set(dayFile(pair, day, network), 'it does not have all rounds in order')
-    // An index written by release 0.4 omits pairs that were removed from the network before they had a price.
-    const priced = files.filter(({ rounds }) => rounds.some(({ ids }) => ids.length > 0)).length
-    if (missing.length > 0 || parts.length > 0 || files[0]?.record.closes.length === priced) return
+    if (missing.length > 0 || parts.length > 0) return
     this.faults.set(DAY_INDEX, `it lacks a pair that the network had on ${dayText(day, network)}`)
   }
 
@@ -157,6 +182,7 @@ class CheckedArchive extends ArchiveDirectory {
       return await action()
     } catch (error) {
       this.faults.set(path, asFault(error).message)
+      if (error instanceof UntrustedIndexError) this.isUntrusted = true
       return undefined
     }
   }

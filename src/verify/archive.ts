@@ -1,4 +1,5 @@
 import { loadSecp256k1 } from '../keys/native-secp256k1.ts'
+import { isAscending } from '../lib/lists.ts'
 import { counted, enumerated } from '../lib/text.ts'
 import {
   type DayIndex,
@@ -14,14 +15,14 @@ import {
   type DayNumber,
   type DayRecord,
   type DayRules,
+  HISTORY_DELAY,
   dayText,
   daysBetween,
   recordId,
   recordsRoot,
 } from '../protocol/days/day-record.ts'
 import { type ListedDay, type PairOfDay, isCompleteDay, isWholeDay, verifyDay } from '../protocol/days/verify-day.ts'
-import { chainFault } from '../protocol/members/version-chain.ts'
-import { readChain, signedVersionJson, validSignatures } from '../protocol/members/version-json.ts'
+import { validSignatures } from '../protocol/members/version-json.ts'
 import { listSignatures, possibleSeconds } from '../protocol/statement.ts'
 import { type ValidationData, rulesOf } from './validation-data.ts'
 
@@ -33,8 +34,10 @@ import { type ValidationData, rulesOf } from './validation-data.ts'
 export interface VerifiedFile extends PairOfDay {
   readonly text: string
   readonly record: DayRecord
-  /** Whether the pair has all rounds of the day. */
+  /** Whether the pair is known to have all rounds of the day, in order. */
   readonly isWhole: boolean
+  /** Whether its rounds are in ascending order. The hashes don't depend on the order. */
+  readonly isOrdered: boolean
 }
 
 export interface VerifiedIndex extends DayIndex {
@@ -43,11 +46,32 @@ export interface VerifiedIndex extends DayIndex {
   readonly rules: DayRules
   /** The days that it does not prove yet, since most of their signers have left. */
   readonly unproven: readonly DayNumber[]
+  /**
+   * Recent days that too few of the reader's signers have signed. After signers were replaced, every honest index has such days
+   * for about a week, but a reader who knows only the current signers can't tell them from forgeries.
+   */
+  readonly unrecognized: readonly DayNumber[]
 }
 
-/** Whether these files have all prices of their day. */
-export function isComplete(files: readonly VerifiedFile[]): boolean {
-  return files[0] !== undefined && isCompleteDay(files[0].record.prices, files)
+/** The index may be intact, but the reader's current signers haven't signed its newest record, on which all others depend. */
+export class UntrustedIndexError extends RangeError {}
+
+/** How a reader can get the {@link VerifiedIndex.unrecognized} days accepted. */
+export const UNRECOGNIZED_DAYS_ADVICE = `If signers have joined or left, use --pin, or add their rounds to --signers (ADDRESS@FIRST-LAST). Otherwise, the current signers confirm each genuine day ${HISTORY_DELAY} days later.`
+
+/**
+ * Whether these files contain all prices of their day.
+ *
+ * @param pairs - the pairs that the index lists
+ */
+export function hasAllPrices(files: readonly VerifiedFile[], pairs: readonly string[]): boolean {
+  const record = files[0]?.record
+  if (record === undefined) return false
+  // This check needs no hashes. It also accepts the indexes of release 0.4, which omit pairs that never had a price.
+  const areAllWhole = pairs.every((pair) => files.some((file) => file.pair === pair && file.isWhole))
+  const pricedFiles = files.filter(({ rounds }) => rounds.some(({ ids }) => ids.length > 0))
+  if (areAllWhole && pricedFiles.length === record.closes.length) return true
+  return isCompleteDay(record.prices, files)
 }
 
 /** Reads the text of an index, which {@link ArchiveVerifier.verifyIndex} verifies. */
@@ -75,11 +99,22 @@ export class ArchiveVerifier {
     const intervalMs = this.#intervalMs ?? listed.intervalMs
     const rules = rulesOf(this.#trusted, this.#network, intervalMs)
     const unproven: DayNumber[] = []
-    const signed = listed.signed.map(({ record, signatures: all }, place) => {
+    const unrecognized: DayNumber[] = []
+    const newestDay = listed.signed[0]?.record.day ?? 0
+    // Network versions list all former members, but --signers usually doesn't.
+    const knowsAllSigners = this.#trusted.versions !== undefined
+    const signed = listed.signed.map(({ record, signatures: all }, position) => {
       const signatures = validSignatures(curve, recordId(record), all)
       const fault = signersFault(record, signatures.keys(), rules)
-      if (fault === ONLY_FORMER_SIGNERS && place > 0) unproven.push(record.day)
-      else if (fault !== undefined) throw new RangeError(fault)
+      if (fault !== undefined) {
+        const message = `${fault} (${dayText(record.day, this.#network)})`
+        const isRecent = record.day > newestDay - HISTORY_DELAY
+        if (signatures.size === 0) throw new RangeError(message)
+        if (position === 0) throw new UntrustedIndexError(message)
+        if (fault === ONLY_FORMER_SIGNERS) unproven.push(record.day)
+        else if (isRecent && !knowsAllSigners) unrecognized.push(record.day)
+        else throw new RangeError(message)
+      }
       if (listed.days[record.day] !== recordId(record)) throw new RangeError('it has another id for a signed record')
       return { record, signatures: listSignatures(signatures) }
     })
@@ -89,7 +124,7 @@ export class ArchiveVerifier {
       throw new RangeError('its days are not those that the newest record contains')
     }
     const index = { ...listed, intervalMs, signed }
-    return { ...index, text: dayIndexText(index), rules, unproven }
+    return { ...index, text: dayIndexText(index), rules, unproven, unrecognized }
   }
 
   /** Verifies the file of a pair. Whether its record counts depends on the index. */
@@ -117,50 +152,45 @@ export class ArchiveVerifier {
       const { price, observedAt, source, proposer } = statement
       return { round, ids, price: { price: `${price}`, observedAt: `${observedAt}`, source, proposer } }
     })
-    const isWhole = this.#intervalMs === undefined || isWholeDay(day, rounds, { network, intervalMs: this.#intervalMs })
-    return { text: dayFileText({ record, pairPath, rounds: made }), record, pair, rounds: made, isWhole }
+    const intervalMs = this.#intervalMs
+    const isWhole = intervalMs !== undefined && isWholeDay(day, rounds, { network, intervalMs })
+    const isOrdered = isAscending(rounds, (a, b) => a.round < b.round)
+    return { text: dayFileText({ record, pairPath, rounds: made }), record, pair, rounds: made, isWhole, isOrdered }
   }
 }
 
-/** Makes the file with the versions of the network again. */
-export function versionsText(text: string, trusted: ValidationData): string {
-  const chain = readChain(loadSecp256k1().curve, parseJson(text))
-  if ('fault' in chain) throw new RangeError(chain.fault)
-  const newest = chain.at(-1)
-  if (newest === undefined) return '[]'
-  const { versions, network, signers, minimumSigners = 1 } = trusted
-  const fault = chainFault(chain, { kind: 'version', id: newest.id })
-  if (fault !== undefined) throw new RangeError(fault)
-  if (versions !== undefined) {
-    if (versions.at(-1)?.id !== newest.id) throw new RangeError('they do not follow from the pinned version')
-  } else {
-    if (network !== undefined && newest.version.network !== network) {
-      throw new RangeError(`they are of ${newest.version.network}`)
-    }
-    const known = new Set(signers?.map(({ address }) => address))
-    const count = [...newest.signatures.keys()].filter((signer) => signers === undefined || known.has(signer)).length
-    if (count < minimumSigners) throw new RangeError(`${count} of your signers have signed the newest version`)
-  }
-  return JSON.stringify(chain.map(signedVersionJson))
-}
-
-/** Which days an archive has, and what it cannot prove, a phrase each. */
-export function describeDays(index: VerifiedIndex): { readonly summary: string; readonly gaps: readonly string[] } {
+/**
+ * Describes which days an archive contains, and what it can't prove, in one phrase each.
+ *
+ * @param omitted - days that have a record but were left out, which the caller reports itself
+ */
+export function describeDays(
+  index: VerifiedIndex,
+  omitted: readonly DayNumber[] = [],
+): { readonly summary: string; readonly gaps: readonly string[] } {
   const { network, pairs, unproven } = index
-  const namesOf = (days: readonly DayNumber[]): string => enumerated(days.map((day) => dayText(day, network)))
   const days = daysOf(index)
-  const [newest, unsigned, ofFormer] = [days.slice(-1), daysBetween(days), unproven.toReversed()].map(namesOf)
+  const newest = formatDays(days.slice(-1), network)
+  const unsigned = formatDays(
+    daysBetween(days).filter((day) => !omitted.includes(day)),
+    network,
+  )
+  const ofFormer = formatDays(unproven, network)
   const gaps = [`prices after ${newest}`]
   if (ofFormer !== '') gaps.unshift(`${ofFormer}, which former members have signed, until a later record contains them`)
   if (unsigned !== '') gaps.unshift(`${unsigned}, without a signed record`)
   return { summary: `${counted(days.length, 'day')} of ${enumerated(pairs)} in ${network}, until ${newest}`, gaps }
 }
 
+export function formatDays(days: readonly DayNumber[], network: string): string {
+  return enumerated(days.toSorted((a, b) => a - b).map((day) => dayText(day, network)))
+}
+
 function parseJson(text: string): unknown {
   try {
     return JSON.parse(text)
   } catch {
-    throw new RangeError('it is no JSON')
+    throw new RangeError('it is not valid JSON')
   }
 }
 

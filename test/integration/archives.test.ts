@@ -1,16 +1,14 @@
 import assert from 'node:assert/strict'
-import { mkdir, readFile, rm, writeFile } from 'node:fs/promises'
-import { dirname, join } from 'node:path'
+import { readFile, rm } from 'node:fs/promises'
+import { join } from 'node:path'
 import { type TestContext, describe, it } from 'node:test'
 import { provedPriceJson } from '../../src/api/price-json.ts'
 import type { NodeProblem } from '../../src/client/client.d.ts'
 import { DAY_MS } from '../../src/lib/moment.ts'
-import { DAY_INDEX, VERSIONS, dayFileText, historyByDay, readDayIndex } from '../../src/protocol/days/day-files.ts'
-import { type RoundContent, hashOfRound, roundPath } from '../../src/protocol/days/day-record.ts'
-import type { ListedDay } from '../../src/protocol/days/verify-day.ts'
-import { ZERO_HASH, toHex } from '../../src/protocol/hex.ts'
+import { DAY_INDEX, VERSIONS, historyByDay, readDayIndex } from '../../src/protocol/days/day-files.ts'
 import { signedVersionJson } from '../../src/protocol/members/version-json.ts'
 import { prices } from '../../src/client/index.ts'
+import { keepSixteenRounds, reverseRounds, writeFiles } from '../helpers/archive-files.ts'
 import { freePorts } from '../helpers/ports.ts'
 import { missingPython, runPython } from '../helpers/python.ts'
 import { type CliResult, runCli } from '../helpers/run-cli.ts'
@@ -31,13 +29,6 @@ const sample = (count: number, options: Partial<Parameters<typeof sampleDays>[0]
 const files = sample(12)
 
 type Files = ReadonlyMap<string, string | Buffer>
-
-async function write(directory: string, written: Files): Promise<void> {
-  for (const [path, content] of written) {
-    await mkdir(dirname(join(directory, path)), { recursive: true })
-    await writeFile(join(directory, path), content)
-  }
-}
 
 /** The paths of the files that are invalid. */
 function invalidIn({ stdout }: CliResult, directory: string): readonly string[] {
@@ -72,7 +63,7 @@ describe('gossip-price publish', () => {
     incomplete.set(damaged, files.get(damaged)?.replace('"coinbase"', '"coinbasf"') ?? '')
     for (const [served, messages] of [
       [sample(9), [/newest signed day/]],
-      [incomplete, [/coinbas|not what was signed/, /lacks/]],
+      [incomplete, [/coinbas|not what was signed/, /is missing prices of/]],
     ] as const) {
       const { url } = await serveFiles(t, served)
       await rm(join(directory, 'prices'), { recursive: true, force: true })
@@ -94,7 +85,7 @@ describe('gossip-price publish', () => {
     const days = [...files].filter(([path]) => path.includes('ETH-USD'))
     const damaged = ([, text]: (typeof days)[number], index: number): string =>
       ['', text.slice(0, 1_000), `${text}\n`, '\0'.repeat(text.length)][index % 4] ?? ''
-    await write(
+    await writeFiles(
       join(directory, 'prices'),
       new Map([...files, ...days.map((file, index) => [file[0], damaged(file, index)] as const)]),
     )
@@ -165,7 +156,7 @@ describe('gossip-price verify DIRECTORY', () => {
         damaged.set(path, bytes)
         return place
       })
-      await write(directory, damaged)
+      await writeFiles(directory, damaged)
       const result = await runCli(['verify', directory, ...PIN], { directory })
       assert.equal(result.exitCode, 1, `${changed.join()} at ${places.join()}`)
       assert.deepEqual(invalidIn(result, directory), changed.toSorted(), `at ${places.join()}`)
@@ -175,7 +166,7 @@ describe('gossip-price verify DIRECTORY', () => {
   it('does not call a file lost that only has another end', async (t) => {
     const directory = await temporaryDirectory(t)
     const [path = '', text] = [...files].find(([name]) => name.includes('ETH-USD')) ?? []
-    await write(directory, new Map([...files, [path, `${text}\r\n`]]))
+    await writeFiles(directory, new Map([...files, [path, `${text}\r\n`]]))
     const result = await runCli(['verify', directory, ...PIN], { directory })
     assert.deepEqual([result.exitCode, invalidIn(result, directory)], [1, [path]])
     assert.match(result.stdout, /its content is right/)
@@ -184,7 +175,7 @@ describe('gossip-price verify DIRECTORY', () => {
 
   it('names an index that has null in place of its days', async (t) => {
     const directory = await temporaryDirectory(t)
-    await write(
+    await writeFiles(
       directory,
       withIndex(files, (text) => JSON.stringify({ ...JSON.parse(text), days: null })),
     )
@@ -196,7 +187,7 @@ describe('gossip-price verify DIRECTORY', () => {
     const directory = await temporaryDirectory(t)
     const missing = [...files.keys()].find((path) => path.includes('ETH-USD')) ?? ''
     const other = 'v1/days/ETH-USD/2001-01-01.json'
-    await write(directory, new Map([...files, [other, files.get(missing) ?? '']]))
+    await writeFiles(directory, new Map([...files, [other, files.get(missing) ?? '']]))
     await rm(join(directory, missing))
     const result = await runCli(['verify', directory, ...SIGNERS], { directory })
     assert.deepEqual([result.exitCode, invalidIn(result, directory)], [1, [other, missing]])
@@ -225,7 +216,7 @@ function withIndex(archive: Files, edit: (text: string) => string): Files {
 /** The exit code, and the paths of invalid files. */
 async function verify(t: TestContext, archive: Files): Promise<readonly [number | null, readonly string[]]> {
   const directory = await temporaryDirectory(t)
-  await write(directory, archive)
+  await writeFiles(directory, archive)
   const result = await runCli(['verify', directory, ...PIN], { directory })
   return [result.exitCode, invalidIn(result, directory)]
 }
@@ -241,18 +232,9 @@ describe('a day of an archive', () => {
   })
 
   it('is invalid with a part of its prices, or with them in another order', async (t) => {
-    const { rounds, pairPath, record } = JSON.parse(changing.get(day) ?? '') as ListedDay
-    const contents = rounds.map(({ round, ids }) => ({ pair: 'ETH-USD', round, ids }))
-    // The first 16 hashes have a tree of their own, four hashes above each.
-    const hashes = contents.map((content) => toHex(hashOfRound(content)))
-    const first = new Set(hashes.toSorted().slice(0, 16))
-    const part = rounds.filter((_, index) => first.has(hashes[index] ?? ZERO_HASH))
-    const above = roundPath(contents, contents[hashes.indexOf([...first][0] ?? ZERO_HASH)] as RoundContent).slice(4)
-    for (const edited of [
-      { record, pairPath: [...above.map(toHex), ...pairPath], rounds: part },
-      { record, pairPath, rounds: rounds.toReversed() },
-    ]) {
-      assert.deepEqual(await verify(t, new Map([...changing, [day, dayFileText(edited)]])), [1, [day]])
+    const text = changing.get(day) ?? ''
+    for (const edited of [keepSixteenRounds(text, 'ETH-USD'), reverseRounds(text)]) {
+      assert.deepEqual(await verify(t, new Map([...changing, [day, edited]])), [1, [day]])
     }
   })
 

@@ -1,0 +1,63 @@
+import { loadSecp256k1 } from '../keys/native-secp256k1.ts'
+import { parseJson } from '../lib/text.ts'
+import { type VersionChain, chainFault, electorsOf } from '../protocol/members/version-chain.ts'
+import { readChain, signedVersionJson } from '../protocol/members/version-json.ts'
+import type { ValidationData } from './validation-data.ts'
+
+export interface VerifiedVersions {
+  /** Empty for a statically configured network. */
+  readonly chain: VersionChain
+  /** The file, regenerated from the verified data. */
+  readonly text: string
+  /**
+   * False if the newest version lists the reader's signers as members, but too few of them have signed it. That is normal when
+   * members were replaced, because a change is signed by the members before it. But anybody could make such a list, so nothing
+   * may rely on it.
+   */
+  readonly isConfirmed: boolean
+}
+
+/** @throws {RangeError} if the file is malformed */
+export function parseVersions(text: string): VersionChain {
+  const json = parseJson(text)
+  if (json === undefined) throw new RangeError('it is not valid JSON')
+  const chain = readChain(loadSecp256k1().curve, json)
+  if ('fault' in chain) throw new RangeError(chain.fault)
+  return chain
+}
+
+/**
+ * Verifies an archive's file of network versions.
+ *
+ * @throws {RangeError} if it is corrupt, or belongs to another network than the one that the reader trusts
+ */
+export function verifyVersions(text: string, trusted: ValidationData): VerifiedVersions {
+  const chain = parseVersions(text)
+  const confirmed = { chain, text: JSON.stringify(chain.map(signedVersionJson)), isConfirmed: true }
+  const [first] = chain
+  const newest = chain.at(-1)
+  if (first === undefined || newest === undefined) return confirmed
+
+  const brokenLink = chainFault(chain, { kind: 'version', id: newest.id })
+  if (brokenLink !== undefined) throw new RangeError(brokenLink)
+  const { versions, network, signers = [], minimumSigners = 1 } = trusted
+  if (versions !== undefined) {
+    if (versions.at(-1)?.id !== newest.id) throw new RangeError('they do not follow from the pinned version')
+    return confirmed
+  }
+  if (network !== undefined && newest.version.network !== network) {
+    throw new RangeError(`they belong to the network ${newest.version.network}`)
+  }
+
+  const trustedSigners = new Set(signers.map(({ address }) => address))
+  const trustedSignatures = [...newest.signatures.keys()].filter((signer) => trustedSigners.has(signer))
+  if (trusted.signers === undefined || trustedSignatures.length >= minimumSigners) return confirmed
+
+  const trustedMembers = electorsOf(newest.version).filter((member) => trustedSigners.has(member))
+  if (chain.length === 1 || trustedMembers.length < minimumSigners) {
+    throw new RangeError(`${trustedSignatures.length} of your signers have signed the newest version`)
+  }
+  const unapprovedChange = chainFault(chain, { kind: 'version', id: first.id })
+  if (unapprovedChange !== undefined) throw new RangeError(unapprovedChange)
+  return { ...confirmed, isConfirmed: false }
+}
