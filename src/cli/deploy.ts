@@ -1,17 +1,24 @@
 import { type Command, Option } from 'commander'
 import { parseOption } from '../config/config.ts'
+import type { Parse } from '../config/parse.ts'
+import { parseOneAddress } from '../config/parse-keys.ts'
 import { VARIABLES } from '../config/variables.ts'
 import { signedSource } from '../exchanges/exchanges.ts'
 import { quoteForShell } from '../lib/files.ts'
 import { redactUrls } from '../lib/secret-value.ts'
+import { CommandError } from './failure.ts'
 import { parsePair } from './flags.ts'
-import { OptionReader, addOptions, loadPush } from './push-options.ts'
+import { OptionReader, addOptions, loadPush, parseDuration } from './push-options.ts'
 import { createCommandLogger } from './run.ts'
 import { type JsonFlag, printNote } from './terminal.ts'
 
 export const HELP = `
 Deploys a GossipPriceFeed contract with the signers and settings of a network, and prints the push command that keeps it up to
 date. The account in --key-file pays about 1,500,000 gas and becomes the owner of the feed. See docs/contracts.md.
+
+The owner can replace the signers, and can therefore store any price. Use --owner to offer the feed to a multisig. The account
+in --key-file remains the owner until the multisig calls acceptOwnership(). After that, "push --pin" can't update the signers
+by itself.
 
 Examples:
   gossip-price deploy --rpc @rpc-url.txt --node https://prices.example.com \\
@@ -28,6 +35,8 @@ interface Flags extends JsonFlag {
   readonly signers?: string
   readonly pair?: string
   readonly source?: string
+  readonly owner?: string
+  readonly submissionWindow?: string
 }
 
 /** `gossip-price deploy`: creates a feed contract. */
@@ -41,10 +50,18 @@ export function register(command: Command): void {
     )
     .option('--pair <pair>', "the feed's pair, for example ETH-USD (default: the network's only pair)", parsePair)
     .option('--source <exchanges>', 'the price source, if the network is about to change it; same format as GP_SOURCE')
+    .option(
+      '--owner <address>',
+      'offer the feed to this account, such as a multisig, which must call acceptOwnership()',
+    )
+    .option(
+      '--submission-window <time>',
+      'maximum age of a price when it is submitted (default: a round plus the quiet period plus 1m)',
+    )
     .option('--max-fee <ether>', 'maximum fee for the deployment (default: 10 times the maximum for a push)')
     .option(
       '--json',
-      'print a JSON object with the feed address, the chain, the push command and the maximum age to pass to latestPrice',
+      'print a JSON object with the feed address, the chain, the owner, the submission window, the push command and the maximum age to pass to latestPrice',
     )
     .action(runDeploy)
 }
@@ -54,13 +71,15 @@ async function runDeploy(flags: Flags): Promise<void> {
   const { pair, source, signers, json = false } = flags
   const heartbeatMs = options.required('heartbeat')
   const { deployFeed } = await loadPush()
-  const [feed, chainId] = await deployFeed({
+  const { feed, chainId, submissionWindowMs, owner, pendingOwner, transferError } = await deployFeed({
     nodes: options.required('node'),
     pin: options.optional('pin'),
     signers: signers === undefined ? undefined : parseOption('--signers', signers, VARIABLES.signers),
     pair,
     source: source && signedSource(parseOption('--source', source, VARIABLES.source)),
     heartbeatMs,
+    owner: parseFlag('--owner', flags.owner, parseOneAddress),
+    submissionWindowMs: parseFlag('--submission-window', flags.submissionWindow, parseDuration),
     print: printNote,
     maxFee: options.optional('max-fee'),
     ...(await options.payer(createCommandLogger())),
@@ -79,5 +98,23 @@ async function runDeploy(flags: Flags): Promise<void> {
   ${command}
 
 In your contracts, call latestPrice(${maxAgeSeconds}). That maximum age, in seconds, is the heartbeat plus 10 minutes.`
-  process.stdout.write(`${json ? JSON.stringify({ feed, chainId: Number(chainId), command, maxAgeSeconds }) : text}\n`)
+  const result = {
+    feed,
+    chainId: Number(chainId),
+    command,
+    maxAgeSeconds,
+    submissionWindowSeconds: submissionWindowMs / 1_000,
+    owner,
+    pendingOwner: pendingOwner ?? null,
+  }
+  process.stdout.write(`${json ? JSON.stringify(result) : text}\n`)
+  if (transferError !== undefined) throw new CommandError(transferError)
+}
+
+/** An empty value is an error, so that `--owner "$UNSET"` doesn't leave the feed with the paying key. */
+function parseFlag<Value>(flag: string, text: string | undefined, parse: Parse<Value>): Value | undefined {
+  if (text === undefined) return undefined
+  const parsed = parse(text.trim())
+  if ('value' in parsed) return parsed.value
+  throw new CommandError(`${flag}: expected ${parsed.faults.map(({ expected }) => expected).join('; ')}`)
 }

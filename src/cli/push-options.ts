@@ -27,6 +27,9 @@ const parsePin: Parse<VersionId> = (text) =>
 const parseChainId: Parse<bigint> = (text) =>
   /^(?:\d{1,18}|0x[0-9a-f]{1,16})$/i.test(text) ? { value: BigInt(text) } : fault('a number, as 8453 for Base')
 
+const parseRound: Parse<number> = (text) =>
+  /^\d{1,15}$/.test(text) ? { value: Number(text) } : fault('the number of a round, as /readyz reports it')
+
 const parsePath: Parse<string> = (text) => ({ value: expandHome(text, { warn: () => undefined }) })
 const parseDeviation: Parse<bigint> = (text) => parsePercent(text.replace(/\s*%$/, ''))
 const parseRpc: Parse<readonly SecretValue<string>[]> = (text) => {
@@ -59,7 +62,7 @@ function parseUrls(urls: readonly string[]): ReturnType<Parse<readonly string[]>
 const UNITS = { s: 1, m: 60, h: 3_600, d: 86_400 } as const
 
 /** Milliseconds from `90s`, `15m`, `1h30m` or `1d`; a number alone is in seconds. */
-const parseDuration: Parse<number> = (text) => {
+export const parseDuration: Parse<number> = (text) => {
   const seconds = /^\d+$/.test(text) ? `${text}s` : text.toLowerCase().replaceAll(' ', '')
   if (!/^(?:\d+[smhd])+$/.test(seconds)) return fault('a time, as 90s, 15m, 1h or 1h30m')
   const parts = seconds.matchAll(/(\d+)([smhd])/g)
@@ -94,6 +97,7 @@ export const OPTIONS = {
     parseFee,
   ],
   'max-fee-per-day': ['<ether>', 'maximum total fees in 24 hours (default: 25 times --max-fee)', parseFee],
+  acknowledge: ['<round>', 'clear the alerts about unsigned or unverified prices up to this round', parseRound],
 } as const
 
 export type OptionName = keyof typeof OPTIONS

@@ -18,6 +18,9 @@ docs/contracts.md estimates the yearly cost.
 To update several feeds, pass --feeds with a JSON file such as [{"feed": "0x…", "heartbeat": "1h"}, …]. Its fields have the same
 names as the options above, and the options are the defaults for every feed.
 
+Every price that the feed accepts is compared with the network's signed prices. If the network did not sign it, push logs an
+error, replaces the price, and fails its health check until you restart it with --acknowledge.
+
 The address in --listen serves a health check at /readyz and metrics at /metrics.
 
 Examples:
@@ -69,6 +72,7 @@ async function readFeed(options: OptionReader, logger: Logger): Promise<PushOpti
     delayMs: options.required('delay'),
     maxFee: options.optional('max-fee'),
     maxFeePerDay: options.optional('max-fee-per-day'),
+    acknowledgedRound: options.optional('acknowledge'),
     ...(await options.payer(logger)),
   }
 }

@@ -142,6 +142,11 @@ export class Chain {
   }
 }
 
+/** Formats a block number as RPC endpoints expect it. */
+export function formatBlockTag(number: number): Hex {
+  return `0x${number.toString(16)}`
+}
+
 function numberOf({ block }: Server): number {
   return block?.number ?? -1
 }

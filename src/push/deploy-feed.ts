@@ -1,32 +1,49 @@
 import { ChainClient, ChainError } from '../chain/chain-client.ts'
 import { latestPrice } from '../client/index.ts'
 import { systemClock as clock } from '../lib/clock.ts'
-import { HOUR_MS } from '../lib/moment.ts'
+import { messageOf } from '../lib/error-code.ts'
 import { printable } from '../lib/text.ts'
-import { checksumAddress, parseAddress } from '../protocol/address.ts'
+import { type Address, checksumAddress, parseAddress } from '../protocol/address.ts'
 import type { Hex } from '../protocol/hex.ts'
 import { constantsOf } from '../protocol/members/network-version.ts'
 import { type Price, formatPrice } from '../protocol/price.ts'
 import type { SignerSet } from '../protocol/signer-set.ts'
-import { roundAt } from '../protocol/statement.ts'
+import { isCount, roundAt } from '../protocol/statement.ts'
 import { Account, PENDING_PAUSE_MS, type Payer } from './account.ts'
 import { Chain } from './chain.ts'
-import { deploymentData } from './feed-contract.ts'
+import { deploymentData, encodeTransferOwnership } from './feed-contract.ts'
 import { type FeedOptions, checkOptions } from './feed-state.ts'
 import { explain } from './feed-status.ts'
 import { type NetworkRules, PinnedNetwork, ask, feedSignersOf, versionsOf } from './network-members.ts'
+import { getDefaultWindowMs, getToleratedAgeMs, getWindowFloorMs } from './submission-window.ts'
 
 interface DeployOptions extends Payer, Pick<FeedOptions, 'nodes' | 'pin' | 'heartbeatMs' | 'maxFee'> {
-  /** Of a network without versions. */
+  /** The signers of a statically configured network. */
   readonly signers: SignerSet | undefined
-  /** Undefined for that of the network. */
+  /** The pair and the source default to those of the network. */
   readonly pair: string | undefined
   readonly source: string | undefined
+  /** The account to offer the feed to. If undefined, the paying account keeps it. */
+  readonly owner: Address | undefined
+  /** Defaults to the shortest window with which `push` is reliable. */
+  readonly submissionWindowMs: number | undefined
   /** Shows a line to the user. */
   readonly print: (line: string) => void
 }
 
-/** What nodes say at `/v1/network`, as far as it matters here. */
+/** Addresses are checksummed. */
+export interface Deployment {
+  readonly feed: string
+  readonly chainId: bigint
+  readonly submissionWindowMs: number
+  readonly owner: string
+  /** The account that can now call `acceptOwnership`. */
+  readonly pendingOwner: string | undefined
+  /** Why the feed could not be offered to the new owner. It is returned and not thrown, because the feed exists anyway. */
+  readonly transferError: string | undefined
+}
+
+/** The fields of `/v1/network` that matter here. */
 interface NetworkJson {
   readonly network: string
   readonly constants?: Omit<NetworkRules, 'network' | 'signers'> | null
@@ -34,12 +51,19 @@ interface NetworkJson {
   readonly version?: { readonly id: string } | null
 }
 
-/** How long a deployment may be in no block, milliseconds. */
+/** How long to wait for a transaction to be included in a block. */
 const PATIENCE_MS = 600_000
+/** The constructor takes the window as a uint32 of seconds. */
+const LONGEST_WINDOW_MS = (2 ** 32 - 1) * 1_000
+/** What `transferOwnership` needs at least. A lagging server that doesn't know the new feed yet would estimate too little. */
+const TRANSFER_GAS = 50_000n
 
-/** Deploys a feed that the key owns, if the nodes have a price that it would take. @returns its address and chain */
-export async function deployFeed(options: DeployOptions): Promise<readonly [string, bigint]> {
+/** Deploys a feed, provided that the nodes have a price that it would accept. */
+export async function deployFeed(options: DeployOptions): Promise<Deployment> {
   const { nodes, heartbeatMs, key, rpc, print } = options
+  if (options.owner !== undefined && BigInt(options.owner) === 0n) {
+    throw new Error('--owner is the zero address, which can never accept the feed. Pass the address of your multisig')
+  }
   const present = await readNetwork(options)
   const { network, pairs, intervalMs } = present
   const { pair = pairs.length === 1 ? pairs[0] : undefined, source = present.source } = options
@@ -50,66 +74,175 @@ export async function deployFeed(options: DeployOptions): Promise<readonly [stri
   print(`A feed for ${pair} of ${network}, from ${source}. A price needs the signatures of ${minimum} of these:`)
   for (const signer of signers) print(`  ${checksumAddress(signer)}`)
   if (warning !== undefined) print(`Warning: ${warning}.`)
-  // The newest price can be a round old, and more when one is missing.
-  const rules = { network, intervalMs, maxAgeMs: Math.max(HOUR_MS, 2 * intervalMs), signers, minimum }
-  const price = await latestPrice(pair, { nodes, ...rules }).catch((cause: Error) => {
+  const submissionWindowMs = chooseWindowMs(present, options)
+
+  const rules = { network, intervalMs, maxAgeMs: submissionWindowMs, signers, minimum }
+  // A missed round is no reason to refuse the deployment.
+  const toleratedAgeMs = Math.max(submissionWindowMs, getToleratedAgeMs(intervalMs))
+  const price = await latestPrice(pair, { nodes, ...rules, maxAgeMs: toleratedAgeMs }).catch((cause: Error) => {
     throw new Error(`nothing was deployed, since the feed would get no price: ${cause.message}`, { cause })
   })
   if (price.source !== source) print(`Warning: the feed gets no price while the network has them from ${price.source}.`)
+
   const clients = rpc.map((url) => new ChainClient(url, clock))
   const chain = new Chain(clock, clients, options.chainId)
-  return [await create(chain, deploymentData({ ...rules, pair, source }), options), chain.id]
+  await chain.newestBlock()
+  const sender = { chain, account: new Account({ clock, chain }, key), options }
+  const feed = await createContract(sender, deploymentData({ ...rules, pair, source }))
+  const owner = checksumAddress(key.address)
+  const transfer = await settleOwnership(sender, feed)
+  return { feed: checksumAddress(feed), chainId: chain.id, submissionWindowMs, owner, ...transfer }
 }
 
-/** The present settings of a network, with the source that it keeps. The signers are never those that a node merely names. */
+/**
+ * The current settings of a network, with the source that it will keep and the longest quiet period that it plans. The signers
+ * come from the user or from signed versions, never from what a node merely reports.
+ */
 async function readNetwork({ nodes, pin, signers }: DeployOptions): Promise<NetworkRules> {
   if (pin !== undefined) {
     const pinned = new PinnedNetwork({ clock, versionsOf }, pin)
     const fault = await pinned.read(nodes)
-    const { present, versions } = pinned
+    const { present, versions, longestQuietPeriodMs } = pinned
     if (present === undefined) throw new Error(fault ?? 'the first round of the network has not begun: try again then')
-    return { ...constantsOf(present.version), source: (versions.at(-1) ?? present).version.source }
+    const { source } = (versions.at(-1) ?? present).version
+    return { ...constantsOf(present.version), source, quietPeriodMs: longestQuietPeriodMs }
   }
-  const answer = await Promise.any(ask(nodes, '/v1/network')).catch(() => undefined)
-  const { network, constants, version, signers: named } = (answer ?? {}) as NetworkJson
-  if (!constants || !named) throw new Error('no --node responds with the signers of a network: check the URLs')
+  const response = await Promise.any(ask(nodes, '/v1/network')).catch(() => undefined)
+  const { network, constants, version, signers: reported } = (response ?? {}) as NetworkJson
+  if (!constants || !reported || !isCount(constants.quietPeriodMs)) {
+    throw new Error('no --node responds with the signers of a network: check the URLs')
+  }
   if (signers !== undefined && !version) return { ...constants, network, signers }
-  const trust = version ? `--pin ${version.id}` : `--signers ${named.join(',')}`
+  const trust = version ? `--pin ${version.id}` : `--signers ${reported.join(',')}`
   throw new Error(`say whom the feed trusts. If a member of the network confirms it, use: ${printable(trust)}`)
 }
 
-/** Sends the transaction, with higher fees if necessary, and waits until it is in a block. @returns the new address */
-async function create(chain: Chain, data: Hex, { key, maxFee: given, print }: DeployOptions): Promise<string> {
-  const account = new Account({ clock, chain }, key)
-  await chain.newestBlock()
-  const maxFee = given ?? 10n * chain.traits.maxFee
-  const estimateGas = (): Promise<bigint> => chain.number('eth_estimateGas', { from: key.address, data }, 'latest')
-  const push = { to: '0x' as const, data, order: 0, estimateGas, maxFee, maxFeePerDay: 2n * maxFee, reserved: 0n }
-  const fee = (): string => formatPrice((account.lastFee ?? 0n) as Price)
-  const advice = `look at the transactions of ${key.address} before you try again`
+/** Validates the user's submission window or chooses one, and prints what it means. */
+function chooseWindowMs(network: NetworkRules, { submissionWindowMs, print }: DeployOptions): number {
+  const floorMs = getWindowFloorMs(network)
+  const defaultMs = getDefaultWindowMs(network)
+  const windowMs = submissionWindowMs ?? defaultMs
+  const seconds = windowMs / 1_000
+  if (windowMs <= floorMs) {
+    throw new Error(
+      `--submission-window is ${seconds} s, but it must be longer than a round plus the quiet period, ` +
+        `${floorMs / 1_000} s. Omit it to get ${defaultMs / 1_000} s`,
+    )
+  }
+  if (windowMs > LONGEST_WINDOW_MS) throw new Error(`--submission-window is ${seconds} s, more than a feed can store`)
+  const rounds = Math.ceil(windowMs / network.intervalMs)
+  print(
+    `The feed accepts prices that are up to ${seconds} s old, so a submitter can choose among up to ${rounds} rounds.`,
+  )
+  if (windowMs < defaultMs) {
+    print(`Warning: with a window below ${defaultMs / 1_000} s, updates can be late, or revert and still cost gas.`)
+  }
+  return windowMs
+}
+
+interface Sender {
+  readonly chain: Chain
+  readonly account: Account
+  readonly options: DeployOptions
+}
+
+/** @returns the address of the new contract */
+async function createContract(sender: Sender, data: Hex): Promise<Address> {
+  const { account, options } = sender
+  const receipt = await sendAndWait(sender, { name: 'the deployment', to: '0x', data, leastGas: 0n })
+  const feed = parseAddress(String(receipt['contractAddress']))
+  if (feed === undefined) throw new Error(`the deployment's receipt has no contract address: ${getAdvice(account)}`)
+  options.print(
+    `${checksumAddress(account.address)} deployed ${checksumAddress(feed)}, and paid ${formatFee(account)}.`,
+  )
+  return feed
+}
+
+/** Offers the feed to `--owner`, or warns that the paying key keeps it. */
+async function settleOwnership(
+  sender: Sender,
+  feed: Address,
+): Promise<Pick<Deployment, 'pendingOwner' | 'transferError'>> {
+  const { owner, key, print } = sender.options
+  const payer = checksumAddress(key.address)
+  if (owner === undefined || owner === key.address) {
+    print(
+      `Warning: ${payer} owns the feed, so anyone who steals this key can replace the signers and store any price. If the ` +
+        'feed protects real value, give it to a multisig: deploy with --owner ADDRESS, or see "Ownership" in docs/contracts.md.',
+    )
+    return { pendingOwner: undefined, transferError: undefined }
+  }
+
+  const pendingOwner = checksumAddress(owner)
+  const data = encodeTransferOwnership(owner)
+  try {
+    await sendAndWait(sender, { name: 'the call to transferOwnership', to: feed, data, leastGas: TRANSFER_GAS })
+  } catch (error) {
+    const transferError =
+      `the feed was deployed, but it was not offered to ${pendingOwner}: ${messageOf(error)}. Don't deploy again. ` +
+      `${payer} still owns the feed, and has to call transferOwnership; see "Ownership" in docs/contracts.md`
+    return { pendingOwner: undefined, transferError }
+  }
+  print(
+    `The feed has been offered to ${pendingOwner}, which must now call acceptOwnership() on it (calldata 0x79ba5097). ` +
+      `Until then, ${payer} remains the owner, and anyone who steals its key can store any price. After that, ` +
+      `"push --pin" can't update the signers by itself; it reports the transaction that the new owner has to send.`,
+  )
+  return { pendingOwner, transferError: undefined }
+}
+
+interface Call {
+  /** What messages call the transaction. */
+  readonly name: string
+  /** `0x` creates a contract. */
+  readonly to: Hex
+  readonly data: Hex
+  readonly leastGas: bigint
+}
+
+/**
+ * Sends a transaction, raises its fees if necessary, and waits until it is in a block.
+ *
+ * @returns its receipt
+ */
+async function sendAndWait(
+  { chain, account, options }: Sender,
+  { name, to, data, leastGas }: Call,
+): Promise<Readonly<Record<string, unknown>>> {
+  const maxFee = options.maxFee ?? 10n * chain.traits.maxFee
+  const estimateGas = async (): Promise<bigint> => {
+    const call = { from: account.address, data, ...(to !== '0x' && { to }) }
+    const estimate = await chain.number('eth_estimateGas', call, 'latest')
+    return estimate > leastGas ? estimate : leastGas
+  }
+  const push = { to, data, order: 0, estimateGas, maxFee, maxFeePerDay: 2n * maxFee, reserved: 0n }
   const endMs = clock.now().monoMs + PATIENCE_MS
   for (let printed = ''; clock.now().monoMs < endMs; await clock.sleep(PENDING_PAUSE_MS)) {
-    let text: string
+    let status: string
     try {
       const state = await account.stateIn(await chain.newestBlock())
       const { outcome, receipt } = (await account.settle(state)) ?? {}
-      const feed = outcome === 'taken' ? parseAddress(String(receipt?.['contractAddress'])) : undefined
-      if (feed !== undefined) {
-        print(`${checksumAddress(key.address)} owns it, and has paid ${fee()}.`)
-        return checksumAddress(feed)
-      }
-      if (outcome !== undefined) throw new Error(`the deployment was ${outcome}: ${advice}`)
+      if (outcome === 'taken' && receipt !== undefined) return receipt
+      if (outcome !== undefined) throw new Error(`${name} was ${outcome}: ${getAdvice(account)}`)
       const result = await account.send(push, state)
-      text = explain(result, { name: `the deployment on chain ${chain.id}` }, { account })
-      if (result !== 'pending' && !account.isPending) throw new Error(`${text}: it can cost ${fee()}`)
+      status = explain(result, { name: `${name} on chain ${chain.id}` }, { account })
+      if (result !== 'pending' && !account.isPending) throw new Error(`${status}: it can cost ${formatFee(account)}`)
       if (result === 'pending' && account.isPending) continue
     } catch (error) {
       if (!(error instanceof ChainError && account.isPending)) throw error
       chain.changeServer()
-      text = error.message
+      status = error.message
     }
-    if (text !== printed) print(`Waiting: ${text}.`)
-    printed = text
+    if (status !== printed) options.print(`Waiting: ${status}.`)
+    printed = status
   }
-  throw new Error(`the deployment is still in no block: ${advice}`)
+  throw new Error(`${name} is still in no block: ${getAdvice(account)}`)
+}
+
+function formatFee({ lastFee = 0n }: Account): string {
+  return formatPrice(lastFee as Price)
+}
+
+function getAdvice({ address }: Account): string {
+  return `look at the transactions of ${address} before you try again`
 }

@@ -6,7 +6,8 @@ import { hashText } from '../protocol/eip712.ts'
 import { type Hex, fromHex, toHex } from '../protocol/hex.ts'
 import type { Price } from '../protocol/price.ts'
 import type { Round } from '../protocol/statement.ts'
-import type { Chain } from './chain.ts'
+import { type Chain, formatBlockTag } from './chain.ts'
+import { EVENT_TOPICS, type FeedEvents, parseEvents } from './feed-events.ts'
 
 /** Feeds of earlier versions have the same functions. */
 const ABI = compiled.abi as unknown as ReturnType<typeof parseAbi>
@@ -24,7 +25,7 @@ export interface FeedConstants {
   readonly source: string
   /** The length of a round, milliseconds. */
   readonly intervalMs: number
-  /** How old a price can be when it is submitted, milliseconds. */
+  /** The submission window: how old a price can be when it is submitted. */
   readonly maxAgeMs: number
 }
 
@@ -89,6 +90,14 @@ export class FeedContract {
     }
   }
 
+  /** Reads the events of a range of blocks. Both ends are inclusive. */
+  async readEvents(firstBlock: number, lastBlock: number): Promise<FeedEvents> {
+    const range = { fromBlock: formatBlockTag(firstBlock), toBlock: formatBlockTag(lastBlock) }
+    return parseEvents(
+      await this.#chain.call('eth_getLogs', { address: this.address, topics: [EVENT_TOPICS], ...range }),
+    )
+  }
+
   /** Simulates a call: the one that {@link priceCalldata} encodes, or {@link signersCalldata}. @returns its gas */
   async gasOf(from: Address, data: Hex): Promise<bigint> {
     const estimate = (input: Hex): Promise<bigint> =>
@@ -130,6 +139,11 @@ export class FeedContract {
 export function signersCalldata({ signers, minimum }: FeedSigners): Hex {
   const method = FUNCTIONS['setSigners'] as Method
   return toHex(method.encodeInput({ newSigners: signers, newMinimum: BigInt(minimum) }))
+}
+
+/** The call with which the owner offers the feed to another account. */
+export function encodeTransferOwnership(newOwner: Address): Hex {
+  return toHex((FUNCTIONS['transferOwnership'] as Method).encodeInput(newOwner))
 }
 
 /** The data of the transaction that creates a feed. */

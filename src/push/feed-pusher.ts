@@ -9,11 +9,13 @@ import type { Price } from '../protocol/price.ts'
 import { priceCalldata } from '../protocol/proofs/price-calldata.ts'
 import { type Round, roundAt } from '../protocol/statement.ts'
 import type { Account, AccountState, Push } from './account.ts'
+import { FeedAudit } from './feed-audit.ts'
 import { type FeedConstants, type FeedPrice, type FeedSigners, revertOf, signersCalldata } from './feed-contract.ts'
 import { type FeedComponents, type FeedOptions, FeedState } from './feed-state.ts'
 import { FeedStatus, LATE_MS } from './feed-status.ts'
+import { getSendableAgeMs } from './submission-window.ts'
 
-type DueReason = 'first price' | 'heartbeat' | 'deviation'
+type DueReason = 'first price' | 'heartbeat' | 'deviation' | 'replacing an unsigned price'
 
 /** A transaction that a feed needs. */
 export interface FeedPush extends Push {
@@ -49,6 +51,7 @@ export class FeedPusher {
   readonly #components: FeedComponents
   readonly account: Account<FeedPush>
   readonly state: FeedState
+  readonly audit: FeedAudit
   readonly status: FeedStatus
   /** Why the feed needs the newest price, since when, and the round that it had then. */
   due: { readonly reason: DueReason; readonly since: Instant; readonly after: Round | undefined } | undefined
@@ -57,7 +60,8 @@ export class FeedPusher {
     this.#components = components
     this.account = components.account
     this.state = new FeedState(components, options)
-    this.status = new FeedStatus(components, this.state)
+    this.audit = new FeedAudit(components, this.state)
+    this.status = new FeedStatus(components, this.state, this.audit)
     this.account.pushesPerDay += DAY_MS / options.heartbeatMs
   }
 
@@ -107,6 +111,8 @@ export class FeedPusher {
   /** Why the feed needs the newest price while it has this one. */
   #whyDue(stored: FeedPrice | undefined): DueReason | undefined {
     const { price, network, blockMs, options } = this.state
+    const isReplaceable = stored !== undefined && price !== undefined && price.round > stored.round
+    if (isReplaceable && this.audit.isUnsigned(stored)) return 'replacing an unsigned price'
     // The next signers have not signed this price, so it has to last until there is one of theirs.
     const changeMs = network?.untilChangeMs ?? Infinity
     const leadMs = changeMs <= LEAD_MS ? changeMs + FIRST_PRICE_MS : LEAD_MS
@@ -145,11 +151,12 @@ export class FeedPusher {
     }
   }
 
-  #pricePush({ intervalMs, maxAgeMs }: FeedConstants, { minimum }: FeedSigners): FeedPush | undefined {
+  #pricePush({ maxAgeMs }: FeedConstants, { minimum }: FeedSigners): FeedPush | undefined {
     const { price, options } = this.state
     const { due } = this
     if (price === undefined || due === undefined || this.#now.monoMs < due.since.monoMs + options.delayMs)
       return undefined
+    if (this.#isExpiring(price)) return undefined
     const { round } = price
     return {
       ...this.#callOf(calldataOf(price, minimum)),
@@ -162,10 +169,21 @@ export class FeedPusher {
       order: round,
       sinceMs: due.since.monoMs,
       isUseful: () => {
-        const isTaken = round > (this.state.stored?.round ?? -1) && round * intervalMs + maxAgeMs > this.#now.wallMs
+        const isTaken = round > (this.state.stored?.round ?? -1) && price.time.getTime() + maxAgeMs > this.#now.wallMs
         return isTaken && this.#whyDue(asStored(price)) === undefined
       },
     }
+  }
+
+  /** Whether the network's newest price is too old to send, so that the feed has to wait for the next round. */
+  get isWaitingForRound(): boolean {
+    return this.state.price !== undefined && this.#isExpiring(this.state.price)
+  }
+
+  #isExpiring({ time }: VerifiedPrice): boolean {
+    const { constants, blockMs } = this.state
+    const ageMs = Math.max(this.#now.wallMs, blockMs) - time.getTime()
+    return ageMs > getSendableAgeMs(constants?.maxAgeMs ?? Infinity)
   }
 
   #callOf(data: Hex): Omit<Push, 'order'> & Pick<FeedPush, 'pusher'> {

@@ -7,9 +7,16 @@ import type { Address } from '../protocol/address.ts'
 import type { VersionId } from '../protocol/members/network-version.ts'
 import type { Account } from './account.ts'
 import type { Block, Chain } from './chain.ts'
-import { type FeedConstants, FeedContract, type FeedPrice, type OwnedSigners } from './feed-contract.ts'
+import {
+  type FeedConstants,
+  FeedContract,
+  type FeedPrice,
+  type FeedSigners,
+  type OwnedSigners,
+} from './feed-contract.ts'
 import type { FeedPush } from './feed-pusher.ts'
-import { PinnedNetwork, areSame, signersOfPrice, type versionsOf } from './network-members.ts'
+import { PinnedNetwork, areSame, type requestNode, signersOfPrice, type versionsOf } from './network-members.ts'
+import { getToleratedAgeMs } from './submission-window.ts'
 
 export interface FeedOptions {
   readonly feed: Address
@@ -26,6 +33,8 @@ export interface FeedOptions {
   /** The largest fee of a transaction, and of all in 24 hours, wei; undefined for what fits the chain. */
   readonly maxFee: bigint | undefined
   readonly maxFeePerDay: bigint | undefined
+  /** The operator knows about the unsigned and unverified prices up to this round, so they are no longer reported. */
+  readonly acknowledgedRound: number | undefined
 }
 
 export interface FeedComponents {
@@ -35,6 +44,7 @@ export interface FeedComponents {
   readonly account: Account<FeedPush>
   readonly latestPrice: typeof latestPrice
   readonly versionsOf: typeof versionsOf
+  readonly requestNode: typeof requestNode
 }
 
 /** The configuration cannot work, whatever the chain and the nodes do. */
@@ -63,6 +73,10 @@ export class FeedState {
   signers: OwnedSigners | undefined
   /** When they were read, on the monotonic clock; undefined if they have to be read now. */
   #signersReadMs: number | undefined
+  /** The signer list with which a price from the nodes was last verified. */
+  workingSigners: FeedSigners | undefined
+  /** The signers that the last observed change of the feed's list removed. */
+  #removedSigners: readonly Address[] = []
   stored: FeedPrice | undefined
   /** When the block was made in which the feed was read, milliseconds since the Unix epoch. */
   blockMs = 0
@@ -104,6 +118,17 @@ export class FeedState {
     return isOwner && this.missedSigners !== undefined && this.missedSigners.fault === undefined
   }
 
+  /**
+   * The members that the owner has removed from the feed by hand, and that following the network adds back. After a restart,
+   * the only sign of that is a list that the network has never had.
+   */
+  get signersToRestore(): readonly Address[] {
+    const { signers: feed, missedSigners, network } = this
+    if (feed === undefined || missedSigners === undefined) return []
+    const missing = missedSigners.signers.filter((signer) => !feed.signers.includes(signer))
+    return network?.hasHad(feed) === true ? missing.filter((signer) => this.#removedSigners.includes(signer)) : missing
+  }
+
   get needsReading(): boolean {
     return this.#signersReadMs === undefined || this.needsSigners
   }
@@ -131,6 +156,7 @@ export class FeedState {
     const { signers, minimum } = this.signers
     try {
       const price = await this.#components.latestPrice(pair, { nodes, signers, minimum, ...rules })
+      this.workingSigners = { signers, minimum }
       if (price.source !== source) {
         this.noteFault('nodes', `the network has prices from ${price.source}, and this feed takes only ${source}`)
         return
@@ -142,6 +168,12 @@ export class FeedState {
       this.noteFault('nodes')
     } catch (error) {
       if (!(error instanceof PriceError)) throw error
+      // A single missed round exceeds a short submission window, but the feed only needs a price by its next heartbeat.
+      const ageMs = this.#components.clock.now().wallMs - (this.price?.time.getTime() ?? -Infinity)
+      if (error.code === 'too-old' && ageMs < getToleratedAgeMs(rules.intervalMs)) {
+        this.noteFault('nodes')
+        return
+      }
       const isUnverified = ['too-few-signers', 'invalid'].includes(error.code)
       if (isUnverified) this.#signersReadMs = undefined
       this.noteFault('nodes', `${error.message}${isUnverified && this.network === undefined ? SIGNERS_ADVICE : ''}`)
@@ -186,8 +218,12 @@ export class FeedState {
     if (known !== undefined && isRecent && this.unlisted.length === 0 && this.missedSigners === undefined) return known
     this.signers = await this.contract.signers(block)
     this.#signersReadMs = nowMs
-    // It has the signatures that the earlier ones needed.
-    if (known !== undefined && !areSame(known, this.signers)) this.price = undefined
+    if (known !== undefined && !areSame(known, this.signers)) {
+      const { signers } = this.signers
+      this.#removedSigners = known.signers.filter((signer) => !signers.includes(signer))
+      // The price carries only the signatures that the previous list needed.
+      this.price = undefined
+    }
     if (!this.needsSigners) this.noteFault('signers')
     return this.signers
   }

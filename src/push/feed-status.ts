@@ -2,6 +2,7 @@ import type { Instant } from '../lib/clock.ts'
 import { utcText } from '../lib/text.ts'
 import { type Price, formatPrice } from '../protocol/price.ts'
 import type { Account, SendResult, Settled } from './account.ts'
+import type { FeedAudit } from './feed-audit.ts'
 import { signersCalldata } from './feed-contract.ts'
 import type { FeedPush, FeedPusher } from './feed-pusher.ts'
 import type { FeedComponents, FeedState } from './feed-state.ts'
@@ -18,6 +19,7 @@ const OBSTACLES = new Set<Attempt | undefined>(['fee-limit', 'day-limit', 'no-ba
 export class FeedStatus {
   readonly #components: FeedComponents
   readonly #state: FeedState
+  readonly #audit: FeedAudit
   /** What happened with the transaction that is due. */
   #attempt: { readonly result: Attempt; readonly text: string } | undefined
   /** Transactions by what happened with them. */
@@ -27,13 +29,19 @@ export class FeedStatus {
   #hasStarted = false
   #hasWarned = false
   /** Why the feed may not be up to date. */
-  problems: readonly string[] = ['the feed has not been read yet']
+  #updateProblems: readonly string[] = ['the feed has not been read yet']
   /** What can become a problem. */
   warnings: readonly string[] = []
 
-  constructor(components: FeedComponents, state: FeedState) {
+  constructor(components: FeedComponents, state: FeedState, audit: FeedAudit) {
     this.#components = components
     this.#state = state
+    this.#audit = audit
+  }
+
+  /** Why the feed can't be relied on. Verdicts of the audit appear immediately, and the audit logs them itself. */
+  get problems(): readonly string[] {
+    return [...this.#audit.problems, ...this.#updateProblems]
   }
 
   /** The warnings, and what happens with a transaction while there is no problem. */
@@ -66,10 +74,21 @@ export class FeedStatus {
     if (result === 'refused' && text !== this.#attempt?.text) logger.warn(text, { round })
     if (result === 'sent' || result === 'replaced' || result === 'refused') this.transactions[result]++
     this.#attempt = { result, text }
+    if (reason === 'other signers' && (result === 'sent' || result === 'replaced')) this.#warnOfRestoredSigners()
     // The cause stays known while prices of the remaining signers are sent.
     if (reason === 'other signers' && result !== 'signed') {
       this.#state.noteFault('signers', `the feed still lacks ${name}: ${text}`)
     }
+  }
+
+  #warnOfRestoredSigners(): void {
+    const { signersToRestore } = this.#state
+    if (signersToRestore.length === 0) return
+    this.#components.logger.warn(
+      `restoring signers that were removed from the feed by hand but are still members of the network: ` +
+        `${signersToRestore.join(', ')}. To keep them out, stop push --pin and call setSigners again, and don't use --pin ` +
+        'until the network has removed them too',
+    )
   }
 
   /** Notes what became of a transaction. */
@@ -89,17 +108,24 @@ export class FeedStatus {
   }
 
   /** Updates {@link problems} and {@link warnings}, and logs new ones. */
-  update({ due, dailyFeeRatio }: Pick<FeedPusher, 'due' | 'dailyFeeRatio'>): void {
+  update({
+    due,
+    dailyFeeRatio,
+    isWaitingForRound,
+  }: Pick<FeedPusher, 'due' | 'dailyFeeRatio' | 'isWaitingForRound'>): void {
     const { logger } = this.#components
     const { endedBy, price } = this.#state
     this.#hasStarted ||= price !== undefined
-    const problems = endedBy === undefined ? this.#problemsOf(due?.since) : [endedBy.message]
-    const warnings = this.#warningsOf(dailyFeeRatio)
+    // While there is no price to send, only the age of the stored price can be a problem.
+    const dueSince = isWaitingForRound ? undefined : due?.since
+    const problems = endedBy === undefined ? this.#problemsOf(dueSince) : [endedBy.message]
+    const warnings = [...this.#warningsOf(dailyFeeRatio), ...this.#audit.warnings]
     const known = new Set([...this.problems, ...this.warnings])
     for (const sentence of [...problems, ...warnings]) if (!known.has(sentence)) logger.warn(sentence)
-    if (problems.length === 0 && this.#hasWarned) logger.info('there are no problems any more')
+    if (problems.length === 0 && this.#hasWarned && this.#audit.problems.length === 0)
+      logger.info('there are no problems any more')
     this.#hasWarned = problems.some((sentence) => this.#hasWarned || !known.has(sentence))
-    this.problems = problems
+    this.#updateProblems = problems
     this.warnings = warnings
   }
 
@@ -111,7 +137,7 @@ export class FeedStatus {
     const problems = lasting.map(({ text }) => text).concat(this.#components.chain.fault ?? [])
     if (dueSince === undefined) {
       if (problems.length > 0) return problems
-      if (!this.#hasStarted) return this.problems
+      if (!this.#hasStarted) return this.#updateProblems
       if (ageMs > options.heartbeatMs + LATE_MS) problems.push('the network has no newer price')
     } else if (this.#attempt !== undefined && OBSTACLES.has(this.#attempt.result)) {
       problems.push(this.#attempt.text)

@@ -83,6 +83,14 @@ const METRICS: Readonly<Record<string, readonly [help: string, read: Reading]>> 
     "How long the feed's signer list has differed from the members of the network given by --pin, or 0 if they match",
     ({ state: { outdatedMs } }) => outdatedMs && outdatedMs / 1_000,
   ],
+  gp_push_unsigned_prices: [
+    'Prices that the feed accepted although the network did not sign them, until they are replaced and acknowledged with --acknowledge',
+    ({ audit }) => audit.unsigned.length,
+  ],
+  gp_push_unverified_prices: [
+    'Prices that the feed accepted and that no node could prove or refute within a round plus five minutes',
+    ({ audit }) => audit.unverified.length,
+  ],
   gp_push_total: ['Prices from this process that the feed has accepted', ({ status }) => status.prices],
   gp_push_transactions_total: [
     "Transactions, by event: sent, replaced with a higher fee, refused by the RPC endpoint, accepted by the feed, reverted (paid for but without effect), or displaced by another program's transaction",

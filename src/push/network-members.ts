@@ -3,7 +3,7 @@ import type { Address } from '../protocol/address.ts'
 import type { Hex } from '../protocol/hex.ts'
 import { type NetworkVersion, type VersionId, constantsOf } from '../protocol/members/network-version.ts'
 import { pinnedChain } from '../protocol/members/pinned-chain.ts'
-import type { VersionChain } from '../protocol/members/version-chain.ts'
+import { type VersionChain, rulesByRound } from '../protocol/members/version-chain.ts'
 import { readSignature } from '../protocol/members/version-json.ts'
 import type { NetworkConstants } from '../protocol/network.ts'
 import { recoverAddress } from '../protocol/recover-address.ts'
@@ -11,19 +11,42 @@ import { rememberSigners } from '../protocol/remember-signers.ts'
 import type { Round } from '../protocol/statement.ts'
 import type { FeedConstants, FeedSigners } from './feed-contract.ts'
 import type { FeedComponents } from './feed-state.ts'
+import { getWindowFloorMs } from './submission-window.ts'
 
 const TIMEOUT_MS = 10_000
-const CURVE = rememberSigners({ recover: recoverAddress })
+export const CURVE = rememberSigners({ recover: recoverAddress })
+
+/** A node could not be reached, or its response was an error or malformed. */
+export class NodeRequestError extends Error {
+  override readonly name = 'NodeRequestError'
+  /** The HTTP status, if the node responded with an error. */
+  readonly status: number | undefined
+
+  constructor(message: string, { status, ...options }: ErrorOptions & { readonly status?: number } = {}) {
+    super(message, options)
+    this.status = status
+  }
+}
+
+/**
+ * Requests a JSON resource from a node.
+ *
+ * @throws {NodeRequestError}
+ */
+export async function requestNode(node: string, path: string): Promise<unknown> {
+  const { origin, pathname } = new URL(node)
+  const url = `${origin}${pathname.replace(/\/*$/, '')}${path}`
+  const fail = (cause: unknown): never => {
+    throw new NodeRequestError(`the request to ${origin} failed`, { cause })
+  }
+  const response = await fetch(url, { signal: AbortSignal.timeout(TIMEOUT_MS) }).catch(fail)
+  if (!response.ok) throw new NodeRequestError(`status ${response.status}`, { status: response.status })
+  return response.json().catch(fail)
+}
 
 /** Asks all nodes at once. */
 export function ask(nodes: readonly string[], path: string): readonly Promise<unknown>[] {
-  return nodes.map(async (node) => {
-    const { origin, pathname } = new URL(node)
-    const url = `${origin}${pathname.replace(/\/*$/, '')}${path}`
-    const response = await fetch(url, { signal: AbortSignal.timeout(TIMEOUT_MS) })
-    if (!response.ok) throw new Error(`status ${response.status}`)
-    return response.json()
-  })
+  return nodes.map((node) => requestNode(node, path))
 }
 
 /** Who has signed a price, as far as the first node that responds knows. */
@@ -44,7 +67,7 @@ export async function versionsOf(nodes: readonly string[]): Promise<readonly (re
   return answers.map((answer) => (answer.status === 'fulfilled' && Array.isArray(answer.value) ? answer.value : []))
 }
 
-export type NetworkRules = Omit<NetworkConstants, 'quietPeriodMs' | 'maxDeviation'>
+export type NetworkRules = Omit<NetworkConstants, 'maxDeviation'>
 
 /** What a feed needs to take the prices of a network. */
 interface NetworkSigners extends FeedSigners {
@@ -115,6 +138,23 @@ export class PinnedNetwork {
     return this.versions.findLast(({ sinceMs }) => sinceMs <= this.#components.clock.now().wallMs)
   }
 
+  /** Returns the rules for the prices of a round. It is undefined until the versions have been read. */
+  get rules(): ReturnType<typeof rulesByRound> | undefined {
+    return this.#chain.length === 0 ? undefined : rulesByRound(this.#chain)
+  }
+
+  /** The longest quiet period among the current version and those that are planned. */
+  get longestQuietPeriodMs(): number {
+    const sinceMs = this.present?.sinceMs ?? -Infinity
+    const remaining = this.versions.filter((entry) => entry.sinceMs >= sinceMs)
+    return Math.max(0, ...remaining.map(({ version }) => constantsOf(version).quietPeriodMs))
+  }
+
+  /** Whether the network has had exactly these signers and this minimum at some time. */
+  hasHad(feed: FeedSigners): boolean {
+    return this.versions.some((entry) => areSame(entry, feed))
+  }
+
   /** The present signers, and since when a feed has had others; undefined if it has them. */
   missedBy(feed: FeedSigners): VersionSigners | undefined {
     const { present, versions } = this
@@ -134,12 +174,20 @@ export class PinnedNetwork {
   }
 
   /** What the owner of a feed has to know of the versions, apart from their signers. */
-  warningsFor({ pair, source }: FeedConstants): readonly string[] {
+  warningsFor({ pair, source, intervalMs, maxAgeMs }: FeedConstants): readonly string[] {
     const last = this.versions.findLastIndex(({ version }) => version.source === source && version.pairs.includes(pair))
     const end = last < 0 ? undefined : this.versions[last + 1]
     const ending =
       end && `from ${utcText(end.sinceMs)} on, the network signs no ${pair} from ${source}: replace the feed`
-    return [ending, this.present?.warning].filter((text) => text !== undefined)
+    const warnings = [ending, this.present?.warning].filter((text) => text !== undefined)
+    const floorMs = getWindowFloorMs({ intervalMs, quietPeriodMs: this.longestQuietPeriodMs })
+    if (maxAgeMs <= floorMs) {
+      warnings.push(
+        `the feed's submission window of ${maxAgeMs / 1_000} s is not longer than a round plus the network's quiet period, ` +
+          `${floorMs / 1_000} s, so updates can be late or impossible. Deploy a new feed, or shorten the quiet period`,
+      )
+    }
+    return warnings
   }
 }
 

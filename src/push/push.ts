@@ -10,14 +10,12 @@ import { Chain } from './chain.ts'
 import { type FeedPush, FeedPusher } from './feed-pusher.ts'
 import type { FeedComponents, FeedOptions } from './feed-state.ts'
 import { startHealthServer } from './health-server.ts'
-import { versionsOf } from './network-members.ts'
+import { requestNode, versionsOf } from './network-members.ts'
 
 export { deployFeed } from './deploy-feed.ts'
 
-/** How often the chain is read while no feed needs a price, milliseconds. */
-const CHAIN_PAUSE_MS = 300_000
-/** After a transaction: five blocks of Ethereum later, since a reorganisation can remove it. */
-const CONFIRMATION_MS = 60_000
+/** How often the feeds are read while none needs a price, to notice a forged price, or a reorg that has removed ours. */
+const CHAIN_PAUSE_MS = 60_000
 
 export interface PushOptions {
   readonly feeds: readonly (FeedOptions & Payer)[]
@@ -43,7 +41,7 @@ export async function startPush(
     const [{ rpc, chainId, key }] = group as [FeedOptions & Payer]
     const chain = new Chain(clock, rpc.map(clientOf), chainId)
     const account = new Account<FeedPush>({ clock, chain }, key)
-    const shared = { clock, chain, account, latestPrice, versionsOf }
+    const shared = { clock, chain, account, latestPrice, versionsOf, requestNode }
     const pushers = group.map((options) => new FeedPusher({ ...shared, logger: logger.child(options.feed) }, options))
     return { shared, pushers }
   })
@@ -81,8 +79,8 @@ export async function runFeeds(components: Components, all: readonly FeedPusher[
     const nowMs = clock.now().monoMs
     if (waiting.length > 0 || chain.fault !== undefined || account.isPending || nowMs >= readAtMs) {
       try {
-        if (await sendNext(components, feeds)) readAtMs = nowMs + CONFIRMATION_MS
-        else if (nowMs >= readAtMs) readAtMs = nowMs + CHAIN_PAUSE_MS
+        await sendNext(components, feeds)
+        readAtMs = nowMs + CHAIN_PAUSE_MS
       } catch (error) {
         if (!(error instanceof ChainError)) throw error
         chain.changeServer()
@@ -92,7 +90,10 @@ export async function runFeeds(components: Components, all: readonly FeedPusher[
     for (const feed of feeds) feed.status.update(feed)
     feeds = feeds.filter(({ state }) => state.endedBy === undefined)
     if (feeds.length === 0) return
-    const pauseMs = Math.min(account.isPending ? PENDING_PAUSE_MS : Infinity, ...feeds.map((feed) => feed.pauseMs))
+    // The audit waits for the slowest node, so it runs in the background and never delays a push.
+    for (const { audit } of feeds) void audit.run()
+    const feedPausesMs = feeds.flatMap((feed) => [feed.pauseMs, feed.audit.pauseMs])
+    const pauseMs = Math.min(account.isPending ? PENDING_PAUSE_MS : Infinity, ...feedPausesMs)
     await waited(clock, pauseMs, signal)
   }
 }
@@ -100,16 +101,18 @@ export async function runFeeds(components: Components, all: readonly FeedPusher[
 /**
  * Reads the chain, and sends the most urgent transaction that can be sent: one is pending at a time.
  *
- * @returns whether a transaction is in a block now
  * @throws {ChainError}
  */
-async function sendNext({ clock, chain, account }: Components, all: readonly FeedPusher[]): Promise<boolean> {
+async function sendNext({ clock, chain, account }: Components, all: readonly FeedPusher[]): Promise<void> {
   const block = await chain.newestBlock()
   const state = await account.stateIn(block)
   const areRead = await Promise.all(all.map((feed) => feed.state.readFeed(block)))
   if (areRead.includes(false)) chain.changeServer()
   const feeds = all.filter((_, index) => areRead[index])
-  for (const feed of feeds) feed.updateDue()
+  for (const feed of feeds) {
+    feed.audit.recordPoll(block)
+    feed.updateDue()
+  }
 
   const settled = await account.settle(state)
   settled?.push.pusher.status.noteOutcome(settled)
@@ -119,5 +122,4 @@ async function sendNext({ clock, chain, account }: Components, all: readonly Fee
   const due = canSend ? feeds.flatMap((feed) => feed.next(pending)) : []
   due.sort((a, b) => Number(b === pending) - Number(a === pending) || a.sinceMs - b.sinceMs)
   for (const push of due) if (await push.pusher.send(push, state)) break
-  return settled !== undefined
 }

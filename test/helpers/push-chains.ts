@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import type { Price } from '../../src/protocol/price.ts'
-import { ETHER, PushWorld, deployFeed, writtenAfterMs } from './push-world.ts'
+import { DEFAULT_WINDOW_MS, ETHER, PushWorld, deployFeed, writtenAfterMs } from './push-world.ts'
 import type { RpcServer, ServerBehaviour } from './rpc-server.ts'
 import { seededRandom } from './seeded-random.ts'
 import { INTERVAL_MS, OBSERVED_AT } from './statements.ts'
@@ -53,7 +53,7 @@ export function testChains({ first, rounds }: { readonly first: number; readonly
       const other = world.addServer(server)
       const prices = fallingPrices()
       world.priceOf = (round) => prices[first + round] as Price
-      const feed = await deployFeed(world.chain.dev)
+      const feed = await deployFeed(world.chain.dev, undefined, { windowMs: DEFAULT_WINDOW_MS })
       const sender = await world.addPusher(feed, { heartbeatMs: HOUR_MS, servers: [world.server, other] })
       disturb(world.server, other)
       for (let round = first; round < first + rounds; round++) {

@@ -5,6 +5,7 @@ import { encodeFunctionData } from 'viem'
 import type { PriceOptions, VerifiedPrice } from '../../src/client/client.d.ts'
 import { PriceError } from '../../src/client/price-error.ts'
 import type { Logger } from '../../src/lib/logger.ts'
+import { getOrInsert } from '../../src/lib/memoize.ts'
 import { SecretValue } from '../../src/lib/secret-value.ts'
 import { utcText } from '../../src/lib/text.ts'
 import type { Address } from '../../src/protocol/address.ts'
@@ -19,7 +20,9 @@ import { ChainClient } from '../../src/chain/chain-client.ts'
 import { FeedContract, type FeedPrice } from '../../src/push/feed-contract.ts'
 import { type FeedPush, FeedPusher } from '../../src/push/feed-pusher.ts'
 import type { FeedOptions } from '../../src/push/feed-state.ts'
+import { NodeRequestError } from '../../src/push/network-members.ts'
 import { runFeeds } from '../../src/push/push.ts'
+import { getDefaultWindowMs } from '../../src/push/submission-window.ts'
 import { compiledContract } from './compiled-contract.ts'
 import { defer } from './defer.ts'
 import type { DevChain } from './dev-chain.ts'
@@ -38,6 +41,7 @@ import {
   testSigner,
 } from './statements.ts'
 import { type ChainSetting, VirtualChain } from './virtual-chain.ts'
+import { type NodeRows, VirtualNode } from './virtual-node.ts'
 
 /** When a price is written after the beginning of its round, milliseconds. */
 export function writtenAfterMs(round: number): number {
@@ -45,13 +49,23 @@ export function writtenAfterMs(round: number): number {
 }
 
 export const HEARTBEAT_MS = 15 * 60_000
+/** The submission window that `deploy` chooses for the test network. */
+export const DEFAULT_WINDOW_MS = getDefaultWindowMs({ intervalMs: INTERVAL_MS, quietPeriodMs: 30_000 })
 export const ETHER = 10n ** 18n
 
-/** A feed of the test network. @param owner - @default another account than that of any program */
-export async function deployFeed(chain: DevChain, owner?: TestSigner): Promise<Address> {
+/**
+ * Deploys a feed of the test network, by default with the one-hour submission window of releases up to 0.5.
+ *
+ * @param owner - defaults to an account that no pusher uses
+ */
+export async function deployFeed(
+  chain: DevChain,
+  owner?: TestSigner,
+  { windowMs = 3_600_000, contract = compiledContract('GossipPriceFeed') } = {},
+): Promise<Address> {
   const signers = [alice, bob, carol, dave].map(({ address }) => address).toSorted()
-  const constants = ['test-network', 'ETH-USD', 'coinbase', INTERVAL_MS / 1_000, 3_600]
-  return chain.deploy(compiledContract('GossipPriceFeed'), [...constants, signers, 3], owner?.address)
+  const constants = ['test-network', 'ETH-USD', 'coinbase', INTERVAL_MS / 1_000, windowMs / 1_000]
+  return chain.deploy(contract, [...constants, signers, 3], owner?.address)
 }
 
 /** As its owner, who deployed it, does in a wallet. */
@@ -75,6 +89,8 @@ export interface TestPusher {
   readonly account: Account
   /** Its warnings, each with the time. */
   readonly alarms: readonly string[]
+  /** The alarms that were logged as errors. */
+  readonly errors: readonly string[]
   /** Ends it, as `kill -9` does. */
   stop(): void
 }
@@ -105,6 +121,10 @@ export class PushWorld {
   otherVersions: readonly SignedVersion[] | undefined
   /** Whether nodes can be reached. */
   hasNodes = true
+  /** The rounds, counted from the first one, in which the network signs nothing. */
+  readonly missedRounds = new Set<number>()
+  /** The nodes in which pushers look up the prices of their feeds. */
+  readonly nodes = [new VirtualNode(() => this.#listRows())]
   readonly #test: TestContext
   readonly #signed = new Map<number, Attestation>()
   #pushers = 0
@@ -131,6 +151,13 @@ export class PushWorld {
     return new RpcServer(this, behaviour)
   }
 
+  /** Adds a node, which the pushers that are added later will use. */
+  addNode(): VirtualNode {
+    const node = new VirtualNode(() => this.#listRows())
+    this.nodes.push(node)
+    return node
+  }
+
   async addPusher(
     feeds: Address | readonly (Address | FeedChoice)[],
     {
@@ -145,26 +172,36 @@ export class PushWorld {
     await this.chain.setBalance(key.address, balance)
     const alarms: string[] = []
     const warn = (message: string): void => void alarms.push(`${utcText(clock.now().wallMs)} ${message}`)
-    const logger: Logger = { debug: ignore, info: ignore, warn, error: warn, child: () => logger }
+    const errors: string[] = []
+    const error = (message: string): void => {
+      errors.push(message)
+      warn(message)
+    }
+    const logger: Logger = { debug: ignore, info: ignore, warn, error, child: () => logger }
     const clients = servers.map(({ url }) => new ChainClient(new SecretValue(url), clock))
     const chain = new Chain(clock, clients, chainId)
     const account = new Account<FeedPush>({ clock, chain }, key)
     const latestPrice = async (_: string, trust: PriceOptions): Promise<VerifiedPrice> => this.#newestPrice(trust)
     const versionsOf = async (): Promise<readonly (readonly unknown[])[]> =>
       [this.versions, this.otherVersions ?? this.versions].map((versions) => versions.map(signedVersionJson))
+    const nodes = this.nodes.map((_, index) => `${index}`)
+    const requestNode = async (node: string, path: string): Promise<unknown> => {
+      if (!this.hasNodes) throw new NodeRequestError('no node can be reached')
+      return this.nodes[Number(node)]?.respond(path)
+    }
     const rules = { heartbeatMs: HEARTBEAT_MS, deviation: DEVIATION_SCALE / 200n, delayMs: 0 }
-    const limits = { maxFee: undefined, maxFeePerDay: undefined, pin: undefined }
+    const limits = { maxFee: undefined, maxFeePerDay: undefined, pin: undefined, acknowledgedRound: undefined }
     const pushers = [feeds].flat().map((given) => {
       const choice = typeof given === 'string' ? { feed: given } : given
-      const all = { nodes: [], ...rules, ...limits, ...options, ...choice }
-      return new FeedPusher({ clock, logger, chain, account, latestPrice, versionsOf }, all)
+      const all = { nodes, ...rules, ...limits, ...options, ...choice }
+      return new FeedPusher({ clock, logger, chain, account, latestPrice, versionsOf, requestNode }, all)
     })
     const [pusher] = pushers as [FeedPusher]
     const stopping = new AbortController()
     const stop = (): void => stopping.abort()
     defer(this.#test, stop)
     void runFeeds({ clock, chain, account }, pushers, stopping.signal)
-    return { key, feeds: pushers, pusher, account, alarms, stop }
+    return { key, feeds: pushers, pusher, account, alarms, errors, stop }
   }
 
   stored(feed: Address): Promise<FeedPrice | undefined> {
@@ -198,20 +235,38 @@ export class PushWorld {
     }
   }
 
-  #newestPrice({ signers: trusted = [], minimum = 3 }: PriceOptions): VerifiedPrice {
-    if (!this.hasNodes) throw new PriceError('unreachable', 'no node can be reached')
+  /** The proposal that the network signs in a round, counted from the first one. */
+  getProposal(round: number): Attestation {
+    return getOrInsert(this.#signed, round, () => {
+      const proposed = statement({ observedAt: OBSERVED_AT + round * INTERVAL_MS, price: this.priceOf(round) })
+      return attest(proposed, ...this.signersOf(round))
+    })
+  }
+
+  /** The newest round that has begun, and the newest one that has been written. */
+  #getRounds(): { readonly current: number; readonly written: number } {
     const nowMs = this.clock.now().wallMs + this.chain.aheadMs
     const current = Math.floor((nowMs - OBSERVED_AT) / INTERVAL_MS)
     const isWritten = nowMs >= OBSERVED_AT + current * INTERVAL_MS + writtenAfterMs(current)
-    const round = isWritten ? current : current - 1
-    const attestation =
-      this.#signed.get(round) ??
-      attest(
-        statement({ observedAt: OBSERVED_AT + round * INTERVAL_MS, price: this.priceOf(round) }),
-        ...this.signersOf(round),
-      )
-    this.#signed.set(round, attestation)
-    const { id, statement: signed, signatures } = attestation
+    return { current, written: isWritten ? current : current - 1 }
+  }
+
+  #listRows(): NodeRows {
+    const { current, written } = this.#getRounds()
+    const rounds = Array.from({ length: current + 1 }, (_, round) => round)
+    const signed = rounds.filter((round) => !this.missedRounds.has(round))
+    return {
+      written: signed.filter((round) => round <= written).map((round) => this.getProposal(round)),
+      provisional: signed.filter((round) => round > written).map((round) => this.getProposal(round)),
+    }
+  }
+
+  #newestPrice({ signers: trusted = [], minimum = 3, maxAgeMs = Infinity }: PriceOptions): VerifiedPrice {
+    if (!this.hasNodes) throw new PriceError('unreachable', 'no node can be reached')
+    let round = this.#getRounds().written
+    while (this.missedRounds.has(round)) round--
+    const { id, statement: signed, signatures } = this.getProposal(round)
+    if (signed.observedAt < this.clock.now().wallMs - maxAgeMs) throw new PriceError('too-old', 'the price is too old')
     const { price: value } = signed
     const listed = listSignatures(signatures).filter(({ signer }) => trusted.includes(signer))
     if (listed.length < minimum) throw new PriceError('too-few-signers', 'too few of the signers signed it')

@@ -22,6 +22,8 @@ export interface ServerBehaviour {
   leastTip: bigint
   /** What it suggests as tip, wei; undefined if it lacks the method. */
   suggestedTip: bigint | undefined
+  /** The most blocks that `eth_getLogs` accepts, or 0 if the method is disabled. */
+  logBlocks: number
   /** Whether a request is lost, or only its answer. */
   lose: () => 'request' | 'answer' | undefined
   /** Changes a result. */
@@ -93,6 +95,7 @@ export class RpcServer {
       retryAfter: 0,
       leastTip: 0n,
       suggestedTip: 10n ** 9n,
+      logBlocks: Infinity,
       lose: () => undefined,
       forge: (_, result) => result,
       ...behaviour,
@@ -159,6 +162,11 @@ export class RpcServer {
       const receipt = (await dev.call(method, ...params)) as { readonly blockNumber: Hex } | null
       if (receipt === null || Number(receipt.blockNumber) > head) return null
       return setting.rollupFee === 0n ? receipt : { ...receipt, l1Fee: toQuantity(setting.rollupFee) }
+    }
+    if (method === 'eth_getLogs') {
+      const { fromBlock, toBlock } = params[0] as { readonly fromBlock: Hex; readonly toBlock: Hex }
+      const { logBlocks } = this.behaviour
+      if (Number(toBlock) - Number(fromBlock) >= logBlocks) throw refusal(`the range exceeds ${logBlocks} blocks`)
     }
     const place = TAG_AT[method]
     if (place === undefined) return dev.call(method, ...params)

@@ -7,12 +7,13 @@ import { SecretValue } from '../../src/lib/secret-value.ts'
 import type { Address } from '../../src/protocol/address.ts'
 import type { Price } from '../../src/protocol/price.ts'
 import { roundAt } from '../../src/protocol/statement.ts'
-import { FeedContract, type FeedSigners } from '../../src/push/feed-contract.ts'
+import { FeedContract, type FeedSigners, signersCalldata } from '../../src/push/feed-contract.ts'
 import { signersOfPrice } from '../../src/push/network-members.ts'
 import { startCommand } from '../helpers/child-process.ts'
 import { startDevChain } from '../helpers/dev-chain.ts'
+import { forgePrice } from '../helpers/forge-price.ts'
 import { SIGNERS, nodeWith, proposal, stoppedServer } from '../helpers/price-nodes.ts'
-import { ETHER, HEARTBEAT_MS, PushWorld, deployFeed, setSigners } from '../helpers/push-world.ts'
+import { DEFAULT_WINDOW_MS, ETHER, HEARTBEAT_MS, PushWorld, deployFeed, setSigners } from '../helpers/push-world.ts'
 import { runProcess } from '../helpers/run-cli.ts'
 import { seededRandom } from '../helpers/seeded-random.ts'
 import {
@@ -93,6 +94,19 @@ describe('gossip-price push', () => {
     assert.deepEqual([sender.pusher.status.isFeeLimited, sender.pusher.status.problems], [false, []])
     assert.equal(world.paidBy(sender), 2)
     world.assertNothingPaidTwice()
+  })
+
+  it('stays ready through a missed round with the default submission window, and sends no expiring price', async (t) => {
+    const world = await PushWorld.start(t)
+    const feed = await deployFeed(world.chain.dev, undefined, { windowMs: DEFAULT_WINDOW_MS })
+    world.missedRounds.add(2)
+    // The heartbeat falls due when the price of round 1 has seconds left, and the feed has to wait for round 3.
+    const sender = await world.addPusher(feed, { heartbeatMs: INTERVAL_MS + DEFAULT_WINDOW_MS + 10 * SECOND_MS })
+    await world.run(2 * INTERVAL_MS + 2 * MINUTE_MS)
+    assert.deepEqual([world.paidBy(sender), sender.alarms], [1, []])
+    await world.run(INTERVAL_MS)
+    assert.equal((await world.stored(feed))?.price, world.priceOf(3))
+    assert.deepEqual([world.paidBy(sender), sender.pusher.status.problems], [2, []])
   })
 
   it('continues after the chain has halted', async (t) => {
@@ -242,6 +256,34 @@ describe('gossip-price push --pin', () => {
     await world.chain.dev.call('eth_sendTransaction', { from: owner, to: feed, data, gas: '0xf4240' })
     await world.run(6 * MINUTE_MS)
     assert.deepEqual([pusher.status.warnings, pusher.state.outdatedMs], [[], 0])
+  })
+
+  for (const isRunning of [true, false]) {
+    it(`warns when it restores a signer that was removed by hand ${isRunning ? 'while it ran' : 'before it started'}`, async (t) => {
+      const world = await PushWorld.start(t)
+      const owner = testSigner(20)
+      const feed = await deployFeed(world.chain.dev, owner)
+      world.versions = [first]
+      const start = () => world.addPusher(feed, { key: owner, pin: first.id })
+      const running = isRunning ? await start() : undefined
+      await world.run(MINUTE_MS)
+      const data = signersCalldata(listOf([alice, bob, carol], 3))
+      await world.chain.dev.call('eth_sendTransaction', { from: owner.address, to: feed, data, gas: '0xf4240' })
+      await world.run(MINUTE_MS)
+      const { alarms } = running ?? (await start())
+      await world.run(6 * MINUTE_MS)
+      assert.deepEqual(await signersOf(world, feed), listOf(before, 3))
+      assert.match(alarms.join(), new RegExp(`restoring signers .*: ${dave.address}\\. .*stop push --pin`))
+    })
+  }
+
+  it('warns when the quiet period leaves no room in the submission window', async (t) => {
+    const world = await PushWorld.start(t)
+    const feed = await deployFeed(world.chain.dev, undefined, { windowMs: 620_000 })
+    world.versions = [first]
+    const { pusher } = await world.addPusher(feed, { pin: first.id })
+    await world.run(MINUTE_MS)
+    assert.match(pusher.status.warnings.join(), /submission window of 620 s .* 630 s/)
   })
 
   it('brings back no former signers while a node does not respond that may have a newer version', async (t) => {
@@ -587,8 +629,39 @@ describe('the command gossip-price deploy', { concurrency: true }, () => {
     assert.match(command, new RegExp(`push --feed ${feed} .* --pin ${first.id}`))
     const contract = new FeedContract(chain, feed)
     const constants = { network: 'test-network', pair: 'ETH-USD', source: 'kraken', intervalMs: INTERVAL_MS }
-    assert.deepEqual(await contract.constants(), { ...constants, maxAgeMs: HOUR_MS })
+    assert.deepEqual(await contract.constants(), { ...constants, maxAgeMs: 690_000 })
     assert.deepEqual(await contract.signers('latest'), { signers: SIGNERS.toSorted(), minimum: 3, owner: address })
+  })
+
+  it('warns that the paying key owns the feed, and keeps maxAgeSeconds as the age for reading', async (t) => {
+    const { directory, chain, node, address, key } = await prepareCommand(t)
+    const args = ['deploy', '--rpc', chain.url, '--node', node.server.url, '--signers', SIGNERS.join(), ...key]
+    const { stdout, stderr } = await runProcess([...args, '--json'], { directory })
+    assert.match(stderr, /Warning: .* owns the feed.* --owner ADDRESS/)
+    const { owner, pendingOwner, maxAgeSeconds, submissionWindowSeconds } = JSON.parse(stdout)
+    assert.deepEqual(
+      [owner.toLowerCase(), pendingOwner, maxAgeSeconds, submissionWindowSeconds],
+      [address, null, 4_200, 690],
+    )
+  })
+
+  it('offers the feed to --owner, and uses --submission-window', async (t) => {
+    const { directory, chain, node, address, key } = await prepareCommand(t)
+    const [multisig] = (await chain.call('eth_accounts')) as readonly [Address]
+    const args = ['deploy', '--rpc', chain.url, '--node', node.server.url, '--signers', SIGNERS.join(), ...key]
+    const options = ['--owner', multisig, '--submission-window', '11m', '--json']
+    const { stdout, stderr, exitCode } = await runProcess([...args, ...options], { directory })
+    assert.equal(exitCode, 0, stderr)
+    assert.match(stderr, /Warning: with a window below 690 s/)
+    assert.match(stderr, /acceptOwnership.* remains the owner.*push --pin/)
+    const { feed, pendingOwner } = JSON.parse(stdout)
+    const contract = new FeedContract(chain, feed)
+    assert.equal((await contract.constants()).maxAgeMs, 660_000)
+    assert.deepEqual([(await contract.signers('latest')).owner, pendingOwner.toLowerCase()], [address, multisig])
+
+    const [, data] = /calldata (0x\w+)/.exec(stderr) ?? []
+    await chain.call('eth_sendTransactionSync', { from: multisig, to: feed, data })
+    assert.equal((await contract.signers('latest')).owner, multisig)
   })
 
   it('pays nothing for a feed that would get no price, or above --max-fee', async (t) => {
@@ -598,6 +671,9 @@ describe('the command gossip-price deploy', { concurrency: true }, () => {
       [['--signers', strangers.join()], /would get no price/],
       [['--signers', SIGNERS.join(), '--pair', 'BTC-USD'], /--pair must be ETH-USD/],
       [['--signers', SIGNERS.join(), '--max-fee', '0.00001'], /higher than --max-fee/],
+      [['--signers', SIGNERS.join(), '--submission-window', '630'], /longer than a round plus the quiet period, 630 s/],
+      [['--signers', SIGNERS.join(), '--owner', ''], /--owner: expected an address/],
+      [['--signers', SIGNERS.join(), '--owner', `0x${'0'.repeat(40)}`], /zero address/],
     ] as const) {
       const args = ['deploy', '--rpc', chain.url, '--node', node.server.url, ...key, ...more]
       const { stderr, exitCode } = await runProcess(args, { directory })
@@ -630,6 +706,24 @@ describe('the command gossip-price push', () => {
     assert.match(metrics, new RegExp(`gp_push_total\\{feed="${feed}",pair="ETH-USD"\\} 1`))
     command.send('SIGTERM')
     assert.equal(await command.ended, 0)
+  })
+})
+
+describe('the command gossip-price push, with a forged price,', () => {
+  it('logs an error, and fails its health check', async (t) => {
+    const { directory, chain, node, key } = await prepareCommand(t)
+    const feed = await deployFeed(chain)
+    const { observedAt } = proposal('3021.455').attestation.statement
+    await forgePrice(chain, feed, { observedAt })
+    await chain.call('evm_mine')
+    const args = ['push', '--feed', feed, '--rpc', chain.url, '--node', node.server.url, ...key, ...LISTEN]
+    const command = startCommand(t, args, { directory, env: { GP_LOGFORMAT: 'text' } })
+    const [[, health = ''] = []] = await command.printed(/health at (\S+)\/readyz/)
+    await command.printed(/the network did not sign: 1 for round/)
+    const ready = await fetch(`${health}/readyz`)
+    assert.equal(ready.status, 503)
+    assert.match(await ready.text(), new RegExp(`--acknowledge ${roundAt(observedAt, INTERVAL_MS)}`))
+    assert.match(await (await fetch(`${health}/metrics`)).text(), /^gp_push_unsigned_prices\{.*\} 1$/m)
   })
 })
 

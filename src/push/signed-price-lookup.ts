@@ -1,0 +1,146 @@
+import type { Address } from '../protocol/address.ts'
+import { validSignatures } from '../protocol/members/version-json.ts'
+import { type PriceRules, priceFaults, readStatement } from '../protocol/price-rules.ts'
+import type { PriceStatement } from '../protocol/statement.ts'
+import { type PriceTypedData, statementId, typedMembers } from '../protocol/typed-data.ts'
+import type { FeedConstants, FeedPrice } from './feed-contract.ts'
+import { CURVE, NodeRequestError, type requestNode } from './network-members.ts'
+
+/**
+ * What one node knows about a price in a feed.
+ *
+ * - `signed`: it returned a valid proof of the price. No node can forge that.
+ * - `other-prices`: it has written the round, and none of the round's proposals is this price.
+ * - `empty-round`: it has written earlier and later rounds, but nothing for this one.
+ * - `unknown`: it can't be reached, hasn't written the round, or lists the price with signatures that we can't verify.
+ */
+export type LookupResult = 'signed' | 'other-prices' | 'empty-round' | 'unknown'
+
+export interface PriceLookup {
+  readonly feed: FeedConstants
+  readonly price: FeedPrice
+  /** Whose signatures count in a round, and how many make a quorum. */
+  readonly getRules: (round: PriceStatement['round']) => PriceRules
+}
+
+/** A row as a node lists it. Its signatures have not been verified. */
+interface ListedRow {
+  readonly statement: PriceStatement
+  readonly signatures: unknown
+}
+
+/** A round has at most one row per signer, and a network has fewer signers than this. */
+const ROUND_LIMIT = 200
+/** The most rows of a list whose signatures are verified, so that a dishonest node can't keep the process busy. */
+const VERIFICATION_LIMIT = 4
+const BAD_REQUEST = 400
+
+/** Searches one node for a signed proposal that matches a price in a feed. A node that fails yields `unknown`. */
+export async function lookUpPrice(
+  request: typeof requestNode,
+  node: string,
+  lookup: PriceLookup,
+): Promise<LookupResult> {
+  try {
+    return await searchNode((path) => request(node, path), lookup)
+  } catch (error) {
+    if (error instanceof NodeRequestError) return 'unknown'
+    throw error
+  }
+}
+
+type Request = (path: string) => Promise<unknown>
+
+async function searchNode(request: Request, lookup: PriceLookup): Promise<LookupResult> {
+  const { feed, price } = lookup
+  const start = new Date(price.round * feed.intervalMs).toISOString()
+  const end = new Date((price.round + 1) * feed.intervalMs).toISOString()
+
+  // Provisional rows are requested first, so that a row which is written between the two requests is in one of the lists.
+  const provisional = await fetchProvisionalRows(request, feed)
+  const listed = await fetchWrittenRows(request, feed, `from=${start}&to=${end}&limit=${ROUND_LIMIT}`)
+  const written = listed.filter(({ statement }) => statement.round === price.round)
+  const matches = [...written, ...(provisional ?? [])].filter(({ statement }) => isMatch(statement, lookup))
+  if (includesValidRow(matches, lookup)) return 'signed'
+  // Either the node invented the row, or it was signed by signers that we don't know. Other nodes have to decide.
+  if (matches.length > 0) return 'unknown'
+
+  const hasRound = includesValidRow(written, lookup)
+  if (hasRound && provisional !== undefined) return 'other-prices'
+
+  const newest = await fetchWrittenRows(request, feed, `from=${end}&limit=${VERIFICATION_LIMIT}`)
+  const later = newest.filter(({ statement }) => statement.round > price.round)
+  if (!includesValidRow(later, lookup)) return 'unknown'
+  if (hasRound) return 'other-prices'
+
+  // A node whose history starts after the round knows nothing about it.
+  const previous = await fetchWrittenRows(request, feed, `to=${start}&limit=${VERIFICATION_LIMIT}`)
+  const earlier = previous.filter(({ statement }) => statement.round < price.round)
+  return includesValidRow(earlier, lookup) ? 'empty-round' : 'unknown'
+}
+
+function isMatch(statement: PriceStatement, { feed, price }: PriceLookup): boolean {
+  // A feed caps its timestamp at that of the block, so it can report an earlier time than was signed, but never a later one.
+  const isTimeSigned = price.timeMs <= statement.observedAt
+  const isSamePrice = statement.round === price.round && statement.price === price.price
+  return isSamePrice && isTimeSigned && statement.source === feed.source
+}
+
+function includesValidRow(rows: readonly ListedRow[], { getRules }: PriceLookup): boolean {
+  return rows.slice(0, VERIFICATION_LIMIT).some(({ statement, signatures }) => {
+    const rules = getRules(statement.round)
+    const isQuorum = (signers: Iterable<Address>): boolean => {
+      const trusted = Array.from(signers).filter((signer) => rules.signers?.allows(signer, statement.round))
+      return priceFaults(statement, trusted, rules).length === 0
+    }
+    return isQuorum(validSignatures(CURVE, statementId(statement), signatures, isQuorum).keys())
+  })
+}
+
+/** @returns undefined if the request fails, as it does with release 0.1 */
+async function fetchProvisionalRows(request: Request, feed: FeedConstants): Promise<readonly ListedRow[] | undefined> {
+  try {
+    return parseRows(getPrices(await request(`/v1/prices/provisional?pair=${feed.pair}`)), feed)
+  } catch (error) {
+    if (error instanceof NodeRequestError) return undefined
+    throw error
+  }
+}
+
+/** @throws {NodeRequestError} */
+async function fetchWrittenRows(request: Request, feed: FeedConstants, query: string): Promise<readonly ListedRow[]> {
+  const path = `/v1/prices?pair=${feed.pair}&${query}`
+  try {
+    return parseRows(getPrices(await request(`${path}&proof=true`)), feed)
+  } catch (error) {
+    if (!(error instanceof NodeRequestError && error.status === BAD_REQUEST)) throw error
+    // Release 0.1 doesn't include proofs in lists, so each proof is fetched separately.
+    const ids = getPrices(await request(path)).map((row) => String((row as { readonly id?: unknown } | null)?.id))
+    const paths = ids.filter((id) => /^0x[0-9a-f]{64}$/.test(id)).map((id) => `/v1/prices/${id}`)
+    return parseRows(await Promise.all(paths.map(request)), feed)
+  }
+}
+
+/** @throws {NodeRequestError} */
+function getPrices(response: unknown): readonly unknown[] {
+  const { prices } = (response ?? {}) as { readonly prices?: unknown }
+  if (!Array.isArray(prices)) throw new NodeRequestError('the response is not a list of prices')
+  return prices.slice(0, ROUND_LIMIT)
+}
+
+interface ProvedPriceJson {
+  readonly proof: { readonly typedData: PriceTypedData; readonly signatures: unknown }
+}
+
+/** @throws {NodeRequestError} if a row is malformed */
+function parseRows(rows: readonly unknown[], { network, pair }: FeedConstants): readonly ListedRow[] {
+  try {
+    const parsed = (rows as readonly ProvedPriceJson[]).map(({ proof }) => ({
+      statement: readStatement(typedMembers(network, proof.typedData.message)),
+      signatures: proof.signatures,
+    }))
+    return parsed.filter(({ statement }) => statement.pair === pair)
+  } catch (cause) {
+    throw new NodeRequestError('the response contains a malformed price', { cause })
+  }
+}
