@@ -468,3 +468,29 @@ tests:
               summary: The signer list of the BTC-USD feed 0x2 does not match its network
               description: The feed still accepts prices from former members and may reject prices from current ones. The feed's owner must call setSigners. The transaction is shown at /readyz of `gossip-price push` at push.
               runbook: docs/operations.md#alerts
+
+  - name: a feed with a forged price that is acknowledged later, and one with an unverified price
+    interval: 1m
+    input_series:
+      - { series: 'gp_push_unsigned_prices{instance="push",feed="0x1",pair="ETH-USD"}', values: 0x9 1x49 0x10 }
+      - { series: 'gp_push_unverified_prices{instance="push",feed="0x2",pair="BTC-USD"}', values: 0x9 1x60 }
+    alert_rule_test:
+      - { eval_time: 9m, alertname: PushUnsignedPrice, exp_alerts: [] }
+      - eval_time: 10m
+        alertname: PushUnsignedPrice
+        exp_alerts:
+          - exp_labels: { severity: critical, instance: push, feed: '0x1', pair: ETH-USD }
+            exp_annotations:
+              summary: The ETH-USD feed 0x1 accepted a price that the network did not sign
+              description: The key of the feed's owner may be stolen. Pause the contracts that read the feed. /readyz of `gossip-price push` at push shows the price, and how to acknowledge this alert. See "If a feed stores a forged price" in docs/contracts.md.
+              runbook: docs/operations.md#alerts
+      - { eval_time: 65m, alertname: PushUnsignedPrice, exp_alerts: [] }
+      - { eval_time: 12m, alertname: PushPriceUnverified, exp_alerts: [] }
+      - eval_time: 16m
+        alertname: PushPriceUnverified
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: push, feed: '0x2', pair: BTC-USD }
+            exp_annotations:
+              summary: No node can confirm a price that the BTC-USD feed 0x2 accepted
+              description: The price may be forged. Check the nodes of `gossip-price push` at push, whose /readyz shows the price.
+              runbook: docs/operations.md#alerts

@@ -212,3 +212,20 @@ groups:
           summary: The signer list of the {{ $labels.pair }} feed {{ $labels.feed }} does not match its network
           description: The feed still accepts prices from former members and may reject prices from current ones. The feed's owner must call setSigners. The transaction is shown at /readyz of `gossip-price push` at {{ $labels.instance }}.
           runbook: docs/operations.md#alerts
+
+      - alert: PushUnsignedPrice
+        expr: gp_push_unsigned_prices > 0
+        labels: { severity: critical }
+        annotations:
+          summary: The {{ $labels.pair }} feed {{ $labels.feed }} accepted a price that the network did not sign
+          description: The key of the feed's owner may be stolen. Pause the contracts that read the feed. /readyz of `gossip-price push` at {{ $labels.instance }} shows the price, and how to acknowledge this alert. See "If a feed stores a forged price" in docs/contracts.md.
+          runbook: docs/operations.md#alerts
+
+      - alert: PushPriceUnverified
+        expr: gp_push_unverified_prices > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: No node can confirm a price that the {{ $labels.pair }} feed {{ $labels.feed }} accepted
+          description: The price may be forged. Check the nodes of `gossip-price push` at {{ $labels.instance }}, whose /readyz shows the price.
+          runbook: docs/operations.md#alerts

@@ -1,6 +1,6 @@
 import { ChainError, isQuantity } from '../chain/chain-client.ts'
 import type { Clock } from '../lib/clock.ts'
-import { DAY_MS } from '../lib/moment.ts'
+import { DAY_MS, HOUR_MS } from '../lib/moment.ts'
 import { type Block, type Chain, formatBlockTag } from './chain.ts'
 import type { FeedContract } from './feed-contract.ts'
 import type { FeedEvents } from './feed-events.ts'
@@ -15,6 +15,10 @@ const OVERLAP_BLOCKS = 8
 const REREAD_MS = 60_000
 /** The most requests in one call of `read`, so that a long backlog doesn't slow down pushes. */
 const REQUESTS_PER_READ = 4
+/** Providers limit the number of blocks per request, some to as few as 10, so the range shrinks after each error. */
+const FEWEST_BLOCKS = 10
+/** After this time without an error, large ranges are tried again, since the cause may have been an outage. */
+const LIMIT_EXPIRY_MS = HOUR_MS
 /** A range that is still unread after this time is reported. */
 const OVERDUE_MS = 300_000
 
@@ -39,8 +43,7 @@ export class FeedHistory {
   /** Newest first. */
   #unread: BlockRange[] = []
   #lastPolledBlock: number | undefined
-  /** Providers limit the number of blocks per request, some to as few as 10, so this adapts to their errors. */
-  #blocksPerRequest = Infinity
+  #limit: { readonly blocks: number; readonly untilMs: number } | undefined
   #firstError: string | undefined
 
   constructor({ clock, chain }: { readonly clock: Clock; readonly chain: Chain }, contract: FeedContract) {
@@ -84,24 +87,29 @@ export class FeedHistory {
       } catch (error) {
         if (!(error instanceof ChainError)) throw error
         this.#firstError ??= error.message
+        break
       }
     }
-    // The errors may have come from an outage and not from a limit.
-    if (results.length === REQUESTS_PER_READ) this.#blocksPerRequest *= 2
     if (this.#unread.length === 0) this.#firstError = undefined
     return results
   }
 
   async #readNewestChunk(range: BlockRange): Promise<FeedEvents> {
     range.first ??= await this.#findLookbackStart(range.last)
-    const first = Math.max(range.first, range.last - this.#blocksPerRequest + 1)
+    const { monoMs } = this.#clock.now()
+    const blocks = this.#limit !== undefined && monoMs < this.#limit.untilMs ? this.#limit.blocks : Infinity
+    const first = Math.max(range.first, range.last - blocks + 1)
     try {
       const events = await this.#contract.readEvents(first, range.last)
       range.last = first - 1
       if (first === range.first) this.#unread = this.#unread.filter((other) => other !== range)
       return events
     } catch (error) {
-      this.#blocksPerRequest = Math.ceil((range.last - first + 1) / 4)
+      // Some providers use the same error code for a range that is too large as for their rate limit.
+      if (error instanceof ChainError && (!error.isTemporary || error.kind === 'rate-limited')) {
+        const fewerBlocks = Math.max(FEWEST_BLOCKS, Math.ceil((range.last - first + 1) / 4))
+        this.#limit = { blocks: fewerBlocks, untilMs: monoMs + LIMIT_EXPIRY_MS }
+      }
       throw error
     }
   }

@@ -41,10 +41,11 @@ const RELEASE_0_4 = {
 /** A feed that has the price of round 0, at a time when round 1 has been written. */
 async function prepare(
   t: TestContext,
-  { nodes = 1, pin = false, contract = compiledContract('GossipPriceFeed') } = {},
+  { hasLiar = false, pin = false, contract = compiledContract('GossipPriceFeed') } = {},
 ) {
   const world = await PushWorld.start(t)
-  while (world.nodes.length < nodes) world.addNode()
+  const [honest = assert.fail('the world has no node')] = world.nodes
+  const liar = hasLiar ? world.addNode() : honest
   world.versions = [VERSION]
   const { dev } = world.chain
   const feed = await deployFeed(dev, undefined, { contract })
@@ -54,7 +55,12 @@ async function prepare(
   const forge = (round: number, options = {}) =>
     forgePrice(dev, feed, { observedAt: OBSERVED_AT + round * INTERVAL_MS, ...options })
   const submit = (signed: Parameters<typeof priceCalldata>[0]) => sendAsOwner(dev, feed, priceCalldata(signed))
-  return { world, feed, sender, start, forge, submit }
+  return { world, feed, sender, start, forge, submit, honest, liar }
+}
+
+/** Another signed proposal for the same round. */
+function getOther(observedAt: number) {
+  return attest(statement({ observedAt, price: price('3002'), proposer: bob.address }), bob, carol, dave)
 }
 
 /** The rounds that a pusher reports as unsigned, counted from the first one. */
@@ -186,11 +192,7 @@ describe('the audit of gossip-price push', () => {
   })
 
   it('raises no alarm if a node hides the row, and withdraws one that it raised while the honest node was down', async (t) => {
-    const { world, sender, submit } = await prepare(t, { nodes: 2 })
-    const honest = world.nodes[0]!
-    const liar = world.nodes[1]!
-    const getOther = (observedAt: number) =>
-      attest(statement({ observedAt, price: price('3002'), proposer: bob.address }), bob, carol, dave)
+    const { world, sender, submit, honest, liar } = await prepare(t, { hasLiar: true })
     liar.edit = ({ written }) => ({
       written: written.map((row) => getOther(row.statement.observedAt)),
       provisional: [],
@@ -211,19 +213,19 @@ describe('the audit of gossip-price push', () => {
 
   for (const pin of [false, true]) {
     it(`is not silenced by a node that invents the row while the thief is the feed's signer, pin ${pin}`, async (t) => {
-      const { world, sender, forge } = await prepare(t, { nodes: 2, pin })
+      const { world, sender, forge, liar } = await prepare(t, { hasLiar: true, pin })
       const forged = await forge(1, { restoresSigners: false })
-      world.nodes[0]!.edit = (rows) => ({ ...rows, written: [...rows.written, forged] })
+      liar.edit = (rows) => ({ ...rows, written: [...rows.written, forged] })
       await world.run(3 * MINUTE_MS)
       assert.deepEqual(getUnsigned(sender), [1])
     })
   }
 
   it('with --pin, reports a price from a quorum of the feed that is not a quorum of the network', async (t) => {
-    const { world, feed, sender, submit } = await prepare(t, { nodes: 2, pin: true })
+    const { world, feed, sender, submit, liar } = await prepare(t, { hasLiar: true, pin: true })
     await setSigners(world.chain, feed, { signers: [alice, bob, THIEF], minimum: 2 })
     const forged = attest(statement({ observedAt: OBSERVED_AT + INTERVAL_MS, price: price('1') }), alice, THIEF)
-    world.nodes[0]!.edit = (rows) => ({ ...rows, written: [...rows.written, forged] })
+    liar.edit = (rows) => ({ ...rows, written: [...rows.written, forged] })
     await submit(forged)
     await world.run(3 * MINUTE_MS)
     assert.deepEqual(getUnsigned(sender), [1])
