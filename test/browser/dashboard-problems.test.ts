@@ -44,7 +44,7 @@ describe('the dashboard when something is wrong', { skip: WITHOUT_BROWSER }, () 
     await page.reload()
     await page
       .locator('#notice')
-      .getByText(/clock of this computer is 2 h ahead/)
+      .getByText(/computer's clock is 2 h ahead/)
       .waitFor()
     await page.locator('#newest[data-state=current]').waitFor()
     assert.equal(await page.locator('#rounds tr[data-state=missing]').count(), 0)

@@ -22,7 +22,10 @@ describe('the dashboard', { skip: WITHOUT_BROWSER }, () => {
     const context = { reducedMotion: 'reduce' } as const
     const { page, problems, breakStream } = await openDashboard(t, { browser, world, context })
     await page.evaluate('window.loadedOnce = true')
-    const next = page.locator('#next')
+    const round = page.locator('#round')
+    const findSigner = ({ address }: Member, status: string) =>
+      round.locator(`.signer[data-key="${address}"][data-status=${status}]`)
+    const currentStep = round.locator('[aria-current=step]')
 
     await t.test('has no inline scripts or styles, and a strict content security policy', async () => {
       const answer = await fetch(page.url())
@@ -32,26 +35,48 @@ describe('the dashboard', { skip: WITHOUT_BROWSER }, () => {
       assert.doesNotMatch(await answer.text(), /<style|<script>| (?:style|on\w+)=/)
     })
 
-    await t.test('says what the next price waits for, and that prices are simulated', async () => {
-      await page.locator('#next[data-phase=blocked]').waitFor()
-      await page.locator('#few-next').getByText('2 of 4').waitFor()
+    await t.test('says what the network is, and that its prices are simulated', async () => {
+      await page
+        .locator('#intro')
+        .getByText(/4 signers .* simulated Coinbase.* at least 3 /)
+        .waitFor()
       await page.locator('#simulated').waitFor()
-      world.setState(third, 'here')
-      await page.locator('#next[data-phase=waiting]').waitFor()
     })
 
-    await t.test('fills a dot for each signature of the next price, and counts the quiet period down', async () => {
+    await t.test('marks offline signers, and says that the round is waiting for them', async () => {
+      await page.locator('#round[data-phase=blocked]').waitFor()
+      await page.locator('#few-next').getByText('2 of 4').waitFor()
+      await findSigner(third, 'offline').click()
+      await page.locator('dialog[open]').getByText('Its last status message arrived at').waitFor()
+      await page.keyboard.press('Escape')
+      world.setState(third, 'here')
+      await page.locator('#round[data-phase=waiting]').waitFor()
+    })
+
+    await t.test('shows each step of a round as it happens, without animation if motion is reduced', async () => {
       const pending = world.propose(second)
-      await page.locator('#next[data-phase=collecting] .dot.signed').waitFor()
+      await findSigner(second, 'proposed').waitFor()
+      await currentStep.getByText('1 of 4').waitFor()
       world.sign(pending, first)
-      await next.locator('.dot.signed').nth(1).waitFor()
-      world.refuse(pending, fourth)
-      await next.locator('.dot.refused').waitFor()
+      await currentStep.getByText('2 of 4').waitFor()
+      await findSigner(first, 'co-signed').waitFor()
       world.sign(pending, third)
-      await page.locator('#next[data-phase=quiet]', { hasText: '3 of 4' }).waitFor()
-      assert.equal(await next.locator('.dot.signed').count(), 3)
-      await next.getByText(/^0:\d\d$/).waitFor()
+      await findSigner(second, 'quorum').waitFor()
+      assert.equal(await page.evaluate('document.getAnimations().length'), 0)
+      await currentStep.getByText(/^0:\d\d$/).waitFor()
       world.commit(pending)
+      await page.locator('#round[data-phase=written]').waitFor()
+      await findSigner(second, 'written').waitFor()
+    })
+
+    await t.test('marks a proposal that was refused, and shows the reason from the keyboard', async () => {
+      const refused = world.propose(third)
+      world.refuse(refused, first)
+      await findSigner(third, 'unsigned').waitFor()
+      await round.getByRole('button', { name: /proposed .*, not signed$/ }).press('Enter')
+      await page.locator('dialog[open]').getByText('saw 3,076.02').waitFor()
+      assert.deepEqual(await accessibilityProblems(page), [])
+      await page.keyboard.press('Escape')
     })
 
     await t.test('adds verified prices without a reload', async () => {
@@ -78,7 +103,7 @@ describe('the dashboard', { skip: WITHOUT_BROWSER }, () => {
       assert.equal(problems.join('\n'), '')
       breakStream()
       await page.locator('#newest[data-state=lost]').waitFor()
-      await page.locator('#next[data-phase=unknown]').waitFor()
+      await page.locator('#round[data-phase=unknown]').waitFor()
       assert.doesNotMatch(await page.title(), /\d/)
       assert.deepEqual(await accessibilityProblems(page), [])
       world.commitNext('3223.455')
@@ -98,6 +123,7 @@ describe('the dashboard', { skip: WITHOUT_BROWSER }, () => {
       await page.locator('#rounds tr[data-state=false]').waitFor()
       await page.emulateMedia({ colorScheme: 'dark' })
       await page.locator('#summary').click()
+      await page.locator('#statements [aria-expanded=true]', { hasText: '1 invalid' }).waitFor()
       const row = page.locator('#statements tr[data-state=false] button')
       await row.focus()
       await row.press('Enter')

@@ -24,10 +24,11 @@ describe('past prices on the dashboard', { skip: WITHOUT_BROWSER }, () => {
     const { time, id } = world.round('ETH-USD', world.newest - 9)
     // A minute later, as clocks in India show it.
     const asked = new Date(Date.parse(time) + 60_000)
+    await page.getByRole('button', { name: 'Go to date' }).tap()
     await page
       .getByLabel('Price at', { exact: true })
       .fill(asked.toLocaleString('sv', { timeZone: 'Asia/Kolkata' }).slice(0, 16))
-    await page.getByRole('button', { name: 'Show' }).tap()
+    await page.getByRole('button', { name: 'Show price' }).tap()
     const dialog = page.locator('dialog[open]')
     await dialog.locator('.verification.good').waitFor()
     const title = await dialog.getByRole('heading').first().textContent()
@@ -69,14 +70,18 @@ describe('past prices on the dashboard', { skip: WITHOUT_BROWSER }, () => {
     // The gap must not be at the end of the day there.
     const timezoneId = new Date(world.newest * INTERVAL_MS).getUTCHours() < 18 ? 'Asia/Tokyo' : 'America/Lima'
     const { page } = await openDashboard(t, { browser, world, context: { timezoneId } })
-    await page.getByRole('button', { name: 'Calendar' }).click()
+    await page.getByRole('button', { name: 'Go to date' }).click()
     const dialog = page.locator('dialog[open]')
     // The newest day is selected.
     await dialog.locator('.day dd').first().waitFor()
     const today = dialog.locator('.squares button[tabindex="0"]')
+    const time = dialog.getByLabel('Price at', { exact: true })
+    const now = await time.inputValue()
     await today.focus()
     await page.keyboard.press('ArrowLeft')
     await page.keyboard.press('Enter')
+    const pickedDay = await dialog.locator('.squares [aria-pressed=true]').getAttribute('id')
+    assert.equal(await time.inputValue(), `${pickedDay}${now.slice(10)}`, 'picking a day keeps the time of day')
     const prices = dialog.locator('.day')
     const [open24, high, low] = await prices.locator('dd').allTextContents()
     assert.ok(open24 !== undefined && high !== undefined && low !== undefined && high >= open24 && open24 >= low)

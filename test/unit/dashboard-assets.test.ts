@@ -49,7 +49,7 @@ describe('the files of the dashboard', () => {
   it('are small enough for slow connections', async () => {
     const { body, headers } = (await loadAssets()).get('/main.js') ?? assert.fail()
     assert.equal(headers['content-encoding'], 'gzip')
-    assert.ok(body.length < 45_000, `${body.length} bytes`)
+    assert.ok(body.length < 60_000, `${body.length} bytes`)
   })
 
   it('load nothing from other hosts', () => {

@@ -25,7 +25,7 @@ describe('a request to the node', () => {
 
   it('fails with the HTTP status when the response is not a problem document', async (t) => {
     mockResponses(t, [new Response('<html>', { status: 502 })])
-    await assert.rejects(fetchJson('/v1/prices'), { message: 'the node answered 502' })
+    await assert.rejects(fetchJson('/v1/prices'), { message: 'the node responded with HTTP 502' })
   })
 })
 

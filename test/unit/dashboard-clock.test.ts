@@ -19,10 +19,10 @@ describe('the time of the dashboard', () => {
     t.mock.timers.enable({ apis: ['Date'], now: 1_800_000_000_000 })
     compare(-2 * HOUR)
     assert.equal(networkNow(), Date.now() - 2 * HOUR)
-    assert.match(clockText(), /this computer is 2 h ahead of/)
+    assert.match(clockText(), /computer's clock is 2 h ahead of/)
     compare(5 * 60_000)
     assert.equal(networkNow(), Date.now() + 5 * 60_000)
-    assert.match(clockText(), /this computer is 5 min behind/)
+    assert.match(clockText(), /computer's clock is 5 min behind/)
   })
 
   it('is that of the computer when the clocks agree, or only that of the node is wrong', (t) => {

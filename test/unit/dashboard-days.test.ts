@@ -40,7 +40,7 @@ describe('the signed days of the dashboard', () => {
   it('say whether a price can still change', () => {
     assert.match(textOf(yesterday, 'price'), /^(?!.*proposal).* nobody can /)
     assert.match(textOf(yesterday, 'proposal'), / nobody can .* proposal/)
-    assert.match(textOf(yesterday + 1), / \d\d:00 UTC.* can change/)
+    assert.match(textOf(yesterday + 1), / \d\d:00 UTC.* can still change/)
     assert.match(textOf(yesterday - 1), /not signed/)
   })
 

@@ -137,7 +137,7 @@ describe('times in a link to the page', () => {
       '?from=2026-12-04&to=2026-12-03',
       '?from=x&to=2026-12-03',
     ])
-      assert.match(linkFault(wrong, pairs) ?? '', /no valid range/, wrong)
+      assert.match(linkFault(wrong, pairs) ?? '', /invalid range/, wrong)
   })
 })
 

@@ -201,7 +201,7 @@ describe('the network diagram', () => {
     assert.equal(summaryOf(nodes, []), '3 of 3 nodes online')
     assert.equal(
       summaryOf([nodeOf('a'), nodeOf('b', 'gone'), nodeOf('c', 'behind')], ['a', 'b', 'c']),
-      '2 of 3 nodes online, 1 of them behind, 1 offline',
+      '2 of 3 nodes online, 1 of them lagging, 1 offline',
     )
   })
 
@@ -256,7 +256,7 @@ describe('the description of a node', () => {
     const behind: SeenNode = { ...second, state: 'behind', behindBecause: 'its clock is off.' }
     assert.match(
       peerSummary(second.peerId, stateOf({ ...known, nodes: [behind], links: [] })),
-      /, behind \(its clock is off\): /,
+      /, lagging \(its clock is off\): /,
     )
   })
 
@@ -278,7 +278,7 @@ describe('the description of a node', () => {
     )
     assert.deepEqual(
       [...factsOf(minimal).keys()],
-      ['State', 'Connection', 'Signer', 'Peer id', 'Software', 'Last status'],
+      ['Status', 'Connection', 'Signer', 'Peer id', 'Software', 'Last seen'],
     )
     const facts = factsOf({ ...second, clockOffsetMs: -2_400, peers: [first.peerId] })
     assert.match(facts.get('Clock') ?? '', /^2\.4 s fast/)
@@ -295,7 +295,7 @@ describe('the description of a node', () => {
     const [peer] = sample.peers().peers
     assert.ok(peer)
     const facts = bootstrapFacts({ peer, isConnected: true }, stateOf(known, Date.parse(peer.connectedSince)))
-    assert.match(facts['State'] ?? '', /^connected since \d\d:\d\d:\d\d UTC/)
+    assert.match(facts['Status'] ?? '', /^connected since \d\d:\d\d:\d\d UTC/)
     assert.equal(facts['Software'], 'gossip-price/0.1.0 bootstrap')
   })
 })

@@ -4,8 +4,8 @@ import type { LiveEvent, RoundJson } from '../../src/web/dashboard/api-types.ts'
 import type { TimeWindow } from '../../src/web/dashboard/chart-data.ts'
 import { summaryOf } from '../../src/web/dashboard/header-view.ts'
 import { shortHex } from '../../src/web/dashboard/format.ts'
-import { failedRound, gapText } from '../../src/web/dashboard/missing-rounds.ts'
-import { explainNext, nextPrice, nextTexts } from '../../src/web/dashboard/next-price.ts'
+import { getLiveRound } from '../../src/web/dashboard/live-round.ts'
+import { failedRound, gapText, nextRound } from '../../src/web/dashboard/missing-rounds.ts'
 import {
   EMPTY_STATE,
   type PageState,
@@ -86,42 +86,18 @@ describe('the page state after an event', () => {
 
 describe('the next price', () => {
   const own = new SampleNetwork({ rounds: 1, nodes: 4 })
-  const [alice, bob, carol] = own.members as [Member, Member, Member]
   const roundMs = own.newest * INTERVAL_MS
 
   it('comes when the node expects it, and some rounds later if that has passed', () => {
     const state = withRounds(known(own), [own.round('ETH-USD', own.newest)])
-    const next = nextPrice(atTime(state, roundMs + 60_000))
-    assert.equal(next?.phase, 'waiting')
-    assert.equal(next.leftMs, INTERVAL_MS - 60_000 + QUIET_MS)
-    assert.deepEqual(next.dots, ['missing', 'missing', 'missing', 'missing'])
     const dueMs = roundMs + INTERVAL_MS + QUIET_MS
-    assert.equal(nextPrice(atTime(state, dueMs - 1))?.leftMs, 1)
     assert.deepEqual(
-      [0, 3 * INTERVAL_MS + 1].map((ms) => nextPrice(atTime(state, dueMs + ms))?.leftMs),
-      [INTERVAL_MS, INTERVAL_MS - 1],
+      [roundMs + 60_000, dueMs - 1, dueMs, dueMs + 3 * INTERVAL_MS + 1].map(
+        (ms) => nextRound(atTime(state, ms))?.expectedMs,
+      ),
+      [dueMs, dueMs, dueMs + INTERVAL_MS, dueMs + 4 * INTERVAL_MS],
     )
   })
-
-  it('collects signatures, and then waits for the end of the quiet period', () => {
-    const statement = own.propose(bob)
-    const shown = (nowMs = 0): unknown => {
-      const next = nextPrice(atTime({ ...known(own), statements: own.statements() }, nowMs))
-      return [next?.phase, next?.leftMs, next?.dots.join()]
-    }
-    assert.deepEqual(shown(), ['collecting', null, dotsOf(bob)])
-    own.sign(statement, alice)
-    own.propose(carol)
-    assert.deepEqual(shown(), ['collecting', null, dotsOf(alice, bob)])
-    own.sign(statement, carol)
-    assert.deepEqual(shown(10_000), ['quiet', 20_000, dotsOf(alice, bob, carol)])
-    assert.deepEqual(shown(99_000), ['quiet', 0, dotsOf(alice, bob, carol)])
-  })
-
-  function dotsOf(...signed: readonly Member[]): string {
-    const addresses = own.members.map(({ address }) => address).toSorted()
-    return addresses.map((one) => (signed.some(({ address }) => address === one) ? 'signed' : 'missing')).join()
-  }
 })
 
 describe('while the database takes no prices', () => {
@@ -137,14 +113,14 @@ describe('while the database takes no prices', () => {
     assert.equal(unstored.length, 4)
     for (const price of unstored) assert.equal(verifyRow(price).fault, undefined)
     assert.equal(withUnstoredRounds(atTime(state, Date.now())).rounds, shown.rounds, 'the chart is not drawn again')
-    assert.match(outageText(atTime(state, Date.now())), / 1[26] signed prices wait/)
+    assert.match(outageText(atTime(state, Date.now())), / 1[26] signed prices are waiting/)
   })
 
   it('says that older prices cannot be read, unless they were loaded before', () => {
     const tableError = 'the database does not answer'
     assert.match(
       outageText(atTime({ ...state, tableError, isLoaded: false }, Date.now())),
-      / wait .* Older prices cannot be read now\.$/,
+      / waiting .* Older prices cannot be loaded right now\.$/,
     )
     assert.doesNotMatch(outageText(atTime({ ...state, tableError }, Date.now())), /lder/)
     const unknown = { ...state, tableError, isLoaded: false, network: { ...own.describe(), outage: null } }
@@ -176,9 +152,9 @@ describe('a network without enough signers', () => {
   it('promises no price, and names who is missing', () => {
     own.stop([carol, dave], { rounds: 3 })
     const state = known(own)
-    const next = nextPrice(atTime(state, nowMs))
-    assert.deepEqual([next?.phase, next?.leftMs], ['blocked', null])
-    assert.equal(next?.dots.filter((dot) => dot === 'absent').length, 2)
+    const round = getLiveRound(atTime(state, nowMs))
+    assert.equal(round?.phase, 'blocked')
+    assert.equal(round.signers.filter(({ status }) => status === 'offline').length, 2)
     assert.deepEqual(summaryOf(atTime(state, nowMs)), { text: '2 of 4 signers online', isWell: false })
     const text = absenceText(atTime(state, nowMs))
     assert.match(text, / 3 signers.* 2 of 4 /)
@@ -186,16 +162,14 @@ describe('a network without enough signers', () => {
     const alone = { ...state, network: { ...own.describe(), links: [] } }
     assert.deepEqual(faultsOf(alone), { own: health.sentences, others: [] }, 'it may be the one that is missing')
     for (const { address } of [carol, dave]) assert.ok(text.includes(shortHex(address)))
-    assert.ok(explainNext(atTime(state, nowMs)).includes(text))
   })
 
   it('promises no price either while a statement lacks signatures that cannot come', () => {
     own.sign(own.propose(alice), bob)
     const state = { ...known(own), statements: own.statements(), statementsAtMs: nowMs }
-    const next = nextPrice(atTime(state, nowMs)) ?? assert.fail()
-    assert.deepEqual([next.phase, nextTexts(next, state)[1]], ['blocked', 'waits for signers'])
+    assert.equal(getLiveRound(atTime(state, nowMs))?.phase, 'blocked')
     own.states.set(dave.peerId, 'here')
-    assert.equal(nextPrice(atTime({ ...known(own), statements: state.statements }, nowMs))?.phase, 'collecting')
+    assert.equal(getLiveRound(atTime({ ...known(own), statements: state.statements }, nowMs))?.phase, 'signing')
     own.states.set(dave.peerId, 'gone')
   })
 
@@ -225,7 +199,7 @@ describe('a network without enough signers', () => {
     own.states.set(dave.peerId, 'here')
     assert.deepEqual(summaryOf(atTime(known(own), 0)), { text: '3 of 4 signers online', isWell: false })
     own.described = { health: { ...healthOf(['The disk is full.']), codes: ['disk'] } }
-    assert.equal(summaryOf(atTime(known(own), 0)).text, 'this node has problems')
+    assert.equal(summaryOf(atTime(known(own), 0)).text, 'This node needs attention')
   })
 })
 
@@ -244,7 +218,10 @@ describe('the header of a node that is ready', () => {
   })
 
   it('shows that this node or another one is not signing', () => {
-    assert.deepEqual(summaryWith(problem('not-signing', 'ETH-USD')), { text: 'this node has problems', isWell: false })
+    assert.deepEqual(summaryWith(problem('not-signing', 'ETH-USD')), {
+      text: 'This node needs attention',
+      isWell: false,
+    })
     const notSigning = [{ signer: own.members[3]?.address ?? '', pairs: ['ETH-USD'], sentence: 'It is not signing.' }]
     assert.deepEqual(summaryWith({ ...healthOf([]), notSigning }), { text: '3 of 4 signers signing', isWell: false })
   })
@@ -295,7 +272,7 @@ describe('a replaced signer', () => {
 
   it('does not count as missing', () => {
     assert.deepEqual(summaryOf(atTime(state, nowMs)), { text: '3 of 3 signers online', isWell: true })
-    assert.equal(nextPrice(atTime(state, nowMs))?.dots.length, 3)
+    assert.equal(getLiveRound(atTime(state, nowMs))?.signers.length, 3)
   })
 
   it('counts in the rounds in which it was a signer', () => {
@@ -338,26 +315,26 @@ describe('the newest price', () => {
   })
 
   it('has a change in 24 hours, or since the oldest price', () => {
-    assert.equal(changeText({ rounds: [priced(0, '99'), priced(6, '110')] }), '▼ 10.00 % in 1 h')
+    assert.equal(changeText({ rounds: [priced(0, '99'), priced(6, '110')] }), '▼ 10.00% in 1 h')
     const rounds = [priced(0, '110'), priced(1, '1'), priced(144, '100'), priced(145, '1')]
-    assert.equal(changeText({ rounds }), '▲ 10.00 % in 24 h')
+    assert.equal(changeText({ rounds }), '▲ 10.00% in 24 h')
     assert.equal(changeText({ rounds: rounds.slice(0, 1) }), '')
   })
 
   it('has the lowest and the highest proposal of the signers', () => {
-    assert.equal(spreadOf('3021.4', '999.2', '3022'), '3 signers saw 999.20 to 3,022.00')
-    assert.equal(spreadOf('3021.4', '3021.401'), '2 signers saw the same')
-    assert.equal(spreadOf('3021.4'), 'proposed by one signer')
+    assert.equal(spreadOf('3021.4', '999.2', '3022'), 'Proposals from 999.20 to 3,022.00')
+    assert.equal(spreadOf('3021.4', '3021.401'), 'All 2 proposals match')
+    assert.equal(spreadOf('3021.4'), 'Only one proposal')
   })
 
   it('names the signatures that are valid, and the signers of its round', () => {
     const row = own.proved(own.table.rows[0] ?? assert.fail())
     const signers = row.signers as readonly Address[]
     const check = (fault?: string): RowCheck => ({ kind: 'checked', row, result: { fault, signers } })
-    assert.match(proofText(check(), 4), new RegExp(`^✓ signed by ${signers.length} of 4`))
-    assert.match(proofText(check(), 4, 'old'), /^signed by/, 'a tick would say that it can be used')
-    assert.match(proofText(check('It was changed.'), 4), /not valid/)
-    assert.doesNotMatch(proofText({ kind: 'waiting' }, 4), /signed|✓/)
+    assert.match(proofText(check(), 4), new RegExp(`^✓ Signed by ${signers.length} of 4`))
+    assert.match(proofText(check(), 4, 'old'), /^Signed by/, 'a tick would say that it can be used')
+    assert.match(proofText(check('It was changed.'), 4), /Invalid/)
+    assert.doesNotMatch(proofText({ kind: 'waiting' }, 4), /signed|✓/i)
   })
 })
 

@@ -149,7 +149,7 @@ describe('a row of a signed day', () => {
     world.signDays()
     assert.equal(verify(world.proved(price), own).role, 'price')
     assert.equal(verify(world.proved(other), own).role, 'proposal')
-    assertInvalid(verify({ ...world.proved(other), isPriceOfRound: true }, own), /another price/)
+    assertInvalid(verify({ ...world.proved(other), isPriceOfRound: true }, own), /different price/)
   })
 
   it('counts when its signers have left, if present ones have signed the day', () => {
@@ -216,7 +216,7 @@ describe('the versions of a network that the dashboard verifies by a pinned one'
 
   it('are refused when they contradict each other, unless this browser has verified one before', () => {
     const refused = pinnedRules({ pin: first.id, versions, known: [] })
-    assert.match(JSON.stringify(refused.at), /false versions: .* newer version/)
+    assert.match(JSON.stringify(refused.at), /invalid network versions: .* newer version/)
     assert.deepEqual(refused.verified, [])
 
     const before = pinnedRules({ pin: first.id, versions: versions.slice(0, 2), known: [] })

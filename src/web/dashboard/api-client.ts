@@ -16,12 +16,13 @@ export async function fetchJson<T>(path: string, attempts = ATTEMPTS): Promise<T
       cache: 'no-cache',
       signal: AbortSignal.timeout(TIMEOUT_MS),
     }).catch((cause: unknown) => {
-      throw new Error('the node does not answer', { cause })
+      throw new Error('the node is not responding', { cause })
     })
     if (response.ok) return (await response.json()) as T
     if (attempt >= attempts || (response.status !== 429 && response.status !== 503)) {
       const problem = (await response.json().catch(() => null)) as { readonly detail?: unknown } | null
-      const detail = typeof problem?.detail === 'string' ? problem.detail : `the node answered ${response.status}`
+      const detail =
+        typeof problem?.detail === 'string' ? problem.detail : `the node responded with HTTP ${response.status}`
       throw new Error(detail, { cause: problem })
     }
     const seconds = Number(response.headers.get('retry-after') ?? 1) || 0

@@ -9,7 +9,7 @@ export const RANGES = [
   { id: '6h', label: '6 h', name: '6 hours', spanMs: 6 * HOUR },
   { id: '24h', label: '24 h', name: '24 hours', spanMs: DAY },
   { id: '7d', label: '7 d', name: '7 days', spanMs: 7 * DAY },
-  { id: 'all', label: 'All', name: 'everything', spanMs: null },
+  { id: 'all', label: 'All', name: 'all prices', spanMs: null },
 ] as const
 
 export type RangeId = (typeof RANGES)[number]['id']

@@ -13,7 +13,7 @@ import {
   zoomed,
 } from './chart-data.ts'
 import { announce, byId, el, patch, setAttributes, setText, svg } from './dom.ts'
-import { MINUTE, formatTime, formatWindow } from './format.ts'
+import { formatTime, formatWindow } from './format.ts'
 import { gapText, lastShownRound } from './missing-rounds.ts'
 import { zoomChoices } from './page-link.ts'
 import { type Page, type PageState, constantsOf, missingBefore, shownRounds } from './page-state.ts'
@@ -70,8 +70,6 @@ export function createChartView(page: Page) {
     page = next
     for (const input of ranges) input.checked = page.zoom === null && input.value === page.range
     byId('zoom-reset').hidden = page.zoom === null
-    // Rounds of less than a minute have prices between the minutes.
-    byId('at', HTMLInputElement).step = constantsOf(page).intervalMs % MINUTE === 0 ? '60' : '1'
     if (isNew) points = chartPoints(shownRounds(page), lastShownRound(page))
     if (isNew || hasMoved()) draw()
     // The reason for a gap may have arrived.
@@ -121,7 +119,7 @@ export function createChartView(page: Page) {
       svg('svg', { 'aria-hidden': 'true' }, svg('rect', { ...selection, fill: 'var(--ink)', opacity: 0.08 })),
       el('div', { class: pointed ? 'level pointed' : 'level', hidden: y < 0 || y > height }, el('span', {}, label)),
       pointed && el('div', { class: 'hair' }),
-      isInChart && text && el('p', { class: 'tip' }, text, pointed && '. Tap again for its proof.'),
+      isInChart && text && el('p', { class: 'tip' }, text, pointed && '. Tap again to see the proof.'),
     ])
   }
 
@@ -226,10 +224,10 @@ function extentText(state: PageState, extent: Extent | undefined): string {
   const { zoom, isLoaded, tableError } = state
   const range = zoom === null ? '' : `${formatWindow(zoom.window)}: `
   if (!isLoaded || missingBefore(state) !== undefined) {
-    return `${range}${tableError === null ? 'loading…' : 'low and high are not known'}`
+    return `${range}${tableError === null ? 'loading…' : 'low and high unavailable'}`
   }
   if (extent === undefined) return `${range}no prices`
   const [low, high] = [extent.low, extent.high].map((round) => levelOf(state, round).label)
   const isCut = extent.count >= ROUNDS_LIMIT
-  return `${range}${isCut ? `newest ${extent.count.toLocaleString('en')} prices, ` : ''}low ${low}, high ${high}`
+  return `${range}${isCut ? `latest ${extent.count.toLocaleString('en')} prices, ` : ''}low ${low}, high ${high}`
 }

@@ -32,11 +32,15 @@ export function stateOfDay({ day, signed, final }: Day, state: PageState): keyof
   return final && (isPast || state.network?.signers === null) ? 'unsigned' : 'waiting'
 }
 
-/** A square for each day, newest month first, and the prices of the selected day. */
-export async function dayCalendar(page: Page): Promise<Content> {
+/**
+ * A square for each day, newest month first, and the prices of the selected day.
+ *
+ * @param onPick - called with the date, as YYYY-MM-DD, whenever the user picks a day
+ */
+export async function dayCalendar(page: Page, onPick: (day: string) => void): Promise<Content> {
   const details = el('div', { class: 'day', 'aria-live': 'polite' })
   const months = el('div', { class: 'months' })
-  const earlier = button('Earlier months', () => {
+  const earlier = button('Show earlier months', () => {
     earlier.disabled = true
     void load()
       .catch((error: unknown) => setText(earlier, `Earlier months could not be loaded: ${errorText(error)}`))
@@ -54,8 +58,13 @@ export async function dayCalendar(page: Page): Promise<Content> {
     patch(months, Array.from(byMonth, monthSection))
   }
 
+  function pick(day: Day): void {
+    select(day)
+    onPick(day.day)
+  }
+
   function monthSection([month, ofMonth]: readonly [string, readonly Day[]]): HTMLElement {
-    const squares = ofMonth.toReversed().map((day) => dayButton(day, page, day === selected, () => select(day)))
+    const squares = ofMonth.toReversed().map((day) => dayButton(day, page, day === selected, () => pick(day)))
     const heading = el('h3', {}, MONTH.format(new Date(`${month}-01T00:00`)))
     return el('section', {}, heading, el('div', { class: 'squares' }, squares))
   }
@@ -119,6 +128,6 @@ function dayParts(day: Day, page: Page): readonly HTMLElement[] {
   return [
     el('h3', {}, `${formatWindow(window)}: ${STATES[stateOfDay(day, page)]}, ${count}`),
     factList({ Open: shown(open), High: shown(high), Low: shown(low), Close: shown(close) }),
-    el('p', { class: 'actions' }, show, closeId && receiptLink(closeId, 'Receipt of the close')),
+    el('p', { class: 'actions' }, show, closeId && receiptLink(closeId, 'Save closing receipt')),
   ]
 }

@@ -46,9 +46,11 @@ export function createDialog(currentPage: () => Page, onClose: () => void) {
     loaded = paragraph('Loading…')
     body.replaceChildren()
     update()
-    if (dialog.open) return
-    opener = document.activeElement
-    dialog.showModal()
+    if (!dialog.open) {
+      opener = document.activeElement
+      dialog.showModal()
+    }
+    // If the dialog was already open, the control that had the focus has just been removed.
     byId('dialog-title').focus()
   }
 
@@ -69,7 +71,9 @@ export function createDialog(currentPage: () => Page, onClose: () => void) {
 
   async function loadParts({ load, version }: DialogContent): Promise<void> {
     const thisLoad = (lastLoad = { version })
-    const parts = await load?.().catch((error: unknown) => paragraph(`It could not be loaded: ${errorText(error)}.`))
+    const parts = await load?.().catch((error: unknown) =>
+      paragraph(`The details could not be loaded: ${errorText(error)}.`),
+    )
     if (lastLoad !== thisLoad) return
     loaded = parts
     update()

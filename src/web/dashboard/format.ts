@@ -1,5 +1,5 @@
 export function formatPercent(share: number): string {
-  return `${(share * 100).toFixed(share < 0.001 && share > 0 ? 3 : 2)} %`
+  return `${(share * 100).toFixed(share < 0.001 && share > 0 ? 3 : 2)}%`
 }
 
 /** `0x1d44…f489`; cuts any long text. */
@@ -19,6 +19,14 @@ export function signerText(signer: string, names: SignerNames = {}): string {
 /** A name in Arabic or Hebrew would otherwise change the order of the text around it. */
 function isolated(text: string): string {
   return `\u2068${text}\u2069`
+}
+
+const SEGMENTER = new Intl.Segmenter()
+
+/** Shortens a name to `maxLength` characters as a reader counts them, including the ellipsis. */
+export function truncateName(name: string, maxLength: number): string {
+  const characters = Array.from(SEGMENTER.segment(name), ({ segment }) => segment)
+  return characters.length > maxLength ? `${characters.slice(0, maxLength - 1).join('')}…` : name
 }
 
 /** The end of a peer id: all begin alike. */
@@ -53,6 +61,18 @@ export function duration(ms: number): string {
   const rest = Math.floor((left % large) / small)
   const units = left < DAY ? ['h', 'min'] : ['d', 'h']
   return `${Math.floor(left / large)} ${units[0]}${rest === 0 ? '' : ` ${rest} ${units[1]}`}`
+}
+
+const INTERVAL_UNITS = [
+  { name: 'day', ms: DAY },
+  { name: 'hour', ms: HOUR },
+  { name: 'minute', ms: MINUTE },
+] as const
+
+/** An exact interval in words, to follow "every": `10 seconds`, `90 seconds`, `hour`. */
+export function formatInterval(intervalMs: number): string {
+  const unit = INTERVAL_UNITS.find(({ ms }) => intervalMs % ms === 0) ?? { name: 'second', ms: SECOND }
+  return intervalMs === unit.ms ? unit.name : `${intervalMs / unit.ms} ${unit.name}s`
 }
 
 /** Clocks differ by seconds: what seems to be in the future is `just now`. */

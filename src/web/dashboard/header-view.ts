@@ -14,9 +14,9 @@ export function renderHeader(state: PageState): void {
 /** The connection, this node and the signers in a few words. */
 export function summaryOf(state: PageState): { readonly text: string; readonly isWell: boolean } {
   const { network, connection } = state
-  if (connection === 'lost') return { text: 'no connection', isWell: false }
+  if (connection === 'lost') return { text: 'No connection', isWell: false }
   if (network === null) return { text: state.networkError ?? 'Connecting…', isWell: state.networkError === null }
-  if (faultsOf(state).own.length > 0) return { text: 'this node has problems', isWell: false }
+  if (faultsOf(state).own.length > 0) return { text: 'This node needs attention', isWell: false }
   const { signers, absent, present, conditions } = attendanceOf(state)
   const problems = getPriceProblems(state)
   const overdue = problems.flatMap(({ code, pairs }) => (code === 'overdue' ? pairs : []))
@@ -24,7 +24,7 @@ export function summaryOf(state: PageState): { readonly text: string; readonly i
   if (overdue.length > 0 && network.health.ready) {
     return { text: `${overdue.length === 1 ? overdue.join() : counted(overdue.length, 'pair')} overdue`, isWell: false }
   }
-  if (problems.some(({ code }) => code !== 'overdue')) return { text: 'this node has problems', isWell: false }
+  if (problems.some(({ code }) => code !== 'overdue')) return { text: 'This node needs attention', isWell: false }
   const notSigning = signers.filter((signer) => !absent.includes(signer) && isNotSigning(state, signer)).length
   if (notSigning > 0) return { text: `${present - notSigning} of ${signers.length} signers signing`, isWell: false }
   const isReady = network.health.ready || isStarting(state)

@@ -1,26 +1,26 @@
 import { initThemeButton, markCurrentPage } from '../site/header.ts'
+import { renderChartPlaceholder } from './chart-placeholder.ts'
 import { createChartView } from './chart-view.ts'
 import { createDialog } from './dialog.ts'
 import { announce, byId, patch, showText } from './dom.ts'
 import { watchEvents } from './event-stream.ts'
-import { formatDate } from './format.ts'
+import { SECOND, formatDate } from './format.ts'
 import { renderHeader } from './header-view.ts'
+import { getLiveRound } from './live-round.ts'
 import { initNetworkPage, renderNetwork } from './network-page.ts'
-import { nextContent, renderNext } from './next-price.ts'
 import { createStore } from './page-data.ts'
-import { type Choices, linkChoice, linkFault, linkTo, linkedTime, readLink } from './page-link.ts'
+import { type Choices, linkChoice, linkFault, linkTo, readLink } from './page-link.ts'
 import { type Page, constantsOf } from './page-state.ts'
+import { openPastPrices } from './past-prices.ts'
 import { roundsSection, sourcesSection } from './price-tables.ts'
 import { decimalsIn, priceWithSign } from './price-text.ts'
-import { noticeText, renderPrice } from './price-view.ts'
+import { noticeText, renderIntro, renderPrice } from './price-view.ts'
 import { openMoment, openRound } from './round-details.ts'
-import { daysContent } from './signed-days.ts'
-import { signersSection } from './signer-history.ts'
+import { initRoundPanel, renderRoundPanel } from './round-panel.ts'
+import { drawSignerTable } from './signer-table.ts'
 import { withUnstoredRounds } from './unstored-rounds.ts'
 import { usageParts } from './usage.ts'
 
-/** For countdowns, milliseconds. */
-const RENDER_INTERVAL_MS = 500
 const REFRESH_INTERVAL_MS = 30_000
 /** The page appears when all is loaded, so that nothing moves; or after this time. */
 const LOADING_LIMIT_MS = 1_000
@@ -47,8 +47,7 @@ function render(): void {
   if (network === null) return
   const fault = linkFault(location.search, constantsOf(page).pairs)
   showText('link-fault', fault ?? '')
-  const isNetwork = network.role === 'bootstrap' || location.hash === '#network'
-  document.documentElement.dataset['role'] = network.role
+  const isNetwork = network.role === 'bootstrap' || page.isNetworkPage
   markCurrentPage(isNetwork ? 'network' : 'price')
   byId('loading').hidden = isShown
   byId('price').hidden = !isShown || isNetwork
@@ -58,12 +57,30 @@ function render(): void {
     linkedMs = undefined
   }
   renderPrice(page)
-  if (isNetwork) return renderNetwork(page, network)
-  renderNext(page)
+  if (isNetwork) renderNetwork(page, network)
+  else renderPricePage(page)
+}
+
+function renderPricePage(page: Page): void {
+  const round = getLiveRound(page)
+  if (round === null) return
+  renderIntro(page)
+  renderRoundPanel(page, round)
+  renderChartPlaceholder(page, round)
   chart.render(page)
-  const notice = noticeText(page)
+  const notice = noticeText(page, round)
   showText('notice', notice)
-  patch(byId('lists'), roundsSection(page), signersSection(page), sourcesSection(page, notice))
+  patch(byId('lists'), roundsSection(page), drawSignerTable(page), sourcesSection(page, notice))
+}
+
+/** Renders just after each full second, so that countdowns neither skip a second nor show one twice. */
+function renderEverySecond(): void {
+  store.update()
+  setTimeout(renderEverySecond, SECOND - (store.current().nowMs % SECOND))
+}
+
+function followHash(): void {
+  store.update({ isNetworkPage: location.hash === '#network' })
 }
 
 /** Shows something else, which the address names from then on; always with the pair, since there can be others later. */
@@ -82,19 +99,15 @@ function followLink(): void {
 
 initThemeButton()
 initNetworkPage(currentPage)
+initRoundPanel(currentPage)
+followHash()
 byId('pair').addEventListener('change', () => choose({ pair: byId('pair', HTMLSelectElement).value }))
 byId('proof').addEventListener('click', () => openRound(currentPage(), currentPage().rounds[0]))
-byId('next').addEventListener('click', () => dialog.show(nextContent))
-byId('days').addEventListener('click', () => dialog.show(daysContent))
+byId('past').addEventListener('click', () => openPastPrices(currentPage()))
 byId('use').addEventListener('click', () => {
   const { network, pair } = store.current()
   if (network !== null && pair !== null)
     dialog.show(() => ({ title: 'Use this price', load: () => usageParts(network, pair) }))
-})
-byId('at-form').addEventListener('submit', (event) => {
-  event.preventDefault()
-  // In the time zone of this browser, like all times on the page.
-  choose({ at: linkedTime(new Date(byId('at', HTMLInputElement).value).getTime()) })
 })
 addEventListener('popstate', followLink)
 for (const event of ['beforeprint', 'afterprint']) {
@@ -107,6 +120,9 @@ for (const event of ['beforeprint', 'afterprint']) {
   })
 }
 addEventListener('hashchange', () => {
+  followHash()
+  // The network page lists more rows than the price page keeps.
+  if (store.current().isNetworkPage) store.refresh()
   render()
   scrollTo(0, 0)
   byId(byId('price').hidden ? 'network' : 'price').focus({ preventScroll: true })
@@ -120,9 +136,9 @@ watchEvents((message) => {
   announcedRound = data.round
   announce(`New price: ${pair} ${priceWithSign(data, decimalsIn(rounds))}`)
 })
-setInterval(() => store.update(), RENDER_INTERVAL_MS)
 setInterval(store.refresh, REFRESH_INTERVAL_MS)
 setTimeout(() => store.update({ isShown: true }), LOADING_LIMIT_MS)
+renderEverySecond()
 setTimeout(() => {
   if (store.current().connection !== 'live') store.loadAll()
 }, STREAM_LIMIT_MS)

@@ -45,7 +45,7 @@ export function gapText({ first, last }: Gap, reason: string): string {
 /** Asks this page's node why a round has no price. */
 export async function fetchReason(pair: string | null, round: number): Promise<string> {
   const { failures = [] } = await fetchJson<Explanation>(`/v1/rounds/${round}/why`)
-  return failures.find((failure) => failure.pair === pair)?.reason ?? 'the reason is not known'
+  return failures.find((failure) => failure.pair === pair)?.reason ?? 'the reason is unknown'
 }
 
 /** All that this page's node knows of a round or a statement. */
@@ -58,7 +58,7 @@ export async function explain(path: string): Promise<Content> {
   const missing = [...new Map(absences.map(({ signer, sentence }) => [signer, localText(sentence)])).values()]
   return [
     failures.map(({ pair, reason }) => paragraph(localText(`${pair}: ${reason}.`), 'verification')),
-    el('h3', {}, 'What this node knows'),
+    el('h3', {}, 'Details from this node'),
     list(sentences.map((sentence) => localText(sentence))),
     missing.length > 0 && [el('h3', {}, 'Missing signatures'), list(missing)],
     wouldPass !== null && [el('h3', {}, 'Needed for a quorum'), paragraph(localText(wouldPass))],

@@ -1,6 +1,6 @@
 import type { SeenNode } from './api-types.ts'
 import { type Content, svg } from './dom.ts'
-import { type SignerNames, shortHex, shortPeerId } from './format.ts'
+import { type SignerNames, shortHex, shortPeerId, truncateName } from './format.ts'
 import { CONDITION_TEXTS, bootstrapState, conditionOf } from './node-text.ts'
 import type { PageState } from './page-state.ts'
 
@@ -183,8 +183,7 @@ export function labelledNodes(nodes: readonly PlacedNode[]): readonly PlacedNode
 function label(placed: PlacedNode, names: SignerNames = {}): SVGElement {
   const { node, key, x, y, cos, sin } = placed
   const known = names[node?.signer ?? '']
-  const characters = Array.from(new Intl.Segmenter().segment(known ?? ''), ({ segment }) => segment)
-  const short = characters.length > NAME_LENGTH ? `${characters.slice(0, NAME_LENGTH - 1).join('')}…` : known
+  const short = known && truncateName(known, NAME_LENGTH)
   const name = short ?? (node === undefined ? shortPeerId(key) : shortHex(node.signer))
   const second = secondLine(placed)
   // Away from the centre: beside its node, or near the top and the bottom above or below it.

@@ -28,5 +28,5 @@ export function compareClocks({ nodes, self, clockOffsetMs }: Network, askedMs: 
 export function clockText(): string {
   if (aheadMs === 0) return ''
   const difference = `${duration(Math.abs(aheadMs) + 999)} ${aheadMs < 0 ? 'ahead of' : 'behind'}`
-  return `The clock of this computer is ${difference} those of the nodes: correct it. This page shows their time.`
+  return `This computer's clock is ${difference} the nodes' clocks. Please correct it. Until then, this page uses the nodes' time.`
 }

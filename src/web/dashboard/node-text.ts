@@ -15,7 +15,7 @@ export function conditionOf({ state, connection }: Pick<SeenNode, 'state' | 'con
 
 export const CONDITION_TEXTS: Readonly<Record<NodeCondition, string>> = {
   here: 'online',
-  behind: 'behind',
+  behind: 'lagging',
   gone: 'offline',
   unconnected: 'not connected',
   unknown: 'not seen yet',
@@ -77,10 +77,10 @@ export function peerSummary(peerId: string, state: PageState): string {
 }
 
 const CONNECTION_TEXTS = {
-  direct: 'direct connection',
+  direct: 'direct',
   relayed: 'through a relay',
-  indirect: 'no connection; other nodes forward its messages',
-  none: 'no connection; only its status arrives, through other nodes',
+  indirect: 'indirect: other nodes forward its messages',
+  none: 'none: only its status messages arrive, through other nodes',
 } as const
 
 /** The condition of a node with its reason. */
@@ -110,17 +110,17 @@ export function nodeFacts({ node, receivedAtMs }: HeldNode, state: PageState): F
   const [isSelf, elapsedMs] = [node.signer === network?.self, nowMs - receivedAtMs]
   const { connection, uptimeMs, clockOffsetMs, outbox, lastCommittedTime, peers } = node
   return {
-    State: `${conditionText(node)}${isSelf ? ', this node' : ''}`,
+    Status: `${conditionText(node)}${isSelf ? ', this node' : ''}`,
     Connection: connection ? CONNECTION_TEXTS[connection] : null,
     Name: network?.names[node.signer] ?? null,
-    Signer: `${node.signer}${node.listed ? '' : ' (observer: not in the signer set)'}`,
+    Signer: `${node.signer}${node.listed ? '' : ' (an observer, not one of the signers)'}`,
     'Peer id': node.peerId,
     Software: node.agent,
-    'Last status': isSelf ? null : ago(node.heardAgoMs + elapsedMs),
+    'Last seen': isSelf ? null : ago(node.heardAgoMs + elapsedMs),
     Uptime: uptimeMs === null ? null : duration(uptimeMs + elapsedMs),
     Clock: clockOffsetMs === null ? null : `${clockError(clockOffsetMs)}, compared with other nodes`,
-    Outbox: outbox === null ? null : `${counted(outbox, 'row')} not written yet`,
-    'Last price': lastCommittedTime && `observed ${formatTime(Date.parse(lastCommittedTime), nowMs)}`,
+    'Unwritten rows': outbox?.toLocaleString('en') ?? null,
+    'Latest price': lastCommittedTime && `observed ${formatTime(Date.parse(lastCommittedTime), nowMs)}`,
     'History root': node.historyRoot,
     Peers: peers && namesOf(peers, state),
   }
@@ -128,7 +128,9 @@ export function nodeFacts({ node, receivedAtMs }: HeldNode, state: PageState): F
 
 export function bootstrapFacts({ peer, isConnected }: BootstrapNode, state: PageState): Facts {
   return {
-    State: isConnected ? `connected since ${formatTime(Date.parse(peer.connectedSince), state.nowMs)}` : 'disconnected',
+    Status: isConnected
+      ? `connected since ${formatTime(Date.parse(peer.connectedSince), state.nowMs)}`
+      : 'disconnected',
     'Peer id': peer.peerId,
     Software: peer.agent ?? 'unknown',
     Addresses: peer.addresses.join(', ') || 'unknown',
@@ -161,7 +163,7 @@ function receivedParts({ received }: SeenNode, names: SignerNames | undefined): 
       const cells = [signerCell(signer, names), statements.toLocaleString('en'), signatures.toLocaleString('en')]
       return { key: signer, cells }
     })
-  const heading = el('h3', { id: 'received-title' }, 'Received messages')
+  const heading = el('h3', { id: 'received-title' }, 'Messages received')
   return (
     lines.length > 0 && [heading, table('received', { Signer: '', Statements: 'number', Signatures: 'number' }, lines)]
   )

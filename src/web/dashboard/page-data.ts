@@ -10,10 +10,10 @@ import { type PageLink, pairAmong } from './page-link.ts'
 import {
   EMPTY_STATE,
   NO_ROUNDS,
-  PRICES_LIMIT,
   type PageState,
   afterEvent,
   constantsOf,
+  getPricesLimit,
   missingBefore,
   withNetwork,
   withNewestRounds,
@@ -134,7 +134,7 @@ export function createStore(link: PageLink, render: () => void) {
   async function loadTable(pair: string, limit = ROUNDS_PER_PAGE): Promise<void> {
     try {
       const [{ prices }, page] = await Promise.all([
-        fetchJson<{ readonly prices: PriceJson[] }>(pathOf('/v1/prices', { limit: PRICES_LIMIT }), 1),
+        fetchJson<{ readonly prices: PriceJson[] }>(pathOf('/v1/prices', { limit: getPricesLimit(state) }), 1),
         fetchJson<RoundPage>(pathOf('/v1/rounds', { pair, limit }), 1),
       ])
       if (state.pair === pair) update({ ...withNewestRounds(state, page), prices, isLoaded: true, tableError: null })

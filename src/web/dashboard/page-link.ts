@@ -77,7 +77,7 @@ export function linkedHash(text: string | null): Hex | null {
   const digits = /^0x([0-9a-f]*)$/.exec(hash)?.[1]
   const found = digits === undefined ? `"${text.slice(0, SHOWN_LENGTH)}"` : `${digits.length} digits`
   throw new Error(
-    `The link to this page is damaged: it should name a network by 0x and 64 hexadecimal digits, and has ${text === '' ? 'none' : found}. ` +
+    `The link to this page is damaged: the network's fingerprint must be 0x followed by 64 hexadecimal digits, but the link has ${text === '' ? 'none' : found}. ` +
       'Copy the whole link again, or ask whoever sent it',
   )
 }
@@ -92,11 +92,11 @@ export function linkFault(search: string, pairs: readonly string[]): string | un
     return `No price can be verified. ${(error as Error).message}.`
   }
   if (query.has('at') && atMs === undefined) {
-    return `The link to this page names the time "${query.get('at')?.slice(0, 40)}". It must be ${MOMENT_TEXT}.`
+    return `The link to this page has the invalid time "${query.get('at')?.slice(0, 40)}". It must be ${MOMENT_TEXT}.`
   }
   if ((query.has('from') || query.has('to')) && window === undefined) {
-    return `The link to this page has no valid range: "from" must be earlier than "to", and each ${MOMENT_TEXT}.`
+    return `The link to this page has an invalid range: "from" must be earlier than "to", and each must be ${MOMENT_TEXT}.`
   }
   if (pair === null || pairs.includes(pair)) return undefined
-  return `The link to this page names the pair ${query.get('pair')?.slice(0, 40)}, which this network does not have. Its pairs: ${pairs.join(', ')}.`
+  return `The link to this page specifies the pair ${query.get('pair')?.slice(0, 40)}, which this network does not sign. Available pairs: ${pairs.join(', ')}.`
 }

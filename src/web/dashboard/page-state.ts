@@ -46,6 +46,11 @@ export interface PageState {
   /** Those that are not committed, and when this page received them: their countdowns start there. */
   readonly statements: readonly PendingStatement[]
   readonly statementsAtMs: number
+  /**
+   * The statements of the selected pair that were committed, disputed or expired most recently, as their last event
+   * described them. The node stops listing a statement shortly before it reports the row, and this bridges the gap.
+   */
+  readonly settledStatements: readonly PendingStatement[]
   /** The newest committed statements of all pairs, newest first. */
   readonly prices: readonly PriceJson[]
   /** The last ones, newest first; empty in a network that signs no days. */
@@ -64,6 +69,10 @@ export interface PageState {
   readonly isWhole: boolean
   /** How many rounds the table shows. */
   readonly lines: number
+  /** Whether the network page is open instead of the price page. */
+  readonly isNetworkPage: boolean
+  /** The rounds on the network page that the user has expanded or collapsed. */
+  readonly expandedRounds: ReadonlyMap<number, boolean>
   readonly range: RangeId
   /** What the chart shows in place of the range; null without one. */
   readonly zoom: Zoom | null
@@ -117,7 +126,20 @@ export function hasFewPrices({ isLoaded, rounds }: PageState): boolean {
 }
 
 export const LINES = 5
-export const PRICES_LIMIT = 20
+
+const MIN_PRICES = 20
+const MAX_PRICES = 250
+const LISTED_ROUNDS = 5
+
+/**
+ * How many of the newest rows the page keeps. The network page lists whole rounds, and one extra row shows that the
+ * oldest of them is complete.
+ */
+export function getPricesLimit({ isNetworkPage, network, nodes }: PageState): number {
+  if (!isNetworkPage) return MIN_PRICES
+  const rowsPerRound = nodes.size * (network?.constants?.pairs.length ?? 1)
+  return Math.min(MAX_PRICES, Math.max(MIN_PRICES, LISTED_ROUNDS * rowsPerRound + 1))
+}
 
 /** Of a pair whose rounds are not loaded yet. */
 export const NO_ROUNDS = { isLoaded: false, rounds: [], isWhole: true, lines: LINES } as const
@@ -132,12 +154,15 @@ export const EMPTY_STATE: PageState = {
   bootstraps: new Map(),
   statements: [],
   statementsAtMs: 0,
+  settledStatements: [],
   prices: [],
   signedDays: [],
   overdueDay: null,
   pair: null,
   tableError: null,
   ...NO_ROUNDS,
+  isNetworkPage: false,
+  expandedRounds: new Map(),
   range: '24h',
   zoom: null,
   connection: 'connecting',
@@ -145,19 +170,32 @@ export const EMPTY_STATE: PageState = {
 
 /** The state after a message of the stream. Statements, of which several change at once, are loaded again. */
 export function afterEvent(state: PageState, { kind, data }: StreamMessage): PageState {
-  const { network, pair, prices, nodes, nowMs } = state
+  const { network, pair, nodes, nowMs } = state
   if (kind === 'open' || kind === 'lost') return { ...state, connection: kind === 'open' ? 'live' : 'lost' }
-  if (kind === 'price') return { ...state, prices: newestFirst([data, ...prices.filter(({ id }) => id !== data.id)]) }
+  if (kind === 'price') return withPrice(state, data)
+  if (kind === 'statement' && data.pair === pair) return withSettledStatement(state, data)
   if (kind === 'round' && data.pair === pair) return withRounds(state, [data])
   if (kind === 'health' && network !== null) return { ...state, network: { ...network, health: data } }
   if (kind === 'node') return { ...state, nodes: new Map(nodes).set(data.signer, { node: data, receivedAtMs: nowMs }) }
   return state
 }
 
+const SETTLED_PHASES: ReadonlySet<string> = new Set(['committed', 'disputed', 'expired'])
+/** Enough for two rounds of a large network. */
+const SETTLED_LIMIT = 128
+
+function withSettledStatement(state: PageState, statement: PendingStatement): PageState {
+  if (!SETTLED_PHASES.has(statement.phase)) return state
+  const others = state.settledStatements.filter(({ id }) => id !== statement.id)
+  return { ...state, settledStatements: [statement, ...others].slice(0, SETTLED_LIMIT) }
+}
+
 const orderOf = ({ observedTime, id }: PriceJson): string => `${observedTime} ${id}`
 
-function newestFirst(prices: readonly PriceJson[]): readonly PriceJson[] {
-  return prices.toSorted((a, b) => (orderOf(a) < orderOf(b) ? 1 : -1)).slice(0, PRICES_LIMIT)
+function withPrice(state: PageState, price: PriceJson): PageState {
+  const prices = [price, ...state.prices.filter(({ id }) => id !== price.id)]
+  const newestFirst = prices.toSorted((a, b) => (orderOf(a) < orderOf(b) ? 1 : -1))
+  return { ...state, prices: newestFirst.slice(0, getPricesLimit(state)) }
 }
 
 /** Anybody may claim to be a bootstrap node. */

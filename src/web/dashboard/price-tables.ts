@@ -1,21 +1,22 @@
 import { pathOf } from './api-client.ts'
-import type { PendingStatement, PriceJson, RoundJson } from './api-types.ts'
+import type { RoundJson } from './api-types.ts'
 import { type Gap, chartPoints, rangeOf } from './chart-data.ts'
 import { type Content, el } from './dom.ts'
-import { MINUTE, ago, duration, signerText, timeCell, timeText, zoneOf } from './format.ts'
+import { MINUTE, ago, timeText, zoneOf } from './format.ts'
 import { failedRound, gapText, lastShownRound } from './missing-rounds.ts'
 import { linkedTime } from './page-link.ts'
-import { LINES, type Page, type PageState, constantsOf, quietLeftMs, shownRounds } from './page-state.ts'
+import { LINES, type Page, type PageState, constantsOf, shownRounds } from './page-state.ts'
+import { openPastPrices } from './past-prices.ts'
 import { decimalsIn, displayPrice } from './price-text.ts'
-import { openRound, openRoundNumber, statementContent } from './round-details.ts'
-import { checkState, rowOf, rowOfPrice } from './row-checker.ts'
-import { daysContent, signedDayState } from './signed-days.ts'
+import { openRound, openRoundNumber } from './round-details.ts'
+import { checkState, rowOf } from './row-checker.ts'
+import { signedDayState } from './signed-days.ts'
 import { signersAt } from './signers.ts'
-import { type Line, section, signerCell, table } from './table-view.ts'
+import { type Line, section, table } from './table-view.ts'
 
-const CHECK_TEXTS = {
+export const CHECK_TEXTS = {
   true: '✓ verified',
-  unstored: 'not stored',
+  unstored: 'not written',
   false: '✕ invalid',
   waiting: 'verifying…',
   failed: 'no proof',
@@ -29,23 +30,26 @@ export function roundsSection(page: Page): HTMLElement {
   const shown = entries
     .slice(0, lines)
     .map((entry) => ('last' in entry ? gapLine(page, entry) : roundLine(page, entry)))
-  const time = `Time ${zoneOf(nowMs)}`
+  const time = `Time (${zoneOf(nowMs)})`
   const showOlder = (): void => page.update({ lines: lines + 4 * LINES })
   // Spreadsheets know no time zones.
   const zone = zoneOf(nowMs) === 'UTC' ? '' : ' (times in UTC)'
-  const text = `Spreadsheet of ${zoom === null ? rangeOf(range).name : 'this range'}${zone}`
+  const text = `Download ${zoom === null ? rangeOf(range).name : 'this range'} for Excel${zone}`
   const spreadsheet = el('a', { id: 'spreadsheet', href: spreadsheetUrl(page), download: true }, text)
   return el('section', { 'aria-labelledby': 'rounds-title' }, [
-    el('div', { class: 'title' }, el('h2', { id: 'rounds-title' }, 'Prices'), signedDays),
-    table('rounds', { [time]: '', Price: 'number strong', 'Signed by': 'signed', 'In your browser': 'check' }, shown),
-    entries.length > lines && [el('button', { type: 'button', id: 'older', onclick: showOlder }, 'Older prices'), ' '],
+    el('div', { class: 'title' }, el('h2', { id: 'rounds-title' }, 'Recent prices'), signedDays),
+    table('rounds', { [time]: '', Price: 'number strong', 'Signed by': 'signed', Signatures: 'check' }, shown),
+    entries.length > lines && [
+      el('button', { type: 'button', id: 'older', onclick: showOlder }, 'Show older prices'),
+      ' ',
+    ],
     page.isLoaded && rounds.length > 0 && spreadsheet,
   ])
 }
 
 function signedDaysButton(page: Page): Content {
   const { text, isWell, falsePrice } = signedDayState(page)
-  const onclick = (): void => (falsePrice === undefined ? page.open(daysContent) : openRound(page, falsePrice))
+  const onclick = (): void => (falsePrice === undefined ? openPastPrices(page) : openRound(page, falsePrice))
   const attributes = { type: 'button', id: 'signed-days', 'aria-haspopup': 'dialog', onclick }
   return text && el('button', { ...attributes, class: ['plain', isWell ? 'soft' : 'warn'] }, text)
 }
@@ -78,7 +82,7 @@ function gapLine(page: Page, gap: Gap): Line {
     gap.last === failedRound(page)
       ? [`no price since ${timeText(Date.parse(page.rounds[0]?.time ?? ''), intervalMs, page.nowMs)}`]
       : [timeText(gap.first * intervalMs, intervalMs, page.nowMs), gapText(gap, '')]
-  const button = { label: `${cells.join(', ')}: reasons`, open: () => openRoundNumber(page, gap.first) }
+  const button = { label: `${cells.join(', ')}. Show why`, open: () => openRoundNumber(page, gap.first) }
   return { key: String(gap.first), cells, state: 'missing', button }
 }
 
@@ -91,7 +95,7 @@ function roundLine(page: Page, round: RoundJson): Line {
   const of = Math.max(count, signersAt(page, Date.parse(round.startTime))?.length ?? 0)
   const state = checkState(check) === 'true' && round.unstored !== undefined ? 'unstored' : checkState(check)
   const cells = [time, price, check.result && `${count} of ${of}`, CHECK_TEXTS[state]]
-  const label = `${time}, ${price}, ${CHECK_TEXTS[state]}: proposals and proofs`
+  const label = `${time}, ${price}, ${CHECK_TEXTS[state]}. Show proposals and proofs`
   const button = { label, open: () => openRound(page, round) }
   return { key: String(round.round), cells, state, button, signed: { count, of } }
 }
@@ -105,42 +109,6 @@ export function sourcesSection({ network, pair, rounds, nowMs }: PageState, noti
     const cells = [name, shown, time && ago(nowMs - Date.parse(time))]
     return { key: name, state: problem === null ? 'received' : 'behind', cells }
   })
-  const columns = { Name: '', Price: 'number', Received: 'state' }
+  const columns = { Name: '', Price: 'number', Fetched: 'state' }
   return lines.length > 0 && section('sources', 'Sources', table('sources', columns, lines))
-}
-
-/** Single statements: those that collect signatures, then the newest committed ones. */
-export function statementsTable(page: Page): HTMLElement {
-  const { statements, prices, network, nowMs } = page
-  const lineOf = (statement: PendingStatement | PriceJson, state: string, text: string): Line => {
-    const { id, pair, price, round, observedTime, proposer, signers } = statement
-    const [shown, time] = [displayPrice(price), timeCell(Date.parse(observedTime), nowMs)]
-    const cells = [time, pair, shown, text, String(signers.length), signerCell(proposer, network?.names), String(round)]
-    const label = `${time}, ${pair} ${shown} by ${signerText(proposer, network?.names)}, ${text}: details`
-    return { key: id, state, cells, button: { label, open: () => page.open((now) => statementContent(now, id)) } }
-  }
-  const columns = {
-    [`Observed ${zoneOf(nowMs)}`]: '',
-    Pair: '',
-    Price: 'number strong',
-    State: 'check',
-    Signatures: 'number',
-    Proposer: 'who',
-    Round: 'number',
-  }
-  const pending = statements.filter(({ id }) => !prices.some((price) => price.id === id))
-  return table('statements', columns, [
-    ...pending.map((each) => lineOf(each, each.phase, phaseText(each, quietLeftMs(page, each)))),
-    ...prices.map((price) => {
-      const state = checkState(page.checker.check(rowOfPrice(price)))
-      return lineOf(price, state, `${CHECK_TEXTS[state]}${price.disputed ? ', disputed' : ''}`)
-    }),
-  ])
-}
-
-function phaseText({ phase, minimum, leftOut }: PendingStatement, leftMs: number): string {
-  if (leftOut !== undefined) return leftOut === 'late' ? 'left out: came late' : 'left out: edge of the range'
-  if (phase === 'parked') return 'rejected by the database'
-  if (leftMs === Infinity) return `waits for a quorum of ${minimum}`
-  return leftMs > 0 ? `stored in ${duration(leftMs + 999)}` : 'being stored'
 }

@@ -2,9 +2,10 @@ import { greatestAgeMs } from '../../protocol/price-rules.ts'
 import type { RoundJson } from './api-types.ts'
 import { byId, el, patch, setAttributes, showText } from './dom.ts'
 import { DAY, ago, duration, formatMinute, formatPercent, formatTime, localText } from './format.ts'
+import type { LiveRound } from './live-round.ts'
 import { failedRound } from './missing-rounds.ts'
 import { clockText } from './network-time.ts'
-import { nextPrice } from './next-price.ts'
+import { describeNetwork } from './network-intro.ts'
 import { type Page, type PageState, constantsOf, hasFewPrices } from './page-state.ts'
 import { currencySign, decimalsIn, displayPrice, isDecimal } from './price-text.ts'
 import { type RowCheck, checkState, rowOf } from './row-checker.ts'
@@ -30,6 +31,15 @@ export function renderPrice(page: Page): void {
   showText('spread', newest === undefined ? '' : spreadText(newest, decimalsIn(rounds)))
   setAttributes(byId('age'), { title: newest && formatTime(Date.parse(newest.time), nowMs) })
   document.title = titleOf(page, `${currency}${amount}`, currentness)
+}
+
+/** Shows the sentence that explains where the price comes from. */
+export function renderIntro(state: PageState): void {
+  const parts = describeNetwork(state)
+  patch(
+    byId('intro'),
+    parts.map((part) => (typeof part === 'string' ? part : el('strong', {}, part.emphasis))),
+  )
 }
 
 /** The name of the selected pair; a list if there are several. */
@@ -61,7 +71,7 @@ export function currentnessOf({ connection, rounds, network, nowMs }: PageState)
 function titleOf({ pair, network }: PageState, price: string, currentness: Currentness): string {
   if (network?.role === 'bootstrap') return `${network.network} · gossip-price`
   if (currentness === 'lost') return 'No connection · gossip-price'
-  return `${currentness === 'old' ? 'Old: ' : ''}${price} · ${pair ?? 'gossip-price'}`
+  return `${currentness === 'old' ? 'Outdated: ' : ''}${price} · ${pair ?? 'gossip-price'}`
 }
 
 function emptyText({ tableError, isLoaded }: PageState): string {
@@ -70,8 +80,8 @@ function emptyText({ tableError, isLoaded }: PageState): string {
 
 function ageText({ time }: RoundJson, currentness: Currentness, nowMs: number): string {
   const age = ago(nowMs - Date.parse(time))
-  if (currentness === 'lost') return `no connection: this was the price ${age}`
-  return currentness === 'old' ? `${age}: too old to use` : age
+  if (currentness === 'lost') return `${age}, connection lost`
+  return currentness === 'old' ? `${age}, too old to use` : age
 }
 
 function proofClasses(verdict: ReturnType<typeof checkState>, currentness: Currentness): string {
@@ -86,20 +96,20 @@ export function proofText(
   currentness: Currentness = 'current',
   isStored = true,
 ): string {
-  if (check.kind === 'failed') return 'proof not available'
-  if (check.kind === 'waiting') return 'verifying signatures…'
-  if (check.result.fault !== undefined) return '✕ not valid: do not use this price'
+  if (check.kind === 'failed') return 'Proof unavailable'
+  if (check.kind === 'waiting') return 'Verifying signatures…'
+  if (check.result.fault !== undefined) return '✕ Invalid: do not use this price'
   const { length } = check.result.signers
   // A tick would say that the price can be used.
-  return `${currentness === 'current' ? '✓ ' : ''}signed by ${length}${signers === undefined ? '' : ` of ${signers}`}, ${isStored ? 'verified in your browser' : 'not stored yet'}`
+  return `${currentness === 'current' ? '✓ ' : ''}Signed by ${length}${signers === undefined ? '' : ` of ${signers}`}, ${isStored ? 'verified in your browser' : 'not in the database yet'}`
 }
 
 /** How far the signers were apart: the lowest and the highest of their proposals. */
 export function spreadText({ prices }: RoundJson, decimals: number | undefined): string {
   const ascending = prices.filter(isDecimal).toSorted((a, b) => Number(a) - Number(b))
   const [low = '', high = ''] = [ascending[0], ascending.at(-1)].map((price) => price && displayPrice(price, decimals))
-  if (ascending.length < 2) return ascending.length === 0 ? '' : 'proposed by one signer'
-  return low === high ? `${ascending.length} signers saw the same` : `${ascending.length} signers saw ${low} to ${high}`
+  if (ascending.length < 2) return ascending.length === 0 ? '' : 'Only one proposal'
+  return low === high ? `All ${ascending.length} proposals match` : `Proposals from ${low} to ${high}`
 }
 
 /** The change in 24 hours, or since the oldest price if that is shorter. */
@@ -116,17 +126,17 @@ export function changeText({ rounds }: Pick<PageState, 'rounds'>): string {
 }
 
 /** Why there is no new price, or what else is wrong; empty if nothing is. */
-export function noticeText(page: Page): string {
-  return page.connection === 'lost' ? '' : `${clockText()} ${outageText(page) || failureText(page)}`.trim()
+export function noticeText(page: Page, round: LiveRound): string {
+  return page.connection === 'lost' ? '' : `${clockText()} ${outageText(page) || failureText(page, round)}`.trim()
 }
 
-function failureText(page: Page): string {
+function failureText(page: Page, { phase }: LiveRound): string {
   // Signatures arrive before the node knows that their signers are online again. Without a chart, the text is in its place.
-  if (nextPrice(page)?.phase === 'blocked') return hasFewPrices(page) ? '' : absenceText(page)
+  if (phase === 'blocked') return hasFewPrices(page) ? '' : absenceText(page)
   const round = failedRound(page)
   const reason = round === undefined ? '' : page.reasonOf(round)
   const since = formatMinute(Date.parse(page.rounds[0]?.time ?? ''), page.nowMs)
-  if (reason !== '') return `No price since ${since}: ${localText(reason)}.`
+  if (reason !== '') return `No new price since ${since}: ${localText(reason)}.`
   // The round has not ended yet, or the pair has never had a price.
   const overdue = getPriceProblems(page).find(
     ({ code, pairs }) => code === 'overdue' && pairs.includes(page.pair ?? ''),

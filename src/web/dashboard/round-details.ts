@@ -61,7 +61,7 @@ function titleOf(price: Parameters<typeof priceWithSign>[0], time: string, decim
 function roundContent(page: Page, round: PriceOfRound, askedMs = Date.parse(round.time)): DialogContent {
   const link = linkTo({ pair: round.pair, at: linkedTime(askedMs), range: null, from: null, to: null })
   link.hash = ''
-  const asked = `This was the price at ${formatDate(askedMs)}: the last one that was observed by then.`
+  const asked = `This was the latest price at ${formatDate(askedMs)}.`
   return {
     title: titleOf(round, round.time, decimalsIn(page.rounds)),
     parts: askedMs !== Date.parse(round.time) && paragraph(asked),
@@ -102,17 +102,18 @@ async function roundDetails(page: Page, round: PriceOfRound, link: string): Prom
     return el('details', { open: isChosen }, summary, faultText, priceDetails(page, check), receipt)
   }
   const signerCount = signersAt(page, Date.parse(round.time))?.length ?? 0
-  const chosen = rows.length > 1 ? 'the middle one' : 'that one'
+  const overview =
+    rows.length > 1
+      ? `This price is the median of the ${rows.length} proposals that reached a quorum in this round.`
+      : 'This is the only proposal that reached a quorum in this round.'
   const receipt = checkState(own) !== 'false' && unstored === undefined && receiptLink(round.id)
   const address = el('span', { class: 'visually-hidden' }, link)
   return [
     el('p', { class: 'actions' }, receipt, copyButton(address, 'Copy link'), address),
     resultParts(page, own),
-    paragraph(
-      `Enough signers agreed to ${counted(rows.length, 'proposal')} of this round. The price of the round is ${chosen}${round.final ? '' : '; it can still change while others are signed'}.`,
-    ),
+    paragraph(round.final ? overview : `${overview} The round is not final yet, so its price can still change.`),
     rows.length < signerCount && paragraph(FEWER_PROPOSALS),
-    unstored && paragraph('It is not in the database yet. There is a receipt once it is.'),
+    unstored && paragraph('This price is not in the database yet. You can save a receipt once it has been written.'),
     await Promise.all(rows.map(proposal)),
   ]
 }
@@ -147,9 +148,9 @@ function priceDetails({ network }: Page, check: Checked): Content {
     Observed: formatDate(Date.parse(row.observedTime)),
     Source: sourceText(row.source),
     Proposer: [network?.names[row.proposer] ?? [], row.proposer].flat().join(', '),
-    Id: row.id,
-    Stored: isStored(row) ? formatDate(Date.parse(row.createdTime)) : 'not yet',
-    Disputed: row.disputed ? 'The proposer signed another price for this round too.' : null,
+    'Statement id': row.id,
+    Written: isStored(row) ? formatDate(Date.parse(row.createdTime)) : 'not yet',
+    Disputed: row.disputed ? 'The proposer also signed a different price for this round.' : null,
   })
   const signers = result.signers.map((each) =>
     el('li', { class: 'good' }, '✓ ', signerCell(each, network?.names, each)),
@@ -170,10 +171,10 @@ function resultParts(page: Page, check: Checked): Content {
 
 function signersText({ network, checker: { pin } }: Page, needsRecord: boolean): string {
   if (needsRecord) {
-    return 'Not all of them are signers of the network now. The price counts because the present signers have signed its day.'
+    return 'Some of the signers have left the network. The price still counts, because the current signers have signed the record of its day.'
   }
-  if (pin !== null) return 'All of them are members of the network, which follows from the version that you pinned.'
+  if (pin !== null) return 'All signers are members of the network that you pinned.'
   return (network?.signers ?? null) === null
-    ? 'This is an open network: anybody may sign.'
-    : 'All of them are in the signer set that this node reports.'
+    ? 'This is an open network, so anyone can sign.'
+    : "All signatures are from this node's list of signers."
 }

@@ -2,19 +2,16 @@ import { rangesOf } from '../../lib/ranges.ts'
 import { counted } from '../../lib/text.ts'
 import { fetchJson } from './api-client.ts'
 import type { Explanation } from './api-types.ts'
-import { type DialogContent, list, paragraph } from './dialog.ts'
-import { el, svg } from './dom.ts'
-import { localText, signerText, timeText } from './format.ts'
+import { svg } from './dom.ts'
+import { timeText } from './format.ts'
 import { endedRound, fetchReason } from './missing-rounds.ts'
-import { CONDITION_TEXTS, NOT_SIGNING } from './node-text.ts'
-import { LINES, type Page, type PageState, constantsOf } from './page-state.ts'
-import { attendanceOf, isNotSigning, signersAt } from './signers.ts'
-import { type Line, section, signerCell, table } from './table-view.ts'
+import { type PageState, constantsOf } from './page-state.ts'
+import { signersAt } from './signers.ts'
 
 /** What a signer did in a round: `none` when the round has no price at all, `absent` when it could not sign, or nothing is known. */
 type RoundState = 'signed' | 'missed' | 'none' | 'absent'
 
-const SHOWN = 48
+export const HISTORY_LENGTH = 48
 
 /** The last rounds of a signer, the oldest first. */
 interface SignerHistory {
@@ -22,35 +19,11 @@ interface SignerHistory {
   readonly states: readonly RoundState[]
 }
 
-/** The signers, each with its last rounds and its condition. */
-export function signersSection(page: Page): HTMLElement {
-  const signers = Array.from(attendanceOf(page).conditions, ([signer, condition]) => {
-    const isInactive = condition === 'here' && isNotSigning(page, signer)
-    return {
-      signer,
-      state: isInactive ? 'behind' : condition,
-      text: isInactive ? NOT_SIGNING : CONDITION_TEXTS[condition],
-    }
-  })
-  // With many signers, those with problems first.
-  if (signers.length > LINES) signers.sort((a, b) => Number(a.state === 'here') - Number(b.state === 'here'))
-  const lines = signers.slice(0, LINES).map(({ signer, state, text }): Line => {
-    const history = signerHistory(page, signer)
-    const name = signerCell(signer, page.network?.names)
-    const label = `${name.textContent}, ${text}, ${historyText(history)}: reasons`
-    const button = { label, open: () => page.open((now) => signerContent(now, signer)) }
-    return { key: signer, state, cells: [name, historyBar(history), text], button }
-  })
-  const columns = { Name: 'who', [`Last ${SHOWN} rounds`]: 'rounds', Now: 'state' }
-  const all = el('a', { id: 'all-signers', href: '#network' }, `All ${signers.length} signers`)
-  return section('signers', 'Signers', table('signers', columns, lines), signers.length > LINES && all)
-}
-
 export function signerHistory(state: PageState, signer: string): SignerHistory {
   const { rounds } = state
   const last = Math.max(endedRound(state), rounds[0]?.round ?? 0)
-  const first = last - SHOWN + 1
-  const byNumber = new Map(rounds.slice(0, SHOWN).map((round) => [round.round, round]))
+  const first = last - HISTORY_LENGTH + 1
+  const byNumber = new Map(rounds.slice(0, HISTORY_LENGTH).map((round) => [round.round, round]))
   const oldest = rounds.at(-1)?.round ?? Infinity
   const stateOf = (number: number): RoundState => {
     const round = byNumber.get(number)
@@ -58,15 +31,15 @@ export function signerHistory(state: PageState, signer: string): SignerHistory {
     if (!isAllowed || number < oldest) return 'absent'
     return round === undefined ? 'none' : round.signers.includes(signer) ? 'signed' : 'missed'
   }
-  return { first, states: Array.from({ length: SHOWN }, (_, at) => stateOf(first + at)) }
+  return { first, states: Array.from({ length: HISTORY_LENGTH }, (_, at) => stateOf(first + at)) }
 }
 
 /** The same in words. */
 export function historyText({ states }: SignerHistory): string {
   const count = (state: RoundState): number => states.filter((each) => each === state).length
   const signed = `signed ${count('signed')} of the last ${counted(states.length - count('absent'), 'round')}`
-  const none = count('none') === 0 ? '' : `, and ${count('none')} had no price at all`
-  return `${signed}, missed ${count('missed')}${none}`
+  const none = count('none') === 0 ? '' : `, and the other ${count('none')} had no price at all`
+  return `${signed} and missed ${count('missed')}${none}`
 }
 
 /** The mark of a round; `absent` has none. The states differ by more than their colours. */
@@ -76,7 +49,7 @@ const MARKS = [
   { state: 'none', height: 2, fill: 'var(--control)' },
 ] as const
 
-function historyBar(history: SignerHistory): SVGElement {
+export function historyBar(history: SignerHistory): SVGElement {
   const { states } = history
   const paths = MARKS.map(({ state, height, fill }) => {
     const marks = states.map((each, at) => (each === state ? `M${3 * at} ${12 - height}h2v${height}h-2z` : ''))
@@ -93,10 +66,10 @@ interface Run {
   readonly last: number
 }
 
-/** Explained ones, the newest. */
+/** Only the newest runs are explained, because each takes a request. */
 const RUNS_LIMIT = 8
 
-function runsOf({ first, states }: SignerHistory): readonly Run[] {
+export function listMissedRounds({ first, states }: SignerHistory): readonly Run[] {
   const runs = (['missed', 'none'] as const).flatMap((state) => {
     const rounds = states.flatMap((each, at) => (each === state ? first + at : []))
     return rangesOf(rounds).map(({ first: from, last }): Run => ({ state, first: from, last }))
@@ -104,30 +77,23 @@ function runsOf({ first, states }: SignerHistory): readonly Run[] {
   return runs.toSorted((a, b) => b.last - a.last).slice(0, RUNS_LIMIT)
 }
 
-/** Why a signer has not signed some of the last rounds. */
-function signerContent(state: PageState, signer: string): DialogContent {
-  const history = signerHistory(state, signer)
+/** Loads one line for each run, with its time and the reason why the signer did not sign. */
+export async function explainMissedRounds(runs: readonly Run[], signer: string, state: PageState): Promise<string[]> {
   const { intervalMs } = constantsOf(state)
-  const timeOf = (round: number): string => timeText(round * intervalMs, intervalMs, state.nowMs)
-  const explain = async (run: Run): Promise<string> => {
-    const reason = await reasonOf(run, signer, state)
-    const time = run.first === run.last ? timeOf(run.first) : `${timeOf(run.first)} to ${timeOf(run.last)}`
-    return `${time}: ${localText(reason)}`
+  const formatRound = (round: number): string => timeText(round * intervalMs, intervalMs, state.nowMs)
+  const explainRun = async (run: Run): Promise<string> => {
+    const reason = await fetchRunReason(run, signer, state)
+    const time =
+      run.first === run.last ? formatRound(run.first) : `${formatRound(run.first)} to ${formatRound(run.last)}`
+    return `${time}: ${reason}`
   }
-  const runs = runsOf(history)
-  const address = paragraph(signer, 'address')
-  return {
-    title: `Signer ${signerText(signer, state.network?.names)}`,
-    parts: [address, el('div', {}, historyBar(history)), paragraph(`It ${historyText(history)}.`)],
-    load: async () => runs.length > 0 && [el('h3', {}, 'Why'), list(await Promise.all(runs.map(explain)))],
-    version: JSON.stringify(runs),
-  }
+  return Promise.all(runs.map(explainRun))
 }
 
-async function reasonOf({ state, last }: Run, signer: string, { pair, rounds }: PageState): Promise<string> {
+async function fetchRunReason({ state, last }: Run, signer: string, { pair, rounds }: PageState): Promise<string> {
   if (state === 'none') return `no price: ${await fetchReason(pair, last)}.`
   const { statements = [] } = await fetchJson<Explanation>(`/v1/rounds/${last}/why`)
   const round = rounds.find((each) => each.round === last)
   const missing = statements.find(({ id }) => id === round?.id)?.missing ?? []
-  return missing.find((each) => each.signer === signer)?.sentence ?? 'This node does not know why it has not signed.'
+  return missing.find((each) => each.signer === signer)?.sentence ?? 'This node has no record of why it did not sign.'
 }

@@ -85,9 +85,9 @@ export function waitText(state: PageState): string {
   const names = absent.map((signer) => {
     const held = state.nodes.get(signer)
     const since = held && formatMinute(held.receivedAtMs - held.node.heardAgoMs, state.nowMs)
-    return `${signerText(signer, state.network?.names)}${since === undefined ? '' : ` (since ${since})`}`
+    return `${signerText(signer, state.network?.names)}${since === undefined ? '' : ` (last seen ${since})`}`
   })
-  return `The network waits for ${enumerated(names)}.`
+  return `The network is waiting for ${enumerated(names)}.`
 }
 
 /** Why there can be no new price, and who is missing; empty while there can be one. */
@@ -97,5 +97,5 @@ export function absenceText(state: PageState): string {
   if (waiting === '') return ''
   const needed = `a price needs ${constantsOf(state).minimumSigners} signers, and ${present} of ${signers.length} ${present === 1 ? 'is' : 'are'} online`
   if (isStarting(state)) return `The network is starting: ${needed}.`
-  return `No new price can come: ${needed}. ${waiting}`
+  return `Prices are paused: ${needed}. ${waiting}`
 }

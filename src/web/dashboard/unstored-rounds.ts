@@ -9,11 +9,11 @@ import { type PageState, constantsOf } from './page-state.ts'
 /** Why prices are missing or not stored, and what becomes of them; empty while the database works. */
 export function outageText({ network, tableError, isLoaded, nowMs }: PageState): string {
   const outage = network?.outage ?? null
-  const older = isLoaded || tableError === null ? '' : ' Older prices cannot be read now.'
+  const older = isLoaded || tableError === null ? '' : ' Older prices cannot be loaded right now.'
   if (outage === null) return tableError === null ? '' : `${asSentence(tableError)}${older}`
   const { since, waitingRows } = outage
-  const waiting = `${counted(waitingRows, 'signed price')} ${waitingRows === 1 ? 'waits' : 'wait'} for it`
-  return `The database has taken no prices since ${formatMinute(Date.parse(since), nowMs)}. Nothing is lost: ${waiting} on the disk of this node.${older}`
+  const waiting = `${counted(waitingRows, 'signed price')} ${waitingRows === 1 ? 'is' : 'are'} waiting`
+  return `This node has been unable to write to its database since ${formatMinute(Date.parse(since), nowMs)}. Nothing is lost: ${waiting} on the node's disk.${older}`
 }
 
 let last: { readonly key: string; readonly from: PageState['rounds']; readonly rounds: PageState['rounds'] } | undefined

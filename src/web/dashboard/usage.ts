@@ -18,13 +18,13 @@ export async function usageParts(network: Network, pair: string): Promise<Conten
   const node = new URL('.', location.href).href
   const isPair = `network = ${quoted(network.network)} AND pair = ${quoted(pair)}`
   return [
-    network.simulated && paragraph('These prices are simulated. Do not use them for anything but tests.'),
-    paragraph('Prices are exact decimal text, so read them as decimals, not as floating-point numbers.'),
+    network.simulated && paragraph('These prices are simulated. Use them only for testing.'),
+    paragraph('Prices are exact decimal strings. Parse them as decimals, not as floating-point numbers.'),
     copyBlock('curl', `curl '${node}v1/prices/latest?pair=${encodeURIComponent(pair)}'`),
     copyBlock('SQL', `SELECT price, time FROM current_price\nWHERE ${isPair};`),
     await phoneParts(node, network),
     await exampleParts(node, network, pair),
-    el('p', {}, 'All requests, events and proofs: ', el('a', { href: 'docs' }, 'API reference')),
+    el('p', {}, 'For all routes, events and proof formats, see the ', el('a', { href: 'docs' }, 'API reference'), '.'),
   ]
 }
 
@@ -51,7 +51,7 @@ async function exampleParts(
     ),
     paragraph(
       'Save a program in an empty directory, and set these variables in a terminal there. The first lines of the program say what to install. ' +
-        'The signers are those that this node reports. Compare them with a list that you trust.',
+        'The list of signers comes from this node, so compare it with one that you trust.',
     ),
     copyBlock('Variables', variables.join('\n')),
     ...EXAMPLES.filter(([name]) => name !== 'invoice.js' || pairs.includes('ETH-USD')).map(([name, title]) =>
@@ -72,8 +72,8 @@ async function phoneParts(node: string, { pin }: Network): Promise<Content> {
   const { addresses } = await fetchJson<{ readonly addresses: readonly string[] }>('/v1/peers')
   const { link, isLocal } = peerPageLink(node, { addresses, pin })
   const text = isLocal
-    ? 'This node accepts connections from this machine only. With GP_HTTPADDR=0.0.0.0:8080, a QR code for phones appears here.'
-    : 'Scan this code with a phone in the same network. Its browser then receives and verifies prices itself.'
+    ? 'This node only accepts connections from its own machine. Set GP_HTTPADDR=0.0.0.0:8080 to get a QR code for phones here.'
+    : 'Scan this code with a phone on the same network. Its browser then joins as a peer and verifies prices itself.'
   return [
     el('h3', {}, 'Follow prices on a phone'),
     paragraph(text),

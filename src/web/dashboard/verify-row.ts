@@ -54,7 +54,7 @@ export function verifyRow(row: RowToVerify, rulesAt: RulesAt = () => ({})): RowR
     const { fault, signers, role, note } = judgePrice(price, rulesAt)
     if (fault !== undefined) return invalidRow(asSentence(fault.message))
     if (role === 'proposal' && row.isPriceOfRound === true) {
-      return invalidRow('The signers have signed another price for this round after the end of the day.')
+      return invalidRow('The signed record of this day has a different price for this round.')
     }
     const needsRecord = role !== undefined && signers.length < price.signers.length
     return { signers: needsRecord ? price.signers : signers, role, needsRecord, note: note && asSentence(note) }
@@ -83,7 +83,9 @@ export function pinnedRules({ pin, versions, known }: PinnedVersions): PinnedRul
   const chain = pinnedChain(nobleSecp256k1, versions, pin.toLowerCase() as VersionId, 'fault' in before ? [] : before)
   if ('fault' in chain) {
     const isMissing = chain.rivals === undefined
-    const problem = `This node has ${isMissing ? 'no versions of the network that lead to the one that you pinned' : 'false versions'}`
+    const problem = isMissing
+      ? 'This node has no network versions that lead to the one that you pinned'
+      : 'This node has invalid network versions'
     return { at: `${problem}: ${chain.fault}.`, verified: [] }
   }
   const rulesOf = rulesByRound(chain)
