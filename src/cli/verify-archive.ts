@@ -29,7 +29,7 @@ const SPACED =
 const ADVICE =
   'Move these files to another directory, and run gossip-price publish, which writes what is missing. Keep them until it has: they can be the last copies.'
 const UNTRUSTED_ADVICE =
-  'The current signers have not signed the newest day, so nothing in this archive is proven. Check --signers, --threshold or --pin. If the signers were replaced after the archive was last updated, keep all its files and run gossip-price publish again once they have signed a day.'
+  'Too few of your current signers have signed the newest day, so nothing in this archive is proven. Check --signers, --threshold or --pin. If the signers were replaced after the archive was last updated, keep all its files and run gossip-price publish again once they have signed a day.'
 const UNCONFIRMED_MEMBERS = 'the member list, which too few of your signers have signed (use --pin to check it)'
 
 /**

@@ -57,7 +57,7 @@ export interface VerifiedIndex extends DayIndex {
 export class UntrustedIndexError extends RangeError {}
 
 /** How a reader can get the {@link VerifiedIndex.unrecognized} days accepted. */
-export const UNRECOGNIZED_DAYS_ADVICE = `If signers have joined or left, use --pin, or add their rounds to --signers (ADDRESS@FIRST-LAST). Otherwise, the current signers confirm each genuine day ${HISTORY_DELAY} days later.`
+export const UNRECOGNIZED_DAYS_ADVICE = `If signers have joined or left, use --pin, or list all of them in --signers with their rounds (ADDRESS@FIRST-LAST). You can also wait: a genuine day is confirmed by the day that is signed ${HISTORY_DELAY} days later.`
 
 /**
  * Whether these files contain all prices of their day.
