@@ -8,12 +8,12 @@ import type { PriceStatement } from '../protocol/statement.ts'
 /** What a signer did that refused a statement, to follow its name. */
 export const REFUSED: Readonly<Record<RefusalReason, string>> = {
   deviation: 'observed another price',
-  'outside-window': 'found it too late for its round, or too old or too new by its clock',
+  'outside-window': 'considered the statement too old or too new, according to its own clock',
   'feed-down': 'had no price of its own',
-  'slot-signed': 'had signed another statement of the slot',
-  'slot-contested': 'knew two statements of the slot',
+  'slot-signed': 'had already signed a different price from this proposer',
+  'slot-contested': 'had received two different prices from this proposer',
   'old-round': 'no longer signs rounds this old',
-  'no-memory': 'has no complete signing history yet, and waits for a full round',
+  'no-memory': 'has no complete signing history yet, and is waiting for a full round',
   disk: 'could not write to its disk',
 }
 

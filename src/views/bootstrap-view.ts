@@ -9,7 +9,7 @@ import { SeenNodes } from './seen-nodes.ts'
 const START_MS = 60_000
 const ALONE = {
   state: 'behind',
-  behindBecause: 'It is connected to no other node but bootstrap nodes, and so exchanges no prices.',
+  behindBecause: 'It is connected to no other nodes except bootstrap nodes, so it cannot exchange prices.',
 } as const
 
 interface BootstrapViewOptions extends NetworkViewOptions {
@@ -65,7 +65,7 @@ export function createBootstrapView(options: BootstrapViewOptions): RunningView 
     overdueDays: () => [],
     statements: () => [],
     why(id) {
-      const sentence = 'A bootstrap node holds no statements: ask one that signs or observes.'
+      const sentence = 'A bootstrap node has no statements. Query a signer or an observer instead.'
       return { id, phase: 'unknown', sentences: [sentence], missing: [], wouldPass: null }
     },
     whyRound() {

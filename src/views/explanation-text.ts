@@ -40,20 +40,24 @@ export function statementTexts(
   { row, causes = [], quietEndsInMs = 0, tableFault }: Circumstances,
 ): readonly string[] {
   if (statement === undefined) {
-    const reasons = 'it never arrived, it is longer ago than this node remembers, or this node was restarted since'
-    return [`This node does not hold it: ${reasons}.`, ...rowTexts(phase, row)]
+    const reasons = 'it never arrived, it is too old, or the node has restarted since then'
+    return [`This node has no record of the statement: ${reasons}.`, ...rowTexts(phase, row)]
   }
   const { pair, price, round, proposer, observedTime, signers, minimum } = statement
   const nameOf = (signer: string): string => signerText(constants, signer as Address)
   const quorum = minimum === undefined ? '' : `, and a quorum requires ${minimum}`
   const endsAt = utcText(collectWindowEnd(round as Round, constants.intervalMs))
   const outlook = {
-    collecting: `It has no quorum yet. Without one it expires at ${endsAt}.`,
-    quorum: `It has a quorum: its row is due in ${seconds(quietEndsInMs)}, or later if somebody signs meanwhile.`,
-    closed: quietEndsInMs > 0 ? `Its set is closed: its row is due in ${seconds(quietEndsInMs)}.` : dueText(tableFault),
-    disputed: 'It counts for no price: another statement of its slot reached a quorum too. Do not rely on either.',
-    parked: 'It has a quorum, and the database refuses its row for good: the log of this node has the reason.',
-    expired: `It had no quorum when collecting ended, at ${endsAt}: it cannot reach one any more, and later rounds have prices of their own.`,
+    collecting: `It has no quorum yet, and will expire at ${endsAt} unless it reaches one.`,
+    quorum: `It has a quorum. Its row is due in ${seconds(quietEndsInMs)}, or later if another signature arrives.`,
+    closed:
+      quietEndsInMs > 0
+        ? `It has a quorum and accepts no more signatures. Its row is due in ${seconds(quietEndsInMs)}.`
+        : dueText(tableFault),
+    disputed:
+      'It does not count, because another statement from the same proposer also reached a quorum in this round. Do not rely on either.',
+    parked: 'It has a quorum, but the database permanently rejected its row. The reason is in the log of this node.',
+    expired: `It expired at ${endsAt} without reaching a quorum. Later rounds are not affected.`,
   }
   const outcome: string[] = []
   if (leftOut !== undefined) outcome.push(explainLeftOut('It', leftOut))
@@ -69,8 +73,8 @@ export function statementTexts(
 
 function dueText(tableFault: string | undefined): string {
   return tableFault === undefined
-    ? 'Its set is closed, and its row is being written, by this node or by another whose turn is sooner.'
-    : asSentence(`its row is due, and the table cannot be written: ${tableFault}`)
+    ? 'Its quiet period is over, and its row is being written by this node or by another one.'
+    : asSentence(`its row is due, but this node cannot write to the database: ${tableFault}`)
 }
 
 /** What the table has of it. */
@@ -80,13 +84,14 @@ function rowTexts(phase: Story['phase'], row: RowAnswer): readonly string[] {
   }
   if (phase === 'committed') {
     const now = {
-      'no row': ', but the table has no row for it now: the row was deleted or changed',
-      unavailable: '. The database does not answer now',
+      'no row': ', but its row is no longer in the table, so it must have been deleted or changed',
+      unavailable: '. The database is not responding',
       'no table': '',
     }
     return [`It was committed${now[row]}.`]
   }
-  if (row === 'unavailable') return ['The database does not answer now, so it may be committed.']
+  if (row === 'unavailable')
+    return ['The database is not responding, so this node cannot tell whether it was committed.']
   return phase === 'unknown' && row === 'no row' ? ['The table has no row for it.'] : []
 }
 
@@ -116,30 +121,35 @@ export function absenceText(absence: Absence): readonly [reason: AbsenceReason, 
   const { node, isOwn, lateAtMs, proposer, nowMs, hasIncompatiblePeers } = absence
   if (lateAtMs !== undefined) {
     const at = utcText(lateAtMs)
-    return ['late', `signed late: its signature arrived at ${at}, when the set had closed, and is not in the row`]
+    return ['late', `signed late: its signature arrived at ${at}, after the statement had stopped accepting signatures`]
   }
-  if (isOwn) return ['silent', 'is this node, and has not signed: it waits for its turn, or its log has the reason']
+  if (isOwn)
+    return [
+      'silent',
+      'is this node, and has not signed: either it is waiting for its turn, or the reason is in its log',
+    ]
   const maybeIncompatible = hasIncompatiblePeers
     ? ': it may be a connected peer whose messages this node cannot read'
     : ''
-  if (node === undefined) return ['never-heard', `has sent no status since this node started${maybeIncompatible}`]
+  if (node === undefined)
+    return ['never-heard', `has sent no status message since this node started${maybeIncompatible}`]
   const { signer, state, heardAgoMs, lostTime, received } = node
   const connection = node.connection ?? 'direct'
   const lastStatus = utcText(nowMs - heardAgoMs)
   if (lostTime !== null) {
-    return ['not-connected', `disconnected at ${utcText(Date.parse(lostTime))}, and has sent no status since`]
+    return ['not-connected', `disconnected at ${utcText(Date.parse(lostTime))}, and has sent no status message since`]
   }
   if (state === 'gone') {
     if (connection === 'direct' || connection === 'relayed') {
-      return ['silent', `is ${CONNECTIONS[connection]}, and has sent no status since ${lastStatus}`]
+      return ['silent', `is ${CONNECTIONS[connection]}, and has sent no status message since ${lastStatus}`]
     }
     return hasIncompatiblePeers
-      ? ['silent', `has sent no status since ${lastStatus}${maybeIncompatible}`]
-      : ['not-connected', `is not connected, and has sent no status since ${lastStatus}`]
+      ? ['silent', `has sent no status message since ${lastStatus}${maybeIncompatible}`]
+      : ['not-connected', `is not connected, and has sent no status message since ${lastStatus}`]
   }
   if (connection === 'none') {
-    const why = 'no node forwards other messages between it and this one'
-    return ['not-connected', `is known but not connected: its status arrived at ${lastStatus}, and ${why}`]
+    const why = 'no node forwards prices between it and this node'
+    return ['not-connected', `is known but not connected: its status message arrived at ${lastStatus}, but ${why}`]
   }
   // A status counts only some of many signers.
   const mayHaveReceived =
@@ -147,10 +157,10 @@ export function absenceText(absence: Absence): readonly [reason: AbsenceReason, 
     received === null ||
     received.length >= REPORT_SIGNERS_LIMIT ||
     received.some((count) => count.signer === proposer)
-  const missed = mayHaveReceived ? '' : ', had received nothing of the proposer by then'
+  const missed = mayHaveReceived ? '' : ', had received nothing from the proposer by then'
   return [
     'silent',
-    `is ${CONNECTIONS[connection]}, sent its last status at ${lastStatus}${missed}, and has neither signed nor refused`,
+    `is ${CONNECTIONS[connection]}, sent its last status message at ${lastStatus}${missed}, and has neither signed nor refused`,
   ]
 }
 
@@ -162,9 +172,9 @@ export function seconds(ms: number): string {
 const ABSENCES: Readonly<Record<string, string>> = { ...REFUSED, 'not-needed': 'not needed', late: 'signed too late' }
 
 const ENDS: Readonly<Partial<Record<Story['phase'], string>>> = {
-  committed: 'it was stored, and was deleted or is disputed now',
+  committed: 'the price was written, but has since been deleted or disputed',
   disputed: 'a signer signed two prices',
-  parked: 'the database refuses it',
+  parked: 'the database rejected the price',
 }
 
 interface FailureOptions {
@@ -180,9 +190,10 @@ export function failureText(statements: readonly Story[], { own, nameOf, isTable
   const ended = statements.map(({ phase }) => ENDS[phase]).find((text) => text !== undefined)
   if (ended !== undefined) return ended
   if (statements.some(({ phase }) => phase === 'quorum' || phase === 'closed'))
-    return `it is signed, and will be stored ${isTableAway ? 'when the database answers again' : 'soon'}`
+    return `the price is signed, and will be written ${isTableAway ? 'when the database is available again' : 'soon'}`
   const [nearest] = statements.toSorted((a, b) => a.missing.length - b.missing.length)
-  if (nearest === undefined) return `no signer proposed a price${own === undefined ? '' : `; this node: ${own}`}`
+  if (nearest === undefined)
+    return `no signer proposed a price${own === undefined ? '' : `; this node reports: ${own}`}`
   const absences = nearest.missing.map(({ signer, reason }) => {
     return { did: ABSENCES[reason] ?? 'no response', name: nameOf(signer) }
   })

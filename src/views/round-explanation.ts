@@ -82,7 +82,7 @@ export class RoundExplanations {
     const incomplete = incompleteRounds?.rounds().flatMap((each) => (each.round === round ? [each.pair] : [])) ?? []
     const inTable =
       page === undefined
-        ? 'The database does not answer now, so there may be committed prices.'
+        ? 'The database is not responding, so this node cannot tell whether the round has prices.'
         : `The table has ${isComplete ? '' : 'at least '}${rows.size === 0 ? 'no prices' : counted(rows.size, 'price')} for this round.`
     return {
       round,
@@ -92,7 +92,7 @@ export class RoundExplanations {
       sentences: [
         ...this.#describe(round, notes, statements.slice(0, remembered.length)),
         ...statements.flatMap((story) => this.#describeLeftOut(story)),
-        ...incomplete.map((pair) => `The database lacks prices of ${pair} that were signed in this round.`),
+        ...incomplete.map((pair) => `The database is missing ${pair} prices that were signed in this round.`),
         inTable,
       ],
       statements,
@@ -113,11 +113,11 @@ export class RoundExplanations {
     const nameOf = (signer: string): string => signerText(constants, signer as Address)
     const isTableAway = node.writer.fault() !== undefined
     const wasOff = round * constants.intervalMs < this.#startedAtMs
-    const unknown = `not known, since this node ${wasOff ? 'was started later' : 'remembers newer rounds only'}`
+    const unknown = `the reason is unknown, because this node ${wasOff ? 'was started later' : 'only remembers more recent rounds'}`
     return constants.at(round).pairs.flatMap((pair) => {
       const those = statements.filter(({ statement }) => statement?.pair === pair)
       if (those.some(({ phase, price }) => price !== undefined && phase === 'committed')) return []
-      if (incomplete.includes(pair)) return { pair, reason: 'it was signed, and the database lacks it' }
+      if (incomplete.includes(pair)) return { pair, reason: 'the price was signed, but is missing from the database' }
       // What became of statements is forgotten before their rounds are.
       const isUnknown = notes === undefined || (those.length === 0 && (wasOff || statements.length < notes.arrived))
       const own = notes?.faults.get(pair)
@@ -135,32 +135,32 @@ export class RoundExplanations {
     const { intervalMs, signers } = constants
     const [startMs, endMs] = [round * intervalMs, (round + 1) * intervalMs]
     const nowMs = clock.now().wallMs
-    if (nowMs < startMs) return [`Round ${round} has not begun: it begins at ${utcText(startMs)}.`]
-    const times = `Round ${round} ${nowMs < endMs ? 'lasts' : 'lasted'} from ${utcText(startMs)} to ${utcText(endMs)}.`
+    if (nowMs < startMs) return [`Round ${round} has not started yet. It starts at ${utcText(startMs)}.`]
+    const times = `Round ${round} ${nowMs < endMs ? 'runs' : 'ran'} from ${utcText(startMs)} to ${utcText(endMs)}.`
     const startedAt = utcText(this.#startedAtMs)
     if (endMs <= this.#startedAtMs) return [times, `This node was started later, at ${startedAt}.`]
     const wasOff = startMs < this.#startedAtMs
-    const head = wasOff ? [times, `This node was started during it, at ${startedAt}.`] : [times]
+    const head = wasOff ? [times, `This node was started during the round, at ${startedAt}.`] : [times]
     if (notes === undefined) {
       return [
         ...head,
-        wasOff ? 'This node received nothing for this round.' : 'It is longer ago than this node remembers.',
+        wasOff ? 'This node received nothing for this round.' : 'This node only remembers more recent rounds.',
       ]
     }
     const { arrived, faults, mostPeers, reachFault } = notes
     const notProposed = constants.at(round).pairs.flatMap((pair) => {
       const reason = faults.get(pair)
-      return reason === undefined ? [] : [`This node proposed no price of ${pair}: ${reason}.`]
+      return reason === undefined ? [] : [`This node did not propose a price for ${pair}: ${reason}.`]
     })
     const peers = mostPeers === 0 ? 'no other node' : `at most ${counted(mostPeers ?? 0, 'other node')}`
     const isEarly = nowMs < startMs + sourceDelayMs(constants.at(round).source)
     return [
       ...head,
-      arrived === 0 && isEarly ? 'Its price is not confirmed by the chain yet.' : countText(arrived, statements),
+      arrived === 0 && isEarly ? 'The chain has not confirmed its price yet.' : countText(arrived, statements),
       // The explanation of a statement says it itself.
       ...(arrived === 0 && reachFault !== undefined ? [asSentence(reachFault)] : []),
-      ...(signers.allows(own, round) ? notProposed : ['This node is an observer: it proposes no prices.']),
-      ...(mostPeers === undefined ? [] : [`This node was connected to ${peers} of the network.`]),
+      ...(signers.allows(own, round) ? notProposed : ['This node is an observer, so it does not propose prices.']),
+      ...(mostPeers === undefined ? [] : [`This node was connected to ${peers} during the round.`]),
     ]
   }
 }
@@ -170,5 +170,5 @@ function countText(arrived: number, statements: Stories): string {
   const byState = Map.groupBy(statements, ({ phase, leftOut }) => (leftOut === undefined ? phase : 'left out'))
   const counts = Array.from(byState, ([state, stories]) => `${stories.length} ${state}`)
   const forgotten = arrived - statements.length
-  return `${counted(arrived, 'statement')} arrived for this round: ${[...counts, ...(forgotten > 0 ? [`${forgotten} forgotten`] : [])].join(', ')}.`
+  return `${counted(arrived, 'statement')} arrived for this round: ${[...counts, ...(forgotten > 0 ? [`${forgotten} no longer in memory`] : [])].join(', ')}.`
 }

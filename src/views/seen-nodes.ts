@@ -145,7 +145,7 @@ export class SeenNodes {
   #whyBehind({ status }: DescribedNode, heardAgoMs: number, newestMs: number | undefined): string | undefined {
     const statusMs = this.#options.directory.intervalMs()
     if (heardAgoMs > MISSED_INTERVALS * statusMs) {
-      return `Its last status came ${Math.round(heardAgoMs / 1_000)} s ago, and one is due every ${statusMs / 1_000} s.`
+      return `Its last status message arrived ${Math.round(heardAgoMs / 1_000)} s ago, but one is expected every ${statusMs / 1_000} s.`
     }
     const timing = this.#options.timing?.() ?? status.constants
     if (newestMs === undefined || timing === undefined) return undefined
@@ -156,7 +156,7 @@ export class SeenNodes {
     if (rounds * intervalMs <= intervalMs + QUIET_PERIODS * quietPeriodMs + MISSED_INTERVALS * statusMs)
       return undefined
     return lastCommittedAtMs === undefined
-      ? `It knows of no row in its table since it started, ${rounds} rounds before the newest row of the others.`
-      : `Its newest row is ${rounds} rounds older than that of the others.`
+      ? `It has not seen a row in its database since it started, ${rounds} rounds before the other nodes' latest row.`
+      : `Its latest row is ${rounds} rounds older than that of the other nodes.`
   }
 }

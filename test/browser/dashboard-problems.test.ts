@@ -21,7 +21,7 @@ describe('the dashboard when something is wrong', { skip: WITHOUT_BROWSER }, () 
     const problem = 'coinbase (api.coinbase.com) answered HTTP 503 "Something went wrong": the fault is on its side'
     world.signVersion(['lagos', 'oslo', 'pune', 'lima'])
     world.stop([], { rounds: 6 })
-    world.failure = `no signer proposed a price; this node: ${problem}`
+    world.failure = `no signer proposed a price; this node reports: ${problem}`
     const [source] = world.describe().sources
     world.described = { ...world.described, sources: [{ ...(source ?? assert.fail()), problem }] }
     const { page } = await openDashboard(t, { browser, world, context: { viewport: LAPTOP } })

@@ -71,7 +71,7 @@ describe('the health of real nodes', { timeout: 480_000 }, () => {
     const { network, first, lastSource, cli, healthz } = await startNetwork(t, 3, { GP_PAIRS: 'ETH-USD,ETH-EUR' })
     for (const source of [network.coinbase, lastSource]) source.always(answers.without('EUR'))
 
-    await healthz(first, /^ETH-EUR is overdue: .* no signer proposed a price; this node: .*EUR.*\n$/)
+    await healthz(first, /^ETH-EUR is overdue: .* no signer proposed a price; this node reports: .*EUR.*\n$/)
     const { exitCode, stdout } = await cli(first, 'health')
     assert.equal(exitCode, 1)
     assert.match(stdout, /^ETH-EUR is overdue: /m)

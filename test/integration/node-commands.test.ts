@@ -167,7 +167,7 @@ describe('gossip-price why', { timeout: 300_000 }, () => {
     const { cli, node } = await startNodeWithCli(t)
     const unknown = await cli(`why 0x${'12'.repeat(32)}`)
     assert.deepEqual([unknown.exitCode, unknown.stderr], [1, ''])
-    assert.match(unknown.stdout, /: unknown\n {2}This node does not hold it: [^\n]+\n {2}[^\n]+\n$/)
+    assert.match(unknown.stdout, /: unknown\n {2}This node has no record of the statement: [^\n]+\n {2}[^\n]+\n$/)
     const prefix = await cli('why 0x123456')
     assert.deepEqual([prefix.exitCode, prefix.stdout], [1, ''])
     assert.match(prefix.stderr, /^gossip-price: .* 0x123456\.\n$/)

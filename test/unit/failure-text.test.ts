@@ -37,13 +37,13 @@ describe('why a pair has no price in a round', () => {
     assert.equal(failureOf([]), 'no signer proposed a price')
     assert.equal(
       failureOf([], 'coinbase answers with status 500'),
-      'no signer proposed a price; this node: coinbase answers with status 500',
+      'no signer proposed a price; this node reports: coinbase answers with status 500',
     )
   })
 
   it('is not a lack of signatures when there are enough', () => {
-    assert.match(failureOf([ended('expired', [bob, 'silent']), ended('quorum')]), /will be stored soon/)
-    assert.match(failureOf([ended('closed')], undefined, true), /stored when the database answers/)
-    assert.match(failureOf([ended('parked')]), /the database refuses it/)
+    assert.match(failureOf([ended('expired', [bob, 'silent']), ended('quorum')]), /will be written soon/)
+    assert.match(failureOf([ended('closed')], undefined, true), /written when the database is available/)
+    assert.match(failureOf([ended('parked')]), /the database rejected the price/)
   })
 })

@@ -60,15 +60,15 @@ describe('RoundExplanations', () => {
     const { rounds, now, why } = createRounds()
     rounds.noteConnections(now(), 0, undefined)
     rounds.noteNotProposed(now(), 'ETH-USD', 'coinbase answers with status 500')
-    assert.match(why(), /^Round \d+ lasts from \S+Z to \S+Z\. No statements arrived for this round: /)
-    assert.match(why(), /This node proposed no price of ETH-USD: coinbase answers with status 500\./)
-    assert.match(why(), /This node was connected to no other node of the network\.$/)
+    assert.match(why(), /^Round \d+ runs from \S+Z to \S+Z\. No statements arrived for this round: /)
+    assert.match(why(), /This node did not propose a price for ETH-USD: coinbase answers with status 500\./)
+    assert.match(why(), /This node was connected to no other node during the round\.$/)
   })
 
   it('says that a price of the chain is not confirmed yet, which is no failure', async () => {
     const { clock, rounds, now, why } = createRounds(alice, new ManualClock(), [], 'uniswap-v3')
     rounds.noteConnections(now(), 1, undefined)
-    assert.match(why(), /Z\. Its price is not confirmed by the chain yet\. This node was connected/)
+    assert.match(why(), /Z\. The chain has not confirmed its price yet\. This node was connected/)
     await clock.advance(60_000)
     assert.match(why(), /No statements arrived for this round/)
   })
@@ -100,7 +100,7 @@ describe('RoundExplanations', () => {
     assert.deepEqual(failures(), [{ pair: 'ETH-USD', reason: 'too few signatures' }])
     assert.deepEqual(explain(first, [committed()]).failures, [])
     const [before] = explain(first - 1).failures
-    assert.equal(before?.reason, 'not known, since this node was started later')
+    assert.equal(before?.reason, 'the reason is unknown, because this node was started later')
   })
 
   it('gives no reason when it has forgotten what became of the statements', async () => {
@@ -109,16 +109,16 @@ describe('RoundExplanations', () => {
     receive(first)
     await clock.advance(INTERVAL_MS)
     remembered.clear()
-    const reason = 'not known, since this node remembers newer rounds only'
+    const reason = 'the reason is unknown, because this node only remembers more recent rounds'
     assert.deepEqual(explain(first).failures, [{ pair: 'ETH-USD', reason }])
-    assert.match(why(first), /1 statement arrived for this round: 1 forgotten\./)
+    assert.match(why(first), /1 statement arrived for this round: 1 no longer in memory\./)
   })
 
   it('says that the table lacks signed prices, also of rounds that this node knows nothing else of', () => {
     const { now } = createRounds()
     const before = (now() - 1) as Round
     const { why, isKnown, explain } = createRounds(alice, new ManualClock(), [{ pair: 'ETH-USD', round: before }])
-    assert.match(why(before), /lacks prices of ETH-USD/)
+    assert.match(why(before), /missing ETH-USD prices/)
     assert.match(explain(before).failures[0]?.reason ?? '', /was signed/)
     assert.deepEqual([before, before - 1].map(isKnown), [true, false])
   })
@@ -135,7 +135,7 @@ describe('RoundExplanations', () => {
     const { rounds, now, why } = createRounds(testSigner(9))
     rounds.noteConnections(now(), 2, undefined)
     rounds.noteConnections(now(), 1, undefined)
-    assert.match(why(), /This node is an observer: .* connected to at most 2 other nodes of the network\.$/)
+    assert.match(why(), /This node is an observer, .* connected to at most 2 other nodes during the round\.$/)
   })
 
   it('reports that the node was started during or after the round', async () => {
@@ -144,16 +144,19 @@ describe('RoundExplanations', () => {
     await clock.advance(INTERVAL_MS / 2)
     const late = createRounds(alice, clock)
     await clock.advance(INTERVAL_MS)
-    assert.match(late.why(first), /was started during it, at \S+Z\. This node received nothing for this round\.$/)
-    assert.match(late.why(first - 1), /lasted from .* This node was started later, at \S+Z\.$/)
+    assert.match(
+      late.why(first),
+      /was started during the round, at \S+Z\. This node received nothing for this round\.$/,
+    )
+    assert.match(late.why(first - 1), /ran from .* This node was started later, at \S+Z\.$/)
     assert.deepEqual([late.isKnown(first), isKnown(first)], [false, false])
   })
 
   it('reports that a round has not begun or is no longer stored', async () => {
     const { clock, rounds, now, why, isKnown } = createRounds()
     const first = now()
-    assert.match(why(first + 1), /^Round \d+ has not begun: it begins at \S+Z\.$/)
-    assert.match(why(9_999_999_999), /^Round 9999999999 has not begun/)
+    assert.match(why(first + 1), /^Round \d+ has not started yet\. It starts at \S+Z\.$/)
+    assert.match(why(9_999_999_999), /^Round 9999999999 has not started/)
     assert.ok(isKnown(first + 1))
     rounds.noteConnections(first, 1, undefined)
     assert.ok(isKnown(first))
@@ -161,7 +164,7 @@ describe('RoundExplanations', () => {
       await clock.advance(INTERVAL_MS)
       rounds.noteConnections(now(), 1, undefined)
     }
-    assert.match(why(first), /It is longer ago than this node remembers\.$/)
+    assert.match(why(first), /This node only remembers more recent rounds\.$/)
     assert.ok(!isKnown(first))
   })
 
@@ -178,6 +181,6 @@ describe('RoundExplanations', () => {
       ],
     )
     assert.match(sentences.join(' '), /1 statement arrived for this round: 1 committed\. .* 2 prices for this round\.$/)
-    assert.match(rounds.explain(now(), undefined).sentences.at(-1) ?? '', /database does not answer/)
+    assert.match(rounds.explain(now(), undefined).sentences.at(-1) ?? '', /database is not responding/)
   })
 })

@@ -38,7 +38,7 @@ import { strictMetrics } from '../helpers/strict-metrics.ts'
 const RULES = constants([alice, bob, carol, dave, testSigner(5)])
 
 function late(at: string): string {
-  return `late: it signed late: its signature arrived at ${at}, when the set had closed, and is not in the row.`
+  return `late: it signed late: its signature arrived at ${at}, after the statement had stopped accepting signatures.`
 }
 
 /** StatementExplanations of alice's node. */
@@ -173,9 +173,9 @@ describe('StatementExplanations and statement metrics', () => {
     const refused = then.missing.find(({ signer }) => signer === carol.address)
     assert.equal(
       refused?.sentence,
-      `${carol.address} refused: it found it too late for its round, or too old or too new by its clock.`,
+      `${carol.address} refused: it considered the statement too old or too new, according to its own clock.`,
     )
-    assert.match(then.sentences.join(' '), /cannot reach one /)
+    assert.match(then.sentences.join(' '), /expired at .* without reaching a quorum/)
   })
 
   it('reports the remaining time for signatures, limited by the end of the collect window', () => {
@@ -258,9 +258,9 @@ describe('StatementExplanations and statement metrics', () => {
     assert.deepEqual(
       [bob, carol, dave].map(({ address }) => bySigner.get(address)?.replace(address, 'it')),
       [
-        'not-connected: it is not connected, and has sent no status since 2024-12-31T23:58:30Z.',
-        'never-heard: it has sent no status since this node started.',
-        'silent: it is connected directly, sent its last status at 2024-12-31T23:59:51Z, and has neither signed nor refused.',
+        'not-connected: it is not connected, and has sent no status message since 2024-12-31T23:58:30Z.',
+        'never-heard: it has sent no status message since this node started.',
+        'silent: it is connected directly, sent its last status message at 2024-12-31T23:59:51Z, and has neither signed nor refused.',
       ],
     )
   })
@@ -273,7 +273,7 @@ describe('StatementExplanations and statement metrics', () => {
     const { reason, sentence } = why().missing.find(({ signer }) => signer === dave.address) ?? assert.fail()
     assert.deepEqual(
       [reason, sentence.replace(dave.address, 'it')],
-      ['not-connected', 'it disconnected at 2024-12-31T23:59:58Z, and has sent no status since.'],
+      ['not-connected', 'it disconnected at 2024-12-31T23:59:58Z, and has sent no status message since.'],
     )
   })
 
@@ -288,10 +288,10 @@ describe('StatementExplanations and statement metrics', () => {
     assert.deepEqual(
       [bob, carol, dave, testSigner(5)].map(({ address }) => bySigner.get(address)?.replace(address, 'it')),
       [
-        'silent: it is connected through a relay, sent its last status at 2025-01-01T00:00:00Z, had received nothing of the proposer by then, and has neither signed nor refused.',
-        'not-connected: it is known but not connected: its status arrived at 2025-01-01T00:00:00Z, and no node forwards other messages between it and this one.',
-        'silent: it is reached through other nodes, sent its last status at 2025-01-01T00:00:00Z, and has neither signed nor refused.',
-        'silent: it is connected through a relay, and has sent no status since 2025-01-01T00:00:00Z.',
+        'silent: it is connected through a relay, sent its last status message at 2025-01-01T00:00:00Z, had received nothing from the proposer by then, and has neither signed nor refused.',
+        'not-connected: it is known but not connected: its status message arrived at 2025-01-01T00:00:00Z, but no node forwards prices between it and this node.',
+        'silent: it is reached through other nodes, sent its last status message at 2025-01-01T00:00:00Z, and has neither signed nor refused.',
+        'silent: it is connected through a relay, and has sent no status message since 2025-01-01T00:00:00Z.',
       ],
     )
   })
@@ -413,7 +413,7 @@ describe('StatementExplanations and statement metrics', () => {
   it('says that a committed row was deleted, or that the database does not answer', () => {
     const { handle, receive, why } = createExplained()
     assert.match(why('no row').sentences.join(' '), /The table has no row for it\.$/)
-    assert.match(why('unavailable').sentences.join(' '), /may be committed\.$/)
+    assert.match(why('unavailable').sentences.join(' '), /cannot tell whether it was committed\.$/)
     receive(alice, bob, carol)
     handle({ kind: 'outcome', id, outcome: { kind: 'written' } })
     assert.match(why('no row').sentences.join(' '), /It was committed,.* deleted or changed\.$/)
