@@ -1,8 +1,11 @@
 import assert from 'node:assert/strict'
 import { writeFile } from 'node:fs/promises'
+import { createServer } from 'node:http'
 import { join } from 'node:path'
+import { json } from 'node:stream/consumers'
 import { type TestContext, describe, it } from 'node:test'
 import { sealKeystore } from '../../src/keys/keystore.ts'
+import { serveAt } from '../../src/lib/http-server.ts'
 import { SecretValue } from '../../src/lib/secret-value.ts'
 import type { Address } from '../../src/protocol/address.ts'
 import type { Price } from '../../src/protocol/price.ts'
@@ -10,7 +13,9 @@ import { roundAt } from '../../src/protocol/statement.ts'
 import { FeedContract, type FeedSigners, signersCalldata } from '../../src/push/feed-contract.ts'
 import { signersOfPrice } from '../../src/push/network-members.ts'
 import { startCommand } from '../helpers/child-process.ts'
+import { defer } from '../helpers/defer.ts'
 import { startDevChain } from '../helpers/dev-chain.ts'
+import { textOf } from '../helpers/documents.ts'
 import { forgePrice } from '../helpers/forge-price.ts'
 import { SIGNERS, nodeWith, proposal, stoppedServer } from '../helpers/price-nodes.ts'
 import { DEFAULT_WINDOW_MS, ETHER, HEARTBEAT_MS, PushWorld, deployFeed, setSigners } from '../helpers/push-world.ts'
@@ -581,7 +586,7 @@ describe('the servers of gossip-price push', () => {
 
 const LISTEN = ['--listen', '127.0.0.1:0']
 
-/** A chain, a node with a price, and a directory with a key that has ether. */
+/** A chain, a node with a price, and a directory with a key that has been funded as the manual describes. */
 async function prepareCommand(t: TestContext) {
   const directory = await temporaryDirectory(t)
   const chain = await startDevChain(t)
@@ -590,7 +595,8 @@ async function prepareCommand(t: TestContext) {
   const password = new SecretValue('of the test')
   await writeFile(join(directory, 'key.json'), await sealKeystore(privateKey, { password, cost: 'light' }))
   await writeFile(join(directory, 'password'), password.reveal())
-  await chain.call('anvil_setBalance', address, '0xde0b6b3a7640000')
+  const [, method = '', amount] = /cast rpc (\w+) ADDRESS (0x\w+)/.exec(textOf('docs/contracts.md')) ?? []
+  await chain.call(method, address, amount)
   return { directory, chain, node, address, key: ['--key-file', 'key.json', '--password-file', 'password'] }
 }
 
@@ -662,6 +668,29 @@ describe('the command gossip-price deploy', { concurrency: true }, () => {
     const [, data] = /calldata (0x\w+)/.exec(stderr) ?? []
     await chain.call('eth_sendTransactionSync', { from: multisig, to: feed, data })
     assert.equal((await contract.signers('latest')).owner, multisig)
+  })
+
+  it('prints the feed, and fails, if the transfer to --owner fails', async (t) => {
+    const { directory, chain, node, address, key } = await prepareCommand(t)
+    // This endpoint accepts the deployment, but can't estimate a call to a contract.
+    const proxy = createServer((request, response) => {
+      void json(request).then(async (body) => {
+        const { id, method, params } = body as { id: number; method: string; params: [{ to?: string }] }
+        const isRefused = method === 'eth_estimateGas' && params[0].to !== undefined
+        const outcome = isRefused
+          ? { error: { message: 'no credits' } }
+          : { result: await chain.call(method, ...params) }
+        return response.end(JSON.stringify({ id, ...outcome }))
+      })
+    })
+    const rpc = await serveAt(proxy, 'the proxy', { host: '127.0.0.1', port: 0 })
+    defer(t, () => rpc.close())
+    const args = ['deploy', '--rpc', rpc.url, '--node', node.server.url, '--signers', SIGNERS.join(), ...key]
+    const { stdout, stderr, exitCode } = await runProcess([...args, '--owner', bob.address, '--json'], { directory })
+    assert.match(stderr, /was not offered to .*no credits.*Don't deploy again/)
+    const { feed, pendingOwner } = JSON.parse(stdout)
+    const { owner } = await new FeedContract(chain, feed).signers('latest')
+    assert.deepEqual([exitCode, owner, pendingOwner], [1, address, null])
   })
 
   it('pays nothing for a feed that would get no price, or above --max-fee', async (t) => {
