@@ -123,9 +123,9 @@ export class FeedContract {
     const method = FUNCTIONS[name] as Method
     const call = { to: this.address, data: toHex(method.encodeInput(undefined)) }
     const result = await this.#chain.call('eth_call', call, block).catch((error: unknown) => {
-      const { message, data } = error as ChainError
-      if (!/revert/i.test(message) && data === undefined) throw error
-      throw new ChainError(`${this.address} cannot be read as a GossipPriceFeed: ${message}`, { data })
+      const { kind, message, data } = error as ChainError
+      if (kind !== 'reverted' && data === undefined) throw error
+      throw new ChainError(`${this.address} cannot be read as a GossipPriceFeed: ${message}`, { kind, data })
     })
     try {
       return method.decodeOutput(fromHex(String(result))) as Result

@@ -203,7 +203,7 @@ export class FeedPusher {
       const revert = revertOf(error)
       // Another program was faster.
       if (revert?.startsWith('NotNewer') === true) return false
-      const isRevert = revert !== undefined || /revert/i.test(error.message)
+      const isRevert = revert !== undefined || error.kind === 'reverted'
       this.status.noteResult(isRevert ? 'reverts' : 'fails', push, revert ?? error.message)
       if (!isRevert) this.#components.chain.changeServer()
       else if (push.reason !== 'other signers') this.state.forgetPrice()

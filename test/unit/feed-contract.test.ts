@@ -36,7 +36,7 @@ describe('FeedContract', () => {
   it('says that the address may be of another contract when that reverts', async () => {
     class RevertingChain extends ChainClient {
       override call(): Promise<unknown> {
-        return Promise.reject(new ChainError('execution reverted'))
+        return Promise.reject(new ChainError('execution reverted', { kind: 'reverted' }))
       }
     }
     const feed = new FeedContract(new RevertingChain(new SecretValue('http://127.0.0.1:1'), systemClock), alice.address)
