@@ -38,7 +38,7 @@ export function dayFileRoutes(prices: PriceReader | undefined, view: NodeView): 
     },
     '/v1/days/{pair}/{day}': {
       summary:
-        'The price of each round on one signed day. The file never changes, and `/v1/days/index.json` proves its record',
+        'The price of each round on one signed day. The file never changes, and /v1/days/index.json proves its record',
       content: { schema: 'DayFile' },
       async handle(request) {
         const { pair = '', day: name = '' } = request.parameters

@@ -26,7 +26,8 @@ export function serviceRoutes(
       handle: () => plainText(['live']),
     },
     '/readyz': {
-      summary: 'Readiness check: returns `ready`, or status 503 with one reason per line',
+      summary: 'Readiness check: whether the node can receive traffic',
+      description: 'Returns `ready`, or status 503 with one reason per line.',
       content: { type: 'text/plain' },
       handle() {
         const reasons = view.readiness()
@@ -34,9 +35,10 @@ export function serviceRoutes(
       },
     },
     '/healthz': {
-      summary: 'Whether prices are being written: `healthy`, or status 503 and one reason per line',
+      summary: 'Health check: whether prices are being written',
       description:
-        'For uptime monitors. It fails if the node is not ready, if the newest price of any pair is overdue, or if the ' +
+        'Returns `healthy`, or status 503 with one reason per line. Use it for uptime monitors. ' +
+        'It fails if the node is not ready, if the newest price of any pair is overdue, or if the ' +
         'signatures of this node have not counted for several rounds. A missing quorum makes it fail on every node, so ' +
         'use /readyz for load balancers and /livez for restarts.',
       content: { type: 'text/plain' },

@@ -132,7 +132,7 @@ const priceFields = {
   ),
   createdTime: time.describe('When the row was written, according to the database. Not signed'),
   disputed: boolean.describe(
-    'Whether this statement does not count, because a conflicting one from the same proposer also reached a quorum, or because the signed record of its day leaves it out. If so, do not rely on it',
+    'True if you must not rely on this statement. Either a conflicting statement from the same proposer also reached a quorum, or the signed record of its day excludes it',
   ),
 }
 

@@ -20,7 +20,7 @@ const peerId = text('A libp2p peer id')
 const sentence = text('A human-readable message')
 const reason = text('A short, machine-readable code')
 const leftOut = oneOf(...LEFT_OUT_REASONS).optional(
-  "Present if the statement has no quorum for a normal reason, in a round that has a price: it is at the edge of the round's proposals, or it is late",
+  'Present if the round has a price, and this statement missed its quorum for a harmless reason: its price was among the highest or lowest proposals, or it arrived late',
 )
 const signerEntry = matching('^0x[0-9a-f]{40}(@[0-9]*-[0-9]*)?$')
 const minimum = count('The number of signatures needed for a quorum')
@@ -106,7 +106,9 @@ const Node = object(
     sentTime: time.describe('When it sent that status message, according to its own clock'),
     uptimeMs: milliseconds('The time since the node started').orNull(),
     peers: peerId.list('The peers that it is connected to').orNull(),
-    clockOffsetMs: milliseconds("How far ahead of its own clock it measures the other nodes' clocks to be").orNull(),
+    clockOffsetMs: milliseconds(
+      "The node's estimate of how far the other nodes' clocks are ahead of its clock",
+    ).orNull(),
     received: object({
       signer: address,
       statements: count('The number of statements proposed by this signer'),
@@ -126,12 +128,12 @@ const Node = object(
   },
 )
 const Health = object({
-  ready: boolean.describe('Whether the node can do its own work, as in /readyz'),
+  ready: boolean.describe('Whether the node passes its readiness check, `/readyz`'),
   sentences: sentence.list('The reasons why the node is not ready'),
   codes: string.list(
     'A machine-readable code for each entry in `sentences`. The codes `signers`, `peers` and `mesh` indicate connectivity problems',
   ),
-  healthy: boolean.describe('Whether the node is ready and `problems` is empty, as in /healthz'),
+  healthy: boolean.describe('Whether the node passes `/healthz`: it is ready, and `problems` is empty'),
   problems: object({
     code: text(
       '`overdue`: no recent price is in the table. `not-signing`: the signatures of this node do not count. `unreadable`: prices cannot be read from the database. Later versions may add codes',
@@ -140,7 +142,7 @@ const Health = object({
     sentence,
   }).list('Problems with the prices. They do not affect `ready`'),
   notSigning: object({ signer: address, pairs: pair.list(), sentence }).list(
-    'Signers, including this node, that are online but whose signatures have been on no statement with a quorum for several rounds',
+    'The signers that are online, but have not contributed to a quorum for several rounds. This node may be one of them',
   ),
 })
 
@@ -191,7 +193,7 @@ export const SCHEMAS = {
     simulated: boolean.describe('Whether the prices are simulated'),
     private: boolean.describe('Whether peers need the network key to connect'),
     pin: hash(
-      'The hash that a browser peer trusts: that of the newest signed version, or of the settings in a statically configured network. Null on a bootstrap node that has no list of signers',
+      'The fingerprint that a browser peer trusts. It is the hash of the newest signed version or, in a statically configured network, of the settings. Null on a bootstrap node that has no list of signers',
     ).orNull(),
     client: object({
       pin: hash("The fingerprint of the network's newest signed version").optional(),

@@ -75,7 +75,7 @@ describe('browsers as peers', { skip: WITHOUT_BROWSER, timeout: 600_000 }, () =>
     assert.ok(node1 && node2)
 
     const first = await openPeer(t, `${node1.httpUrl}/peer`)
-    await first.getByText('✓ signed by').waitFor()
+    await first.getByText('✓ Signed by').waitFor()
     await nextPrice(first)
     const { pin } = (await (await fetch(`${node2.httpUrl}/v1/network`)).json()) as { readonly pin: string }
     // The table has room for the newest rounds only, so there are no new ones until the second page has them all.
@@ -115,7 +115,7 @@ describe('browsers as peers', { skip: WITHOUT_BROWSER, timeout: 600_000 }, () =>
       await nextPrice(first)
       // From the cache of the browser, to nodes that it remembers.
       await first.reload()
-      await first.getByText(/^connected to /).waitFor()
+      await first.getByText(/^Connected to /).waitFor()
       await nextPrice(first)
     })
 

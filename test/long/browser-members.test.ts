@@ -73,11 +73,11 @@ describe('a browser peer in a private network with members', { skip: WITHOUT_BRO
       await page.getByRole('button', { name: 'Connect' }).click()
       await page.locator('#key-form').waitFor({ state: 'hidden' })
     }
-    await page.getByText('✓ signed by 2 of 2').waitFor()
+    await page.getByText('✓ Signed by 2 of 2').waitFor()
 
     startCommand(t, [...joins, 'rome'], { directory, env: envOf('rome') })
     await asksToJoin('rome')
     await Promise.all([run('lagos', 'members', 'add', 'rome'), run('oslo', 'members', 'add', 'rome')])
-    await page.getByText('✓ signed by 3 of 3').waitFor()
+    await page.getByText('✓ Signed by 3 of 3').waitFor()
   })
 })

@@ -105,10 +105,7 @@ describe('a browser peer', () => {
   it('does not trust a node that reports other signers, or another quorum', () => {
     const signers = [alice, bob, dave].map(({ address }) => address)
     for (const network of [networkOf(signers), networkOf(known.signers ?? [], { minimumSigners: 1 })]) {
-      assert.throws(
-        () => new TrustedNetwork({ pin, network, versions: [] }),
-        /does not show the network that you trust/,
-      )
+      assert.throws(() => new TrustedNetwork({ pin, network, versions: [] }), /does not match the fingerprint/)
     }
   })
 

@@ -46,7 +46,9 @@ export class PeerDatabase {
     const request = use(transaction.objectStore(name))
     return new Promise((resolve, reject) => {
       transaction.addEventListener('complete', () => resolve(request?.result))
-      transaction.addEventListener('abort', () => reject(transaction.error ?? new Error('the browser stores nothing')))
+      transaction.addEventListener('abort', () =>
+        reject(transaction.error ?? new Error('the browser refused to store data for this page')),
+      )
     })
   }
 }

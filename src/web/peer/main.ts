@@ -56,7 +56,7 @@ async function askNode(pinned: Hex | null): Promise<PinnedNetwork> {
   ])
   const pin = pinned ?? (network.pin as Hex | null | undefined)
   if (pin === null || pin === undefined) {
-    throw new Error('This node does not know who signs the prices. Open the page of a signing node.')
+    throw new Error("This node does not know the network's signers. Open /peer on a signing node instead.")
   }
   return { pin, from: pinned === null ? 'node' : 'link', sinceMs: Date.now(), network, versions }
 }
@@ -70,8 +70,10 @@ async function start(): Promise<void> {
     renderPeer({ trust, constants, store, peers }, Date.now())
     const { contradiction } = network
     if (contradiction === undefined) return
-    const problem = `Somebody signs false versions of this network: ${contradiction}`
-    showProblem(`${problem}. Until then, the version counts that this page verified first.`)
+    showProblem(
+      `Some members have signed conflicting versions of this network: ${contradiction}. ` +
+        'Until then, this page keeps using the version that it verified first.',
+    )
   }
   const store = await PriceStore.open(database, () => render())
   const historyMs = Math.min(ROUNDS * constants.intervalMs, DAYS * DAY)
@@ -116,12 +118,12 @@ async function compareWithNode({ pin }: PinnedNetwork, network: TrustedNetwork):
     const now = await askNode(null)
     network.update(now.versions)
     if (now.versions.length > 0 || now.pin === pin) return
-    showProblem('The node of this page now names other signers or constants than those that you trust.')
+    showProblem('This node now reports signers or settings that differ from the ones you trusted.')
     const button = byId('trust-node')
     button.hidden = false
     button.addEventListener('click', () => void forget())
   } catch {
-    // It cannot be reached, or does not know.
+    // The node is unreachable or doesn't know the signers, so the page keeps using the stored network.
   }
 }
 
@@ -146,7 +148,7 @@ if ('serviceWorker' in navigator) {
   navigator.serviceWorker.register('peer-worker.js', { scope: './peer' }).catch(reportError)
 }
 start().catch((error: unknown) => {
-  setText(byId('summary'), 'no network')
+  setText(byId('summary'), 'Not connected')
   showProblem(`${errorText(error)}.`)
 })
 

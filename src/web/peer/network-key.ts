@@ -15,11 +15,11 @@ export async function askNetworkKey({ isAgain = false } = {}): Promise<Uint8Arra
   const input = byId('key', HTMLInputElement)
   const note = byId('key-note', HTMLElement)
   form.hidden = false
-  if (isAgain) setText(note, 'No node can be reached, or the key is wrong.')
+  if (isAgain) setText(note, 'Cannot connect. Either the key is wrong, or no node is reachable.')
   else if (!isSecureContext) {
     setText(
       note,
-      'This page came without encryption: others in the same local network could change it to learn the key.',
+      'This page was loaded without HTTPS. Someone on your local network could have modified it to steal the key.',
     )
   }
   const { promise, resolve } = Promise.withResolvers<Uint8Array>()
@@ -27,7 +27,7 @@ export async function askNetworkKey({ isAgain = false } = {}): Promise<Uint8Arra
     event.preventDefault()
     const [, digits] = /([0-9a-f]{64})\s*$/i.exec(input.value) ?? []
     if (digits === undefined) {
-      setText(note, 'The key ends in 64 hexadecimal digits.')
+      setText(note, 'That is not a network key. A key has 64 hexadecimal digits.')
       return
     }
     const key = `0x${digits.toLowerCase()}`

@@ -44,7 +44,7 @@ export function renderPeer(state: PeerState, nowMs: number): void {
     return { key: String(round), cells, signed: { count: signatures.size, of } }
   })
   const nodes = peers.map(({ peerId, connection, addresses: [address = ''] }): Line => {
-    const place = connection === 'relayed' ? 'through another node' : placeOf(address)
+    const place = connection === 'relayed' ? 'relayed by another node' : placeOf(address)
     return { key: peerId, state: 'here', cells: [shortPeerId(peerId), place] }
   })
   const columns = { [`Time ${zoneOf(nowMs)}`]: '', Price: 'number strong', 'Signed by': 'signed' }
@@ -52,9 +52,9 @@ export function renderPeer(state: PeerState, nowMs: number): void {
     section('rounds', 'Prices', table('rounds', columns, prices)),
     section('nodes', 'Connections', table('nodes', { Node: 'hex', Address: 'state' }, nodes)),
   ])
-  const summary = peers.length > 0 ? `connected to ${counted(peers.length, 'node')}` : 'no connection'
+  const summary = peers.length > 0 ? `Connected to ${counted(peers.length, 'node')}` : 'Not connected'
   showText('summary', summary, { 'data-connection': peers.length > 0 ? 'live' : 'connecting' })
-  showNetworkInHeader({ simulated: isSimulatedNetwork(constants.network) })
+  showNetworkInHeader({ simulated: isSimulatedNetwork(constants.network), role: trust.network.role })
   showText('link-fault', linkFault(location.search, pairs) ?? '')
   showPairs(pairs, pair)
   showNewest(medians[0], state, decimals, nowMs)
@@ -79,9 +79,9 @@ function showNewest(newest: Attestation | undefined, state: PeerState, decimals:
   const signed = signedText(newest.signatures.size, constants.signers.sizeAt(round))
   const age = ago(nowMs - observedAt)
   if (!isOld) showPrice('current', { currency, amount, age })
-  else if (peers.length > 0) showPrice('old', { currency, amount, age: `${age}: too old to use` })
-  else showPrice('lost', { currency, amount, age: `offline: this was the price ${age}` })
-  setText(byId('proof'), `${isOld ? '' : '✓ '}signed by ${signed}, verified in this browser`)
+  else if (peers.length > 0) showPrice('old', { currency, amount, age: `${age}, too old to use` })
+  else showPrice('lost', { currency, amount, age: `Offline. This was the price ${age}` })
+  setText(byId('proof'), `${isOld ? '' : '✓ '}Signed by ${signed}, verified in your browser`)
   document.title = `${currency}${amount} · ${pair}`
   if (round > announcedRound) announce(`New price: ${pair} ${amount}`)
   announcedRound = Math.max(announcedRound, round)
@@ -92,16 +92,16 @@ function showTrust({ from, sinceMs, pin }: PinnedNetwork, now: Round, constants:
   const { network, signers, minimumSigners } = constants.at(now)
   const lines = signerLines(constants, now)
   const since = new Date(sinceMs).toLocaleDateString('en-GB', { dateStyle: 'long' })
-  const quorum = signers.open
-    ? `${counted(minimumSigners, 'signature')} of anybody: this network is open, so its prices prove nothing`
-    : `the signatures of ${minimumSigners} of ${counted(lines.length, 'signer')}`
-  const reason =
+  const rule = signers.open
+    ? `The network ${network} is open. A price needs ${counted(minimumSigners, 'signature')} from any key, so it proves nothing.`
+    : `A price needs signatures from ${minimumSigners} of the ${counted(lines.length, 'signer')} in the network ${network}.`
+  const origin =
     from === 'link'
-      ? `The link that you opened on ${since} names them by a hash.`
-      : `The node that served this page named them at your first visit on ${since}. To be sure, open the link or QR code of a node that you trust.`
+      ? `The fingerprint in the link that you opened on ${since} identifies these signers.`
+      : `This node reported the signers on your first visit, on ${since}. To confirm them, open a link or QR code from a node that you trust.`
   setAttributes(byId('trust'), { hidden: false, 'data-from': from })
-  setText(byId('trust-text'), `Prices of ${network} with ${quorum}. ${reason}`)
-  setText(byId('signers-title'), signers.open ? 'Details' : `The ${counted(lines.length, 'signer')}`)
+  setText(byId('trust-text'), `${rule} ${origin}`)
+  setText(byId('signers-title'), signers.open ? 'Details' : `Show ${counted(lines.length, 'signer')}`)
   setText(byId('pin'), pin)
   patch(byId('signers'), ...lines.map((line) => el('li', {}, line)))
 }

@@ -39,11 +39,11 @@ export class TrustedNetwork {
     const constants = constantsOf(network)
     this.#configured = constants && constantsDigest(agreedConstants(constants)) === pin ? constants : undefined
     const fault = this.#take(versions)
-    if (this.contradiction !== undefined) throw new Error(`This node is dishonest: ${this.contradiction}`)
+    if (this.contradiction !== undefined) throw new Error(`This node cannot be trusted: ${this.contradiction}`)
     if (fault !== undefined && this.#configured === undefined) {
       throw new Error(
-        `This node does not show the network that you trust: it has nothing that leads to the hash ${shortHex(pin)} (${fault}). ` +
-          'Compare the link with the one that you got, or ask whoever sent it for a new one',
+        `This node's network does not match the fingerprint ${shortHex(pin)} (${fault}). ` +
+          'Check that you opened the complete link, or ask its sender for a new one',
       )
     }
     this.constants = constantsByRound({ chain: () => this.#chain, configured: this.#configured })
