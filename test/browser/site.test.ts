@@ -47,6 +47,7 @@ describe('the pages of a node', { skip: WITHOUT_BROWSER }, () => {
       await page.getByRole('banner').getByText('Simulated prices').waitFor()
       await page.getByRole('button', { name: 'Dark theme', pressed: true }).waitFor()
       await page.locator('main:not([hidden])').waitFor()
+      if (name === 'API') await page.getByRole('heading', { name: 'Routes' }).waitFor()
       assert.ok(page.url().startsWith(url), page.url())
       assert.deepEqual(await findNavigation(page).getByRole('link').allInnerTexts(), LINKS, name)
       assert.match(await page.evaluate('getComputedStyle(document.body).fontFamily'), /^Inter/, name)

@@ -1,18 +1,12 @@
 import { initThemeButton } from '../site/header.ts'
 import { type OpenApiDocument, adaptDocument } from './displayed-document.ts'
 import { findExampleValues } from './example-values.ts'
+import { createSitePlugin } from './swagger-plugin.ts'
 
 /** The script of `/docs`, which starts Swagger UI. */
 
 /** The page loads this global from `swagger-ui-bundle.js`. */
 declare const SwaggerUIBundle: (options: object) => unknown
-
-/** Swagger UI waits for a response to end, so it can't show the event stream. */
-const disableStreamRequests = {
-  statePlugins: {
-    spec: { wrapSelectors: { allowTryItOutFor: () => (_state: unknown, path: string) => path !== '/v1/stream' } },
-  },
-}
 
 async function fetchDocument(): Promise<OpenApiDocument> {
   const response = await fetch('openapi.json')
@@ -48,7 +42,7 @@ async function startSwaggerUi(container: HTMLElement): Promise<void> {
     tryItOutEnabled: true,
     // Generated example responses are random strings, while the schemas explain each field.
     defaultModelRendering: 'model',
-    plugins: [disableStreamRequests],
+    plugins: [createSitePlugin],
   })
 }
 

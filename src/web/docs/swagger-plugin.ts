@@ -1,0 +1,42 @@
+/** Customizes Swagger UI through its plugin API. */
+
+/** The parts of Swagger UI's system object that the plugin uses. */
+interface SwaggerSystem {
+  readonly React: { createElement(type: unknown, props?: object | null, ...children: unknown[]): unknown }
+}
+
+interface LayoutProps {
+  /** A container is a component that is connected to Swagger UI's state. */
+  readonly getComponent: (name: string, isContainer?: boolean) => unknown
+}
+
+export function createSitePlugin({ React }: SwaggerSystem): object {
+  /** The default layout has a second `main` landmark, and a server selector that a node doesn't need. */
+  function BaseLayout({ getComponent }: LayoutProps): unknown {
+    return React.createElement(
+      'div',
+      { className: 'swagger-ui' },
+      React.createElement(getComponent('SvgAssets')),
+      React.createElement(getComponent('errors', true)),
+      React.createElement(getComponent('InfoContainer', true)),
+      React.createElement('h2', { className: 'visually-hidden' }, 'Routes'),
+      React.createElement(getComponent('operations', true)),
+      React.createElement(getComponent('Models', true)),
+    )
+  }
+
+  /** By default, a route's path is a link inside a button, which screen readers can't handle. The button also updates the URL. */
+  function DeepLink({ text }: { readonly text: string }): unknown {
+    return React.createElement('span', null, text)
+  }
+
+  return {
+    components: { BaseLayout, DeepLink },
+    statePlugins: { spec: { wrapSelectors: { allowTryItOutFor: () => canSendRequest } } },
+  }
+}
+
+/** Swagger UI waits for a response to end, so it can't show the event stream. */
+function canSendRequest(_state: unknown, path: string): boolean {
+  return path !== '/v1/stream'
+}
