@@ -2,12 +2,12 @@ import { rangesOf } from '../lib/ranges.ts'
 import { counted, printable } from '../lib/text.ts'
 import { EXIT } from '../node/process.ts'
 import { type CheckedLine, type CheckedPrices, TOLERANCE, checkPrices } from '../payments/check-prices.ts'
-import type { Rule } from '../payments/payments.ts'
+import type { Rule } from '../payments/mapping.ts'
 import { describeFile } from '../payments/summary.ts'
-import type { NamedBytes } from '../payments/table-file.ts'
-import { rowsText } from '../payments/table.ts'
-import { type ValueRequest, openPayments } from '../payments/value-files.ts'
+import { formatRows } from '../payments/table.ts'
+import { type OpenedPayments, type ValueRequest, requirePayments } from '../payments/value-files.ts'
 import { CommandError } from './failure.ts'
+import { createGroupsJson, formatRowGroups } from './row-groups.ts'
 import { type JsonFlag, type TextColumn, layOutTable, printResult } from './terminal.ts'
 import { writeBeside } from './write-files.ts'
 
@@ -19,25 +19,34 @@ const NAMES: Readonly<Record<Rule, string>> = {
 
 /** Compares the prices in a ledger with those of each rule, and writes these to a new file beside it. */
 export async function checkFile(
-  named: readonly NamedBytes[],
+  opened: OpenedPayments,
   request: ValueRequest,
   { column, ...flags }: JsonFlag & { readonly column: string },
 ): Promise<void> {
   const { answers, client } = request
-  // Dates without a time can be compared with the prices of their day.
-  const { files, pair } = await openPayments(named, { ...request, answers: { ...answers, rule: 'close' } })
+  const { files, pair } = opened
+  requirePayments(opened)
   const [[file], [found, another]] = [files, files.flatMap(({ tables }) => tables)]
   if (file === undefined || found === undefined || another !== undefined) {
     throw new CommandError('--check compares one table: name one file, and its sheet with --sheet')
   }
-  const checked = await checkPrices(found, column, { pair, client })
+  const checked = await checkPrices(found, column, { pair, client, decimal: answers.decimal })
   const content = await file.file.write(new Map([[found.table, checked.added]]), checked.decimalMark)
   const [name = ''] = await writeBeside(file.name, [{ end: '-checked', content }])
   const unexplained = checked.lines.filter(({ explainedBy }) => explainedBy.length === 0)
   if (unexplained.length > 0 || checked.lines.length === 0) process.exitCode = EXIT.failed
   const { rules, areValues } = checked
   const lines = checked.lines.map(({ row, ...line }) => Object.assign(line, { row: row + 1 }))
-  const json = { pair, timeZone: found.timeZone, column, areValues, rules, lines, file: name }
+  const json = {
+    pair,
+    timeZone: found.timeZone,
+    column,
+    areValues,
+    rules,
+    lines,
+    groups: createGroupsJson(files),
+    file: name,
+  }
   const kind = areValues ? 'values' : 'prices'
   const texts = [
     // All rules are compared.
@@ -45,6 +54,7 @@ export async function checkFile(
     `${counted(checked.lines.length, 'line')} with ${kind} in "${column}"    ${name}`,
     ...tableOf(checked),
     ...describeOthers(checked, unexplained),
+    ...formatRowGroups(files),
   ]
   printResult(flags, json, texts.map(printable))
 }
@@ -91,7 +101,7 @@ function describeOthers({ rules, lines }: CheckedPrices, unexplained: readonly C
 function rangesText(lines: readonly CheckedLine[]): string {
   const rows = lines.map(({ row }) => row)
   const ranges = rangesOf(rows)
-  if (ranges.every(({ first, last }) => first === last)) return rowsText(rows)
+  if (ranges.every(({ first, last }) => first === last)) return formatRows(rows)
   const texts = ranges.map(({ first, last }) => (first === last ? `${first + 1}` : `${first + 1} to ${last + 1}`))
   return `rows ${texts.slice(0, MOST_RANGES).join(', ')}${texts.length > MOST_RANGES ? ` and ${texts.length - MOST_RANGES} more parts` : ''}`
 }

@@ -5,16 +5,19 @@ import { isLoopback } from '../lib/loopback.ts'
 import { systemClock } from '../lib/clock.ts'
 import { codeOf } from '../lib/error-code.ts'
 import type { ChainPrices } from '../payments/day-prices.ts'
-import { QuestionError, optionName, quoted } from '../payments/questions.ts'
+import { formatMappingFile } from '../payments/mapping-file.ts'
+import { QuestionError, formatOption, quoteArgument } from '../payments/questions.ts'
+import { createMappingFile } from '../payments/read-files.ts'
 import { type NamedBytes, requireSize } from '../payments/table-file.ts'
 import { TableError } from '../payments/table.ts'
-import type { ValueRequest } from '../payments/value-files.ts'
+import { type OpenedPayments, type ValueRequest, openPayments } from '../payments/value-files.ts'
 import { VERSIONS } from '../protocol/days/day-files.ts'
 import { formatSigner } from '../protocol/signer-set.ts'
 import { UNISWAP } from '../protocol/uniswap-v3.ts'
 import { chooseIntervalMs, computePrices } from './computed-prices.ts'
 import { CommandError } from './failure.ts'
 import { findNode } from './node-api.ts'
+import { readMappingFile, writeMappingFile } from './saved-mappings.ts'
 import { printNote } from './terminal.ts'
 import type { ValueFlags } from './value.ts'
 import { type TrustFlags, readTrusted, withThreshold } from './trust-flags.ts'
@@ -23,35 +26,56 @@ import { type TrustFlags, readTrusted, withThreshold } from './trust-flags.ts'
 type ValueSource = Pick<ValueRequest, 'pairs' | 'client' | 'chain'> & { readonly versions: readonly unknown[] }
 
 /**
- * Reads some files, finds out where their prices are, and passes both on. Questions end with the command that answers them.
+ * Reads the payments in some files, finds a source of prices, and passes both on. Open questions become an error that ends with the
+ * command for answering them.
  *
  * @throws {CommandError}
  */
 export async function withPaymentFiles(
   names: readonly string[],
   flags: ValueFlags,
-  use: (named: readonly NamedBytes[], request: ValueRequest & ValueSource) => Promise<void>,
+  use: (opened: OpenedPayments, request: ValueRequest & ValueSource) => Promise<void>,
 ): Promise<void> {
   try {
     const named = await Promise.all(names.map(readNamed))
     const rates = flags.rates === undefined ? undefined : await readNamed(flags.rates)
-    await use(named, { ...(await withChain(flags)), answers: flags, rates, nowMs: systemClock.now().wallMs })
+    const mappingFile = flags.mapping === undefined ? undefined : await readMappingFile(flags.mapping)
+    const request = { ...(await withChain(flags)), answers: flags, mappingFile, rates, nowMs: systemClock.now().wallMs }
+    // `--check` compares all rules, and `close` is one that also accepts dates without a time.
+    const opened = await openPayments(
+      named,
+      flags.check === undefined ? request : { ...request, answers: { ...flags, rule: 'close' } },
+    )
+    if (flags.saveMapping !== undefined) {
+      await writeMappingFile(flags.saveMapping, formatMappingFile(createMappingFile(opened.files, mappingFile)))
+    }
+    await use(opened, request)
   } catch (cause) {
-    throw cause instanceof QuestionError ? new CommandError(describeQuestions(cause), { cause }) : cause
+    if (!(cause instanceof QuestionError)) throw cause
+    let message = describeQuestions(cause)
+    if (flags.saveMapping !== undefined && cause.mappingFile !== undefined) {
+      await writeMappingFile(flags.saveMapping, cause.mappingFile)
+      message += `\nOr complete the mapping in ${flags.saveMapping}, and pass it with --mapping.`
+    }
+    throw new CommandError(message, { cause })
   }
 }
 
 /** The command has no answers, since whoever copies it would take a guess for them. */
 function describeQuestions({ questions, message }: QuestionError): string {
-  const open = [...new Set(questions.map(({ option }) => optionName(option)))]
+  const open = [...new Set(questions.map(({ option }) => formatOption(option)))]
+  // Earlier entries of --treat stay valid, and each new value needs its own.
+  const replaced = open.filter((option) => option !== '--treat')
+  const treatQuestions = new Set(questions.filter(({ option }) => option === 'treat').map(({ answers }) => answers[0]))
+  const needed = [...replaced, ...Array.from(treatQuestions, () => '--treat')]
   const given = process.argv
     .slice(2)
-    .filter((word, index, all) => !open.includes(word) && !open.includes(all[index - 1] ?? ''))
+    .filter((word, index, all) => !replaced.includes(word) && !replaced.includes(all[index - 1] ?? ''))
   // All of such a URL is secret.
   const shown = given.map((word, index) =>
     word.replace(given[index - 1] === '--rpc' ? /^[^@].*/ : /(?<=^--rpc=)[^@].*/, 'URL'),
   )
-  const command = ['gossip-price', ...shown.map(quoted), ...open.map((option) => `${option} ANSWER`)].join(' ')
+  const command = ['gossip-price', ...shown.map(quoteArgument), ...needed.map((option) => `${option} ANSWER`)].join(' ')
   const lines = message.split('\n').map((line) => `  - ${line}`)
   return [
     'nothing was valued, because more information is needed.',

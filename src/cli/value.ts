@@ -4,15 +4,17 @@ import { readReceiptAssets } from '../api/receipt-assets.ts'
 import { printable } from '../lib/text.ts'
 import { EXIT } from '../node/process.ts'
 import { DATE_ORDERS } from '../payments/dates.ts'
-import { RULES } from '../payments/payments.ts'
+import { RULES } from '../payments/mapping.ts'
 import type { Answers } from '../payments/questions.ts'
-import { byReason } from '../payments/summary.ts'
-import type { NamedBytes } from '../payments/table-file.ts'
-import { type ValueRequest, type ValuedFiles, valueFiles } from '../payments/value-files.ts'
+import { isMainAmount } from '../payments/read-rows.ts'
+import { groupByReason } from '../payments/summary.ts'
+import { type OpenedPayments, type ValueRequest, type ValuedFiles, valueFiles } from '../payments/value-files.ts'
+import { PAYMENT_TIME_ZONE_TEXT, parsePaymentTimeZone } from '../payments/zones.ts'
 import { checkFile } from './check-file.ts'
 import { type RpcFlags, rpcOption } from './computed-prices.ts'
-import { parseNodeUrl, parsePair, parseTimeZone, several } from './flags.ts'
+import { parseNodeUrl, parsePair, parser, several } from './flags.ts'
 import { withPaymentFiles } from './payment-file.ts'
+import { createGroupsJson, formatRowGroups } from './row-groups.ts'
 import { type JsonFlag, jsonLine, printLines, printNote } from './terminal.ts'
 import { type TrustFlags, withTrustFlags } from './trust-flags.ts'
 import { writeBeside } from './write-files.ts'
@@ -23,6 +25,8 @@ export interface ValueFlags extends TrustFlags, RpcFlags, JsonFlag, Answers {
   readonly check?: string
   readonly currency?: string
   readonly rates?: string
+  readonly mapping?: string
+  readonly saveMapping?: string
 }
 
 export const HELP = `
@@ -30,7 +34,9 @@ Reads CSV or Excel files with one payment per row, and writes copies with extra 
 the price, the value, and the time and id of the price, or the reason why there is none. It also writes one proof for all the
 prices, which contains no names or amounts. The new files go next to the first input file, and nothing is overwritten.
 
-Columns and formats are detected automatically. If something is ambiguous, the command stops and tells you which option to add.
+Each table is read with a mapping, which says what its columns and types mean. Common exports have a built-in mapping. For other
+tables the command proposes one, and stops with a question if something is ambiguous. The output shows how each group of rows was
+treated. Use --save-mapping and --mapping to answer each question only once.
 
 A payment gets the last price at or before its time. For dates without a time, choose a --rule: close is the last price of the day
 in --timezone, and mean is the average of that day's prices.
@@ -44,6 +50,7 @@ and mean. The new file contains all three. See docs/payments.md.
 Examples:
   gossip-price value payments.csv --timezone Europe/Berlin
   gossip-price value payments.xlsx --currency EUR --rates eurofxref-hist.zip
+  gossip-price value december.csv --mapping shop.json --treat cashback=in
   gossip-price value ledger.csv --check Price
 
 Exit codes:
@@ -55,7 +62,11 @@ export function register(command: Command): void {
   withTrustFlags(
     command
       .argument('<files...>', 'CSV or .xlsx files')
-      .option('--timezone <name>', 'time zone of the times in the file, for example Europe/Berlin', parseTimeZone)
+      .option(
+        '--timezone <name>',
+        'time zone of the times in the file, for example Europe/Berlin or +01:00',
+        parser(PAYMENT_TIME_ZONE_TEXT, parsePaymentTimeZone),
+      )
       .addOption(
         new Option('--rule <rule>', "use the price at the time of the payment, the day's close, or the day's mean")
           .choices(RULES)
@@ -67,7 +78,13 @@ export function register(command: Command): void {
       .option('--asset <column>', 'header or letter of the column with the assets')
       .option('--unit <unit>', 'unit of the amounts, for example ETH or wei')
       .option('--types <types>', 'types or statuses of the rows that are payments, for example "deposit,sale"')
-      .option('--sent <types>', 'types of the rows that are outgoing but have no minus sign, or "none"')
+      .option('--sent <types>', 'types of the rows that are outgoing but have no minus sign, or "all" or "none"')
+      .option('--treat <type=treatment>', 'count a type or status as in, out, signed or skip (repeatable)', several)
+      .option('--alias <name=asset>', 'another name for an asset, for example ETH2=ETH (repeatable)', several)
+      .option('--other-side <column>', 'column or note with the other side of each trade, or "none"')
+      .option('--row <row=value>', 'set one row to skip, count, in, out, an amount or a time (repeatable)', several)
+      .option('--mapping <file>', 'read the tables with a saved mapping')
+      .option('--save-mapping <file>', 'save the mapping, with your answers, for the next file')
       .option('--sheet <names>', 'sheets to read, for example "May,June" (default: all sheets with payments)')
       .addOption(new Option('--dates <order>', 'order of day, month and year in dates').choices(DATE_ORDERS))
       .addOption(new Option('--decimal <mark>', 'decimal separator in amounts').choices(['point', 'comma']))
@@ -93,10 +110,10 @@ export function register(command: Command): void {
       .option('--check <column>', "compare the prices or values in this column with the network's, under each rule")
       .option('--json', 'print the result as JSON'),
   ).action(async (names: readonly string[], flags: ValueFlags) =>
-    withPaymentFiles(names, flags, async (named, request) =>
+    withPaymentFiles(names, flags, async (opened, request) =>
       flags.check === undefined
-        ? writeValues(named, request, flags)
-        : checkFile(named, request, { ...flags, column: flags.check }),
+        ? writeValues(opened, request, flags)
+        : checkFile(opened, request, { ...flags, column: flags.check }),
     ),
   )
 }
@@ -107,23 +124,23 @@ function parseUrls(url: string, before: readonly string[] | undefined): readonly
 
 /** Writes the values of the payments in some files, and their proof, to new files beside them. */
 async function writeValues(
-  named: readonly NamedBytes[],
+  opened: OpenedPayments,
   request: ValueRequest & { readonly versions: readonly unknown[] },
   { json }: ValueFlags,
 ): Promise<void> {
   const { nowMs, versions } = request
-  const result = await valueFiles(named, request)
+  const result = await valueFiles(opened, request)
   const { valued, contents, summary } = result
   const page = valued.proof && createMomentsPage(valued.proof, { nowMs, versions, assets: await readReceiptAssets() })
   const written: (readonly string[])[] = []
   for (const [index, content] of contents.entries()) {
     const proofs = index > 0 || page === undefined ? [] : [{ end: '-proof', extension: '.html', content: page }]
-    written.push(await writeBeside(named[index]?.name ?? '', [{ end: '-valued', content }, ...proofs]))
+    written.push(await writeBeside(opened.files[index]?.name ?? '', [{ end: '-valued', content }, ...proofs]))
   }
   const names = { tables: written.map(([table = '']) => table), proof: written[0]?.[1] }
   if (json === true) printJson(result, names)
   else printSummary(result, names)
-  if (summary.faults.length > 0) process.exitCode = EXIT.failed
+  if (summary.refused.length > 0) process.exitCode = EXIT.failed
 }
 
 /** The names of the files that were written. */
@@ -135,28 +152,42 @@ interface Written {
 function printJson({ files, valued, pair, summary }: ValuedFiles, { tables, proof }: Written): void {
   const { count: payments, amount, total, converted, proven, computed } = valued
   const [table] = files.flatMap((file) => file.tables)
-  const { time, clock, amounts = [], rule, timeZone } = table ?? {}
+  const { time, clock, rule, timeZone } = table ?? {}
+  const amounts = table?.amounts.filter(isMainAmount) ?? []
   const asset = amounts.find((each) => each.asset !== undefined)?.asset?.name
   const amountNames = amounts.map(({ column }) => column.name).join(', ')
   const columns = { time: time?.name, clock: clock?.name, amount: amountNames, asset }
-  const reasons = byReason(valued.others).map((lines) => {
+  const reasons = groupByReason(valued.others).map((lines) => {
     const [{ table: of, kind, reason }] = lines
     const rows = lines.map(({ row }) => row + 1)
-    return { table: of.name || undefined, kind: kind === 'fault' ? undefined : kind, reason, rows }
+    return { table: of.name || undefined, kind: kind === 'refused' ? undefined : kind, reason, rows }
   })
   const { missing = [], others = [] } = Object.groupBy(reasons, ({ kind }) => (kind ? 'others' : 'missing'))
   const json = { pair, payments, amount, total, converted, proven, computed, rule, timeZone, columns, missing, others }
-  process.stdout.write(jsonLine({ ...json, notes: summary.source, file: tables[0], files: tables, proof }))
+  process.stdout.write(
+    jsonLine({
+      ...json,
+      groups: createGroupsJson(files),
+      notes: summary.source,
+      file: tables[0],
+      files: tables,
+      proof,
+    }),
+  )
 }
 
-function printSummary({ summary }: ValuedFiles, written: Written): void {
-  const { source, value, proof, lines, others, faults } = summary
+function printSummary({ files, summary }: ValuedFiles, written: Written): void {
+  const { source, value, proof, counts, withoutAmount, refused } = summary
   const width = Math.max(value.length, proof.length) + 4
   const results = [
     `${value.padEnd(width)}${written.tables.join(', ')}`,
     `${proof.padEnd(width)}${written.proof ?? ''}`.trimEnd(),
   ]
-  printLines([...source, ...results, lines, ...others.map((other) => `  ${other}`)].map(printable))
-  if (faults.length > 0) printNote('Without a price:')
-  for (const fault of faults) printNote(`  ${fault}`)
+  printLines(
+    [...source, ...results, counts, ...formatRowGroups(files), ...withoutAmount.map((line) => `  ${line}`)].map(
+      printable,
+    ),
+  )
+  if (refused.length > 0) printNote('Without a price:')
+  for (const line of refused) printNote(`  ${line}`)
 }

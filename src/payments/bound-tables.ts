@@ -1,209 +1,273 @@
-import { gcm } from '@noble/ciphers/aes.js'
-import { base32nopad } from '@scure/base'
+import { getOrInsert } from '../lib/memoize.ts'
 import { counted, enumerated } from '../lib/text.ts'
 import { type Price, parsePrice } from '../protocol/price.ts'
 import type { PriceList } from '../protocol/proofs/price-list.ts'
-import { DATE_ORDERS, readClock, readTime } from './dates.ts'
-import { readDecimal } from './decimals.ts'
-import { fromUnits, toBytes } from './encoding.ts'
-import { groupedText, placesOf, sumOf, valueOf } from './money.ts'
+import { type BoundLedger, type BoundTable, CODE_HEADING, MEAN_ID, parseCode, unseal } from './binding.ts'
+import { isDate } from './dates.ts'
+import type { Mapping } from './mapping.ts'
+import { computeValue, formatGrouped, getDecimalPlaces, sumDecimals } from './money.ts'
+import { isSameCell } from './same-cell.ts'
 import { type NamedBytes, openTableFile } from './table-file.ts'
-import { type Cell, TableError, textOf } from './table.ts'
+import { type Cell, type Table, TableError, formatCell, isFilled } from './table.ts'
+import { matchUnvaluedRows } from './unvalued-rows.ts'
 
-/**
- * A proof has a list of the payments, encrypted with a key that only their tables have: each row has it in a code, after the number
- * of the row in the list. So whoever has both files sees what was changed, and nobody learns amounts from the proof alone.
- */
-export interface BoundTable {
-  /** The columns that were read, that with the times first. */
-  readonly read: readonly { readonly name: string; readonly place: number }[]
-  /** Headings of those that were added after the code. */
-  readonly added: readonly string[]
-  readonly rows: BoundRow[]
-}
-
-/**
- * The place of its moment in the proof, -1 without one; its amount; and what the columns of the table have. Of the added ones, it
- * lacks those that follow from the moment.
- */
-type BoundRow = readonly [moment: number, amount: string, read: readonly string[], added: readonly string[]]
-
-export const CODE_HEADING = 'Proof code'
-/** In the place of the id of a price. */
-export const MEAN_ID = 'mean of the day'
-/** Price, value, time of the price and its id follow from the moment. */
-export const PROVEN_COLUMNS = 4
-/** Each key encrypts one list. */
-const NONCE = new Uint8Array(12)
-
-/** With a new key. `codeOf` gives the code of a row by its number in the list, and `seal`, once, what the proof has. */
-export function createBinding(): { codeOf(row: number): string; seal(tables: readonly BoundTable[]): string } {
-  const key = crypto.getRandomValues(new Uint8Array(16))
-  const code = base32nopad.encode(key)
-  return {
-    codeOf: (row) => `${row + 1}-${code}`,
-    seal: (tables) => btoa(fromUnits(gcm(key, NONCE).encrypt(new TextEncoder().encode(JSON.stringify(tables))))),
-  }
-}
-
-/** Undefined if a cell has no code. */
-function readCode(cell: Cell | undefined): { readonly row: number; readonly key: string } | undefined {
-  const [, number, key] = /^(\d+)-([A-Z2-7]{26})$/.exec(textOf(cell)) ?? []
-  return key === undefined ? undefined : { row: Number(number) - 1, key }
-}
-
-/** Undefined if it is the key of another proof. */
-function openTables(sealed: string, key: string): readonly BoundTable[] | undefined {
-  try {
-    const text = gcm(base32nopad.decode(key), NONCE).decrypt(toBytes(atob(sealed)))
-    return JSON.parse(new TextDecoder().decode(text)) as readonly BoundTable[]
-  } catch {
-    return undefined
-  }
-}
-
+/** The field names of these types appear in the JSON output of `verify`. */
 export interface ComparedRow {
   readonly state: 'right' | 'changed' | 'missing' | 'added'
-  /** Where it is, or when it was paid. */
+  /** Where the row is, or the time of a missing row. */
   readonly place: string
-  /** What was paid, or what is wrong, with the right value. */
+  /** What was paid, or what is wrong. */
   readonly text: string
 }
 
 export interface ComparedTables {
+  /** Every payment, and every other row that differs from the proof. It is empty if the tables belong to another proof. */
   readonly rows: readonly ComparedRow[]
   readonly isRight: boolean
   readonly sentence: string
+  /** The mappings with which the tables were read. Proofs from before release 1.0 have none. */
+  readonly mappings?: readonly Mapping[] | undefined
 }
 
-/** A payment as the proof has it. */
-interface ProvenRow {
+/** A payment as the proof describes it. */
+interface ProvenPayment {
   readonly table: BoundTable
   readonly read: readonly string[]
-  /** Price, value, and the other added columns. */
+  /** The price, the value, and the other added cells. */
   readonly added: readonly string[]
   readonly isProven: boolean
   readonly text: string
 }
 
+/** A sheet that has a column of codes. */
+interface ValuedSheet {
+  readonly fileName: string
+  readonly name: string
+  readonly rows: Table['rows']
+  readonly codeColumn: number
+  /** -1 if the table has no header. */
+  readonly headerRow: number
+}
+
+/** A row that has an amount but no value, as the table has it now. */
+interface UnvaluedRow {
+  readonly place: string
+  readonly cells: readonly Cell[]
+  /** Whether it may be a total that someone added below the payments. */
+  readonly isTotal: boolean
+}
+
+interface Comparison {
+  readonly key: string
+  readonly tables: readonly BoundTable[]
+  readonly ledgers: readonly BoundLedger[] | undefined
+  readonly payments: readonly ProvenPayment[]
+  /** The payments that no sheet has had so far. */
+  readonly missing: Set<ProvenPayment>
+  /** By layout, because users may merge or split tables that have the same columns. */
+  readonly unvaluedRows: Map<string, UnvaluedRow[]>
+}
+
 /**
- * Compares tables with the proof of their values, also after a spreadsheet has sorted or saved them.
+ * Compares tables with the proof of their values, even after a spreadsheet has sorted them or saved them in another format.
  *
- * @param list - the prices of the proof, which are verified
- * @throws {TableError} when a file is no table, or the proof is of a version that did not bind tables
+ * @param list - the verified prices of the proof
+ * @throws {TableError} if a file is not a table, or the proof is too old to be bound to one
  */
 export async function compareTables(files: readonly NamedBytes[], list: PriceList): Promise<ComparedTables> {
-  const { payments: sealed } = list
-  if (sealed === undefined)
-    throw new TableError('this proof is of a version that does not know its table: ask for a new one')
-  const opened = await Promise.all(files.map(async (file) => ({ file, ...(await openTableFile(file)) })))
-  const sheets = opened.flatMap(({ file, tables }) =>
-    tables.flatMap(({ sheet, rows }) => {
-      const place = rows.find((cells) => cells.some(isOfCodes))?.findIndex(isOfCodes)
-      if (place === undefined) return []
-      const codes = rows.map((cells) => readCode(cells[place]))
-      return { file, name: sheet === undefined ? file.name : `${file.name}, ${sheet}`, rows, place, codes }
-    }),
+  if (list.payments === undefined)
+    throw new TableError('this proof is too old to be compared with its table. Ask for a new one')
+  const sheets = (await Promise.all(files.map(findValuedSheets))).flat()
+  const unvaluedFile = files.find(({ name }) => !sheets.some(({ fileName }) => fileName === name))
+  if (unvaluedFile !== undefined) {
+    return reportUnrelated(
+      `${unvaluedFile.name} has no column "${CODE_HEADING}". Choose the table whose name ends in -valued.`,
+    )
+  }
+  const keys = new Set(
+    sheets.flatMap(({ rows, codeColumn }) => rows.flatMap((cells) => parseCode(cells[codeColumn])?.key ?? [])),
   )
-  const plain = files.find(({ name }) => !sheets.some(({ file }) => file.name === name))
-  if (plain !== undefined) {
-    return unrelated(`${plain.name} has no column "${CODE_HEADING}": choose the table whose name ends in -valued.`)
-  }
-  const keys = new Set(sheets.flatMap(({ codes }) => codes.flatMap((code) => code?.key ?? [])))
-  const key = [...keys].find((each) => openTables(sealed, each) !== undefined)
-  if (key === undefined) return unrelated('The table belongs to another proof: choose the one that was made with it.')
-  const proven = (openTables(sealed, key) ?? []).flatMap((table) => provenRows(table, list))
-  const missing = new Set(proven)
-  const compared: ComparedRow[] = sheets.flatMap(({ name, rows, place, codes }) => {
-    const headingRow = rows.findIndex((cells) => textOf(cells[place]) === CODE_HEADING)
-    const headings = rows[headingRow]?.map(textOf) ?? []
-    const own = codes.map((code) => (code?.key === key ? proven[code.row] : undefined))
-    const { table } = own.find((row) => row !== undefined) ?? proven[0] ?? {}
-    if (table === undefined) return []
-    // Columns may have been moved, or inserted.
-    const added = table.added.map((heading, index) => ({ name: heading, place: place + 1 + index }))
-    const columns = [...table.read, ...added]
-    const places = columns.map((column, index) => {
-      const moved = headings.indexOf(column.name, index < table.read.length ? 0 : place)
-      return headings[column.place] === column.name || moved === -1 ? column.place : moved
-    })
-    const total = sumOf(own.flatMap((row) => row?.added[1] ?? []))
-    return rows.flatMap((cells, index): ComparedRow | readonly [] => {
-      const row = own[index]
-      const where = `${name}, row ${index + 1}`
-      const found = places.map((each) => cells[each] ?? null)
-      if (row !== undefined && missing.delete(row)) {
-        const faults = [...row.read, ...row.added].flatMap((right, column) =>
-          isSame(found[column], right)
-            ? []
-            : `"${columns[column]?.name}" is ${textOf(found[column]) || 'empty'}, but should be ${/^-?\d+\.\d+$/.test(right) ? groupedText(right) : right || 'empty'}`,
-        )
-        return { state: faults.length === 0 ? 'right' : 'changed', place: where, text: faults.join('; ') || row.text }
-      }
-      // Lines without a value have a reason in the place of the id.
-      const [, value, , reason] = found.slice(table.read.length, table.read.length + PROVEN_COLUMNS)
-      const isDated = /\d/.test(textOf(found[0]))
-      const isAdded = textOf(value) === '' ? isDated && textOf(reason) === '' : isDated || !isSame(value, total)
-      if (index <= headingRow || (headingRow === -1 && !isDated) || !isAdded) return []
-      const text =
-        row === undefined ? `it is not in the proof, and has ${textOf(value) || 'no value'}` : `a copy of ${row.text}`
-      return { state: 'added', place: where, text }
-    })
-  })
-  for (const { read, text } of missing) compared.push({ state: 'missing', place: read[0] ?? '', text })
-  const byState = Map.groupBy(compared, ({ state }) => state)
-  const counts = Array.from(byState, ([state, same]) => `${same.length} ${state === 'right' ? 'correct' : state}`)
-  const unproven = proven.filter(({ isProven }) => !isProven).length
-  const total = `${groupedText(sumOf(proven.map(({ added }) => added[1] ?? '0')))} ${list.pair.split('-')[1]}`
+  const key = [...keys].find((candidate) => unseal('payments', list.payments, candidate) !== undefined)
+  if (key === undefined)
+    return reportUnrelated('The table belongs to another proof. Choose the proof that was made with it.')
+
+  const tables = unseal('payments', list.payments, key) ?? []
+  const ledgers = unseal('ledger', list.ledger, key)
+  const payments = tables.flatMap((table) => listProvenPayments(table, list))
+  const comparison = { key, tables, ledgers, payments, missing: new Set(payments), unvaluedRows: new Map() }
+  const rows = sheets.flatMap((sheet) => compareSheet(sheet, comparison))
+  for (const { read, text } of comparison.missing) rows.push({ state: 'missing', place: read[0] ?? '', text })
+  const allRows = [...rows, ...compareUnvaluedRows(comparison)]
   return {
-    rows: compared,
-    isRight: compared.every(({ state }) => state === 'right'),
-    sentence: `The proof has ${counted(proven.length, 'payment')} worth ${total}${unproven === 0 ? '' : `, ${unproven} without a proven price`}. Rows of the table: ${enumerated(counts)}.`,
+    rows: allRows,
+    isRight: allRows.every(({ state }) => state === 'right'),
+    sentence: summarizeComparison(allRows, comparison, list),
+    mappings: ledgers?.map(({ mapping }) => mapping),
   }
 }
 
-function isOfCodes(cell: Cell): boolean {
-  return cell === CODE_HEADING || readCode(cell) !== undefined
-}
-
-function unrelated(sentence: string): ComparedTables {
+function reportUnrelated(sentence: string): ComparedTables {
   return { rows: [], isRight: false, sentence }
 }
 
-function provenRows(table: BoundTable, { pair, prices }: PriceList): readonly ProvenRow[] {
+async function findValuedSheets(file: NamedBytes): Promise<readonly ValuedSheet[]> {
+  const { tables } = await openTableFile(file, { isValued: true })
+  return tables.flatMap(({ sheet, rows }) => {
+    const codeColumn = rows.find((cells) => cells.some(isCode))?.findIndex(isCode)
+    if (codeColumn === undefined) return []
+    const headerRow = rows.findIndex((cells) => cells[codeColumn] === CODE_HEADING)
+    return {
+      fileName: file.name,
+      name: sheet === undefined ? file.name : `${file.name}, ${sheet}`,
+      rows,
+      codeColumn,
+      headerRow,
+    }
+  })
+}
+
+function isCode(cell: Cell): boolean {
+  return cell === CODE_HEADING || parseCode(cell) !== undefined
+}
+
+function listProvenPayments(table: BoundTable, { pair, prices }: PriceList): readonly ProvenPayment[] {
   const [base = '', currency = ''] = pair.split('-')
-  const places = placesOf(currency)
-  return table.rows.map(([moment, amount, read, others]) => {
-    const [when = read[0] ?? '', price, ...single] = prices[moment]?.texts ?? []
-    const origin = prices[moment]?.rule === 'mean' ? [when, MEAN_ID] : single
+  const places = getDecimalPlaces(currency)
+  return table.rows.map(([priceIndex, amount, read, storedCells]) => {
+    const [time = read[0] ?? '', price, ...priceTimeAndId] = prices[priceIndex]?.texts ?? []
+    const origin = prices[priceIndex]?.rule === 'mean' ? [time, MEAN_ID] : priceTimeAndId
     const isProven = price !== undefined
-    const added = isProven ? [price, valueOf(amount, parsePrice(price) as Price, places), ...origin, ...others] : others
-    const text = `${amount} ${base} at ${when}, worth ${groupedText(added[1] ?? '')} ${currency}`
+    const provenCells = isProven ? [price, computeValue(amount, parsePrice(price) as Price, places), ...origin] : []
+    const added = [...provenCells, ...storedCells]
+    const text = `${amount} ${base} at ${time}, worth ${formatGrouped(added[1] ?? '')} ${currency}`
     return { table, read, added, isProven, text: isProven ? text : `${text}, whose price is not proven` }
   })
 }
 
-/** Whether a cell means the same as a text. Spreadsheets save what they show: fewer digits, and times without seconds. */
-function isSame(cell: Cell | undefined, right: string): boolean {
-  const text = textOf(cell)
-  if (text.toLowerCase() === right.toLowerCase()) return true
-  const [numbers, expected] = [cell, right].map((each) =>
-    (['.', ','] as const).flatMap((mark) => readDecimal(each, mark) ?? []),
-  )
-  const isRounded = numbers?.some((found) =>
-    expected?.some(({ text: exact, unit }) => {
-      const difference = Math.abs(Number(found.text) - Number(exact))
-      const size = Math.abs(Number(exact))
-      const most = /\dE[+-]\d/i.test(text) ? 5e-6 * size : 5e-10 * Math.max(1, size)
-      return difference <= most && (unit === found.unit || unit === '' || found.unit === '')
-    }),
-  )
-  if (isRounded === true) return true
-  const [times, rightTimes] = [cell, right].map((each) => {
-    const clock = readClock(each)
-    const read =
-      clock === undefined ? DATE_ORDERS.flatMap((order) => readTime(each, order) ?? []) : [{ ...clock, day: '' }]
-    return read.map(({ day, time = '00:00:00', offset = '+00:00' }) => `${offset} ${day} ${time.slice(0, 8)}`)
+function describeLayout({ read }: BoundTable): string {
+  return JSON.stringify(read)
+}
+
+/** Compares a sheet's valued rows, and collects the others in `unvaluedRows`. */
+function compareSheet(
+  sheet: ValuedSheet,
+  { key, tables, ledgers, payments, missing, unvaluedRows }: Comparison,
+): ComparedRow[] {
+  const { rows, codeColumn, headerRow } = sheet
+  const header = rows[headerRow]?.map(formatCell) ?? []
+  const paymentsByRow = rows.map((cells) => {
+    const code = parseCode(cells[codeColumn])
+    return code?.key === key ? payments[code.index] : undefined
   })
-  return times?.some((time) => rightTimes?.some((each) => each === time || `${each.slice(0, -2)}00` === time)) === true
+  // A table without any payment has no codes, and is recognized by its columns.
+  const hasColumns = ({ read }: BoundTable): boolean => read.every(({ name, place }) => header[place] === name)
+  const withoutPayments = tables.filter((table) => table.rows.length === 0)
+  const table =
+    paymentsByRow.find(Boolean)?.table ?? withoutPayments.find(hasColumns) ?? tables.find(hasColumns) ?? tables[0]
+  if (table === undefined) return []
+  const columns = [...table.read, ...table.added.map((name, index) => ({ name, place: codeColumn + 1 + index }))]
+  // Columns may have been moved or inserted.
+  const indexes = columns.map(({ name, place }, position) => {
+    const moved = header.indexOf(name, position < table.read.length ? 0 : codeColumn)
+    return header[place] === name || moved === -1 ? place : moved
+  })
+  const totalValue = sumDecimals(paymentsByRow.flatMap((payment) => payment?.added[1] ?? []))
+  const totalAmount = sumDecimals(table.rows.map(([, amount]) => amount))
+  const amountColumns = ledgers?.[tables.indexOf(table)]?.amountColumns ?? []
+
+  return rows.flatMap((rowCells, index): ComparedRow | readonly [] => {
+    const payment = paymentsByRow[index]
+    const place = `${sheet.name}, row ${index + 1}`
+    const cells = indexes.map((column) => rowCells[column] ?? null)
+    if (payment !== undefined && missing.delete(payment)) {
+      const differences = describeDifferences(cells, [...payment.read, ...payment.added], columns)
+      return { state: differences === '' ? 'right' : 'changed', place, text: differences || payment.text }
+    }
+
+    const [, value, , reason] = cells.slice(table.read.length)
+    const isDated = /\d/.test(formatCell(cells[0]))
+    const isData = index > headerRow || isDate(cells[0])
+    const amounts = amountColumns.map((position) => cells[position]).filter(isFilled)
+    const isTotalValue = !isDated && isSameCell(value, totalValue)
+    if (isData && amounts.length > 0 && (!isFilled(value) || isTotalValue)) {
+      const isTotal = !isDated && (isTotalValue || amounts.every((amount) => isSameCell(amount, totalAmount)))
+      getOrInsert(unvaluedRows, describeLayout(table), () => []).push({
+        place,
+        cells: cells.slice(0, table.read.length),
+        isTotal,
+      })
+      return []
+    }
+    // A row without a value has a reason in place of the price id.
+    const isAdded = isFilled(value) ? !isTotalValue : isDated && !isFilled(reason)
+    if (index <= headerRow || (headerRow === -1 && !isDated) || !isAdded) return []
+    const text =
+      payment === undefined
+        ? `it is not in the proof, and has ${formatCell(value) || 'no value'}`
+        : `a copy of ${payment.text}`
+    return { state: 'added', place, text }
+  })
+}
+
+function describeDifferences(cells: readonly Cell[], expected: readonly string[], columns: BoundTable['read']): string {
+  const differences = expected.flatMap((text, index) => {
+    if (isSameCell(cells[index], text)) return []
+    const shown = /^-?\d+\.\d+$/.test(text) ? formatGrouped(text) : text
+    return `"${columns[index]?.name}" is ${formatCell(cells[index]) || 'empty'}, but should be ${shown || 'empty'}`
+  })
+  return differences.join('; ')
+}
+
+/** Compares the rows that have an amount but no value with the proof's ledger. */
+function compareUnvaluedRows({ tables, ledgers, unvaluedRows }: Comparison): readonly ComparedRow[] {
+  if (ledgers === undefined) {
+    const text = 'its list of the rows without a value was removed or changed'
+    return tables.some(({ hasLedger }) => hasLedger) ? [{ state: 'missing', place: 'the proof', text }] : []
+  }
+  const byLayout = Map.groupBy(tables.keys(), (index) => describeLayout(tables[index] as BoundTable))
+  const rows: ComparedRow[] = []
+  for (const [layout, indexes] of byLayout) {
+    const [first = 0] = indexes
+    const columns = tables[first]?.read ?? []
+    const boundRows = indexes.flatMap((index) => ledgers[index]?.rows ?? [])
+    const { changed, added, missing } = matchUnvaluedRows(
+      unvaluedRows.get(layout) ?? [],
+      boundRows,
+      ledgers[first]?.amountColumns ?? [],
+    )
+    for (const [{ place, cells }, [read]] of changed) {
+      rows.push({ state: 'changed', place, text: describeDifferences(cells, read, columns) })
+    }
+    for (const { place, cells, isTotal } of added) {
+      if (!isTotal) rows.push({ state: 'added', place, text: `it is not in the proof (${formatCells(cells)})` })
+    }
+    for (const [[time, ...cells], reason] of missing) {
+      rows.push({
+        state: 'missing',
+        place: time || 'no time',
+        text: `a row without a value (${formatCells(cells)}): ${reason}`,
+      })
+    }
+  }
+  return rows
+}
+
+function formatCells(cells: readonly Cell[]): string {
+  return cells.filter(isFilled).map(formatCell).join(', ')
+}
+
+function summarizeComparison(
+  rows: readonly ComparedRow[],
+  { payments, ledgers }: Comparison,
+  { pair }: PriceList,
+): string {
+  const byState = Map.groupBy(rows, ({ state }) => state)
+  const counts = Array.from(byState, ([state, same]) => `${same.length} ${state === 'right' ? 'correct' : state}`)
+  const total = `${formatGrouped(sumDecimals(payments.map(({ added }) => added[1] ?? '0')))} ${pair.split('-')[1]}`
+  const unprovenCount = payments.filter(({ isProven }) => !isProven).length
+  const unproven = unprovenCount === 0 ? '' : `, ${unprovenCount} without a proven price`
+  const unvaluedCount = ledgers?.reduce((sum, ledger) => sum + ledger.rows.length, 0) ?? 0
+  let coverage = unvaluedCount === 0 ? '' : ` It also covers ${counted(unvaluedCount, 'row')} without a value.`
+  if (ledgers === undefined) coverage = ' It does not cover rows without a value.'
+  return `The proof has ${counted(payments.length, 'payment')} worth ${total}${unproven}.${coverage} Rows of the table: ${enumerated(counts)}.`
 }

@@ -1,9 +1,11 @@
-import { byName } from './columns.ts'
+import { requireColumn } from './columns.ts'
 import { type PriceSource, momentRule, readDayPrices } from './day-prices.ts'
 import { type DecimalMark, findDecimalMark, readDecimal } from './decimals.ts'
-import { medianOf } from './money.ts'
-import { type Payment, type PaymentTable, RULES, type Rule } from './payments.ts'
-import { type Question, QuestionError } from './questions.ts'
+import { RULES, type Rule } from './mapping.ts'
+import { computeMedian } from './money.ts'
+import type { Payment, PaymentTable } from './payments.ts'
+import { type Answers, type Question, QuestionError } from './questions.ts'
+import { getDecimalMark } from './read-rows.ts'
 import type { AddedCell, AddedCells } from './table.ts'
 
 /** How far prices of other sources may be from ours, as a part: exchanges rarely differ by more. */
@@ -55,17 +57,21 @@ interface LedgerLine extends Pick<CheckedLine, 'row' | 'prices'> {
  * @param heading - of the column with prices or values
  * @throws {TableError} when there is no such column
  */
-export async function checkPrices(sheet: PaymentTable, heading: string, source: PriceSource): Promise<CheckedPrices> {
-  const { table, headingRow, answers, payments, timeZone } = sheet
-  const column = byName(sheet.columns, heading)
+export async function checkPrices(
+  sheet: PaymentTable,
+  heading: string,
+  source: PriceSource & Pick<Answers, 'decimal'>,
+): Promise<CheckedPrices> {
+  const { table, headerRow, payments, timeZone } = sheet
+  const column = requireColumn(sheet.columns, heading)
   const questions: Question[] = []
-  const mark = findDecimalMark([column], { answers, questions }) ?? sheet.decimalMark
+  const mark = getDecimalMark({ decimal: source.decimal ?? findDecimalMark([column], questions) }) ?? sheet.decimalMark
   if (questions.length > 0) throw new QuestionError(questions)
   const needed = payments.flatMap((payment) => rulesOf(payment).map((rule) => momentRule(payment, rule)))
   const history = await readDayPrices(needed, timeZone, source)
   const ledger = payments.flatMap((payment): LedgerLine | readonly [] => {
     const { row, amount } = payment
-    const text = readDecimal(table.rows[row]?.[column.place], mark ?? '.')?.text
+    const text = readDecimal(table.rows[row]?.[column.index], mark ?? '.')?.text
     if (text === undefined || Number(text) === 0 || Number(amount) === 0) return []
     const prices = rulesOf(payment).flatMap((rule) => {
       const found = history.find(momentRule(payment, rule))
@@ -77,12 +83,12 @@ export async function checkPrices(sheet: PaymentTable, heading: string, source: 
   })
   const asPrices = ledger.map((line) => checkLine(line, false))
   const asValues = ledger.map((line) => checkLine(line, true))
-  const areValues = medianOf(asValues.map(closest)) < medianOf(asPrices.map(closest))
+  const areValues = computeMedian(asValues.map(closest)) < computeMedian(asPrices.map(closest))
   const lines = areValues ? asValues : asPrices
   const currency = source.pair.split('-')[1] ?? ''
   const headings = [...RULES.map((rule) => `${TITLES[rule]} (${currency})`), 'Explained by'].map((text) => ({ text }))
   const added = new Map<number, readonly AddedCell[]>(lines.map((line) => [line.row, cellsOf(line)]))
-  if (headingRow >= 0) added.set(headingRow, headings)
+  if (headerRow >= 0) added.set(headerRow, headings)
   const rules = RULES.map((rule) => checkRule(lines, rule))
   rules.sort((a, b) => b.explained - a.explained || a.median - b.median)
   return { areValues, lines, rules, added, decimalMark: mark }
@@ -123,6 +129,6 @@ function closest(line: CheckedLine): number {
 function checkRule(lines: readonly CheckedLine[], rule: Rule): RuleCheck {
   const differences = lines.map((line) => differenceOf(line, rule)).filter(Number.isFinite)
   const explained = lines.filter(({ explainedBy }) => explainedBy.includes(rule)).length
-  const [median, greatest] = [medianOf(differences), Math.max(0, ...differences)]
+  const [median, greatest] = [computeMedian(differences), Math.max(0, ...differences)]
   return { rule, compared: differences.length, explained, median, greatest }
 }

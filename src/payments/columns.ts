@@ -1,138 +1,108 @@
-import { isDate } from './dates.ts'
-import { AMOUNT_HEADING, ASSET_HEADING, TIME_HEADING, plainHeading } from './headings.ts'
-import { type ColumnRole, type KnownExport, findExport } from './known-exports.ts'
-import { type Answers, type Question, splitAnswer } from './questions.ts'
-import { type Cell, type PlacedCell, type Table, TableError, cleanText, isFilled, textOf } from './table.ts'
+import { type Cell, type PlacedCell, type Table, TableError, cleanText, formatCell, isFilled } from './table.ts'
+import { normalizeText } from './vocabulary.ts'
 
 export interface Column {
-  readonly place: number
-  /** Its heading, or `column C`. */
+  readonly index: number
+  /** Its header, or `column C` if it has none. */
   readonly name: string
-  /** Its name for comparisons. */
+  /** The normalized name, for comparisons. */
   readonly plain: string
-  /** Those below the heading that are not empty. */
+  /** The non-empty cells below the header. */
   readonly cells: readonly PlacedCell[]
-  /** What it has, in a known export. */
-  readonly role: ColumnRole | undefined
 }
 
-/** A table that is being read. It collects what is not known, so that all is asked at once. */
+/** A table whose header row is known. */
 export interface Sheet {
-  /** Where it is, if there are several: a file, a sheet, or both. Otherwise it is empty. */
+  /** Identifies the table in messages if there are several: a file, a sheet, or both. Otherwise it is empty. */
   readonly name: string
-  /** Without its directory. */
+  /** The name of the file, without its directory. */
   readonly fileName: string
   readonly table: Table
-  /** The row with the headings; -1 without one. */
-  readonly headingRow: number
-  /** All that have a heading or any content. */
+  /** The index of the header row, or -1 if there is none. */
+  readonly headerRow: number
+  /** Every column that has a header or any content. */
   readonly columns: readonly Column[]
-  /** The export that this is, if it is known. */
-  readonly known: KnownExport | undefined
-  /** What was paid, such as `ETH`. */
+  /** The asset to value, such as `ETH`. */
   readonly base: string
   readonly nowMs: number
-  readonly answers: Answers
-  readonly questions: Question[]
-  /** What was assumed. */
-  readonly notes: string[]
 }
 
-/** Titles above a table are not longer. */
-const MOST_TITLES = 100
-
-/** The row with the headings; -1 without one. */
-function findHeadings(rows: Table['rows']): number {
-  const filled = rows.flatMap((row, index) => (row.some(isFilled) ? index : []))
-  let best = { index: -1, known: 0, cells: 1 }
-  /** Whether no line with data follows the best one yet. */
-  let isLast = false
-  for (const [place, index] of filled.slice(0, MOST_TITLES).entries()) {
-    const cells = (rows[index] ?? []).filter(isFilled)
-    // The name of an account can follow.
-    const next = filled.slice(place + 1, place + 4)
-    // A payment whose date is missing is no heading.
-    const hasData = cells.some((cell) => isDate(cell) || /^-?[\d.,]+$/.test(textOf(cell)))
-    if (hasData) isLast = false
-    if (hasData || !next.some((each) => rows[each]?.some(isDate) === true)) continue
-    const words = cells.map(plainHeading)
-    const known = [TIME_HEADING, AMOUNT_HEADING, ASSET_HEADING].filter((kind) => words.some((word) => kind.test(word)))
-    if ((known.length - best.known || cells.length - best.cells || Number(isLast)) > 0) {
-      isLast = true
-      best = { index, known: known.length, cells: cells.length }
+export function readColumns({ rows }: Table, headerRow: number): readonly Column[] {
+  const header = rows[headerRow] ?? []
+  const width = rows.reduce((widest, row) => Math.max(widest, row.length), 0)
+  const columns = Array.from({ length: width }, (_, index) => {
+    const name = formatCell(header[index]) || `column ${formatColumnLetter(index)}`
+    return { index, name, plain: normalizeText(name), cells: [] as PlacedCell[] }
+  })
+  for (let row = headerRow + 1; row < rows.length; row++) {
+    for (const [index, cell] of (rows[row] ?? []).entries()) {
+      if (isFilled(cell)) columns[index]?.cells.push({ row, cell })
     }
   }
-  return best.index
+  return columns.filter(({ index, cells }) => cells.length > 0 || isFilled(header[index]))
 }
 
-export function findLayout({ rows }: Table): Pick<Sheet, 'headingRow' | 'columns' | 'known'> {
-  const known = findExport(rows)
-  const headingRow = known?.headingRow ?? findHeadings(rows)
-  const headings = rows[headingRow] ?? []
-  const width = rows.reduce((most, { length }) => Math.max(most, length), 0)
-  const all = Array.from({ length: width }, (_, place) => {
-    const name = textOf(headings[place]) || `column ${letterOf(place)}`
-    const cells = rows.flatMap(({ [place]: cell = null }, row) =>
-      row > headingRow && isFilled(cell) ? { row, cell } : [],
-    )
-    return { place, name, plain: plainHeading(name), cells, role: known?.roles[place] }
-  })
-  return { known, headingRow, columns: all.filter(({ place, cells }) => cells.length > 0 || isFilled(headings[place])) }
+/** Returns the cells of a row as text, without the empty ones at its end. */
+export function formatRowCells(cells: readonly Cell[] = []): readonly string[] {
+  return cells.slice(0, cells.findLastIndex(isFilled) + 1).map(formatCell)
 }
 
-/** As spreadsheets name columns. */
-function letterOf(place: number): string {
-  const last = String.fromCharCode(65 + (place % 26))
-  return place < 26 ? last : `${letterOf(Math.floor(place / 26) - 1)}${last}`
+export function formatColumnLetter(index: number): string {
+  const last = String.fromCharCode(65 + (index % 26))
+  return index < 26 ? last : `${formatColumnLetter(Math.floor(index / 26) - 1)}${last}`
 }
 
-/** The columns with a heading or letter. Of several names, the first one counts that there is. */
-export function namedColumns(columns: readonly Column[], names: string): readonly Column[] {
-  const found = splitAnswer(names).flatMap((name) => [
-    columns.filter(({ plain }) => plain === plainHeading(cleanText(name))),
-    columns.filter(({ place }) => letterOf(place) === name.toUpperCase().replace('COLUMN ', '')),
+/** Finds the columns with a header or letter. In a comma-separated list, the first name that exists wins. */
+export function findColumns(columns: readonly Column[], names: string): readonly Column[] {
+  const matches = splitList(names).flatMap((name) => [
+    columns.filter(({ plain }) => plain === normalizeText(cleanText(name))),
+    columns.filter(({ index }) => formatColumnLetter(index) === name.toUpperCase().replace('COLUMN ', '')),
   ])
-  return found.find(({ length }) => length > 0) ?? []
+  return matches.find(({ length }) => length > 0) ?? []
 }
 
-/** @throws {TableError} */
-export function byName(columns: readonly Column[], name: string): Column {
-  const found = namedColumns(columns, name)
-  const [column, another] = found
-  if (column === undefined) throw new TableError(`there is no column "${name}": there are ${listOf(columns)}`)
+/** Splits a comma-separated list. The whole text comes first, because a name can contain a comma. */
+export function splitList(list: string): readonly string[] {
+  return [...new Set([list, ...list.split(',')].map((part) => part.trim()))]
+}
+
+/** @throws {TableError} unless exactly one column has this name */
+export function requireColumn(columns: readonly Column[], name: string): Column {
+  const matches = findColumns(columns, name)
+  const [column, another] = matches
+  if (column === undefined)
+    throw new TableError(`there is no column "${name}". The columns are ${listColumns(columns)}`)
   if (another === undefined) return column
-  const places = found.map(({ place }) => letterOf(place)).join(', ')
-  throw new TableError(`several columns are called "${name}": name one by its letter, ${places}`)
+  const letters = matches.map(({ index }) => formatColumnLetter(index)).join(', ')
+  throw new TableError(`several columns are called "${name}". Specify one by its letter: ${letters}`)
 }
 
-export function listOf(columns: readonly Column[]): string {
-  const sampleOf = ({ name, cells }: Column): string =>
-    /^column [A-Z]+$/.test(name) ? ` (${textOf(cells[0]?.cell).slice(0, 20)})` : ''
-  return columns.map((column) => `"${column.name}"${sampleOf(column)}`).join(', ')
+/** Returns the name under which {@link requireColumn} finds a column. */
+export function identifyColumn(column: Column, columns: readonly Column[]): string {
+  const isUnique = columns.filter(({ plain }) => plain === column.plain).length === 1
+  return isUnique ? column.name : `column ${formatColumnLetter(column.index)}`
 }
 
-/** Asks for one of some columns. Those that have the same heading as others are named by their letter. */
-export function columnQuestion(option: Question['option'], text: string, found: readonly Column[]): Question {
-  const isUnique = ({ plain }: Column): boolean => found.filter((each) => each.plain === plain).length === 1
-  return { option, text, answers: found.map((column) => (isUnique(column) ? column.name : letterOf(column.place))) }
+/** Lists columns for a message. A column without a header is shown with its first cell. */
+export function listColumns(columns: readonly Column[]): string {
+  const labels = columns.map(({ name, index, cells }) => {
+    const hasHeader = name !== `column ${formatColumnLetter(index)}`
+    return hasHeader ? `"${name}"` : `"${name}" (${formatCell(cells[0]?.cell).slice(0, 20)})`
+  })
+  return labels.join(', ')
 }
 
-/** Whether a column has a number that is not zero. */
+export function isNonZero(cell: Cell | undefined): boolean {
+  return /[1-9]/.test(formatCell(cell))
+}
+
 export function hasAmounts({ cells }: Column): boolean {
-  return cells.some(({ cell }) => /[1-9]/.test(textOf(cell)))
+  return cells.some(({ cell }) => isNonZero(cell))
 }
 
-/** Whether most cells of a column are of a kind. */
-export function areMost({ cells }: Pick<Column, 'cells'>, is: (cell: Cell) => boolean): boolean {
+/** Whether most cells pass a test, judging by a sample of up to 100. */
+export function areMost({ cells }: Pick<Column, 'cells'>, test: (cell: Cell) => boolean): boolean {
   const step = Math.ceil(cells.length / 100)
   const sample = cells.filter((_, index) => index % step === 0)
-  return 2 * sample.filter(({ cell }) => is(cell)).length > sample.length
-}
-
-/** Several programs export a column twice. */
-export function withoutCopies(columns: readonly Column[], read: (cell: Cell) => string): readonly Column[] {
-  const isSame = (a: Column, b: Column): boolean =>
-    a.cells.length === b.cells.length &&
-    a.cells.every(({ row, cell }, index) => b.cells[index]?.row === row && read(cell) === read(b.cells[index].cell))
-  return columns.filter((column, index) => !columns.slice(0, index).some((other) => isSame(column, other)))
+  return 2 * sample.filter(({ cell }) => test(cell)).length > sample.length
 }

@@ -1,5 +1,5 @@
-import { type Cell, textOf } from './table.ts'
-import { type WrittenTime, offsetOf } from './zones.ts'
+import { type Cell, formatCell } from './table.ts'
+import { type WrittenTime, normalizeOffset } from './zones.ts'
 
 /** The order of numbers in a date whose year is not first. */
 export const DATE_ORDERS = ['day-first', 'month-first', 'year-first'] as const
@@ -21,7 +21,7 @@ function plainWord(text: string): string {
     .toLowerCase()
 }
 
-function monthOf(word: string): number {
+function parseMonth(word: string): number {
   const plain = plainWord(word)
   if (plain === 'mrz') return 3
   const exact = MONTHS.findIndex((names) => names.includes(plain))
@@ -41,11 +41,11 @@ const TIME =
  */
 export function readTime(cell: Cell | undefined, order: DateOrder, nowYear = 2_099): WrittenTime | undefined {
   if (cell instanceof Date) {
-    const [day = '', time = '00:00:00'] = textOf(cell).split(' ')
+    const [day = '', time = '00:00:00'] = formatCell(cell).split(' ')
     return { day, time, offset: undefined }
   }
   // Days of the week add nothing.
-  const text = textOf(cell).replace(/ ?\([月火水木金土日]\)|^\p{L}{2,4}\.?,? (?=\d+[-/.])/u, '')
+  const text = formatCell(cell).replace(/ ?\([月火水木金土日]\)|^\p{L}{2,4}\.?,? (?=\d+[-/.])/u, '')
   if (/^1\d{9}(?:\d{3})?(?:\.\d+)?$/.test(text)) {
     // Seconds or milliseconds since 1970.
     const iso = new Date(Number(text) * (/^\d{13}/.test(text) ? 1 : 1_000)).toISOString()
@@ -61,7 +61,7 @@ export function readTime(cell: Cell | undefined, order: DateOrder, nowYear = 2_0
   const hour = is12 ? (Number(hours) % 12) + (isAfternoon ? 12 : 0) : Number(hours)
   if (hour > 23 || Number(minutes) > 59 || Number(seconds) > 59) return undefined
   const time = `${String(hour).padStart(2, '0')}:${minutes}:${seconds}${fraction === undefined ? '' : `.${fraction.slice(0, 3).padEnd(3, '0')}`}`
-  return { day, time, offset: (zone ?? offset) && offsetOf(offset ?? ''), zoneName }
+  return { day, time, offset: (zone ?? offset) && normalizeOffset(offset ?? ''), zoneName }
 }
 
 export function isDate(cell: Cell | undefined): boolean {
@@ -78,8 +78,8 @@ export function hasClock(cell: Cell): boolean {
 export function readClock(cell: Cell | undefined): Omit<WrittenTime, 'day'> | undefined {
   // Workbooks have it as one of their first day.
   if (cell instanceof Date) return cell.getUTCFullYear() < 1_905 ? readTime(cell, 'day-first') : undefined
-  return /^(?:午[前後] ?)?\d\d?[:時h]\d/.test(textOf(cell))
-    ? readTime(`2000-01-01 ${textOf(cell)}`, 'day-first')
+  return /^(?:午[前後] ?)?\d\d?[:時h]\d/.test(formatCell(cell))
+    ? readTime(`2000-01-01 ${formatCell(cell)}`, 'day-first')
     : undefined
 }
 
@@ -92,29 +92,29 @@ function readDay(written: string, order: DateOrder, nowYear: number): string | u
   // The year of the emperor, as Japanese offices write it.
   const text = written.replace(/^令和 ?(\d{1,2}|元)/, (_, year: string) => String(2018 + (Number(year) || 1)))
   const [, compactYear, compactMonth, compactDay] = /^(20\d\d)(\d\d)(\d\d)$/.exec(text) ?? []
-  if (compactYear !== undefined) return dayOf(compactYear, compactMonth, compactDay)
+  if (compactYear !== undefined) return formatDay(compactYear, compactMonth, compactDay)
   const [, first = '', mark, second = '', third = ''] = NUMBERS.exec(text) ?? []
   if (mark !== undefined) {
-    if (first.length > 2) return dayOf(first, second, third)
+    if (first.length > 2) return formatDay(first, second, third)
     const isShort = third.length < 3
-    if (mark === '.' && order !== 'year-first') return dayOf(yearOf(third, nowYear), second, first)
-    if (order === 'year-first') return isShort ? dayOf(yearOf(first, nowYear), second, third) : undefined
+    if (mark === '.' && order !== 'year-first') return formatDay(parseYear(third, nowYear), second, first)
+    if (order === 'year-first') return isShort ? formatDay(parseYear(first, nowYear), second, third) : undefined
     const [day, month] = order === 'day-first' ? [first, second] : [second, first]
-    return dayOf(yearOf(third, nowYear), month, day)
+    return formatDay(parseYear(third, nowYear), month, day)
   }
   const [, day, name = '', year = ''] = DAY_AND_NAME.exec(text) ?? []
-  if (day !== undefined) return dayOf(yearOf(year, nowYear), monthOf(name), day)
+  if (day !== undefined) return formatDay(parseYear(year, nowYear), parseMonth(name), day)
   const [, ownName = '', ownDay, ownYear] = NAME_AND_DAY.exec(text) ?? []
-  return ownDay === undefined ? undefined : dayOf(ownYear, monthOf(ownName), ownDay)
+  return ownDay === undefined ? undefined : formatDay(ownYear, parseMonth(ownName), ownDay)
 }
 
-function yearOf(text: string, nowYear: number): number {
+function parseYear(text: string, nowYear: number): number {
   const year = Number(text)
   if (text.length === 4) return year
   return text.length === 2 && 2_000 + year <= nowYear ? 2_000 + year : Number.NaN
 }
 
-function dayOf(year?: string | number, month?: string | number, day?: string | number): string | undefined {
+function formatDay(year?: string | number, month?: string | number, day?: string | number): string | undefined {
   const text = [String(year), String(month).padStart(2, '0'), String(day).padStart(2, '0')].join('-')
   return /^(?:19|20)\d\d-\d\d-\d\d$/.test(text) && new Date(text).getUTCDate() === Number(day) ? text : undefined
 }

@@ -9,7 +9,8 @@ import { computeFinalTimeMs } from '../protocol/finality.ts'
 import { type Price, formatPrice, meanPrice } from '../protocol/price.ts'
 import { MOST_ROUNDS, type MomentRule, roundsOf } from '../protocol/proofs/verify-moments.ts'
 import { findComputedRoundStartMs } from '../protocol/uniswap-v3.ts'
-import type { Payment, Rule } from './payments.ts'
+import type { Rule } from './mapping.ts'
+import type { Payment } from './payments.ts'
 
 /** The price that counts at a moment or for a day. */
 export interface FoundPrice {

@@ -1,6 +1,7 @@
-import type { Column, Sheet } from './columns.ts'
+import type { Column } from './columns.ts'
 import { shiftDecimal } from './money.ts'
-import { type Cell, Quantity, nameOf, textOf } from './table.ts'
+import type { Question } from './questions.ts'
+import { type Cell, Quantity, describeCell, formatCell } from './table.ts'
 
 export type DecimalMark = '.' | ','
 
@@ -34,7 +35,7 @@ export function readDecimal(cell: Cell | undefined, mark: DecimalMark): Decimal 
   // Most numbers are written as they are returned.
   if (mark === '.' && /^(?:-?[1-9]\d*|-?(?:0|[1-9]\d*)\.\d*[1-9])$/.test(cell ?? ''))
     return { text: cell ?? '', unit: '' }
-  const text = textOf(cell)
+  const text = formatCell(cell)
     .replace(/^'|^="(.*)"$/, '$1')
     .replace(/[−‐–—▲△]/g, '-')
     .replace(/[’`´]/g, "'")
@@ -54,30 +55,38 @@ export function readDecimal(cell: Cell | undefined, mark: DecimalMark): Decimal 
 }
 
 /** Reads a number with the decimal mark that it can have. */
-export function anyDecimal(cell: Cell | undefined): Decimal | undefined {
+export function readAnyDecimal(cell: Cell | undefined): Decimal | undefined {
   return readDecimal(cell, '.') ?? readDecimal(cell, ',')
 }
 
 /**
- * The decimal mark of some columns. It is asked for if it follows from none of their numbers, or they contradict each other.
+ * Infers the decimal mark of some columns. It adds a question if the numbers leave it open or contradict each other.
  *
- * @returns undefined if all numbers are the same with both
+ * @returns undefined if every number reads the same with both marks
  */
-export function findDecimalMark(
-  columns: readonly Column[],
-  { answers, questions }: Pick<Sheet, 'answers' | 'questions'>,
-): DecimalMark | undefined {
-  if (answers.decimal !== undefined) return answers.decimal === 'point' ? '.' : ','
-  const texts = columns
+export function findDecimalMark(columns: readonly Column[], questions: Question[]): 'point' | 'comma' | undefined {
+  const readings = columns
     .flatMap(({ cells }) => cells.filter(({ cell }) => typeof cell === 'string'))
-    .map((each) => ({ each, point: readDecimal(each.cell, '.')?.text, comma: readDecimal(each.cell, ',')?.text }))
-  const pointed = texts.find((text) => text.comma === undefined && text.point !== undefined)?.each
-  const comma = texts.find((text) => text.point === undefined && text.comma !== undefined)?.each
-  const open = texts.find((text) => text.point !== text.comma)?.each
-  const ask = (text: string): void => {
+    .map((placed) => ({
+      placed,
+      point: readDecimal(placed.cell, '.')?.text,
+      comma: readDecimal(placed.cell, ',')?.text,
+    }))
+  const withPoint = readings.find(({ point, comma }) => comma === undefined && point !== undefined)?.placed
+  const withComma = readings.find(({ point, comma }) => point === undefined && comma !== undefined)?.placed
+  const ambiguous = readings.find(({ point, comma }) => point !== comma)?.placed
+  const addQuestion = (text: string): void => {
     questions.push({ option: 'decimal', text: `"${columns[0]?.name}" ${text}`, answers: ['point', 'comma'] })
   }
-  if (pointed && comma) ask(`has numbers with a decimal point (${nameOf(pointed)}) and with a comma (${nameOf(comma)})`)
-  if (!pointed && !comma && open) ask(`can have decimals or thousands, as ${nameOf(open)}`)
-  return pointed ? '.' : comma ? ',' : undefined
+  if (withPoint && withComma) {
+    addQuestion(
+      `has numbers with a decimal point (${describeCell(withPoint)}) and with a decimal comma (${describeCell(withComma)}). Choose the decimal mark`,
+    )
+    return undefined
+  }
+  if (withPoint) return 'point'
+  if (withComma) return 'comma'
+  if (ambiguous)
+    addQuestion(`may have decimals or thousands, for example ${describeCell(ambiguous)}. Choose the decimal mark`)
+  return undefined
 }

@@ -1,109 +1,81 @@
-import { plainHeading } from './headings.ts'
+import { type Column, type Sheet, formatRowCells, identifyColumn, requireColumn } from './columns.ts'
+import type { KnownExport } from './export-format.ts'
+import { EXCHANGE_EXPORTS } from './exchange-exports.ts'
+import { type Mapping, TREATMENTS, type Treatment, type TypeMapping } from './mapping.ts'
+import { normalizeType } from './read-types.ts'
 import type { Table } from './table.ts'
+import { normalizeText } from './vocabulary.ts'
+import { WALLET_EXPORTS } from './wallet-exports.ts'
 
-/**
- * What a column of an export has. Amounts are `in` or `out`, where the type of a line can say otherwise, or `signed`; assets belong
- * to them in their order. Lines without an `id` are preliminary.
- */
-export type ColumnRole = 'time' | 'utc' | 'in' | 'out' | 'signed' | 'asset' | 'type' | 'id'
+export const KNOWN_EXPORTS: readonly KnownExport[] = [...EXCHANGE_EXPORTS, ...WALLET_EXPORTS]
 
-/** The export of a program that says less than one needs to know. */
-export interface KnownExport {
-  readonly program: string
-  /** All its headings. Some have a role after `=`, `?` if some versions lack them, and `*` for the name of a currency. */
-  readonly headings: string
-  /** Types of lines that move amounts within an account. */
-  readonly internal?: RegExp
+/** No known export has more title rows than this. */
+const MAX_TITLE_ROWS = 20
+
+export interface FoundExport {
+  readonly known: KnownExport
+  readonly headerRow: number
 }
 
-const COINBASE =
-  'Subtotal,Total (inclusive of fees and/or spread),Fees and/or Spread,Notes,Sender Address?,Recipient Address?'
-
-const EXPORTS: readonly KnownExport[] = [
-  {
-    program: 'Coinbase',
-    headings: `ID?,Timestamp=utc,Transaction Type=type,Asset=asset,Quantity Transacted=in,Price Currency,Price at Transaction,${COINBASE}`,
-    internal: /staking transfer|eth2 deprecation|^(?:pro|exchange|vault) (?:deposit|withdrawal)/,
-  },
-  {
-    program: 'Kraken',
-    headings:
-      'txid=id,refid,time=utc,type=type,subtype=type,aclass,subclass?,asset=asset,wallet?,amount=signed,fee,balance,amountusd?,feeusd?,balanceusd?,feecurrency?',
-    internal: /^(?:spot|staking)(?:to|from)|allocat|migration/,
-  },
-  {
-    program: 'Binance',
-    headings: 'User_ID?,UTC_Time=utc,Account,Operation=type,Coin=asset,Change=signed,Remark',
-    internal: /transfer between|subscription|redemption|staking purchase|savings purchase/,
-  },
-  { program: 'Binance', headings: 'Date(UTC+0)=utc,Coin=asset,Network,Amount=in,Address,TXID,Status=type' },
-  { program: 'Binance', headings: 'Date(UTC+0)=utc,Coin=asset,Network,Amount=out,Fee,Address,TXID,Status=type' },
-  {
-    program: 'Kraken',
-    headings:
-      'txid,ordertxid,pair=asset,aclass?,subclass?,time=utc,type=type,ordertype,price,cost,fee,vol=in,margin,misc,ledgers',
-  },
-  {
-    program: 'CoinTracking',
-    headings: 'Type=type,Buy=in,Cur.=asset,Sell=out,Cur.=asset,Fee,Cur.,Exchange,Group,Comment,Date=time,Tx-ID?',
-  },
-  {
-    program: 'Koinly',
-    headings:
-      'Date=utc,Type=type,Tag?,Label?,Sending Wallet,Sent Amount=out,Sent Currency=asset,Sent Cost Basis,Receiving Wallet,Received Amount=in,Received Currency=asset,Received Cost Basis,Fee Amount,Fee Currency,Gain (*),Net Value (*),Fee Value (*),TxSrc,TxDest,TxHash,Description',
-  },
-  {
-    program: 'Crypto.com',
-    headings:
-      'Timestamp (UTC)=utc,Transaction Description,Currency=asset,Amount=signed,To Currency=asset,To Amount=signed,Native Currency,Native Amount,Native Amount (in USD),Transaction Kind=type,Transaction Hash?',
-    internal: /earn_program|lockup|wallet_swap|dust_conversion/,
-  },
-  {
-    program: 'Cash App',
-    headings:
-      'Date=time,Transaction ID,Transaction Type=type,Currency,Amount,Fee,Net Amount,Asset Type=asset,Asset Price,Asset Amount=in,Status=type,Notes,Name of sender/receiver,Account',
-  },
-  {
-    program: 'Uphold',
-    headings:
-      'Date=utc,Destination,Destination Amount=in,Destination Currency=asset,Fee Amount,Fee Currency,Id,Origin,Origin Amount=out,Origin Currency=asset,Status=type,Type=type',
-  },
-  {
-    program: 'Trezor Suite',
-    headings:
-      'Timestamp=utc,Date,Time,Type=type,Transaction ID,Fee,Fee unit,Address,Label,Amount=in,Amount unit=asset,Fiat (*),Other',
-  },
-]
-
-/** An export whose headings are in a row. */
-interface FoundExport extends KnownExport {
-  readonly headingRow: number
-  /** By the place of their column. */
-  readonly roles: readonly (ColumnRole | undefined)[]
-}
-
-/** Recognises an export if all its headings are there, in their order, and no others. */
-export function findExport(rows: Table['rows']): FoundExport | undefined {
-  for (const [headingRow, row] of rows.slice(0, 20).entries()) {
-    const headings = row.map(plainHeading)
-    while (headings.at(-1) === '') headings.pop()
-    for (const known of EXPORTS) {
-      const roles = matchHeadings(headings, known.headings.split(','))
-      if (roles !== undefined) return { ...known, headingRow, roles }
-    }
+/** Recognizes an export by its header, which must have all of a layout's columns in their order, and no others. */
+export function findKnownExport({ rows }: Table): FoundExport | undefined {
+  for (const [headerRow, cells] of rows.slice(0, MAX_TITLE_ROWS).entries()) {
+    const header = formatRowCells(cells)
+    const known = KNOWN_EXPORTS.find(({ layouts }) => layouts.some((layout) => matchesLayout(header, layout)))
+    if (known !== undefined) return { known, headerRow }
   }
   return undefined
 }
 
-function matchHeadings(headings: readonly string[], expected: readonly string[]): FoundExport['roles'] | undefined {
-  const roles: (ColumnRole | undefined)[] = []
-  for (const each of expected) {
-    const [, text = '', mark, role] = /^(.*?)(\?)?(?:=(\w+))?$/.exec(each) ?? []
-    const [start = '', end] = plainHeading(text).split('*')
-    const heading = headings[roles.length] ?? ''
-    const isSame = end === undefined ? heading === start : heading.startsWith(start) && heading.endsWith(end)
-    if (isSame) roles.push(role as ColumnRole | undefined)
-    else if (mark === undefined) return undefined
+function matchesLayout(header: readonly string[], layout: string): boolean {
+  let matched = 0
+  for (const entry of layout.split(',')) {
+    const pattern = entry.trim()
+    const isOptional = pattern.endsWith('?')
+    const name = header[matched]
+    if (name !== undefined && matchesPattern(name, isOptional ? pattern.slice(0, -1) : pattern)) matched++
+    else if (!isOptional) return false
   }
-  return roles.length === headings.length ? roles : undefined
+  return matched === header.length
+}
+
+function matchesPattern(name: string, pattern: string): boolean {
+  const plain = normalizeText(name)
+  return pattern.split('|').some((alternative) => {
+    const [start = '', end] = normalizeText(alternative).split('*')
+    return end === undefined ? plain === start : plain.startsWith(start) && plain.endsWith(end)
+  })
+}
+
+/** Creates the mapping for a table with a known layout. */
+export function createExportMapping(known: KnownExport, { columns, headerRow }: Sheet): Mapping {
+  const findColumn = (pattern: string): Column | undefined => columns.find(({ name }) => matchesPattern(name, pattern))
+  const resolve = (pattern: string): string => {
+    const column = findColumn(pattern)
+    return column === undefined ? pattern : identifyColumn(column, columns)
+  }
+  const amounts = known.amounts.map(({ column, asset, findUnit, ...settings }) => {
+    const header = findUnit && requireColumn(columns, resolve(column)).name
+    return { column: resolve(column), asset: asset && resolve(asset), unit: header && findUnit(header), ...settings }
+  })
+  const types = known.types
+    .filter(({ column }) => findColumn(column) !== undefined)
+    .map(({ column, read, ...lists }): TypeMapping => ({ column: resolve(column), read, values: collectValues(lists) }))
+  return {
+    export: known.program,
+    headerRow: headerRow + 1,
+    time: resolve(known.time),
+    fileTimeZone: known.isUtc === true ? 'UTC' : undefined,
+    amounts,
+    aliases: known.aliases ?? {},
+    types,
+    rows: [],
+  }
+}
+
+function collectValues(lists: Partial<Record<Treatment, string>>): TypeMapping['values'] {
+  const entries = TREATMENTS.flatMap((treatment) =>
+    (lists[treatment]?.split(',') ?? []).map((value) => [normalizeType(value), treatment] as const),
+  )
+  return Object.fromEntries(entries)
 }

@@ -4,55 +4,62 @@ import { PRICE_DECIMALS } from '../protocol/price.ts'
 const PLACES: Readonly<Record<string, number>> = { BTC: 8, ETH: 18, USDT: 6, USDC: 6 }
 
 /** How many decimals amounts of a currency have. */
-export function placesOf(currency: string): number {
+export function getDecimalPlaces(currency: string): number {
   if (!Intl.supportedValuesOf('currency').includes(currency)) return PLACES[currency] ?? PRICE_DECIMALS
   const format = new Intl.NumberFormat('en', { style: 'currency', currency })
   return format.resolvedOptions().maximumFractionDigits ?? 2
 }
 
 /** An amount times a price, with so many decimals, rounded as people do: halves away from zero. */
-export function valueOf(amount: string, price: bigint, places: number): string {
-  const unit = 10n ** BigInt(decimalsOf(amount) + PRICE_DECIMALS - places)
+export function computeValue(amount: string, price: bigint, places: number): string {
+  const unit = 10n ** BigInt(countDecimals(amount) + PRICE_DECIMALS - places)
   const half = amount.startsWith('-') ? -unit : unit
-  return decimalText((2n * unitsOf(amount) * price + half) / (2n * unit), places)
+  return formatUnits((2n * parseUnits(amount) * price + half) / (2n * unit), places)
 }
 
 /** The sum of decimal texts. @param places - how many decimals it has; by default as few as it needs */
-export function sumOf(amounts: readonly string[], places?: number): string {
-  if (places === undefined) return shiftDecimal(sumOf(amounts, Math.max(0, ...amounts.map(decimalsOf))), 0)
-  const sum = amounts.reduce((total, amount) => total + unitsOf(amount, places), 0n)
-  return decimalText(sum, places)
+export function sumDecimals(amounts: readonly string[], places?: number): string {
+  if (places === undefined)
+    return shiftDecimal(
+      sumDecimals(
+        amounts,
+        amounts.reduce((most, amount) => Math.max(most, countDecimals(amount)), 0),
+      ),
+      0,
+    )
+  const sum = amounts.reduce((total, amount) => total + parseUnits(amount, places), 0n)
+  return formatUnits(sum, places)
 }
 
 /** Decimal text times a power of ten, without needless zeros. */
 export function shiftDecimal(text: string, exponent: number): string {
-  const places = Math.max(decimalsOf(text), exponent)
-  return decimalText(unitsOf(text, places), places - exponent).replace(/\.0*$|(\.\d*[1-9])0+$/, '$1')
+  const places = Math.max(countDecimals(text), exponent)
+  return formatUnits(parseUnits(text, places), places - exponent).replace(/\.0*$|(\.\d*[1-9])0+$/, '$1')
 }
 
-function decimalsOf(text: string): number {
+function countDecimals(text: string): number {
   return text.split('.')[1]?.length ?? 0
 }
 
 /** Decimal text as a number of units, which are not larger than its last digit. */
-function unitsOf(text: string, places = 0): bigint {
+function parseUnits(text: string, places = 0): bigint {
   const [whole = '', decimals = ''] = text.split('.')
   return BigInt(whole + decimals.padEnd(places, '0'))
 }
 
 /** A number of units as decimal text. */
-function decimalText(units: bigint, places: number): string {
+function formatUnits(units: bigint, places: number): string {
   const digits = String(units < 0n ? -units : units).padStart(places + 1, '0')
   const end = digits.length - places
   return `${units < 0n ? '-' : ''}${digits.slice(0, end)}${places === 0 ? '' : `.${digits.slice(end)}`}`
 }
 
 /** Decimal text for people: `341,208.77`. */
-export function groupedText(decimal: string): string {
+export function formatGrouped(decimal: string): string {
   const [whole = '', decimals] = decimal.split('.')
   return `${whole.replace(/\B(?=(\d{3})+$)/g, ',')}${decimals === undefined ? '' : `.${decimals}`}`
 }
 
-export function medianOf(numbers: readonly number[]): number {
+export function computeMedian(numbers: readonly number[]): number {
   return numbers.toSorted((a, b) => a - b)[Math.floor(numbers.length / 2)] ?? 0
 }

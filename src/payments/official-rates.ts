@@ -3,11 +3,11 @@ import { DAY_MS } from '../lib/moment.ts'
 import { type Price, formatPrice, parsePrice } from '../protocol/price.ts'
 import { readTime } from './dates.ts'
 import { type NamedBytes, readTextTable } from './table-file.ts'
-import { TableError, textOf } from './table.ts'
+import { TableError, formatCell } from './table.ts'
+import { type ZipEntry, listZipEntries } from './zip.ts'
 
 /** Banks are closed for less than a week. */
 const MOST_DAYS = 7
-const END_OF_ZIP = 0x06_05_4b_50
 const UNIT = 10n ** 18n
 
 export const NO_DOLLARS =
@@ -41,7 +41,7 @@ export async function readOfficialRates(
 ): Promise<OfficialRates> {
   if (from === to) throw new TableError(`the prices are in ${to} already: they need no --rates`)
   const [table] = readTextTable(bytes[0] === 0x50 && bytes[1] === 0x4b ? await unzip({ name, bytes }) : bytes).tables
-  const [headings = [], ...rows] = (table?.rows ?? []).map((row) => row.map(textOf))
+  const [headings = [], ...rows] = (table?.rows ?? []).map((row) => row.map(formatCell))
   const places = [from, to].map((currency) => (currency === 'EUR' ? 0 : headings.indexOf(currency)))
   if (from === 'USDC' && !headings.includes(from)) throw new TableError(NO_DOLLARS)
   const example = 'take eurofxref-hist.zip of the European Central Bank, as it was downloaded'
@@ -81,20 +81,10 @@ export async function readOfficialRates(
   }
 }
 
-/** The first file of an archive. @throws {TableError} */
+/** Returns the first file of an archive. */
 async function unzip({ name, bytes }: NamedBytes): Promise<Uint8Array> {
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
   try {
-    // The directory at the end also has the sizes that are missing before a file that was written as a stream.
-    const end = bytes.findLastIndex(
-      (_, place) => place < bytes.length - 21 && view.getUint32(place, true) === END_OF_ZIP,
-    )
-    const size = view.getUint32(view.getUint32(end + 16, true) + 20, true)
-    const start = 30 + view.getUint16(26, true) + view.getUint16(28, true)
-    const content = bytes.slice(start, start + size)
-    if (view.getUint16(8, true) === 0) return content
-    const plain = new Response(new Blob([content]).stream().pipeThrough(new DecompressionStream('deflate-raw')))
-    return new Uint8Array(await plain.arrayBuffer())
+    return await (listZipEntries(bytes)[0] as ZipEntry).read()
   } catch (cause) {
     throw new TableError(`${name} is damaged or incomplete: download it again`, { cause })
   }

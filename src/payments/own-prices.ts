@@ -1,14 +1,14 @@
 import { HOUR_MS } from '../lib/moment.ts'
 import type { MomentRule } from '../protocol/proofs/verify-moments.ts'
-import { otherCurrencyIn } from './assets.ts'
+import { findOtherCurrency } from './assets.ts'
 import type { Column } from './columns.ts'
 import { type PriceSource, readDayPrices } from './day-prices.ts'
-import { anyDecimal, readDecimal } from './decimals.ts'
-import { ASSET_HEADING, BALANCE_HEADING, FEE_HEADING } from './headings.ts'
-import { medianOf } from './money.ts'
+import { readAnyDecimal, readDecimal } from './decimals.ts'
+import { computeMedian } from './money.ts'
 import { QuestionError } from './questions.ts'
-import { rowsText, textOf } from './table.ts'
+import { formatRows, formatCell } from './table.ts'
 import type { ValuedPayment } from './value-payments.ts'
+import { HEADERS, isFeeHeader } from './vocabulary.ts'
 
 /** Prices of exchanges differ by less in half of the lines, and by less than twice as much in each. */
 const MOST_DIFFERENCE = 0.05
@@ -44,26 +44,28 @@ export async function compareOwnPrices(
   source: PriceSource,
 ): Promise<readonly string[]> {
   const notes: string[] = []
-  for (const [{ name, columns, amounts, leftOut }, own] of Map.groupBy(valued, ({ table }) => table)) {
+  for (const [{ name, columns, amounts }, own] of Map.groupBy(valued, ({ table }) => table)) {
     const possible = columns.filter(
       (column) =>
         PRICE_OR_VALUE.test(column.plain) &&
-        ![OTHER, FEE_HEADING, BALANCE_HEADING].some((heading) => heading.test(column.plain)) &&
-        ![...amounts, leftOut].some((amount) => amount?.column === column),
+        !OTHER.test(column.plain) &&
+        !HEADERS.balance.test(column.plain) &&
+        !isFeeHeader(column.plain) &&
+        !amounts.some((amount) => amount.column === column && amount.direction !== 'opposite'),
     )
     const found = possible.flatMap((column) => ownPrices(column, own, source))
     const byLine = Map.groupBy(found, (price) => price.valued).values()
     const lines = Array.from(byLine, (same) => same.reduce((a, b) => (a.difference <= b.difference ? a : b)))
     const [worst] = lines.toSorted((a, b) => b.difference - a.difference)
     if (worst === undefined) continue
-    const median = medianOf(lines.map(({ difference }) => difference))
+    const median = computeMedian(lines.map(({ difference }) => difference))
     const far = lines.filter(({ difference }) => difference > (median > MOST_DIFFERENCE ? 1 : 2) * MOST_DIFFERENCE)
     const sample = (far.length > 0 ? far : median > SAME ? lines : []).slice(0, SAMPLE)
     const cause = sample.length === 0 ? undefined : await findCause(sample, far.length > 0, source)
     const place = `${name && `${name}: `}"${worst.column.name}"`
     notes.push(`${place} differs from the prices of the network by ${percent(worst.difference)} at most`)
     if (far.length === 0 && cause === undefined) continue
-    const rows = rowsText((far.length > 0 ? far : lines).map((line) => line.valued.payment.row))
+    const rows = formatRows((far.length > 0 ? far : lines).map((line) => line.valued.payment.row))
     const example = `in row ${worst.valued.payment.row + 1}, it makes a price of ${worst.price.toFixed(2)} instead of ${worst.ours.toFixed(2)}`
     const text = `${place} differs from the network by up to ${percent(worst.difference)}, in ${rows}: ${example}. ${cause ?? 'Check the times, their time zone, and the amounts'}. Only if these are right`
     throw new QuestionError([{ option: 'ownPrices', text, answers: ['ignore'] }])
@@ -78,18 +80,18 @@ function percent(part: number): string {
 /** Whether a column has prices or values follows from which are closer to ours. */
 function ownPrices(column: Column, lines: readonly ValuedPayment[], { pair }: PriceSource): readonly OwnPrice[] {
   const [base = '', currency = ''] = pair.split('-')
-  const ofHeading = otherCurrencyIn(column.name, base)
+  const ofHeading = findOtherCurrency(column.name, base)
   const { table, columns, amounts, decimalMark = '.' } = (lines[0] as ValuedPayment).table
   // Without a currency of its own, it is that of the nearest column of currencies.
   const [beside] = columns
-    .filter(({ plain, cells }) => ASSET_HEADING.test(plain) && !FEE_HEADING.test(plain) && !anyDecimal(cells[0]?.cell))
-    .filter((each) => !amounts.some(({ asset }) => asset === each))
-    .toSorted((a, b) => Math.abs(a.place - column.place) - Math.abs(b.place - column.place))
+    .filter(({ plain, cells }) => HEADERS.asset.test(plain) && !isFeeHeader(plain) && !readAnyDecimal(cells[0]?.cell))
+    .filter((each) => !amounts.some(({ asset, direction }) => asset === each && direction !== 'opposite'))
+    .toSorted((a, b) => Math.abs(a.index - column.index) - Math.abs(b.index - column.index))
   const read = lines.flatMap((valued) => {
     const cells = table.rows[valued.payment.row] ?? []
     const { text = '0', unit = '' } =
-      readDecimal(cells[column.place], decimalMark) ?? anyDecimal(cells[column.place]) ?? {}
-    const ofLine = textOf(beside && cells[beside.place]).toUpperCase()
+      readDecimal(cells[column.index], decimalMark) ?? readAnyDecimal(cells[column.index]) ?? {}
+    const ofLine = formatCell(beside && cells[beside.index]).toUpperCase()
     // Many currencies are written with $.
     const named = (unit === '$' && ofLine) || unit || ofHeading || ofLine
     const own = SYMBOLS[named] ?? named.toUpperCase()
@@ -107,7 +109,7 @@ function ownPrices(column: Column, lines: readonly ValuedPayment[], { pair }: Pr
     }),
   )
   const distanceOf = (own: readonly OwnPrice[]): number =>
-    medianOf(own.map(({ price, ours }) => Math.abs(Math.log(price / ours))))
+    computeMedian(own.map(({ price, ours }) => Math.abs(Math.log(price / ours))))
   const isOfValues = /value|total|amount|wert|betrag/.test(column.plain)
   return !isOfValues && distanceOf(prices) < distanceOf(values) ? prices : values
 }
@@ -122,7 +124,7 @@ async function findCause(
   areFar: boolean,
   source: PriceSource,
 ): Promise<string | undefined> {
-  const ratio = medianOf(lines.map(({ price, ours }) => price / ours))
+  const ratio = computeMedian(lines.map(({ price, ours }) => price / ours))
   if (ratio > 5 || ratio < 0.2) return 'The amounts are probably of another unit or currency: see --amount and --unit'
   const timed = lines.filter(({ valued }) => valued.rule.rule === undefined)
   if (timed.length < (areFar ? 1 : 3)) return undefined
@@ -143,9 +145,9 @@ async function findCause(
     const change = Number(found.price) / Number(valued.found.price)
     return Math.abs(price / (ours * change) - 1)
   }
-  const differences = moments.map((list) => medianOf(timed.map((line, index) => differenceAt(line, list[index]))))
+  const differences = moments.map((list) => computeMedian(timed.map((line, index) => differenceAt(line, list[index]))))
   const least = Math.min(...differences)
-  const isClear = least < SAME && least < medianOf(timed.map(({ difference }) => difference)) / 4
+  const isClear = least < SAME && least < computeMedian(timed.map(({ difference }) => difference)) / 4
   return isClear ? readings[differences.indexOf(least)]?.[0] : undefined
 }
 

@@ -1,178 +1,218 @@
-import { isAsset } from './assets.ts'
-import { hasAmounts } from './columns.ts'
-import { isDate } from './dates.ts'
-import { ASSET_HEADING, BALANCE_HEADING, FEE_HEADING, PRICE_HEADING } from './headings.ts'
-import { type LineTypes, readTypes } from './line-types.ts'
-import { type PaymentSheet, complementsOf, isOfFee } from './payment-columns.ts'
-import { type Line, type LineAmount, amountReader, findSums, readLines } from './read-lines.ts'
-import { readTimes } from './read-times.ts'
-import { isFilled, rowsText, textOf } from './table.ts'
+import type { Sheet } from './columns.ts'
+import type { DecimalMark } from './decimals.ts'
+import { type Mapping, type Rule, type Treatment, getOwn } from './mapping.ts'
+import { quoteArgument } from './questions.ts'
+import { type AmountColumn, type Leg, type Row, getDecimalMark, readRows, resolveAmountColumns } from './read-rows.ts'
+import {
+  type PaymentTime,
+  type TimeColumns,
+  createTimeReader,
+  getResultTimeZone,
+  resolveTimeColumns,
+} from './read-times.ts'
+import { readTypeValues } from './read-types.ts'
+import { formatCell } from './table.ts'
 
-/** How the price of a payment follows from its time. */
-export const RULES = ['moment', 'close', 'mean'] as const
-export type Rule = (typeof RULES)[number]
-
-export interface Payment {
+/** What a mapping made of one row. */
+interface ReadRow {
+  /** The index of the row in its table. */
   readonly row: number
-  /** Exact decimal text; negative for what was spent. */
+  /** The row's value for each of the mapping's `types`. */
+  readonly typeValues: readonly string[]
+}
+
+export interface Payment extends ReadRow, PaymentTime {
+  /** An exact decimal, negative for an outgoing payment. */
   readonly amount: string
-  /** Milliseconds since the Unix epoch; the start of the day without a time. */
-  readonly timeMs: number
-  readonly hasTime: boolean
-  /** In the time zone of the result. */
-  readonly day: string
+  readonly treatment: Exclude<Treatment, 'skip'>
 }
 
-/** A line that gets no price. */
-export interface OtherLine {
-  readonly row: number
+/** A row that gets no price. */
+export interface OtherRow extends ReadRow {
+  /** A `refused` row may be a payment, and makes the command fail. The other names appear in the JSON output. */
+  readonly kind: 'refused' | 'other-asset' | 'no-payment' | 'no-amount'
   readonly reason: string
-  /** Only a fault should have a price. */
-  readonly kind: 'fault' | 'other-asset' | 'no-payment' | 'no-amount'
-  readonly amount?: Pick<LineAmount, 'text' | 'unit'> | undefined
+  /** The options that resolve a refused row. `ROW` stands for the row's number. */
+  readonly remedy?: string | undefined
+  readonly amount?: string | undefined
+  readonly asset?: string | undefined
+  readonly needsTimeZone?: boolean | undefined
 }
 
-/** A table with all its lines that are not empty. */
-export interface PaymentTable extends PaymentSheet {
+/** A table in which every non-empty row is accounted for. */
+export interface PaymentTable extends Sheet, TimeColumns {
+  readonly mapping: Mapping
+  readonly amounts: readonly AmountColumn[]
   readonly payments: readonly Payment[]
-  readonly others: readonly OtherLine[]
+  readonly others: readonly OtherRow[]
   readonly rule: Rule
-  /** In which days begin and times are shown. */
+  /** The time zone in which days begin and times are shown. */
   readonly timeZone: string
-  readonly types: LineTypes
+  /** Undefined if the amounts don't reveal it. */
+  readonly decimalMark: DecimalMark | undefined
+  /** The assumptions that the user should know about. */
+  readonly notes: readonly string[]
 }
 
-type Reason = Omit<OtherLine, 'row'>
+type Exclusion = Pick<OtherRow, 'kind' | 'reason' | 'remedy' | 'needsTimeZone'>
 
-const NO_AMOUNT: Reason = { kind: 'no-amount', reason: 'no amount' }
-const fault = (reason: string): Reason => ({ kind: 'fault', reason })
-
-/** Reads all lines of a table. What they leave open is asked for. */
-export function readPayments(sheet: PaymentSheet): PaymentTable {
-  const { table, columns, known, leftOut, base, nowMs, notes } = sheet
-  if (known !== undefined) notes.push(`an export of ${known.program}`)
-  const lines = readLines(sheet)
-  const sums = findSums(lines, sheet)
-  const removalOf = ({ row, cells }: Line): string | undefined =>
-    table.removalOf?.(row, sheet.amounts.find(({ column }) => isFilled(cells[column.place]))?.column.place ?? 0)
-  const own = lines.filter((line) => line.amounts[0]?.isOfAsset === true && !sums.has(line) && !removalOf(line))
-  const types = readTypes(own, sheet)
-  const { rule, timeZone, timeOf } = readTimes(own, sheet)
-  const id = columns.find(({ role }) => role === 'id')
-  const readLeftOut = leftOut && amountReader(leftOut, sheet)
-  const unreadOf = unreadAssets(own, sheet)
-  const lacksAmount = forgottenAmounts(own, sheet, types)
-
-  /** Why a line has no price, whatever its time is. */
-  function otherOf(line: Line): Reason | undefined {
-    const { row, cells, amounts } = line
-    const [amount, second] = amounts
-    const none = (reason: string): Reason => ({ kind: 'no-payment', reason, amount })
-    if (row < sheet.headingRow) return fault('it is above the headings')
-    if (sums.get(line) === true) return none('a sum or balance')
-    const removal = removalOf(line)
-    if (removal !== undefined) return amount === undefined ? NO_AMOUNT : none(removal)
-    if (sums.has(line))
-      return fault('it has the sum of other lines: write "Total" in it, or "received" or "sent" if it is a payment')
-    const unchosen = amount?.isOfAsset === true ? undefined : readLeftOut?.(cells)
-    if (unchosen?.isOfAsset === true)
-      return { ...none(`in "${leftOut?.column.name}", which was not chosen`), amount: unchosen }
-    if (isCutAtComma(line, sheet)) return fault('a comma divides its amount: write a decimal point')
-    const unread = unreadOf(line)
-    if (unread !== undefined) return fault(unread)
-    if (amount === undefined) return lacksAmount(line) ? fault('its amount is empty: add it, or write 0') : NO_AMOUNT
-    if (types.others.has(line)) return none(types.others.get(line) ?? '')
-    const unclear = amounts.find((each) => each.fault !== undefined)?.fault
-    if (unclear !== undefined) return fault(unclear)
-    if (!amount.isOfAsset) return { kind: 'other-asset', reason: `${amount.unit}, not ${base}`, amount }
-    if (id !== undefined && !isFilled(cells[id.place])) return none('preliminary')
-    if (second?.isOfAsset !== true || types.directions.has(line)) return undefined
-    const isTransfer =
-      Number(amount.text) === Math.abs(Number(second.text)) || cells.some((cell) => /^transfer$/i.test(textOf(cell)))
-    return isTransfer
-      ? none('a transfer: it came in and went out')
-      : fault(`${base} came in and went out: write a line for each`)
-  }
-
-  const outs = own.flatMap(({ amounts }) => amounts.filter(({ isOfAsset, isOut }) => isOfAsset && isOut))
-  // Where what went out has no minus, an amount with one came back.
-  const areOutsPlain =
-    sheet.amounts.length > 1 && 2 * outs.filter(({ text }) => text.startsWith('-')).length < outs.length
-  function signedAmount(line: Line): string {
-    const amounts = line.amounts.filter(({ isOfAsset }) => isOfAsset)
-    const { text = '', isOut = false } = amounts.find((each) => !each.isOut) ?? amounts[0] ?? {}
-    if (!isOut && !types.sent.has(line) && (amounts.length === 1 || types.directions.get(line) === 'in')) return text
-    return !text.startsWith('-') ? `-${text}` : areOutsPlain ? text.slice(1) : text
-  }
-
-  const payments: Payment[] = []
-  const others: OtherLine[] = []
-  for (const line of lines) {
-    const { row } = line
-    const result = otherOf(line) ?? timeOf(line)
-    if ('kind' in result) others.push({ row, ...result })
-    else if ('fault' in result) others.push({ row, kind: 'fault', reason: result.fault })
-    else if (result.timeMs > nowMs) others.push({ row, kind: 'fault', reason: 'in the future' })
-    else payments.push({ row, amount: signedAmount(line), ...result })
-  }
-  if (types.sent.size > 0)
-    notes.push(`went out, and got a minus: ${rowsText(Array.from(types.sent, ({ row }) => row))}`)
-  const fees = columns.find((column) => FEE_HEADING.test(column.plain) && hasAmounts(column))
-  if (fees !== undefined) notes.push(`"${fees.name}" is neither valued nor deducted`)
-  return { ...sheet, payments, others, rule, timeZone, types }
-}
-
-/** Whether a line has more cells than the headings, since its amount is written as `0,85` between commas. */
-function isCutAtComma({ cells }: Line, { table, headingRow, amounts }: PaymentSheet): boolean {
-  if (table.sheet !== undefined || cells.length <= (table.rows[headingRow]?.length ?? Infinity)) return false
-  return amounts.some(({ column: { place } }) =>
-    /^-?\d+,\d/.test(`${textOf(cells[place])},${textOf(cells[place + 1])}`),
-  )
-}
-
-/** @returns whether a line has a date and no amount, and is like a payment otherwise: it has the same cells filled, asset and state */
-function forgottenAmounts(own: readonly Line[], sheet: PaymentSheet, types: LineTypes): (line: Line) => boolean {
-  const { columns, time, amounts } = sheet
-  const others = columns.filter((each) => !amounts.some(({ column }) => column === each))
-  const states = types.columns.filter(({ kind }) => kind === 'state')
-  const compared = new Set([...states, ...amounts.flatMap(({ asset }) => asset ?? [])].map(({ place }) => place))
-  const shapeOf = ({ cells }: Line): string =>
-    others.map(({ place }) => (compared.has(place) ? textOf(cells[place]) : isFilled(cells[place]))).join()
-  let shapes: ReadonlySet<string> | undefined
-  return (line) => {
-    if (amounts.some(({ column }) => isFilled(line.cells[column.place])) || !isDate(line.cells[time.place]))
-      return false
-    shapes ??= new Set(own.filter((each) => !types.others.has(each)).map(shapeOf))
-    return others.length > 1 && shapes.has(shapeOf(line))
-  }
-}
+const NO_AMOUNT: Exclusion = { kind: 'no-amount', reason: 'no amount' }
+const SET_AMOUNT = '--row ROW=AMOUNT or --row ROW=skip'
+const COUNT_OR_SKIP = '--row ROW=count or --row ROW=skip'
 
 /**
- * Finds the asset in other columns of lines whose amount is not of it, as in `Converted 900 USDC to 0.3 ETH`.
+ * Applies a mapping to a table. Nothing here guesses: a row that the mapping doesn't settle is refused.
  *
- * @param own - the lines with amounts of the asset, of which one can be the other side of such a trade
- * @returns what gives that fault of a line
+ * @throws {TableError} if the table is missing a column of the mapping
  */
-function unreadAssets(own: readonly Line[], sheet: PaymentSheet): (line: Line) => string | undefined {
-  const { columns, base, time, amounts: read, leftOut } = sheet
-  const times = new Set(own.map(({ cells }) => textOf(cells[time.place])))
-  const used = new Set([...read, leftOut].flatMap((each) => [each?.column, each?.asset]))
-  const others = columns
-    .filter((column) => !used.has(column) && !isOfFee(column, columns))
-    .filter(({ plain }) => !PRICE_HEADING.test(plain) && !BALANCE_HEADING.test(plain))
-  const complements = read.flatMap(({ column }) => complementsOf(column, others, base))
-  const amountInText = new RegExp(`\\d ?${base}\\b`, 'i')
-  return ({ cells, amounts: [amount] }) => {
-    if (amount?.isOfAsset === true || amount?.fault !== undefined) return undefined
-    const when = textOf(cells[time.place])
-    if (!/\d/.test(when)) return undefined
-    const other = amount === undefined && complements.find(({ place }) => /[1-9]/.test(textOf(cells[place])))
-    if (other) return `its amount is in "${other.name}": name that column with --amount or --out`
-    if (times.has(when)) return undefined
-    const column = others.find(({ place, plain }) => {
-      const text = textOf(cells[place])
-      return amountInText.test(text) || (ASSET_HEADING.test(plain) && text !== '' && isAsset(text, base))
-    })
-    return column && `"${column.name}" has ${base}, but its amount is not in "${read[0]?.column.name}"`
+export function applyMapping(sheet: Sheet, mapping: Mapping): PaymentTable {
+  const rows = readRows(sheet, mapping)
+  const readRowTime = createTimeReader(sheet, mapping)
+  const timeColumns = resolveTimeColumns(sheet, mapping)
+  const valuesByType = mapping.types.map((type) => readTypeValues(rows, type, sheet))
+  const mirroredRows = findMirroredRows(rows, timeColumns)
+  const payments: Payment[] = []
+  const others: OtherRow[] = []
+
+  for (const [position, row] of rows.entries()) {
+    const typeValues = valuesByType.map((values) => values[position] ?? '')
+    const exclude = (exclusion: Exclusion): void => {
+      const [leg] = row.legs
+      others.push({ row: row.index, typeValues, amount: leg?.amount, asset: leg?.asset, ...exclusion })
+    }
+    const treatment = mirroredRows.has(row)
+      ? skip('the same trade has its own row')
+      : decideTreatment(row, typeValues, { sheet, mapping })
+    if (typeof treatment !== 'string') {
+      exclude(treatment)
+      continue
+    }
+    const time = readRowTime(row)
+    const remedy = '--row ROW=YYYY-MM-DDThh:mm or --row ROW=skip'
+    if ('problem' in time) exclude({ ...refuse(time.problem, remedy), needsTimeZone: time.needsTimeZone })
+    else if (time.timeMs > sheet.nowMs) exclude(refuse('in the future', remedy))
+    else payments.push({ row: row.index, typeValues, ...signAmount(row, treatment), ...time })
   }
+  return {
+    ...sheet,
+    ...timeColumns,
+    mapping,
+    amounts: resolveAmountColumns(sheet, mapping),
+    payments,
+    others,
+    rule: mapping.rule ?? 'moment',
+    timeZone: getResultTimeZone(mapping),
+    decimalMark: getDecimalMark(mapping),
+    notes: [],
+  }
+}
+
+function skip(reason: string): Exclusion {
+  return { kind: 'no-payment', reason }
+}
+
+function refuse(reason: string, remedy: string): Exclusion {
+  return { kind: 'refused', reason, remedy }
+}
+
+/** Returns why a workbook doesn't show a row, unless the mapping overrides that. */
+export function findRemoval({ index, legs, override }: Row, { table }: Sheet): string | undefined {
+  return override === undefined ? table.findRemoval?.(index, legs[0]?.source.column.index ?? 0) : undefined
+}
+
+/** Returns how a row counts, or why it doesn't. */
+function decideTreatment(
+  row: Row,
+  typeValues: readonly string[],
+  { sheet, mapping }: { readonly sheet: Sheet; readonly mapping: Mapping },
+): Payment['treatment'] | Exclusion {
+  const { override, legs } = row
+  const [leg, secondLeg] = legs
+  if (override?.treat === 'skip') return skip(override.reason ?? 'skipped by the mapping')
+  if (override?.treat === null) {
+    return refuse(
+      override.reason ?? 'the mapping leaves it open',
+      leg === undefined ? SET_AMOUNT : `--row ROW=count, ${SET_AMOUNT}`,
+    )
+  }
+  if (leg === undefined) return NO_AMOUNT
+  if (row.index < sheet.headerRow && override === undefined) return refuse('it is above the header', COUNT_OR_SKIP)
+  const removal = findRemoval(row, sheet)
+  if (removal !== undefined) return skip(removal)
+
+  const rowTreatment = override?.treat === 'count' ? undefined : override?.treat
+  if (leg.isBase && leg.source.direction === 'skip' && rowTreatment === undefined) {
+    return skip(`in "${leg.source.column.name}", which was not chosen`)
+  }
+  const treatment = rowTreatment ?? combineTreatments(typeValues, mapping)
+  const hasBaseOrUnclearLeg = leg.isBase || legs.some(({ problem }) => problem !== undefined)
+  if (typeof treatment !== 'string' && treatment.kind === 'no-payment' && hasBaseOrUnclearLeg) return treatment
+
+  // If the base asset is on the other side, the first column contains some other asset, whatever it is called.
+  const invalidLeg = (leg.source.direction === 'opposite' ? [leg] : legs).find(({ problem }) => problem !== undefined)
+  if (invalidLeg?.problem !== undefined) return refuse(invalidLeg.problem.text, describeLegRemedy(invalidLeg, sheet))
+  if (!leg.isBase) return { kind: 'other-asset', reason: `${leg.asset}, not ${sheet.base}` }
+  if (treatment !== 'as signed' || secondLeg?.isBase !== true) return treatment
+  if (Math.abs(Number(leg.amount)) === Math.abs(Number(secondLeg.amount)))
+    return skip('a transfer: it came in and went out')
+  return refuse(`${sheet.base} both came in and went out`, SET_AMOUNT)
+}
+
+function describeLegRemedy({ problem, asset }: Leg, { base }: Sheet): string {
+  if (problem?.cause !== 'asset') return SET_AMOUNT
+  return `--alias ${quoteArgument(`${asset}=${base}`)} or --alias ${quoteArgument(`${asset}=other`)}`
+}
+
+/** Combines the treatments of a row's type values. `skip` takes precedence over an open value, then come `out` and `in`. */
+function combineTreatments(typeValues: readonly string[], { types }: Mapping): Payment['treatment'] | Exclusion {
+  const treatments = types.map(({ values }, index) => getOwn(values, typeValues[index] ?? '') ?? null)
+  const describe = (index: number): string => `"${types[index]?.column ?? 'the title'}" says ${typeValues[index]}`
+  if (treatments.includes('skip')) return skip(describe(treatments.lastIndexOf('skip')))
+  const open = treatments.indexOf(null)
+  if (open !== -1) {
+    return refuse(
+      `${describe(open)}, which the mapping doesn't list`,
+      `--treat ${quoteArgument(`${typeValues[open]}=in`)}, out or skip`,
+    )
+  }
+  if (treatments.includes('out')) return 'out'
+  return treatments.includes('in') ? 'in' : 'as signed'
+}
+
+/** Returns a payment's amount with its final sign, and the treatment as it affects the base asset. */
+function signAmount({ legs, override }: Row, treatment: Payment['treatment']): Pick<Payment, 'amount' | 'treatment'> {
+  const leg = (legs.find(({ isBase, isOutgoing }) => isBase && !isOutgoing) ?? legs[0]) as Leg
+  const magnitude = leg.amount.replace('-', '')
+  const incoming = { amount: magnitude, treatment: 'in' } as const
+  const outgoing = { amount: `-${magnitude}`, treatment: 'out' } as const
+  const isNegative = leg.amount.startsWith('-')
+
+  // A row's own treatment is about the base asset, whereas its type describes the first column.
+  if (override?.treat === 'in') return incoming
+  if (override?.treat === 'out') return outgoing
+  if (/^[+-]/.test(override?.amount ?? '')) return isNegative ? outgoing : incoming
+  if (leg.source.direction === 'opposite') {
+    const isFirstNegative = legs[1]?.amount.startsWith('-') === true
+    return treatment === 'out' || (treatment === 'as signed' && isFirstNegative) ? incoming : outgoing
+  }
+  if (treatment !== 'as signed') return treatment === 'in' ? incoming : outgoing
+  if (leg.source.direction === 'reversed' && isNegative) return incoming
+  return leg.isOutgoing ? outgoing : { amount: leg.amount, treatment }
+}
+
+/** Finds the rows whose other side is in a note, although the export also has a row for that side, with the same time and note. */
+function findMirroredRows(rows: readonly Row[], { time }: TimeColumns): ReadonlySet<Row> {
+  const noteRows = rows.filter((row) => row.legs[0]?.source.direction === 'opposite' && !isSetByUser(row))
+  const noteColumn = noteRows[0]?.legs[0]?.source.column
+  if (noteColumn === undefined) return new Set()
+  const createKey = ({ cells }: Row): string =>
+    `${formatCell(cells[time.index])}\n${formatCell(cells[noteColumn.index])}`
+  const mainRows = rows.filter(({ legs: [leg] }) => leg?.isBase === true && leg.source.direction !== 'opposite')
+  const mainKeys = new Set(mainRows.map(createKey))
+  const hasNote = ({ cells }: Row): boolean => formatCell(cells[noteColumn.index]).split(' ').length > 2
+  return new Set(noteRows.filter((row) => hasNote(row) && mainKeys.has(createKey(row))))
+}
+
+function isSetByUser({ override }: Row): boolean {
+  return override !== undefined && override.reason === undefined
 }

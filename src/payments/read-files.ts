@@ -1,100 +1,152 @@
 import { enumerated } from '../lib/text.ts'
-import { namesAsset } from './assets.ts'
-import { type Sheet, findLayout, namedColumns } from './columns.ts'
-import { AMOUNT_HEADING, plainHeading } from './headings.ts'
-import { plainType } from './line-types.ts'
-import { findColumns } from './payment-columns.ts'
-import { type OtherLine, type PaymentTable, readPayments } from './payments.ts'
-import { type Answers, type Question, QuestionError, splitAnswer } from './questions.ts'
+import { mentionsAsset } from './assets.ts'
+import { type Sheet, findColumns, readColumns, splitList } from './columns.ts'
+import { skipDuplicates } from './duplicates.ts'
+import { createExportMapping, findKnownExport } from './known-exports.ts'
+import { MAX_PAYMENTS, createLimitError } from './limits.ts'
+import { type MappingFile, findSavedMapping, formatMappingFile } from './mapping-file.ts'
+import type { PaymentTable } from './payments.ts'
+import { findHeaderRow } from './propose-columns.ts'
+import { type Proposal, type SheetWithPreset, proposeMapping } from './propose-mapping.ts'
+import { parseTreatments } from './propose-types.ts'
+import { type Answers, type Question, QuestionError, splitEntry } from './questions.ts'
+import { normalizeType } from './read-types.ts'
+import { addRowContents, isEditForSheet, parseRowEdit } from './row-overrides.ts'
 import { type NamedBytes, openTableFile } from './table-file.ts'
-import { type Table, TableError, type TableFile, hasContent, isFilled, rowsText, textOf } from './table.ts'
+import { type Table, TableError, type TableFile, formatCell, hasContent, isFilled } from './table.ts'
+import { HEADERS, compileTerms, normalizeText } from './vocabulary.ts'
 
-/** Names of sheets that have the sums of others. */
-const SUMMARY = /summary|overview|total|pivot|balance|ubersicht|summe|zusammenfassung|auswertung|bestand|resume/
+/** Names of sheets that summarize other sheets. */
+const SUMMARY_SHEETS = compileTerms(
+  'summary, overview, total*, pivot*, balance*, *ubersicht, *summe*, zusammenfassung, auswertung, *bestand, resume*',
+)
 
 export interface PaymentFile {
   readonly name: string
   readonly file: TableFile
-  /** The tables that have payments. */
+  /** The tables that were read. */
   readonly tables: readonly PaymentTable[]
 }
 
-type OpenedFile = Omit<PaymentFile, 'tables'> & { readonly sheets: readonly Sheet[] }
+export interface ReadOptions extends Pick<Sheet, 'base' | 'nowMs'> {
+  readonly answers?: Answers | undefined
+  readonly mappingFile?: MappingFile | undefined
+}
+
+interface OpenedFile extends Omit<PaymentFile, 'tables'> {
+  readonly sheets: readonly SheetWithPreset[]
+}
 
 /**
- * Reads the payments of CSV files and Excel workbooks.
+ * Reads the payments in CSV files and Excel workbooks.
  *
- * @throws {TableError} when one is neither, too large, or has no payments, with its name
- * @throws {QuestionError} when something is ambiguous
+ * @throws {TableError} if a file has another format, is too large, or has no usable columns
+ * @throws {QuestionError} if a mapping has open questions
  */
 export async function readPaymentFiles(
-  named: readonly NamedBytes[],
-  { base, nowMs, answers = {} }: Pick<Sheet, 'base' | 'nowMs'> & { readonly answers?: Answers | undefined },
+  inputs: readonly NamedBytes[],
+  options: ReadOptions,
 ): Promise<readonly PaymentFile[]> {
-  const options = { base, nowMs, answers }
-  const opened = await Promise.all(named.map(async (each) => openSheets(each, named.length > 1, options)))
+  const { answers = {} } = options
+  const opened = await Promise.all(inputs.map(async (input) => openSheets(input, inputs.length > 1, options)))
   const sheets = opened.flatMap((file) => file.sheets)
-  const bySheet = answersBySheet(sheets, answers)
-  const files = opened.map((file) => readFile(file, bySheet))
+  requireValidEdits(sheets, answers)
+  const answersBySheet = distributeAnswers(sheets, answers)
+  const proposals = opened.flatMap((file) => proposeForFile(file, answersBySheet))
+  const questions = collectQuestions(proposals)
+  const results = proposals.map(({ result }) => result)
+  const tables = questions.length === 0 ? skipDuplicates(results) : results
+  const files = opened.map(({ name, file }) => ({
+    name,
+    file,
+    tables: tables.filter(({ table }) => file.tables.includes(table)),
+  }))
+  if (questions.length > 0)
+    throw new QuestionError(questions, formatMappingFile(createMappingFile(files, options.mappingFile)))
+  requireExistingValues(proposals, answers)
+  for (const { name, tables: fileTables } of files) requirePaymentLimit(name, fileTables)
+  return files
+}
+
+/**
+ * Returns the mappings of some files in a form that can be saved.
+ *
+ * @param previous - the mapping file with which they were read. Its mappings for other tables are kept.
+ */
+export function createMappingFile(files: readonly PaymentFile[], previous?: MappingFile): MappingFile {
   const tables = files.flatMap((file) => file.tables)
-  requireAnswers(tables)
-  requireTypes(tables, answers)
-  return withoutRepeatedLines(files)
+  const mappings = tables.map(({ mapping, table }) => {
+    // What the program detected is detected again next time. An open row is saved so that the user can decide it.
+    const rows = mapping.rows.filter(({ reason, treat }) => reason === undefined || treat === null)
+    return {
+      ...mapping,
+      swapDayAndMonth: mapping.swapDayAndMonth === false ? false : undefined,
+      rows: addRowContents(rows, table),
+    }
+  })
+  const readSheets = new Set(tables.map(({ table }) => table.sheet))
+  const sheetNames = files.flatMap(({ file }) => file.tables.filter(hasContent).flatMap(({ sheet }) => sheet ?? []))
+  const skipSheets = [...new Set([...sheetNames, ...(previous?.skipSheets ?? [])])].filter(
+    (sheet) => !readSheets.has(sheet),
+  )
+  const replaced = new Set(
+    tables.map(({ table, fileName }) => previous && findSavedMapping(previous, table, fileName)?.mapping),
+  )
+  const kept = previous?.tables.filter((mapping) => !replaced.has(mapping)) ?? []
+  return { version: 1, tables: [...mappings, ...kept], skipSheets: skipSheets.length > 0 ? skipSheets : undefined }
 }
 
-/** Opens a file, and chooses its sheets: those that the user names, or all visible ones but those with sums. */
-async function openSheets(
-  { name, bytes }: NamedBytes,
-  isOneOfSeveral: boolean,
-  options: Pick<Sheet, 'base' | 'nowMs' | 'answers'>,
-): Promise<OpenedFile> {
-  const chosen = options.answers.sheet
-  const file = await openTableFile({ name, bytes })
-  const filled = file.tables.filter(hasContent)
-  const visible = filled.filter(({ isHidden }) => isHidden !== true)
-  const plain = visible.filter(({ sheet }) => !SUMMARY.test(plainHeading(sheet)))
-  const isChosen = ({ sheet }: Table): boolean =>
-    sheet === undefined || splitAnswer(chosen ?? '').includes(sheet.trim())
-  const tables = chosen !== undefined ? filled.filter(isChosen) : plain.length > 0 ? plain : visible
-  if (chosen !== undefined && tables.length === 0 && filled.length > 0) {
-    const names = filled.map(({ sheet }) => `"${sheet}"`).join(', ')
-    throw new TableError(`${name}: there is no sheet "${chosen}": there are ${names}`)
-  }
+/** Opens a file, chooses its sheets, and finds each one's header and preset mapping. */
+async function openSheets(input: NamedBytes, isOneOfSeveral: boolean, options: ReadOptions): Promise<OpenedFile> {
+  const { name } = input
+  const { base, nowMs, mappingFile } = options
+  const file = await openTableFile(input)
+  const tables = chooseTables(name, file, options)
   const fileName = name.replace(/.*[/\\]/, '')
-  const sheetOf = (table: Table): Sheet => {
-    const place = [isOneOfSeveral ? name : undefined, tables.length > 1 ? table.sheet : undefined].filter(isFilled)
-    return { ...options, ...findLayout(table), name: place.join(', '), fileName, table, questions: [], notes: [] }
+  function prepareSheet(table: Table): SheetWithPreset {
+    const saved = mappingFile && findSavedMapping(mappingFile, table, fileName)
+    const found = saved === undefined ? findKnownExport(table) : undefined
+    const headerRow = saved === undefined ? (found?.headerRow ?? findHeaderRow(table)) : saved.headerRow - 1
+    const label = [isOneOfSeveral ? name : undefined, tables.length > 1 ? table.sheet : undefined]
+      .filter(isFilled)
+      .join(', ')
+    const sheet = { name: label, fileName, table, headerRow, columns: readColumns(table, headerRow), base, nowMs }
+    if (saved !== undefined) return { ...sheet, origin: 'mapping file', preset: saved.mapping }
+    if (found !== undefined)
+      return { ...sheet, origin: 'known export', preset: createExportMapping(found.known, sheet) }
+    return { ...sheet, origin: 'proposal', preset: undefined }
   }
-  return { name, file, sheets: tables.map(sheetOf) }
+  const sheets = tables.map(prepareSheet)
+  if (mappingFile !== undefined && sheets.length > 0 && !sheets.some(({ origin }) => origin === 'mapping file')) {
+    throw new TableError(
+      `${name}: the saved mapping was made for a table with other columns. Read this file without --mapping`,
+    )
+  }
+  return { name, file, sheets }
 }
 
-/** Leaves out sheets that cannot be read. @throws {TableError} if they can have payments, or no other one is left */
-function readFile({ name, file, sheets }: OpenedFile, answers: ReadonlyMap<Sheet, Answers>): PaymentFile {
-  const results = sheets.map((sheet) => ({ sheet, read: readSheet(sheet, answers.get(sheet)) }))
-  const tables = results.flatMap(({ read }) => (read instanceof TableError ? [] : read))
-  // The largest sheet says what is wrong.
-  const [fault] = results
-    .flatMap(({ sheet, read }) => (read instanceof TableError ? { sheet, message: read.message } : []))
-    .filter(({ sheet }) => tables.length === 0 || sheet.answers.sheet !== undefined || mayHavePayments(sheet))
-    .toSorted((a, b) => b.sheet.table.rows.length - a.sheet.table.rows.length)
-  if (tables.length > 0 && fault === undefined) return { name, file, tables }
-  const place = sheets.length > 1 ? `, sheet "${fault?.sheet.table.sheet}"` : ''
-  const others = `. To leave it out: --sheet "${tables.map(({ table }) => table.sheet).join()}"`
-  throw new TableError(`${name}${place}: ${fault?.message ?? 'it is empty'}${tables.length === 0 ? '' : others}`)
+/** Returns the sheets that the user or the mapping file names, or else the visible ones that are not summaries. */
+function chooseTables(name: string, file: TableFile, { answers, mappingFile }: ReadOptions): readonly Table[] {
+  const filled = file.tables.filter(hasContent)
+  if (answers?.sheet !== undefined) {
+    const names = splitList(answers.sheet)
+    const chosen = filled.filter(({ sheet }) => sheet === undefined || names.includes(sheet.trim()))
+    if (chosen.length > 0 || filled.length === 0) return chosen
+    throw new TableError(
+      `${name}: there is no sheet "${answers.sheet}". The sheets are ${filled.map(({ sheet }) => `"${sheet}"`).join(', ')}`,
+    )
+  }
+  const isMapped = ({ sheet }: Table): boolean =>
+    mappingFile?.tables.some((mapping) => mapping.sheet === sheet) === true
+  const isSkipped = ({ sheet = '' }: Table): boolean => mappingFile?.skipSheets?.includes(sheet) === true
+  const visible = filled.filter((table) => !isSkipped(table) && (table.isHidden !== true || isMapped(table)))
+  const detailed = visible.filter((table) => isMapped(table) || !SUMMARY_SHEETS.test(normalizeText(table.sheet)))
+  return detailed.length > 0 ? detailed : visible
 }
 
-/** Whether a sheet has numbers, and a heading for amounts. */
-function mayHavePayments({ table: { rows }, base }: Sheet): boolean {
-  const isHeading = (text: string): boolean =>
-    AMOUNT_HEADING.test(plainHeading(text)) ||
-    (text.length < 16 && namesAsset(text, base) && !/[/-]|price|rate|kurs/i.test(text))
-  const index = rows.findIndex((row) => row.map(textOf).some(isHeading))
-  return index !== -1 && rows.slice(index + 1).some((row) => row.some((cell) => /\d/.test(textOf(cell))))
-}
-
-function readSheet(sheet: Sheet, answers: Answers = {}): PaymentTable | TableError {
+function tryProposal(sheet: SheetWithPreset, answers: Answers = {}): Proposal | TableError {
   try {
-    return readPayments(findColumns({ ...sheet, answers, questions: [], notes: [] }))
+    return proposeMapping(sheet, answers)
   } catch (error) {
     if (error instanceof TableError) return error
     throw error
@@ -102,82 +154,125 @@ function readSheet(sheet: Sheet, answers: Answers = {}): PaymentTable | TableErr
 }
 
 /**
- * The answers for each table. Of several tables, a column counts for those that have it, and another answer for those that ask for
- * it; if there are none, it counts for all.
+ * Proposes a mapping for each sheet of a file, and leaves out the sheets that can't be read.
+ *
+ * @throws {TableError} if such a sheet may contain payments, or if no sheet is left
  */
-function answersBySheet(all: readonly Sheet[], answers: Answers): ReadonlyMap<Sheet, Answers> {
-  const { time, amount, out, asset, unit, dates, decimal, types, ...common } = answers
-  const found = new Map<Sheet, Answers>(all.map((sheet) => [sheet, common]))
-  const give = (some: Answers, isFor: (sheet: Sheet, option: string, answer: string) => boolean): void => {
+function proposeForFile(
+  { name, sheets }: OpenedFile,
+  answersBySheet: ReadonlyMap<Sheet, Answers>,
+): readonly Proposal[] {
+  const attempts = sheets.map((sheet) => ({ sheet, outcome: tryProposal(sheet, answersBySheet.get(sheet)) }))
+  const proposals = attempts.flatMap(({ outcome }) => (outcome instanceof TableError ? [] : outcome))
+  const isRequired = (sheet: SheetWithPreset): boolean =>
+    proposals.length === 0 ||
+    sheet.preset !== undefined ||
+    answersBySheet.get(sheet)?.sheet !== undefined ||
+    mayHavePayments(sheet)
+  // The largest sheet's error is the most likely to be relevant.
+  const [failure] = attempts
+    .flatMap(({ sheet, outcome }) =>
+      outcome instanceof TableError && isRequired(sheet) ? { table: sheet.table, error: outcome } : [],
+    )
+    .toSorted((a, b) => b.table.rows.length - a.table.rows.length)
+  if (proposals.length > 0 && failure === undefined) return proposals
+  const location = sheets.length > 1 ? `${name}, sheet "${failure?.table.sheet}"` : name
+  const readable = proposals.map(({ result }) => result.table.sheet).join()
+  const advice = proposals.length === 0 ? '' : `. To leave it out: --sheet "${readable}"`
+  throw new TableError(`${location}: ${failure?.error.message ?? 'it is empty'}${advice}`)
+}
+
+/** Whether a sheet has a header for amounts, and numbers below it. */
+function mayHavePayments({ table: { rows }, base }: Sheet): boolean {
+  const isAmountHeader = (text: string): boolean => {
+    const isPriceHeader = /[/-]/.test(text) || HEADERS.price.test(normalizeText(text))
+    return HEADERS.amount.test(normalizeText(text)) || (text.length < 16 && mentionsAsset(text, base) && !isPriceHeader)
+  }
+  const index = rows.findIndex((row) => row.map(formatCell).some(isAmountHeader))
+  return index !== -1 && rows.slice(index + 1).some((row) => row.some((cell) => /\d/.test(formatCell(cell))))
+}
+
+/**
+ * Decides which answers apply to which table. A column name applies to the tables that have that column, and a format or type applies
+ * to the tables that ask for it. An answer that fits no table in particular applies to all.
+ */
+function distributeAnswers(sheets: readonly SheetWithPreset[], answers: Answers): ReadonlyMap<Sheet, Answers> {
+  const { time, amount, out, asset, otherSide, unit, dates, decimal, types, sent, ...common } = answers
+  const distributed = new Map<Sheet, Answers>(sheets.map((sheet) => [sheet, common]))
+  const distribute = (
+    some: Answers,
+    isFor: (sheet: SheetWithPreset, option: string, answer: string) => boolean,
+  ): void => {
     for (const [option, answer] of Object.entries(some as Record<string, string | undefined>)) {
       if (answer === undefined) continue
-      const own = all.length === 1 ? [] : all.filter((sheet) => isFor(sheet, option, answer))
-      for (const sheet of own.length > 0 ? own : all) found.set(sheet, { ...found.get(sheet), [option]: answer })
+      const concerned = sheets.length === 1 ? [] : sheets.filter((sheet) => isFor(sheet, option, answer))
+      for (const sheet of concerned.length > 0 ? concerned : sheets)
+        distributed.set(sheet, { ...distributed.get(sheet), [option]: answer })
     }
   }
-  give({ time, amount, out, asset }, ({ known, columns }, _, name) => !known && namedColumns(columns, name).length > 0)
-  give({ unit, dates, decimal, types }, (sheet, option) => {
-    const read = readSheet(sheet, found.get(sheet))
-    return !(read instanceof TableError) && read.questions.some((question) => question.option === option)
-  })
-  return found
+  const isAskedBy = (sheet: SheetWithPreset, option: string): boolean => {
+    const outcome = tryProposal(sheet, distributed.get(sheet))
+    return !(outcome instanceof TableError) && outcome.questions.some((question) => question.option === option)
+  }
+  distribute(
+    { time, amount, out, asset },
+    ({ origin, columns }, _, name) => origin !== 'known export' && findColumns(columns, name).length > 0,
+  )
+  distribute({ unit, dates, decimal, otherSide, types }, isAskedBy)
+  // A list of types fits every table, but `all` and `none` must not change a table that had no doubt.
+  distribute({ sent }, (sheet, option) => (sent !== 'all' && sent !== 'none') || isAskedBy(sheet, option))
+  return distributed
 }
 
-/** @throws {QuestionError} with each question once, and the tables that ask it */
-function requireAnswers(tables: readonly PaymentTable[]): void {
-  const asked = tables.flatMap(({ name, questions }) => questions.map((question) => ({ name, question })))
-  const questions = Array.from(Map.groupBy(asked, ({ question }) => JSON.stringify(question)).values(), (same) => {
-    const { question } = same[0] as (typeof asked)[number]
-    const names = enumerated(same.map(({ name }) => name))
+/** Returns each question once, prefixed with the tables that raise it. */
+function collectQuestions(proposals: readonly Proposal[]): readonly Question[] {
+  const raised = proposals.flatMap(({ result, questions }) =>
+    questions.map((question) => ({ name: result.name, question })),
+  )
+  const questions = Array.from(Map.groupBy(raised, ({ question }) => JSON.stringify(question)).values(), (same) => {
+    const { question } = same[0] as (typeof raised)[number]
+    const names = enumerated([...new Set(same.map(({ name }) => name))])
     return { ...question, text: `${names && `${names}: `}${question.text}` }
   })
-  const zones = [...new Set(tables.map(({ timeZone }) => timeZone))]
-  const ofZone: Question = { option: 'timezone', text: 'which time zone shall the result have', answers: zones }
-  if (zones.length > 1) questions.push(ofZone)
-  if (questions.length > 0) throw new QuestionError(questions)
+  const zones = [...new Set(proposals.map(({ result }) => result.timeZone))]
+  if (zones.length > 1)
+    questions.push({ option: 'timezone', text: 'choose the time zone of the result', answers: zones })
+  return questions
 }
 
-/** A mistyped answer would leave out payments. @throws {TableError} */
-function requireTypes(tables: readonly PaymentTable[], answers: Answers): void {
-  const names = [...new Set(tables.flatMap(({ types }) => types.names))]
-  for (const option of ['types', 'sent'] as const) {
-    const unknown = answers[option]?.split(',').find((type) => ![...names, 'none'].includes(plainType(type)))
+/** @throws {TableError} if an entry of `--treat`, `--alias` or `--row` is malformed, or doesn't refer to exactly one table */
+function requireValidEdits(sheets: readonly Sheet[], answers: Answers): void {
+  parseTreatments(answers)
+  for (const entry of answers.alias ?? []) splitEntry(entry, 'alias', 'ETH2=ETH')
+  for (const entry of answers.row ?? []) {
+    const edit = parseRowEdit(entry)
+    if (sheets.filter((sheet) => isEditForSheet(edit, sheet)).length === 1) continue
+    const names = sheets.map(({ name, fileName }) => `"${name || fileName}"`).join(', ')
+    throw new TableError(
+      `--row ${entry} must start with the name of one table, followed by a colon. The tables are ${names}`,
+    )
+  }
+}
+
+/** @throws {TableError} if an answer has a value that no row has, because a typo would leave out payments */
+function requireExistingValues(proposals: readonly Proposal[], answers: Answers): void {
+  const values = new Set(proposals.flatMap(({ typeValues }) => typeValues))
+  const given = {
+    types: answers.types?.split(',').filter((value) => value !== 'none') ?? [],
+    sent: answers.sent?.split(',').filter((value) => value !== 'none' && value !== 'all') ?? [],
+    treat: [...parseTreatments(answers).keys()],
+  }
+  for (const [option, list] of Object.entries(given)) {
+    const unknown = list.find((value) => !values.has(normalizeType(value)))
     if (unknown === undefined) continue
-    const known = enumerated(names, 40) || 'no types'
-    throw new TableError(`no line is "${unknown}", as --${option} says: there are ${known}`)
+    throw new TableError(
+      `--${option} lists "${unknown}", but no row has that value. The values are ${enumerated([...values], 40) || 'missing'}`,
+    )
   }
 }
 
-/** Exports can overlap, and a sheet can have the lines of others. Lines that only resemble each other are named. */
-function withoutRepeatedLines(files: readonly PaymentFile[]): readonly PaymentFile[] {
-  const first = new Map<string, PaymentTable>()
-  const all = files.flatMap(({ tables }) => tables.flatMap(({ payments }) => payments))
-  const byTime = Map.groupBy(all, ({ timeMs }) => timeMs)
-  const without = (found: PaymentTable): PaymentTable => {
-    const { base } = found
-    const hash = found.columns.find(({ plain }) => /hash|^tx ?id$|transaction id/.test(plain))
-    const others: OtherLine[] = [...found.others]
-    const similar: number[] = []
-    const payments = found.payments.filter(({ row, timeMs, amount, hasTime }) => {
-      if (byTime.get(timeMs)?.length === 1) return true
-      const cells = found.table.rows[row] ?? []
-      const [key, same] = [`${timeMs} ${amount}`, `${timeMs} ${amount} ${cells.map(textOf).join(' ').trim()}`]
-      const other = first.get(same) ?? found
-      if (other !== found) {
-        others.push({ row, kind: 'no-payment', reason: `also in ${other.name}`, amount: { text: amount, unit: base } })
-        return false
-      }
-      if (first.has(same) && hash !== undefined && isFilled(cells[hash.place])) {
-        const reason = `an earlier line is the same, with the same "${hash.name}": remove one, or change it`
-        others.push({ row, kind: 'fault', reason })
-        return false
-      }
-      if (first.has(hasTime ? key : same)) similar.push(row)
-      first.set(key, found).set(same, found)
-      return true
-    })
-    const note = `counted, although an earlier line has the same time and amount: ${rowsText(similar)}`
-    return { ...found, payments, others, notes: similar.length === 0 ? found.notes : [...found.notes, note] }
+function requirePaymentLimit(name: string, tables: readonly PaymentTable[]): void {
+  if (tables.some(({ payments }) => payments.length > MAX_PAYMENTS)) {
+    throw new TableError(`${name}: ${createLimitError(MAX_PAYMENTS, 'payments in one table').message}`)
   }
-  return files.map((file) => ({ ...file, tables: file.tables.map(without) }))
 }

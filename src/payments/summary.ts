@@ -1,28 +1,30 @@
 import { DAY_MS } from '../lib/moment.ts'
 import { counted, enumerated } from '../lib/text.ts'
 import { UNISWAP } from '../protocol/uniswap-v3.ts'
-import { unitIn } from './assets.ts'
-import { groupedText, sumOf } from './money.ts'
-import type { OtherLine, PaymentTable } from './payments.ts'
+import { findUnit } from './assets.ts'
+import { formatGrouped, sumDecimals } from './money.ts'
+import type { OtherRow, PaymentTable } from './payments.ts'
+import { quoteArgument } from './questions.ts'
 import type { PaymentFile } from './read-files.ts'
-import { hasContent, rowsText } from './table.ts'
-import type { UnvaluedLine, ValuedPayments } from './value-payments.ts'
+import { type AmountColumn, isMainAmount } from './read-rows.ts'
+import { formatRows, hasContent } from './table.ts'
+import type { UnvaluedRow, ValuedPayments } from './value-payments.ts'
 
-/** Reasons that are named; the table has all. */
-const NAMED = 8
+/** Longer lists are cut off. The valued table has every row's reason. */
+const MAX_LISTED = 8
 
-/** What the command and the page say of payments. */
+/** The messages that the command and the page show after valuing payments. */
 export interface PaymentSummary {
   /** Which columns and rule were used, and what was assumed. */
   readonly source: readonly string[]
   readonly value: string
   readonly proof: string
-  /** What became of all lines. */
-  readonly lines: string
-  /** Lines that need no price, and why. */
-  readonly others: readonly string[]
-  /** Lines without a price, and why. */
-  readonly faults: readonly string[]
+  /** How many rows there are of each kind. */
+  readonly counts: string
+  /** The rows that have no amount. */
+  readonly withoutAmount: readonly string[]
+  /** The rows that should have a price and don't, with the reason and the remedy. */
+  readonly refused: readonly string[]
 }
 
 export function summarize(
@@ -30,74 +32,101 @@ export function summarize(
   { files, pair, nowMs }: { readonly files: readonly PaymentFile[]; readonly pair: string; readonly nowMs: number },
 ): PaymentSummary {
   const [asset = '', currency = ''] = pair.split('-')
-  const isOfToday = unprovenMs !== undefined && unprovenMs >= nowMs - (nowMs % DAY_MS)
-  const later = `, ${count - proven - computed} can be proven ${isOfToday ? 'tomorrow' : 'once the day is signed'}`
+  const isFromToday = unprovenMs !== undefined && unprovenMs >= nowMs - (nowMs % DAY_MS)
+  const provenLater = `, ${count - proven - computed} can be proven ${isFromToday ? 'tomorrow' : 'once the day is signed'}`
   const unsigned = computed === 0 ? '' : `, ${computed} ${UNISWAP.computed}`
-  const other = converted === undefined ? '' : `, ${groupedText(converted.total)} ${converted.currency}`
+  const convertedTotal = converted === undefined ? '' : `, ${formatGrouped(converted.total)} ${converted.currency}`
   const byKind = Object.groupBy(others, ({ kind }) => kind)
-  const { 'other-asset': assets = [], 'no-payment': none = [], 'no-amount': empty = [], fault: faults = [] } = byKind
-  const parts = [
+  const { 'other-asset': otherAssets = [], 'no-payment': skipped = [], 'no-amount': empty = [], refused = [] } = byKind
+  const counts = [
     counted(count, 'payment'),
-    assets.length > 0 && `${assets.length} of other assets (${sumsOf(assets)})`,
-    none.length > 0 && `${none.length} ${none.length === 1 ? 'is not a payment' : 'are not payments'}`,
+    otherAssets.length > 0 && `${otherAssets.length} in other assets (${formatSums(otherAssets)})`,
+    skipped.length > 0 && `${skipped.length} skipped`,
     empty.length > 0 && `${empty.length} without an amount`,
-    faults.length > 0 && `${faults.length} without a price`,
+    refused.length > 0 && `${refused.length} without a price`,
   ]
   return {
     source: [...files.flatMap(describeFile), ...notes],
-    value: `${counted(count, 'payment')}, ${groupedText(amount)} ${asset}: ${groupedText(total)} ${currency}${other}`,
-    proof: `${counted(proven, 'price')} ${proven === 1 ? 'is' : 'are'} proven${unprovenMs === undefined ? '' : later}${unsigned}`,
-    lines: `${counted(count + others.length, 'line')}: ${parts.filter((part) => part !== false).join(', ')}`,
-    others: [...reasonsOf(none), ...reasonsOf(empty)],
-    faults: reasonsOf(faults),
+    value: `${counted(count, 'payment')}, ${formatGrouped(amount)} ${asset}: ${formatGrouped(total)} ${currency}${convertedTotal}`,
+    proof: `${counted(proven, 'price')} ${proven === 1 ? 'is' : 'are'} proven${unprovenMs === undefined ? '' : provenLater}${unsigned}`,
+    counts: `${counted(count + others.length, 'row')}: ${counts.filter((text) => text !== false).join(', ')}`,
+    withoutAmount: listReasons(empty),
+    refused: listReasons(refused),
   }
 }
 
-/** The lines of each table that have the same reason. */
-export function byReason(lines: readonly UnvaluedLine[]): readonly (readonly [UnvaluedLine, ...UnvaluedLine[]])[] {
-  const groups = Map.groupBy(lines, ({ table, reason }) => `${table.name}\n${reason}`)
-  return [...groups.values()] as [UnvaluedLine, ...UnvaluedLine[]][]
+/** Groups the rows of each table that have the same reason. */
+export function groupByReason(rows: readonly UnvaluedRow[]): readonly (readonly [UnvaluedRow, ...UnvaluedRow[]])[] {
+  const groups = Map.groupBy(rows, ({ table, reason }) => `${table.name}\n${reason}`)
+  return [...groups.values()] as [UnvaluedRow, ...UnvaluedRow[]][]
 }
 
-function reasonsOf(lines: readonly UnvaluedLine[]): readonly string[] {
-  const texts = byReason(lines).map((same) => {
-    const [{ table, reason, amount }] = same
-    const sums = amount === undefined ? '' : ` (${sumsOf(same)})`
-    return `${table.name && `${table.name}, `}${rowsText(same.map(({ row }) => row))}: ${reason}${sums}`
+function listReasons(rows: readonly UnvaluedRow[]): readonly string[] {
+  const messages = groupByReason(rows).map((group) => {
+    const [{ table, reason, remedy, row: firstRow }] = group
+    const rowArgument = table.name === '' ? String(firstRow + 1) : `${quoteArgument(table.name)}:${firstRow + 1}`
+    const advice = remedy === undefined ? '' : `. Use ${remedy.replaceAll('--row ROW', () => `--row ${rowArgument}`)}`
+    return `${table.name && `${table.name}, `}${formatRows(group.map(({ row }) => row))}: ${reason}${advice}`
   })
-  return texts.length > NAMED + 1
-    ? [...texts.slice(0, NAMED), `and ${texts.length - NAMED} more reasons, in the column "Price id"`]
-    : texts
-}
-
-/** Such as `1,250 USDC and 3 BTC`. */
-function sumsOf(lines: readonly OtherLine[]): string {
-  const amounts = lines.flatMap(({ amount }) => amount ?? [])
-  const sums = Array.from(
-    Map.groupBy(amounts, ({ unit }) => unit),
-    ([unit, same]) => `${groupedText(sumOf(same.map(({ text }) => text)))} ${unit}`.trim(),
-  )
-  return enumerated(sums, NAMED)
-}
-
-/** Which sheets and columns of a file were read, what they mean, and what was assumed. */
-export function describeFile({ name, file, tables }: PaymentFile): readonly string[] {
-  const unread = file.tables.filter((each) => hasContent(each) && !tables.some(({ table }) => table === each))
-  const sheets = unread.map(({ sheet }) => `"${sheet}"`)
-  const note = `${name}: not read: ${unread.length === 1 ? 'sheet' : 'sheets'} ${enumerated(sheets, 20)}`
-  const others = unread.length === 0 ? [] : [note]
-  return [...tables.map((table) => `${table.name && `${table.name}: `}${describeTable(table)}`), ...others]
-}
-
-function describeTable({ base, time, clock, zone, amounts, rule, timeZone, notes }: PaymentTable): string {
-  const assets = amounts.flatMap(({ asset }) => asset?.name ?? [])
-  const found = [
-    `time ${[time, clock, zone].flatMap((column) => (column === undefined ? [] : `"${column.name}"`)).join(' and ')}`,
-    `amount ${amounts.map(({ column: { name }, isOut }) => `${isOut ? 'minus ' : ''}"${name}"`).join(' and ')}`,
-    ...(assets.length === 0 ? [] : [`asset ${[...new Set(assets)].map((name) => `"${name}"`).join(' and ')}`]),
+  if (messages.length <= MAX_LISTED + 1) return messages
+  return [
+    ...messages.slice(0, MAX_LISTED),
+    `and ${messages.length - MAX_LISTED} more reasons, in the column "Price id"`,
   ]
-  const rules = { moment: 'times', close: 'last price of each day', mean: 'mean of each day' }
-  const isNamed = assets.length > 0 || amounts.every(({ column }) => unitIn(column.name, base) !== undefined)
-  const assumed = isNamed ? [] : [`plain numbers are taken as ${base}`]
-  return [found.join(', '), `${rules[rule]} in ${timeZone}`, ...assumed, ...notes].join('; ')
+}
+
+/** Returns a text such as `1,250 USDC and 3 BTC`. */
+function formatSums(rows: readonly OtherRow[]): string {
+  const byAsset = Map.groupBy(rows, ({ asset }) => asset)
+  const sums = Array.from(
+    byAsset,
+    ([asset, group]) => `${formatGrouped(sumDecimals(group.flatMap(({ amount }) => amount ?? [])))} ${asset}`,
+  )
+  return enumerated(sums, MAX_LISTED)
+}
+
+/** Describes which sheets and columns of a file were read, and what was assumed. */
+export function describeFile(file: PaymentFile): readonly string[] {
+  const descriptions = file.tables.map(
+    (table) => `${table.name && `${table.name}: `}${describeTable(table).join('; ')}`,
+  )
+  return [...descriptions, ...describeUnreadSheets(file)]
+}
+
+export function describeUnreadSheets({ name, file, tables }: PaymentFile): readonly string[] {
+  const unread = file.tables.filter((sheet) => hasContent(sheet) && !tables.some(({ table }) => table === sheet))
+  if (unread.length === 0) return []
+  const sheetNames = unread.map(({ sheet }) => `"${sheet}"`)
+  return [`${name}: not read: ${unread.length === 1 ? 'sheet' : 'sheets'} ${enumerated(sheetNames, 20)}`]
+}
+
+const RULE_DESCRIPTIONS = { moment: 'times', close: 'last price of each day', mean: 'mean of each day' } as const
+
+/** Describes which columns of a table were read, and what was assumed. */
+export function describeTable({
+  base,
+  time,
+  clock,
+  zone,
+  amounts,
+  rule,
+  timeZone,
+  notes,
+}: PaymentTable): readonly string[] {
+  const mainAmounts = amounts.filter(isMainAmount)
+  const assets = new Set(mainAmounts.flatMap(({ asset }) => (asset === undefined ? [] : `"${asset.name}"`)))
+  const columns = [
+    `time ${[time, clock, zone].flatMap((column) => (column === undefined ? [] : `"${column.name}"`)).join(' and ')}`,
+    `amount ${mainAmounts.map(describeAmount).join(' and ')}`,
+    ...(assets.size === 0 ? [] : [`asset ${[...assets].join(' and ')}`]),
+    ...amounts.flatMap(({ column, direction }) => (direction === 'opposite' ? `other side "${column.name}"` : [])),
+  ]
+  const hasUnit =
+    assets.size > 0 || mainAmounts.every(({ column, unit }) => (unit ?? findUnit(column.name, base)) !== undefined)
+  const assumptions = hasUnit ? notes : [`plain numbers are taken as ${base}`, ...notes]
+  return [columns.join(', '), `${RULE_DESCRIPTIONS[rule]} in ${timeZone}`, ...assumptions]
+}
+
+function describeAmount({ column, direction }: AmountColumn): string {
+  return `${direction === 'out' || direction === 'reversed' ? 'minus ' : ''}"${column.name}"`
 }

@@ -1,12 +1,7 @@
 import { readEncoding } from './encoding.ts'
+import { MAX_FILE_BYTES, MAX_ROWS, createLimitError } from './limits.ts'
 import { type AddedCell, type Table, TableError, type TableFile, cleanText } from './table.ts'
 
-const MOST_ROWS = 10_000
-/** A row rarely has more than a thousand characters. */
-const MOST_BYTES = 10_000_000
-/** Titles and sums beside the most rows. */
-const OTHER_ROWS = 100
-const SPLIT = 'split it, for example by year'
 const SEPARATORS = [',', ';', '\t', '|'] as const
 /** How many rows show which separator a file has. */
 const SAMPLE_ROWS = 200
@@ -16,13 +11,16 @@ export interface NamedBytes {
   readonly bytes: Uint8Array
 }
 
-/** @throws {TableError} when it is neither CSV nor a workbook, or too large, with its name */
-export async function openTableFile({ name, bytes }: NamedBytes): Promise<TableFile> {
-  requireSize(name, bytes.length)
+/**
+ * Opens a CSV file or a workbook.
+ *
+ * @param isValued - allows for the size of the columns that `value` added
+ * @throws {TableError} if it has another format or is too large, with its name
+ */
+export async function openTableFile({ name, bytes }: NamedBytes, { isValued = false } = {}): Promise<TableFile> {
+  requireSize(name, isValued ? bytes.length / 2 : bytes.length)
   try {
-    const file = await readTables(bytes)
-    if (file.tables.every(({ rows }) => rows.length <= MOST_ROWS + OTHER_ROWS)) return file
-    throw new TableError(`it has more than ${MOST_ROWS.toLocaleString('en')} rows: ${SPLIT}`)
+    return await readTables(bytes)
   } catch (cause) {
     throw cause instanceof TableError ? new TableError(`${name}: ${cause.message}`, { cause }) : cause
   }
@@ -36,12 +34,12 @@ async function readTables(bytes: Uint8Array): Promise<TableFile> {
   if (start === '%PDF') throw new TableError('it is a PDF: export the table as CSV or .xlsx')
   if (start !== 'PK\x03\x04') return readTextTable(bytes)
   const { readWorkbook } = await import('./workbook.ts')
-  return readWorkbook(bytes, MOST_ROWS + OTHER_ROWS + 1)
+  return readWorkbook(bytes)
 }
 
 /** @throws {TableError} when a file is too large to be read */
 export function requireSize(name: string, bytes: number): void {
-  if (bytes > MOST_BYTES) throw new TableError(`${name}: it has more than ${MOST_BYTES / 1e6} MB: ${SPLIT}`)
+  if (bytes > MAX_FILE_BYTES) throw new TableError(`${name}: ${createLimitError(MAX_FILE_BYTES / 1e6, 'MB').message}`)
 }
 
 /** A row, as parts of the raw text of its file. */
@@ -61,33 +59,47 @@ export function readTextTable(bytes: Uint8Array): TableFile {
   const [mark = ''] = /^(?:\u{feff}|\xef\xbb\xbf)/u.exec(encoding.raw) ?? []
   const text = encoding.raw.slice(mark.length)
   const separator = findSeparator(text)
-  const rows = [...rowsOf(text, separator)]
+  const contentEnd = findContentEnd(text, separator)
+  const rows: RawRow[] = []
+  for (const row of splitRows(text.slice(0, contentEnd), separator)) {
+    if (rows.push(row) > MAX_ROWS) throw createLimitError(MAX_ROWS, 'rows')
+  }
   // Such a mark swallows the rest of the file.
   if (/^ *"[^"]*(?:""[^"]*)*$/.test(rows.at(-1)?.fields.at(-1) ?? '')) {
     throw new TableError(`row ${rows.length} has a quotation mark " that nothing closes: add or remove one`)
   }
   const table: Table = {
     sheet: undefined,
-    rows: rows.map(({ fields }) => fields.map((field) => cleanText(encoding.decode(contentOf(field))))),
+    rows: rows.map(({ fields }) => fields.map((field) => cleanText(encoding.decode(unquote(field))))),
   }
   return {
     tables: [table],
     async write(all, decimalMark = separator === ';' ? ',' : '.') {
       const added = all.get(table) ?? new Map<number, readonly AddedCell[]>()
-      const width = Math.max(0, ...Array.from(added.keys(), (index) => rows[index]?.fields.length ?? 0))
+      const width = [...added.keys()].reduce((widest, index) => Math.max(widest, rows[index]?.fields.length ?? 0), 0)
       const lineEnd = rows.find(({ end }) => end !== '')?.end ?? '\r\n'
-      const write = (cell: AddedCell): string => encoding.encode(fieldOf(cell, separator, decimalMark))
+      const write = (cell: AddedCell): string => encoding.encode(formatField(cell, separator, decimalMark))
       const lines = rows.map((row, index) => {
         const cells = added.get(index)
-        const own = row.fields.map((field) => withoutFormula(field, separator)).join(separator)
+        const own = row.fields.map((field) => escapeFormula(field, separator)).join(separator)
         if (cells === undefined) return own + row.end
         const fill = separator.repeat(width - row.fields.length)
         const isLast = index === rows.length - 1 && row.end === ''
         return `${own}${fill}${cells.map((cell) => separator + write(cell)).join('')}${isLast ? lineEnd : row.end}`
       })
-      return encoding.toBytes(mark + lines.join(''))
+      return encoding.toBytes(mark + lines.join('') + text.slice(contentEnd))
     },
   }
+}
+
+/** Returns where the last row with content ends. Spreadsheets can append a million rows of nothing but separators. */
+function findContentEnd(text: string, separator: string): number {
+  let end = text.length
+  while (end > 0 && `${separator} \r\n`.includes(text.charAt(end - 1))) end--
+  const lineEnd = /\r\n|\r|\n|$/g
+  lineEnd.lastIndex = end
+  lineEnd.test(text)
+  return lineEnd.lastIndex
 }
 
 /** Excel names the separator on a first line. Otherwise, it is the one with which most rows have the same number of fields. */
@@ -96,7 +108,7 @@ function findSeparator(text: string): string {
   if (named !== undefined) return named
   const scores = SEPARATORS.flatMap((separator) => {
     const lengths: number[] = []
-    for (const { fields } of rowsOf(text, separator)) {
+    for (const { fields } of splitRows(text, separator)) {
       if (fields.length > 1 || fields[0]?.trim() !== '') lengths.push(fields.length)
       if (lengths.length === SAMPLE_ROWS) break
     }
@@ -107,7 +119,7 @@ function findSeparator(text: string): string {
   return best?.separator ?? ','
 }
 
-function* rowsOf(text: string, separator: string): Generator<RawRow> {
+function* splitRows(text: string, separator: string): Generator<RawRow> {
   const ends = new RegExp(`[${separator === '\t' ? '\\t' : `\\${separator}`}\\r\\n]|$`, 'g')
   const quoted = / *"[^"]*(?:""[^"]*)*(?:"|$)/y
   let place = 0
@@ -127,7 +139,7 @@ function* rowsOf(text: string, separator: string): Generator<RawRow> {
   }
 }
 
-function contentOf(field: string): string {
+function unquote(field: string): string {
   // What follows the closing quotation mark belongs to the text, as spreadsheets read it.
   const [, quoted, rest = ''] = /^ *"([^"]*(?:""[^"]*)*)"?([^]*)$/.exec(field) ?? []
   return quoted === undefined ? field : quoted.replaceAll('""', '"') + rest.trimEnd()
@@ -141,12 +153,12 @@ function isDangerous(text: string): boolean {
   return /^[=+@\t\r-]/.test(text) && /[|!]|[\p{L}\d._]\s*\(/u.test(text)
 }
 
-function withoutFormula(field: string, separator: string): string {
-  const content = contentOf(field)
+function escapeFormula(field: string, separator: string): string {
+  const content = unquote(field)
   return isDangerous(content) ? quote(`'${content}`, separator) : field
 }
 
-function fieldOf(cell: AddedCell, separator: string, decimalMark: string): string {
+function formatField(cell: AddedCell, separator: string, decimalMark: string): string {
   if (cell === undefined) return ''
   if ('decimal' in cell) return quote(cell.decimal.replace('.', decimalMark), separator)
   if ('time' in cell) return cell.time

@@ -40,7 +40,7 @@ export interface Table {
   /** By their place in the file. */
   readonly rows: readonly (readonly Cell[])[]
   /** How a filter, or somebody, has taken a cell of a workbook out without deleting it. */
-  readonly removalOf?: (row: number, place: number) => 'hidden' | 'struck out' | undefined
+  readonly findRemoval?: (row: number, place: number) => 'hidden' | 'struck out' | undefined
   /** Whether its sheet is hidden. */
   readonly isHidden?: boolean
 }
@@ -71,7 +71,7 @@ export function cleanText(text: string): string {
     .trim()
 }
 
-export function textOf(cell: Cell | undefined): string {
+export function formatCell(cell: Cell | undefined): string {
   return cell instanceof Date ? dateText(cell) : String(cell ?? '')
 }
 
@@ -89,12 +89,12 @@ export function hasContent({ rows }: Table): boolean {
 }
 
 /** A cell in a message. */
-export function nameOf({ row, cell }: PlacedCell): string {
-  return `"${textOf(cell).slice(0, 40)}" in row ${row + 1}`
+export function describeCell({ row, cell }: PlacedCell): string {
+  return `"${formatCell(cell).slice(0, 40)}" in row ${row + 1}`
 }
 
 /** The first of some rows, as spreadsheets number them. */
-export function rowsText(rows: readonly number[]): string {
+export function formatRows(rows: readonly number[]): string {
   const numbers = rows.map((row) => String(row + 1))
   return `row${rows.length === 1 ? '' : 's'} ${enumerated(numbers, 5)}`
 }

@@ -1,5 +1,6 @@
 import { UNISWAP } from '../protocol/uniswap-v3.ts'
 import type { PriceSource } from './day-prices.ts'
+import type { MappingFile } from './mapping-file.ts'
 import { NO_DOLLARS, readOfficialRates } from './official-rates.ts'
 import type { Answers } from './questions.ts'
 import { type PaymentFile, readPaymentFiles } from './read-files.ts'
@@ -11,6 +12,7 @@ import { type ValuedPayments, valuePayments } from './value-payments.ts'
 /** What the command and the page know of the network, and what the user wants. */
 export interface ValueRequest extends Omit<PriceSource, 'pair'> {
   readonly answers: Answers & { readonly pair?: string | undefined; readonly currency?: string | undefined }
+  readonly mappingFile?: MappingFile | undefined
   /** The file with official rates. */
   readonly rates?: NamedBytes | undefined
   /** All that the network signs; none if that is not known. */
@@ -18,7 +20,7 @@ export interface ValueRequest extends Omit<PriceSource, 'pair'> {
   readonly nowMs: number
 }
 
-interface OpenedPayments {
+export interface OpenedPayments {
   readonly pair: string
   readonly files: readonly PaymentFile[]
 }
@@ -33,23 +35,27 @@ export interface ValuedFiles extends OpenedPayments {
 const RATES_EXAMPLE = '--currency EUR and --rates eurofxref-hist.zip, the daily rates of the European Central Bank'
 
 /**
- * Reads the payments of some files.
+ * Reads the payments in some files. This needs no prices, so the user can review the result first.
  *
- * @throws {TableError} when there are none, or {@link QuestionError} when something is ambiguous
+ * @throws {TableError} if a file can't be read, or {@link QuestionError} if something is ambiguous
  */
 export async function openPayments(named: readonly NamedBytes[], request: ValueRequest): Promise<OpenedPayments> {
+  const { nowMs, answers, mappingFile } = request
   const pair = choosePair(request)
   const [base = ''] = pair.split('-')
-  const files = await readPaymentFiles(named, { base, nowMs: request.nowMs, answers: request.answers })
+  return { pair, files: await readPaymentFiles(named, { base, nowMs, answers, mappingFile }) }
+}
+
+/** @throws {TableError} if no row is or could be a payment */
+export function requirePayments({ files }: OpenedPayments): void {
   const tables = files.flatMap((file) => file.tables)
-  if (tables.some(({ payments, others }) => payments.length > 0 || others.some(({ kind }) => kind === 'fault'))) {
-    return { pair, files }
-  }
-  const reason = tables.flatMap(({ others }) => others).find(({ kind }) => kind !== 'no-amount')
-  const found = [...files.flatMap(describeFile), ...(reason ? [`row ${reason.row + 1}: ${reason.reason}`] : [])]
-  const names = named.map(({ name }) => name).join(', ')
+  if (tables.some(({ payments, others }) => payments.length > 0 || others.some(({ kind }) => kind === 'refused')))
+    return
+  const example = tables.flatMap(({ others }) => others).find(({ kind }) => kind !== 'no-amount')
+  const found = [...files.flatMap(describeFile), ...(example ? [`row ${example.row + 1}: ${example.reason}`] : [])]
+  const names = files.map(({ name }) => name).join(', ')
   throw new TableError(
-    `${names} has no payment of ${base} (${found.join('; ')}): choose another --amount, --asset, --unit or --pair`,
+    `${names} has no payment in ${tables[0]?.base} (${found.join('; ')}). Check --amount, --asset, --unit, --alias and --pair`,
   )
 }
 
@@ -77,11 +83,12 @@ function choosePair({ answers: { pair: chosen, currency }, rates, pairs }: Value
 /**
  * Finds the values of the payments in some files.
  *
- * @throws {TableError} as {@link openPayments}, and when the network lacks the pair
+ * @throws {TableError} if there are no payments, or the network doesn't have the pair
  */
-export async function valueFiles(named: readonly NamedBytes[], request: ValueRequest): Promise<ValuedFiles> {
+export async function valueFiles(opened: OpenedPayments, request: ValueRequest): Promise<ValuedFiles> {
   const { answers, pairs, client, chain, nowMs } = request
-  const { pair, files } = await openPayments(named, request)
+  const { pair, files } = opened
+  requirePayments(opened)
   if (chain !== undefined && pair !== UNISWAP.pair) {
     throw new TableError(`--rpc computes ${UNISWAP.pair}, and not ${pair}: for that, use --pair ${UNISWAP.pair}`)
   }

@@ -1,19 +1,29 @@
 import { shortId } from '../lib/text.ts'
 import type { MomentRule, MomentsProof } from '../protocol/proofs/verify-moments.ts'
 import { UNISWAP } from '../protocol/uniswap-v3.ts'
-import { type BoundTable, CODE_HEADING, MEAN_ID, PROVEN_COLUMNS, createBinding } from './bound-tables.ts'
+import {
+  type BoundLedger,
+  type BoundPayment,
+  type BoundTable,
+  CODE_HEADING,
+  MEAN_ID,
+  PROVEN_COLUMNS,
+  createSealer,
+} from './binding.ts'
+import { type Column, requireColumn } from './columns.ts'
+import { isDate } from './dates.ts'
 import { type FoundPrice, type PriceSource, momentRule, readDayPrices } from './day-prices.ts'
-import { placesOf, sumOf, valueOf } from './money.ts'
+import { getDecimalPlaces, sumDecimals, computeValue } from './money.ts'
 import type { OfficialRate, OfficialRates } from './official-rates.ts'
 import { compareOwnPrices } from './own-prices.ts'
-import type { OtherLine, Payment, PaymentTable } from './payments.ts'
+import type { OtherRow, Payment, PaymentTable } from './payments.ts'
 import { proveMoments } from './prove-moments.ts'
 import type { PaymentFile } from './read-files.ts'
-import { type AddedCell, type AddedCells, type Table, textOf } from './table.ts'
-import { clockText } from './zones.ts'
+import { type AddedCell, type AddedCells, type Table, formatCell, isFilled } from './table.ts'
+import { formatClock } from './zones.ts'
 
 /** A line without a value. */
-export interface UnvaluedLine extends OtherLine {
+export interface UnvaluedRow extends OtherRow {
   readonly table: PaymentTable
 }
 
@@ -28,7 +38,7 @@ export interface ValuedPayments {
   readonly total: string
   /** That in the currency of {@link ValueOptions.rates}. */
   readonly converted: { readonly total: string; readonly currency: string } | undefined
-  readonly others: readonly UnvaluedLine[]
+  readonly others: readonly UnvaluedRow[]
   /** What the prices in the tables showed. */
   readonly notes: readonly string[]
   /** How many payments have a price that signed days prove. */
@@ -60,7 +70,7 @@ export interface ValuedPayment {
   readonly rate: OfficialRate | undefined
 }
 
-function keyOf(moment: MomentRule): string | number {
+function getMomentKey(moment: MomentRule): string | number {
   return moment.rule === undefined ? moment.at : `${moment.day} ${moment.rule}`
 }
 
@@ -75,23 +85,24 @@ export async function valuePayments(files: readonly PaymentFile[], options: Valu
   const tables = files.flatMap((file) => file.tables)
   const timeZone = tables[0]?.timeZone ?? 'UTC'
   const [, currency = ''] = pair.split('-')
-  const [places, otherPlaces] = [placesOf(currency), placesOf(rates?.currency ?? currency)]
+  const [places, otherPlaces] = [getDecimalPlaces(currency), getDecimalPlaces(rates?.currency ?? currency)]
   const needed = tables.flatMap((table) =>
     table.payments.map((payment) => ({ table, payment, rule: momentRule(payment, table.rule) })),
   )
   const rules = needed.map(({ rule }) => rule)
   const { days, find } = await readDayPrices(rules, timeZone, options)
   const valued: ValuedPayment[] = []
-  const others = tables.flatMap((table) => table.others.map((line): UnvaluedLine => ({ ...line, table })))
+  const others = tables.flatMap((table) => table.others.map((line): UnvaluedRow => ({ ...line, table })))
   for (const { table, payment, rule } of needed) {
-    const { row, amount, day } = payment
+    const { row, typeValues, amount, day } = payment
+    const unpriced = { table, row, typeValues, amount, asset: table.base, kind: 'refused' } as const
     const found = find(rule)
     const rate = rates?.on(day)
-    if ('fault' in found) others.push({ table, row, kind: 'fault', reason: found.fault })
-    else if (rate !== undefined && 'fault' in rate) others.push({ table, row, kind: 'fault', reason: rate.fault })
+    if ('fault' in found) others.push({ ...unpriced, reason: found.fault })
+    else if (rate !== undefined && 'fault' in rate) others.push({ ...unpriced, reason: rate.fault })
     else {
-      const converted = rate && valueOf(amount, rate.convert(found.value), otherPlaces)
-      valued.push({ table, payment, rule, found, value: valueOf(amount, found.value, places), converted, rate })
+      const converted = rate && computeValue(amount, rate.convert(found.value), otherPlaces)
+      valued.push({ table, payment, rule, found, value: computeValue(amount, found.value, places), converted, rate })
     }
   }
   const notes = ownPrices === 'ignore' ? [] : await compareOwnPrices(valued, { pair, client })
@@ -99,39 +110,48 @@ export async function valuePayments(files: readonly PaymentFile[], options: Valu
   const signed = valued.filter(({ found }) => found.computed === undefined)
   // Payments of the same moment need one price, and their order in the file is not told.
   const inOrder = signed.toSorted((a, b) => a.payment.timeMs - b.payment.timeMs)
-  const distinct = new Map(inOrder.map((each) => [keyOf(each.rule), each]))
+  const distinct = new Map(inOrder.map((each) => [getMomentKey(each.rule), each]))
   const proof = proveMoments([...distinct.values()], days, { pair, timeZone })
-  const moments = new Map(proof.moments.map((moment, index) => [keyOf(moment), index]))
-  const ofDays = new Set(proof.moments.filter(({ signedPrice }) => signedPrice === undefined).map(keyOf))
-  const unproven = inOrder.filter(({ rule }) => !ofDays.has(keyOf(rule)))
+  const moments = new Map(proof.moments.map((moment, index) => [getMomentKey(moment), index]))
+  const ofDays = new Set(proof.moments.filter(({ signedPrice }) => signedPrice === undefined).map(getMomentKey))
+  const unproven = inOrder.filter(({ rule }) => !ofDays.has(getMomentKey(rule)))
 
   const headings = addedHeadings(currency, timeZone, rates)
-  const binding = createBinding()
+  const sealer = createSealer()
   const added = new Map(tables.map((table) => [table.table, unvaluedCells(table, others, headings)]))
-  const bound = new Map(tables.map((table) => [table, boundTable(table, headings)]))
-  for (const [index, each] of valued.entries()) {
-    const { table, payment, rule } = each
-    const cells = valuedCells(each)
-    added.get(table.table)?.set(payment.row, [{ text: binding.codeOf(index) }, ...cells])
-    const { read, rows } = bound.get(table) as BoundTable
-    const moment = moments.get(keyOf(rule)) ?? -1
-    const own = read.map(({ place }) => textOf(table.table.rows[payment.row]?.[place]))
-    const rest = cells.slice(moment === -1 ? 0 : PROVEN_COLUMNS)
-    rows.push([moment, payment.amount, own, rest.map((cell) => Object.values(cell ?? {}).join(''))])
+  const bound = new Map(
+    tables.map((table) => [table, { columns: listBoundColumns(table), rows: [] as BoundPayment[] }]),
+  )
+  for (const [index, valuedPayment] of valued.entries()) {
+    const { table, payment, rule } = valuedPayment
+    const cells = valuedCells(valuedPayment)
+    added.get(table.table)?.set(payment.row, [{ text: sealer.createCode(index) }, ...cells])
+    const { columns = [], rows } = bound.get(table) ?? {}
+    const priceIndex = moments.get(getMomentKey(rule)) ?? -1
+    const read = columns.map((column) => formatCell(table.table.rows[payment.row]?.[column.index]))
+    const storedCells = cells.slice(priceIndex === -1 ? 0 : PROVEN_COLUMNS)
+    rows?.push([priceIndex, payment.amount, read, storedCells.map((cell) => Object.values(cell ?? {}).join(''))])
+  }
+  const binding = {
+    payments: Array.from(bound.values(), ({ columns, rows }): BoundTable => {
+      const read = columns.map(({ name, index }) => ({ name, place: index }))
+      return { read, added: headings, rows, hasLedger: true }
+    }),
+    ledger: Array.from(bound, ([table, { columns }]) => createLedger(table, columns, others)),
   }
   const all = (of: 'value' | 'converted'): readonly string[] => valued.flatMap((each) => each[of] ?? [])
   return {
     added,
     count: valued.length,
-    amount: sumOf(valued.map(({ payment }) => payment.amount)),
-    total: sumOf(all('value'), places),
-    converted: rates && { total: sumOf(all('converted'), otherPlaces), currency: rates.currency },
+    amount: sumDecimals(valued.map(({ payment }) => payment.amount)),
+    total: sumDecimals(all('value'), places),
+    converted: rates && { total: sumDecimals(all('converted'), otherPlaces), currency: rates.currency },
     others: others.toSorted((a, b) => tables.indexOf(a.table) - tables.indexOf(b.table) || a.row - b.row),
     notes,
     proven: signed.length - unproven.length,
     unprovenMs: unproven[0]?.payment.timeMs,
     computed: valued.length - signed.length,
-    proof: moments.size === 0 ? undefined : { ...proof, payments: binding.seal([...bound.values()]) },
+    proof: moments.size === 0 ? undefined : { ...proof, ...sealer.seal(binding) },
   }
 }
 
@@ -147,7 +167,7 @@ function addedHeadings(currency: string, timeZone: string, rates: OfficialRates 
 function valuedCells({ table, payment, rule, found, value, converted, rate }: ValuedPayment): readonly AddedCell[] {
   const { price, single, computed } = found
   const timeMs = computed === undefined ? (single?.time.getTime() ?? 0) : computed.startMs + UNISWAP.delayMs
-  const time = rule.rule === 'mean' ? payment.day : clockText(timeMs, table.timeZone)
+  const time = rule.rule === 'mean' ? payment.day : formatClock(timeMs, table.timeZone)
   const id = computed ? `${UNISWAP.computed}: block ${computed.block}` : single ? shortId(single.id) : MEAN_ID
   const cells = [{ decimal: price }, { decimal: value }, { time }, { text: id }]
   if (converted === undefined || rate === undefined) return cells
@@ -157,12 +177,12 @@ function valuedCells({ table, payment, rule, found, value, converted, rate }: Va
 /** What is added to the headings of a table, and to its lines without a value. */
 function unvaluedCells(
   table: PaymentTable,
-  others: readonly UnvaluedLine[],
+  others: readonly UnvaluedRow[],
   added: readonly string[],
 ): Map<number, readonly AddedCell[]> {
   const headings = [CODE_HEADING, ...added].map((text) => ({ text }))
   const cells = new Map<number, readonly AddedCell[]>()
-  if (table.headingRow >= 0) cells.set(table.headingRow, headings)
+  if (table.headerRow >= 0) cells.set(table.headerRow, headings)
   for (const { row, reason } of others.filter((line) => line.table === table)) {
     const texts = headings.map(({ text }) => (text === ID_HEADING ? { text: reason } : undefined))
     cells.set(row, texts)
@@ -170,8 +190,28 @@ function unvaluedCells(
   return cells
 }
 
-/** The columns of a table that its proof has, without rows. */
-function boundTable({ time, clock, zone, amounts, types }: PaymentTable, added: readonly string[]): BoundTable {
-  const read = [time, clock, zone, ...amounts.flatMap(({ column, asset }) => [column, asset]), ...types.columns]
-  return { read: read.flatMap((each) => (each ? { name: each.name, place: each.place } : [])), added, rows: [] }
+/** Returns every column that the mapping reads, starting with the time column. */
+function listBoundColumns({ time, clock, zone, amounts, mapping, columns }: PaymentTable): readonly Column[] {
+  const types = mapping.types.map(({ column }) => (column === undefined ? undefined : requireColumn(columns, column)))
+  const read = new Set([time, clock, zone, ...amounts.flatMap(({ column, asset }) => [column, asset]), ...types])
+  return [...read].filter((column) => column !== undefined)
+}
+
+/** Lists the rows that have an amount but no value. It selects them by the same test as `compareTables`. */
+function createLedger(table: PaymentTable, columns: readonly Column[], others: readonly UnvaluedRow[]): BoundLedger {
+  const { mapping, amounts, time, headerRow } = table
+  const reasons = new Map(others.filter((other) => other.table === table).map(({ row, reason }) => [row, reason]))
+  const valuedRows = new Set(table.payments.map(({ row }) => row).filter((row) => !reasons.has(row)))
+  const rows = table.table.rows.flatMap((cells, row) => {
+    const isData = row > headerRow || isDate(cells[time.index])
+    if (!isData || valuedRows.has(row) || !amounts.some(({ column }) => isFilled(cells[column.index]))) return []
+    return [[columns.map(({ index }) => formatCell(cells[index])), reasons.get(row) ?? 'no amount'] as const]
+  })
+  // The contents of overridden rows include names, which the user may want to remove from the table before passing it on.
+  const overrides = mapping.rows.map((override) => ({ ...override, content: undefined }))
+  return {
+    mapping: { ...mapping, rows: overrides },
+    amountColumns: amounts.map(({ column }) => columns.indexOf(column)),
+    rows,
+  }
 }

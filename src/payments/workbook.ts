@@ -1,6 +1,7 @@
 import { type Cell as StyledCell, type RoundtripWorkbook, openXlsx, saveXlsx } from 'hucre/xlsx'
 import { isDate } from './dates.ts'
-import { anyDecimal } from './decimals.ts'
+import { readAnyDecimal } from './decimals.ts'
+import { findRangeToRead, parseColumnLetters } from './sheet-extent.ts'
 import { type AddedCell, type Cell, Quantity, type Table, TableError, type TableFile, cleanText } from './table.ts'
 
 type Sheet = RoundtripWorkbook['sheets'][number]
@@ -8,14 +9,11 @@ type Sheet = RoundtripWorkbook['sheets'][number]
 /**
  * Reads an Excel workbook. All that it has is kept: other sheets, formulas, formats and charts.
  *
- * @param maxRows - of each sheet; later ones are not read
- * @throws {TableError}
+ * @throws {TableError} if it is corrupt or too large
  */
-export async function readWorkbook(bytes: Uint8Array, maxRows: number): Promise<TableFile> {
-  const workbook = await openXlsx(bytes, { readStyles: true, maxRows }).catch((cause: Error) => {
-    throw new TableError(`it cannot be read as a workbook: ${cause.message}. Save it as .xlsx or CSV`, { cause })
-  })
-  const tables = new Map<Table, Sheet>(workbook.sheets.map((sheet) => [tableOf(sheet), sheet]))
+export async function readWorkbook(bytes: Uint8Array): Promise<TableFile> {
+  const workbook = await openWorkbook(bytes)
+  const tables = new Map<Table, Sheet>(workbook.sheets.map((sheet) => [convertSheet(sheet), sheet]))
   return {
     tables: [...tables.keys()],
     async write(added) {
@@ -25,29 +23,39 @@ export async function readWorkbook(bytes: Uint8Array, maxRows: number): Promise<
   }
 }
 
-function tableOf(sheet: Sheet): Table {
+async function openWorkbook(bytes: Uint8Array): Promise<RoundtripWorkbook> {
+  try {
+    const range = await findRangeToRead(bytes)
+    return await openXlsx(bytes, { readStyles: true, ...(range !== undefined && { range }) })
+  } catch (cause) {
+    if (cause instanceof TableError) throw cause
+    throw new TableError('it is not a readable .xlsx workbook. Download it again, or export it as CSV', { cause })
+  }
+}
+
+function convertSheet(sheet: Sheet): Table {
   const { rows: values, merges = [], rowDefs } = sheet
   const rows = values.map((row, index) =>
-    row.map((value, place) => cellOf(value, sheet.cells?.get(`${index},${place}`), sheet)),
+    row.map((value, place) => convertCell(value, sheet.cells?.get(`${index},${place}`), sheet)),
   )
   // One date or name for several payments. An amount is that of one.
   for (const { startRow, startCol, endRow } of merges) {
     const cell = rows[startRow]?.[startCol] ?? null
-    if (anyDecimal(cell) !== undefined && !isDate(cell)) continue
+    if (readAnyDecimal(cell) !== undefined && !isDate(cell)) continue
     for (const row of rows.slice(startRow + 1, endRow + 1)) row[startCol] = cell
   }
   return {
     sheet: sheet.name,
     rows,
     isHidden: sheet.hidden === true || sheet.veryHidden === true,
-    removalOf(row, place) {
+    findRemoval(row, place) {
       if (rowDefs?.get(row)?.hidden === true) return 'hidden'
       return sheet.cells?.get(`${row},${place}`)?.style?.font?.strikethrough === true ? 'struck out' : undefined
     },
   }
 }
 
-function cellOf(value: Sheet['rows'][number][number], styled: StyledCell | undefined, sheet: Sheet): Cell {
+function convertCell(value: Sheet['rows'][number][number], styled: StyledCell | undefined, sheet: Sheet): Cell {
   const format = styled?.style?.numFmt ?? ''
   if (value === null && styled?.formula !== undefined)
     return computeFormula(styled.formula, sheet) ?? `=${styled.formula}`
@@ -70,23 +78,22 @@ function cellOf(value: Sheet['rows'][number][number], styled: StyledCell | undef
  * @returns undefined if it has anything but cells with numbers, other numbers, and + - * /
  */
 function computeFormula(formula: string, { rows }: Sheet): number | undefined {
-  const valueOf = (text: string): number => {
+  const readOperand = (text: string): number => {
     const [, letters = '', row] = /^\$?([A-Z]{1,3})\$?(\d+)$/.exec(text.trim()) ?? []
     if (row === undefined) return text.trim() === '' ? Number.NaN : Number(text)
-    const place = Array.from(letters).reduce((sum, letter) => 26 * sum + letter.charCodeAt(0) - 64, 0) - 1
-    const value = rows[Number(row) - 1]?.[place]
+    const value = rows[Number(row) - 1]?.[parseColumnLetters(letters)]
     return typeof value === 'number' ? value : Number.NaN
   }
-  const factorOf = (result: number, part: string): number =>
-    part.startsWith('/') ? result / valueOf(part.slice(1)) : result * valueOf(part.replace(/^[+*]/, ''))
+  const applyFactor = (result: number, part: string): number =>
+    part.startsWith('/') ? result / readOperand(part.slice(1)) : result * readOperand(part.replace(/^[+*]/, ''))
   // Terms and factors begin with their operators. A minus is a factor, too.
   const terms = formula.split(/(?=[+-])/).map((term) => term.replace(/^-/, '-1*').split(/(?=[*/])/))
-  const result = terms.reduce((sum, factors) => sum + factors.reduce(factorOf, 1), 0)
+  const result = terms.reduce((sum, factors) => sum + factors.reduce(applyFactor, 1), 0)
   return Number.isFinite(result) ? result : undefined
 }
 
 function addColumns(sheet: Sheet, added: Iterable<readonly [number, readonly AddedCell[]]> = []): void {
-  const width = Math.max(0, ...sheet.rows.map((row) => row.findLastIndex((cell) => cell !== null) + 1))
+  const width = sheet.rows.reduce((widest, row) => Math.max(widest, row.findLastIndex((cell) => cell !== null) + 1), 0)
   for (const [index, cells] of added) {
     const row = sheet.rows[index] ?? []
     for (const [place, cell] of cells.entries()) {

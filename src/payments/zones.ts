@@ -58,16 +58,33 @@ function zonesCalled(name: string): typeof ZONE_NAMES {
 }
 
 /** As `+09:00`, of `+9` or `+0900`. */
-export function offsetOf(text: string): string {
+export function normalizeOffset(text: string): string {
   const [, sign = '+', hours = '', minutes = '00'] = /^([+-])(\d{1,2}):?(\d\d)?$/.exec(text) ?? []
   return `${sign}${hours.padStart(2, '0')}:${minutes}`
 }
 
+/** Parses an offset such as `+01:00`, `-5` or `UTC+1`. */
+function parseFixedOffset(text: string): string | undefined {
+  const [, offset] = /^(?:UTC|GMT)? ?([+-]\d\d?(?::?[0-5]\d)?)$/i.exec(text) ?? []
+  const normalized = offset === undefined ? undefined : normalizeOffset(offset)
+  return Number(normalized?.slice(1, 3)) <= 14 ? normalized : undefined
+}
+
+/** What {@link parsePaymentTimeZone} accepts, to follow "it should be". */
+export const PAYMENT_TIME_ZONE_TEXT = 'UTC, an IANA time zone such as Asia/Tokyo, or an offset such as +01:00'
+
+/** Parses a time zone as a user types it. Offsets are returned in the form `+01:00`. */
+export function parsePaymentTimeZone(text: string): string | undefined {
+  if (isTimeZone(text)) return text
+  const offset = parseFixedOffset(text)
+  return offset?.endsWith('00:00') === true ? 'UTC' : offset
+}
+
 /** What a cell says of the time zone of its line. */
 export function readZone(text: string): WrittenZone | undefined {
-  if (/^(?:[+-]\d\d?(?::?\d\d)?|0)$/.test(text)) return { zone: offsetOf(text) }
+  if (/^(?:[+-]\d\d?(?::?\d\d)?|0)$/.test(text)) return { zone: normalizeOffset(text) }
   return /^(?:\(?(?:UTC|GMT)(?:$| ?[+-]\d)|[A-Z]{2,4}$|[A-Z][a-z]+\/[\w/+-]+$)/.test(text)
-    ? zoneIn(text)
+    ? findZone(text)
     : zoneOfCity(text)
 }
 
@@ -79,11 +96,14 @@ function zoneOfCity(text: string): WrittenZone | undefined {
 }
 
 /** The time zone that a heading names, as `Date (UTC)`. */
-export function zoneIn(heading: string): WrittenZone | undefined {
+export function findZone(heading: string): WrittenZone | undefined {
   const [name = ''] = /[A-Z][A-Za-z]+\/[\w/+-]+/.exec(heading) ?? []
   if (isTimeZone(name)) return { zone: name }
   const [utc, offset = ''] = /(?:utc|(?<![a-z])gmt(?![a-z])) ?([+-]\d{1,2}(?::?\d\d)?)?/i.exec(heading) ?? []
-  if (utc !== undefined) return { zone: offsetOf(offset) }
+  if (utc !== undefined) return { zone: normalizeOffset(offset) }
+  const [, bareOffset] = /(?<![\w:])([+-]\d\d:?\d\d)(?![\w:])/.exec(heading) ?? []
+  if (bareOffset !== undefined && parseFixedOffset(bareOffset) !== undefined)
+    return { zone: normalizeOffset(bareOffset) }
   const words = heading.replace(/_[a-z]{3,4}$/, (end) => end.toUpperCase()).split(/[\W_]+/)
   const zoneName = words.find((word) => zonesCalled(word).length > 0)
   const [, city = ''] = /\(([A-Z][a-z][\w ]+)\)/.exec(heading) ?? []
@@ -103,7 +123,7 @@ function steadyOffset(ms: number, zone: string): number | undefined {
 }
 
 /** What clocks in a time zone show, as 2026-01-31 14:05:06. */
-export function clockText(ms: number, zone: string): string {
+export function formatClock(ms: number, zone: string): string {
   const offset = steadyOffset(ms, zone)
   return offset === undefined ? localText(ms, zone) : new Date(ms + offset).toISOString().slice(0, 19).replace('T', ' ')
 }
@@ -113,7 +133,7 @@ export function clockText(ms: number, zone: string): string {
  *
  * @param zone - an offset or a time zone, for times that say none
  */
-export function momentOf(
+export function resolveTime(
   { day, time = '00:00:00', offset, zoneName = '' }: WrittenTime,
   zone: string | undefined,
 ): number | Fault {
@@ -123,8 +143,6 @@ export function momentOf(
   if (Number.isNaN(shownMs)) return { fault: 'there is no such time' }
   if (fixed !== undefined) return shownMs
   const momentsIn = (name: string): readonly number[] => {
-    // With an abbreviation, the time is in no other offset.
-    if (/^[+-]/.test(name)) return []
     const steady = steadyOffset(shownMs, name)
     if (steady !== undefined) return [shownMs - steady]
     return localMoments(`${day} ${time.slice(0, 8)}`, name).map((ms) => ms + (shownMs % 1_000))
@@ -141,6 +159,6 @@ export function momentOf(
     return { fault: `its time is in ${zoneName}, not in ${zone}: choose another --timezone` }
   const [ms, again] = moments
   if (again !== undefined)
-    return { fault: `clocks in ${zone} showed this time twice: add the offset from UTC, as +02:00` }
+    return { fault: `clocks in ${zone} showed this time twice, so it needs an offset such as +02:00` }
   return ms ?? { fault: `clocks in ${zone} skipped this time` }
 }

@@ -69,13 +69,13 @@ describe('the page that values payments', { skip: WITHOUT_BROWSER }, () => {
     const day = new Date(Date.now() - 3 * DAY_MS).toISOString().slice(0, 10)
     const text = `Datum;Betrag;Preis\n${day} 10:05;10;1,234\n${day} 11:05;-0,5;\n`
     await page.setInputFiles('#file', { name: 'april.csv', mimeType: 'text/csv', buffer: Buffer.from(text) })
-    await page.click('button[type=submit]')
     // The time zone of the browser is no answer.
     const zone = page.locator('#questions [name=timezone]')
     await zone.waitFor()
     assert.deepEqual([await zone.inputValue(), await accessibilityProblems(page), await overflowOf(page)], ['', [], 0])
     await zone.fill('Europe/Berlin')
-    await page.click('button[type=submit]')
+    await page.click('#continue')
+    await page.click('#confirm')
     const links = page.locator('#result a')
     await links.nth(1).waitFor()
     assert.deepEqual(await links.allInnerTexts(), ['april-valued.csv', 'april-proof.html'])
@@ -120,12 +120,58 @@ describe('the page that values payments', { skip: WITHOUT_BROWSER }, () => {
     assert.deepEqual([await accessibilityProblems(page), await overflowOf(page)], [[], 0])
   })
 
+  it('values nothing until the review is confirmed, and saves the changes as a mapping', async (t) => {
+    const { url } = await serve(t)
+    const page = await openPhone(t, url)
+    const day = new Date(Date.now() - 3 * DAY_MS).toISOString().slice(0, 10)
+    const rows = [
+      '10:05,Deposit,2,ETH',
+      '11:05,Withdrawal,0.5,ETH',
+      '12:05,Deposit,0.25,ETH2',
+      '13:05,Deposit,#REF!,ETH',
+    ]
+    const createFile = (name: string, lines: readonly string[]) => ({
+      name,
+      mimeType: 'text/csv',
+      buffer: Buffer.from(['Time (UTC),Type,Amount,Coin', ...lines.map((line) => `${day} ${line}`)].join('\n')),
+    })
+    const confirm = async (): Promise<string> => {
+      await page.click('#confirm')
+      return page.locator('#result[data-state=good] strong').innerText()
+    }
+    await page.setInputFiles('#file', createFile('april.csv', rows))
+    await page.locator('#review').waitFor()
+    assert.deepEqual(
+      [await page.innerText('#result'), await accessibilityProblems(page), await overflowOf(page)],
+      ['', [], 0],
+    )
+
+    await page.getByLabel('Treatment of ETH withdrawal').selectOption('skip')
+    await page.locator('[data-treatment=skip]').waitFor()
+    await page.getByLabel('Treatment of ETH2').selectOption('base')
+    await page.getByLabel('Treatment of ETH2').waitFor({ state: 'detached' })
+    await page.getByLabel('Amount in ETH').fill('1')
+    await page.getByRole('button', { name: 'Apply' }).click()
+    await page.locator('[data-treatment=refused]').waitFor({ state: 'detached' })
+    assert.match(await confirm(), /^3 payments, 3\.25 ETH/)
+
+    const [download] = await Promise.all([page.waitForEvent('download'), page.click('#save-mapping')])
+    const mapping = join(await temporaryDirectory(t), download.suggestedFilename())
+    await download.saveAs(mapping)
+    await page.reload()
+    await page.setInputFiles('#mapping-file', mapping)
+    await page.locator('#mapping-loaded').waitFor()
+    await page.setInputFiles('#file', createFile('may.csv', [...rows.slice(0, 3), '14:05,Cashback,0.1,ETH']))
+    await page.check('#questions [value="cashback=in"]')
+    await page.click('#continue')
+    assert.match(await confirm(), /^3 payments, 2\.35 ETH/)
+  })
+
   it('names the field that helps where a file is ambiguous', async (t) => {
     const { url } = await serve(t)
     const page = await openPhone(t, url)
     const buffer = Buffer.from('Date,Amount\n01/02/2026 10:00,1.5\n')
     await page.setInputFiles('#file', { name: 'a.csv', mimeType: 'text/csv', buffer })
-    await page.click('button[type=submit]')
     await page.check('#questions [value=day-first]')
     assert.match(await page.locator('#questions').innerText(), /"01\/02\/2026 10:00" in row 2/)
   })

@@ -85,18 +85,16 @@ describe('a line that can mean two things', () => {
     'a forgotten amount': '@B,Ben,,ETH',
     'control characters in the asset': '@B,Ben,2,\x1b[31mETH\x1b[0m',
     'ditto marks': '@B,Ben,2,""""',
-    'a pair with prices in the asset': '@B,Ben,2,LINKETH',
     'midnight for a time': '2026-11-17 00:00,Ben,2,ETH',
     'an error of a spreadsheet': '@B,Ben,#DIV/0!,ETH',
     'a word beside its amount': '@B,Ben,2 or so,',
     'a decimal comma between commas': '@B,Ben,1,5,ETH',
-    'the asset in its text only': '2026-11-17T10:00Z,Converted to 2 ETH,5000,USDC',
     'the sum of the others': '@B,November,0.55,ETH',
   }
   for (const [name, line] of Object.entries(lines)) {
-    it(`is a fault with ${name}`, async () => {
+    it(`is refused with ${name}`, async () => {
       const text = `Time,Text,Amount,Coin\n@A,Ada,0.85,ETH\n@B,Ben,-0.3,ETH\n${line}`
-      assert.equal(linesOf(await open([text])), `${BOTH}, fault`)
+      assert.equal(linesOf(await open([text])), `${BOTH}, refused`)
     })
   }
 })
@@ -224,7 +222,7 @@ describe('cells of a workbook', () => {
       [at, 0.85],
       [midnight, 2],
     ]
-    assert.equal(linesOf(await open([await writeXlsx({ sheets: [{ name: 'Sales', rows, cells }] })])), 'A 0.85, fault')
+    assert.equal(linesOf(await open([await writeXlsx({ sheets: [{ name: 'Sales', rows, cells }] })])), 'A 0.85, refused')
   })
 })
 

@@ -179,7 +179,7 @@ describe('a table of payments', () => {
 
   it('is refused at once when it is too large', async () => {
     const rows = Array.from({ length: 10_101 }, () => '2026-11-03 13:05,1.5')
-    await assert.rejects(read(`time,amount\n${rows.join('\n')}`, berlin), { message: /10,000 rows/ })
+    await assert.rejects(read(`time,amount\n${rows.join('\n')}`, berlin), { message: /10,000 payments/ })
   })
 })
 
@@ -204,19 +204,19 @@ describe('each line of a table', () => {
     ],
     'a forgotten date': [
       'Date,ETH\n2026-11-03,1.5\n,2\n2026-11-04,3\n',
-      ['2: 1.5 11-03T00:00', '4: 3 11-04T00:00', '3 fault'],
+      ['2: 1.5 11-03T00:00', '4: 3 11-04T00:00', '3 refused'],
       { rule: 'close' },
     ],
-    'a missing date': ['Date (UTC),ETH\n2026-11-03 14:05,1.5\n,2\n', ['2: 1.5 11-03T14:05', '3 fault']],
+    'a missing date': ['Date (UTC),ETH\n2026-11-03 14:05,1.5\n,2\n', ['2: 1.5 11-03T14:05', '3 refused']],
     'other names of the asset': [
       'Time (UTC),Amount,Coin\n2026-11-03 14:05,1,ETH.F\n2026-11-03 14:05,2,Etherium\n2026-11-03 14:05,3,ETHUSD\n2026-11-03 14:05,4000000000,wei\n2026-11-03 14:05,5,USDC (ETH)\n2026-11-03 14:05,6,Tether\n2026-11-03 14:05,7,ETH3\n',
       ['2: 1', '3: 2', '4: 3', '5: 0.000000004']
         .map((text) => `${text} 11-03T14:05`)
-        .concat('6 other-asset', '7 other-asset', '8 fault'),
+        .concat('6 other-asset', '7 other-asset', '8 refused'),
     ],
     'lines that are no payments': [
       'Time (UTC),Name,ETH,Status\n2026-11-03 14:05,a,1.5,Paid\n2026-11-03 14:05,b,2,Expired\n2026-11-03 14:05,Closing balance,1.5,\n,c,1.7,Paid\n,Note,,\n',
-      ['2: 1.5 11-03T14:05', '3 no-payment', '4 no-payment', '5 fault', '6 no-amount'],
+      ['2: 1.5 11-03T14:05', '3 no-payment', '4 no-payment', '5 refused', '6 no-amount'],
     ],
     'sends without a minus': [
       'Time (UTC),Type,ETH\n2026-11-03 14:05,Deposit,1.5\n2026-11-03 14:06,Withdrawal,2\n',
@@ -228,7 +228,7 @@ describe('each line of a table', () => {
     ],
     'another currency in a column of ether': [
       'Time (UTC),ETH\n2026-11-03 14:05,1.5\n2026-11-03 14:05,"$2,240.00"\n2026-11-03 14:05,refund 0.1 ETH\n2026-11-03 14:05,ca. 3 ETH.\n',
-      ['2: 1.5 11-03T14:05', '4: -0.1 11-03T14:05', '5: 3 11-03T14:05', '3 fault'],
+      ['2: 1.5 11-03T14:05', '4: -0.1 11-03T14:05', '5: 3 11-03T14:05', '3 refused'],
     ],
     'a time zone of its own': [
       'Date,Time,Zone,ETH\n2026-11-03,14:05,GMT,1.5\n2026-11-03,14:05,-05:00,2\n',
@@ -272,8 +272,8 @@ describe('each line of a table', () => {
       '3: 2 11-03T14:05',
       '7: 7 11-03T14:05',
       '4 no-payment',
-      '5 fault',
-      '6 fault',
+      '5 refused',
+      '6 refused',
     ])
   })
 

@@ -3,7 +3,7 @@ import { type TestContext, describe, it } from 'node:test'
 import type { PriceOptions } from '../../src/client/client.d.ts'
 import { checkPrices } from '../../src/payments/check-prices.ts'
 import { type ChainPrices, readDayPrices } from '../../src/payments/day-prices.ts'
-import type { Rule } from '../../src/payments/payments.ts'
+import type { Rule } from '../../src/payments/mapping.ts'
 import { readPaymentFiles } from '../../src/payments/read-files.ts'
 import { type ValuedPayments, valuePayments } from '../../src/payments/value-payments.ts'
 import { signedVersionJson } from '../../src/protocol/members/version-json.ts'
@@ -146,7 +146,7 @@ describe('the value of payments', () => {
     const valued = await value(t, lines, { archive: files })
     assert.deepEqual(
       [valued.count, valued.others.map(({ row, kind }) => `${row} ${kind}`)],
-      [1, ['1 fault', '3 fault']],
+      [1, ['1 refused', '3 refused']],
     )
     // Its offsets are those of the prices.
     assert.ok((valued.proof?.offsets?.[0]?.from ?? 0) >= (FIRST - 1) * DAY_MS)
@@ -199,7 +199,7 @@ describe('payments of many days without a record', () => {
     const { mock } = globalThis.fetch as unknown as { mock: { calls: { arguments: [string] }[] } }
     // Only the first, longest parts take more than a page.
     const later = mock.calls.filter((call) => new URL(call.arguments[0]).searchParams.has('cursor'))
-    assert.equal(others.filter(({ kind }) => kind === 'fault').length, 30)
+    assert.equal(others.filter(({ kind }) => kind === 'refused').length, 30)
     assert.ok(later.length < 10, `${later.length} further pages were read`)
   })
 })

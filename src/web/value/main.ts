@@ -1,179 +1,264 @@
 import { createMomentsPage } from '../../api/price-list-page.ts'
 import type { PinOptions, PriceOptions, SignerOptions } from '../../client/client.d.ts'
-import { isTimeZone } from '../../lib/moment.ts'
-import { type Question, QuestionError } from '../../payments/questions.ts'
-import type { NamedBytes } from '../../payments/table-file.ts'
-import { type ValueRequest, valueFiles } from '../../payments/value-files.ts'
+import { asSentence } from '../../lib/text.ts'
+import { type MappingFile, formatMappingFile, parseMappingFile } from '../../payments/mapping-file.ts'
+import type { Mapping } from '../../payments/mapping.ts'
+import type { PaymentTable } from '../../payments/payments.ts'
+import { QuestionError } from '../../payments/questions.ts'
+import { createMappingFile } from '../../payments/read-files.ts'
+import { type NamedBytes, requireSize } from '../../payments/table-file.ts'
+import { type OpenedPayments, type ValueRequest, openPayments, valueFiles } from '../../payments/value-files.ts'
+import { PAYMENT_TIME_ZONE_TEXT, parsePaymentTimeZone } from '../../payments/zones.ts'
 import { fetchJson } from '../dashboard/api-client.ts'
-import { byId, el } from '../dashboard/dom.ts'
+import { type Content, byId, el, nodesOf } from '../dashboard/dom.ts'
 import { initDropZone } from '../site/drop-zone.ts'
 import { type HeaderNetwork, initThemeButton, showNetworkInHeader } from '../site/header.ts'
+import { clearQuestions, readQuestionAnswers, replaceOptions, showQuestions } from './questions-view.ts'
+import { createReview } from './review-view.ts'
 
-/** The page that finds the values of payments. Their files never leave the browser. */
+/** The page that values payments: choose files, answer questions, review the mapping, and confirm. Files never leave the browser. */
 
-/** What the node says of its network: a part of `/v1/network`. */
-interface NetworkAnswer extends HeaderNetwork {
+/** The part of `/v1/network` that the page needs. */
+interface NetworkResponse extends HeaderNetwork {
   readonly constants: { readonly pairs: readonly string[] } | null
   readonly client: SignerOptions | PinOptions | null
 }
 
-const result = byId('result', HTMLElement)
 const form = byId('form', HTMLFormElement)
-const questions = byId('questions', HTMLElement)
-const button = form.querySelector('button')
-let chosenFiles: readonly File[] = []
-const network = fetchJson<NetworkAnswer>('/v1/network')
-
-async function requestText(path: string): Promise<string> {
-  const response = await fetch(path)
-  if (!response.ok) throw new Error(`the node answers with status ${response.status}`)
-  return response.text()
-}
-
-/** The fields with answers, whose ids are the names of the options of the command. */
-const fields = Array.from(
+const continueButton = byId('continue', HTMLButtonElement)
+const review = byId('review')
+const confirmButton = byId('confirm', HTMLButtonElement)
+const result = byId('result')
+const mappingInput = byId('mapping-file', HTMLInputElement)
+/** The id of each setting is the name of an option of the command. */
+const settings = Array.from(
   form.querySelectorAll<HTMLInputElement | HTMLSelectElement>('.fields :is(input:not([type=file]), select)'),
 )
+const network = fetchJson<NetworkResponse>('/v1/network')
 
-/** What is in the fields that are not empty, and the answers to questions. */
-function readAnswers(): ValueRequest['answers'] {
-  const asked = new FormData(form)
-  const answers = Array.from(asked.keys(), (name) => [name, (asked.getAll(name) as string[]).join()] as const)
-  const all = [...answers, ...fields.map(({ id, value }) => [id, value] as const)]
-  return Object.fromEntries(all.flatMap(([name, value]) => (value.trim() === '' ? [] : [[name, value.trim()]])))
-}
+let chosenFiles: readonly File[] = []
+let loadedMapping: MappingFile | undefined
+/** The mapping before and after each of the user's changes in the review. The last one is in effect. */
+let mappingHistory: readonly MappingFile[] = []
+/** What the review shows. */
+let reviewed: OpenedPayments | undefined
+/** Counts the user's actions, so that the outcome of an earlier one is never shown after a later one. */
+let latestAction = 0
 
-function show(state: 'good' | 'bad' | 'open', ...lines: readonly (string | Node)[]): void {
+function showResult(state: 'good' | 'bad' | 'open', ...paragraphs: readonly Content[]): void {
   result.dataset['state'] = state
-  result.replaceChildren(...lines.map((line) => el('p', {}, line)))
+  result.replaceChildren(...paragraphs.map((content) => el('p', {}, content)))
 }
 
-/** A link that saves a file from the browser. */
-function saveLink(name: string, content: BlobPart, type: string): HTMLAnchorElement {
-  return el('a', { href: URL.createObjectURL(new Blob([content], { type })), download: name }, name)
+/** Runs a step, and shows its questions or its error. The step returns a function that displays its outcome. */
+async function runStep(step: () => Promise<() => void>): Promise<void> {
+  const action = ++latestAction
+  confirmButton.disabled = true
+  const display = await step().catch((error: unknown) => () => showError(error))
+  if (action !== latestAction) return
+  confirmButton.disabled = false
+  display()
 }
 
-/** A name with a text before its extension. */
-function withEnd(name: string, end: string, extension?: string): string {
-  const [, start = name, own = ''] = /^(.*)(\.[^.]*)$/.exec(name) ?? []
-  return `${start}${end}${extension ?? own}`
+function showError(error: unknown): void {
+  if (!(error instanceof QuestionError)) return showResult('bad', replaceOptions((error as Error).message))
+  result.replaceChildren()
+  hideReview()
+  showQuestions(error.questions)
 }
 
-async function readNamed(file: File): Promise<NamedBytes> {
+function hideReview(): void {
+  reviewed = undefined
+  review.hidden = true
+  continueButton.hidden = chosenFiles.length === 0
+}
+
+async function readFile(file: File): Promise<NamedBytes> {
+  requireSize(file.name, file.size)
   return { name: file.name, bytes: new Uint8Array(await file.arrayBuffer()) }
 }
 
-async function showValues(chosen: readonly File[]): Promise<void> {
-  show('open', 'Reading prices…')
-  const answers = readAnswers()
-  const { timezone = 'UTC' } = answers
-  if (!isTimeZone(timezone)) throw new Error(`${timezone} is no time zone, as Europe/Berlin`)
-  const { client: trusted, constants } = await network
-  if (trusted === null) throw new Error('this node does not say who signs its prices')
-  const nowMs = Date.now()
-  const [rates] = await Promise.all(Array.from(byId('rates', HTMLInputElement).files ?? [], readNamed))
-  const client = { ...trusted, nodes: [new URL('.', location.href).href] } as PriceOptions
-  const request = { answers, rates, pairs: constants?.pairs ?? [], client, nowMs }
-  const { valued, summary, contents } = await valueFiles(await Promise.all(chosen.map(readNamed)), request)
-  const links = chosen.map(({ name, type }, index) =>
-    saveLink(withEnd(name, '-valued'), contents[index] as BlobPart, type),
-  )
-  if (valued.proof !== undefined) {
-    const [script, css] = await Promise.all([requestText('receipt.js'), requestText('receipt-style.css')])
-    const versions = await fetchJson<readonly unknown[]>('/v1/network/versions').catch(() => [])
-    const page = createMomentsPage(valued.proof, { nowMs, versions, assets: { script, css } })
-    links.push(saveLink(withEnd(chosen[0]?.name ?? '', '-proof', '.html'), page, 'text/html'))
+async function createRequest(): Promise<ValueRequest> {
+  const filledSettings = settings.flatMap(({ id, value }) => (value.trim() === '' ? [] : [[id, value.trim()] as const]))
+  const answers = { ...readQuestionAnswers(form), ...Object.fromEntries(filledSettings) }
+  const timezone = answers.timezone && parsePaymentTimeZone(answers.timezone)
+  if (answers.timezone !== undefined && timezone === undefined) {
+    throw new Error(`Cannot use the time zone "${answers.timezone}". It should be ${PAYMENT_TIME_ZONE_TEXT}.`)
   }
-  if (chosen !== chosenFiles) return
-  const { source, value, proof, lines, others, faults } = summary
-  const missing = faults.length === 0 ? [] : [el('strong', {}, 'Without a price:'), ...faults.map(withFields)]
-  show(
-    faults.length === 0 ? 'good' : 'bad',
-    el('strong', {}, value),
-    ...missing,
-    ...links,
-    proof,
-    lines,
-    ...others,
-    ...source,
-  )
-  result.scrollIntoView({ block: 'nearest' })
+  const { client: trust, constants } = await network
+  if (trust === null) throw new Error("This node doesn't report who signs its prices.")
+  const [rates] = await Promise.all(Array.from(byId('rates', HTMLInputElement).files ?? [], readFile))
+  return {
+    answers: { ...answers, timezone },
+    mappingFile: mappingHistory.at(-1) ?? loadedMapping,
+    rates,
+    pairs: constants?.pairs ?? [],
+    client: { ...trust, nodes: [new URL('.', location.href).href] } as PriceOptions,
+    nowMs: Date.now(),
+  }
 }
 
-/** Messages name the options of the command, which are fields here. */
-function withFields(message: string): string {
-  return message.replace(/--(\w+)/g, (option, id: string) => {
-    const label = document.getElementById(id)?.closest('label')?.firstChild?.textContent?.trim()
-    return label === undefined ? option : `“${label}”`
+/** Reads the chosen files with the current answers and mapping, and shows the review. */
+async function readPayments(): Promise<void> {
+  if (chosenFiles.length === 0) return
+  const focusedKey = document.activeElement?.getAttribute('data-key')
+  // The old review stays visible to keep the page from jumping, but it can't be confirmed any more.
+  reviewed = undefined
+  result.replaceChildren()
+  await runStep(async () => {
+    const opened = await Promise.all(chosenFiles.map(readFile))
+      .then(async (files) => openPayments(files, await createRequest()))
+      .catch((error: unknown) => {
+        hideReview()
+        throw error
+      })
+    return () => {
+      const wasHidden = review.hidden
+      reviewed = opened
+      byId('review-tables').replaceChildren(...nodesOf(createReview(opened.files, changeMapping)))
+      byId('undo').hidden = mappingHistory.length < 2
+      review.hidden = false
+      continueButton.hidden = true
+      confirmButton.classList.add('primary')
+      if (wasHidden) byId('review-title').focus()
+      else
+        Array.from(review.querySelectorAll('select'))
+          .find((select) => select.dataset['key'] === focusedKey)
+          ?.focus()
+    }
   })
 }
 
-/** Adds a group of choices for each option. Earlier answers stay, and none is chosen in advance. */
-function ask(asked: readonly Question[]): void {
-  for (const [name, same] of Map.groupBy(asked, ({ option }) => option)) {
-    const answers = new Set([...same.flatMap((question) => question.answers), ...(name === 'sent' ? ['none'] : [])])
-    // Each table can have its own column, and a single answer can be taken back.
-    const areSeveral = same[0]?.kind === 'several' || (same.length > 1 && /^(?:time|amount|out|asset)$/.test(name))
-    const type = areSeveral || answers.size === 1 ? 'checkbox' : 'radio'
-    const choices = Array.from(answers, (value) => el('label', {}, el('input', { type, name, value }), ` ${value}`))
-    const zone = el('input', { name, list: 'zones', autocomplete: 'off', 'aria-label': 'Time zone' })
-    const legend = el('legend', {}, same.map(({ text }) => `${withFields(text)}:`).join(' '))
-    const group = el('fieldset', { id: `${name}-question` }, legend, ...(name === 'timezone' ? [zone] : choices))
-    document.getElementById(group.id)?.remove()
-    questions.querySelector('div')?.append(group)
-  }
-  questions.hidden = false
-  questions.querySelector<HTMLElement>(`#${asked[0]?.option}-question input`)?.focus()
-  result.replaceChildren()
+function changeMapping(changedTable: PaymentTable, mapping: Mapping): void {
+  if (reviewed === undefined) return
+  const changedFiles = reviewed.files.map((file) => ({
+    ...file,
+    tables: file.tables.map((table) => (table === changedTable ? { ...table, mapping } : table)),
+  }))
+  mappingHistory = [...mappingHistory.slice(0, -1), createMappingFile(reviewed.files), createMappingFile(changedFiles)]
+  // The answers are part of the mapping now. If they stayed, they would undo the change.
+  clearQuestions()
+  byId('types', HTMLInputElement).value = ''
+  void readPayments()
 }
 
-/** Answers are those for one choice of files. */
-function forgetAnswers(): void {
-  for (const field of fields)
-    if (field.id !== 'pair' && field.id !== 'currency' && !result.matches(':empty')) field.value = ''
-  questions.hidden = true
-  questions.querySelector('div')?.replaceChildren()
-  result.replaceChildren()
+function createDownloadLink(name: string, content: BlobPart, type: string): HTMLAnchorElement {
+  return el('a', { class: 'button', href: URL.createObjectURL(new Blob([content], { type })), download: name }, name)
 }
 
-async function submit(): Promise<void> {
-  const chosen = chosenFiles
-  if (chosen.length === 0 || button === null) return
-  button.disabled = true
-  try {
-    await showValues(chosen)
-  } catch (error) {
-    // Other files were chosen in the meantime.
-    if (chosen !== chosenFiles) return
-    if (error instanceof QuestionError) ask(error.questions)
-    else show('bad', withFields((error as Error).message))
-  } finally {
-    if (chosen === chosenFiles) button.disabled = false
+/** Inserts a suffix before a file name's extension, and optionally replaces the extension. */
+function addSuffix(name: string, suffix: string, extension?: string): string {
+  const [, stem = name, oldExtension = ''] = /^(.*)(\.[^.]*)$/.exec(name) ?? []
+  return `${stem}${suffix}${extension ?? oldExtension}`
+}
+
+async function fetchText(path: string): Promise<string> {
+  const response = await fetch(path)
+  if (!response.ok) throw new Error(`The node responded with status ${response.status}.`)
+  return response.text()
+}
+
+/** Values the payments exactly as the review shows them. */
+async function valueReviewed(opened: OpenedPayments): Promise<() => void> {
+  showResult('open', 'Fetching prices…')
+  const request = await createRequest()
+  const { valued, summary, contents } = await valueFiles(opened, request)
+  const links = opened.files.map(({ name }, index) =>
+    createDownloadLink(addSuffix(name, '-valued'), contents[index] as BlobPart, chosenFiles[index]?.type ?? ''),
+  )
+  if (valued.proof !== undefined) {
+    const [script, css] = await Promise.all([fetchText('receipt.js'), fetchText('receipt-style.css')])
+    const versions = await fetchJson<readonly unknown[]>('/v1/network/versions').catch(() => [])
+    const page = createMomentsPage(valued.proof, { nowMs: request.nowMs, versions, assets: { script, css } })
+    links.push(createDownloadLink(addSuffix(opened.files[0]?.name ?? '', '-proof', '.html'), page, 'text/html'))
   }
+  // The remedies are options of the command. On the page, the review offers them.
+  const refused = summary.refused.map((line) =>
+    el('span', { class: 'bad' }, asSentence(replaceOptions(line.replace(/\. Use --.*/, '')))),
+  )
+  return () => {
+    const state = refused.length === 0 ? 'good' : 'bad'
+    const warning =
+      refused.length === 0 ? [] : ['This total leaves out the following rows, which have no price:', ...refused]
+    const details = [summary.proof, summary.counts, ...valued.notes].map(asSentence).join(' ')
+    showResult(state, el('strong', {}, summary.value), ...warning, details, el('span', { class: 'actions' }, links))
+    confirmButton.classList.remove('primary')
+    result.scrollIntoView({ block: 'nearest' })
+  }
+}
+
+/** Starts over with other files or another saved mapping. Answers and changes apply only to the files they were made for. */
+async function restart(files: readonly File[]): Promise<void> {
+  const mappingFile = files.find(({ name }) => name.toLowerCase().endsWith('.json'))
+  const tables = files.filter((file) => file !== mappingFile)
+  if (tables.length > 0) {
+    const keptSettings =
+      chosenFiles.length === 0 ? settings : settings.filter(({ id }) => id === 'pair' || id === 'currency')
+    for (const setting of settings) if (!keptSettings.includes(setting)) setting.value = ''
+    chosenFiles = tables
+    byId('chosen').textContent = tables.map(({ name }) => name).join(', ')
+    byId('choose').classList.remove('primary')
+  }
+  mappingHistory = []
+  clearQuestions()
+  hideReview()
+  await runStep(async () => {
+    if (mappingFile !== undefined) {
+      requireSize(mappingFile.name, mappingFile.size)
+      setLoadedMapping(parseMappingFile(mappingFile.name, await mappingFile.text()), mappingFile.name)
+    }
+    return () => void readPayments()
+  })
+}
+
+function setLoadedMapping(mapping: MappingFile | undefined, name = ''): void {
+  loadedMapping = mapping
+  byId('mapping-name').textContent = name
+  byId('mapping-loaded').hidden = mapping === undefined
+  result.replaceChildren()
 }
 
 form.addEventListener('submit', (event) => {
   event.preventDefault()
-  void submit()
+  void readPayments()
+})
+// A review must never be confirmed with settings other than those it was made with.
+form.addEventListener('change', ({ target }) => {
+  const isFileChoice = target === mappingInput || target === byId('file')
+  if (!isFileChoice && !review.hidden) void readPayments()
+})
+confirmButton.addEventListener('click', () => {
+  const opened = reviewed
+  if (opened !== undefined) void runStep(async () => valueReviewed(opened))
+})
+byId('undo').addEventListener('click', () => {
+  mappingHistory = mappingHistory.slice(0, -1)
+  void readPayments()
+})
+byId('save-mapping').addEventListener('click', () => {
+  if (reviewed === undefined) return
+  const content = formatMappingFile(createMappingFile(reviewed.files, loadedMapping))
+  createDownloadLink(addSuffix(reviewed.files[0]?.name ?? '', '-mapping', '.json'), content, 'application/json').click()
+})
+byId('load-mapping').addEventListener('click', () => mappingInput.click())
+mappingInput.addEventListener('change', () => {
+  const files = Array.from(mappingInput.files ?? [])
+  mappingInput.value = ''
+  if (files.length > 0) void restart(files)
+})
+byId('remove-mapping').addEventListener('click', () => {
+  setLoadedMapping(undefined)
+  void restart([])
 })
 initThemeButton()
-initDropZone(byId('drop'), (files) => {
-  chosenFiles = files
-  byId('chosen').textContent = files.map(({ name }) => name).join(', ')
-  // From now on, the primary action is to submit the form again with answers or other settings.
-  byId('choose').classList.remove('primary')
-  button?.removeAttribute('hidden')
-  forgetAnswers()
-  void submit()
-})
-const here = Intl.DateTimeFormat().resolvedOptions().timeZone
-byId('zones', HTMLDataListElement).append(
-  ...['UTC', here, ...Intl.supportedValuesOf('timeZone')].map((name) => el('option', { value: name })),
-)
+initDropZone(byId('drop'), (files) => void restart(files))
+
+const timeZones = ['UTC', Intl.DateTimeFormat().resolvedOptions().timeZone, ...Intl.supportedValuesOf('timeZone')]
+byId('zones').append(...timeZones.map((name) => el('option', { value: name })))
 try {
   const { constants, ...headerNetwork } = await network
   showNetworkInHeader(headerNetwork)
-  byId('pair', HTMLSelectElement).append(...(constants?.pairs ?? []).map((pair) => el('option', {}, pair)))
+  byId('pair').append(...(constants?.pairs ?? []).map((pair) => el('option', {}, pair)))
 } catch (error) {
-  show('bad', `The node does not respond: ${(error as Error).message}`)
+  showResult('bad', `The node doesn't respond: ${(error as Error).message}`)
 }

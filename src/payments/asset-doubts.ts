@@ -1,0 +1,257 @@
+import { enumerated } from '../lib/text.ts'
+import { isAsset, isCurrency, isQuotedIn, isTradingPair, matchAsset, mentionsAsset } from './assets.ts'
+import { type Column, areMost, hasAmounts, identifyColumn, requireColumn } from './columns.ts'
+import { hasClock } from './dates.ts'
+import { readAnyDecimal } from './decimals.ts'
+import type { Mapping } from './mapping.ts'
+import { computeMedian } from './money.ts'
+import type { PaymentTable } from './payments.ts'
+import { isFeeColumn } from './propose-columns.ts'
+import { type Draft, createColumnQuestion } from './questions.ts'
+import { type AmountColumn, type Row, findAmountInText, isMainAmount, resolveAmountColumns } from './read-rows.ts'
+import { describeCell, formatCell, formatRows } from './table.ts'
+import { HEADERS, compileTerms } from './vocabulary.ts'
+import { readZone } from './zones.ts'
+
+/** Asks questions wherever a table's content casts doubt on which asset its amounts are in. */
+
+/** Adds a question for each amount column that may not be in the base asset. */
+export function askAboutUnits(draft: Draft, mapping: Mapping, rows: readonly Row[]): void {
+  const isAmountOpen = draft.questions.some(({ option }) => option === 'amount')
+  for (const amount of resolveAmountColumns(draft, mapping).filter(isMainAmount)) {
+    if (amount.unit !== undefined || mapping.export !== undefined) continue
+    const isAssumed = rows.some(({ legs }) => legs.some((leg) => leg.source.column === amount.column && leg.isAssumed))
+    const hasAsked = isAssumed && askAboutTickers(draft, mapping, amount.column)
+    if (!hasAsked && !isAmountOpen) askAboutSize(draft, amount, rows)
+  }
+}
+
+/** Columns whose short upper-case codes are not tickers. */
+const CODE_HEADERS = compileTerms(
+  '*name*, customer*, client*, kunde*, country, land, code, ref*, by, initials, dep*, project*',
+)
+
+/** Returns whether it asked. */
+function askAboutTickers(draft: Draft, { types }: Mapping, amount: Column): boolean {
+  const { columns, base, answers, questions, notes } = draft
+  const [, headerTicker] = /\(([A-Z][A-Z\d]{2,5})\)/.exec(amount.name) ?? []
+  if (headerTicker !== undefined && answers.amount === undefined) {
+    questions.push({
+      option: 'unit',
+      text: `"${amount.name}" may not be in ${base}. Choose its unit`,
+      answers: [base, headerTicker],
+    })
+    return true
+  }
+
+  const isOtherAsset = (text: string): boolean =>
+    (isCurrency(text) || isTradingPair(text)) && matchAsset(text, base) === 'other'
+  // As in `SOL`, `SOL_USDT`, `3.5 SOL` and `SOL wallet`. A longer text is a remark, which can mention anything.
+  const namesOtherAsset = (text: string): boolean => {
+    const words = text.split(' ')
+    const isFiatAmount = readAnyDecimal(text) !== undefined && words.some((word) => FIAT_CURRENCIES.has(word))
+    return (
+      words.length <= 2 && !isFiatAmount && words.some((word) => /^[A-Z\d/_-]{3,}$/.test(word) && isOtherAsset(word))
+    )
+  }
+  const hasUnknownTickers = (column: Column): boolean => {
+    const isTypeColumn = types.some((type) => type.column === identifyColumn(column, columns))
+    const isExplained = isTypeColumn || CODE_HEADERS.test(column.plain) || HEADERS.zone.test(column.plain)
+    return !isExplained && areMost(column, (cell) => isTicker(formatCell(cell), base))
+  }
+  for (const column of columns.filter((each) => each !== amount && !isFeeColumn(each, columns))) {
+    if (/fiat|native/.test(column.plain)) continue
+    const example =
+      column.cells.find(({ cell }) => namesOtherAsset(formatCell(cell))) ??
+      (hasUnknownTickers(column) ? column.cells[0] : undefined)
+    if (example === undefined) continue
+    const doubt = `"${column.name}" seems to name other assets, for example ${describeCell(example)}`
+    if (answers.amount !== undefined) {
+      notes.push(`${doubt}, but all amounts were taken as ${base} (see --asset)`)
+      return false
+    }
+    const text = `${doubt}. If all amounts are in ${base} anyway, pass --unit ${base}. Otherwise, choose the column with the assets`
+    questions.push(createColumnQuestion('asset', text, [column]))
+    return true
+  }
+  return false
+}
+
+function isTicker(text: string, base: string): boolean {
+  return /^[A-Z]{3,5}$/.test(text) && !isAsset(text, base) && readZone(text) === undefined
+}
+
+const FIAT_CURRENCIES: ReadonlySet<string> = new Set(Intl.supportedValuesOf('currency'))
+
+/**
+ * Amounts without fractions of a cent look like money if their median is at least this large. The threshold depends on how firmly the
+ * table states their asset.
+ */
+const MONEY_THRESHOLDS = { unnamed: 2, implied: 15, stated: 100 }
+
+function hasCents(written: string): boolean {
+  return /[.,]\d\d\D*$/.test(written)
+}
+
+/** Asks for the unit if the amounts are large enough to be wei, or if some or all of them look like dollars. */
+function askAboutSize(draft: Draft, source: AmountColumn, rows: readonly Row[]): void {
+  const { base, questions, notes } = draft
+  const { column } = source
+  const addQuestion = (text: string, units: readonly string[] = []): void => {
+    questions.push({ option: 'unit', text: `"${column.name}" has ${text}`, answers: [...units, base] })
+  }
+  const amounts = rows.flatMap(({ index, cells, legs, override }) => {
+    const leg = legs.find((each) => each.source.column === column && each.isBase && each.amount !== '')
+    if (leg === undefined || override?.amount !== undefined) return []
+    return {
+      index,
+      written: formatCell(cells[column.index]),
+      size: Math.abs(Number(leg.amount)),
+      isAssumed: leg.isAssumed,
+    }
+  })
+  const huge = amounts.find(({ size }) => size >= 1e6)
+  if (huge !== undefined) {
+    const units = base === 'BTC' ? ['satoshi'] : ['wei', 'gwei']
+    return addQuestion(`numbers that are too large for ${base}, such as ${huge.written}. Choose their unit`, units)
+  }
+
+  const plain = amounts.filter(({ written }) => !/[\p{L}₿]/u.test(written))
+  const moneyLike = plain.filter(({ written }) => !hasManyDecimals(written))
+  const isStated = isAssetStated(source, draft)
+  const isInHeader = mentionsAsset(column.name, base)
+  let threshold = MONEY_THRESHOLDS.implied
+  if (isStated) threshold = MONEY_THRESHOLDS.stated
+  else if (plain.every(({ isAssumed }) => isAssumed) && areMost(column, (cell) => hasCents(formatCell(cell))))
+    threshold = MONEY_THRESHOLDS.unnamed
+  if (!isInHeader && moneyLike.length === plain.length && computeMedian(plain.map(({ size }) => size)) >= threshold) {
+    return addQuestion(
+      `numbers that look like money, such as ${plain[0]?.written}. If so, choose another column with --amount. If they are ${base}`,
+    )
+  }
+
+  // Negating twice gives the lower median, so that the smaller of two amounts counts as the usual one.
+  const usualSize = -computeMedian(amounts.map(({ size }) => -size))
+  const outliers = moneyLike.filter(({ size }) => size >= 50 && size > usualSize * (isStated || isInHeader ? 500 : 50))
+  if (outliers.length === 0) return
+  const outlierRows = formatRows(outliers.map(({ index }) => index))
+  const doubtful = outliers.find(({ written }) => !isInHeader || hasCents(written))
+  if (doubtful === undefined) notes.push(`much larger than the others, but taken as ${base}: ${outlierRows}`)
+  else
+    addQuestion(
+      `much larger amounts in ${outlierRows}, such as ${doubtful.written}. If that is money, skip or correct it with --row. If it is ${base}`,
+    )
+}
+
+function hasManyDecimals(written: string): boolean {
+  return /[.,]\d{3,}\D*$/.test(written) && !/^\D*\d{1,3}[.,]\d{3}\D*$/.test(written)
+}
+
+/** An asset column may instead say how someone paid a total in another currency, or what was traded for it. */
+function isAssetStated({ column, asset }: AmountColumn, { columns }: Draft): boolean {
+  if (asset === undefined) return false
+  const next = columns.find(({ index }) => index === column.index + 1)
+  const isPaymentMethod = HEADERS.method.test(asset.plain) && !HEADERS.method.test(column.plain)
+  const isTradeTotal = /pair|market/.test(asset.plain) && /total|value|cost|funds/.test(column.plain)
+  const hasOwnCurrency = next !== asset && isCurrency(formatCell(next?.cells[0]?.cell))
+  return !isPaymentMethod && !isTradeTotal && !hasOwnCurrency
+}
+
+/** Asks about the rows that have no amount of the base asset, but mention it as the other side of a trade or in a note. */
+export function askAboutOtherSide(draft: Draft, result: PaymentTable): void {
+  const { columns, base, table, questions } = draft
+  const { mapping, amounts, time, payments, others } = result
+  if (mapping.ignoreOtherSide === true || questions.some(({ option }) => option === 'amount')) return
+  const readCell = (row: number, column: Column): string => formatCell(table.rows[row]?.[column.index])
+  const mainAssets = amounts.filter(isMainAmount).flatMap(({ asset }) => asset ?? [])
+  const unread = columns.filter((column) => {
+    const isRead = amounts.some(
+      (amount) => amount.asset === column || (amount.column === column && amount.onlyTypes === undefined),
+    )
+    const isPriceOrBalance = HEADERS.price.test(column.plain) || HEADERS.balance.test(column.plain)
+    return !isRead && !isPriceOrBalance && !isFeeColumn(column, columns) && !HEADERS.account.test(column.plain)
+  })
+  const paymentsByTime = Map.groupBy(payments, ({ row }) => readCell(row, time))
+  // Many exports give each side of a trade its own row.
+  const hasOwnRow = (row: number): boolean =>
+    (paymentsByTime.get(readCell(row, time)) ?? []).some(
+      (payment) => hasClock(readCell(row, time)) || Math.abs(payment.row - row) === 1,
+    )
+  const hasAmountInText = (text: string): boolean =>
+    findAmountInText(text, (name) => name.toUpperCase() === base) !== undefined
+  const mentionsBase = (text: string): boolean =>
+    hasAmountInText(text) ||
+    (mapping.export === undefined && (isQuotedIn(text, base) || (text.length < 20 && isAsset(text, base))))
+
+  const overridden = new Set(mapping.rows.map(({ row }) => row - 1))
+  const mentions = others.flatMap(({ row, kind, asset }) => {
+    const isCandidate =
+      kind !== 'no-payment' && asset !== base && !overridden.has(row) && /\d/.test(readCell(row, time))
+    if (!isCandidate) return []
+    const pairColumn = mainAssets.find((column) => isQuotedIn(readCell(row, column), base))
+    if (pairColumn !== undefined) return { row, column: pairColumn }
+    if (kind === 'refused' || hasOwnRow(row)) return []
+    const column = unread.find((each) => {
+      const text = readCell(row, each)
+      // A row without any amount is often a request or an approval, whose asset is beside the point.
+      const isTickerOnly = kind === 'no-amount' && !HEADERS.asset.test(each.plain) && !hasAmountInText(text)
+      return mentionsBase(text) && !isTickerOnly
+    })
+    return column === undefined ? [] : { row, column }
+  })
+  const [first] = mentions
+  if (first === undefined) return
+
+  const isInText = hasAmountInText(readCell(first.row, first.column))
+  const numeric = unread.filter(
+    (column) => hasAmounts(column) && column !== time && readAnyDecimal(table.rows[first.row]?.[column.index]),
+  )
+  const names = enumerated([...new Set(mentions.map(({ column }) => `"${column.name}"`))])
+  const example = describeCell({ row: first.row, cell: readCell(first.row, first.column) })
+  const text = `${base} appears in ${names} but not as the amount of ${formatRows(mentions.map(({ row }) => row))}, for example ${example}. If it is the other side of a trade, choose the column with its amount. To decide single rows, use --row`
+  const question = createColumnQuestion('otherSide', text, isInText ? [first.column] : numeric)
+  questions.push({ ...question, answers: [...question.answers, 'none'] })
+}
+
+/**
+ * Applies `--other-side` to a mapping.
+ *
+ * @throws {TableError} if there is no such column
+ */
+export function addOtherSide(mapping: Mapping, { columns, base, answers: { otherSide } }: Draft): Mapping {
+  if (otherSide === undefined) return mapping
+  if (otherSide === 'none') {
+    const assetColumns = mapping.amounts.flatMap(({ asset }) =>
+      asset === undefined ? [] : requireColumn(columns, asset),
+    )
+    const pairs = assetColumns
+      .flatMap(({ cells }) => cells.map(({ cell }) => formatCell(cell)))
+      .filter((text) => isQuotedIn(text, base))
+    const aliases = Object.fromEntries(pairs.map((pair) => [pair, 'other']))
+    const amounts = mapping.amounts.filter(({ direction }) => direction !== 'opposite')
+    return { ...mapping, amounts, ignoreOtherSide: true, aliases: { ...aliases, ...mapping.aliases } }
+  }
+
+  const column = requireColumn(columns, otherSide)
+  const mainAssets = new Set(mapping.amounts.map(({ asset }) => asset))
+  const pairColumn = columns.find((each) => hasCell(each, (text) => isQuotedIn(text, base)))
+  const [nearestTickerColumn] = columns
+    .filter((each) => each !== column && !mainAssets.has(identifyColumn(each, columns)) && !isFeeColumn(each, columns))
+    .filter((each) => !HEADERS.account.test(each.plain) && hasCell(each, (text) => isAsset(text, base)))
+    .toSorted((a, b) => Math.abs(a.index - column.index) - Math.abs(b.index - column.index))
+  const hasPlainNumbers = areMost(column, (cell) => readAnyDecimal(cell)?.unit === '')
+  const asset = hasPlainNumbers ? (pairColumn ?? nearestTickerColumn) : undefined
+  const added = {
+    column: identifyColumn(column, columns),
+    asset: asset && identifyColumn(asset, columns),
+    direction: 'opposite',
+  } as const
+  return {
+    ...mapping,
+    amounts: [...mapping.amounts.filter((amount) => isMainAmount(amount) || amount.column !== added.column), added],
+  }
+}
+
+function hasCell({ cells }: Column, test: (text: string) => boolean): boolean {
+  return cells.some(({ cell }) => test(formatCell(cell)))
+}

@@ -1,0 +1,147 @@
+import type { KnownExport } from './export-format.ts'
+
+/** The exports of wallets, block explorers and tax programs. They have the same source as those in `exchange-exports.ts`. */
+
+/** The explorers of other chains use the same layouts, with their own coin in the header. */
+const findExplorerCoin = (header: string): string => header.replace(/^.*\(|\)$/g, '')
+
+const ETHERSCAN_AMOUNTS: KnownExport['amounts'] = [
+  { column: 'Value_IN(*', findUnit: findExplorerCoin },
+  { column: 'Value_OUT(*', findUnit: findExplorerCoin, direction: 'out' },
+]
+
+const ETHERSCAN: readonly KnownExport[] = [
+  {
+    program: 'Etherscan',
+    layouts: [
+      `Txhash|Transaction Hash, Blockno, UnixTimestamp, DateTime|DateTime (UTC), From, To, ContractAddress, Value_IN(*, Value_OUT(*,
+       CurrentValue*, TxnFee(*, TxnFee(USD), Historical*, Status, ErrCode, Method?, PrivateNote?`,
+    ],
+    time: 'UnixTimestamp',
+    amounts: ETHERSCAN_AMOUNTS,
+    // `Error(1)` is left out on purpose. It means that an inner call failed, and the ether may or may not have moved.
+    types: [{ column: 'Status', 'as signed': 'empty', skip: 'Error(0)' }],
+  },
+  {
+    program: 'Etherscan',
+    layouts: [
+      `Txhash|Transaction Hash, Blockno, UnixTimestamp, DateTime|DateTime (UTC), ParentTxFrom, ParentTxTo, ParentTx*, From, TxTo,
+       ContractAddress, Value_IN(*, Value_OUT(*, CurrentValue*, Historical*, Status, ErrCode, Type, PrivateNote?`,
+    ],
+    time: 'UnixTimestamp',
+    amounts: ETHERSCAN_AMOUNTS,
+    types: [
+      { column: 'Type', 'as signed': 'call, create, create2, suicide, self-destruct' },
+      { column: 'Status', 'as signed': '0', skip: '1' },
+    ],
+  },
+]
+
+const LEDGER_LIVE: KnownExport = {
+  program: 'Ledger Live',
+  layouts: [
+    `Operation Date, Status?, Currency Ticker, Operation Type, Operation Amount, Operation Fees, Operation Hash, Account Name,
+     Account xpub|Account id, Countervalue Ticker?, Countervalue at Operation Date?, Countervalue at CSV Export?`,
+  ],
+  time: 'Operation Date',
+  amounts: [{ column: 'Operation Amount', asset: 'Currency Ticker' }],
+  types: [
+    { column: 'Operation Type', in: 'IN, REWARD', out: 'OUT, FEES', skip: 'NFT_IN' },
+    { column: 'Status', 'as signed': 'Confirmed', skip: 'Failed' },
+  ],
+}
+
+const TREZOR_SUITE: KnownExport = {
+  program: 'Trezor Suite',
+  layouts: [
+    'Timestamp, Date, Time, Type, Transaction ID, Fee, Fee unit, Address, Label, Amount, Amount unit, Fiat (*), Other',
+  ],
+  time: 'Timestamp',
+  isUtc: true,
+  amounts: [{ column: 'Amount', asset: 'Amount unit' }],
+  types: [{ column: 'Type', in: 'RECV', out: 'SENT', skip: 'SELF, FAILED' }],
+}
+
+const COIN_TRACKING_TYPES: KnownExport['types'] = [
+  {
+    column: 'Type',
+    'as signed': `Trade, Deposit, Withdrawal, Income, Other Income, Income (non taxable), Interest Income, Lending Income, Gift/Tip,
+      Gift / Tip, Reward/Bonus, Reward / Bonus, Mining, Airdrop, Staking, Masternode, Margin Profit, Spend, Donation, Gift, Stolen,
+      Lost, Margin Loss, Margin Fee, Other Fee, Other Expense, Expense (non taxable), Einzahlung, Auszahlung, Einnahme, Ausgabe`,
+  },
+]
+
+const COIN_TRACKING: readonly KnownExport[] = [
+  {
+    program: 'CoinTracking',
+    layouts: ['Type, Buy, Cur., Sell, Cur., Fee, Cur., Exchange, Group, Comment, Date, Tx-ID?'],
+    time: 'Date',
+    amounts: [
+      { column: 'Buy', asset: 'column C' },
+      { column: 'Sell', asset: 'column E', direction: 'out' },
+    ],
+    types: COIN_TRACKING_TYPES,
+  },
+  {
+    program: 'CoinTracking',
+    layouts: [
+      'Type, Buy, Cur., Value in *, Value in *, Sell, Cur., Value in *, Value in *, Spread, Exchange, Group, Date',
+    ],
+    time: 'Date',
+    amounts: [
+      { column: 'Buy', asset: 'column C' },
+      { column: 'Sell', asset: 'column G', direction: 'out' },
+    ],
+    types: COIN_TRACKING_TYPES,
+  },
+]
+
+const KOINLY_TYPES = {
+  column: 'Type',
+  'as signed':
+    'buy, sell, exchange, trade, deposit, withdrawal, crypto_deposit, crypto_withdrawal, fiat_deposit, fiat_withdrawal',
+  skip: 'transfer',
+}
+
+const KOINLY: readonly KnownExport[] = [
+  {
+    program: 'Koinly',
+    layouts: [
+      `Date, Type, Tag?, Label?, Sending Wallet, Sent Amount, Sent Currency, Sent Cost Basis, Receiving Wallet, Received Amount,
+       Received Currency, Received Cost Basis, Fee Amount, Fee Currency, Gain (*), Net Value (*), Fee Value (*), TxSrc, TxDest, TxHash,
+       Description`,
+    ],
+    time: 'Date',
+    isUtc: true,
+    amounts: [
+      { column: 'Sent Amount', asset: 'Sent Currency', direction: 'out' },
+      { column: 'Received Amount', asset: 'Received Currency' },
+    ],
+    types: [KOINLY_TYPES],
+  },
+  {
+    program: 'Koinly',
+    layouts: [
+      `ID (read-only), Parent ID (read-only), Date (UTC), Type, Tag, From Wallet (read-only), From Wallet ID, From Amount,
+       From Currency, To Wallet (read-only), To Wallet ID, To Amount, To Currency, Fee Amount, Fee Currency, Net Worth Amount,
+       Net Worth Currency, Fee Worth Amount, Fee Worth Currency, Net Value (read-only), Fee Value (read-only),
+       Value Currency (read-only), Deleted, From Source (read-only), To Source (read-only), Negative Balances (read-only),
+       Missing Rates (read-only), Missing Cost Basis (read-only), Synced To Accounting At (UTC read-only), TxSrc, TxDest, TxHash,
+       Description`,
+    ],
+    time: 'Date (UTC)',
+    amounts: [
+      { column: 'To Amount', asset: 'To Currency' },
+      { column: 'From Amount', asset: 'From Currency', direction: 'out' },
+    ],
+    types: [KOINLY_TYPES, { column: 'Deleted', read: 'flag', 'as signed': 'ok', skip: 'failed' }],
+  },
+]
+
+export const WALLET_EXPORTS: readonly KnownExport[] = [
+  ...ETHERSCAN,
+  LEDGER_LIVE,
+  TREZOR_SUITE,
+  ...COIN_TRACKING,
+  ...KOINLY,
+]
