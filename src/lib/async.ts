@@ -104,23 +104,30 @@ export async function inParallel<T, Result>(
   return results
 }
 
+/** However busy the event loop is, a task never blocks it for longer than this. */
+const LONGEST_SLICE_MS = 1_000
+
 /**
- * Keeps a long task from blocking the event loop.
+ * Keeps a long task from blocking the event loop, without letting a busy event loop starve the task. If the other tasks
+ * took longer than a slice, the next slice lasts as long as they did, so the task gets about half of the time.
  *
  * @param nextTurn - resolves when the event loop has run other tasks
- * @param turnMs - how long the task runs before it yields
+ * @param shortestSliceMs - how long the task runs before it yields to an idle event loop
  * @returns a function that yields when the time slice is over, and resolves immediately otherwise
  */
 export function createTimeSlice(
   clock: Pick<Clock, 'now'>,
   nextTurn: () => Promise<unknown>,
-  turnMs = 8,
+  shortestSliceMs = 8,
 ): () => Promise<void> {
-  let sinceMs = clock.now().monoMs
+  let sliceEndMs = clock.now().monoMs + shortestSliceMs
   return async () => {
-    if (clock.now().monoMs - sinceMs < turnMs) return
+    const yieldedAtMs = clock.now().monoMs
+    if (yieldedAtMs < sliceEndMs) return
     await nextTurn()
-    sinceMs = clock.now().monoMs
+    const resumedAtMs = clock.now().monoMs
+    const sliceMs = Math.max(shortestSliceMs, Math.min(LONGEST_SLICE_MS, resumedAtMs - yieldedAtMs))
+    sliceEndMs = resumedAtMs + sliceMs
   }
 }
 

@@ -10,7 +10,7 @@ describe('a time slice', () => {
     const nextTurn = (): Promise<void> => {
       turns += 1
       // The time that other tasks take does not count towards the 8 ms.
-      clock.compute(20)
+      clock.compute(5)
       return Promise.resolve()
     }
     const yieldToEventLoop = createTimeSlice(clock, nextTurn)
@@ -23,6 +23,28 @@ describe('a time slice', () => {
     assert.equal(await turnsAfter(0.1), 1)
     assert.equal(await turnsAfter(7.9), 1)
     assert.equal(await turnsAfter(0.2), 2)
+  })
+
+  it('runs for as long as the other tasks did, up to a second', async () => {
+    for (const [othersMs, sliceMs] of [
+      [300, 300],
+      [5_000, 1_000],
+    ] as const) {
+      const clock = new ManualClock()
+      let turns = 0
+      const yieldToEventLoop = createTimeSlice(clock, async () => {
+        turns += 1
+        clock.compute(othersMs)
+      })
+      clock.compute(8)
+      await yieldToEventLoop()
+      clock.compute(sliceMs - 1)
+      await yieldToEventLoop()
+      assert.equal(turns, 1)
+      clock.compute(1)
+      await yieldToEventLoop()
+      assert.equal(turns, 2)
+    }
   })
 
   it('waits until the other tasks have run', async () => {
