@@ -1,5 +1,6 @@
 import type { PrivateKey } from '../src/keys/keystore.ts'
 import type { Random } from '../src/lib/clock.ts'
+import { getSignerPeerGoal } from '../src/p2p/peer-selection.ts'
 import { topicNames } from '../src/core/gossip/topics.ts'
 import { accept } from '../src/core/gossip/validation-result.ts'
 import { WIRE_VERSION } from '../src/core/gossip/header.ts'
@@ -64,7 +65,8 @@ export class DishonestSigner {
       peerId: peerIdOf(index),
       place: index,
       access: { isBanned: () => false },
-      audienceOf: () => [],
+      receivesFrom: () => false,
+      getPeerGoal: () => getSignerPeerGoal(world.scenario.nodes, []),
     })
   }
 

@@ -2,6 +2,7 @@ import { hash } from 'node:crypto'
 import type { ConnectOptions } from '../src/node/peers.ts'
 import type { ValidateMessage } from '../src/core/gossip/topics.ts'
 import { ignore, isFromAuthor, isNotValidated } from '../src/core/gossip/validation-result.ts'
+import type { PeerGoal } from '../src/p2p/peer-selection.ts'
 import type { GossipNetwork } from './gossip-network.ts'
 import { type Link, drawArrivalUs } from './link.ts'
 import { SeenWindow } from './seen-window.ts'
@@ -171,6 +172,17 @@ export class GossipMember {
     return peers
   }
 
+  /** Whether all peers of a topic are known to receive the messages that `author` publishes. */
+  reachesAllPeers(topic: string, author: string): boolean {
+    return [...this.#links.values()].every(({ to }) => {
+      return !to.isSubscribed(topic) || to.peerId === author || this.#options.receivesFrom(to.peerId, author)
+    })
+  }
+
+  getPeerGoal(): PeerGoal {
+    return this.#options.getPeerGoal()
+  }
+
   meshOf(topic: string): number {
     return this.#topics.get(topic)?.mesh.size ?? 0
   }
@@ -207,7 +219,7 @@ export class GossipMember {
   deliver(peerId: string, { bytes, arrive }: { readonly bytes: number; readonly arrive: () => void }): void {
     const link = this.#links.get(peerId)
     if (link === undefined || this.hasEnded) return
-    this.#countSent(bytes)
+    this.#network.countSent('sync', bytes)
     const atUs = this.#arrivalUs(link)
     if (atUs === undefined) return
     this.#network.scheduler.after(atUs - this.#network.scheduler.nowUs, () => {
@@ -217,7 +229,7 @@ export class GossipMember {
 
   #send(link: Link, message: Message): void {
     const { faults, random } = this.#network
-    this.#countSent(message.data.length)
+    this.#network.countSent(message.topic, message.data.length)
     // The peer would drop it as a duplicate.
     if (link.to.#hasSeen(message.id)) return
     const atUs = this.#arrivalUs(link)
@@ -230,12 +242,6 @@ export class GossipMember {
   #arrivalUs(link: Link): number | undefined {
     const { faults, random, scheduler } = this.#network
     return drawArrivalUs(link, { from: this.place, nowUs: scheduler.nowUs, random, faults })
-  }
-
-  #countSent(bytes: number): void {
-    const { traffic } = this.#network
-    traffic.sent += 1
-    traffic.sentBytes += bytes
   }
 
   /** Schedules only the earliest copy; later ones matter only if that one is not validated. */
@@ -287,11 +293,10 @@ export class GossipMember {
     const result = await subscription.validate(data, from)
     if (this.hasEnded) return
     if (result.kind === 'accept') {
-      const skipped = new Set([from, ...(isFromAuthor(result) ? this.#options.audienceOf(from) : [])])
-      this.#forward(
-        message,
-        [...subscription.mesh].filter((peerId) => !skipped.has(peerId)),
-      )
+      const hasReceived = (peerId: string): boolean =>
+        peerId === from || (isFromAuthor(result) && this.#options.receivesFrom(peerId, from))
+      const recipients = [...subscription.mesh].filter((peerId) => !hasReceived(peerId))
+      this.#forward(message, recipients)
     }
     if (!isNotValidated(result)) return
     this.#seen.delete(id)

@@ -1,21 +1,25 @@
 import type { Random } from '../src/lib/clock.ts'
+import { selectPeersToDial } from '../src/p2p/peer-selection.ts'
 import { GossipMember, type MemberOptions } from './gossip-member.ts'
-import { type RandomStreams, drawSome } from './random-streams.ts'
+import type { RandomStreams } from './random-streams.ts'
 import type { Scheduler } from './scheduler.ts'
 import { type NetworkFaults, drawDistance, noFaults } from './link.ts'
 
-/** Connections that a node opens itself. */
-const TARGET_PEERS = 12
 /** How often a node checks its number of connections, microseconds. */
 const CONNECT_CHECK_US = 5_000_000
 const FIRST_DIAL_US = 50_000
+
+export interface Traffic {
+  messages: number
+  bytes: number
+}
 
 /** The members of the network and their connections. */
 export class GossipNetwork {
   readonly faults: NetworkFaults = noFaults()
   readonly scheduler: Scheduler
-  /** Sent by all members since the start. */
-  readonly traffic = { sent: 0, sentBytes: 0 }
+  /** What all members have sent since the start, by topic name. Sync requests and responses count as `sync`. */
+  readonly traffic = new Map<string, Traffic>()
   /** For the faults of messages. */
   readonly random: Random
   readonly #topology: Random
@@ -33,6 +37,13 @@ export class GossipNetwork {
 
   member(peerId: string): GossipMember | undefined {
     return this.#members.get(peerId)
+  }
+
+  countSent(channel: string, bytes: number): void {
+    const traffic = this.traffic.get(channel) ?? { messages: 0, bytes: 0 }
+    traffic.messages += 1
+    traffic.bytes += bytes
+    this.traffic.set(channel, traffic)
   }
 
   /** Adds a member, which connects to peers once it is started. */
@@ -64,11 +75,17 @@ export class GossipNetwork {
     this.member(peerId)?.removeLink(member.peerId)
   }
 
+  /** Selects peers by the same rule as a real node. Every member is assumed to have been discovered already. */
   #dial(member: GossipMember): void {
-    const missing = TARGET_PEERS - member.connectedPeers().length
-    if (missing <= 0) return
-    const others = [...this.#members.values()].filter((other) => other !== member && !member.isConnected(other.peerId))
-    for (const other of drawSome(this.#topology, others, missing)) this.#connect(member, other)
+    const { targetPeers, requiredPeers } = member.getPeerGoal()
+    const missingPeers = targetPeers - member.connectedPeers().length
+    if (missingPeers <= 0 && requiredPeers.every((peerId) => member.isConnected(peerId))) return
+    const candidates = [...this.#members.values()]
+      .filter((other) => other !== member && !member.isConnected(other.peerId))
+      .map((other) => ({ other, peerId: other.peerId, consecutiveFailures: 0, wasConnected: false }))
+    for (const { other } of selectPeersToDial(candidates, { missingPeers, requiredPeers }, this.#topology)) {
+      this.#connect(member, other)
+    }
   }
 
   #connect(from: GossipMember, to: GossipMember): void {

@@ -94,6 +94,7 @@ function createSimulatedTopic(member: GossipMember, name: string): Topic {
     publish: async (data) => member.publish(name, data),
     peers: () => member.audienceOf(name),
     meshPeers: () => member.meshOf(name),
+    reachesAllPeers: (author) => member.reachesAllPeers(name, author),
     onPeer: (listener) => member.onPeer(name, listener),
   }
 }

@@ -4,6 +4,7 @@ import { Checks, type Tally, describeRow } from './checks.ts'
 import { Database } from './database.ts'
 import { DishonestSigner } from './dishonest-signer.ts'
 import { type Cluster, planFaults } from './fault-plan.ts'
+import type { Traffic } from './gossip-network.ts'
 import { Machine, SYNC_INTERVAL_MS, peerIdOf } from './machine.ts'
 import { type Scenario, type ScenarioOptions, createScenario } from './scenario.ts'
 import { checkHistory, checkPending, checkFinalRows } from './final-checks.ts'
@@ -36,6 +37,8 @@ export interface SimulationResult {
   /** Total of all nodes. */
   readonly messages: number
   readonly bytes: number
+  /** The same totals by topic name. */
+  readonly traffic: ReadonlyMap<string, Readonly<Traffic>>
   readonly questions: number
   readonly statements: Database['statements']
   readonly steps: number
@@ -189,8 +192,9 @@ function totalsOf({ world, machines, databases }: Cluster) {
   }
   return {
     crashes: machines.reduce((sum, { starts }) => sum + starts - 1, 0),
-    messages: network.traffic.sent,
-    bytes: network.traffic.sentBytes,
+    messages: [...network.traffic.values()].reduce((sum, { messages }) => sum + messages, 0),
+    bytes: [...network.traffic.values()].reduce((sum, { bytes }) => sum + bytes, 0),
+    traffic: network.traffic,
     questions: router.traffic.requests,
     statements,
     steps: scheduler.steps,

@@ -31,6 +31,8 @@ export interface NodeContext extends NodeComponents {
   readonly verifier: SignatureVerifier
   /** What is opened first is closed last. */
   readonly shutdown: Shutdown
+  /** Whether the process is overloaded, in which case work that can wait should wait. By default it never is. */
+  readonly isBusy?: (() => boolean) | undefined
 }
 
 /** The same once the network is known, for the parts that the simulator runs, too. */

@@ -7,6 +7,7 @@ import { type AcceptWebSocket, acceptWebSockets } from '../p2p/http-listener.ts'
 import type { SavedPeers } from '../p2p/known-peers.ts'
 import { loadPeerKey } from '../p2p/peer-key.ts'
 import { PeerManager } from '../p2p/peer-manager.ts'
+import { MINIMUM_TARGET_PEERS, type PeerGoal } from '../p2p/peer-selection.ts'
 import { type RequestStreams, createSyncStreams } from '../p2p/sync/request-streams.ts'
 import { topicNames } from '../core/gossip/topics.ts'
 import { DAYS_PROTOCOL } from '../days/days-message.ts'
@@ -16,11 +17,10 @@ import { AGENT_VERSION, BOOTSTRAP_AGENT } from '../version.ts'
 import type { NodeContext } from './components.ts'
 import type { ConnectOptions, PeerNetwork } from './peers.ts'
 
-/**
- * Connections beside those to the bootstrap addresses: gossipsub's mesh takes 4 to 12. Others find a bootstrap node, which
- * only needs a few to return to its network.
- */
-const TARGET_PEERS = { gossip: 12, bootstrap: 4 }
+/** Other nodes find a bootstrap node, which needs only a few connections to return to its network after a restart. */
+const BOOTSTRAP_GOAL: PeerGoal = { targetPeers: 4, requiredPeers: [] }
+/** For commands that connect without knowing the signers. */
+const DEFAULT_GOAL: PeerGoal = { targetPeers: MINIMUM_TARGET_PEERS, requiredPeers: [] }
 /** Peers are told that this node ends; those that do not answer are not waited for, milliseconds. */
 const HOST_STOP_MS = 2_000
 
@@ -40,7 +40,12 @@ export interface Libp2pNetwork extends PeerNetwork {
 /** Starts the libp2p node. @param options - `savedPeers`: those of earlier runs. @default none are saved */
 export async function openLibp2pNetwork(
   context: NodeContext,
-  { access, audienceOf, savedPeers }: Partial<ConnectOptions> & { readonly savedPeers?: SavedPeers } = {},
+  {
+    access,
+    receivesFrom,
+    getPeerGoal,
+    savedPeers,
+  }: Partial<ConnectOptions> & { readonly savedPeers?: SavedPeers } = {},
 ): Promise<Libp2pNetwork> {
   const { config, logger, metrics, shutdown } = context
   const { bootstrap, constants, allowedPeers } = config
@@ -66,7 +71,7 @@ export async function openLibp2pNetwork(
     { ...on('peers'), savedPeers },
     {
       bootstrapAddresses: config.dialAddresses,
-      targetPeers: TARGET_PEERS[bootstrap ? 'bootstrap' : 'gossip'],
+      getGoal: () => (bootstrap ? BOOTSTRAP_GOAL : (getPeerGoal?.() ?? DEFAULT_GOAL)),
       isAllowed: (peerId) =>
         (allowedPeers.length === 0 || allowedPeers.includes(peerId)) && access?.isBanned(peerId) !== true,
     },
@@ -83,7 +88,7 @@ export async function openLibp2pNetwork(
       online: () => new Map(),
       dialled: peerManager,
     },
-    openTopic: (name) => createTopic({ ...on('gossip'), audienceOf }, name),
+    openTopic: (name) => createTopic({ ...on('gossip'), receivesFrom }, name),
     syncStreams: createSyncStreams(on('sync')),
     dayStreams: createSyncStreams(on('days'), DAYS_PROTOCOL),
     acceptWebSockets: (url) => acceptWebSockets(host, url),

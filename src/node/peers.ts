@@ -5,17 +5,21 @@ import type { PeerList } from '../p2p/connected-peers.ts'
 import type { AccessPolicy } from '../p2p/connection-gater.ts'
 import type { RequestStreams } from '../p2p/sync/request-streams.ts'
 import { NodeDirectory } from '../p2p/notices/node-directory.ts'
+import { type PeerGoal, getSignerPeerGoal } from '../p2p/peer-selection.ts'
 import { PeerScores } from '../core/gossip/peer-scores.ts'
 import { type Topic, topicNames } from '../core/gossip/topics.ts'
 import { trafficLimits } from '../core/gossip/traffic-limits.ts'
 import { constantsAt } from '../protocol/network.ts'
+import { roundAt } from '../protocol/statement.ts'
 import type { NetworkContext } from './components.ts'
 
 export interface ConnectOptions {
   /** Decides which peers may connect. */
   readonly access: AccessPolicy
-  /** The peers that receive what a peer publishes, as far as is known. */
-  readonly audienceOf: (peerId: string) => readonly string[]
+  /** Whether a peer is known to receive the messages that `author` publishes, without anybody forwarding them. */
+  readonly receivesFrom: (peerId: string, author: string) => boolean
+  /** Returns the connections that this node should keep. */
+  readonly getPeerGoal: () => PeerGoal
 }
 
 /** Nothing is sent or received before it is started. */
@@ -75,7 +79,16 @@ export async function joinPeers<Network extends PeerNetwork>(
     },
     () => trafficLimits(constantsAt(constants, clock.now().wallMs)),
   )
-  peers = await connect({ access: scores, audienceOf: (peerId) => directory.audienceOf(peerId) })
+  const getPeerGoal = (): PeerGoal => {
+    const signerCount = constants.signers.sizeAt(roundAt(clock.now().wallMs, constants.intervalMs))
+    const signerPeers = directory.signerPeers().filter((peerId) => peerId !== peers?.peerId)
+    return getSignerPeerGoal(signerCount, signerPeers)
+  }
+  peers = await connect({
+    access: scores,
+    receivesFrom: (peerId, author) => directory.receivesFrom(peerId, author),
+    getPeerGoal,
+  })
   const summaries = (): readonly PeerSummary[] =>
     peers.peerList?.peers() ?? connectedPeers().map((peerId) => ({ peerId }))
   const incompatiblePeers = new IncompatiblePeers({ ...ofPeers, peers: summaries, scores }, constants)

@@ -10,6 +10,7 @@ import { lockNodeDirectory } from './data-directory.ts'
 import { serveNode } from './http-server.ts'
 import { openLibp2pNetwork } from './libp2p-network.ts'
 import { enterNetwork } from './open-network.ts'
+import { createBusyCheck } from './load-monitor.ts'
 import { joinPeers } from './peers.ts'
 import { Shutdown } from './shutdown.ts'
 
@@ -37,7 +38,8 @@ export async function startNode(components: NodeComponents, config: Config, entr
   const shutdown = new Shutdown({ clock: components.clock, ...SHUTDOWN_LIMITS })
   shutdown.add('lock of the directory', lockNodeDirectory(components, config.dataDir))
   try {
-    const context = { ...components, ...loadCurve(forPart(components, 'node')), config, shutdown }
+    const isBusy = createBusyCheck(components.clock)
+    const context = { ...components, ...loadCurve(forPart(components, 'node')), config, shutdown, isBusy }
     if (config.bootstrap) return await startBootstrapNode(forPart(context, 'node'))
     // A bootstrap node does not load Postgres, price feeds and the rest.
     const { startGossipNode } = await import('./start-gossip-node.ts')

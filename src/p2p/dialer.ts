@@ -28,17 +28,22 @@ async function dialDirectly(host: GossipHost, peer: PeerAddresses, signal: Abort
   )
 }
 
-/** Dials a peer directly and, if that fails, through relays. */
+/**
+ * Dials a peer directly and, if that fails, through relays.
+ *
+ * @param allowedRelays - the peer ids of the only relays to use. By default any relay is used
+ */
 export async function dialPeer(
   { host, random }: HostComponents<'random'>,
   peer: PeerAddresses,
   signal: AbortSignal,
+  allowedRelays?: readonly string[],
 ): Promise<Connection> {
   try {
     return await dialDirectly(host, peer, AbortSignal.any([signal, AbortSignal.timeout(DIAL_TIMEOUT_MS)]))
   } catch (error) {
     if (signal.aborted || describeDialError(error).code === 'not-allowed') throw error
-    const relays = await relayAddresses({ host, random }, peer.peerId)
+    const relays = await relayAddresses({ host, random }, peer.peerId, allowedRelays)
     if (relays.length === 0) throw error
     return await host.dial(relays, { signal }).catch(() => {
       // Why the peer cannot be reached directly says more than that no relay is connected to it.
@@ -51,11 +56,16 @@ export async function dialPeer(
  * Addresses of a peer through connected peers, then those that it announces itself. The relay with the oldest connection
  * comes first, since it is usually the bootstrap node that both have joined; the others are chosen at random.
  */
-async function relayAddresses({ host, random }: HostComponents<'random'>, peerId: string): Promise<Multiaddr[]> {
+async function relayAddresses(
+  { host, random }: HostComponents<'random'>,
+  peerId: string,
+  allowedRelays: readonly string[] | undefined,
+): Promise<Multiaddr[]> {
   const relays = new Map<string, string>()
   const oldestFirst = host.getConnections().toSorted((a, b) => a.timeline.open - b.timeline.open)
   for (const { direct, remotePeer, remoteAddr } of oldestFirst) {
     const relay = remotePeer.toString()
+    if (allowedRelays?.includes(relay) === false) continue
     const isRelay = host.services.connectedPeers.identified(relay)?.protocols.includes(RELAY_V2_HOP_CODEC)
     if (direct && isRelay === true && relay !== peerId && !relays.has(relay)) relays.set(relay, remoteAddr.toString())
   }
@@ -64,7 +74,8 @@ async function relayAddresses({ host, random }: HostComponents<'random'>, peerId
     .toSorted((a, b) => a.rank - b.rank)
     .slice(0, RELAYS_ASKED)
     .map(({ address }) => `${address}/p2p-circuit`)
-  const announced = (await storedAddresses(host, peerId)).filter(isRelayed).map(withoutPeerId)
+  const stored = allowedRelays === undefined ? await storedAddresses(host, peerId) : []
+  const announced = stored.filter(isRelayed).map(withoutPeerId)
   return [...asked, ...sortByReachability(announced)]
     .slice(0, ADDRESSES_LIMIT)
     .map((address) => multiaddr(`${address}/p2p/${peerId}`))

@@ -10,12 +10,14 @@ const RESULTS = {
 } as const
 
 interface TopicComponents extends HostComponents<'counters' | 'logger'> {
-  /** The peers that receive what a peer publishes, as far as is known. @default none */
-  readonly audienceOf?: ((peerId: string) => readonly string[]) | undefined
+  /** Whether a peer is known to receive the messages that `author` publishes. By default none is. */
+  readonly receivesFrom?: ((peerId: string, author: string) => boolean) | undefined
 }
 
-export function createTopic({ host, logger, counters, audienceOf }: TopicComponents, name: string): Topic {
+export function createTopic({ host, logger, counters, receivesFrom }: TopicComponents, name: string): Topic {
   const { pubsub } = host.services
+  const hasReceived = (peerId: string, author: string): boolean =>
+    peerId === author || receivesFrom?.(peerId, author) === true
   return {
     start(validate) {
       pubsub.topicValidators.set(name, async (peerId, { data }) => {
@@ -23,7 +25,10 @@ export function createTopic({ host, logger, counters, audienceOf }: TopicCompone
         try {
           const result = await validate(data, from)
           if (isNotValidated(result)) pubsub.forget(data)
-          if (isFromAuthor(result)) pubsub.skipWhenForwarding(data, audienceOf?.(from) ?? [])
+          if (isFromAuthor(result)) {
+            const skipped = pubsub.getMeshPeers(name).filter((meshPeer) => hasReceived(meshPeer, from))
+            pubsub.skipWhenForwarding(data, skipped)
+          }
           return RESULTS[result.kind]
         } catch (error) {
           // Gossipsub would hold it against the peer.
@@ -51,6 +56,8 @@ export function createTopic({ host, logger, counters, audienceOf }: TopicCompone
     peers: () => pubsub.getSubscribers(name).filter((peerId) => pubsub.streamsOutbound.has(String(peerId))).length,
 
     meshPeers: () => pubsub.getMeshPeers(name).length,
+
+    reachesAllPeers: (author) => pubsub.getSubscribers(name).every((peerId) => hasReceived(String(peerId), author)),
 
     onPeer(listener) {
       const onChange = ({ detail: { subscriptions } }: CustomEvent<SubscriptionChangeData>): void => {

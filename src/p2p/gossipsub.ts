@@ -142,6 +142,10 @@ export function createGossipsub({
     emitSelf: false,
     fallbackToFloodsub: false,
     heartbeatInterval: HEARTBEAT_MS,
+    // IHAVE goes to this many peers in each heartbeat. With the defaults (6 and 25%) it would be half of all packets,
+    // although nearly every peer has received the messages from their authors.
+    Dlazy: 2,
+    gossipFactor: 0.05,
     // Never: IDONTWANT is sent before a message is validated, and would keep back the copies of honest peers.
     idontwantMinDataSize: Number.POSITIVE_INFINITY,
     maxInboundDataLength: RPC_BYTES_LIMIT,

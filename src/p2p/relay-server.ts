@@ -9,7 +9,7 @@ import { messageStream } from './message-stream.ts'
 
 /** Peers that speak one of these belong to a network of this software. */
 const OUR_PROTOCOLS = '/gossip-price/'
-/** Relayed connections between peers of signers: a node behind NAT dials up to a dozen peers, and as many dial it. */
+/** Relayed connections between peers of signers: a node behind NAT connects to up to 64 other signers. */
 const KNOWN_CONNECTIONS = { ofOne: 64, together: 1_000 }
 /**
  * Those with an unknown peer, counted separately: such peers can fill neither the relay nor a signer's part of it. A relay

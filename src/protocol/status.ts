@@ -46,7 +46,7 @@ export interface ReceivedCount {
 export interface NodeReport {
   /** Milliseconds since its process began. */
   readonly uptimeMs: number
-  /** The libp2p peer ids it is connected to, in ascending order: the first {@link REPORT_PEERS_LIMIT}. */
+  /** The libp2p peer ids it is connected to, in ascending order: at most {@link REPORT_PEERS_LIMIT}, signers first. */
   readonly peers: readonly string[]
   /** How far the clocks of others are ahead of its own, milliseconds. */
   readonly clockOffsetMs: number | undefined

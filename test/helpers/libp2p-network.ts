@@ -50,7 +50,7 @@ export interface NodeOptions {
   readonly idle?: boolean
   readonly validate?: (text: string, from: string) => Promise<ValidationResult>
   /** @default the connections of other peers are unknown */
-  readonly audienceOf?: (peerId: string) => readonly string[]
+  readonly receivesFrom?: (peerId: string, author: string) => boolean
 }
 
 /** A gossip node without prices: it keeps connections, and receives texts. */
@@ -137,7 +137,7 @@ export class Libp2pNetwork {
         access: options.access,
       },
     )
-    const topic = createTopic({ host, logger, counters, audienceOf: options.audienceOf }, TOPIC)
+    const topic = createTopic({ host, logger, counters, receivesFrom: options.receivesFrom }, TOPIC)
     const validate: ValidateMessage = async (data, from) => {
       const text = new TextDecoder().decode(data)
       received.push(text)
@@ -146,7 +146,10 @@ export class Libp2pNetwork {
     const savedPeers = options.savedPeers ?? savedInMemory()
     const peerManager = new PeerManager(
       { host, savedPeers, clock: systemClock, random: Math.random, logger, counters },
-      { bootstrapAddresses: options.bootstrap ?? [], targetPeers: options.idle === true ? 0 : 8 },
+      {
+        bootstrapAddresses: options.bootstrap ?? [],
+        getGoal: () => ({ targetPeers: options.idle === true ? 0 : 8, requiredPeers: [] }),
+      },
     )
     topic.start(validate)
     peerManager.start()

@@ -7,5 +7,6 @@ export const silentTopic: Topic = {
   publish: () => Promise.resolve(0),
   peers: () => 0,
   meshPeers: () => 0,
+  reachesAllPeers: () => false,
   onPeer: () => () => undefined,
 }

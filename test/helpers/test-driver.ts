@@ -1,4 +1,5 @@
-import { CoSigner, ANSWER_DELAY_MS } from '../../src/core/consensus/co-signer.ts'
+import { CoSigner } from '../../src/core/consensus/co-signer.ts'
+import { BATCH_PAUSE_MS } from '../../src/core/consensus/statement-batcher.ts'
 import type { OwnObservations } from '../../src/core/consensus/price-check.ts'
 import { Engine } from '../../src/core/consensus/engine.ts'
 import type { Equivocation } from '../../src/core/consensus/equivocation.ts'
@@ -88,21 +89,20 @@ export function createDriver(
   const events = new Emitter<NodeActivity>(logger)
   const fixed = fixedConstants(rules)
   const { pool } = engine
+  const publish = (id: StatementId, attempt: number): void => {
+    published.push(id)
+    pendingRows.flush()
+    const attestation = pool.get(id)?.attestation()
+    sent.push(attestation)
+    onDisk.push(store.signaturesOf(id))
+    onPublished?.(attestation, attempt)
+  }
   const driver = new EngineDriver(
     {
       engine,
       signer,
       clockMonitor: { fault: () => clockWatch.said },
-      publisher: {
-        publish: (id, attempt) => {
-          published.push(id)
-          pendingRows.flush()
-          const attestation = pool.get(id)?.attestation()
-          sent.push(attestation)
-          onDisk.push(store.signaturesOf(id))
-          onPublished?.(attestation, attempt)
-        },
-      },
+      publisher: { announce: (id) => publish(id, 0), resend: publish },
       coSigner: new CoSigner(
         {
           signer,
@@ -112,7 +112,7 @@ export function createDriver(
           },
           clock,
           pool,
-          expectedStatements: () => expected.statements,
+          getExpectedStatements: () => ({ signers: 1, pairs: expected.statements }),
           counters,
           logger,
         },
@@ -173,7 +173,7 @@ export function createDriver(
   }
   const receive = async (attestation: Attestation): Promise<void> => {
     driver.handle({ kind: 'received', attestation, reemit: false })
-    await clock.advance(ANSWER_DELAY_MS)
+    await clock.advance(BATCH_PAUSE_MS)
   }
   /** Sends the outcome of a write to the driver. */
   const settle = (id: StatementId, outcome: WriteOutcome): void => {

@@ -107,19 +107,19 @@ const engine = new Engine(engineRules(constants))
 const key = createLocalSigner(curve, alice)
 const signer = new Signer({ history: memory, clock, logger }, { key, intervalMs: constants.intervalMs })
 const { pool } = engine
+const publish = (id: StatementId): void => {
+  clock.after(0, () => {
+    pendingRows.flush()
+    const attestation = pool.get(id)?.attestation()
+    if (attestation !== undefined) send(attestation)
+  })
+}
 const driver = new EngineDriver(
   {
     engine,
     signer,
     clockMonitor: { fault: () => undefined },
-    publisher: {
-      publish: (id) =>
-        void clock.after(0, () => {
-          pendingRows.flush()
-          const attestation = pool.get(id)?.attestation()
-          if (attestation !== undefined) send(attestation)
-        }),
-    },
+    publisher: { announce: publish, resend: publish },
     coSigner: new CoSigner(
       {
         signer,
@@ -129,7 +129,7 @@ const driver = new EngineDriver(
         },
         clock,
         pool,
-        expectedStatements: () => Number.POSITIVE_INFINITY,
+        getExpectedStatements: () => ({ signers: 1, pairs: Number.POSITIVE_INFINITY }),
         counters,
         logger,
       },

@@ -6,8 +6,8 @@ import { generateKeyPair, publicKeyToProtobuf } from '@libp2p/crypto/keys'
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import { lpStream } from '@libp2p/utils'
 import { multiaddr } from '@multiformats/multiaddr'
+import { DHT_PROTOCOL, searchPeers } from '../../src/p2p/dht.ts'
 import { describeDialError } from '../../src/p2p/dialer.ts'
-import { DHT_PROTOCOL } from '../../src/p2p/host.ts'
 import { KNOWN_LIMIT } from '../../src/p2p/known-peers.ts'
 import { Libp2pNetwork, type NodeOptions, allConnected } from '../helpers/libp2p-network.ts'
 import { until } from '../helpers/until.ts'
@@ -19,6 +19,19 @@ const field = (number: number, content: Uint8Array): Buffer =>
 describe('the libp2p host', { timeout: 300_000 }, () => {
   const network = new Libp2pNetwork()
   afterEach(() => network.stop())
+
+  it('discovers peers through the DHT without dialing them', async () => {
+    const [hub, first, second] = await Promise.all([1, 2, 3].map(() => network.node({ idle: true })))
+    assert.ok(hub && first && second)
+    await Promise.all([first.dial(hub), second.dial(hub)])
+    await until(async () => {
+      await searchPeers(first.host.services.dht, second.host.peerId.toMultihash().bytes, new AbortController().signal)
+      return first.host.peerStore.has(second.host.peerId)
+    }, 'the first node knows the address of the second')
+    await searchPeers(first.host.services.dht, second.host.peerId.toMultihash().bytes, new AbortController().signal)
+    assert.deepEqual(first.host.getDialQueue(), [])
+    assert.deepEqual(first.host.getPeers().map(String), [hub.host.peerId.toString()])
+  })
 
   const refuses = (options: NodeOptions, message: RegExp) => assert.rejects(network.node(options), { message })
 

@@ -29,21 +29,12 @@ describe('peer discovery', { timeout: 300_000 }, () => {
     }
   })
 
-  it('connects a node whose DHT routing table is empty because its first ping timed out', async (t) => {
+  it('connects nodes whose pings time out, as they do on a busy machine', async (t) => {
     const hub = await network.node()
-    const { ping } = hub.host.services
-    const realPing = ping.ping.bind(ping)
-    const hubPing = t.mock.method(ping, 'ping', timeOut)
-    const first = await network.node({ bootstrap: [hub.address] })
-    const firstPing = t.mock.method(first.host.services.ping, 'ping', timeOut)
-    await until(() => hubPing.mock.callCount() > 0 && firstPing.mock.callCount() > 0, 'both pings have failed')
-    // The hub must not learn of the first node, or the second one would find it.
-    hubPing.mock.mockImplementation((peer, options) =>
-      first.host.peerId.equals(peer) ? timeOut() : realPing(peer, options),
-    )
-    const second = await network.node({ bootstrap: [hub.address] })
-    firstPing.mock.restore()
-    await allConnected([hub, first, second])
+    t.mock.method(hub.host.services.ping, 'ping', timeOut)
+    const others = await network.nodes(2, { bootstrap: [hub.address] })
+    for (const { host } of others) t.mock.method(host.services.ping, 'ping', timeOut)
+    await allConnected([hub, ...others])
   })
 
   it('works with any gossip node as bootstrap address', async () => {

@@ -39,7 +39,7 @@ describe('the statement topic', { timeout: 300_000 }, () => {
   /** Three nodes in a line: messages of the first reach the last only if the middle one forwards them. */
   const line = async (
     validate: Validate,
-    audienceOf?: (peerId: string) => readonly string[],
+    receivesFrom?: (peerId: string, author: string) => boolean,
   ): Promise<{ a: TestNode; b: TestNode; c: TestNode }> => {
     const keys = await Promise.all([1, 2, 3].map(() => generateKeyPair('Ed25519')))
     const [idA, idB, idC] = keys.map((key) => peerIdFromPrivateKey(key).toString())
@@ -52,7 +52,7 @@ describe('the statement topic', { timeout: 300_000 }, () => {
         allowPeers: [idA, idC],
         idle: true,
         validate,
-        ...(audienceOf && { audienceOf }),
+        ...(receivesFrom && { receivesFrom }),
       }),
       network.node({ privateKey: keyC, allowPeers: [idB], idle: true }),
     ])
@@ -79,9 +79,11 @@ describe('the statement topic', { timeout: 300_000 }, () => {
     const connected: string[] = []
     const { a, b, c } = await line(
       async (text) => (text === 'by the author' ? acceptFromAuthor : accept),
-      (peerId) => (peerId === a.host.peerId.toString() ? connected : []),
+      (peerId, author) => author === a.host.peerId.toString() && connected.includes(peerId),
     )
+    assert.equal(b.topic.reachesAllPeers(a.host.peerId.toString()), false)
     connected.push(c.host.peerId.toString())
+    assert.equal(b.topic.reachesAllPeers(a.host.peerId.toString()), true)
     await a.publish('by the author')
     await receives(b, 'by the author')
     await a.publish('by another')

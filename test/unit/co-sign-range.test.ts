@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { ANSWER_DELAY_MS } from '../../src/core/consensus/co-signer.ts'
+import { BATCH_PAUSE_MS } from '../../src/core/consensus/statement-batcher.ts'
 import { STRAGGLER_MS } from '../../src/core/consensus/honest-range.ts'
 import { OwnPrices } from '../../src/core/own-prices.ts'
 import { PAIR_INTERVAL_MS } from '../../src/core/second-looks.ts'
@@ -155,7 +155,7 @@ describe('a lone proposal', () => {
     node.clock.jumpWall(-9_000)
     const early = proposal(bob, '2973')
     await node.receive(early)
-    await node.clock.advance(9_000 - ANSWER_DELAY_MS + PATIENCE_MS - 1)
+    await node.clock.advance(9_000 - BATCH_PAUSE_MS + PATIENCE_MS - 1)
     assert.equal(node.answerTo(early), 'undecided')
     await node.clock.advance(1)
     assert.equal(node.answerTo(early), 'signed')

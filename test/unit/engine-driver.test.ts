@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { ANSWER_DELAY_MS } from '../../src/core/consensus/co-signer.ts'
+import { BATCH_PAUSE_MS } from '../../src/core/consensus/statement-batcher.ts'
 import { REFUSAL_REASONS, type SignedRefusal } from '../../src/protocol/refusal.ts'
 import { attest, constants, createDriver, observe } from '../helpers/test-driver.ts'
 import { RULES, refusalOf } from '../helpers/test-engine.ts'
@@ -122,7 +122,7 @@ describe('engine driver', () => {
     const { driver, clock, rows, published } = createDriver()
     const received = attest(statement({ proposer: bob.address }), bob, carol)
     driver.handle({ kind: 'received', attestation: received, reemit: false })
-    await clock.advance(ANSWER_DELAY_MS)
+    await clock.advance(BATCH_PAUSE_MS)
     assert.deepEqual(published, [received.id])
     await clock.advance(RULES.quietPeriodMs - 1)
     assert.equal(rows.length, 0)
@@ -139,11 +139,11 @@ describe('engine driver', () => {
       for (const proposer of [bob, carol]) {
         const own = statement({ proposer: proposer.address, observedAt: OBSERVED_AT + round * INTERVAL_MS })
         driver.handle({ kind: 'received', attestation: attest(own, proposer), reemit: false })
-        await clock.advance(ANSWER_DELAY_MS / 2)
+        await clock.advance(BATCH_PAUSE_MS / 2)
       }
       assert.equal(new Set(published).size, 2 * (round + 1))
       assert.equal(memory.writes.length, round + 1)
-      await clock.advance(INTERVAL_MS - ANSWER_DELAY_MS)
+      await clock.advance(INTERVAL_MS - BATCH_PAUSE_MS)
     }
   })
 
@@ -162,7 +162,7 @@ describe('engine driver', () => {
     const { driver, clock, logger, sees, published } = createDriver()
     sees('2900')
     driver.handle({ kind: 'received', attestation: attest(statement({ proposer: bob.address }), bob), reemit: false })
-    await clock.advance(ANSWER_DELAY_MS)
+    await clock.advance(BATCH_PAUSE_MS)
     assert.deepEqual(published, [])
     const warnings = logger.lines.filter(({ level }) => level === 'warn')
     assert.match(warnings.map(({ message }) => message).join(), /3021\.455.*2900/)
@@ -287,7 +287,7 @@ describe('a statement with the maximum number of refusals', () => {
         refusal: refusalOf(received.id, { signer: testSigner(number), reason: 'disk' }),
       })
     }
-    await clock.advance(ANSWER_DELAY_MS)
+    await clock.advance(BATCH_PAUSE_MS)
     assert.deepEqual(refusals, [])
     assert.equal(engine.pool.get(received.id)?.refusals.has(alice.address), false)
     assert.match(logger.at('warn').join('\n'), / 3021\.455\b.* 2000\b/)
@@ -329,7 +329,7 @@ describe('equivocation', () => {
   it('prevents this node from signing either statement when both arrive at the same time', async () => {
     const { driver, clock, published, refusals } = createDriver()
     for (const one of [first, second]) driver.handle({ kind: 'received', attestation: attest(one, bob), reemit: false })
-    await clock.advance(ANSWER_DELAY_MS)
+    await clock.advance(BATCH_PAUSE_MS)
     assert.deepEqual(published, [])
     assert.deepEqual(
       refusals.map(({ refusal }) => refusal.reason),

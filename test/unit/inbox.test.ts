@@ -72,6 +72,18 @@ describe('an ignored message', () => {
     assert.deepEqual(node.deliveries, [{ attestations: [attest(eth, alice, bob), attest(btc, alice)], reemit: true }])
   })
 
+  it('is re-emitted unless its author has sent it to all peers of this node', async () => {
+    for (const [sender, reachesAll, reemit] of [
+      [alice, true, false],
+      [alice, false, true],
+      [bob, true, true],
+    ] as const) {
+      const node = createTestInbox({ signersOf: () => [sender.address], reachesAllPeers: () => reachesAll })
+      await node.receive(unknownPair, attest(eth, alice))
+      assert.deepEqual(node.deliveries, [{ attestations: [attest(eth, alice)], reemit }])
+    }
+  })
+
   it('with a stale statement has its other statements delivered', async () => {
     const node = createTestInbox()
     const old = attest(statement({ observedAt: OBSERVED_AT - 2 * INTERVAL_MS }), alice)

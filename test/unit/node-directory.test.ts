@@ -36,15 +36,33 @@ describe('node directory', () => {
     )
   })
 
-  it('returns the peers that receive what a peer publishes, as reported by all signers on that peer', () => {
+  it('knows that a peer receives the messages of an author that lists it, if all signers on the author agree', () => {
     const { directory } = createDirectory()
-    assert.deepEqual(directory.audienceOf('one'), [])
+    const listRecipients = () => ['two', 'three', 'four'].filter((peerId) => directory.receivesFrom(peerId, 'one'))
+    assert.deepEqual(listRecipients(), [])
     directory.take(signStatus(alice, statusOfOne(['three', 'two'])), listed)
-    assert.deepEqual(directory.audienceOf('one'), ['three', 'two'])
+    assert.deepEqual(listRecipients(), ['two', 'three'])
     directory.take(signStatus(bob, statusOfOne(['four', 'two'])), listed)
-    assert.deepEqual(directory.audienceOf('one'), ['two'])
+    assert.deepEqual(listRecipients(), ['two'])
     directory.take(signStatus(testSigner(9), statusOfOne(['two'], 'another/1.0.0')), listed)
-    assert.deepEqual(directory.audienceOf('one'), [])
+    assert.deepEqual(listRecipients(), [])
+  })
+
+  it('knows that a peer receives the messages of an author that it lists itself', () => {
+    const { directory } = createDirectory()
+    directory.take(signStatus(bob, { ...statusOfOne(['one']), peerId: 'two' }), listed)
+    assert.equal(directory.receivesFrom('two', 'one'), false, 'the author may not publish to all of its peers')
+    directory.take(signStatus(alice, statusOfOne([])), listed)
+    assert.equal(directory.receivesFrom('two', 'one'), true)
+  })
+
+  it("doesn't let a signer stop the forwarding to another signer by claiming its peer id", () => {
+    const { directory } = createDirectory()
+    directory.take(signStatus(alice, statusOfOne([])), listed)
+    directory.take(signStatus(bob, { ...statusOfOne([]), peerId: 'two' }), listed)
+    directory.take(signStatus(testSigner(9), { ...statusOfOne(['one']), peerId: 'two' }), listed)
+    assert.equal(directory.receivesFrom('two', 'one'), false)
+    assert.deepEqual(directory.signerPeers(), ['one', 'two'])
   })
 
   it('accepts one status per signer and half interval', async () => {

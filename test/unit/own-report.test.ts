@@ -3,6 +3,7 @@ import { describe, it } from 'node:test'
 import { Emitter } from '../../src/lib/emitter.ts'
 import type { NodeActivity } from '../../src/core/events.ts'
 import { createReporter } from '../../src/p2p/notices/own-report.ts'
+import { FULL_MESH_LIMIT } from '../../src/p2p/peer-selection.ts'
 import { StatusMessage, encodeStatusMessage, shapeStatus } from '../../src/p2p/notices/status-message.ts'
 import type { Address } from '../../src/protocol/address.ts'
 import type { Attestation } from '../../src/protocol/statement.ts'
@@ -18,7 +19,11 @@ import { INTERVAL_MS, OBSERVED_AT, alice, bob, carol, statement, testSigners } f
 const ROOT = `0x${'8e'.repeat(32)}` as const
 
 /** Creates the status report of alice's node. */
-function createReport({ peers = [] as readonly string[], offsetMs = undefined as number | undefined } = {}) {
+function createReport({
+  peers = [] as readonly string[],
+  offsetMs = undefined as number | undefined,
+  peerId = 'A',
+} = {}) {
   const clock = new ManualClock()
   const events = new Emitter<NodeActivity>(new RecordingLogger())
   const known: { rows: number; root: typeof ROOT | undefined; newestObservedMs: number | undefined } = {
@@ -30,8 +35,9 @@ function createReport({ peers = [] as readonly string[], offsetMs = undefined as
     events,
     clock,
     own: alice.address,
+    peerId,
     connectedPeers: () => peers,
-    scores: { isSignerPeer: (peerId) => peerId.startsWith('signer') },
+    scores: { isSignerPeer: (peer) => peer.startsWith('signer') },
     clockOffsetMs: () => offsetMs,
     pendingRows: () => known.rows,
     history: known,
@@ -78,6 +84,16 @@ describe('status report of a node', () => {
     const unknownPeers = Array.from({ length: 40 }, (_, index) => `Q${10 + index}`)
     const { peers } = createReport({ peers: [...unknownPeers, 'signer2', 'signer1'] }).own()
     assert.deepEqual(peers, [...unknownPeers.slice(0, REPORT_PEERS_LIMIT - 2), 'signer1', 'signer2'])
+  })
+
+  it('lists every connection of the largest full mesh at one of its ends', () => {
+    const ids = Array.from({ length: FULL_MESH_LIMIT }, (_, index) => `signer${index}`)
+    const reports = new Map(
+      ids.map((peerId) => [peerId, createReport({ peerId, peers: ids.filter((id) => id !== peerId) }).own().peers]),
+    )
+    const isListed = (a: string, b: string) => reports.get(a)?.includes(b) === true
+    const unlisted = ids.flatMap((a) => ids.filter((b) => a !== b && !isListed(a, b) && !isListed(b, a)))
+    assert.deepEqual(unlisted, [])
   })
 
   it('counts received statements and signatures by signer, except for its own', () => {

@@ -8,6 +8,7 @@ import { withoutPeerId } from '../../src/p2p/addresses.ts'
 import { DIAL_TIMEOUT_MS, type GossipHost } from '../../src/p2p/host.ts'
 import { KNOWN_LIMIT, type PeerAddresses, type SavedPeers } from '../../src/p2p/known-peers.ts'
 import { FAILURES_LIMIT, PeerManager, type PeerManagerOptions } from '../../src/p2p/peer-manager.ts'
+import type { PeerGoal } from '../../src/p2p/peer-selection.ts'
 import { BROWSER_AGENT } from '../../src/version.ts'
 import { defer } from '../helpers/defer.ts'
 import { savedInMemory } from '../helpers/libp2p-network.ts'
@@ -37,6 +38,7 @@ class FakeHost extends EventTarget {
   readonly dials: string[] = []
   readonly agents = new Map<string, string>()
   searches = 0
+  readonly searchedKeys: Uint8Array[] = []
   /** Dials hang until they are aborted. */
   isHanging = false
   closesAtOnce = false
@@ -49,7 +51,7 @@ class FakeHost extends EventTarget {
   }
   readonly services = {
     connectedPeers: { identified: (peerId: string) => ({ agentVersion: this.agents.get(peerId) }) },
-    dht: { routingTable: { size: 1 }, getClosestPeers: () => this.#search() },
+    dht: { getClosestPeers: (key: Uint8Array) => this.#search(key) },
   }
 
   getPeers = (): PeerId[] => [...this.#connected].map((id) => peerIdFromString(id))
@@ -95,7 +97,8 @@ class FakeHost extends EventTarget {
     this.#emit('peer:identify', { peerId, connection, listenAddrs })
   }
 
-  #search(): [] {
+  #search(key: Uint8Array): [] {
+    this.searchedKeys.push(key)
     this.searches += 1
     this.onSearch()
     return []
@@ -112,13 +115,15 @@ function fail(): never {
 
 function startManager(
   t: TestContext,
-  options: Partial<PeerManagerOptions> & { readonly savedPeers?: SavedPeers; readonly host?: FakeHost } = {},
+  options: Partial<
+    PeerManagerOptions & PeerGoal & { savedPeers: SavedPeers; host: FakeHost; isBusy: () => boolean }
+  > = {},
 ) {
-  const { host = new FakeHost(), savedPeers } = options
+  const { host = new FakeHost(), savedPeers, isBusy, targetPeers = 8, requiredPeers = [] } = options
   const parts = { clock: new ManualClock(), logger: new RecordingLogger(), counters: new RecordingCounters() }
   const manager = new PeerManager(
-    { ...parts, host: host as unknown as GossipHost, random: () => 0, savedPeers },
-    { bootstrapAddresses: [BOOTSTRAP], targetPeers: 8, ...options },
+    { ...parts, host: host as unknown as GossipHost, random: () => 0, savedPeers, isBusy },
+    { bootstrapAddresses: [BOOTSTRAP], getGoal: () => ({ targetPeers, requiredPeers }), ...options },
   )
   defer(t, () => manager.stop())
   manager.start()
@@ -354,5 +359,83 @@ describe('PeerManager', () => {
     host.connect(A)
     assert.equal(clock.pending, 0)
     assert.deepEqual(logger.lines, [])
+  })
+})
+
+describe('PeerManager: signers', () => {
+  it('dials a signer although it has enough connections, and no other peer', async (t) => {
+    const { host, clock } = startManager(t, { targetPeers: 1, requiredPeers: [B] })
+    for (const id of [B, C]) host.online.set(addressOf(id), id)
+    host.connect(A)
+    host.discover(C, B)
+    await clock.advance(60_000)
+    assert.deepEqual(host.connected, [A, B].toSorted())
+  })
+
+  it('searches for the address of a signer by its peer id, and stops once it is connected', async (t) => {
+    const host = new FakeHost()
+    host.online.set(addressOf(B), B)
+    host.connect(A)
+    host.onSearch = () => host.discover(B)
+    const { clock } = startManager(t, { host, targetPeers: 1, requiredPeers: [B] })
+    await clock.advance(600_000)
+    assert.deepEqual(host.searchedKeys, [peerIdFromString(B).toMultihash().bytes])
+    assert.deepEqual(host.connected, [A, B].toSorted())
+  })
+
+  it('backs off when a signer reports an invalid peer id', async (t) => {
+    const { host, clock, logger } = startManager(t, {
+      bootstrapAddresses: [],
+      targetPeers: 1,
+      requiredPeers: ['nonsense'],
+    })
+    host.connect(A)
+    await clock.advance(600_000)
+    assert.ok(host.searches <= 6, `${host.searches} searches`)
+    assert.deepEqual(logger.at('error'), [])
+  })
+
+  it('keeps dialing an unreachable signer for as long as it is online', async (t) => {
+    const { host, clock } = startManager(t, { requiredPeers: [B] })
+    host.connect(A)
+    host.discover(B)
+    await clock.advance(2 * FAILURES_LIMIT * 60_000)
+    host.online.set(addressOf(B), B)
+    await clock.advance(61_000)
+    assert.deepEqual(host.connected, [A, B].toSorted())
+  })
+})
+
+describe('PeerManager: pacing', () => {
+  it('starts two dials at a time, and more once they have stalled', async (t) => {
+    const { host, clock } = startManager(t, { bootstrapAddresses: [] })
+    host.isHanging = true
+    host.discover(A, B, C)
+    await clock.advance(500)
+    assert.equal(host.dials.length, 2)
+    await clock.advance(1_000)
+    assert.equal(host.dials.length, 3)
+  })
+
+  it('runs one dial at a time and no search next to it while the node is busy, and catches up afterwards', async (t) => {
+    let isBusy = true
+    const { host, clock } = startManager(t, { bootstrapAddresses: [], isBusy: () => isBusy })
+    host.isHanging = true
+    host.connect(BOOT)
+    host.discover(A, B, C)
+    await clock.advance(DIAL_TIMEOUT_MS - 1)
+    assert.deepEqual([host.dials.length, host.searches], [1, 0])
+    isBusy = false
+    await clock.advance(2_500)
+    assert.equal(new Set(host.dials).size, 3)
+    assert.ok(host.searches > 0)
+  })
+
+  it('connects to all peers even if the node is always busy and its bootstrap node is down', async (t) => {
+    const { host, clock } = startManager(t, { isBusy: () => true })
+    for (const id of [A, B, C]) host.online.set(addressOf(id), id)
+    host.discover(A, B, C)
+    await clock.advance(10_000)
+    assert.deepEqual(host.connected, [A, B, C].toSorted())
   })
 })

@@ -1,6 +1,10 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { PricePublisher } from '../../src/core/gossip/price-publisher.ts'
+import {
+  ANNOUNCED_SIGNATURES_LIMIT,
+  LONGEST_POSTPONEMENT_MS,
+  PricePublisher,
+} from '../../src/core/gossip/price-publisher.ts'
 import {
   ATTESTATIONS_LIMIT,
   MESSAGE_BYTES_LIMIT,
@@ -8,6 +12,7 @@ import {
   type WireMessage,
   wireAttestation,
 } from '../../src/core/gossip/price-message.ts'
+import type { Phase } from '../../src/core/consensus/statement-state.ts'
 import { SIGNATURES_LIMIT } from '../../src/protocol/network.ts'
 import type { Address } from '../../src/protocol/address.ts'
 import { PRICE_LIMIT, type Price } from '../../src/protocol/price.ts'
@@ -16,7 +21,7 @@ import { attestFake as attest } from '../helpers/test-engine.ts'
 import * as fc from '../helpers/fast-check.ts'
 import { ManualClock } from '../helpers/manual-clock.ts'
 import { RecordingCounters, RecordingLogger } from '../helpers/recorders.ts'
-import { alice, bob, carol, digest, round, statement } from '../helpers/statements.ts'
+import { alice, bob, carol, digest, round, statement, testSigners } from '../helpers/statements.ts'
 
 const PUBLISH_DELAY_MS = 30
 const LONGEST_NAME = 'n'.repeat(64)
@@ -37,14 +42,16 @@ function createPublisher({ network = statement().network } = {}) {
       return Promise.resolve(1)
     },
   }
+  const state: { isBusy: boolean; phase: Phase } = { isBusy: false, phase: 'collecting' }
   const get = (id: StatementId) => {
     const attestation = held.get(id)
-    return attestation && { attestation: () => attestation }
+    return attestation && { attestation: () => attestation, phase: state.phase }
   }
   const publisher = new PricePublisher(
     {
       topic,
       pool: { get },
+      isBusy: () => state.isBusy,
       pendingRows: { flush: () => void sentBeforeStored.push(sent.length) },
       clock,
       counters,
@@ -58,6 +65,7 @@ function createPublisher({ network = statement().network } = {}) {
     counters,
     logger,
     held,
+    state,
     topic,
     sent,
     sentBeforeStored,
@@ -66,7 +74,11 @@ function createPublisher({ network = statement().network } = {}) {
     },
     publish(attestation: Attestation, attempt = 0) {
       held.set(attestation.id, attestation)
-      publisher.publish(attestation.id, attempt)
+      publisher.resend(attestation.id, attempt)
+    },
+    announce(attestation: Attestation, signer: Address) {
+      held.set(attestation.id, attestation)
+      publisher.announce(attestation.id, signer)
     },
     messages: (): WireMessage[] => sent.map(PriceMessage.decode),
     pairsSent: (): string[][] => sent.map((data) => PriceMessage.decode(data).attestations.map(({ pair }) => pair)),
@@ -131,6 +143,76 @@ describe('PricePublisher: statements', () => {
     node.held.clear()
     await node.clock.advance(0)
     assert.deepEqual(node.sent, [])
+  })
+})
+
+describe('PricePublisher: new signatures', () => {
+  const signers = testSigners(ANNOUNCED_SIGNATURES_LIMIT + 1)
+
+  it('announces a signature together with all others while there are few', async () => {
+    const node = createPublisher()
+    const attestation = attest(statement(), ...signers.slice(0, ANNOUNCED_SIGNATURES_LIMIT))
+    node.announce(attestation, carol.address)
+    await node.clock.advance(0)
+    assert.deepEqual(node.messages()[0]?.attestations, [wireAttestation(attestation)])
+  })
+
+  it("announces a signature with only the proposer's when there are many", async () => {
+    const node = createPublisher()
+    node.announce(attest(statement(), ...signers), carol.address)
+    await node.clock.advance(0)
+    assert.deepEqual(node.messages()[0]?.attestations, [wireAttestation(attest(statement(), alice, carol))])
+  })
+
+  it('sends all signatures once if the statement is also due to be resent', async () => {
+    const node = createPublisher()
+    const attestation = attest(statement(), ...signers)
+    node.announce(attestation, carol.address)
+    node.publish(attestation, 1)
+    await node.clock.advance(0)
+    assert.deepEqual(
+      node.messages().map(({ attestations }) => attestations),
+      [[wireAttestation(attestation)]],
+    )
+  })
+})
+
+describe('PricePublisher: on a busy node', () => {
+  it('announces new signatures immediately, and sends the repeats in one message once the load is gone', async () => {
+    const node = createPublisher()
+    node.state.isBusy = true
+    node.publish(ofPair('BTC-USD'), 1)
+    node.announce(ofPair('ETH-USD'), alice.address)
+    await node.clock.advance(3_000)
+    node.publish(ofPair('LTC-USD'), 1)
+    await node.clock.advance(3_000)
+    assert.deepEqual(node.pairsSent(), [['ETH-USD']])
+    node.state.isBusy = false
+    await node.clock.advance(1_000)
+    assert.deepEqual(node.pairsSent(), [['ETH-USD'], ['BTC-USD', 'LTC-USD']])
+    assert.equal(node.clock.pending, 0)
+  })
+
+  it('drops a postponed repeat when the statement reaches its quorum', async () => {
+    const node = createPublisher()
+    node.state.isBusy = true
+    node.publish(ofPair('ETH-USD'), 1)
+    await node.clock.advance(3_000)
+    Object.assign(node.state, { isBusy: false, phase: 'quorum' })
+    await node.clock.advance(LONGEST_POSTPONEMENT_MS)
+    assert.deepEqual(node.sent, [])
+  })
+
+  it('resends eventually even if the load never ends, and before it stops', async () => {
+    const node = createPublisher()
+    node.state.isBusy = true
+    node.publish(ofPair('ETH-USD'), 1)
+    await node.clock.advance(LONGEST_POSTPONEMENT_MS - 1)
+    assert.deepEqual(node.sent, [])
+    await node.clock.advance(1)
+    node.publish(ofPair('BTC-USD'), 1)
+    await node.publisher.flush()
+    assert.deepEqual(node.pairsSent(), [['ETH-USD'], ['BTC-USD']])
   })
 })
 

@@ -37,6 +37,7 @@ function createReceiver(signers: readonly TestSigner[]) {
     peers: () => 0,
     onPeer: () => () => undefined,
     meshPeers: () => 0,
+    reachesAllPeers: () => false,
   }
   const receiver = new StatusReceiver({
     clock,

@@ -2,57 +2,111 @@ import type { PendingRows } from '../consensus/pending-rows.ts'
 import type { StatementView } from '../consensus/statement-state.ts'
 import type { Components } from '../../lib/components.ts'
 import { ScheduledTask } from '../../lib/scheduled-task.ts'
-import type { StatementId } from '../../protocol/statement.ts'
+import type { Address } from '../../protocol/address.ts'
+import type { Attestation, StatementId } from '../../protocol/statement.ts'
 import type { Topic } from './topics.ts'
 import { encodeAttestations } from './price-message.ts'
 
-/** Statements gather for so long to share a message, milliseconds: a message costs more than a statement in it. */
+/** Statements are collected for this long to share a message, because a message costs more than a statement in it. */
 const PUBLISH_DELAY_MS = 30
+/** A busy node postpones resending, and checks this often whether it is still busy. */
+const BUSY_CHECK_MS = 1_000
+/** Resending is postponed for at most this long, so that a node that is always busy still does it. */
+export const LONGEST_POSTPONEMENT_MS = 15_000
+/** An announcement includes the signatures of others only while a statement has at most this many. */
+export const ANNOUNCED_SIGNATURES_LIMIT = 4
 
 interface PricePublisherComponents extends Pick<Components, 'clock' | 'counters' | 'logger'> {
   readonly topic: Pick<Topic, 'publish'>
-  readonly pool: { get(id: StatementId): Pick<StatementView, 'attestation'> | undefined }
+  readonly pool: { get(id: StatementId): Pick<StatementView, 'attestation' | 'phase'> | undefined }
   readonly pendingRows: Pick<PendingRows, 'flush'>
+  /** Whether the process is overloaded. By default it never is. */
+  readonly isBusy?: (() => boolean) | undefined
 }
 
-/** Publishes statements with all signatures that are held, in as few messages as the limits allow. */
+/** Publishes statements in as few messages as the limits allow. This node's new signatures take priority over repeats. */
 export class PricePublisher {
   readonly #components: PricePublisherComponents
   readonly #network: string
-  /** Statements to be published, and how often they were: gossipsub drops the same bytes for two minutes. */
-  readonly #pending = new Map<StatementId, number>()
+  /** Statements that this node has just signed, with its signer's address. */
+  readonly #announcements = new Map<StatementId, Address>()
+  /** Statements to send with all of their signatures, and the number of the attempt. */
+  readonly #resends = new Map<StatementId, number>()
   readonly #sending = new Set<Promise<void>>()
   readonly #flushing: ScheduledTask
   #lastFlushMs = Number.NEGATIVE_INFINITY
+  #postponedSinceMs: number | undefined
 
   constructor(components: PricePublisherComponents, { network }: { readonly network: string }) {
     this.#components = components
     this.#network = network
-    this.#flushing = new ScheduledTask(components, () => this.#flush())
+    this.#flushing = new ScheduledTask(components, () => this.#flushWhatIsDue())
   }
 
-  /** Publishes a statement: at once, unless others were published just now. */
-  publish(id: StatementId, attempt: number): void {
-    this.#pending.set(id, Math.max(attempt, this.#pending.get(id) ?? 0))
-    this.#flushing.runWithin(this.#lastFlushMs + PUBLISH_DELAY_MS - this.#components.clock.now().monoMs)
+  /** Publishes the signature that this node has just made: immediately, unless a message was published just now. */
+  announce(id: StatementId, signer: Address): void {
+    this.#announcements.set(id, signer)
+    this.#scheduleFlush()
   }
 
-  /** Publishes what has gathered now; resolves when all messages are handed to the network. */
+  /**
+   * Publishes a statement with all of its signatures, for nodes that may have missed some. A busy node waits first: under
+   * load, signatures are usually just late, and sending them again would delay them further.
+   *
+   * @param attempt - more than 0 for a repeat, because gossipsub drops identical bytes for two minutes
+   */
+  resend(id: StatementId, attempt: number): void {
+    this.#resends.set(id, Math.max(attempt, this.#resends.get(id) ?? 0))
+    this.#scheduleFlush()
+  }
+
+  /** Publishes everything that is waiting. Resolves when all messages have been handed to the network. */
   async flush(): Promise<void> {
     this.#flushing.cancel()
-    this.#flush()
+    this.#publish(this.#takeResends())
     await Promise.all(this.#sending)
   }
 
-  #flush(): void {
+  #scheduleFlush(): void {
+    this.#flushing.runWithin(this.#lastFlushMs + PUBLISH_DELAY_MS - this.#components.clock.now().monoMs)
+  }
+
+  #flushWhatIsDue(): void {
+    const nowMs = this.#components.clock.now().monoMs
+    const mayPostpone = nowMs - (this.#postponedSinceMs ?? nowMs) < LONGEST_POSTPONEMENT_MS
+    if (this.#resends.size > 0 && mayPostpone && this.#components.isBusy?.() === true) {
+      this.#postponedSinceMs ??= nowMs
+      this.#flushing.runWithin(BUSY_CHECK_MS)
+      this.#publish(new Map())
+    } else {
+      this.#publish(this.#takeResends())
+    }
+  }
+
+  /** Empties the queue of resends. A repeat is dropped if its statement has reached a quorum in the meantime. */
+  #takeResends(): ReadonlyMap<StatementId, number> {
+    const { pool } = this.#components
+    const needed = [...this.#resends].filter(([id, attempt]) => attempt === 0 || pool.get(id)?.phase === 'collecting')
+    this.#resends.clear()
+    this.#postponedSinceMs = undefined
+    return new Map(needed)
+  }
+
+  /** Publishes all announcements, together with these resends. */
+  #publish(resends: ReadonlyMap<StatementId, number>): void {
     const { pool, pendingRows, clock, counters } = this.#components
     this.#lastFlushMs = clock.now().monoMs
     // A quorum must be on disk before it is sent.
     pendingRows.flush()
-    const attestations = [...this.#pending.keys()].flatMap((id) => pool.get(id)?.attestation() ?? [])
-    const messages = encodeAttestations(attestations, { network: this.#network, attempts: this.#pending })
-    this.#pending.clear()
-    for (const data of messages) this.#send(data)
+    const attestations: Attestation[] = []
+    for (const id of new Set([...this.#announcements.keys(), ...resends.keys()])) {
+      const attestation = pool.get(id)?.attestation()
+      if (attestation === undefined) continue
+      const newSigner = resends.has(id) ? undefined : this.#announcements.get(id)
+      attestations.push(newSigner === undefined ? attestation : toAnnouncement(attestation, newSigner))
+    }
+    this.#announcements.clear()
+    for (const data of encodeAttestations(attestations, { network: this.#network, attempts: resends })) this.#send(data)
     counters.add('gp_attestations_published_total', {}, attestations.length)
   }
 
@@ -67,4 +121,15 @@ export class PricePublisher {
     this.#sending.add(sending)
     void sending.finally(() => this.#sending.delete(sending))
   }
+}
+
+/**
+ * Reduces a large attestation to the new signature and the proposer's, which the protocol requires. The other signers
+ * publish their signatures themselves, and including them would multiply the traffic by the number of signers.
+ */
+function toAnnouncement(attestation: Attestation, newSigner: Address): Attestation {
+  const { statement, signatures } = attestation
+  if (signatures.size <= ANNOUNCED_SIGNATURES_LIMIT) return attestation
+  const kept = [...signatures].filter(([signer]) => signer === newSigner || signer === statement.proposer)
+  return { ...attestation, signatures: new Map(kept) }
 }

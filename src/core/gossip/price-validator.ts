@@ -48,6 +48,8 @@ export interface PriceValidatorComponents {
   readonly deliver: (attestations: readonly Attestation[], options: { readonly reemit: boolean }) => void
   /** The signers that a peer belongs to. */
   readonly signersOf: (peerId: string) => readonly Address[]
+  /** Whether all of this node's peers receive the messages that a peer publishes. By default that is unknown. */
+  readonly reachesAllPeers?: ((author: string) => boolean) | undefined
   /** Is told which peer sent a signature over a statement that takes none any more; it was not verified. */
   readonly onLate?: ((id: StatementId, peerId: string) => void) | undefined
 }
@@ -68,7 +70,7 @@ interface Finding {
 
 /** Validates messages of prices, cheap checks before expensive ones. */
 export function createPriceValidator(components: PriceValidatorComponents, rules: MessageRules): Validator {
-  const { pool, verifier, clock, deliver, signersOf, onLate } = components
+  const { pool, verifier, clock, deliver, signersOf, reachesAllPeers, onLate } = components
 
   async function validate(data: Uint8Array, sender: Sender): Promise<ValidationResult> {
     const attestations = readAttestations(data, rules)
@@ -86,14 +88,25 @@ export function createPriceValidator(components: PriceValidatorComponents, rules
       if (attestation !== undefined) valid.push(attestation)
     }
     const result = resultOfParts({ isNew: valid.length > 0, left })
-    if (valid.length > 0) deliver(valid, { reemit: result.kind !== 'accept' })
-    return result.kind === 'accept' && hasSignedAll(sender.peerId, progress.ids) ? acceptFromAuthor : result
+    if (valid.length === 0) return result
+    if (result.kind !== 'accept') {
+      // The message is not forwarded. If every receiver republished its valid parts although nobody is missing them, one
+      // late signature would cost as many messages as a whole round.
+      const isEverywhere = reachesAllPeers?.(sender.peerId) === true && hasSignedAll(sender.peerId, valid)
+      deliver(valid, { reemit: !isEverywhere })
+      return result
+    }
+    deliver(valid, { reemit: false })
+    const parts = [...progress.ids].map((id) => ({ id }))
+    return hasSignedAll(sender.peerId, parts) ? acceptFromAuthor : result
   }
 
-  /** A node publishes each statement that it signs. */
-  function hasSignedAll(peerId: string, ids: ReadonlySet<StatementId>): boolean {
+  /** Whether a peer's signer signed all of these statements. A node publishes each statement that it signs. */
+  function hasSignedAll(peerId: string, parts: readonly { id: StatementId; signatures?: SignatureSet }[]): boolean {
     const signers = signersOf(peerId)
-    return [...ids].every((id) => signers.some((signer) => pool.get(id)?.signatures.has(signer) === true))
+    return parts.every(({ id, signatures }) => {
+      return signers.some((signer) => signatures?.has(signer) === true || pool.get(id)?.signatures.has(signer) === true)
+    })
   }
 
   /** Does all that can be done without verifying a signature. */

@@ -25,6 +25,8 @@ export interface Topic {
   peers(): number
   /** Those of them that messages are forwarded to as they come. */
   meshPeers(): number
+  /** Whether all of this node's peers are known to receive the messages that the peer `author` publishes. */
+  reachesAllPeers(author: string): boolean
   /** Calls `listener` whenever a peer subscribes, until the returned function is called. */
   onPeer(listener: () => void): () => void
 }

@@ -2,7 +2,12 @@ import type { Clock } from '../../lib/clock.ts'
 import { RecentMap } from '../../lib/recent-map.ts'
 import type { Address } from '../../protocol/address.ts'
 import { equalBytes } from '../../protocol/hex.ts'
-import { type SignedStatus, STATUS_INTERVAL_MS, STATUS_INTERVAL_PER_NODE_MS } from '../../protocol/status.ts'
+import {
+  type NodeStatus,
+  type SignedStatus,
+  STATUS_INTERVAL_MS,
+  STATUS_INTERVAL_PER_NODE_MS,
+} from '../../protocol/status.ts'
 import { isOwnAgent } from '../../version.ts'
 import type { IgnoreCode } from '../../core/gossip/validation-result.ts'
 
@@ -100,17 +105,31 @@ export class NodeDirectory {
     return [...(this.#signersByPeer.get(peerId) ?? [])]
   }
 
+  /** The peer ids that the fresh statuses of allowed signers name. */
+  signerPeers(): readonly string[] {
+    this.#expire()
+    return [...this.#signersByPeer.keys()]
+  }
+
   /**
-   * The peers that receive what a peer publishes: all that its newest status lists, if it runs this software. Any signer may
-   * name the peer of another: of several, only what all of them report counts.
+   * Whether a peer receives the messages that `author` publishes: the author runs this software, which publishes to all of
+   * its peers, and the status of either one lists the other.
+   *
+   * Any signer can claim another signer's peer id, so all signers that claim a peer must agree. A signer that lies about
+   * its connections therefore only keeps its own messages from others, or their messages from itself.
    */
-  audienceOf(peerId: string): readonly string[] {
-    const [first = [], ...others] = this.signersOf(peerId).map((signer) => {
-      const { agent, report } = this.#nodes.get(signer)?.status ?? {}
-      // Other software may publish to some of its peers only.
-      return isOwnAgent(agent) ? (report?.peers ?? []) : []
-    })
-    return first.filter((peer) => others.every((peers) => peers.includes(peer)))
+  receivesFrom(peerId: string, author: string): boolean {
+    if (!this.#allStatusesMatch(author, ({ agent }) => isOwnAgent(agent))) return false
+    return (
+      this.#allStatusesMatch(author, ({ report }) => report.peers.includes(peerId)) ||
+      this.#allStatusesMatch(peerId, ({ report }) => report.peers.includes(author))
+    )
+  }
+
+  /** Whether at least one allowed signer claims a peer id, and the statuses of all that do pass the test. */
+  #allStatusesMatch(peerId: string, test: (status: NodeStatus) => boolean): boolean {
+    const statuses = this.signersOf(peerId).flatMap((signer) => this.#nodes.get(signer)?.status ?? [])
+    return statuses.length > 0 && statuses.every(test)
   }
 
   /** Whether a signer named this peer id since this node started, and not many others since. */

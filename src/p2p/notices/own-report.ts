@@ -16,6 +16,8 @@ interface OwnReportOptions {
   readonly clock: Clock
   /** The signer of this node. */
   readonly own: Address
+  /** The peer id of this node. */
+  readonly peerId: string
   readonly connectedPeers: () => readonly string[]
   readonly scores: Pick<PeerScores, 'isSignerPeer'>
   /** How far the clocks of the others are ahead of this one, milliseconds. */
@@ -69,11 +71,17 @@ export function createReporter(options: OwnReportOptions): () => NodeReport {
   }
 }
 
-/** Peers of signers first: anybody can create peer ids that sort before others. */
-function reportedPeers({ connectedPeers, scores }: OwnReportOptions): readonly string[] {
-  const connected = [...new Set(connectedPeers())].toSorted()
-  const ofSigners = connected.filter((peer) => scores.isSignerPeer(peer))
-  return [...new Set([...ofSigners, ...connected])].slice(0, REPORT_PEERS_LIMIT).toSorted()
+/**
+ * Selects the peers to list. The peers of signers come first, because anybody can create other peer ids.
+ *
+ * If there are too many, the list continues from this node's own id in sorted order, wrapping around. Every connection is
+ * then listed by at least one of its ends, in networks of up to twice the limit.
+ */
+function reportedPeers({ peerId, connectedPeers, scores }: OwnReportOptions): readonly string[] {
+  const sorted = [...new Set(connectedPeers())].toSorted()
+  const connected = [...sorted.filter((peer) => peer > peerId), ...sorted.filter((peer) => peer <= peerId)]
+  const signerPeers = connected.filter((peer) => scores.isSignerPeer(peer))
+  return [...new Set([...signerPeers, ...connected])].slice(0, REPORT_PEERS_LIMIT).toSorted()
 }
 
 function newest(a: number | undefined, b: number | undefined): number | undefined {

@@ -172,7 +172,7 @@ export async function startPricePeer(options: PricePeerOptions): Promise<void> {
   sync.start()
   new PeerManager(
     { ...components, host, savedPeers: peersInBrowser },
-    { bootstrapAddresses: [options.address], targetPeers: TARGET_PEERS },
+    { bootstrapAddresses: [options.address], getGoal: () => ({ targetPeers: TARGET_PEERS, requiredPeers: [] }) },
   ).start()
 }
 

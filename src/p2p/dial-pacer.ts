@@ -1,0 +1,32 @@
+/** Dials and searches that may be in progress at the same time on a node that is not busy. */
+const CONCURRENCY = 2
+/** After this time, an operation no longer holds up others: its peer is probably unreachable, and waiting costs nothing. */
+const STALLED_AFTER_MS = 1_000
+/** A busy node runs one operation at a time, and pauses for this long after each. */
+const BUSY_PAUSE_MS = 1_000
+
+/**
+ * Limits how fast a node opens connections and searches for peers. Handshakes are expensive, and if too many run at the
+ * same time they all time out and have to be repeated, which keeps an overloaded machine overloaded.
+ */
+export class DialPacer {
+  readonly #inProgress = new Set<{ readonly startedAtMs: number }>()
+  #lastEndedAtMs = Number.NEGATIVE_INFINITY
+
+  /** How many operations may start now. */
+  countFreeSlots(nowMs: number, { isBusy }: { readonly isBusy: boolean }): number {
+    if (isBusy) return this.#inProgress.size === 0 && nowMs - this.#lastEndedAtMs >= BUSY_PAUSE_MS ? 1 : 0
+    const active = [...this.#inProgress].filter(({ startedAtMs }) => nowMs - startedAtMs < STALLED_AFTER_MS)
+    return Math.max(0, CONCURRENCY - active.length)
+  }
+
+  /** Records the start of an operation. The returned function must be called when it ends. */
+  begin(startedAtMs: number): (endedAtMs: number) => void {
+    const operation = { startedAtMs }
+    this.#inProgress.add(operation)
+    return (endedAtMs) => {
+      this.#inProgress.delete(operation)
+      this.#lastEndedAtMs = endedAtMs
+    }
+  }
+}
