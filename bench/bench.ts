@@ -2,12 +2,14 @@ import process from 'node:process'
 import { parseArgs } from 'node:util'
 import { measureCatchUp } from './catch-up.ts'
 import { measureFlood } from './flood.ts'
+import { measureColdStart, measureNodeCost } from './many-signers.ts'
 import { withNetworks } from './network.ts'
 import { prepareVersion } from './node-process.ts'
 import { measurePayments } from './payments.ts'
 import { measurePrices } from './prices.ts'
 import { measureLargeTable } from './large-tables.ts'
 import { type Measurement, type SectionResult, describeMachine, formatHeader, formatSection } from './report.ts'
+import { measureSimulatedTraffic } from './simulated-traffic.ts'
 import { measureIdle, measureStart } from './start-and-idle.ts'
 import { measureVerify } from './verify.ts'
 import { measureCache, measureYear } from './year.ts'
@@ -39,6 +41,33 @@ const SECTIONS: Readonly<Record<string, Section>> = {
     description: 'the same with 4 signers and 50 pairs; only with --only pairs-50',
     optional: true,
     measure: (workbench) => measurePrices(workbench, { signers: 4, pairs: 50, targetCpuMs: 10, targetMs: 1_000 }),
+  },
+  ...Object.fromEntries(
+    [4, 13, 19, 31].map((signers): [string, Section] => [
+      `cost-${signers}`,
+      {
+        description: `CPU time, traffic and disk of one node among ${signers} connected signers; only with --only`,
+        optional: true,
+        measure: (workbench) => measureNodeCost(workbench, { signers, intervalSeconds: signers > 19 ? 30 : 10 }),
+      },
+    ]),
+  ),
+  'together-19': {
+    description: 'rows in the second minute after 19 signers start together, with rounds of 10 s; only with --only',
+    optional: true,
+    measure: (workbench) =>
+      measureColdStart(workbench, { signers: 19, intervalSeconds: 10, settleSeconds: 60, rounds: 6 }),
+  },
+  'together-31': {
+    description: 'the same from the third minute, with 31 signers and rounds of 60 s; only with --only',
+    optional: true,
+    measure: (workbench) =>
+      measureColdStart(workbench, { signers: 31, intervalSeconds: 60, settleSeconds: 120, rounds: 3 }),
+  },
+  'messages-31': {
+    description: 'messages of 31 signers in the simulator, for this version only; only with --only',
+    optional: true,
+    measure: () => measureSimulatedTraffic(31),
   },
   year: {
     description: 'CPU time in which the JavaScript client reads a year, and in which a node returns a signed day',

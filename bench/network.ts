@@ -6,7 +6,7 @@ import { NodeProcess, type Settings, type Version, runCommand } from './node-pro
 import type { Workbench } from './workbench.ts'
 
 const HOST = '127.0.0.1'
-const CONNECT_TIMEOUT_MS = 120_000
+const CONNECT_TIMEOUT_MS = 240_000
 const CONNECT_POLL_MS = 500
 
 export interface NetworkPlan {
@@ -17,6 +17,13 @@ export interface NetworkPlan {
   readonly secondsWithoutPrices?: (network: number) => number
   /** Of the signing nodes. */
   readonly settings?: Settings
+  /** The versions to start. By default, all versions of the workbench. */
+  readonly versions?: readonly Version[]
+  /**
+   * If this is set, all signing nodes are launched at the same time, and the measurement doesn't wait for them to connect.
+   * It is called when their processes have been created.
+   */
+  readonly onLaunchedTogether?: () => void
 }
 
 /** A bootstrap node and signing nodes of one version, with a database and a price source of their own. */
@@ -41,7 +48,7 @@ export async function withNetworks<T>(
   const cleanUps: (() => Promise<unknown>)[] = []
   try {
     const starting = []
-    for (const [index, version] of workbench.versions.entries()) {
+    for (const [index, version] of (plan.versions ?? workbench.versions).entries()) {
       const quotes = Array.from({ length: plan.pairs ?? 1 }, (_, number) => `Q${number + 1}`)
       const prices = await startPriceServer(quotes, () => plan.secondsWithoutPrices?.(index) ?? 0)
       cleanUps.push(prices.close)
@@ -53,8 +60,18 @@ export async function withNetworks<T>(
       }
       starting.push(await createNetwork(workbench, version, { signers: plan.signers, settings }, cleanUps))
     }
-    for (let index = 0; index < plan.signers; index++) for (const { startSigner } of starting) await startSigner(index)
-    for (const { httpUrls } of starting) await untilConnected(workbench, httpUrls)
+    const launches: Promise<void>[] = []
+    for (let index = 0; index < plan.signers; index++) {
+      for (const { startSigner } of starting) {
+        launches.push(startSigner(index))
+        if (plan.onLaunchedTogether === undefined) await Promise.all(launches)
+      }
+    }
+    plan.onLaunchedTogether?.()
+    await Promise.all(launches)
+    if (plan.onLaunchedTogether === undefined) {
+      for (const { httpUrls } of starting) await untilConnected(workbench, httpUrls)
+    }
     return await measure(starting)
   } finally {
     await Promise.all(cleanUps.map((cleanUp) => cleanUp()))
@@ -123,12 +140,16 @@ async function untilConnected(workbench: Workbench, httpUrls: readonly string[])
   }
 }
 
-/** Reads the metrics of nodes. @returns the value of a metric, summed over nodes and labels */
-export async function readMetrics(httpUrls: readonly string[]): Promise<(name: string) => number> {
+/**
+ * Reads the metrics of nodes.
+ *
+ * @returns a function that sums a metric over all nodes, optionally only the samples with a label such as `topic="prices"`
+ */
+export async function readMetrics(httpUrls: readonly string[]): Promise<(name: string, label?: string) => number> {
   const metrics = await Promise.all(httpUrls.map(async (url) => (await fetch(`${url}/metrics`)).text()))
-  return (name) => {
-    const samples = metrics.join('\n').matchAll(new RegExp(`^${name}(?:\\{.*\\})? (\\d+)$`, 'gm'))
-    return [...samples].reduce((sum, [, value]) => sum + Number(value), 0)
+  return (name, label = '') => {
+    const samples = [...metrics.join('\n').matchAll(new RegExp(`^${name}(?:\\{.*\\})? (\\d+)$`, 'gm'))]
+    return samples.filter(([line]) => line.includes(label)).reduce((sum, [, value]) => sum + Number(value), 0)
   }
 }
 

@@ -7,6 +7,9 @@ import process from 'node:process'
 import { promisify } from 'node:util'
 import { NODE_FLAGS } from '../src/cli/cluster/node-process.ts'
 
+/** Matches a warning or an error, in text and in JSON logs. */
+const WARNING_LINE = /^\S+ +(?:warn|error)\b|"level":"(?:warn|error)"/gim
+
 /** GP_* variables. */
 export type Settings = Readonly<Record<string, string>>
 
@@ -90,6 +93,11 @@ export class NodeProcess {
     const rollup = readFileSync(`/proc/${this.#child.pid}/smaps_rollup`, 'utf8')
     const kilobytes = [...rollup.matchAll(/^Private_(?:Clean|Dirty): +(\d+) kB$/gm)].map(([, value]) => Number(value))
     return (kilobytes.reduce((sum, value) => sum + value, 0) * 1_024) / 1_000_000
+  }
+
+  /** The number of warnings and errors that the node has logged. */
+  countWarnings(): number {
+    return readFileSync(this.#log, 'utf8').match(WARNING_LINE)?.length ?? 0
   }
 
   async stop(): Promise<void> {

@@ -1,7 +1,6 @@
-import { execFile } from 'node:child_process'
-import { promisify } from 'node:util'
 import { type Network, readMetrics, withNetworks } from './network.ts'
 import { type Measurement, median } from './report.ts'
+import { countIncrease, readSocketCounters } from './sockets.ts'
 import { type Workbench, query } from './workbench.ts'
 
 /**
@@ -132,29 +131,19 @@ async function readUsage(network: Network): Promise<Usage> {
   const metric = await readMetrics(network.httpUrls)
   return {
     cpuMs: sum([network.bootstrap, ...network.signers].map((node) => node.cpuMs())),
-    segments: await countSegments(network),
+    segments: await readSocketCounters(network, 'segs_out'),
     sqlStatements: metric('gp_sql_statements_total'),
     peerSearches: metric('gp_peer_searches_total'),
   }
 }
 
 function usedBetween(before: Usage, after: Usage): Omit<Phase, 'hasPrices'> {
-  const segments = Array.from(after.segments, ([socket, count]) => count - (before.segments.get(socket) ?? 0))
   return {
     cpuMs: after.cpuMs - before.cpuMs,
-    segments: sum(segments),
+    segments: countIncrease(before.segments, after.segments),
     sqlStatements: after.sqlStatements - before.sqlStatements,
     peerSearches: after.peerSearches - before.peerSearches,
   }
-}
-
-/** The figure is missing on machines without the command `ss`. */
-async function countSegments({ ports }: Network): Promise<ReadonlyMap<string, number>> {
-  const { stdout } = await promisify(execFile)('ss', ['-tinH']).catch(() => ({ stdout: undefined }))
-  if (stdout === undefined) return new Map([['', Number.NaN]])
-  const sockets = [...stdout.matchAll(/:(\d+) +\S+:(\d+) *\n.* segs_out:(\d+)/g)]
-  const between = sockets.filter(([, local, remote]) => ports.has(Number(local)) || ports.has(Number(remote)))
-  return new Map(between.map(([, local, remote, segments]) => [`${local} ${remote}`, Number(segments)]))
 }
 
 interface Row {

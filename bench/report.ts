@@ -6,7 +6,7 @@ import { hasColours } from '../src/cli/terminal.ts'
 /** One line of the result. */
 export interface Measurement {
   readonly name: string
-  readonly unit: 'CPU s' | 'CPU ms' | 'ms' | 'MB' | 'per s' | ''
+  readonly unit: 'CPU s' | 'CPU ms' | 'ms' | 'kB' | 'MB' | '%' | 'per s' | ''
   /** The value of this version, then that of the other one, if there is one. */
   readonly values: readonly number[]
   /** The value to stay at or below, or with `atLeast` the one to reach. */

@@ -1,0 +1,191 @@
+// Measures large networks. Two of them don't fit on a small machine, so the versions run one after the other.
+
+import { type Network, type NetworkPlan, readMetrics, withNetworks } from './network.ts'
+import type { Version } from './node-process.ts'
+import type { Measurement } from './report.ts'
+import { type SocketCounters, countIncrease, readSocketCounters } from './sockets.ts'
+import { type Workbench, query } from './workbench.ts'
+
+/** Time for the nodes to finish the peer searches and syncs that follow their start. */
+const WARM_UP_MS = 30_000
+/** The length of the idle phase and of the phase with prices: a multiple of the status and sync intervals. */
+const PHASE_MS = 60_000
+/** Usage is read this long before a round starts, while the nodes are idle. */
+const BEFORE_ROUND_MS = 700
+/** The rows of the last round have been written this long after its end. */
+const LAST_ROWS_MS = 5_000
+const HOUR_MS = 3_600_000
+
+interface NetworkSize {
+  readonly signers: number
+  readonly intervalSeconds: number
+}
+
+interface ColdStartPlan extends NetworkSize {
+  /** Rounds that start earlier than this after the launch are not measured. */
+  readonly settleSeconds: number
+  readonly rounds: number
+}
+
+/** What a signing node used in a period, on average. */
+interface Usage {
+  readonly cpuMs: number
+  readonly sentBytes: number
+  readonly priceMessages: number
+}
+
+/** Measures whether a network recovers from starting all of its nodes at the same time. */
+export async function measureColdStart(workbench: Workbench, plan: ColdStartPlan): Promise<Measurement[]> {
+  const results: Awaited<ReturnType<typeof runColdStart>>[] = []
+  for (const version of workbench.versions) results.push(await runColdStart(workbench, version, plan))
+  const collect = (key: keyof (typeof results)[number]): number[] => results.map((result) => result[key])
+  return [
+    { name: 'rounds with a price', unit: '%', values: collect('pricedPercent'), target: 100, atLeast: true },
+    { name: 'rows written', unit: '%', values: collect('rowsPercent'), target: 100, atLeast: true },
+    { name: 'CPU time per node and round', unit: 'CPU ms', values: collect('cpuMs'), note: 'including idle time' },
+    { name: 'warnings of all nodes since the launch', unit: '', values: collect('warnings') },
+  ]
+}
+
+async function runColdStart(
+  workbench: Workbench,
+  version: Version,
+  plan: ColdStartPlan,
+): Promise<Record<'pricedPercent' | 'rowsPercent' | 'cpuMs' | 'warnings', number>> {
+  const { signers, rounds } = plan
+  const intervalMs = plan.intervalSeconds * 1_000
+  let launchedAtMs = Number.NaN
+  const onLaunchedTogether = (): void => {
+    launchedAtMs = Date.now()
+  }
+  return withNetworks(workbench, { ...planNetwork(version, plan), onLaunchedTogether }, async ([network]) => {
+    if (network === undefined) throw new Error('the network did not start')
+    const fromMs = roundUp(launchedAtMs + plan.settleSeconds * 1_000, intervalMs)
+    const untilMs = fromMs + rounds * intervalMs
+    // Only /proc is read, because an overloaded node may take minutes to serve its metrics.
+    await workbench.sleep(fromMs - BEFORE_ROUND_MS - Date.now())
+    const cpuMsBefore = readAverageCpuMs(network)
+    await workbench.sleep(untilMs - BEFORE_ROUND_MS - Date.now())
+    const cpuMs = readAverageCpuMs(network) - cpuMsBefore
+    await workbench.sleep(LAST_ROWS_MS)
+    const written = await summarizeRows(network, fromMs, untilMs)
+    return {
+      pricedPercent: (100 * written.rounds) / rounds,
+      rowsPercent: (100 * written.rows) / (signers * rounds),
+      cpuMs: cpuMs / rounds,
+      warnings: network.signers.reduce((total, node) => total + node.countWarnings(), 0),
+    }
+  })
+}
+
+/** Measures what one node costs once its network is connected: first without prices, and then with them. */
+export async function measureNodeCost(workbench: Workbench, size: NetworkSize): Promise<Measurement[]> {
+  const results: NodeCost[] = []
+  for (const version of workbench.versions) results.push(await runConnected(workbench, version, size))
+  const rounds = PHASE_MS / (size.intervalSeconds * 1_000)
+  const perHour = (key: keyof Usage, divisor: number): number[] =>
+    results.map(({ idle }) => (idle[key] * HOUR_MS) / PHASE_MS / divisor)
+  const perRound = (key: keyof Usage, divisor = 1): number[] =>
+    results.map(({ idle, busy }) => (busy[key] - idle[key]) / rounds / divisor)
+  return [
+    {
+      name: 'CPU time per node and round',
+      unit: 'CPU ms',
+      values: results.map(({ busy }) => busy.cpuMs / rounds),
+      note: `including idle time, with rounds of ${size.intervalSeconds} s`,
+    },
+    { name: 'CPU time that a round adds', unit: 'CPU ms', values: perRound('cpuMs') },
+    { name: 'CPU time per idle hour', unit: 'CPU s', values: perHour('cpuMs', 1_000) },
+    { name: 'traffic sent per round', unit: 'kB', values: perRound('sentBytes', 1_000) },
+    { name: 'traffic sent per idle hour', unit: 'MB', values: perHour('sentBytes', 1_000_000) },
+    { name: 'price messages validated per round', unit: '', values: perRound('priceMessages') },
+    {
+      name: 'table data per round',
+      unit: 'kB',
+      values: results.map(({ written }) => written.bytes / rounds / 1_000),
+      note: 'without indexes',
+    },
+    {
+      name: 'rows written',
+      unit: '%',
+      values: results.map(({ written }) => (100 * written.rows) / (size.signers * rounds)),
+      target: 100,
+      atLeast: true,
+    },
+  ]
+}
+
+interface NodeCost {
+  readonly idle: Usage
+  readonly busy: Usage
+  readonly written: WrittenRows
+}
+
+async function runConnected(workbench: Workbench, version: Version, size: NetworkSize): Promise<NodeCost> {
+  const intervalMs = size.intervalSeconds * 1_000
+  let pricesFromMs = Number.POSITIVE_INFINITY
+  const secondsWithoutPrices = (): number => {
+    const nowMs = Date.now()
+    return nowMs >= pricesFromMs ? 0 : Math.ceil((roundUp(nowMs + 1, intervalMs) - nowMs) / 1_000)
+  }
+  return withNetworks(workbench, { ...planNetwork(version, size), secondsWithoutPrices }, async ([network]) => {
+    if (network === undefined) throw new Error('the network did not start')
+    const idleFromMs = roundUp(Date.now() + WARM_UP_MS, intervalMs)
+    pricesFromMs = idleFromMs + PHASE_MS
+    const idle = await measurePhase(workbench, network, idleFromMs)
+    // The first round compiles the code that signs, and is not measured.
+    const busyFromMs = pricesFromMs + intervalMs
+    const busy = await measurePhase(workbench, network, busyFromMs)
+    await workbench.sleep(LAST_ROWS_MS)
+    return { idle, busy, written: await summarizeRows(network, busyFromMs, busyFromMs + PHASE_MS) }
+  })
+}
+
+/** Every signer signs every statement, and a quorum is more than two thirds of them: the most expensive settings. */
+function planNetwork(version: Version, { signers, intervalSeconds }: NetworkSize): NetworkPlan {
+  const settings = {
+    GP_MINIMUMSIGNERCOUNT: String(Math.floor((2 * signers) / 3) + 1),
+    GP_MAXIMUMSIGNERCOUNT: String(signers),
+  }
+  return { signers, intervalSeconds, settings, versions: [version] }
+}
+
+async function measurePhase(workbench: Workbench, network: Network, fromMs: number): Promise<Usage> {
+  const readCounters = async (atMs: number): Promise<{ cpuMs: number; messages: number; bytes: SocketCounters }> => {
+    await workbench.sleep(atMs - BEFORE_ROUND_MS - Date.now())
+    const cpuMs = readAverageCpuMs(network)
+    const bytes = await readSocketCounters(network, 'bytes_sent')
+    // One node stands for all, because serving the metrics costs CPU time too.
+    const readMetric = await readMetrics(network.httpUrls.slice(0, 1))
+    return { cpuMs, bytes, messages: readMetric('gp_messages_received_total', 'topic="prices"') }
+  }
+  const before = await readCounters(fromMs)
+  const after = await readCounters(fromMs + PHASE_MS)
+  return {
+    cpuMs: after.cpuMs - before.cpuMs,
+    sentBytes: countIncrease(before.bytes, after.bytes) / network.signers.length,
+    priceMessages: after.messages - before.messages,
+  }
+}
+
+function readAverageCpuMs({ signers }: Network): number {
+  return signers.reduce((total, node) => total + node.cpuMs(), 0) / signers.length
+}
+
+interface WrittenRows {
+  readonly rows: number
+  readonly rounds: number
+  readonly bytes: number
+}
+
+async function summarizeRows({ databaseUrl }: Network, fromMs: number, untilMs: number): Promise<WrittenRows> {
+  const sql = `SELECT count(*)::int AS rows, count(DISTINCT round)::int AS rounds,
+    coalesce(sum(pg_column_size(prices.*)), 0)::int AS bytes
+    FROM prices WHERE observed_time >= $1 AND observed_time < $2`
+  const [summary] = await query<WrittenRows>(databaseUrl, sql, [new Date(fromMs), new Date(untilMs)])
+  return summary ?? { rows: 0, rounds: 0, bytes: 0 }
+}
+
+function roundUp(value: number, step: number): number {
+  return Math.ceil(value / step) * step
+}

@@ -1,0 +1,36 @@
+import { simulate } from '../simulation/simulation.ts'
+import { topicNames } from '../src/core/gossip/topics.ts'
+import type { Measurement } from './report.ts'
+
+const SEED = 1
+/** The first rounds include connecting, so their traffic is subtracted. */
+const WARM_UP_ROUNDS = 2
+const MEASURED_ROUNDS = 4
+
+/** Counts the messages of a simulated network without faults, in which every signer signs every statement. */
+export async function measureSimulatedTraffic(signers: number): Promise<Measurement[]> {
+  const options = {
+    seed: SEED,
+    nodes: signers,
+    quorum: Math.floor((2 * signers) / 3) + 1,
+    maximumSigners: signers,
+    faults: [],
+    tables: 'shared',
+  } as const
+  const short = await simulate({ ...options, rounds: WARM_UP_ROUNDS })
+  const long = await simulate({ ...options, rounds: WARM_UP_ROUNDS + MEASURED_ROUNDS })
+  const violation = short.violation ?? long.violation
+  if (violation !== undefined) throw violation
+
+  const { network, intervalMs } = long.scenario.constants
+  const { prices, status } = topicNames(network)
+  const countPerRound = (topic: string, key: 'messages' | 'bytes'): number =>
+    ((long.traffic.get(topic)?.[key] ?? 0) - (short.traffic.get(topic)?.[key] ?? 0)) / MEASURED_ROUNDS
+  const roundsPerMinute = 60_000 / intervalMs
+  return [
+    { name: 'price messages per round', unit: '', values: [countPerRound(prices, 'messages')], target: 3_000 },
+    { name: 'their size', unit: 'MB', values: [countPerRound(prices, 'bytes') / 1_000_000], target: 8 },
+    { name: 'status messages per minute', unit: '', values: [countPerRound(status, 'messages') * roundsPerMinute] },
+    { name: 'their size', unit: 'MB', values: [(countPerRound(status, 'bytes') * roundsPerMinute) / 1_000_000] },
+  ]
+}
