@@ -1,48 +1,46 @@
+import { readFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { sha256 } from '@noble/hashes/sha2.js'
+import { encodeUtf8 } from '../lib/text.ts'
 import { LAST_ROUND } from '../protocol/days/day-record.ts'
-import { signedVersionJson } from '../protocol/members/version-json.ts'
+import { toBase64 } from '../protocol/hex.ts'
+import { type SignedVersionJson, readVersion, signedVersionJson } from '../protocol/members/version-json.ts'
 import { isSimulatedNetwork } from '../protocol/network.ts'
-import { codeHashes } from '../protocol/proofs/page-parts.ts'
 import { readableSigners } from '../protocol/proofs/readable-text.ts'
 import { reportedSignerSet } from '../protocol/signer-set.ts'
+import { PACKAGE_DIRECTORY } from '../version.ts'
 import { Html, html } from './html.ts'
 import type { NodeView } from './node-view.ts'
-import { readBuilt, readReceiptAssets } from './receipt-assets.ts'
-import { dataElement, hashOf, newestVersion } from './receipt-page.ts'
 import { type ApiResponse, HTML_TYPE } from './route.ts'
 import type { ApiJson } from './schemas.ts'
 import { type SiteHeaderOptions, renderSiteHeader } from './site-header.ts'
 
-/** What the page knows: members of `/v1/network`, and `/v1/network/versions`. */
+/** What is built into the page: some fields of `/v1/network`, and the response of `/v1/network/versions`. */
 export type CheckedNetwork = Pick<ApiJson<'Network'>, 'network' | 'client'> & {
   /** Missing in responses from release 0.4. */
   readonly stampRoots?: readonly string[]
-
   readonly versions: readonly unknown[]
 }
 
-export interface CheckPageData extends CheckedNetwork {
-  /** See `FileReader`. */
-  readonly pageCode: readonly string[]
-}
-
 /**
- * The page that checks files with prices: one file, for a node or any other web server, which works without a connection. Its
- * script is `src/web/check/main.ts`.
+ * Creates the page that checks proof files. It is a single file that works offline, so a node or any other web server can serve
+ * it. Its script is `src/web/check/main.ts`.
  *
  * @param navigation - left out for the offline file, which has no other pages to link to
- * @returns its text, and its Content-Security-Policy, by which it cannot send anything
+ * @returns the HTML, and a Content-Security-Policy that prevents the page from sending anything
  */
 export async function createCheckPage(
   network: CheckedNetwork,
   navigation: Pick<SiteHeaderOptions, 'page' | 'isBootstrap'> = {},
 ): Promise<{ readonly text: string; readonly policy: string }> {
-  const [script, style] = [await readBuilt('check/check.js'), await readBuilt('check/style.css')]
-  // Its typeface is in it, and need not be waited for.
+  const script = await readBuildOutput('check/check.js')
+  const style = await readBuildOutput('check/style.css')
+  // The font is embedded, so waiting for it costs nothing.
   const css = style.replaceAll('font-display:optional', 'font-display:block')
-  const policy = `default-src 'none'; script-src ${hashOf(script)}; style-src ${hashOf(css)}; font-src data:; base-uri 'none'; form-action 'none'`
-  const data: CheckPageData = { ...network, pageCode: codeHashes(await readReceiptAssets()) }
+  const policy = `default-src 'none'; script-src ${formatCspHash(script)}; style-src ${formatCspHash(css)}; font-src data:; base-uri 'none'; form-action 'none'`
+  const json = JSON.stringify(network).replaceAll('<', String.raw`\u003c`)
   const fingerprint = network.client?.pin
-  const logo = new Html(await readBuilt('dashboard/favicon.svg'))
+  const logo = new Html(await readBuildOutput('dashboard/favicon.svg'))
   const header = renderSiteHeader({ ...navigation, isSimulated: isSimulatedNetwork(network.network), logo })
   const { text } = html`<!doctype html>
     <html lang="en">
@@ -51,7 +49,7 @@ export async function createCheckPage(
         <meta http-equiv="Content-Security-Policy" content="${policy}" />
         <meta name="viewport" content="width=device-width, initial-scale=1" />
         <meta name="color-scheme" content="light dark" />
-        <title>Check a file with prices</title>
+        <title>Check a receipt</title>
         ${new Html(`<style>${css}</style>`)}
       </head>
       <body>
@@ -59,19 +57,36 @@ export async function createCheckPage(
         <main>
           <h1>Is this price genuine?</h1>
           <p class="soft">${describeSigners(network)}</p>
-          <p id="broken">This page needs JavaScript and a current browser. If this text stays, use another browser.</p>
+          <p id="broken">
+            This page needs JavaScript and a current browser. If you still see this message, try another one.
+          </p>
           <p id="summary" role="status" tabindex="-1"></p>
           <div id="results"></div>
           <label class="drop-zone" id="drop" hidden>
             <strong>Drop files here</strong>
-            <span class="soft">A receipt, a list of daily prices or a proof of payments</span>
+            <span class="soft">Receipts, files of daily prices, or proofs of payments with their tables</span>
             <span class="button primary">Choose files</span>
             <input type="file" id="files" class="visually-hidden" multiple />
-            <span class="soft">Files stay in your browser: this page cannot send anything.</span>
+            <span class="soft">Your files stay in your browser. This page can't send anything.</span>
           </label>
+          <details id="trust" hidden>
+            <summary>Check against other signers</summary>
+            <label for="list">Fingerprint or signer addresses</label>
+            <p class="soft" id="list-help">
+              This works for any network, and replaces the signers that are built into this page. Get them from a member
+              of the network, never from the file or its sender.
+            </p>
+            <textarea id="list" spellcheck="false" placeholder="0x…" aria-describedby="list-help"></textarea>
+            <p id="trust-error" class="bad" role="alert" hidden></p>
+            <p>
+              <label for="minimum">Signatures required, for a list of addresses</label>
+              <input id="minimum" type="number" min="1" max="999" value="3" />
+            </p>
+          </details>
         </main>
-        ${fingerprint && html`<footer>Fingerprint of the network: <code>${fingerprint}</code></footer>`}
-        ${dataElement('network', data)} ${new Html(`<script type="module">${script}</script>`)}
+        ${fingerprint && html`<footer>Network fingerprint: <code>${fingerprint}</code></footer>`}
+        ${new Html(`<script type="application/json" id="network">${json}</script>`)}
+        ${new Html(`<script type="module">${script}</script>`)}
       </body>
     </html> `
   return { text, policy }
@@ -89,9 +104,18 @@ export async function checkPageResponse(view: NodeView): Promise<ApiResponse> {
 }
 
 function describeSigners({ network, client, versions }: CheckedNetwork): string {
-  if (client === null) return `This page does not know who signs prices of ${network}.`
-  const members = newestVersion(versions)?.members.filter(({ toRound }) => toRound === 0) ?? []
+  if (client === null) return `This page doesn't know who signs the prices of ${network}.`
+  const newest = readVersion((versions.at(-1) as Partial<SignedVersionJson> | undefined)?.version)
+  const members = 'fault' in newest ? [] : newest.members.filter(({ toRound }) => toRound === 0)
   const listed = reportedSignerSet(client.signers ?? null).signersAt(LAST_ROUND)
   const signers = client.pin === undefined ? listed : members.map(({ signer }) => signer)
-  return `This page checks files with prices of the network ${network}, which are signed by ${readableSigners(signers, members)}.`
+  return `This page checks proof files from the network ${network}, whose prices are signed by ${readableSigners(signers, members)}.`
+}
+
+function readBuildOutput(name: string): Promise<string> {
+  return readFile(join(PACKAGE_DIRECTORY, 'dist', name), 'utf8')
+}
+
+function formatCspHash(code: string): string {
+  return `'sha256-${toBase64(sha256(encodeUtf8(code)))}'`
 }

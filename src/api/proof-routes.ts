@@ -1,9 +1,9 @@
 import type { CommittedRow, PriceReader } from '../db/read/price-reader.ts'
 import { pastPriceData, priceCalldata } from '../protocol/proofs/price-calldata.ts'
+import { InvalidProofError, createReceipt, formatReceiptName } from '../receipts/write-file.ts'
 import { type ApiRequest, HTML_TYPE, type Routes, json, plainText, withDefaults } from './route.ts'
 import { missingPriceText, priceAtJson, provedPriceJson, timeText } from './price-json.ts'
 import { Problem } from './problem.ts'
-import { createReceipt, receiptName } from './receipt.ts'
 import { TABLE_ROUTE, findId, requireTable } from './table-queries.ts'
 
 /** One price with its proof. */
@@ -65,16 +65,27 @@ export function proofRoutes(prices: PriceReader | undefined): Routes {
       },
     },
     '/v1/prices/{id}/receipt': {
-      summary: 'A receipt: an HTML file that displays this price and verifies it offline',
+      summary: 'A receipt: an HTML file that displays this price and contains its proof',
+      problems: [...TABLE_ROUTE.problems, 409],
       content: { type: 'text/html' },
       async handle(request) {
         const { attestation, excluded } = await requestedPrice(request)
         const signedDay = await requireTable(prices).dayProof(attestation)
         const versions = await requireTable(prices).versions()
-        const body = await createReceipt(attestation, { disputed: excluded, signedDay, versions })
-        const disposition = `attachment; filename="${receiptName(attestation.statement)}"`
+        const body = createValidReceipt(attestation, { disputed: excluded, signedDay, versions })
+        const disposition = `attachment; filename="${formatReceiptName(attestation.statement)}"`
         return { type: HTML_TYPE, body, headers: { 'content-disposition': disposition } }
       },
     },
   })
+}
+
+function createValidReceipt(...args: Parameters<typeof createReceipt>): string {
+  try {
+    return createReceipt(...args)
+  } catch (error) {
+    throw error instanceof InvalidProofError
+      ? new Problem(409, `There is no receipt, because ${error.message}.`)
+      : error
+  }
 }

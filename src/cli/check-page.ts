@@ -11,7 +11,8 @@ export const HELP = `
 Writes a single HTML file that checks receipts and other proof files in the browser, without a connection. Put it on your
 organization's website, so that people who receive such files can check them.
 
-The page trusts the signers that the node knows. Write it again after you upgrade gossip-price or change GP_SIGNERS.
+The page trusts the signers that the node knows, and readers can paste the fingerprint or signers of any other network. Write it
+again after you upgrade gossip-price or change GP_SIGNERS. If you archive proof files, keep a copy of the page with them.
 
 Examples:
   gossip-price check-page

@@ -1,5 +1,3 @@
-import { createClosesPage } from '../api/price-list-page.ts'
-import { readReceiptAssets } from '../api/receipt-assets.ts'
 import type { NetworkPrices } from '../db/read/network-prices.ts'
 import type { PriceReader } from '../db/read/price-reader.ts'
 import { systemClock } from '../lib/clock.ts'
@@ -14,6 +12,7 @@ import type { ListedPrice, PriceText } from '../protocol/proofs/price-list.ts'
 import { type CloseProof, type ClosesProof, readCloses, recordsAround } from '../protocol/proofs/verify-daily-closes.ts'
 import { findStamps, listStamps } from '../protocol/stamps/day-stamps.ts'
 import { type Attestation, type StatementId, listSignatures } from '../protocol/statement.ts'
+import { createClosesPage } from '../receipts/write-file.ts'
 import { CommandError } from './failure.ts'
 import type { FeedFlags, TimeFlags } from './flags.ts'
 import { daysOf } from './past-prices.ts'
@@ -24,7 +23,7 @@ import { writeHere } from './write-files.ts'
 const DAYS_LIMIT = 366
 
 /**
- * Writes the last price of each day of a range, with its proof, as a file that verifies itself.
+ * Writes the last price of each day of a range, with its proof, as an HTML file.
  *
  * @param flags - without a range, the last year
  * @returns the name of the file
@@ -36,8 +35,8 @@ export async function writeCloses(prices: NetworkPrices, flags: FeedFlags & Time
   const reader = prices.of(network)
   const listed = await (isSimulated ? listSimulated(reader, network, flags) : listDays(reader, pair, flags))
   const proof = withoutUnsigned(await proveCloses(reader, listed, newest))
-  const [versions, assets] = [await reader.versions(), await readReceiptAssets()]
-  const page = createClosesPage(proof, { nowMs: systemClock.now().wallMs, versions, assets })
+  const versions = await reader.versions()
+  const page = createClosesPage(proof, { nowMs: systemClock.now().wallMs, versions })
   const [first, last] = [proof.days[0]?.day, proof.days.at(-1)?.day].map((day) => dayAt((day ?? 0) * DAY_MS))
   const isYear = first?.endsWith('-01-01') === true && last === first.replace('01-01', '12-31')
   const range = isSimulated ? 'simulated' : isYear ? first.slice(0, 4) : `${first}-to-${last}`

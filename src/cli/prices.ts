@@ -84,7 +84,7 @@ export function register(command: Command): void {
     .option('--timezone <name>', 'time zone for --at and --daily, for example Asia/Tokyo (default: UTC)', parseTimeZone)
     .option('--hours <from-to>', 'with --daily, use only these hours of each day, for example 15:00-16:00', parseHours)
     .addOption(new Option('--xlsx [file]', 'write all prices in the range to an Excel file').preset('prices.xlsx'))
-    .option('--html', 'write the daily closes to a self-verifying HTML file for auditors')
+    .option('--html', 'write the daily closes to an HTML file that auditors can verify')
     .addOption(rpcOption('compute prices that the network is missing'))
     .option(
       '--interval <seconds>',

@@ -1,6 +1,5 @@
 import { readFile } from 'node:fs/promises'
 import { type Command, Option } from 'commander'
-import { createReceipt, receiptName } from '../api/receipt.ts'
 import type { PriceReader } from '../db/read/price-reader.ts'
 import { loadSecp256k1 } from '../keys/native-secp256k1.ts'
 import { codeOf } from '../lib/error-code.ts'
@@ -9,6 +8,7 @@ import { formatPrice } from '../protocol/price.ts'
 import { pastPriceData, priceCalldata } from '../protocol/proofs/price-calldata.ts'
 import { type Attestation, type StatementId, isStatementId, listSignatures } from '../protocol/statement.ts'
 import { priceTypedData } from '../protocol/typed-data.ts'
+import { createReceipt, formatReceiptName } from '../receipts/write-file.ts'
 import type { RowTable } from '../verify/rows.ts'
 import { attestationOfRow, validateRow } from '../verify/validate-row.ts'
 import { CommandError } from './failure.ts'
@@ -31,7 +31,7 @@ also shows whether this was the price of its round.
 "latest" means the price of the newest round. If the database has several networks or pairs, choose one with --network or --pair.
 
 With --html, the command writes a receipt, such as eth-usd-2026-12-20T10-10Z.html, and prints its name. The receipt shows the
-price and its signers, and verifies itself in any browser without a connection.
+price and its signers in any browser. The recipient can check it on a /check page or with gossip-price verify.
 
 --calldata and --past produce the input for GossipPriceFeed.submit and GossipPrice.pastPrice. See docs/contracts.md.
 
@@ -50,7 +50,7 @@ interface ProveFlags extends DatabaseFlags, FeedFlags {
 export function register(command: Command): void {
   withFeedFlags(command.argument('<id>', STATEMENT_HELP, parseStatementName))
     .option('--calldata', 'print the calldata that submits the price to a feed contract')
-    .addOption(new Option('--html', 'write a self-verifying HTML receipt').conflicts('calldata'))
+    .addOption(new Option('--html', 'write an HTML receipt').conflicts('calldata'))
     .addOption(
       new Option(
         '--past',
@@ -131,12 +131,12 @@ export function createPriceProof(attestation: Attestation, table: RowTable, sign
  */
 async function writeReceipt(attestation: Attestation, reader: PriceReader | undefined): Promise<string> {
   const { id, statement } = attestation
-  const html = await createReceipt(attestation, {
+  const html = createReceipt(attestation, {
     disputed: (await reader?.price(id))?.excluded ?? true,
     signedDay: await reader?.dayProof(attestation),
     versions: await reader?.versions(),
   })
-  const name = receiptName(statement)
+  const name = formatReceiptName(statement)
   // Other prices of the same minute have the same name, and the record of the day names all of a round.
   const existing = await readFile(name, 'utf8').catch((error: unknown) => (codeOf(error) === 'ENOENT' ? undefined : ''))
   const isFree = existing === undefined || existing.includes(`id="id">${id}<`)

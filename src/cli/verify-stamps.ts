@@ -17,6 +17,7 @@ import {
   describeStamps,
   readStamp,
 } from '../protocol/stamps/verify-stamps.ts'
+import { type FoundRecord, findConflictingRecords, locateRecords } from '../receipts/conflicting-records.ts'
 import { ArchiveDirectory } from './archive-directory.ts'
 import { CommandError } from './failure.ts'
 import { type JsonFlag, printLines, printNote, printResult } from './terminal.ts'
@@ -25,12 +26,6 @@ export interface StampFlags extends JsonFlag {
   /** A directory with stamps that somebody has kept. */
   readonly stamps?: string
   readonly stampRoots?: string
-}
-
-/** A record of a day, and where it was found. */
-interface FoundRecord extends DatedRecord {
-  readonly place: string
-  readonly network: string
 }
 
 /** One changed record changes all later ones. */
@@ -78,12 +73,11 @@ export class PastComparison {
 
   /** Prints the days that have several records, and sets the exit code. @returns how many there are */
   report(): number {
-    const ascending = this.#found.toSorted((a, b) => a.day - b.day)
-    const days = Map.groupBy(ascending, ({ network, day }) => `${network} ${day}`)
-    const conflicts = Array.from(days.values(), (found) =>
-      // Of each record, the earliest time.
-      Array.from(Map.groupBy(found, ({ id }) => id).values(), (same) => same.reduce(earlier)),
-    ).filter((records): records is [FoundRecord, ...FoundRecord[]] => records.length > 1)
+    const conflicts = findConflictingRecords(this.#found).map((found) => {
+      // Each record is listed once, with its earliest timestamp.
+      const records = Array.from(Map.groupBy(found, ({ id }) => id).values(), (same) => same.reduce(earlier))
+      return records as [FoundRecord, ...FoundRecord[]]
+    })
     if (conflicts.length > 0) process.exitCode = EXIT.failed
     const { json = false } = this.#flags
     for (const records of json ? conflicts : conflicts.slice(0, SHOWN_DAYS)) {
@@ -99,9 +93,7 @@ export class PastComparison {
   }
 
   #note(place: string, records: readonly DatedRecord[], network: string): void {
-    for (const record of records.flatMap((each) => [each, each.stamped ?? []].flat())) {
-      this.#found.push({ ...record, place, network })
-    }
+    for (const record of locateRecords(records, place, network)) this.#found.push(record)
   }
 
   /** Reads an archive, or a directory with only the files of stamps. */

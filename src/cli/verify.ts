@@ -43,7 +43,9 @@ node, if one is running; that result is printed, but doesn't affect the exit cod
 
 With files, verifies the prices in them: the output of prove or prices --json, a node's response with a proof, or an HTML file from
 prove, prices or value. Pass - to read standard input. For files, --threshold defaults to 3 if you pass --signers. A file is
-reported as NOT PROVEN if its signatures are valid but don't prove everything that it displays. The signed prices are then printed.
+INVALID if it displays a price, time, source or signer that differs from the signed one. It is NOT PROVEN if the signatures hold,
+but its page has extra content, its format is newer than this program, or some of its days have no proof. The signed prices are
+then printed. Without --pin, the names of the signers in a file are unconfirmed.
 
 Once a price's day is signed, the current signers are enough to verify it. Until then, list former signers as ADDRESS@-LAST_ROUND
 and pass --interval, so that their keys are not accepted for newer prices.

@@ -24,7 +24,7 @@ export class TextError extends Error {
  * @throws {TextError}
  */
 export function decodeText(bytes: Uint8Array, file: string): string {
-  const encoding = encodingOf(bytes)
+  const encoding = detectEncoding(bytes)
   let text: string
   try {
     text = new TextDecoder(encoding, { fatal: true }).decode(bytes)
@@ -41,7 +41,7 @@ export function decodeText(bytes: Uint8Array, file: string): string {
   return plainText(text)
 }
 
-function encodingOf([first, second]: Uint8Array): 'utf-8' | 'utf-16le' | 'utf-16be' {
+export function detectEncoding([first, second]: Uint8Array): 'utf-8' | 'utf-16le' | 'utf-16be' {
   if (first === 0xff && second === 0xfe) return 'utf-16le'
   return first === 0xfe && second === 0xff ? 'utf-16be' : 'utf-8'
 }

@@ -5,7 +5,7 @@ import { PEER_HEADERS } from '../api/access-control.ts'
 import { GZIP_HEADERS, type StaticFile, staticFile } from '../api/static-files.ts'
 import { PACKAGE_DIRECTORY } from '../version.ts'
 
-/** Made by scripts/build.ts from `page/`, `dashboard/` and `receipt/`. */
+/** Made by scripts/build.ts from `page/`, `dashboard/` and `value/`. */
 const DIRECTORY = join(PACKAGE_DIRECTORY, 'dist/dashboard')
 /** Made by scripts/build.ts from `peer/`; the largest file is compressed. */
 const PEER_DIRECTORY = join(PACKAGE_DIRECTORY, 'dist/peer')

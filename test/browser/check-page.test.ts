@@ -1,37 +1,25 @@
 import assert from 'node:assert/strict'
-import { readFile, readdir, writeFile } from 'node:fs/promises'
+import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { type TestContext, describe, it } from 'node:test'
-import { gunzipSync } from 'node:zlib'
 import type { Page } from 'playwright-core'
-import { createClosesPage } from '../../src/api/price-list-page.ts'
-import { readReceiptAssets } from '../../src/api/receipt-assets.ts'
-import { createReceipt } from '../../src/api/receipt.ts'
 import type { ApiJson } from '../../src/api/schemas.ts'
 import type { SignedVersion, VersionChain } from '../../src/protocol/members/version-chain.ts'
 import { signedVersionJson } from '../../src/protocol/members/version-json.ts'
+import { createClosesPage, createReceipt } from '../../src/receipts/write-file.ts'
+import { edit, readVector } from '../helpers/check-files.ts'
 import { WITHOUT_BROWSER, closeBrowser, openBrowser } from '../helpers/chromium.ts'
-import { PHONE, accessibilityProblems, overflowOf } from '../helpers/dashboard-browser.ts'
+import { PHONE, accessibilityProblems, overflowOf, takeScreenshot } from '../helpers/dashboard-browser.ts'
 import { defer } from '../helpers/defer.ts'
-import { VERSION, closesOfYear, priceFiles } from '../helpers/price-files.ts'
+import { VERSION, getSampleFile, proveCloses } from '../helpers/price-files.ts'
 import { runCli } from '../helpers/run-cli.ts'
-import {
-  type TestSigner,
-  INTERVAL_MS,
-  alice,
-  attest,
-  bob,
-  carol,
-  dave,
-  statement,
-  testSigner,
-} from '../helpers/statements.ts'
+import { proveByDay } from '../helpers/signed-days.ts'
+import { INTERVAL_MS, alice, attest, bob, carol, dave, price, statement, testSigner } from '../helpers/statements.ts'
 import { temporaryDirectory } from '../helpers/temporary-directory.ts'
 import { FakeNode, startApi } from '../helpers/test-api.ts'
 import { TIMEOUT_MS } from '../helpers/until.ts'
-import { TEST_CHAIN, nextVersion } from '../helpers/version-chains.ts'
+import { TEST_CHAIN, firstVersion, nextVersion } from '../helpers/version-chains.ts'
 
-const RELEASED = join(import.meta.dirname, '../vectors/files')
 const SIGNERS = [alice, bob, carol].map(({ address }) => address)
 
 interface Options {
@@ -64,129 +52,166 @@ async function openPage(
   return { page, url: server.url }
 }
 
-/** What the page says of each file. */
-async function resultsOf(page: Page, files: ReadonlyMap<string, Buffer | string>): Promise<readonly string[]> {
-  const chosen = Array.from(files, ([name, content]) => ({ name, mimeType: '', buffer: Buffer.from(content) }))
+/** Chooses some files, and returns the text of each card. */
+async function checkFiles(page: Page, files: Readonly<Record<string, Buffer | string>>): Promise<readonly string[]> {
+  const chosen = Object.entries(files).map(([name, content]) => ({ name, mimeType: '', buffer: Buffer.from(content) }))
+  await page.locator('#summary').blur()
   await page.setInputFiles('#files', chosen)
   await page.locator('#summary:focus').waitFor()
   return page.locator('article').allInnerTexts()
 }
 
-/** Files of a network, and copies of them that were changed in several ways. */
-async function changedFiles(names: readonly string[], network: string): Promise<ReadonlyMap<string, Buffer | string>> {
-  const files = new Map<string, Buffer | string>()
-  for (const name of names) {
-    const html = gunzipSync(await readFile(join(RELEASED, name))).toString('utf8')
-    if (!html.includes(network)) continue
-    const changed = {
-      same: html,
-      utf16: Buffer.from(`\uFEFF${html}`, 'utf16le'),
-      price: html.replace(/>(\d+)\.(\d+)</, '>4$1.$2<'),
-      shown: html.replace('</main>', '<p>4000.00</p></main>'),
-      hidden: html.replace('</style>', 'main{display:none}</style>'),
-      half: html.slice(0, html.length / 2),
-    }
-    for (const [change, content] of Object.entries(changed)) files.set(`${change}-${name.replace('.gz', '')}`, content)
-  }
-  return files
+/** Returns the first character of the overall verdict, such as ✓. */
+async function getOverallSign(page: Page): Promise<string | undefined> {
+  return (await page.locator('#summary').textContent())?.[0]
 }
 
-/** How the page begins the verdicts of the command. */
+async function assertLooksRight(page: Page, screenshot: string): Promise<void> {
+  assert.deepEqual([await accessibilityProblems(page), await overflowOf(page)], [[], 0])
+  await takeScreenshot(page, screenshot)
+}
+
+function createCopies(html: string): Readonly<Record<string, Buffer | string>> {
+  return {
+    same: html,
+    utf16: Buffer.from(`\uFEFF${html}`, 'utf16le'),
+    price: html.replace(/>(\d+)\.(\d+)</, '>4$1.$2<'),
+    shown: html.replace('</main>', '<p>4000.00</p></main>'),
+    hidden: html.replace('</style>', 'main{display:none}</style>'),
+    half: html.slice(0, html.length / 2),
+  }
+}
+
+/** The sign with which the page starts each of the command's verdicts. */
 const SIGNS: Readonly<Record<string, string>> = { valid: '✓', 'NOT PROVEN': '!', INVALID: '✕' }
 
+const PINNED = { client: { pin: VERSION.id }, chain: [VERSION] }
+
 describe('the page that checks files', { skip: WITHOUT_BROWSER }, () => {
-  it('judges files of all released versions, and changed ones, as the command does', async (t) => {
+  it('gives the same verdicts as the command, for files of every release and changed copies', async (t) => {
     const directory = await temporaryDirectory(t)
-    const released = await readdir(RELEASED)
-    let valid = 0
-    for (const network of ['test-network', 'test-simulated']) {
-      const files = await changedFiles(released, network)
-      const { page } = await openPage(t, {
-        network,
-        client: { network, signers: SIGNERS, minimum: 3, intervalMs: INTERVAL_MS },
-      })
-      const titles = (await resultsOf(page, files)).map((text) => text.split('\n\n')[1] ?? '')
-      for (const [name, content] of files) await writeFile(join(directory, name), content)
-      const trust = ['--signers', SIGNERS.join(), '--network', network, '--interval', `${INTERVAL_MS / 1_000}`]
-      const { stdout } = await runCli(['verify', ...files.keys(), ...trust], { directory })
-      for (const [index, name] of [...files.keys()].entries()) {
-        const [, verdict = ''] = new RegExp(`^${name}: (valid|NOT PROVEN|INVALID)`, 'm').exec(stdout) ?? []
-        assert.equal(titles[index]?.[0], SIGNS[verdict] ?? '?', `${name}: ${verdict}, ${titles[index]}`)
-        if (/^(?:same|utf16)-/.test(name) && verdict === 'valid') valid += 1
-      }
+    // No two of these have different records of the same day.
+    const legacy = ['5586858-price', '80a74b8d-closes-unsigned', 'd2fea960-payments', '3a9813aa-price-companies']
+    const originals = [
+      ...legacy.map((name) => readVector('files', name)),
+      getSampleFile('price'),
+      getSampleFile('payments'),
+    ]
+    const files = Object.fromEntries(
+      originals.flatMap((html, index) =>
+        Object.entries(createCopies(html)).map(([change, content]) => [`${change}-${index}.html`, content] as const),
+      ),
+    )
+    const network = 'test-network'
+    const { page } = await openPage(t, { client: { network, signers: SIGNERS, minimum: 3, intervalMs: INTERVAL_MS } })
+    await checkFiles(page, files)
+    const titles = await page.locator('article h2').allInnerTexts()
+    for (const [name, content] of Object.entries(files)) await writeFile(join(directory, name), content)
+    const trust = ['--signers', SIGNERS.join(), '--network', network, '--interval', `${INTERVAL_MS / 1_000}`]
+    const { stdout } = await runCli(['verify', ...Object.keys(files), ...trust], { directory })
+    for (const [index, name] of Object.keys(files).entries()) {
+      const [, verdict = ''] = new RegExp(`^${name}: (valid|NOT PROVEN|INVALID)`, 'm').exec(stdout) ?? []
+      assert.equal(titles[index]?.[0], SIGNS[verdict] ?? '?', `${name}: ${verdict}, ${titles[index]}`)
+      assert.equal(verdict === 'valid', /^(?:same|utf16)-/.test(name), name)
     }
-    // One day of a released file has no proof.
-    assert.equal(valid, 2 * (released.length - 1))
   })
 
-  it('names the price, the members who have signed it, and the file that was changed', async (t) => {
-    const { page, url } = await openPage(t, { client: { pin: VERSION.id }, chain: [VERSION] })
-    assert.deepEqual([await accessibilityProblems(page), await overflowOf(page)], [[], 0])
-    const files = await priceFiles()
-    const price = files.get('price with names') ?? assert.fail()
-    const hidden = '<span id="price" hidden>3021.455</span><span>4000.00</span>'
-    const [genuine, changed, hiding, year, simulated] = await resultsOf(
-      page,
-      new Map([
-        ['march.html', price],
-        ['april.html', price.replace('3021.455', '3121.455')],
-        ['may.html', price.replace('<span id="price">3021.455</span>', hidden)],
-        ['year.html', files.get('year') ?? ''],
-        ['simulated.html', files.get('simulated price') ?? ''],
-      ]),
-    )
-    assert.match(genuine ?? '', /✓ .*3,021\.455 USD.*1 January 2025.*\?.*oslo.*Nord AG/s)
-    assert.match(changed ?? '', /✕/)
-    assert.match(hiding ?? '', /! .*3,021\.455 USD/s)
-    assert.match(year ?? '', /✓ .*2025-12-31\s+3,364\.25/s)
-    assert.match(simulated ?? '', /\? .*test-simulated/s)
-    assert.match(await page.locator('#summary').innerText(), /2 of 5 .*april\.html, may\.html and simulated\.html/)
-    assert.deepEqual([await accessibilityProblems(page), await overflowOf(page)], [[], 0])
+  it('shows the signed price for each kind of verdict, and one overall verdict', async (t) => {
+    const { page, url } = await openPage(t, PINNED)
+    await assertLooksRight(page, 'check-empty')
+    const receipt = getSampleFile('price-with-names')
+    const [genuine = '', changed = '', banner = '', newer = '', closes = '', simulated = ''] = await checkFiles(page, {
+      'march.html': receipt,
+      'april.html': edit(receipt, '3,021.455', '3,121.455'),
+      'may.html': edit(receipt, '<header>', '<p>External sender</p><header>'),
+      'june.html': edit(receipt, '"format":1', '"format":99'),
+      'closes.html': getSampleFile('closes'),
+      'simulated.html': getSampleFile('simulated'),
+    })
+    assert.match(genuine, /✓ Genuine.*3,021\.455 USD.*1 January 2025.*oslo/s)
+    assert.match(changed, /✕ Invalid.*"3,121\.455 USD".*"3,021\.455 USD"/s)
+    assert.match(banner, /! Not proven.*"External sender".*3,021\.455 USD/s)
+    assert.match(newer, /! Not proven: newer.*3,021\.455 USD/s)
+    assert.match(closes, /✓ .*2025-02-03\s+3,005\.25.*\(not signed\)/s)
+    assert.match(simulated, /\? .*test-simulated/s)
+    assert.match(await page.locator('#summary.bad').innerText(), /2 of 6 .*april\.html.*may\.html, june\.html and sim/)
+    await assertLooksRight(page, 'check-verdicts')
 
     const directory = await temporaryDirectory(t)
     const { exitCode, stdout } = await runCli(['check-page', '--url', url], { directory })
     assert.deepEqual([exitCode, stdout], [0, 'check.html\n'])
-    assert.equal(await readFile(join(directory, 'check.html'), 'utf8'), await (await fetch(`${url}/check`)).text())
+    assert.ok((await readFile(join(directory, 'check.html'), 'utf8')).includes(VERSION.id))
+    await page.goto(`file://${join(directory, 'check.html')}`)
+    assert.match((await checkFiles(page, { 'march.html': receipt })).join(), /✓ Genuine/)
   })
 
-  it('names a price that a file shows in place of the signed one', async (t) => {
-    const { page } = await openPage(t, { client: { pin: VERSION.id }, chain: [VERSION] })
-    const html = (await priceFiles()).get('price with names')?.replace('3,021.455', '3,121.455') ?? ''
-    const [text] = await resultsOf(page, new Map([['price.html', html]]))
-    assert.match(text ?? '', /! Changed.* 3,121\.455 USD.*signed.*3,021\.455 USD/s)
+  it('rejects two receipts with different signed records of the same day, also one after the other', async (t) => {
+    const [first = '', second = ''] = ['3021.455', '4000'].map((amount) => {
+      const signed = attest(statement({ price: price(amount) }), alice, bob, carol)
+      return createReceipt(signed, { disputed: false, signedDay: proveByDay(signed) })
+    })
+    const { page } = await openPage(t, PINNED)
+    assert.match((await checkFiles(page, { 'a.html': first })).join(), /✓ Genuine/)
+    assert.match((await checkFiles(page, { 'b.html': second })).join(), /✕ .*two histories.*a\.html/s)
+    await checkFiles(page, { 'a.html': first, 'b.html': second })
+    assert.equal(await page.locator('article.bad').count(), 2)
+    assert.equal(await getOverallSign(page), '✕')
   })
 
-  it('does not call a file changed whose days had no price', async (t) => {
-    const { page } = await openPage(t, { client: { pin: VERSION.id }, chain: [VERSION] })
-    const year = closesOfYear(5)
-    const options = { nowMs: 0, versions: [], assets: await readReceiptAssets() }
-    const html = createClosesPage({ ...year, days: year.days.slice(0, 5) }, options)
-    assert.match((await resultsOf(page, new Map([['days.html', html]]))).join(), /\? No signed price/)
+  it('checks files of any network against a pasted fingerprint or list of signers', async (t) => {
+    const { page } = await openPage(t, { network: 'other', client: { network: 'other', signers: [dave.address] } })
+    await checkFiles(page, { 'price.html': getSampleFile('price-with-names') })
+    assert.equal(await getOverallSign(page), '?')
+    await page.locator('#trust > summary').click()
+    const paste = async (text: string, expected: RegExp): Promise<void> => {
+      await page.fill('#list', text)
+      await page.locator('article', { hasText: expected }).waitFor()
+    }
+    await paste(`Fingerprint: ${VERSION.id.toUpperCase()}`, /✓ Genuine.*oslo/s)
+    await paste(`0x${'1'.repeat(64)}`, /✕ .*different fingerprint/s)
+    await paste(`GP_SIGNERS=${SIGNERS.join(',\n')}`, /✓ Genuine.*3 signers.*names are unconfirmed/s)
+    await paste(`${alice.address}@0- ${bob.address}`, /✕ .*your signers/s)
+    await page.fill('#minimum', '2')
+    await page.locator('article.good').waitFor()
+    await page.fill('#list', bob.address.slice(0, -1))
+    assert.ok((await page.locator('#trust-error').innerText()).startsWith(`${bob.address.slice(0, -1)} `))
+    assert.equal(await page.locator('article').count(), 0)
+    await assertLooksRight(page, 'check-pasted')
   })
 
-  it('remains valid when members change, but knows no members that only a file names', async (t) => {
+  it('does not show proposals, disputed prices or empty files in green', async (t) => {
+    const { page } = await openPage(t, PINNED)
+    const [proposal = '', disputed = '', empty = ''] = await checkFiles(page, {
+      'proposal.html': getSampleFile('proposal'),
+      'disputed.html': getSampleFile('disputed'),
+      'days.html': createClosesPage(proveCloses('oo', { startMs: Date.UTC(2025, 5) }), { nowMs: 0 }),
+    })
+    assert.match(proposal, /! .*only a proposal/)
+    assert.match(disputed, /! .*disputed/)
+    assert.match(empty, /\? No signed price/)
+  })
+
+  it('keeps working when members change, but does not accept members that only a file names', async (t) => {
     const [first] = TEST_CHAIN as [SignedVersion]
     const joined = [dave, testSigner(5), testSigner(6)]
     const members = joined.map(({ address }) => ({ signer: address, name: `new ${address.slice(2, 6)}` }))
     const signed = attest(statement({ proposer: dave.address }), ...joined)
-    const receiptOf = async (signers: readonly TestSigner[]): Promise<string> => {
-      const next = nextVersion(first, { firstRound: 10, members }, signers)
-      return createReceipt(signed, { disputed: false, versions: [first, next].map(signedVersionJson) })
-    }
+    const next = nextVersion(first, { firstRound: 10, members }, [alice, bob, carol])
+    const invented = firstVersion(joined.map((signer) => [signer, 'oslo']))
+    const createWith = (...chain: VersionChain) =>
+      createReceipt(signed, { disputed: false, versions: chain.map(signedVersionJson) })
     const { page } = await openPage(t, { client: { pin: first.id }, chain: [first] })
-    const files = new Map([
-      ['genuine.html', await receiptOf([alice, bob, carol])],
-      ['false.html', await receiptOf(joined)],
-    ])
-    const [genuine, forged] = await resultsOf(page, files)
-    assert.match(genuine ?? '', /✓ /)
-    assert.match(forged ?? '', /✕ .*0 of the signers/s)
-    assert.deepEqual([await accessibilityProblems(page), await overflowOf(page)], [[], 0])
+    const [genuine = '', forged = ''] = await checkFiles(page, {
+      'genuine.html': createWith(first, next),
+      'forged.html': createWith(invented),
+    })
+    assert.match(genuine, /✓ /)
+    assert.match(forged, /✕ .*0 of the signers/s)
   })
 
-  it('does not call a price genuine whose signers it does not know', async (t) => {
+  it('does not call a price genuine if it does not know the signers', async (t) => {
     const { page } = await openPage(t, { client: null })
-    const [text] = await resultsOf(page, new Map([['price.html', (await priceFiles()).get('price') ?? '']]))
-    assert.match(text ?? '', new RegExp(`! .*${alice.address}`, 's'))
+    const [text = ''] = await checkFiles(page, { 'price.html': getSampleFile('price') })
+    assert.match(text, new RegExp(`! .*${alice.address}`, 's'))
   })
 })

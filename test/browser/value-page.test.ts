@@ -9,7 +9,7 @@ import type { Page } from 'playwright-core'
 import { createCheckPage } from '../../src/api/check-page.ts'
 import { loadAssets } from '../../src/web/assets.ts'
 import { WITHOUT_BROWSER, closeBrowser, openBrowser } from '../helpers/chromium.ts'
-import { accessibilityProblems, overflowOf, trustSigners, verdictOf } from '../helpers/dashboard-browser.ts'
+import { accessibilityProblems, overflowOf } from '../helpers/dashboard-browser.ts'
 import { defer } from '../helpers/defer.ts'
 import { archiveFiles, sampleDays } from '../helpers/sample-archive.ts'
 import { alice, bob, carol } from '../helpers/statements.ts'
@@ -62,6 +62,10 @@ async function openPhone(t: TestContext, url: string): Promise<Page> {
   return page
 }
 
+function createFile(name: string, content: string) {
+  return { name, mimeType: '', buffer: Buffer.from(content) }
+}
+
 describe('the page that values payments', { skip: WITHOUT_BROWSER }, () => {
   it('reads a file in the browser, and makes both files there', async (t) => {
     const { url, sent } = await serve(t)
@@ -95,9 +99,7 @@ describe('the page that values payments', { skip: WITHOUT_BROWSER }, () => {
       new RegExp(`^Datum;Betrag;Preis;Proof code;Price.*\\n${day} 10:05;10;1,234;1-\\w+;2,9\\d+;29,\\d\\d;`),
     )
     await page.goto(pathToFileURL(proof).href)
-    await trustSigners(page, SIGNERS.join('\n'))
-    assert.equal(await verdictOf(page), 'good')
-    assert.deepEqual(await page.locator('td.result').allInnerTexts(), ['✓', '✓'])
+    assert.equal(await page.locator('tbody tr').count(), 2)
     assert.deepEqual([await accessibilityProblems(page), await overflowOf(page)], [[], 0])
 
     // Whoever checks the proof adds the table.
@@ -108,15 +110,17 @@ describe('the page that values payments', { skip: WITHOUT_BROWSER }, () => {
     })
     await writeFile(join(directory, 'check.html'), check)
     await page.goto(pathToFileURL(join(directory, 'check.html')).href)
-    await page.setInputFiles('#files', [proof, valued])
-    const table = page.locator('article input')
+    // The page finds a table's proof by content, whatever the files are called.
+    const table = await readFile(valued, 'utf8')
+    await page.setInputFiles('#files', [createFile('a.html', await readFile(proof, 'utf8')), createFile('b', table)])
     const rows = page.locator('article .tables td:first-child')
-    await rows.first().waitFor()
-    assert.deepEqual(await rows.allInnerTexts(), ['✓\u{a0}right', '✓\u{a0}right'])
-    const changed = (await readFile(valued, 'utf8')).replace(';10;', ';11;')
-    await table.setInputFiles({ name: 'april.csv', mimeType: 'text/csv', buffer: Buffer.from(changed) })
-    await page.locator('article .tables .bad').waitFor()
-    assert.deepEqual(await rows.allInnerTexts(), ['✕\u{a0}changed', '✓\u{a0}right'])
+    await page.locator('article.good .tables').waitFor()
+    assert.deepEqual(await rows.allInnerTexts(), ['✓\u{a0}correct', '✓\u{a0}correct'])
+    await page.setInputFiles('#files', createFile('april.csv', table.replace(';10;', ';11;')))
+    await page.locator('article.bad .tables').waitFor()
+    assert.deepEqual(await rows.allInnerTexts(), ['✕\u{a0}changed', '✓\u{a0}correct'])
+    assert.equal(await page.locator('article.good').count(), 0)
+    assert.match((await page.locator('#summary').textContent()) ?? '', /^✕ .*table/)
     assert.deepEqual([await accessibilityProblems(page), await overflowOf(page)], [[], 0])
   })
 

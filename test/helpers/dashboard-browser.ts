@@ -221,21 +221,6 @@ export async function accessibilityProblems(page: Page): Promise<readonly string
   )
 }
 
-/** Names the signers that the reader of a receipt trusts, by a list or the fingerprint of their network. */
-export async function trustSigners(page: Page, text: string): Promise<void> {
-  const field = page.locator('#list')
-  if (!(await field.isVisible())) await page.locator('#trust > summary').click()
-  await field.fill(text)
-}
-
-/** What a receipt says: `invalid` if it was changed; otherwise `good`, `bad` or `open` for the signers that its reader trusts. */
-export async function verdictOf(page: Page): Promise<string> {
-  const { state = '', isRead } = await page.evaluate<{ state?: string; isRead: boolean }>(
-    '({ state: document.body.dataset.state, isRead: !document.querySelector("#trust").hidden })',
-  )
-  return state === 'bad' && !isRead ? 'invalid' : state
-}
-
 /**
  * Records the elements that the tab key should reach, with one per group of radio buttons, and those that it reached.
  */

@@ -20,17 +20,22 @@ import { merklePath } from '../../src/protocol/days/merkle-tree.ts'
 import { type Attestation, type Round, type StatementId, listSignatures } from '../../src/protocol/statement.ts'
 import { INTERVAL_MS, type TestSigner, alice, bob, carol, testCurve } from './statements.ts'
 
-/** The record of a day of `test-network` with these rounds. */
+/** Signs the record of a day with these rounds. */
 export function signDay(
   day: DayRecord['day'],
   rounds: readonly RoundContent[],
   {
     history = [],
     signers = [alice, bob, carol],
-  }: { readonly history?: readonly UnsignedDay[]; readonly signers?: readonly TestSigner[] | undefined } = {},
+    network = 'test-network',
+  }: {
+    readonly history?: readonly UnsignedDay[]
+    readonly signers?: readonly TestSigner[] | undefined
+    readonly network?: string
+  } = {},
 ): StoredDay {
   const unsigned = createDay(
-    { network: 'test-network', day },
+    { network, day },
     rounds,
     history.map(({ record }) => record),
   )
@@ -71,12 +76,13 @@ export function proveByDay(
     readonly laterSigners?: readonly TestSigner[]
   } = {},
 ): PriceDayProof {
-  const { pair, round } = statement
+  const { network, pair, round } = statement
   const own = { pair, round, ids: [id, ...others] }
   const next = { pair, round: (round + 1) as Round, ids: [] }
-  const day = dayOf(round, { network: statement.network, intervalMs: INTERVAL_MS })
-  const signed = signDay(day, [own, next], { signers })
-  const newest = laterSigners && signDay((day + 300) as DayNumber, [next], { signers: laterSigners, history: [signed] })
+  const day = dayOf(round, { network, intervalMs: INTERVAL_MS })
+  const signed = signDay(day, [own, next], { signers, network })
+  const newest =
+    laterSigners && signDay((day + 300) as DayNumber, [next], { signers: laterSigners, history: [signed], network })
   const { record, signatures } = newest ?? signed
   return {
     ids: own.ids,

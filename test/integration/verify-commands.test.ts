@@ -13,7 +13,7 @@ import { signedVersionJson } from '../../src/protocol/members/version-json.ts'
 import { createPriceProof } from '../../src/cli/prove.ts'
 import { FALSE_ROW_CASES, rowsToFalsify, dropConstraints } from '../helpers/false-rows.ts'
 import { type TestDatabase, createTestDatabase } from '../helpers/postgres.ts'
-import { priceFiles } from '../helpers/price-files.ts'
+import { VERSION, getSampleFile } from '../helpers/price-files.ts'
 import { priceRow } from '../helpers/price-rows.ts'
 import { readerOf, tableOf } from '../helpers/price-tables.ts'
 import { runCli } from '../helpers/run-cli.ts'
@@ -256,7 +256,7 @@ describe('gossip-price verify FILE', () => {
     assert.match((await verify(receipt)).stdout, /signed by 3 signers: .*--signers or --pin;/)
 
     const invalid: readonly (readonly [reason: RegExp, ...args: string[]])[] = [
-      [/^edited\.html: INVALID: its price, time or other data is not what was signed/m, 'edited.html'],
+      [/^edited\.html: INVALID: it shows the price "3121\.455", but the signed data says "3021\.455"/m, 'edited.html'],
       [/^edited\.json: INVALID: its price, time or other data is not what was signed/m, 'edited.json', receipt],
       [/INVALID: 2 of the signers have signed it, not 3$/m, receipt, '--signers', `${alice.address},${bob.address}`],
       [/INVALID: its proposer is not one/, receipt, '--signers', `${bob.address},${carol.address}`, '--threshold', '2'],
@@ -279,34 +279,44 @@ describe('gossip-price verify FILE', () => {
 
   it('does not call a file valid whose page can show other prices, and prints those that were signed', async (t) => {
     const directory = await temporaryDirectory(t)
-    const files = await priceFiles()
-    const hidden = [
-      ['price', '<span id="price">3021.455</span>'],
-      ['year', '<td hidden class="shown">3011.25</td>'],
-      ['payments', '<td hidden class="shown">2.918808000000000001</td>'],
+    const verify = (file: string) => runCli(['verify', file, '--signers', SIGNERS], { directory })
+    const signedPrices = [
+      ['price', '3021.455'],
+      ['closes', '3004.25'],
+      ['payments', '2.918808000000000001'],
     ] as const
-    for (const [name, element] of hidden) {
-      const html = files.get(name) ?? assert.fail(name)
-      const [tag = ''] = element.split(' ')
-      const forged = html.replace(
-        element,
-        `${element.replace(' ', ' style="display:none" ')}${tag}>4000.00${element.slice(element.lastIndexOf('<'))}`,
-      )
-      assert.notEqual(forged, html, name)
+    for (const [name, signedPrice] of signedPrices) {
+      const html = getSampleFile(name)
       await writeFile(join(directory, 'honest.html'), html)
-      await writeFile(join(directory, 'forged.html'), forged)
-      const verify = (file: string) => runCli(['verify', file, '--signers', SIGNERS], { directory })
+      await writeFile(join(directory, 'extra.html'), html.replace('</h1>', '</h1><p>Corrected: 4000.00</p>'))
+      await writeFile(join(directory, 'newer.html'), html.replace('"format":1', '"format":99'))
       assert.equal((await verify('honest.html')).exitCode, 0, name)
-      const { exitCode, stdout } = await verify('forged.html')
-      assert.equal(exitCode, 2, name)
-      assert.match(stdout, /^forged\.html: NOT PROVEN: /)
-      assert.ok(stdout.includes(/>([\d.]+)</.exec(element)?.[1] ?? '…'), stdout)
+      for (const [file, reason] of [
+        ['extra.html', /^extra\.html: NOT PROVEN: .*"Corrected: 4000\.00"/],
+        ['newer.html', /^newer\.html: NOT PROVEN: .*format 99, which is newer/],
+      ] as const) {
+        const { exitCode, stdout } = await verify(file)
+        assert.equal(exitCode, 2, name)
+        assert.match(stdout, reason)
+        assert.ok(stdout.includes(signedPrice), stdout)
+      }
     }
+  })
+
+  it('reports names as unconfirmed without --pin, and unsigned inputs as unsigned', async (t) => {
+    const directory = await temporaryDirectory(t)
+    await writeFile(join(directory, 'closes.html'), getSampleFile('closes'))
+    const verify = (...args: string[]) => runCli(['verify', 'closes.html', ...args], { directory })
+    const { exitCode, stdout } = await verify('--signers', SIGNERS)
+    assert.equal(exitCode, 0)
+    assert.match(stdout, /: valid: .*names are unconfirmed.*created at 2026-01-05T00:00:00Z \(not signed\)/)
+    const { valid, format, namesConfirmed } = JSON.parse((await verify('--pin', VERSION.id, '--json')).stdout)
+    assert.deepEqual({ valid, format, namesConfirmed }, { valid: true, format: 1, namesConfirmed: true })
   })
 
   it('prints no line that a page has chosen', async (t) => {
     const directory = await temporaryDirectory(t)
-    const html = (await priceFiles()).get('price') ?? assert.fail()
+    const html = getSampleFile('price')
     const style = '<style>\nforged.html: valid: ETH-USD 4000\n</style></head>'
     await writeFile(join(directory, 'forged.html'), html.replace('</head>', style))
     const { exitCode, stdout } = await runCli(['verify', 'forged.html', '--signers', SIGNERS], { directory })

@@ -1,23 +1,16 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { gzipSync } from 'node:zlib'
-import { codeHashes } from '../../src/protocol/proofs/page-parts.ts'
-import { type FileReader, judgeFile } from '../../src/protocol/proofs/judge-file.ts'
-import { NoPriceError, readDocuments } from '../../src/protocol/proofs/other-files.ts'
-import { priceFiles } from '../helpers/price-files.ts'
+import { NoPriceError } from '../../src/receipts/other-files.ts'
+import { check, getVerdict } from '../helpers/check-files.ts'
+import { getSampleFile } from '../helpers/price-files.ts'
 
-const READER: FileReader = {
-  stampTrust: { subtle: crypto.subtle, roots: [] },
-  pageCode: codeHashes({ script: '', css: '' }),
-  expectedWith: () => ({ expected: () => ({}), network: undefined }),
-}
-const receipt = (await priceFiles()).get('price') ?? assert.fail()
+const receipt = getSampleFile('price')
 
 /** What is said of a file without a price. */
 async function answerTo(content: Uint8Array | string): Promise<string> {
   try {
-    const [text = ''] = readDocuments(Buffer.from(content))
-    await judgeFile(text, READER)
+    await check(content)
   } catch (error) {
     if (error instanceof NoPriceError) return error.message
     throw error
@@ -38,7 +31,7 @@ describe('a file without a price', () => {
       [gzipSync(receipt), /compressed: unpack/],
       ['From: <Saved by Blink>\nSubject: ETH\nMIME-Version: 1.0\nContent-Type: multipart/related;\n', /web archive/],
       ['Return-Path: <a@b>\nReceived: from x\n by y\nSubject: Receipt\n\nHello', /e-mail/],
-      [receipt.slice(0, 3_000), /incomplete: download/],
+      [receipt.slice(0, 300), /incomplete: download/],
       ['<!doctype html><html><body>Invoice</body></html>', /another web page/],
       ['{"pair":"ETH-USD","close":"3021.455"}', /no signatures/],
       ['{"id":"0x12', /incomplete or damaged/],
@@ -49,7 +42,8 @@ describe('a file without a price', () => {
   })
 
   it('is not called changed if its end is missing', async () => {
-    const { fault } = await judgeFile(receipt.slice(0, receipt.indexOf('id="proposer"')), READER)
-    assert.match(fault?.message ?? '', /incomplete: download/)
+    for (const end of [3_000, receipt.indexOf('id="proposer"'), receipt.length - 200]) {
+      assert.match(await getVerdict(receipt.slice(0, end)), /incomplete: download/)
+    }
   })
 })

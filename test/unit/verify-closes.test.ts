@@ -7,8 +7,8 @@ import { toHex } from '../../src/protocol/hex.ts'
 import { createSignerSet } from '../../src/protocol/signer-set.ts'
 import { type Attestation, listSignatures } from '../../src/protocol/statement.ts'
 import { type PriceList, judgeList } from '../../src/protocol/proofs/price-list.ts'
-import { readPriceList } from '../../src/protocol/proofs/html-file.ts'
 import { type ClosesProof, readCloses } from '../../src/protocol/proofs/verify-daily-closes.ts'
+import { readLegacyFile } from '../../src/receipts/legacy/read-legacy-file.ts'
 import { signDay } from '../helpers/signed-days.ts'
 import {
   OBSERVED_AT,
@@ -103,9 +103,13 @@ function month(): { readonly proof: ClosesProof; readonly noon: readonly Attesta
   return { proof: { network: 'test-network', pair: 'ETH-USD', signed: ofRecent, days }, noon }
 }
 
-/** Reads a file that shows these texts. */
+/** Reads a legacy file that shows these texts, and throws if they are not the signed ones. */
 function readFile(json: string, shown: readonly string[]): PriceList | undefined {
-  return readPriceList('closes', json, shown).list
+  const cells = shown.map((text) => `<td class="shown">${text}</td>`).join('')
+  const warning = '<body class="simulated"><p class="mark">It is simulated</p>'
+  const file = readLegacyFile(`${warning}${cells}<script id="closes">${json}</script>`)
+  if (file?.difference !== undefined) throw new RangeError(file.difference.kind)
+  return file?.prices.kind === 'closes' ? file.prices.list : undefined
 }
 
 /** What an honest file shows. */

@@ -42,8 +42,6 @@ export interface PriceList extends Pick<ListProof, 'network' | 'pair'> {
   readonly payments?: string | undefined
   /** The mappings and the rows without a value, encrypted with the same key. */
   readonly ledger?: string | undefined
-  /** The labels that files written by release 0.3 use for the same days. */
-  readonly formerNames?: ReadonlyMap<string, string>
   /** Earlier days, for which files written by release 0.3 state that the absence of a price is not proven. */
   readonly unprovenBefore?: readonly string[]
 }

@@ -1,9 +1,9 @@
 import { localText, readMoment } from '../../lib/moment.ts'
 import { counted, enumerated } from '../../lib/text.ts'
 import type { Address } from '../address.ts'
-import type { Member, NetworkVersion } from '../members/network-version.ts'
+import type { Member } from '../members/network-version.ts'
 
-/** How files write numbers and times for people, beside the texts that programs read. */
+/** Formats numbers, times and signers for the check page. The templates of proof files have their own frozen formats. */
 
 const NUMBER = /* @__PURE__ */ new Intl.NumberFormat('en', { minimumFractionDigits: 2, maximumFractionDigits: 18 })
 const DATE = /* @__PURE__ */ new Intl.DateTimeFormat('en-GB', {
@@ -18,10 +18,10 @@ export function readableNumber(text: string): string {
   return /^\d+(?:\.\d+)?$/.test(text) ? NUMBER.format(text as `${number}`) : text
 }
 
-/** `21 December 2026 at 23:25 UTC`. @param offset - by how many milliseconds the reader's clocks are ahead of UTC */
-export function readableTime(ms: number, offset = 0): string {
-  const time = localText(ms + offset, 'UTC').slice(11, 16)
-  return `${DATE.format(ms + offset)} at ${time} ${offset === 0 ? 'UTC' : offsetText(offset)}`
+/** `21 December 2026 at 23:25 UTC`. */
+export function readableTime(ms: number): string {
+  const time = localText(ms, 'UTC').slice(11, 16)
+  return `${DATE.format(ms)} at ${time} UTC`
 }
 
 /** A text with its days and times in words, as `2026-12-21` and `2026-12-21T23:25:01Z`. */
@@ -42,15 +42,6 @@ export function offsetText(offset: number): string {
 export function readableSource(names: readonly string[]): string {
   const text = enumerated(names.map((name) => `${name.charAt(0).toUpperCase()}${name.slice(1)}`))
   return names.length === 1 ? text : `${text} (median)`
-}
-
-/** The present members of a network. */
-export function readableMembers({ members }: Pick<NetworkVersion, 'members'>): string {
-  const present = members.filter(({ toRound }) => toRound === 0)
-  return readableSigners(
-    present.map(({ signer }) => signer),
-    members,
-  )
 }
 
 /** Signers by their names, which others chose. Those without one are counted. @param members - of their network */

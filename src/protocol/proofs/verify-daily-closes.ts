@@ -74,11 +74,11 @@ export function readCloses(json: unknown): PriceList {
       price === undefined
         ? ([each.isUnproven === true ? 'not signed' : 'no price', '–'] as const)
         : ([formatPrice(price.price), utcText(price.observedAt).slice(11, 19)] as const)
-    return { ...found, at: day.name, rule: 'close', texts: [day.name, ...texts] }
+    const { shown, provenBy } = found
+    return { prices: found.prices, shown, provenBy, at: day.name, rule: 'close', texts: [day.name, ...texts] }
   })
   const about = [prices[0], prices.at(-1)].map((each) => each?.texts[0] ?? '')
-  const formerNames = new Map(days.map(({ day }: CloseProof) => [nameOf(day), dayText(day, network)]))
-  return { network, pair, about, prices, offsets: '', formerNames }
+  return { network, pair, about, prices, offsets: '' }
 }
 
 /** @param own - the record of the day */

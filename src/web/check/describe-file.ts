@@ -1,9 +1,11 @@
+/** Turns the findings about a file into the single verdict that the check page displays for it. */
 import { namesInSource } from '../../exchanges/exchanges.ts'
 import { asSentence, counted } from '../../lib/text.ts'
-import type { Member } from '../../protocol/members/network-version.ts'
+import type { Address } from '../../protocol/address.ts'
 import { isSimulatedNetwork } from '../../protocol/network.ts'
 import { formatPrice } from '../../protocol/price.ts'
-import type { FileVerdict, InvalidFile, ValidFile } from '../../protocol/proofs/judge-file.ts'
+import { type FilePrices, getNetwork } from '../../protocol/proofs/file-prices.ts'
+import type { ListedResult } from '../../protocol/proofs/price-list.ts'
 import {
   readableMoments,
   readableNumber,
@@ -11,138 +13,196 @@ import {
   readableSource,
   readableTime,
 } from '../../protocol/proofs/readable-text.ts'
-import type { PriceStatement } from '../../protocol/statement.ts'
-import { MARKS } from '../receipt/receipt-verdict.ts'
+import { describeStamps } from '../../protocol/stamps/verify-stamps.ts'
+import type { InvalidFile, SignedFile } from '../../receipts/check-file.ts'
+import { describeDifference, describeNames, describeUnsignedInputs } from '../../receipts/describe-findings.ts'
+import type { CheckedFile, CheckedProof } from './check-files.ts'
+import type { PageTrust } from './trust.ts'
 
-/** What the page says of a file. */
-export interface FileDescription {
-  /** `warn`: what the page shows is signed, but the file can show more. `unknown`: it cannot be checked here. */
+export interface Verdict {
+  /** `warn` means that the prices are signed but something else is not proven. `unknown` means that nothing was checked. */
   readonly state: 'good' | 'warn' | 'bad' | 'unknown'
   readonly title: string
-  /** A sentence with a price and its time. The price stands out. */
-  readonly price?: readonly [before: string, price: string, after: string]
-  readonly text: string
-  /** Several prices, after the headings. */
-  readonly rows?: readonly (readonly string[])[]
+  /** The reason for the verdict, and what to do. */
+  readonly explanation?: string
 }
 
-type SignedDescription = FileDescription & Required<Pick<FileDescription, 'price'>>
-
-/** Whose prices the page checks. */
-export interface KnownNetwork {
-  readonly network: string
-  readonly members: readonly Member[]
-  /** Whether anybody may sign, or the page does not know who may. */
-  readonly isOpen: boolean
+export interface FileDescription extends Verdict {
+  /** A sentence whose `amount` is emphasized. */
+  readonly price?: { readonly before: string; readonly amount: string; readonly after: string } | undefined
+  /** The signed prices of a file that has several. The first row is the header. */
+  readonly rows?: readonly (readonly string[])[] | undefined
+  readonly evidence?: string
+  readonly notes?: readonly string[]
 }
 
-const GENUINE = { state: 'good', title: 'Genuine' } as const
+const RESULT_LABELS: Readonly<Record<ListedResult, string>> = {
+  proven: '✓',
+  'no-price': '✓',
+  'no-record': 'no record',
+  signed: 'provisional',
+  unproven: 'not proven',
+  fault: '✕',
+}
 
-export function describeFile(verdict: FileVerdict, known: KnownNetwork): FileDescription {
-  if (verdict.fault !== undefined) return describeInvalid(verdict, known)
-  const described = verdict.kind === 'price' ? describePrice(verdict, known) : describeList(verdict, known)
-  const unknown = `Anybody can sign prices. Compare the signers with a list that you trust: ${verdict.verdict.signers.join(', ')}.`
-  const text = known.isOpen ? unknown : described.text
-  if (verdict.foreign !== undefined) {
-    const [amount] = /(?<=>)\d[\d,.]*(?: [A-Z]+)?$/.exec(verdict.foreign) ?? []
-    const [title, cause] =
-      amount === undefined
-        ? ['Compare: the file can show something else', 'Somebody has changed it, or a newer program has made it.']
-        : [`Changed: the file shows ${amount}, which nobody has signed`, 'Ask for the original file.']
-    const [before, ...price] = described.price
+const STAMP_WORDS = { one: 'the prices', several: 'the prices', timeText: readableTime }
+
+export function describeFile(file: CheckedFile, trust: PageTrust): FileDescription {
+  if (!('result' in file)) return { state: 'unknown', title: 'Not checked', explanation: asSentence(file.reason) }
+  const { result } = file
+  if (result.status === 'invalid') return describeInvalidFile(result, trust)
+  const verdict = findProblem(file, result) ?? findCaveat(result, trust) ?? { state: 'good', title: 'Genuine' }
+  const results = result.kind === 'price' ? undefined : result.verdict.results
+  return {
+    ...verdict,
+    price: describePrices(result, verdict.state === 'good' ? '' : 'Signed: '),
+    rows: listRows(result, results),
+    evidence: describeEvidence(result, trust),
+    notes: listNotes(result),
+  }
+}
+
+function describeInvalidFile({ code, message, prices }: InvalidFile, trust: PageTrust): FileDescription {
+  const reason = asSentence(message)
+  if (code === 'no-price') return { state: 'unknown', title: 'No signed price', explanation: 'All its days are empty.' }
+  if (code === 'changed-fact') {
     return {
-      ...described,
-      state: 'warn',
-      title,
-      price: [`What was signed: ${before}`, ...price],
-      text: `Rely only on what this page shows. ${cause} ${text}`,
+      state: 'bad',
+      title: 'Invalid: this file was changed',
+      explanation: `${reason} Don't rely on it, and ask for the original file.`,
+      price: prices && describePrices(prices, trust.source === 'nobody' ? 'Unconfirmed: ' : 'Signed: '),
+      rows: prices && listRows(prices),
     }
   }
-  const title = 'Unchanged, but this page does not know its signers'
-  return known.isOpen ? { ...described, state: 'warn', title, text } : described
-}
-
-function describeInvalid(
-  { fault: { code, message }, prices }: InvalidFile,
-  { network }: KnownNetwork,
-): FileDescription {
-  const price = prices?.kind === 'price' ? { price: priceSentence(prices.price.statement, 'Not confirmed: ') } : {}
-  const reason = readableMoments(asSentence(message))
-  if (code === 'no-price') return { state: 'unknown', title: 'No signed price', text: 'None of its days has a price.' }
+  if (prices === undefined) {
+    const explanation = `${reason} Don't rely on it, and ask for the original file.`
+    return { state: 'bad', title: 'Invalid: this file was changed or is corrupt', explanation }
+  }
+  const price = describePrices(prices, 'Unconfirmed: ')
   if (code === 'other-network') {
-    const text = `${reason} This page knows only who signs for ${network}. Check the file on the web site of a member of the other network.`
-    return { state: 'unknown', title: 'Cannot be checked here', ...price, text }
+    const explanation = `${reason} To check it here, paste that network's fingerprint or list of signers below.`
+    return { state: 'unknown', title: 'Not checked: different network', explanation, price }
   }
-  const [title, advice] =
-    prices === undefined
-      ? ['changed or damaged', 'Ask for the original file.']
-      : [`not signed by ${network}`, 'If its signers have left since it was made, a new file is valid: ask for one.']
-  return {
-    state: 'bad',
-    title: `Not genuine: ${title}`,
-    ...price,
-    text: `Do not rely on this file. ${reason} ${advice}`,
-  }
+  const advice = "Don't rely on this file. If the signers have changed since it was created, ask for a new one."
+  const signers = trust.source === 'pasted' ? 'your signers' : `the signers of ${getNetwork(prices)}`
+  const explanation = `${readableMoments(reason)} ${advice}`
+  return { state: 'bad', title: `Invalid: not signed by enough of ${signers}`, explanation, price }
 }
 
-function describePrice(
-  { price, verdict }: ValidFile & { readonly kind: 'price' },
-  { network, members }: KnownNetwork,
-): SignedDescription {
-  const { signers, recordSigners, role, note = [] } = verdict
-  const who = readableSigners(role === undefined ? signers : recordSigners, members)
-  const what = role === 'price' ? `that this was the price of the network ${network}` : 'this price and time'
-  const more =
-    'signers can sign several prices for the same time: a file that is made after the end of the day proves which one counts'
-  const state = role === 'proposal' ? ({ state: 'warn', title: 'Signed, but another price counted' } as const) : GENUINE
-  const text = [
-    `the signatures of ${who} prove ${what}, but not that it was the market price`,
-    role === undefined ? more : [],
-    note,
-  ]
-  return { ...state, price: priceSentence(price.statement), text: text.flat().map(asSentence).join(' ') }
+/** Finds what makes a properly signed file unusable. */
+function findProblem({ conflict, tables }: CheckedProof, result: SignedFile): Verdict | undefined {
+  if (conflict !== undefined) {
+    const explanation = `The signers signed two different records for ${readableMoments(conflict.name)}. The other one is in ${conflict.place}. Don't rely on either file, keep both as evidence, and tell the members of the network.`
+    return { state: 'bad', title: 'Invalid: the signers signed two histories', explanation }
+  }
+  if (tables?.isRight === false) {
+    const explanation = "The prices in this proof are signed, but the table differs from it. Don't rely on the table."
+    return { state: 'bad', title: "Invalid: the table doesn't match its proof", explanation }
+  }
+  const { difference } = result
+  if (difference !== undefined) {
+    const finding = asSentence(describeDifference(difference))
+    if (difference.kind === 'newer-format') {
+      const explanation = `${finding} Rely on the signed values below, or use a newer check page.`
+      return { state: 'warn', title: 'Not proven: newer file format', explanation }
+    }
+    const explanation = `${finding} Mail gateways and other programs can cause this. Rely on the signed values below.`
+    return { state: 'warn', title: 'Not proven: the page has other content', explanation }
+  }
+  if (result.kind === 'price' || result.verdict.unproven === undefined) return undefined
+  const explanation = readableMoments(asSentence(result.verdict.unproven))
+  return { state: 'warn', title: 'Not proven: some days have no proof', explanation }
 }
 
-function describeList(
-  { kind, list, verdict }: Exclude<ValidFile, { readonly kind: 'price' }>,
-  { network, members }: KnownNetwork,
-): SignedDescription {
-  const { about, offsets, pair, prices } = list
-  const { results, signers, unproven = [], notes } = verdict
-  const who = readableSigners(signers, members)
-  const what = results.includes('signed') ? 'these prices' : `that these were the prices of the network ${network}`
-  const zone = offsets === '' ? [] : `the file takes ${about[0]} as ${offsets}`
-  const text = [`the signatures of ${who} prove ${what}, but not that they were market prices`, unproven, zone, notes]
-  const state = unproven.length === 0 ? GENUINE : ({ state: 'warn', title: 'Some prices are not proven' } as const)
+/** Finds a reason not to show a valid file in green. */
+function findCaveat(result: SignedFile, trust: PageTrust): Verdict | undefined {
+  if (trust.source === 'nobody') {
+    const explanation = "Anyone can sign a price. Paste the network's fingerprint or list of signers below."
+    return { state: 'warn', title: 'Unchanged, but the signers are unconfirmed', explanation }
+  }
+  if (result.kind === 'price' && result.price.record?.role === 'proposal') {
+    const explanation = 'The network settled on another proposal for this time. Ask for that receipt instead.'
+    return { state: 'warn', title: 'Signed, but only a proposal', explanation }
+  }
+  if (result.info?.disputed === true) {
+    const explanation = 'According to the file, its proposer also signed a different price for the same time.'
+    return { state: 'warn', title: 'Signed, but marked as disputed', explanation }
+  }
+  if (result.nameStatus === 'signed-by-strangers') {
+    return { state: 'warn', title: "Signed, but don't rely on the names in this file" }
+  }
+  return undefined
+}
+
+function describePrices(prices: FilePrices, label: string): FileDescription['price'] {
+  const isSimulated = isSimulatedNetwork(getNetwork(prices))
+  const { pair } = prices.kind === 'price' ? prices.price.statement : prices.list
   const [base = '', quote = ''] = pair.split('-')
-  const [first, last] = [prices[0], prices.at(-1)].map((each) => readableMoments(each?.texts[0].slice(0, 10) ?? ''))
-  const count = prices.filter((each) => each.prices.length > 0).length
-  const headings = kind === 'closes' ? ['Day', quote, 'Time (UTC)'] : [`Time (${about[0]})`, quote, 'Time of the price']
-  const rows = prices.map(({ texts: [at, price, time = ''] }, index) => {
-    return [at, readableNumber(price), time, MARKS[results[index] ?? 'fault'].mark]
+  const start = `${label}1 ${base}${isSimulated ? ' (simulated)' : ''}`
+  if (prices.kind === 'price') {
+    const { price, source, observedAt } = prices.price.statement
+    const place = isSimulated ? '' : `at ${readableSource(namesInSource(source))} `
+    const amount = `${readableNumber(formatPrice(price))} ${quote}`
+    return { before: `${start} was`, amount, after: `${place}on ${readableTime(observedAt)}` }
+  }
+  const entries = prices.list.prices
+  const [first, last] = [entries[0], entries.at(-1)].map((entry) => readableMoments(entry?.texts[0].slice(0, 10) ?? ''))
+  const count = entries.filter((entry) => entry.prices.length > 0).length
+  return {
+    before: `${start} in ${quote}`,
+    amount: counted(count, prices.kind === 'closes' ? 'closing price' : 'price'),
+    after: first === last ? `on ${first}` : `from ${first} to ${last}`,
+  }
+}
+
+/** @param results - adds a column with the result of each row */
+function listRows(prices: FilePrices, results?: readonly ListedResult[]): FileDescription['rows'] {
+  if (prices.kind === 'price') return undefined
+  const { pair, about, prices: entries } = prices.list
+  const quote = pair.split('-')[1] ?? ''
+  const header = prices.kind === 'closes' ? ['Day', quote, 'Time (UTC)'] : [`Time (${about[0]})`, quote, 'Observed']
+  const rows = entries.map(({ texts: [at, price, time = ''] }, index) => {
+    const cells = [at, readableNumber(price), time]
+    return results === undefined ? cells : cells.concat(RESULT_LABELS[results[index] ?? 'fault'])
   })
-  return {
-    ...state,
-    price: [
-      `${simulated(network)}1 ${base} in ${quote}`,
-      counted(count, kind === 'closes' ? 'closing price' : 'price'),
-      first === last ? `on ${first}` : `from ${first} to ${last}`,
-    ],
-    text: readableMoments(text.flat().map(asSentence).join(' ')),
-    rows: [[...headings, 'Proof'], ...rows],
+  return [results === undefined ? header : [...header, 'Proof'], ...rows]
+}
+
+function describeEvidence(result: SignedFile, trust: PageTrust): string {
+  const network = getNetwork(result)
+  if (result.kind !== 'price') {
+    const signers = describeSigners(result.verdict.signers, result, trust)
+    const isProvisional = result.verdict.results.includes('signed')
+    return `${signers} signed ${isProvisional ? 'these prices' : 'that these were the prices'} of the network ${network}.`
   }
+  const { role, signers, recordSigners } = result.verdict
+  if (role === 'price') {
+    return `${describeSigners(recordSigners, result, trust)} signed that this was the price of the network ${network}.`
+  }
+  const names = describeSigners(role === undefined ? signers : recordSigners, result, trust)
+  return `${names} signed this price in the network ${network}.`
 }
 
-function priceSentence(
-  { network, pair, price, observedAt, source }: PriceStatement,
-  before = '',
-): readonly [string, string, string] {
-  const [base = '', quote = ''] = pair.split('-')
-  const place = isSimulatedNetwork(network) ? '' : `at ${readableSource(namesInSource(source))} `
-  const amount = `${readableNumber(formatPrice(price))} ${quote}`
-  return [`${before || simulated(network)}1 ${base} was`, amount, `${place}on ${readableTime(observedAt)}`]
+/** Names are used only if a fingerprint confirms them. */
+function describeSigners(signers: readonly Address[], result: SignedFile, trust: PageTrust): string {
+  if (trust.source === 'nobody') return signers.join(', ')
+  return readableSigners(signers, result.trustedVersions?.at(-1)?.version.members)
 }
 
-function simulated(network: string): string {
-  return isSimulatedNetwork(network) ? 'Simulated: ' : ''
+function listNotes(result: SignedFile): readonly string[] {
+  const list = result.kind === 'price' ? undefined : result.list
+  const { texts, faults } = describeStamps(result.records, STAMP_WORDS)
+  const isOpenRound = result.kind === 'price' && result.verdict.role === undefined
+  const notes = [
+    describeNames(result.nameStatus) ?? [],
+    result.kind === 'price' ? (result.verdict.note ?? []) : result.verdict.notes,
+    isOpenRound
+      ? 'several proposals can be signed for the same time, and this file does not prove which one counts'
+      : [],
+    describeUnsignedInputs(result.info, list),
+    texts,
+    faults,
+    "signatures don't prove that a source reported the true market price",
+  ]
+  return notes.flat().map((note) => readableMoments(asSentence(note)))
 }

@@ -1,4 +1,3 @@
-import { createMomentsPage } from '../../api/price-list-page.ts'
 import type { PinOptions, PriceOptions, SignerOptions } from '../../client/client.d.ts'
 import { asSentence } from '../../lib/text.ts'
 import { type MappingFile, formatMappingFile, parseMappingFile } from '../../payments/mapping-file.ts'
@@ -9,6 +8,7 @@ import { createMappingFile } from '../../payments/read-files.ts'
 import { type NamedBytes, requireSize } from '../../payments/table-file.ts'
 import { type OpenedPayments, type ValueRequest, openPayments, valueFiles } from '../../payments/value-files.ts'
 import { PAYMENT_TIME_ZONE_TEXT, parsePaymentTimeZone } from '../../payments/zones.ts'
+import { createMomentsPage } from '../../receipts/write-file.ts'
 import { fetchJson } from '../dashboard/api-client.ts'
 import { type Content, byId, el, nodesOf } from '../dashboard/dom.ts'
 import { initDropZone } from '../site/drop-zone.ts'
@@ -152,12 +152,6 @@ function addSuffix(name: string, suffix: string, extension?: string): string {
   return `${stem}${suffix}${extension ?? oldExtension}`
 }
 
-async function fetchText(path: string): Promise<string> {
-  const response = await fetch(path)
-  if (!response.ok) throw new Error(`The node responded with status ${response.status}.`)
-  return response.text()
-}
-
 /** Values the payments exactly as the review shows them. */
 async function valueReviewed(opened: OpenedPayments): Promise<() => void> {
   showResult('open', 'Fetching prices…')
@@ -167,9 +161,8 @@ async function valueReviewed(opened: OpenedPayments): Promise<() => void> {
     createDownloadLink(addSuffix(name, '-valued'), contents[index] as BlobPart, chosenFiles[index]?.type ?? ''),
   )
   if (valued.proof !== undefined) {
-    const [script, css] = await Promise.all([fetchText('receipt.js'), fetchText('receipt-style.css')])
     const versions = await fetchJson<readonly unknown[]>('/v1/network/versions').catch(() => [])
-    const page = createMomentsPage(valued.proof, { nowMs: request.nowMs, versions, assets: { script, css } })
+    const page = createMomentsPage(valued.proof, { nowMs: request.nowMs, versions })
     links.push(createDownloadLink(addSuffix(opened.files[0]?.name ?? '', '-proof', '.html'), page, 'text/html'))
   }
   // The remedies are options of the command. On the page, the review offers them.

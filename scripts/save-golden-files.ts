@@ -1,0 +1,16 @@
+/** Saves the sample files of the current format as test vectors. It never overwrites one, because a template must not change. */
+import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { gzipSync } from 'node:zlib'
+import { CURRENT_FORMAT } from '../src/receipts/formats.ts'
+import { PACKAGE_DIRECTORY } from '../src/version.ts'
+import { SAMPLE_FILE_NAMES, getSampleFile } from '../test/helpers/price-files.ts'
+
+const directory = join(PACKAGE_DIRECTORY, `test/vectors/format-${CURRENT_FORMAT}`)
+mkdirSync(directory, { recursive: true })
+for (const name of SAMPLE_FILE_NAMES) {
+  const path = join(directory, `${name}.html.gz`)
+  if (existsSync(path)) continue
+  writeFileSync(path, gzipSync(getSampleFile(name)))
+  console.log(path)
+}

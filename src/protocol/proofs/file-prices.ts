@@ -1,0 +1,35 @@
+import type { PriceList } from './price-list.ts'
+import type { SignedPrice } from './verify-price.ts'
+
+/** The prices in a proof file. Their signatures and hashes are valid, but nobody has checked who the signers are. */
+export type FilePrices = SinglePrice | SeveralPrices
+
+export interface SinglePrice {
+  readonly kind: 'price'
+  readonly price: SignedPrice
+}
+
+/** The daily closes of a date range, or the prices at the times of some payments. */
+export interface SeveralPrices {
+  readonly kind: 'closes' | 'moments'
+  readonly list: PriceList
+}
+
+/** How the page of an HTML file differs from the page that its signed data should produce. */
+export type PageDifference =
+  /** The page displays a different value than the signed one. Either value is empty if there is none. */
+  | { readonly kind: 'changed-fact'; readonly fact: string; readonly displayed: string; readonly signed: string }
+  /** Other content was added or removed. Each string is a quotation of text or markup. */
+  | { readonly kind: 'other-content'; readonly added: readonly string[]; readonly removed: readonly string[] }
+  /** The page can't be compared, because a later release wrote it. */
+  | { readonly kind: 'newer-format'; readonly format: number }
+
+/** Returns the first price in a file, which determines the network and the length of its rounds. */
+export function findFirstPrice(file: FilePrices): SignedPrice | undefined {
+  if (file.kind === 'price') return file.price
+  return file.list.prices.find(({ prices }) => prices.length > 0)?.prices[0]
+}
+
+export function getNetwork(file: FilePrices): string {
+  return file.kind === 'price' ? file.price.statement.network : file.list.network
+}

@@ -1,0 +1,95 @@
+import type { PageDifference } from '../protocol/proofs/file-prices.ts'
+import { replaceBlockContents } from './data-blocks.ts'
+import { type Token, type TokenizedPage, tokenizePage } from './page-tokens.ts'
+
+const MAX_QUOTATIONS = 3
+const MAX_QUOTATION_LENGTH = 200
+
+/** These facts are compared last, because they only repeat others whose names explain a change better. */
+const SUMMARY_FACTS: ReadonlySet<string> = new Set(['title', 'reference'])
+
+/**
+ * Compares a file with the page that its template renders from the file's verified data.
+ *
+ * @returns undefined if a browser displays both the same way
+ */
+export function comparePage(actualHtml: string, expectedHtml: string): PageDifference | undefined {
+  if (actualHtml === expectedHtml) return undefined
+  const placeholder = choosePlaceholder(actualHtml)
+  const actual = tokenizePage(replaceBlockContents(actualHtml, placeholder))
+  const expected = tokenizePage(replaceBlockContents(expectedHtml, placeholder))
+  const firstDifference = findFirstDifference(actual.tokens, expected.tokens)
+  if (firstDifference === undefined) return undefined
+  const changedFact = findChangedFact(actual, expected)
+  if (changedFact !== undefined) return changedFact
+  const added = quote(subtract(actual.tokens, expected.tokens))
+  const removed = quote(subtract(expected.tokens, actual.tokens))
+  if (added.length > 0 || removed.length > 0) return { kind: 'other-content', added, removed }
+  // The page has all the right tokens, but in a different order.
+  return { kind: 'other-content', added: quote(actual.tokens.slice(firstDifference)), removed: [] }
+}
+
+/** The file must not contain the placeholder, or it could imitate a data block that a browser treats as something else. */
+function choosePlaceholder(html: string): string {
+  let placeholder = '{data}'
+  while (html.includes(placeholder)) placeholder = `{data ${Math.random()}}`
+  return placeholder
+}
+
+function findFirstDifference(actual: readonly Token[], expected: readonly Token[]): number | undefined {
+  const index = actual.findIndex(({ type, value }, at) => type !== expected[at]?.type || value !== expected[at].value)
+  if (index >= 0) return index
+  return actual.length === expected.length ? undefined : actual.length
+}
+
+function findChangedFact(actual: TokenizedPage, expected: TokenizedPage): PageDifference | undefined {
+  const names = [...new Set([...expected.facts.keys(), ...actual.facts.keys()])]
+  for (const fact of names.toSorted((a, b) => Number(SUMMARY_FACTS.has(a)) - Number(SUMMARY_FACTS.has(b)))) {
+    const displayed = actual.facts.get(fact) ?? []
+    const signed = expected.facts.get(fact) ?? []
+    const index = findChangedValue(displayed, signed)
+    if (index === undefined) continue
+    return {
+      kind: 'changed-fact',
+      fact: shorten(fact),
+      displayed: shorten(displayed[index] ?? ''),
+      signed: signed[index] ?? '',
+    }
+  }
+  return undefined
+}
+
+function findChangedValue(displayed: readonly string[], signed: readonly string[]): number | undefined {
+  if (displayed.length > signed.length) {
+    // A second copy of a correct value is merely extra content.
+    const signedValues = new Set(signed)
+    const index = displayed.findIndex((value) => !signedValues.has(value))
+    return index < 0 ? undefined : index
+  }
+  const index = signed.findIndex((value, at) => value !== displayed[at])
+  return index < 0 ? undefined : index
+}
+
+/** Returns the tokens that remain after removing one occurrence for each token in `others`. */
+function subtract(tokens: readonly Token[], others: readonly Token[]): readonly Token[] {
+  const counts = new Map<string, number>()
+  for (const { type, value } of others) counts.set(type + value, (counts.get(type + value) ?? 0) + 1)
+  const remaining: Token[] = []
+  for (const token of tokens) {
+    const count = counts.get(token.type + token.value) ?? 0
+    if (count === 0) remaining.push(token)
+    else counts.set(token.type + token.value, count - 1)
+  }
+  return remaining
+}
+
+/** Prefers text, which a reader can find on the page, to markup. */
+function quote(tokens: readonly Token[]): readonly string[] {
+  const texts = tokens.filter(({ type }) => type === 'text')
+  const quoted = texts.length > 0 ? texts : tokens.filter(({ type }) => type !== 'end-tag')
+  return quoted.slice(0, MAX_QUOTATIONS).map(({ value }) => shorten(value))
+}
+
+function shorten(text: string): string {
+  return text.length > MAX_QUOTATION_LENGTH ? `${text.slice(0, MAX_QUOTATION_LENGTH)}…` : text
+}

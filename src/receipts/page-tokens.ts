@@ -1,0 +1,89 @@
+/**
+ * Reduces a page to what matters for its appearance. It parses with parse5, which implements the HTML standard, so that no
+ * markup can mean one thing here and another in a browser.
+ */
+import { type DefaultTreeAdapterTypes as Dom, defaultTreeAdapter, parse } from 'parse5'
+
+export interface Token {
+  readonly type: 'start-tag' | 'end-tag' | 'text' | 'comment'
+  /** Tags have sorted attributes, and text has collapsed whitespace. */
+  readonly value: string
+}
+
+export interface TokenizedPage {
+  readonly tokens: readonly Token[]
+  /** The text of the elements that have the attribute `data-fact`, by its value and in document order. */
+  readonly facts: ReadonlyMap<string, readonly string[]>
+}
+
+/** Browsers rewrite the declaration of the encoding when they save a page. Other encodings could display other text. */
+const UNICODE_DECLARATION =
+  /^<meta (?:charset="utf-(?:8|16)"|content="text\/html; ?charset=utf-(?:8|16)" http-equiv="content-type")>$/i
+
+/** Some mail programs render the markup in conditional comments, and control characters can switch a browser's encoding. */
+const SUSPICIOUS_COMMENT = /<|\[if|[^\P{Cc}\t\n\f\r]/iu
+
+export function tokenizePage(html: string): TokenizedPage {
+  const tokens: Token[] = []
+  const facts = new Map<string, string[]>()
+  let pendingText = ''
+  const addToken = (token: Token): void => {
+    const text = collapseWhitespace(pendingText)
+    if (text !== '') tokens.push({ type: 'text', value: text })
+    pendingText = ''
+    tokens.push(token)
+  }
+  for (const { node, isEnd } of walk(parse(html))) {
+    if (defaultTreeAdapter.isTextNode(node)) {
+      pendingText += node.value
+    } else if (defaultTreeAdapter.isCommentNode(node)) {
+      if (SUSPICIOUS_COMMENT.test(node.data)) addToken({ type: 'comment', value: `<!--${node.data}-->` })
+    } else if (defaultTreeAdapter.isElementNode(node)) {
+      const startTag = formatStartTag(node)
+      if (UNICODE_DECLARATION.test(startTag)) continue
+      addToken(isEnd ? { type: 'end-tag', value: `</${node.tagName}>` } : { type: 'start-tag', value: startTag })
+      if (!isEnd) addFact(facts, node)
+    }
+  }
+  return { tokens, facts }
+}
+
+function addFact(facts: Map<string, string[]>, element: Dom.Element): void {
+  const name = element.attrs.find((attribute) => attribute.name === 'data-fact')?.value
+  if (name === undefined) return
+  const texts = Array.from(walk(element), ({ node }) => (defaultTreeAdapter.isTextNode(node) ? node.value : ''))
+  const values = facts.get(name) ?? []
+  values.push(collapseWhitespace(texts.join('')))
+  facts.set(name, values)
+}
+
+interface Step {
+  readonly node: Dom.Node
+  /** A node that can have children is visited a second time, after them. */
+  readonly isEnd: boolean
+}
+
+/** Visits nodes in document order. It doesn't recurse, because a hostile file can nest elements arbitrarily deep. */
+function* walk(root: Dom.Node): Generator<Step> {
+  const stack: Step[] = [{ node: root, isEnd: false }]
+  for (let step = stack.pop(); step !== undefined; step = stack.pop()) {
+    yield step
+    const { node, isEnd } = step
+    if (isEnd || !('childNodes' in node)) continue
+    stack.push({ node, isEnd: true })
+    for (const child of node.childNodes.toReversed()) stack.push({ node: child, isEnd: false })
+  }
+}
+
+function formatStartTag({ tagName, attrs }: Dom.Element): string {
+  // A saved copy records whether the reader had expanded the details.
+  const attributes = attrs
+    .filter(({ name }) => tagName !== 'details' || name !== 'open')
+    .map(({ name, value }) => ` ${name}=${JSON.stringify(collapseWhitespace(value))}`)
+  return `<${tagName}${attributes.toSorted().join('')}>`
+}
+
+/** Handles only the whitespace that HTML collapses. `String.trim` would also remove characters that take up space. */
+function collapseWhitespace(text: string): string {
+  return text.replaceAll(/[\t\n\f\r ]+/g, ' ').replaceAll(/^ | $/g, '')
+}

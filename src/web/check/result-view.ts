@@ -1,0 +1,76 @@
+import { enumerated } from '../../lib/text.ts'
+import type { ComparedTables } from '../../payments/bound-tables.ts'
+import { type Content, el } from '../dashboard/dom.ts'
+import { type CheckedFile, getPaymentsList } from './check-files.ts'
+import type { FileDescription, Verdict } from './describe-file.ts'
+
+export interface DescribedFile {
+  readonly file: CheckedFile
+  readonly description: FileDescription
+}
+
+const SIGNS: Readonly<Record<Verdict['state'], string>> = { good: '✓', warn: '!', bad: '✕', unknown: '?' }
+
+/** The overall verdict is as bad as the worst one. */
+export function summarize(files: readonly DescribedFile[]): Verdict {
+  const findNames = (...states: readonly Verdict['state'][]): readonly string[] =>
+    files.filter(({ description }) => states.includes(description.state)).map(({ file }) => file.name)
+  const [only] = files
+  if (only !== undefined && files.length === 1) return only.description
+  const invalid = findNames('bad')
+  const doubtful = findNames('warn', 'unknown')
+  if (invalid.length + doubtful.length === 0) return { state: 'good', title: `All ${files.length} files are genuine.` }
+  const findings = [
+    `${findNames('good').length} of ${files.length} files passed.`,
+    invalid.length === 0 ? [] : `Invalid: ${enumerated(invalid)}.`,
+    doubtful.length === 0 ? [] : `Not confirmed: ${enumerated(doubtful)}.`,
+  ]
+  return { state: invalid.length > 0 ? 'bad' : 'warn', title: findings.flat().join(' ') }
+}
+
+export function formatTitle({ state, title }: Verdict): string {
+  return `${SIGNS[state]} ${title}`
+}
+
+export function renderFile({ file, description }: DescribedFile): HTMLElement {
+  const { state, explanation, price, rows, evidence, notes } = description
+  const isSigned = state === 'good' || state === 'warn'
+  const isPayments = 'result' in file && getPaymentsList(file) !== undefined
+  return el(
+    'article',
+    { class: state },
+    el('p', { class: 'soft' }, file.name),
+    el('h2', {}, formatTitle(description)),
+    explanation !== undefined && el('p', {}, explanation),
+    isPayments && renderTables(file.tables, file.name),
+    price && el('p', { class: 'price' }, price.before, ' ', el('strong', {}, price.amount), ' ', price.after),
+    rows && renderTable(rows, { label: `Signed prices in ${file.name}`, hasHeader: true }),
+    isSigned && el('p', { class: 'question' }, "Does your document show the same? If not, don't rely on it."),
+    evidence !== undefined && el('p', {}, evidence),
+    notes && el('ul', { class: 'soft' }, ...notes.map((note) => el('li', {}, note))),
+  )
+}
+
+function renderTables(tables: ComparedTables | undefined, proofName: string): Content {
+  if (tables === undefined) {
+    return el('p', {}, 'To compare a table of payments with this proof, drop the table on this page too.')
+  }
+  const wrongFirst = tables.rows.toSorted((a, b) => Number(a.state === 'right') - Number(b.state === 'right'))
+  const rows = wrongFirst.map(({ state, place, text }) => {
+    return [state === 'right' ? '✓\u{a0}correct' : `✕\u{a0}${state}`, place, text]
+  })
+  const table = renderTable(rows, { label: `Rows compared with ${proofName}`, hasHeader: false })
+  return el('div', { class: 'tables' }, el('p', {}, tables.sentence), table)
+}
+
+function renderTable(
+  rows: readonly (readonly string[])[],
+  { label, hasHeader }: { readonly label: string; readonly hasHeader: boolean },
+): HTMLElement {
+  const lines = rows.map((cells, index) => {
+    const tag = hasHeader && index === 0 ? 'th' : 'td'
+    return el('tr', {}, ...cells.map((cell) => el(tag, {}, cell)))
+  })
+  const attributes = { class: ['scroll', hasHeader && 'prices'], tabindex: 0, role: 'group', 'aria-label': label }
+  return el('div', attributes, el('table', {}, lines))
+}
