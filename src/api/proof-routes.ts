@@ -53,7 +53,7 @@ export function proofRoutes(prices: PriceReader | undefined): Routes {
     },
     '/v1/prices/{id}/past': {
       summary:
-        'Proof that this was the price of its round on a signed day, encoded for `GossipPrice.pastPrice` in a contract',
+        'Proof that this was the price of its round on a signed day, encoded for GossipPrice.pastPrice in a contract',
       content: { type: 'text/plain' },
       problems: [...TABLE_ROUTE.problems, 409],
       async handle(request) {
