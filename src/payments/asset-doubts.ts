@@ -1,5 +1,5 @@
 import { enumerated } from '../lib/text.ts'
-import { isAsset, isCurrency, isQuotedIn, isTradingPair, matchAsset, mentionsAsset } from './assets.ts'
+import { isAsset, isCurrency, isFiatCurrency, isQuotedIn, isTradingPair, matchAsset, mentionsAsset } from './assets.ts'
 import { type Column, areMost, hasAmounts, identifyColumn, requireColumn } from './columns.ts'
 import { hasClock } from './dates.ts'
 import { readAnyDecimal } from './decimals.ts'
@@ -49,7 +49,7 @@ function askAboutTickers(draft: Draft, { types }: Mapping, amount: Column): bool
   // As in `SOL`, `SOL_USDT`, `3.5 SOL` and `SOL wallet`. A longer text is a remark, which can mention anything.
   const namesOtherAsset = (text: string): boolean => {
     const words = text.split(' ')
-    const isFiatAmount = readAnyDecimal(text) !== undefined && words.some((word) => FIAT_CURRENCIES.has(word))
+    const isFiatAmount = readAnyDecimal(text) !== undefined && words.some(isFiatCurrency)
     return (
       words.length <= 2 && !isFiatAmount && words.some((word) => /^[A-Z\d/_-]{3,}$/.test(word) && isOtherAsset(word))
     )
@@ -80,8 +80,6 @@ function askAboutTickers(draft: Draft, { types }: Mapping, amount: Column): bool
 function isTicker(text: string, base: string): boolean {
   return /^[A-Z]{3,5}$/.test(text) && !isAsset(text, base) && readZone(text) === undefined
 }
-
-const FIAT_CURRENCIES: ReadonlySet<string> = new Set(Intl.supportedValuesOf('currency'))
 
 /**
  * Amounts without fractions of a cent look like money if their median is at least this large. The threshold depends on how firmly the
@@ -208,7 +206,7 @@ export function askAboutOtherSide(draft: Draft, result: PaymentTable): void {
   )
   const names = enumerated([...new Set(mentions.map(({ column }) => `"${column.name}"`))])
   const example = describeCell({ row: first.row, cell: readCell(first.row, first.column) })
-  const text = `${base} appears in ${names} but not as the amount of ${formatRows(mentions.map(({ row }) => row))}, for example ${example}. If it is the other side of a trade, choose the column with its amount. To decide single rows, use --row`
+  const text = `${base} appears in ${names} but not as the amount of ${formatRows(mentions.map(({ row }) => row))}, for example ${example}. If it is the other side of a trade, choose the column with its amount. If the amount is already in ${base}, use --alias, and to decide single rows, use --row`
   const question = createColumnQuestion('otherSide', text, isInText ? [first.column] : numeric)
   questions.push({ ...question, answers: [...question.answers, 'none'] })
 }

@@ -19,8 +19,7 @@ const COMMON_CURRENCIES: ReadonlySet<string> = new Set(
     /\s+/,
   ),
 )
-/** These are recognized only in upper case. */
-const CURRENCY_CODES: ReadonlySet<string> = new Set([...Intl.supportedValuesOf('currency'), 'SOL'])
+const FIAT_CURRENCIES: ReadonlySet<string> = new Set(Intl.supportedValuesOf('currency'))
 
 /** Products that are named after an asset, but have a price of their own. */
 const DERIVATIVES = compileTerms('*classic*, *cash*, *gold*, sv, lp, *pool*, *perp*, *swap*')
@@ -30,9 +29,18 @@ const PLACEHOLDERS = new Set(['NA', 'N/A', 'DITO', 'DITTO', 'DTO', 'SAME', 'NULL
 /** What programs append to a ticker: Kraken's `.F`, Koinly's `;3`, or a network. */
 const TICKER_SUFFIX = /^\.[A-Z]$|^;\d+$|^[._-](?:CHAIN|ERC20|MAINNET|ETH|BASE|ARB\w*|OP\w*)$/
 
+export function isFiatCurrency(code: string): boolean {
+  return FIAT_CURRENCIES.has(code)
+}
+
 /** Whether a word is the name of a currency or of a well-known asset. */
 export function isCurrency(word: string): boolean {
-  return COMMON_CURRENCIES.has(word.toUpperCase()) || CURRENCY_CODES.has(word) || /^[a-z]{1,3}(?:ETH|BTC)$/.test(word)
+  return (
+    COMMON_CURRENCIES.has(word.toUpperCase()) ||
+    isFiatCurrency(word) ||
+    word === 'SOL' ||
+    /^[a-z]{1,3}(?:ETH|BTC)$/.test(word)
+  )
 }
 
 /**

@@ -230,7 +230,7 @@ function findAmountColumns(numeric: readonly Column[], draft: Draft): readonly C
   const isRival = (column: Column): boolean =>
     areMost(column, hasUnitInCells) ||
     isRunningTotal(first, column) ||
-    (!hasUnit && /paid|received|actual/.test(column.plain)) ||
+    (!hasUnit && /paid|received|actual|^filled$|^executed$/.test(column.plain)) ||
     (mayCountItems && hasFractions(column) && areMost(column, isSmall))
   const prices = numeric.filter(({ name, plain }) => HEADERS.price.test(plain) && !findOtherCurrency(name, base))
   const rivals = [...possible, ...(mayCountItems ? prices : [])].filter(isRival)
@@ -267,7 +267,9 @@ function findAssetColumn(
   const possible = columns.filter(
     (column) => column !== amount && !isFeeColumn(column, columns) && !/fiat|address|native/.test(column.plain),
   )
-  const titled = possible.filter((column) => HEADERS.asset.test(column.plain) && (hasNames(column) || hasBase(column)))
+  const titled = possible.filter(
+    (column) => HEADERS.asset.test(column.plain) && (hasNames(column) || hasBase(column) || hasTokenIds(column)),
+  )
   const titledWithBase = titled.filter(hasBase)
   if (titledWithBase.length === 0 && mentionsAsset(amount.name, base)) return undefined
   if (titled.length === 0) {
@@ -288,8 +290,14 @@ function findAssetColumn(
     titled.filter((column) => listWords(column).some((word) => amountWords.has(word))),
     isOneOfTwo ? [] : titledWithBase,
     candidates.filter(({ index }) => Math.abs(index - amount.index) === 1),
+    isOneOfTwo ? candidates.filter(({ plain }) => amount.plain.includes(plain.split(' ')[0] ?? plain)) : [],
   ]
   return chooseColumn(removeCopies(selections.find(({ length }) => length === 1) ?? candidates), 'asset', draft)
+}
+
+/** Some programs identify a token by its chain and contract address. */
+function hasTokenIds({ cells }: Column): boolean {
+  return cells.some(({ cell }) => /^\S+:0x\w{40}$/.test(formatCell(cell)))
 }
 
 function listWords({ plain }: Column): readonly string[] {

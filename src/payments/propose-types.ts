@@ -225,7 +225,7 @@ function decideDirections(columns: readonly TypeDraft[], draft: Draft, mapping: 
 
   const isUnsigned = (row: Row): boolean => !skipped.has(row) && !isNegative(row) && row.legs[0]?.isOutgoing !== true
   const hasNoDirection = !hasMinus && directed.size === 0 && allRows.some(isUnsigned)
-  const layout = hasNoDirection ? findWithdrawalLayout(draft, mapping) : undefined
+  const layout = hasNoDirection ? findWithdrawalLayout(draft, mapping, allRows) : undefined
   const askable = columns.filter(
     (column) => !column.isPreset && (mapping.export === undefined || column.read === 'title'),
   )
@@ -292,7 +292,7 @@ function mayBeOutgoing(value: string, column: TypeDraft, skipped: ReadonlySet<Ro
       return value !== OTHER && meaning !== 'doubtful' && meaning !== 'failed'
     case 'type': {
       const values = [...column.groups].flatMap(([other, rows]) => (rows.every((row) => skipped.has(row)) ? [] : other))
-      if (values.length < 2) return value.includes('payout')
+      if (values.length < 2) return value.includes('payout') || ['sold', 'debit', 'dr'].includes(value)
       // Next to "received", "paid" is the other direction.
       return meaning !== 'paid' || values.some((other) => findMeaning(other) === 'in')
     }

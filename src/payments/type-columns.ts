@@ -1,7 +1,9 @@
+import { isAsset, isFiatCurrency } from './assets.ts'
 import { type Column, areMost, hasAmounts, identifyColumn, requireColumn } from './columns.ts'
 import { isDate } from './dates.ts'
 import type { Mapping, TypeMapping } from './mapping.ts'
 import { sumDecimals } from './money.ts'
+import { isFeeColumn } from './propose-columns.ts'
 import type { Draft } from './questions.ts'
 import { type Row, isMainAmount, resolveAmountColumns } from './read-rows.ts'
 import { findFlagLabels, normalizeType } from './read-types.ts'
@@ -142,8 +144,8 @@ function listAddresses(column: Column | undefined): ReadonlySet<string> {
   return new Set(column?.cells.map(({ cell }) => normalizeType(cell)))
 }
 
-/** Explains why a table's columns look like those of a list of withdrawals, if they do. */
-export function findWithdrawalLayout(draft: Draft, mapping: Mapping): string | undefined {
+/** Explains why a table's columns look like those of a list of withdrawals or exchanges, if they do. */
+export function findWithdrawalLayout(draft: Draft, mapping: Mapping, rows: readonly Row[]): string | undefined {
   const filled = draft.columns.filter(({ cells }) => cells.length > 0)
   const amount = resolveAmountColumns(draft, mapping).find(isMainAmount)?.column
   const hasOutgoingHeader =
@@ -151,8 +153,20 @@ export function findWithdrawalLayout(draft: Draft, mapping: Mapping): string | u
   if (hasOutgoingHeader && draft.answers.amount === undefined) return `the amounts are in "${amount.name}"`
   const withdrawal = filled.find(({ plain }) => HEADERS.withdrawal.test(plain))
   if (withdrawal !== undefined) return `there is a column "${withdrawal.name}"`
+  // A second asset in the same row is what the amount was exchanged for, or what it was bought with.
+  const assetColumns = filled.filter(
+    (column) => HEADERS.asset.test(column.plain) && !isFeeColumn(column, draft.columns),
+  )
+  const secondAsset = assetColumns.find(({ index }) =>
+    rows.some(({ cells }) => isOtherTicker(formatCell(cells[index]), draft.base)),
+  )
+  if (secondAsset !== undefined) return `"${secondAsset.name}" names a second asset in the same rows`
   // Exchanges charge a fee for sending to an address, but not for receiving.
   const fee = filled.find((column) => isFeeHeader(column.plain) && hasAmounts(column))
   const address = filled.find(({ plain }) => HEADERS.address.test(plain))
   return fee && address && `the rows have a fee ("${fee.name}") and an address ("${address.name}")`
+}
+
+function isOtherTicker(text: string, base: string): boolean {
+  return /^[A-Z]{3,6}$/.test(text) && !isFiatCurrency(text) && !isAsset(text, base)
 }
