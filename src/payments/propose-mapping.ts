@@ -1,3 +1,4 @@
+import { counted } from '../lib/text.ts'
 import { addOtherSide, askAboutOtherSide, askAboutUnits } from './asset-doubts.ts'
 import { type Sheet, formatRowCells, hasAmounts, requireColumn } from './columns.ts'
 import { findDecimalMark } from './decimals.ts'
@@ -12,7 +13,7 @@ import { type Answers, type Draft, type Question, splitEntry } from './questions
 import { type Row, isMainAmount, readRows } from './read-rows.ts'
 import { createTimeReader } from './read-times.ts'
 import { isEditForSheet, mergeOverrides, parseRowEdit, relocateOverrides } from './row-overrides.ts'
-import { formatCell } from './table.ts'
+import { formatCell, formatRows } from './table.ts'
 import { isFeeHeader } from './vocabulary.ts'
 
 /** A table, and the mapping that a known export or a mapping file provides for it. */
@@ -39,6 +40,7 @@ export function proposeMapping(sheet: SheetWithPreset, answers: Answers): Propos
   const { questions, notes } = draft
   let mapping = proposeLayout(draft, sheet.preset)
   if (mapping.export !== undefined) notes.push(`an export of ${mapping.export}`)
+  if (mapping.rows.length > 0) notes.push(`overridden: ${formatRows(mapping.rows.map(({ row }) => row - 1))}`)
 
   const rows = readRows(draft, mapping)
   const detected = [...proposeRowOverrides(draft, mapping, rows), ...treatExportRows(draft, mapping, rows)]
@@ -68,6 +70,14 @@ function proposeLayout(draft: Draft, preset: Mapping | undefined): Mapping {
   const numberColumns = amounts.filter(isMainAmount).map(({ column }) => requireColumn(columns, column))
   const edits = (answers.row ?? []).map(parseRowEdit).filter((edit) => isEditForSheet(edit, draft))
   const aliases = (answers.alias ?? []).map((entry) => splitEntry(entry, 'alias', 'ETH2=ETH'))
+  const savedRows =
+    preset?.rows.filter(({ treat, amount, time }) => treat !== null || (amount ?? time) !== undefined) ?? []
+  const foundRows = relocateOverrides(savedRows, table)
+  if (foundRows.length < savedRows.length) {
+    draft.notes.push(
+      `not applied, because the table has no such row: ${counted(savedRows.length - foundRows.length, 'saved row override')}`,
+    )
+  }
   const mapping: Mapping = {
     ...preset,
     file: draft.fileName,
@@ -82,7 +92,7 @@ function proposeLayout(draft: Draft, preset: Mapping | undefined): Mapping {
     amounts,
     aliases: { ...preset?.aliases, ...Object.fromEntries(aliases) },
     types: preset?.types ?? [],
-    rows: mergeOverrides(relocateOverrides(preset?.rows ?? [], table), edits, table),
+    rows: mergeOverrides(foundRows, edits, table),
   }
   return addOtherSide(mapping, draft)
 }

@@ -44,6 +44,15 @@ export function proposeTypes(draft: Draft, mapping: Mapping, rows: readonly Row[
     const rowValues = readTypeValues(rows, { ...type, values }, draft)
     const groups = Map.groupBy(rows, (_, index) => rowValues[index] ?? OTHER)
     const treatments = new Map(Object.entries(values).filter(([, treatment]) => treatment !== null))
+    for (const [value, group] of groups) {
+      if (treatments.get(value) !== 'in' || !group.some(isNegative)) continue
+      // A program writes a minus sign on an incoming type only to reverse it. A user's mapping may mean to override the sign.
+      if (draft.origin === 'known export') treatments.set(value, 'as signed')
+      else
+        draft.notes.push(
+          `"${value}" counts as received, despite the minus sign in ${formatRows(group.filter(isNegative).map(({ index }) => index))}`,
+        )
+    }
     return { ...type, isPreset, groups, treatments }
   }
   // A known export needs no other columns, but the user's options may refer to them.
@@ -87,8 +96,9 @@ function parseValues(list: string | undefined): ReadonlySet<string> {
   return new Set(splitList(list ?? '').flatMap((value) => (value === '' ? [] : normalizeType(value))))
 }
 
+/** Types and signs describe a row's main amount, not the other side of a trade. */
 function isNegative({ legs }: Row): boolean {
-  return legs[0]?.amount.startsWith('-') === true
+  return legs.find(({ source }) => isMainAmount(source))?.amount.startsWith('-') === true
 }
 
 /** Returns the rows that have, in any column, a value whose treatment passes a test. */
@@ -205,7 +215,7 @@ function decideDirections(columns: readonly TypeDraft[], draft: Draft, mapping: 
   const allRows = [...(columns[0]?.groups.values() ?? [])].flat()
   const mainAmounts = mapping.amounts.filter(isMainAmount)
   const hasColumnDirections = mainAmounts.length > 1 || mainAmounts[0]?.direction !== undefined
-  const hasMinus = allRows.some((row) => isNegative(row) && row.legs[0]?.source.direction !== 'opposite')
+  const hasMinus = allRows.some(isNegative)
 
   // The first column with a direction decides a row.
   const directed = new Set(collectRows(columns, (treatment) => treatment === 'in' || treatment === 'out'))
@@ -216,7 +226,7 @@ function decideDirections(columns: readonly TypeDraft[], draft: Draft, mapping: 
       const hasBothLegs = rows.some(({ legs }) => legs[1]?.isBase === true)
       if (isGuessable && hasBothLegs && value === 'transfer') column.treatments.set(value, 'skip')
       if (direction === undefined) continue
-      const isNeeded = hasColumnDirections ? hasBothLegs : direction === 'out' && !hasMinus
+      const isNeeded = hasColumnDirections ? hasBothLegs : direction === 'out' && (!hasMinus || rows.every(isNegative))
       if (isGuessable && isNeeded) column.treatments.set(value, direction)
       for (const row of rows) directed.add(row)
     }

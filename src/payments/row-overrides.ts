@@ -22,7 +22,7 @@ export function addRowContents(overrides: readonly RowOverride[], table: Table):
   return overrides.map((override) => ({ ...override, content: contents[override.row - 1] }))
 }
 
-/** Moves saved overrides to where their rows are now. It drops those whose row is gone, and those that decide nothing. */
+/** Moves saved overrides to where their rows are now. It drops those whose row is gone. */
 export function relocateOverrides(overrides: readonly RowOverride[], table: Table): readonly RowOverride[] {
   const indexes = new Map(overrides.length === 0 ? [] : describeRows(table).map((content, index) => [content, index]))
   return overrides.flatMap((override) => {
@@ -31,7 +31,7 @@ export function relocateOverrides(overrides: readonly RowOverride[], table: Tabl
     if (index === undefined) return []
     if (treat !== null) return { ...override, row: index + 1 }
     // Giving a refused row an amount or a time resolves it.
-    return amount === undefined && time === undefined ? [] : { row: index + 1, amount, time }
+    return { row: index + 1, amount, time }
   })
 }
 

@@ -70,7 +70,7 @@ export const HEADERS = {
   /** Other numbers that are never payments. */
   otherNumber:
     compileTerms(`*fiat*, net worth, countervalue, counter value, *cost*, *kosten*, tax*, *steuer*, nonce, block*, id, *hash*,
-    *status*, confirmations, *decimal*, no, nr, *number*, *nummer*, =#`),
+    *status*, confirmations, *decimal*, no., =no, =no *, =* no, =* * no, nr, *number*, *nummer*, =#`),
   transactionId: compileTerms('*hash*, =txid, =tx id, transaction id'),
 } as const
 

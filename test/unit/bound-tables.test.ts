@@ -110,6 +110,53 @@ describe('a table and its proof', () => {
   })
 })
 
+describe('rows without a value', () => {
+  const table = `Time (UTC),Name,Amount,Coin,Status
+2025-04-01 10:05:12,Ada,1.5,ETH,completed
+2025-04-02 10:05:30,Ben,7.25,ETH,failed
+2025-04-03 10:05:00,Cleo,900.125,USDC,completed
+`
+
+  it('are bound to the proof, along with the mapping', async (t) => {
+    const { text, list } = await value(t, table)
+    const [header = '', paid = '', failed = '', other = ''] = text.trimEnd().split('\n')
+    const compare = async (...rows: readonly string[]) =>
+      (await faultsOf([header, ...rows].join('\n'), list)).join('\n')
+    assert.equal(await compare(other, paid, failed), '')
+    assert.equal(
+      await compare(
+        paid,
+        failed.replace('2025-04-02 10:05:30', '02.04.2025 10:05'),
+        other.replace('900.125', '900.1250'),
+      ),
+      '',
+    )
+    assert.match(
+      await compare(paid, failed.replace('failed', 'completed'), other),
+      /^changed: "Status" is completed, but should be failed$/,
+    )
+    assert.match(await compare(paid, failed, other.replace('USDC', 'ETH')), /^changed: "Coin" is ETH/)
+    assert.match(
+      await compare(paid, failed, other, '2025-04-04 10:05,Dora,9,ETH,completed,,,,,a remark'),
+      /^added: .* 9, ETH/,
+    )
+    assert.match(await compare(paid, failed, other, ',Dora,9,ETH,completed'), /^added/)
+    assert.match(await compare(paid, failed, failed, other), /^added/)
+    assert.match(await compare(paid, other), /^missing: .*7\.25/)
+    assert.equal(await compare(paid, failed, other, ',Total,1.5'), '')
+
+    const { mappings } = await compareTables([{ name: 'a.csv', bytes: Buffer.from(text) }], list)
+    assert.deepEqual(mappings?.[0]?.types[0]?.values, { failed: 'skip', completed: 'as signed' })
+  })
+
+  it('are hidden from readers of the proof, and cannot be removed from it', async (t) => {
+    const { text, list } = await value(t, table)
+    assert.doesNotMatch(atob(list.ledger ?? assert.fail()), /7\.25|USDC|failed|Status/)
+    for (const ledger of [undefined, list.payments])
+      assert.match((await faultsOf(text, { ...list, ledger })).join(), /^missing/)
+  })
+})
+
 describe('values that a table has itself', () => {
   it('may differ by a few percent', async (t) => {
     assert.match((await value(t, withValues('29.06', '29.90', '28.50'))).text, /,29\.06,2025-04-01/)

@@ -222,7 +222,10 @@ describe('cells of a workbook', () => {
       [at, 0.85],
       [midnight, 2],
     ]
-    assert.equal(linesOf(await open([await writeXlsx({ sheets: [{ name: 'Sales', rows, cells }] })])), 'A 0.85, refused')
+    assert.equal(
+      linesOf(await open([await writeXlsx({ sheets: [{ name: 'Sales', rows, cells }] })])),
+      'A 0.85, refused',
+    )
   })
 })
 
