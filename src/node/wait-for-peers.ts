@@ -1,0 +1,51 @@
+import type { Clock } from '../lib/clock.ts'
+import { FULL_MESH_LIMIT } from '../p2p/peer-selection.ts'
+
+/** The node stops waiting when no new peer has connected for this long, or for longer if it needs many peers. */
+const SHORTEST_PATIENCE_MS = 10_000
+const PATIENCE_PER_PEER_MS = 2_000
+/** Even a steady trickle of peers delays the first proposal by no more than this. */
+const LONGEST_WAIT_MS = 90_000
+const POLL_MS = 50
+
+export interface PeerWait {
+  readonly clock: Clock
+  /** Counts the peers that receive this node's price messages. */
+  readonly countPeers: () => number
+  readonly minimumSigners: number
+  /** The size of the signer set, which is Infinity in an open network. */
+  readonly signerCount: number
+  readonly signal: AbortSignal
+}
+
+/**
+ * Waits after startup until a node is connected well enough to propose: to a quorum, and to two thirds of the other signers.
+ *
+ * When a large network starts all at once, its first rounds would otherwise run over a sparse mesh, where every message
+ * is forwarded many times. That load would delay the very connections that end it.
+ *
+ * @throws the signal's reason when it aborts
+ */
+export async function waitForPeers({
+  clock,
+  countPeers,
+  minimumSigners,
+  signerCount,
+  signal,
+}: PeerWait): Promise<void> {
+  const mostSigners = signerCount > FULL_MESH_LIMIT ? 0 : Math.floor((2 * (signerCount - 1)) / 3)
+  const wantedPeers = Math.max(minimumSigners - 1, mostSigners)
+  const patienceMs = Math.max(SHORTEST_PATIENCE_MS, wantedPeers * PATIENCE_PER_PEER_MS)
+  const startedAtMs = clock.now().monoMs
+  let lastProgressMs = startedAtMs
+  let mostPeers = 0
+  for (let peers = countPeers(); peers < wantedPeers; peers = countPeers()) {
+    const nowMs = clock.now().monoMs
+    if (peers > mostPeers) {
+      mostPeers = peers
+      lastProgressMs = nowMs
+    }
+    if (nowMs - lastProgressMs >= patienceMs || nowMs - startedAtMs >= LONGEST_WAIT_MS) return
+    await clock.sleep(POLL_MS, signal)
+  }
+}
