@@ -38,7 +38,7 @@ describe('the dashboard', { skip: WITHOUT_BROWSER }, () => {
     await t.test('says what the network is, and that its prices are simulated', async () => {
       await page
         .locator('#intro')
-        .getByText(/4 signers .* simulated Coinbase.* at least 3 /)
+        .getByText(/4 signers .* a simulated exchange.* at least 3 /)
         .waitFor()
       await page.locator('#simulated').waitFor()
     })

@@ -160,8 +160,10 @@ describe('the dashboard of a mocked network', { skip: WITHOUT_BROWSER }, () => {
     const pending = world.show({ ...world.propose(first), round: world.newest + 1 })
     await dialog.getByText('1 of 4').waitFor()
     await dialog.getByText('Details from this node').waitFor()
+    await dialog.locator('.round-signers button').first().focus()
     world.sign(pending, second)
     await dialog.getByText('2 of 4').waitFor()
+    await dialog.locator('.round-signers button:focus').waitFor()
   })
 
   for (const price of ['0.00001234', '123456789.12'])
@@ -563,6 +565,37 @@ describe('the dashboard of a mocked network', { skip: WITHOUT_BROWSER }, () => {
       await page.locator('#nodes tbody tr').nth(29).waitFor()
       assert.ok(await isInView('#nodes td.state'))
       assert.equal(await page.evaluate('scrollY'), 0)
+    })
+
+  for (const signerCount of [1, 4, 31])
+    it(`fits the mesh and the network page of ${signerCount} signers with long names on a phone`, async (t) => {
+      const world = new SampleNetwork({ nodes: signerCount, rounds: 3 })
+      world.minimum = Math.min(3, signerCount)
+      world.signVersion(world.members.map((_, index) => `${index} Wertpapierverwahrung`))
+      const { page } = await open(t, world, { viewport: PHONE })
+      const findCutOff = (selector: string) =>
+        page
+          .locator(selector)
+          .evaluateAll(
+            (elements, width) =>
+              elements
+                .filter(
+                  (element) =>
+                    element.getBoundingClientRect().left < 0 || element.getBoundingClientRect().right > width,
+                )
+                .map((element) => element.textContent),
+            PHONE.width,
+          )
+      await page.locator('#round[data-phase=written]').waitFor()
+      assert.equal(await page.getByRole('group', { name: 'Signers' }).getByRole('button').count(), signerCount)
+      assert.deepEqual(await findCutOff('#mesh text, #round-steps span'), [])
+      assert.deepEqual(await accessibilityProblems(page), [])
+
+      await page.getByRole('link', { name: 'Network', exact: true }).click()
+      const oldestRound = page.locator('#statements > li').nth(2)
+      await oldestRound.getByRole('button', { expanded: false }).click()
+      await oldestRound.locator('tr[data-state=true]').first().waitFor()
+      assert.deepEqual(await findCutOff('#network :is(th, td)'), [])
     })
 
   for (const [name, viewport] of Object.entries({ desktop: DESKTOP, phone: PHONE }))

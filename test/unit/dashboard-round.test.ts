@@ -222,7 +222,7 @@ describe('the sentence beside the price', () => {
     assert.match(introduce({}, { minimumSigners: 4 }), / all 4 /)
     assert.match(introduce({}, { source: 'bitstamp.coinbase.kraken' }), /median .* Bitstamp, Coinbase and Kraken/)
     assert.match(introduce({}, { source: 'prices.example.com' }), /from prices\.example\.com,/)
-    assert.match(introduce({ simulated: true }), /simulated Coinbase/)
+    assert.match(introduce({ simulated: true }, { source: 'simulated' }), /from a simulated exchange,/)
   })
 
   it('does not count former signers', () => {
@@ -230,7 +230,7 @@ describe('the sentence beside the price', () => {
   })
 
   it('claims no independent signers for a single signer or an open network', () => {
-    assert.match(introduce({ signers: [A] }, { minimumSigners: 1 }), /a single signer fetches .* 1 signature/)
+    assert.match(introduce({ signers: [A] }, { minimumSigners: 1 }), /a single signer fetches .* no other signature/)
     assert.match(introduce({ signers: null }), /open network .* 3 signatures, which anyone can provide/)
   })
 

@@ -60,6 +60,7 @@ export function createDialog(currentPage: () => Page, onClose: () => void) {
     if (content === undefined) return
     setText(byId('dialog-title'), content.title)
     if (lastLoad === undefined || lastLoad.version !== content.version) void loadParts(content)
+    const focusedId = body.contains(document.activeElement) ? document.activeElement?.id : undefined
     const shown = nodesOf([content.parts, loaded])
     shown.forEach((part, at) => {
       const present = body.children[at]
@@ -67,6 +68,8 @@ export function createDialog(currentPage: () => Page, onClose: () => void) {
       else if (!present.isEqualNode(part)) present.replaceWith(part)
     })
     while (body.children.length > shown.length) body.lastElementChild?.remove()
+    // A control with an id keeps the focus when the part that contains it is replaced.
+    if (focusedId && !body.contains(document.activeElement)) document.getElementById(focusedId)?.focus()
   }
 
   async function loadParts({ load, version }: DialogContent): Promise<void> {

@@ -93,12 +93,13 @@ const TIME = new Intl.DateTimeFormat('en-GB', { hour: '2-digit', minute: '2-digi
 const DATE = new Intl.DateTimeFormat('en-GB', { day: 'numeric', month: 'short' })
 const DATE_WITH_YEAR = new Intl.DateTimeFormat('en-GB', { day: 'numeric', month: 'short', year: 'numeric' })
 
-const ZONE = new Intl.DateTimeFormat('en-GB', { timeZoneName: 'shortOffset' })
-
-/** The local time zone at a time: `UTC+1`. */
+/** The local time zone at a time: `UTC+1`. It avoids `Intl`, which is slow, because every render needs it many times. */
 export function zoneOf(timeMs: number): string {
-  const name = ZONE.formatToParts(timeMs).find(({ type }) => type === 'timeZoneName')?.value ?? ''
-  return name.replace('GMT', 'UTC').replace(/\+0$/, '')
+  const offsetMinutes = -Math.round(new Date(timeMs).getTimezoneOffset())
+  if (offsetMinutes === 0) return 'UTC'
+  const hours = Math.floor(Math.abs(offsetMinutes) / 60)
+  const minutes = Math.abs(offsetMinutes) % 60
+  return `UTC${offsetMinutes < 0 ? '-' : '+'}${hours}${minutes === 0 ? '' : `:${twoDigits(minutes)}`}`
 }
 
 /** The local time with its zone, and with the date unless that is today. */
@@ -126,7 +127,7 @@ export function timeText(ms: number, intervalMs: number, nowMs: number): string 
 
 function localTime(timeMs: number, nowMs: number): string {
   const time = TIME.format(timeMs)
-  if (DATE_WITH_YEAR.format(timeMs) === DATE_WITH_YEAR.format(nowMs)) return time
+  if (new Date(timeMs).toDateString() === new Date(nowMs).toDateString()) return time
   const isSameYear = new Date(timeMs).getFullYear() === new Date(nowMs).getFullYear()
   return `${(isSameYear ? DATE : DATE_WITH_YEAR).format(timeMs)}, ${time}`
 }

@@ -29,5 +29,5 @@ export function summaryOf(state: PageState): { readonly text: string; readonly i
   if (notSigning > 0) return { text: `${present - notSigning} of ${signers.length} signers signing`, isWell: false }
   const isReady = network.health.ready || isStarting(state)
   const isWell = isReady && [...conditions.values()].every((condition) => condition === 'here')
-  return { text: `${present} of ${signers.length} signers online`, isWell }
+  return { text: `${present} of ${counted(signers.length, 'signer')} online`, isWell }
 }

@@ -17,7 +17,7 @@ export function describeNetwork(state: PageState): readonly IntroPart[] {
   const sourceNames = namesInSource(source)
   const origin = [
     sourceNames.length > 1 ? 'the median price from ' : 'this price from ',
-    { emphasis: `${network.simulated ? 'simulated ' : ''}${enumerated(sourceNames.map(formatSourceName))}` },
+    { emphasis: formatSource(sourceNames, network.simulated) },
   ]
   const signerCount = signersAt(state, nowMs)?.length
   if (signerCount === undefined) {
@@ -26,7 +26,7 @@ export function describeNetwork(state: PageState): readonly IntroPart[] {
     return [schedule, 'the nodes of this ', { emphasis: 'open network' }, ' fetch ', ...origin, ...rule]
   }
   if (signerCount === 1) {
-    const rule = [' and publishes it with ', { emphasis: '1 signature' }, ', its own.']
+    const rule = [' and signs it, and ', { emphasis: 'no other signature' }, ' is required.']
     return [schedule, { emphasis: 'a single signer' }, ' fetches ', ...origin, ...rule]
   }
   const quorum = minimumSigners === signerCount ? `all ${signerCount}` : `at least ${minimumSigners}`
@@ -39,6 +39,11 @@ export function describeNetwork(state: PageState): readonly IntroPart[] {
     { emphasis: `${quorum} of them ${minimumSigners === 1 ? 'has' : 'have'} signed` },
     '.',
   ]
+}
+
+function formatSource(names: readonly string[], isSimulated: boolean): string {
+  if (!isSimulated) return enumerated(names.map(formatSourceName))
+  return names.length === 1 ? 'a simulated exchange' : `${names.length} simulated exchanges`
 }
 
 /** The name of a custom source is shown as its operator wrote it. */

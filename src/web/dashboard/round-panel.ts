@@ -58,6 +58,7 @@ function getRoundDialog(page: Page): DialogContent | undefined {
   const { number, phase, proposalCount, signatureCount } = round
   const signers = round.signers.map((signer) => {
     const name = button(signerText(signer.address, page.network?.names), () => openSigner(page, signer.address))
+    name.id = `signer-${signer.address}`
     return el('li', {}, name, ' ', summarizeSigner(signer, page))
   })
   return {

@@ -23,6 +23,7 @@ function getSignerDialog(page: Page, address: string): DialogContent | undefined
   const history = signerHistory(page, address)
   const missedRounds = listMissedRounds(history)
   const detailsButton = button('Node details', () => page.open((current) => nodeDetails(current, address)))
+  detailsButton.id = 'node-details'
   const hasRoundReasons = signer.status === 'unsigned' || signer.status === 'no-proposal'
   const load = async (): Promise<Content> => [
     hasRoundReasons &&
@@ -107,7 +108,7 @@ function explainNoProposal(address: string, { network, pair }: PageState): reado
   )
   if (address === network?.self && problems.length > 0) return problems.map(asSentence)
   const cause =
-    'A signer makes no proposal if it cannot fetch the price, or if it has just started. Its log has the reason.'
+    'A signer makes no proposal if it cannot fetch the price, or if it has just started or stopped. Its log has the reason.'
   if (problems.length === 0) return [cause]
   return [cause, `This node has problems with ${counted(problems.length, 'source')}: ${problems.join('; ')}.`]
 }
