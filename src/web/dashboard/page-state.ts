@@ -129,7 +129,7 @@ export const LINES = 5
 
 const MIN_PRICES = 20
 const MAX_PRICES = 250
-const LISTED_ROUNDS = 5
+export const LISTED_ROUNDS = 5
 
 /**
  * How many of the newest rows the page keeps. The network page lists whole rounds, and one extra row shows that the

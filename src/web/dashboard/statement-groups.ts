@@ -4,7 +4,7 @@ import { paragraph } from './dialog.ts'
 import { type Content, el } from './dom.ts'
 import { countdown, timeCell, timeText, zoneOf } from './format.ts'
 import { hasQuorum, isPassedOver } from './live-round.ts'
-import { type Page, type PageState, constantsOf, getPricesLimit, quietLeftMs } from './page-state.ts'
+import { LISTED_ROUNDS, type Page, type PageState, constantsOf, getPricesLimit, quietLeftMs } from './page-state.ts'
 import { decimalsOf, displayPrice, isDecimal } from './price-text.ts'
 import { CHECK_TEXTS } from './price-tables.ts'
 import { statementContent } from './round-details.ts'
@@ -24,7 +24,10 @@ export interface StatementGroup {
   readonly isIncomplete: boolean
 }
 
-/** Groups the pending and the written statements of all pairs by round, newest first. */
+/**
+ * Groups the pending and the written statements of all pairs by round, newest first. Beyond the live round and the few
+ * before it, a round is listed only while it has pending statements.
+ */
 export function groupStatements(state: PageState): readonly StatementGroup[] {
   const { prices, statements } = state
   const writtenIds = new Set(prices.map(({ id }) => id))
@@ -42,6 +45,7 @@ export function groupStatements(state: PageState): readonly StatementGroup[] {
       isIncomplete: round <= cutRound,
     }))
     .filter(({ isIncomplete, pending }) => !isIncomplete || pending.length > 0 || writtenByRound.size === 1)
+    .filter(({ pending }, index) => index <= LISTED_ROUNDS || pending.length > 0)
 }
 
 /** The recent rounds, one line each. A line expands to the round's statements. */
