@@ -1,7 +1,7 @@
 import { counted } from '../../lib/text.ts'
 import { type DialogContent, button, paragraph } from './dialog.ts'
 import { byId, el, patch, setAttributes, setText } from './dom.ts'
-import { countdown, duration, formatDate, formatInterval, signerText, timeText, zoneOf } from './format.ts'
+import { countdown, duration, formatDate, formatInterval, signerText, timeText } from './format.ts'
 import { type RoundStep, describePhase, listSteps, summarizeSigner } from './live-round-labels.ts'
 import { type LiveRound, getLiveRound } from './live-round.ts'
 import { initMesh, renderMesh } from './mesh-view.ts'
@@ -24,7 +24,7 @@ export function renderRoundPanel(page: Page, round: LiveRound): void {
   const startMs = round.number * intervalMs
   setAttributes(byId('round'), { 'data-phase': isLost ? 'unknown' : round.phase, 'data-stalled': isStalled(round) })
   setText(byId('round-name'), round.phase === 'written' ? 'Latest round' : 'Live round')
-  setText(byId('round-time'), `${timeText(startMs, intervalMs, page.nowMs)} ${zoneOf(page.nowMs)}`)
+  setText(byId('round-time'), timeText(startMs, intervalMs, page.nowMs))
   setText(byId('round-next'), isLost ? 'No connection' : formatCountdown(round))
   setText(byId('round-caption'), isLost ? CONNECTION_LOST : describePhase(round, page))
   renderMesh(page, round)
@@ -40,7 +40,7 @@ function isStalled({ phase, signers }: LiveRound): boolean {
 
 function formatCountdown({ phase, quietLeftMs, nextRoundInMs }: LiveRound): string {
   if (phase === 'quiet') return `New price in ${countdown(quietLeftMs)}`
-  return nextRoundInMs > 0 ? `Next round in ${countdown(nextRoundInMs)}` : 'Next round is starting'
+  return nextRoundInMs > 0 ? `Next round in ${countdown(nextRoundInMs)}` : 'Next round starting'
 }
 
 function drawStep({ name, value, state }: RoundStep): HTMLElement {
