@@ -18,7 +18,7 @@ import { describeDifference } from './describe-findings.ts'
 import type { FileInfo } from './file-data.ts'
 import { readJsonProof } from './json-proof.ts'
 import { type NameStatus, getNameStatus, isConfirmedBy } from './member-list.ts'
-import { INCOMPLETE, NoPriceError, describeOtherFile } from './other-files.ts'
+import { INCOMPLETE, NoPriceError, describeOtherFile, isHtmlDocument } from './other-files.ts'
 import { type ProofFile, readHtmlFile } from './read-html-file.ts'
 
 export interface CheckOptions {
@@ -75,7 +75,7 @@ export type SignedFile = TrustedPrices & {
  * @throws {NoPriceError} if the text is neither
  */
 export async function checkFile(text: string, { resolveTrust, stampTrust }: CheckOptions): Promise<FileResult> {
-  const isHtml = text.trimStart().startsWith('<')
+  const isHtml = isHtmlDocument(text)
   try {
     const file = isHtml ? readHtmlFile(text) : readJsonFile(text, (await resolveTrust([])).network)
     if (file === undefined) throw new NoPriceError(describeOtherFile(text))

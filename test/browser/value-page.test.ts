@@ -62,7 +62,7 @@ async function openPhone(t: TestContext, url: string): Promise<Page> {
   return page
 }
 
-function createFile(name: string, content: string) {
+function createUpload(name: string, content: string) {
   return { name, mimeType: '', buffer: Buffer.from(content) }
 }
 
@@ -112,11 +112,14 @@ describe('the page that values payments', { skip: WITHOUT_BROWSER }, () => {
     await page.goto(pathToFileURL(join(directory, 'check.html')).href)
     // The page finds a table's proof by content, whatever the files are called.
     const table = await readFile(valued, 'utf8')
-    await page.setInputFiles('#files', [createFile('a.html', await readFile(proof, 'utf8')), createFile('b', table)])
+    await page.setInputFiles('#files', [
+      createUpload('a.html', await readFile(proof, 'utf8')),
+      createUpload('b', table),
+    ])
     const rows = page.locator('article .tables td:first-child')
     await page.locator('article.good .tables').waitFor()
     assert.deepEqual(await rows.allInnerTexts(), ['✓\u{a0}correct', '✓\u{a0}correct'])
-    await page.setInputFiles('#files', createFile('april.csv', table.replace(';10;', ';11;')))
+    await page.setInputFiles('#files', createUpload('april.csv', table.replace(';10;', ';11;')))
     await page.locator('article.bad .tables').waitFor()
     assert.deepEqual(await rows.allInnerTexts(), ['✕\u{a0}changed', '✓\u{a0}correct'])
     assert.equal(await page.locator('article.good').count(), 0)

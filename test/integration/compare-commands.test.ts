@@ -25,6 +25,10 @@ async function valuePayments(t: TestContext) {
   return { run, write, url, valued }
 }
 
+function listVerdicts(stdout: string): readonly string[] {
+  return stdout.match(/^\S+: (?:valid|INVALID)/gm) ?? []
+}
+
 it('verify --table names the rows that differ from their proof', async (t) => {
   const { run, write, valued } = await valuePayments(t)
   const verify = (table: string, ...args: string[]) => run('verify', 'paid-proof.html', '--table', table, ...args)
@@ -35,6 +39,26 @@ it('verify --table names the rows that differ from their proof', async (t) => {
   const changed = await verify('changed.csv')
   assert.deepEqual([changed.exitCode, changed.stdout.match(/^ {2}[A-Z]+(?=: )/gm)], [1, ['  CHANGED']])
   assert.equal((await verify('paid.csv')).exitCode, 1)
+})
+
+it('verify --table finds the proof of each table by content, and gives one verdict for both', async (t) => {
+  const { run, write, url, valued } = await valuePayments(t)
+  await write('other.csv', ['Time,Amount', `${TIMES[0]?.slice(0, 10)} 14:05,5 ETH`])
+  assert.equal((await run('value', 'other.csv', '--url', url, '--timezone', '+01:00')).exitCode, 0)
+  await write('renamed.csv', valued.with(2, valued[2]?.replace('2 ETH', '3 ETH') ?? ''))
+  const verify = (...tables: string[]) =>
+    run('verify', 'paid-proof.html', 'other-proof.html', ...tables.flatMap((table) => ['--table', table]))
+
+  const right = await verify('other-valued.csv', 'paid-valued.csv')
+  assert.deepEqual(
+    [right.exitCode, listVerdicts(right.stdout)],
+    [0, ['paid-proof.html: valid', 'other-proof.html: valid']],
+  )
+  const changed = await verify('other-valued.csv', 'renamed.csv')
+  assert.equal(changed.exitCode, 1)
+  assert.deepEqual(listVerdicts(changed.stdout), ['paid-proof.html: INVALID', 'other-proof.html: valid'])
+  const unrelated = await verify('paid.csv')
+  assert.deepEqual([unrelated.exitCode, unrelated.stderr], [1, 'paid.csv does not belong to any of these proofs.\n'])
 })
 
 it('value --check names the rows that no rule explains', async (t) => {

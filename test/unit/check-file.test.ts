@@ -119,7 +119,8 @@ describe('a file whose signed data holds', () => {
     const banner = '<table><tr><td>CAUTION: This email is from an external sender.</td></tr></table>'
     for (const name of KINDS) {
       const html = getSampleFile(name)
-      for (const changed of [edit(html, /<body[^>]*>/, `$&${banner}`), banner + html, html + banner]) {
+      const asPlainText = `${banner.replaceAll(/<[^>]*>/g, '')}\n${html}`
+      for (const changed of [edit(html, /<body[^>]*>/, `$&${banner}`), banner + html, html + banner, asPlainText]) {
         assert.match(await getVerdict(changed), /^not-proven: .*extra content: "CAUTION: This email is from an ext/)
       }
     }

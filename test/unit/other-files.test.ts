@@ -30,7 +30,7 @@ describe('a file without a price', () => {
       ['Date;Amount;Value\n2026-01-05;1,5;4500\n', /table/],
       [gzipSync(receipt), /compressed: unpack/],
       ['From: <Saved by Blink>\nSubject: ETH\nMIME-Version: 1.0\nContent-Type: multipart/related;\n', /web archive/],
-      ['Return-Path: <a@b>\nReceived: from x\n by y\nSubject: Receipt\n\nHello', /e-mail/],
+      ['Return-Path: <a@b>\nReceived: from x\n by y\nSubject: Receipt\n\nHello', /email/],
       [receipt.slice(0, 300), /incomplete: download/],
       ['<!doctype html><html><body>Invoice</body></html>', /another web page/],
       ['{"pair":"ETH-USD","close":"3021.455"}', /no signatures/],

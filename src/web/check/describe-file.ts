@@ -170,17 +170,15 @@ function listRows(prices: FilePrices, results?: readonly ListedResult[]): FileDe
 
 function describeEvidence(result: SignedFile, trust: PageTrust): string {
   const network = getNetwork(result)
+  const signedBy = (signers: readonly Address[]): string => `Signed by ${describeSigners(signers, result, trust)}`
   if (result.kind !== 'price') {
-    const signers = describeSigners(result.verdict.signers, result, trust)
-    const isProvisional = result.verdict.results.includes('signed')
-    return `${signers} signed ${isProvisional ? 'these prices' : 'that these were the prices'} of the network ${network}.`
+    const { signers, results } = result.verdict
+    const claim = results.includes('signed') ? 'in' : 'as the prices of'
+    return `${signedBy(signers)} ${claim} the network ${network}.`
   }
   const { role, signers, recordSigners } = result.verdict
-  if (role === 'price') {
-    return `${describeSigners(recordSigners, result, trust)} signed that this was the price of the network ${network}.`
-  }
-  const names = describeSigners(role === undefined ? signers : recordSigners, result, trust)
-  return `${names} signed this price in the network ${network}.`
+  const claim = role === 'price' ? 'as the price of' : 'in'
+  return `${signedBy(role === undefined ? signers : recordSigners)} ${claim} the network ${network}.`
 }
 
 /** Names are used only if a fingerprint confirms them. */
