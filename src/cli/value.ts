@@ -83,7 +83,11 @@ export function register(command: Command): void {
       .option('--other-side <column>', 'column or note with the other side of each trade, or "none"')
       .option('--row <row=value>', 'set one row to skip, count, in, out, an amount or a time (repeatable)', several)
       .option('--mapping <file>', 'read the tables with a saved mapping')
-      .option('--save-mapping <file>', 'save the mapping, with your answers, for the next file')
+      .addOption(
+        new Option('--save-mapping <file>', 'save the mapping, with your answers, for the next file').conflicts(
+          'check',
+        ),
+      )
       .option('--sheet <names>', 'sheets to read, for example "May,June" (default: all sheets with payments)')
       .addOption(new Option('--dates <order>', 'order of day, month and year in dates').choices(DATE_ORDERS))
       .addOption(new Option('--decimal <mark>', 'decimal separator in amounts').choices(['point', 'comma']))
