@@ -240,12 +240,14 @@ function decideDirections(columns: readonly TypeDraft[], draft: Draft, mapping: 
     (column) => !column.isPreset && (mapping.export === undefined || column.read === 'title'),
   )
   const open = askable.flatMap((column): OpenValues | readonly [] => {
+    const liveValues = [...filterGroups(column, (row) => !skipped.has(row)).keys()]
+    const doubtfulValues = new Set(liveValues.filter((value) => mayBeOutgoing(value, column, liveValues)))
     const groups = filterGroups(column, (row, value) => {
       const isDecided = (column.treatments.get(value) ?? null) !== null
       if (isDecided || !isUnsigned(row)) return false
       // Where other amounts have a minus sign, a refund without one may have come in.
       if (hasMinus) return column.role === 'type' && findDirection(value) === 'out'
-      return !directed.has(row) && mayBeOutgoing(value, column, skipped)
+      return !directed.has(row) && doubtfulValues.has(value)
     })
     return groups.size === 0 ? [] : { column, groups }
   })
@@ -291,7 +293,7 @@ function hasPresetDirections(columns: readonly TypeDraft[]): boolean {
 }
 
 /** Whether a value without a clear direction may still mark its rows as outgoing. */
-function mayBeOutgoing(value: string, column: TypeDraft, skipped: ReadonlySet<Row>): boolean {
+function mayBeOutgoing(value: string, column: TypeDraft, values: readonly string[]): boolean {
   const meaning = findMeaning(value)
   switch (column.role) {
     case 'status':
@@ -301,7 +303,6 @@ function mayBeOutgoing(value: string, column: TypeDraft, skipped: ReadonlySet<Ro
     case 'remark':
       return value !== OTHER && meaning !== 'doubtful' && meaning !== 'failed'
     case 'type': {
-      const values = [...column.groups].flatMap(([other, rows]) => (rows.every((row) => skipped.has(row)) ? [] : other))
       if (values.length < 2) return value.includes('payout') || ['sold', 'debit', 'dr'].includes(value)
       // Next to "received", "paid" is the other direction.
       return meaning !== 'paid' || values.some((other) => findMeaning(other) === 'in')

@@ -65,12 +65,12 @@ export function createTimeReader(sheet: Sheet, mapping: Mapping): (row: Row) => 
   const hasTimes = hasTimesOfDay(columns, mapping)
   const resultZone = getResultTimeZone(mapping)
   const fileZone = mapping.fileTimeZone === undefined ? undefined : readZone(mapping.fileTimeZone)
+  const datesAbove = mapping.fillDates === true ? fillDownDates(sheet, time) : []
 
   /** The result has no time of day if the row has only a date. */
   function readWrittenTime({ index, cells, override }: Row): WrittenTime | TimeProblem {
     let cell = override?.time ?? cells[time.index] ?? null
-    if (!isFilled(cell) && mapping.fillDates === true)
-      cell = time.cells.findLast(({ row }) => row < index)?.cell ?? null
+    if (!isFilled(cell)) cell = datesAbove[index] ?? null
     const written = readTime(cell, order, nowYear)
     if (written === undefined) return { problem: isFilled(cell) ? `"${formatCell(cell)}" is not a time` : 'no time' }
     if (override?.time !== undefined) return written
@@ -109,4 +109,14 @@ function readClockColumn(cells: readonly Cell[], { index }: Column): Omit<Writte
   // A workbook stores a time of day as a time on its first date.
   const timeOfDay = formatCell(cells[index]).replace(/^\d{4}\S+ /, '')
   return readClock(`${timeOfDay} ${next}`)
+}
+
+/** Returns, for each row, the last date at or above it. */
+function fillDownDates({ table }: Sheet, time: Column): readonly Cell[] {
+  const dates = new Map(time.cells.map(({ row, cell }) => [row, cell]))
+  let last: Cell = null
+  return table.rows.map((_, row) => {
+    last = dates.get(row) ?? last
+    return last
+  })
 }
