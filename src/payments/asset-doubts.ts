@@ -157,7 +157,7 @@ function isAssetStated({ column, asset }: AmountColumn, { columns }: Draft): boo
 
 /** Asks about the rows that have no amount of the base asset, but mention it as the other side of a trade or in a note. */
 export function askAboutOtherSide(draft: Draft, result: PaymentTable): void {
-  const { columns, base, table, questions } = draft
+  const { columns, base, table, answers, questions } = draft
   const { mapping, amounts, time, payments, others } = result
   if (mapping.ignoreOtherSide === true || questions.some(({ option }) => option === 'amount')) return
   const readCell = (row: number, column: Column): string => formatCell(table.rows[row]?.[column.index])
@@ -177,9 +177,15 @@ export function askAboutOtherSide(draft: Draft, result: PaymentTable): void {
     )
   const hasAmountInText = (text: string): boolean =>
     findAmountInText(text, (name) => name.toUpperCase() === base) !== undefined
-  const mentionsBase = (text: string): boolean =>
-    hasAmountInText(text) ||
-    (mapping.export === undefined && (isQuotedIn(text, base) || (text.length < 20 && isAsset(text, base))))
+  const isSettled = answers.amount !== undefined || answers.asset !== undefined
+  function mentionsBase(text: string, column: Column, hasAmount: boolean): boolean {
+    if (hasAmountInText(text)) return true
+    if (mapping.export !== undefined) return false
+    if (isQuotedIn(text, base)) return true
+    if (HEADERS.asset.test(column.plain)) return isAsset(text, base)
+    // Under any other header, a bare ticker may just as well be the network.
+    return text === base && hasAmount && !isSettled
+  }
 
   const overridden = new Set(mapping.rows.map(({ row }) => row - 1))
   const mentions = others.flatMap(({ row, kind, asset }) => {
@@ -189,12 +195,7 @@ export function askAboutOtherSide(draft: Draft, result: PaymentTable): void {
     const pairColumn = mainAssets.find((column) => isQuotedIn(readCell(row, column), base))
     if (pairColumn !== undefined) return { row, column: pairColumn }
     if (kind === 'refused' || hasOwnRow(row)) return []
-    const column = unread.find((each) => {
-      const text = readCell(row, each)
-      // A row without any amount is often a request or an approval, whose asset is beside the point.
-      const isTickerOnly = kind === 'no-amount' && !HEADERS.asset.test(each.plain) && !hasAmountInText(text)
-      return mentionsBase(text) && !isTickerOnly
-    })
+    const column = unread.find((each) => mentionsBase(readCell(row, each), each, kind !== 'no-amount'))
     return column === undefined ? [] : { row, column }
   })
   const [first] = mentions

@@ -68,7 +68,7 @@ export function matchAsset(text: string, asset: string): AssetMatch {
   if (hasForeignLetters || PLACEHOLDERS.has(upper) || !/[\p{L}\p{Sc}]/u.test(upper)) return 'unclear'
   const words = upper.split(/[^\p{L}]+/u)
   const resembles = (name: string): boolean =>
-    sortLetters(upper) === sortLetters(name) ||
+    (upper.length === name.length && sortLetters(upper) === sortLetters(name)) ||
     words.some((word) => word === name || (name.length > 6 && word.startsWith(name.slice(0, 5))))
   return names.some(resembles) || words.some((word) => isQuotedIn(word, asset)) ? 'unclear' : 'other'
 }

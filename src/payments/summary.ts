@@ -40,10 +40,10 @@ export function summarize(
   const { 'other-asset': otherAssets = [], 'no-payment': skipped = [], 'no-amount': empty = [], refused = [] } = byKind
   const counts = [
     counted(count, 'payment'),
-    otherAssets.length > 0 && `${otherAssets.length} in other assets (${formatSums(otherAssets)})`,
-    skipped.length > 0 && `${skipped.length} skipped`,
-    empty.length > 0 && `${empty.length} without an amount`,
-    refused.length > 0 && `${refused.length} without a price`,
+    otherAssets.length > 0 && `${otherAssets.length.toLocaleString('en')} in other assets (${formatSums(otherAssets)})`,
+    skipped.length > 0 && `${skipped.length.toLocaleString('en')} skipped`,
+    empty.length > 0 && `${empty.length.toLocaleString('en')} without an amount`,
+    refused.length > 0 && `${refused.length.toLocaleString('en')} without a price`,
   ]
   return {
     source: [...files.flatMap(describeFile), ...notes],
