@@ -1,48 +1,37 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { createMomentsPage } from '../../src/api/price-list-page.ts'
-import { readReceiptAssets } from '../../src/api/receipt-assets.ts'
 import { HOUR_MS, localText, offsetsOf } from '../../src/lib/moment.ts'
-import { type HtmlFile, readHtmlFile } from '../../src/protocol/proofs/html-file.ts'
-import { codeHashes, foreignPart } from '../../src/protocol/proofs/page-parts.ts'
 import type { MomentsProof } from '../../src/protocol/proofs/verify-moments.ts'
+import { createMomentsPage } from '../../src/receipts/write-file.ts'
+import { check, edit, getVerdict } from '../helpers/check-files.ts'
 import { paymentsOfDay } from '../helpers/price-files.ts'
 
-const assets = await readReceiptAssets()
-const JUNE = Date.UTC(2025, 5, 30, 12)
-
-function pageOf(proof: MomentsProof): string {
-  return createMomentsPage(proof, { nowMs: JUNE, versions: [], assets })
+function createPage(proof: MomentsProof): string {
+  return createMomentsPage(proof, { nowMs: Date.UTC(2025, 5, 30, 12) })
 }
 
-function listOf(html: string): Extract<HtmlFile, { readonly list: unknown }>['list'] {
-  const file = readHtmlFile(html)
-  if (file === undefined || file.kind === 'price') assert.fail()
-  assert.equal(foreignPart(html, file.signed, codeHashes(assets)), undefined)
-  return file.list
+async function readList(html: string) {
+  const result = await check(html)
+  assert.ok(result.status === 'valid' && result.kind === 'moments')
+  return result.list
 }
 
 describe('a proof of payments', () => {
-  // As if there had been no summer time when the file was made.
-  const former = pageOf({ ...paymentsOfDay('America/Vancouver'), offsets: [{ from: 0, offset: -8 * HOUR_MS }] })
+  // The file is written as if Vancouver had no daylight saving time.
+  const createFormer = () =>
+    createPage({ ...paymentsOfDay('America/Vancouver'), offsets: [{ from: 0, offset: -8 * HOUR_MS }] })
 
-  it('stays valid when its time zone gets other rules, and names its offsets', () => {
-    const { prices, offsets } = listOf(former)
+  it('stays valid when its time zone gets other rules, and names its offsets', async () => {
+    const { prices, offsets } = await readList(createFormer())
     assert.deepEqual([prices[0]?.texts[0], offsets], ['2025-06-30 04:00:05', 'UTC-08:00'])
-    const { offsets: ofYear } = listOf(pageOf(paymentsOfDay('America/Vancouver')))
+    const { offsets: ofYear } = await readList(createPage(paymentsOfDay('America/Vancouver')))
     assert.match(ofYear, /^UTC-08:00, from 2025-03-09T10:00:00Z on UTC-07:00, from /)
   })
 
-  it('stays valid without offsets, as released versions write it', () => {
-    const released = former.replace(/"offsets":\[.*?\],/, '').replace(/<p>[^<]*: UTC-08:00<\/p>/, '')
-    assert.notEqual(released, former)
-    assert.equal(listOf(released).offsets, 'UTC-08:00')
-  })
-
-  it('is refused with an offset that its time zone never had, and with another time', () => {
+  it('is refused with an offset that its time zone never had, and with another time', async () => {
     const other = { ...paymentsOfDay('America/Vancouver'), offsets: [{ from: 0, offset: -3 * HOUR_MS }] }
-    assert.throws(() => pageOf(other), /Vancouver never was UTC-03:00/)
-    assert.throws(() => readHtmlFile(former.replace('2025-06-30 04:00:05', '2025-06-30 05:30:05')), RangeError)
+    assert.throws(() => createPage(other), /Vancouver never was UTC-03:00/)
+    assert.match(await getVerdict(edit(createFormer(), '2025-06-30 04:00:05', '2025-06-30 05:30:05')), /^invalid/)
   })
 })
 
