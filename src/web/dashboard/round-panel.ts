@@ -24,7 +24,7 @@ export function renderRoundPanel(page: Page, round: LiveRound): void {
   const startMs = round.number * intervalMs
   setAttributes(byId('round'), { 'data-phase': isLost ? 'unknown' : round.phase, 'data-stalled': isStalled(round) })
   setText(byId('round-name'), round.phase === 'written' ? 'Latest round' : 'Live round')
-  setText(byId('round-time'), timeText(startMs, intervalMs, page.nowMs))
+  setText(byId('round-time'), `at ${timeText(startMs, intervalMs, page.nowMs)}`)
   setText(byId('round-next'), isLost ? 'No connection' : formatCountdown(round))
   setText(byId('round-caption'), isLost ? CONNECTION_LOST : describePhase(round, page))
   renderMesh(page, round)
