@@ -9,7 +9,7 @@ import type { PaymentTable } from './payments.ts'
 import { isFeeColumn } from './propose-columns.ts'
 import { type Draft, createColumnQuestion } from './questions.ts'
 import { type AmountColumn, type Row, findAmountInText, isMainAmount, resolveAmountColumns } from './read-rows.ts'
-import { describeCell, formatCell, formatRows } from './table.ts'
+import { type PlacedCell, describeCell, formatCell, formatRows } from './table.ts'
 import { HEADERS, compileTerms } from './vocabulary.ts'
 import { readZone } from './zones.ts'
 
@@ -31,11 +31,13 @@ const CODE_HEADERS = compileTerms(
   '*name*, customer*, client*, kunde*, country, land, code, ref*, by, initials, dep*, project*',
 )
 
+const COMMON_WORDS: ReadonlySet<string> = new Set(['YES', 'TRUE', 'FALSE', 'NONE', 'NULL', 'NET', 'GROSS', 'TOTAL'])
+
 /** Returns whether it asked. */
 function askAboutTickers(draft: Draft, { types }: Mapping, amount: Column): boolean {
   const { columns, base, answers, questions, notes } = draft
   const [, headerTicker] = /\(([A-Z][A-Z\d]{2,5})\)/.exec(amount.name) ?? []
-  if (headerTicker !== undefined && answers.amount === undefined) {
+  if (headerTicker !== undefined && isTicker(headerTicker, base) && answers.amount === undefined) {
     questions.push({
       option: 'unit',
       text: `"${amount.name}" may not be in ${base}. Choose its unit`,
@@ -45,14 +47,16 @@ function askAboutTickers(draft: Draft, { types }: Mapping, amount: Column): bool
   }
 
   const isOtherAsset = (text: string): boolean =>
-    (isCurrency(text) || isTradingPair(text)) && matchAsset(text, base) === 'other'
-  // As in `SOL`, `SOL_USDT`, `3.5 SOL` and `SOL wallet`. A longer text is a remark, which can mention anything.
-  const namesOtherAsset = (text: string): boolean => {
-    const words = text.split(' ')
-    const isFiatAmount = readAnyDecimal(text) !== undefined && words.some(isFiatCurrency)
-    return (
-      words.length <= 2 && !isFiatAmount && words.some((word) => /^[A-Z\d/_-]{3,}$/.test(word) && isOtherAsset(word))
-    )
+    /^[A-Z\d/_-]{3,}$/.test(text) && (isCurrency(text) || isTradingPair(text)) && matchAsset(text, base) === 'other'
+  const isOtherCoin = (word: string): boolean => isOtherAsset(word) && !isFiatCurrency(word)
+  const isLabel = (text: string): boolean => text.split(' ').length === 2 && text.split(' ').some(isOtherCoin)
+  /** Finds a cell such as `SOL`, `SOL_USDT` or `3.5 SOL`. A label such as `SOL wallet` counts only if it is typical of its column. */
+  function findOtherAsset(column: Column): PlacedCell | undefined {
+    const hasLabels = areMost(column, (cell) => isLabel(formatCell(cell)))
+    return column.cells.find(({ cell }) => {
+      const text = formatCell(cell)
+      return isOtherAsset(text) || (isLabel(text) && (hasLabels || readAnyDecimal(text) !== undefined))
+    })
   }
   const hasUnknownTickers = (column: Column): boolean => {
     const isTypeColumn = types.some((type) => type.column === identifyColumn(column, columns))
@@ -61,9 +65,7 @@ function askAboutTickers(draft: Draft, { types }: Mapping, amount: Column): bool
   }
   for (const column of columns.filter((each) => each !== amount && !isFeeColumn(each, columns))) {
     if (/fiat|native/.test(column.plain)) continue
-    const example =
-      column.cells.find(({ cell }) => namesOtherAsset(formatCell(cell))) ??
-      (hasUnknownTickers(column) ? column.cells[0] : undefined)
+    const example = findOtherAsset(column) ?? (hasUnknownTickers(column) ? column.cells[0] : undefined)
     if (example === undefined) continue
     const doubt = `"${column.name}" seems to name other assets, for example ${describeCell(example)}`
     if (answers.amount !== undefined) {
@@ -78,7 +80,7 @@ function askAboutTickers(draft: Draft, { types }: Mapping, amount: Column): bool
 }
 
 function isTicker(text: string, base: string): boolean {
-  return /^[A-Z]{3,5}$/.test(text) && !isAsset(text, base) && readZone(text) === undefined
+  return /^[A-Z]{3,5}$/.test(text) && !COMMON_WORDS.has(text) && !isAsset(text, base) && readZone(text) === undefined
 }
 
 /**

@@ -22,6 +22,8 @@ export interface TypeCandidate extends TypeMapping {
 /** Returns what a normalized value suggests, or undefined if that depends on the program that wrote it. */
 export function findMeaning(value: string): 'doubtful' | 'failed' | 'in' | 'out' | 'paid' | 'side' | undefined {
   if (value.startsWith('with ') || WORDS.doubtfulRemark.test(value) || WORDS.total.test(value)) return 'doubtful'
+  // On block explorers, `Error(1)` means that only an inner call failed.
+  if (/^error\W*\d+\W*$/.test(value) && value !== 'error(1)') return 'failed'
   if (WORDS.failed.test(value) && !/partial|teilweise/.test(value)) return 'failed'
   if (WORDS.side.test(value)) return 'side'
   if (WORDS.doubtfulStatus.test(value)) return 'doubtful'
@@ -148,9 +150,10 @@ function listAddresses(column: Column | undefined): ReadonlySet<string> {
 export function findWithdrawalLayout(draft: Draft, mapping: Mapping, rows: readonly Row[]): string | undefined {
   const filled = draft.columns.filter(({ cells }) => cells.length > 0)
   const amount = resolveAmountColumns(draft, mapping).find(isMainAmount)?.column
-  const hasOutgoingHeader =
-    amount !== undefined && HEADERS.outgoing.test(amount.plain) && !HEADERS.incoming.test(amount.plain)
-  if (hasOutgoingHeader && draft.answers.amount === undefined) return `the amounts are in "${amount.name}"`
+  // In `ETH from customer`, "from" is not a direction.
+  const header = amount?.plain.replace(' from ', ' ') ?? ''
+  const hasOutgoingHeader = HEADERS.outgoing.test(header) && !HEADERS.incoming.test(header)
+  if (hasOutgoingHeader && draft.answers.amount === undefined) return `the amounts are in "${amount?.name}"`
   const withdrawal = filled.find(({ plain }) => HEADERS.withdrawal.test(plain))
   if (withdrawal !== undefined) return `there is a column "${withdrawal.name}"`
   // A second asset in the same row is what the amount was exchanged for, or what it was bought with.

@@ -77,9 +77,9 @@ export const HEADERS = {
 /** Words in types, statuses and remarks. */
 export const WORDS = {
   failed:
-    compileTerms(`fail, failed, failure, rejected, declined, denied, expired, canceled, cancelled, void, voided, reversed, reverted,
-    refunded, abandoned, unpaid, not paid, not received, unsuccessful, draft, invalid, dropped, timeout, time out, timed out, =error,
-    =* error, error:, =error(0), =fehler, fehlgeschlagen, abgelehnt, abgebrochen, abgelaufen, storniert, erstattet, entwurf, unbezahlt, nicht bezahlt,
+    compileTerms(`=fail, =* fail, failed, failure, rejected, declined, denied, expired, canceled, cancelled, void, voided, reversed, reverted,
+    refunded, abandoned, unpaid, not paid, not received, unsuccessful, draft, invalid, dropped, timeout, time out, timed out, timed-out, =error,
+    =* error, error:, =fehler, fehlgeschlagen, abgelehnt, abgebrochen, abgelaufen, storniert, erstattet, entwurf, unbezahlt, nicht bezahlt,
     echoue, annule, annulee, anulad*, annullat*, geannuleerd, anulowan*, estornad*, reembolsad*, rembourse, remboursee, fallid*,
     fallit*, cancelad*, rechazad*, 取消, キャンセル, 失敗, 失败`),
   /** Rows with such a status are often not payments, but that depends on the program. */

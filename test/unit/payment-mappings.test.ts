@@ -67,6 +67,12 @@ describe('content that casts doubt on a default', () => {
     assert.equal(await readOutcomes('Time,Via,Amount\n@1,ZRX,2', { amount: 'Amount' }), '2')
   })
 
+  it("doesn't include ordinary words in upper case", async () => {
+    for (const note of ['ALL GOOD', 'TOP UP', 'YES', '20 USD']) {
+      assert.equal(await readOutcomes(`Time,Amount (NET),Note\n@1,0.85,${note}`), '0.85')
+    }
+  })
+
   it("doesn't include a token's network or the currency of a fee", async () => {
     assert.equal(
       await readOutcomes('Time,Coin,Amount,Network,Fee\n@1,ETH,-2,ETH,0\n@2,USDC,9,ETH,0.001 ETH'),
