@@ -105,7 +105,7 @@ export function factList(facts: Facts): HTMLElement {
   return el('dl', { class: 'facts' }, ...known.map(([name, value]) => [el('dt', {}, name), el('dd', {}, value)]))
 }
 
-/** A file for auditors that verifies itself offline. @param id - of the price */
+/** Links to the receipt of the price with this id. */
 export function receiptLink(id: string, text = 'Save receipt'): HTMLElement {
   return el('a', { class: 'button', href: `v1/prices/${id}/receipt`, download: true }, text)
 }
