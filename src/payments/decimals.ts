@@ -29,6 +29,8 @@ export function readDecimal(cell: Cell | undefined, mark: DecimalMark): Decimal 
   // Spreadsheets show 15 digits, and files have the 17 of 0.30000000000000004.
   if (typeof cell === 'number' || cell instanceof Quantity) {
     const { number, unit } = typeof cell === 'number' ? { number: cell, unit: '' } : cell
+    // Most numbers already have fewer digits, and no exponent.
+    if (/^-?[\d.]{1,15}$/.test(String(number))) return { text: String(number), unit }
     const [digits = '', exponent] = number.toExponential(14).split('e')
     return Number.isFinite(number) ? { text: shiftDecimal(digits, Number(exponent)), unit } : undefined
   }
@@ -65,16 +67,13 @@ export function readAnyDecimal(cell: Cell | undefined): Decimal | undefined {
  * @returns undefined if every number reads the same with both marks
  */
 export function findDecimalMark(columns: readonly Column[], questions: Question[]): 'point' | 'comma' | undefined {
-  const readings = columns
-    .flatMap(({ cells }) => cells.filter(({ cell }) => typeof cell === 'string'))
-    .map((placed) => ({
-      placed,
-      point: readDecimal(placed.cell, '.')?.text,
-      comma: readDecimal(placed.cell, ',')?.text,
-    }))
-  const withPoint = readings.find(({ point, comma }) => comma === undefined && point !== undefined)?.placed
-  const withComma = readings.find(({ point, comma }) => point === undefined && comma !== undefined)?.placed
-  const ambiguous = readings.find(({ point, comma }) => point !== comma)?.placed
+  const texts = columns.flatMap(({ cells }) => cells.filter(({ cell }) => typeof cell === 'string'))
+  const withPoint = texts.find(
+    ({ cell }) => readDecimal(cell, '.') !== undefined && readDecimal(cell, ',') === undefined,
+  )
+  const withComma = texts.find(
+    ({ cell }) => readDecimal(cell, '.') === undefined && readDecimal(cell, ',') !== undefined,
+  )
   const addQuestion = (text: string): void => {
     questions.push({ option: 'decimal', text: `"${columns[0]?.name}" ${text}`, answers: ['point', 'comma'] })
   }
@@ -86,6 +85,7 @@ export function findDecimalMark(columns: readonly Column[], questions: Question[
   }
   if (withPoint) return 'point'
   if (withComma) return 'comma'
+  const ambiguous = texts.find(({ cell }) => readDecimal(cell, '.')?.text !== readDecimal(cell, ',')?.text)
   if (ambiguous)
     addQuestion(`may have decimals or thousands, for example ${describeCell(ambiguous)}. Choose the decimal mark`)
   return undefined

@@ -63,10 +63,10 @@ const COUNT_OR_SKIP = '--row ROW=count or --row ROW=skip'
 /**
  * Applies a mapping to a table. Nothing here guesses: a row that the mapping doesn't settle is refused.
  *
+ * @param rows - the result of `readRows` for this mapping, if the caller has it already
  * @throws {TableError} if the table is missing a column of the mapping
  */
-export function applyMapping(sheet: Sheet, mapping: Mapping): PaymentTable {
-  const rows = readRows(sheet, mapping)
+export function applyMapping(sheet: Sheet, mapping: Mapping, rows = readRows(sheet, mapping)): PaymentTable {
   const readRowTime = createTimeReader(sheet, mapping)
   const timeColumns = resolveTimeColumns(sheet, mapping)
   const valuesByType = mapping.types.map((type) => readTypeValues(rows, type, sheet))

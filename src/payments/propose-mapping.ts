@@ -51,7 +51,7 @@ export function proposeMapping(sheet: SheetWithPreset, answers: Answers): Propos
   mapping = proposeTimeFormat(draft, { ...mapping, types }, candidates)
   askAboutUnits(draft, mapping, candidates)
 
-  const result = applyMapping(sheet, mapping)
+  const result = applyMapping(sheet, mapping, attachOverrides(rows, mapping))
   askAboutOtherSide(draft, result)
   if (result.others.some(({ needsTimeZone }) => needsTimeZone) || needsTimeZoneLater(result, candidates, questions)) {
     const text = `"${result.time.name}" has no time zone. Exports often use UTC, and times entered by hand are usually local. Specify the zone`
@@ -111,6 +111,13 @@ function selectCandidateRows(rows: readonly Row[], mapping: Mapping, sheet: Shee
       findRemoval(row, sheet) === undefined
     )
   })
+}
+
+/** Detected overrides never change an amount, so the rows don't have to be read again. */
+function attachOverrides(rows: readonly Row[], mapping: Mapping): readonly Row[] {
+  const overrides = new Map(mapping.rows.map((override) => [override.row - 1, override]))
+  const attach = (row: Row): Row => (overrides.has(row.index) ? { ...row, override: overrides.get(row.index) } : row)
+  return rows.map(attach)
 }
 
 function treatExportRows(

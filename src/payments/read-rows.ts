@@ -179,9 +179,10 @@ function createCellReader(source: AmountColumn, { base, mark, match }: LegContex
       const isContradictory = cellUnit !== '' && (isBaseUnit(rowUnit) || !isTicker)
       return isContradictory ? { text: `"${written}" is not an amount of ${base}`, cause: 'amount' } : undefined
     }
+    const amount = number?.text ?? ''
     return {
       source,
-      amount: number === undefined ? '' : shiftDecimal(number.text, isBase ? exponent : 0),
+      amount: isBase && exponent !== 0 && amount !== '' ? shiftDecimal(amount, exponent) : amount,
       asset: isBase ? base : unit,
       isBase,
       isAssumed: cellUnit === '' && (rowUnit ?? titleUnit) === undefined,

@@ -6,6 +6,9 @@ import { listZipEntries } from './zip.ts'
 const CELL_TAG =
   /<(?:\w+:)?c [^>]*?\br="(?<letters>[A-Z]+)(?<row>\d+)"[^>]*>(?<content>\s*<(?:\w+:)?(?:v>[^<]|is>|f))?/g
 
+/** A cell beyond column Z or row 99,999. A sheet without one is within every limit. */
+const DISTANT_CELL = / r="(?:[A-Z]{2}|[A-Z]\d{6})/
+
 /** Formatted cells within this distance of the content are read, so that the result keeps their format. */
 const MARGIN = { rows: 1_000, columns: 20 }
 
@@ -22,11 +25,15 @@ export async function findRangeToRead(bytes: Uint8Array): Promise<string | undef
   if (entries.reduce((sum, { size }) => sum + size, 0) > MAX_UNPACKED_BYTES) {
     throw createLimitError(MAX_UNPACKED_BYTES / 1e6, 'MB when unpacked')
   }
+  const sheets = entries.filter(({ name }) => /^xl\/worksheets\/[^/]+\.xml$/i.test(name))
+  const sheetTexts = await Promise.all(sheets.map(async (sheet) => new TextDecoder().decode(await sheet.read())))
+  if (!sheetTexts.some((xml) => DISTANT_CELL.test(xml))) return undefined
+
   const content = { rows: 0, columns: 0 }
   const formatted = { rows: 0, columns: 0 }
-  for (const entry of entries.filter(({ name }) => /^xl\/worksheets\/[^/]+\.xml$/i.test(name))) {
+  for (const xml of sheetTexts) {
     const sheet = { rows: 0, columns: 0 }
-    for (const { groups = {} } of new TextDecoder().decode(await entry.read()).matchAll(CELL_TAG)) {
+    for (const { groups = {} } of xml.matchAll(CELL_TAG)) {
       const extent = groups['content'] === undefined ? formatted : sheet
       extent.rows = Math.max(extent.rows, Number(groups['row']))
       extent.columns = Math.max(extent.columns, parseColumnLetters(groups['letters'] ?? '') + 1)
