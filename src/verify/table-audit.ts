@@ -16,6 +16,8 @@ export interface TableAuditComponents extends Pick<Components, 'clock' | 'random
   readonly onFalse: (found: FalseRow) => void
   /** Called with each row in which nothing is false. */
   readonly onTrue?: ((row: RawRow) => void) | undefined
+  /** Whether the process is overloaded, which slows the audit down. By default it never is. */
+  readonly isBusy?: (() => boolean) | undefined
 }
 
 export interface TableAuditOptions {
@@ -35,6 +37,8 @@ const CHECK_EVERY_MS = 60_000
 const SPREAD = 0.5
 /** Validated in one go: 16 signatures each are some milliseconds, and a node has other things to do. */
 const ROWS_AT_ONCE = 4
+/** A busy node pauses for this long between those batches, because new prices are more urgent than old rows. */
+const BUSY_PAUSE_MS = 2_000
 /** A quarter of a megabyte: some hundred rows a statement. */
 const BLOCKS_AT_ONCE = 32
 /** Of rows that were valid before, only the changed ones are read: 32 megabytes take some 30 ms. */
@@ -226,7 +230,8 @@ export class TableAudit {
         if (found.length === 0) this.#components.onTrue?.(row)
       }
       this.validated += some.length
-      await this.#pause(some.length * Math.min(1_000 / rowsPerSecond, rowMs))
+      const isBusy = this.#components.isBusy?.() ?? false
+      await this.#pause(isBusy ? BUSY_PAUSE_MS : some.length * Math.min(1_000 / rowsPerSecond, rowMs))
       this.#stopping.signal.throwIfAborted()
     }
   }

@@ -27,7 +27,7 @@ function falseRow(changes: Partial<RawRow> = {}): RawRow {
   return trueRow({ price: '1.000000000000000000', ...changes })
 }
 
-function auditOf(t: TestContext, source: RowsInMemory, options: TableAuditOptions = {}) {
+function auditOf(t: TestContext, source: RowsInMemory, options: TableAuditOptions = {}, isBusy = () => false) {
   const clock = new ManualClock()
   const found: FalseRow[] = []
   const logger = new RecordingLogger()
@@ -39,6 +39,7 @@ function auditOf(t: TestContext, source: RowsInMemory, options: TableAuditOption
       curve,
       source,
       onFalse: (each) => found.push(each),
+      isBusy,
     },
     options,
   )
@@ -67,6 +68,17 @@ describe('TableAudit', () => {
     assert.equal(audit.validated, 200)
     const reads = source.asked.filter((what) => what.startsWith('read'))
     assert.equal(reads.length, 1)
+  })
+
+  it('slows down while the node is busy, and catches up afterwards', async (t) => {
+    let isBusy = true
+    const { audit, clock } = auditOf(t, rowsInBlocks(20, 10), {}, () => isBusy)
+    audit.start()
+    await clock.advance(9_000)
+    assert.equal(audit.validated, 20)
+    isBusy = false
+    await clock.advance(4_000)
+    assert.equal(audit.validated, 200)
   })
 
   it('reports each false row once, the newest first', async (t) => {

@@ -50,7 +50,7 @@ interface PendingRowsComponents extends Pick<Components, 'clock' | 'counters' | 
 }
 
 /** Further signatures of a stored row gather for so long, milliseconds, unless they are sent before. */
-export const STORE_DELAY_MS = 100
+export const STORE_DELAY_MS = 500
 /** The same for rows that the table has: there are thousands when this node first reads them. */
 export const RELEASE_DELAY_MS = 1_000
 /** A failed write is repeated after this time, and with the next change, milliseconds. */
