@@ -1,5 +1,5 @@
 /** What {@link readMoment} reads, to follow `it must be`. */
-export const MOMENT_TEXT = 'a day in UTC, as 2026-01-31, or a time, as 2026-01-31T12:00:00Z'
+export const MOMENT_TEXT = 'a day in UTC, such as 2026-01-31, or a time, such as 2026-01-31T12:00:00Z'
 
 const MOMENT =
   /^(\d{4}-\d\d-\d\d)(?:[T ]((?:[01]\d|2[0-3]):\d\d(?::\d\d(?:\.\d+)?)?) ?(?:Z|UTC|GMT|([+-]\d\d)(?::?(\d\d))?))?$/

@@ -9,8 +9,10 @@ import { roundAt } from '../protocol/statement.ts'
 /** Signers that are named in a sentence; the others are counted. */
 const NAMED_LIMIT = 3
 
-const CHECK_BOOTSTRAP = 'check that GP_BOOTSTRAPADDR leads to a running node, and that no firewall is in between'
-const OPEN_A_PORT = 'open the port of one node to all others and set its GP_ANNOUNCEADDR to the public address'
+const CHECK_BOOTSTRAP =
+  'check that GP_BOOTSTRAPADDR points to a running node, and that no firewall blocks the connection'
+const OPEN_A_PORT =
+  "open the port of one node to all the others and set that node's GP_ANNOUNCEADDR to its public address"
 
 /** Whether a node is a signer that this node can exchange messages with. */
 export function isReachableSigner({ listed, state, connection }: ApiJson<'Node'>): boolean {
@@ -62,18 +64,21 @@ export function createReachCheck(options: ReachabilityOptions): () => ReachFault
     const absent = signers.signersAt(round).filter((signer) => signer !== own && !known.has(signer))
     const about = [connected.size > 0, hasTopicPeers, reached.length, unconnected.length, absent.length].join(' ')
     const because = (reason: string): ReachFault => ({ about, reason })
-    if (connected.size === 0) return because(`this node is connected to no other: ${CHECK_BOOTSTRAP}`)
+    if (connected.size === 0) return because(`this node is not connected to any other node: ${CHECK_BOOTSTRAP}`)
     if (!hasTopicPeers && reached.length > 0) {
       const whom = `the ${counted(reached.length, 'signer')} it is connected to`
-      return because(`this node exchanges no messages with ${whom}: if that lasts, their logs have the reason`)
+      return because(`this node is not exchanging messages with ${whom}: if this continues, check their logs`)
     }
-    const count = reached.length === 0 ? 'no other' : counted(reached.length, 'other')
-    const head = `this node can exchange messages with ${count}`
+    const head =
+      reached.length === 0
+        ? 'this node cannot reach any other signer'
+        : `this node can reach only ${counted(reached.length, 'other signer')}`
     const offline = absent.length === 0 ? [] : [`${signersText(constants, absent)} not online`]
     if (unconnected.length === 0) {
-      const start = 'check that enough signers run in the same GP_NETWORK and can connect to their GP_BOOTSTRAPADDR'
+      const start =
+        'check that enough signers are running with the same GP_NETWORK and can connect to their GP_BOOTSTRAPADDR'
       // Without a signer set a bootstrap node forwards no statuses: nodes behind NAT do not even know each other.
-      const port = reached.length === 0 ? [`if all are behind NAT or firewalls, ${OPEN_A_PORT}`] : []
+      const port = reached.length === 0 ? [`if all nodes are behind NAT or firewalls, ${OPEN_A_PORT}`] : []
       return because(`${head}: ${[...offline, start, ...port].join('; ')}`)
     }
     const wouldSuffice = reached.length + unconnected.length >= wanted
@@ -84,8 +89,8 @@ export function createReachCheck(options: ReachabilityOptions): () => ReachFault
       .filter((peerId) => allowedPeers.length > 0 && !allowedPeers.includes(peerId))
     const remedy =
       excluded.length === 0
-        ? `${OPEN_A_PORT}, or update all nodes, so that the bootstrap node relays between them`
-        : `GP_ALLOWPEERS of this node excludes peers of signers: add ${excluded.slice(0, NAMED_LIMIT).join(',')}, and check that theirs includes this node`
+        ? `${OPEN_A_PORT}, or upgrade all nodes so that the bootstrap node can relay messages between them`
+        : `GP_ALLOWPEERS on this node excludes the peer ids of some signers: add ${excluded.slice(0, NAMED_LIMIT).join(',')}, and check that their GP_ALLOWPEERS includes this node`
     return because(`${head}: ${who.join(', and ')}; ${remedy}`)
   }
 }

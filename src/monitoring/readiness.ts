@@ -55,7 +55,7 @@ function ownFaults(options: ReadinessOptions, startedAtMs: number) {
   const lastWallMs = lastPriceAtMs === undefined ? undefined : wallMs - sincePriceMs
   const current = constantsAt(constants, wallMs)
   const isPriceMissing = sincePriceMs > priceLimitMs(constants, lastWallMs) + sourceDelayMs(current.source)
-  const missing = `no price has come from ${sourceText(current.source)} since ${utcText(wallMs - sincePriceMs)}`
+  const missing = `no price has been received from ${sourceText(current.source)} since ${utcText(wallMs - sincePriceMs)}`
   const signing = signingFault()
   const table = node.writer.fault()
   const oldestRowMs = node.writer.oldestMs() ?? 0
@@ -65,8 +65,10 @@ function ownFaults(options: ReadinessOptions, startedAtMs: number) {
     disk: diskFault(),
     signer: signing && `this node signs nothing: the remote signer ${signing}`,
     'shared-key': node.signer.fault(),
-    table: table !== undefined && `the table cannot be written: ${table}`,
-    'waiting-row': oldestRowMs > OLD_ROW_MS && `a row has waited for the table since ${utcText(wallMs - oldestRowMs)}`,
+    table: table !== undefined && `the database table cannot be written: ${table}`,
+    'waiting-row':
+      oldestRowMs > OLD_ROW_MS &&
+      `a price has been waiting to be written to the database since ${utcText(wallMs - oldestRowMs)}`,
   }
 }
 
@@ -84,14 +86,16 @@ function peerFaults({ node, clock, constants }: ReadinessOptions, isSettled: boo
   const wanted = minimumSigners - 1
   const fault = node.reachFault()
   if (fault !== undefined && isSettled) {
-    const reason = `a quorum requires ${counted(minimumSigners, 'signer')}, and ${fault.reason}`
+    const reason = `a quorum requires ${counted(minimumSigners, 'signer')}, but ${fault.reason}`
     return [{ code: 'signers', about: fault.about, reason }]
   }
   // Until the first statuses arrive, nobody knows which peers are signers.
   if (fault !== undefined && peers < wanted) {
-    const reason = `connected to ${counted(peers, 'node')} of the network: a quorum requires ${counted(wanted, 'other')}`
+    const reason = `this node is connected to ${counted(peers, 'other node')}, but a quorum requires ${counted(wanted, 'other signer')}`
     return [{ code: 'peers', about: peers, reason }]
   }
   if (peers === 0 || prices.meshPeers() > 0) return []
-  return [{ code: 'mesh', reason: 'no messages are exchanged with any peer yet: the mesh is empty' }]
+  return [
+    { code: 'mesh', reason: 'this node is not exchanging messages with any peer yet: its gossipsub mesh is empty' },
+  ]
 }

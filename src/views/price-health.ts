@@ -195,7 +195,7 @@ export class PriceHealth {
   #explainAbsence(signer: Address, { pair, lastStatement }: MissedPair): string | undefined {
     const { constants, own, statements } = this.#options
     const failure = signer === own ? this.#proposalFailures.get(pair) : undefined
-    if (failure !== undefined) return asSentence(`it proposes no price: ${failure}`)
+    if (failure !== undefined) return asSentence(`it is not proposing a price: ${failure}`)
     const { missing } = statements.explain(lastStatement, 'no table')
     return missing.find((absence) => absence.signer === signer)?.sentence.replace(signerText(constants, signer), 'It')
   }

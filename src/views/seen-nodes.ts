@@ -156,7 +156,7 @@ export class SeenNodes {
     if (rounds * intervalMs <= intervalMs + QUIET_PERIODS * quietPeriodMs + MISSED_INTERVALS * statusMs)
       return undefined
     return lastCommittedAtMs === undefined
-      ? `It has not seen a row in its database since it started, ${rounds} rounds before the other nodes' latest row.`
-      : `Its latest row is ${rounds} rounds older than that of the other nodes.`
+      ? `It has not seen a price in its database since it started. The other nodes have a price from ${rounds} rounds after its start.`
+      : `The latest price in its database is ${rounds} rounds behind the other nodes.`
   }
 }

@@ -155,9 +155,11 @@ export class StatementExplanations {
         hasIncompatiblePeers,
       })
       const name = signerText(constants, signer)
-      return reason === 'silent' && isFull
-        ? { signer, reason: 'not-needed', sentence: `${name} was not needed: the set is full.` }
-        : { signer, reason, sentence: `${name} ${text}.` }
+      if (reason === 'silent' && isFull) {
+        const sentence = `${name} was not needed, because the statement already has the maximum number of signatures.`
+        return { signer, reason: 'not-needed', sentence }
+      }
+      return { signer, reason, sentence: `${name} ${text}.` }
     })
   }
 
@@ -169,14 +171,14 @@ export class StatementExplanations {
     const needed = counted(lacking, 'more signature')
     const { open } = constants.signers
     if (!open && willing < lacking) {
-      return `${needed}, but ${willing === 0 ? 'nobody' : `only ${counted(willing, 'signer')}`} can still sign: it will expire.`
+      return `${needed}, but ${willing === 0 ? 'nobody' : `only ${counted(willing, 'signer')}`} can still sign, so the statement will expire.`
     }
     const endsAtMs = collectWindowEnd(statement.round, constants.intervalMs)
     const untilMs = Math.min(statement.observedAt + CO_SIGN_PAST_MS, endsAtMs)
     const leftMs = untilMs - clock.now().wallMs
     return leftMs > 0
-      ? `${needed}: ${open ? 'anybody' : counted(willing, 'signer')} can sign for ${seconds(leftMs)} more.`
-      : `${needed}, made before ${utcText(untilMs)} and still on their way: nobody signs it any more.`
+      ? `${needed}: ${open ? 'anybody' : counted(willing, 'signer')} can sign for another ${seconds(leftMs)}.`
+      : `${needed}. Signing ended at ${utcText(untilMs)}, so only signatures that are still in transit can count.`
   }
 }
 

@@ -98,7 +98,7 @@ describe('a signer', { timeout: 480_000, concurrency: true }, () => {
     const [node] = await Promise.all([network.node('node1', env), network.node('node2', env)])
     const url = node.httpUrl ?? assert.fail('node1 has no HTTP server')
     const other = network.signer('node2')
-    const cause = `this node can exchange messages with no other: ${other.slice(0, 10)} is known but not connected; GP_ALLOWPEERS of this node`
+    const cause = `this node cannot reach any other signer: ${other.slice(0, 10)} is known but not connected; GP_ALLOWPEERS on this node`
     const line = await network.until(
       () => node.line('warn', new RegExp(`^no quorum for .*: (?:at most )?1 of 2 signers; ${cause}`)) ?? false,
       'the log contains the cause',

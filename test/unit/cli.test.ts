@@ -66,7 +66,7 @@ describe('the command line', () => {
     for (const [args, message] of [
       ['status --jsn', /Did you mean --json\?/],
       ['prices --limit 0', /It should be a whole number from 1 to 100000/],
-      ['prices --from 31.1.2026', /It should be a day in UTC, as 2026-01-31, or a time/],
+      ['prices --from 31.1.2026', /It should be a day in UTC, such as 2026-01-31, or a time/],
       ['verify --to 2025-01-01T12:00', /It should be a day in UTC/],
       ['verify --threshold 1.5', /It should be a whole number/],
       ['resync --from 2025-02-30', /It should be a day, as 2025-01-31/],

@@ -63,7 +63,9 @@ describe('createReachCheck', () => {
     const received = [bob, carol, dave].map((signer) => ({ signer, peers: [BOOTSTRAP] }))
     assert.match(
       faultOf(received, { connected: [BOOTSTRAP], topicPeers: 0 }) ?? '',
-      new RegExp(` no other: ${brief(bob)}, ${brief(carol)} and ${brief(dave)} are known .*; .*GP_ANNOUNCEADDR`),
+      new RegExp(
+        ` any other signer: ${brief(bob)}, ${brief(carol)} and ${brief(dave)} are known .*; .*GP_ANNOUNCEADDR`,
+      ),
     )
   })
 
@@ -71,7 +73,7 @@ describe('createReachCheck', () => {
     const received = [bob, carol].map((signer) => ({ signer, peers: [BOOTSTRAP] }))
     const look = (allowedPeers: readonly string[]) =>
       faultOf(received, { connected: [BOOTSTRAP], topicPeers: 0, allowedPeers })
-    assert.match(look([BOOTSTRAP, bob.address]) ?? '', new RegExp(`; GP_ALLOWPEERS of .* add ${carol.address}`))
+    assert.match(look([BOOTSTRAP, bob.address]) ?? '', new RegExp(`; GP_ALLOWPEERS on .* add ${carol.address}`))
     assert.match(look([BOOTSTRAP, bob.address, carol.address]) ?? '', /; open the port/)
   })
 
@@ -89,28 +91,28 @@ describe('createReachCheck', () => {
     const received = [{ signer: bob }, { signer: carol, peers: [BOOTSTRAP] }]
     assert.match(
       faultOf(received, { connected: [BOOTSTRAP, bob.address], topicPeers: 1 }) ?? '',
-      new RegExp(` 1 other: ${brief(carol)} is known but not connected; open`),
+      new RegExp(` only 1 other signer: ${brief(carol)} is known but not connected; open`),
     )
     assert.match(
       faultOf([{ signer: bob }], { connected: [bob.address], topicPeers: 1 }) ?? '',
-      new RegExp(` 1 other: ${brief(carol)} and ${brief(dave)} are not online; check [^;]*$`),
+      new RegExp(` only 1 other signer: ${brief(carol)} and ${brief(dave)} are not online; check [^;]*$`),
     )
   })
 
   it('reports a fault if no status has been received', () => {
     const many = Array.from({ length: 9 }, (_, at) => testSigner(at + 10))
     const fault = faultOf([], { connected: [BOOTSTRAP], topicPeers: 0, rules: constants([alice, ...many]) })
-    assert.match(fault ?? '', / no other: 0x\w{8}, 0x\w{8}, 0x\w{8} and 6 more .* online; .*; if /)
+    assert.match(fault ?? '', / any other signer: 0x\w{8}, 0x\w{8}, 0x\w{8} and 6 more .* online; .*; if /)
     const open = faultOf([], { connected: [BOOTSTRAP], rules: { ...RULES, signers: createSignerSet([]) } })
-    assert.match(open ?? '', / no other: check /)
+    assert.match(open ?? '', / any other signer: check /)
   })
 
   it('reports a fault without connections, or if no peer is subscribed to the topic', () => {
-    assert.match(faultOf([], { connected: [] }) ?? '', / connected to no other: .*GP_BOOTSTRAPADDR/)
+    assert.match(faultOf([], { connected: [] }) ?? '', / not connected to any other node: .*GP_BOOTSTRAPADDR/)
     const both = [{ signer: bob }, { signer: carol }]
     assert.match(
       faultOf(both, { connected: [bob.address, carol.address], topicPeers: 0 }) ?? '',
-      / no messages .* 2 signers /,
+      / not exchanging messages .* 2 signers /,
     )
   })
 

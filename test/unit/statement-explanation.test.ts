@@ -149,7 +149,7 @@ describe('StatementExplanations and statement metrics', () => {
       [bob, carol, dave].map(({ address }) => reasons.get(address)),
       ['never-heard', 'feed-down', 'silent'],
     )
-    assert.match(wouldPass ?? '', /^2 more signatures: 3 signers can sign for 60 s more\.$/)
+    assert.match(wouldPass ?? '', /^2 more signatures: 3 signers can sign for another 60 s\.$/)
     await clock.advance(2 * INTERVAL_MS)
     handle({ kind: 'tick' })
     assert.equal(why().phase, 'expired')
@@ -183,7 +183,7 @@ describe('StatementExplanations and statement metrics', () => {
     const short = statement({ round: roundAt(OBSERVED_AT, intervalMs) })
     const { receive, why } = createExplained({ ...RULES, intervalMs }, short)
     receive(alice)
-    assert.match(why().wouldPass ?? '', / can sign for 20 s more\.$/)
+    assert.match(why().wouldPass ?? '', / can sign for another 20 s\.$/)
   })
 
   it('includes a refusal that is received after the row is committed', () => {
@@ -236,7 +236,10 @@ describe('StatementExplanations and statement metrics', () => {
     const { receive, why } = createExplained({ ...RULES, maximumSigners: 3 })
     receive(alice, bob, carol)
     const bySigner = new Map(why().missing.map(({ signer, reason, sentence }) => [signer, `${reason}: ${sentence}`]))
-    assert.equal(bySigner.get(dave.address), `not-needed: ${dave.address} was not needed: the set is full.`)
+    assert.equal(
+      bySigner.get(dave.address),
+      `not-needed: ${dave.address} was not needed, because the statement already has the maximum number of signatures.`,
+    )
     assert.match(bySigner.get(testSigner(5).address) ?? '', /^never-heard: /)
   })
 
@@ -356,14 +359,14 @@ describe('StatementExplanations and statement metrics', () => {
     for (const signer of [bob, carol, dave]) {
       handle({ kind: 'refused', refusal: refusalOf(id, { signer, reason: 'deviation' }) })
     }
-    assert.equal(why().wouldPass, '2 more signatures, but only 1 signer can still sign: it will expire.')
+    assert.equal(why().wouldPass, '2 more signatures, but only 1 signer can still sign, so the statement will expire.')
   })
 
   it('says so if the only missing signer has refused', () => {
     const { handle, receive, why } = createExplained(constants([alice, bob, carol]))
     receive(alice, bob)
     handle({ kind: 'refused', refusal: refusalOf(id, { signer: carol, reason: 'deviation' }) })
-    assert.equal(why().wouldPass, '1 more signature, but nobody can still sign: it will expire.')
+    assert.equal(why().wouldPass, '1 more signature, but nobody can still sign, so the statement will expire.')
   })
 
   it('uses the singular if only one signer can still sign', () => {
