@@ -20,11 +20,13 @@ export function comparePage(actualHtml: string, expectedHtml: string): PageDiffe
   const expected = tokenizePage(replaceBlockContents(expectedHtml, placeholder))
   const firstDifference = findFirstDifference(actual.tokens, expected.tokens)
   if (firstDifference === undefined) return undefined
-  const changedFact = findChangedFact(actual, expected)
+  const added = subtract(actual.tokens, expected.tokens)
+  const removed = subtract(expected.tokens, actual.tokens)
+  const changedFact = findChangedFact(actual, expected, { added: listTexts(added), removed: listTexts(removed) })
   if (changedFact !== undefined) return changedFact
-  const added = quote(subtract(actual.tokens, expected.tokens))
-  const removed = quote(subtract(expected.tokens, actual.tokens))
-  if (added.length > 0 || removed.length > 0) return { kind: 'other-content', added, removed }
+  if (added.length > 0 || removed.length > 0) {
+    return { kind: 'other-content', added: quote(added), removed: quote(removed) }
+  }
   // The page has all the right tokens, but in a different order.
   return { kind: 'other-content', added: quote(actual.tokens.slice(firstDifference)), removed: [] }
 }
@@ -42,32 +44,51 @@ function findFirstDifference(actual: readonly Token[], expected: readonly Token[
   return actual.length === expected.length ? undefined : actual.length
 }
 
-function findChangedFact(actual: TokenizedPage, expected: TokenizedPage): PageDifference | undefined {
+/** The text that only the file has, and the text that only the rendered page has. */
+interface TextChanges {
+  readonly added: readonly string[]
+  readonly removed: readonly string[]
+}
+
+/** An empty string stands for a value that is not there. */
+interface ChangedValue {
+  readonly displayed: string
+  readonly signed: string
+}
+
+function findChangedFact(
+  actual: TokenizedPage,
+  expected: TokenizedPage,
+  changes: TextChanges,
+): PageDifference | undefined {
   const names = [...new Set([...expected.facts.keys(), ...actual.facts.keys()])]
   for (const fact of names.toSorted((a, b) => Number(SUMMARY_FACTS.has(a)) - Number(SUMMARY_FACTS.has(b)))) {
     const displayed = actual.facts.get(fact) ?? []
     const signed = expected.facts.get(fact) ?? []
-    const index = findChangedValue(displayed, signed)
-    if (index === undefined) continue
-    return {
-      kind: 'changed-fact',
-      fact: shorten(fact),
-      displayed: shorten(displayed[index] ?? ''),
-      signed: signed[index] ?? '',
-    }
+    const change =
+      displayed.length < signed.length ? findMissingValue(signed, changes) : findChangedValue(displayed, signed)
+    if (change === undefined) continue
+    return { kind: 'changed-fact', fact: shorten(fact), displayed: shorten(change.displayed), signed: change.signed }
   }
   return undefined
 }
 
-function findChangedValue(displayed: readonly string[], signed: readonly string[]): number | undefined {
-  if (displayed.length > signed.length) {
-    // A second copy of a correct value is merely extra content.
-    const signedValues = new Set(signed)
-    const index = displayed.findIndex((value) => !signedValues.has(value))
-    return index < 0 ? undefined : index
-  }
-  const index = signed.findIndex((value, at) => value !== displayed[at])
-  return index < 0 ? undefined : index
+function findChangedValue(displayed: readonly string[], signed: readonly string[]): ChangedValue | undefined {
+  // A second copy of a correct value is merely extra content.
+  const signedValues = new Set(signed)
+  const index = displayed.findIndex((value, at) =>
+    displayed.length > signed.length ? !signedValues.has(value) : value !== signed[at],
+  )
+  return index < 0 ? undefined : { displayed: displayed[index] ?? '', signed: signed[index] ?? '' }
+}
+
+/** HTML sanitizers remove the attribute that marks a fact, so a fact is only missing if its text is gone too. */
+function findMissingValue(signed: readonly string[], { added, removed }: TextChanges): ChangedValue | undefined {
+  const removedTexts = new Set(removed)
+  const missing = signed.find((value) => removedTexts.has(value))
+  if (missing === undefined) return undefined
+  const wasReplaced = added.length === 1 && removed.length === 1
+  return { displayed: wasReplaced ? (added[0] ?? '') : '', signed: missing }
 }
 
 /** Returns the tokens that remain after removing one occurrence for each token in `others`. */
@@ -83,11 +104,15 @@ function subtract(tokens: readonly Token[], others: readonly Token[]): readonly 
   return remaining
 }
 
+function listTexts(tokens: readonly Token[]): readonly string[] {
+  return tokens.filter(({ type }) => type === 'text').map(({ value }) => value)
+}
+
 /** Prefers text, which a reader can find on the page, to markup. */
 function quote(tokens: readonly Token[]): readonly string[] {
-  const texts = tokens.filter(({ type }) => type === 'text')
-  const quoted = texts.length > 0 ? texts : tokens.filter(({ type }) => type !== 'end-tag')
-  return quoted.slice(0, MAX_QUOTATIONS).map(({ value }) => shorten(value))
+  const texts = listTexts(tokens)
+  const quoted = texts.length > 0 ? texts : tokens.filter(({ type }) => type !== 'end-tag').map(({ value }) => value)
+  return quoted.slice(0, MAX_QUOTATIONS).map(shorten)
 }
 
 function shorten(text: string): string {

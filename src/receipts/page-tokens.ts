@@ -5,7 +5,7 @@
 import { type DefaultTreeAdapterTypes as Dom, defaultTreeAdapter, parse } from 'parse5'
 
 export interface Token {
-  readonly type: 'start-tag' | 'end-tag' | 'text' | 'comment'
+  readonly type: 'start-tag' | 'end-tag' | 'text' | 'style-rule' | 'comment'
   /** Tags have sorted attributes, and text has collapsed whitespace. */
   readonly value: string
 }
@@ -34,7 +34,9 @@ export function tokenizePage(html: string): TokenizedPage {
     tokens.push(token)
   }
   for (const { node, isEnd } of walk(parse(html))) {
-    if (defaultTreeAdapter.isTextNode(node)) {
+    if (defaultTreeAdapter.isTextNode(node) && node.parentNode?.nodeName === 'style') {
+      for (const rule of splitStylesheet(node.value)) addToken({ type: 'style-rule', value: rule })
+    } else if (defaultTreeAdapter.isTextNode(node)) {
       pendingText += node.value
     } else if (defaultTreeAdapter.isCommentNode(node)) {
       if (SUSPICIOUS_COMMENT.test(node.data)) addToken({ type: 'comment', value: `<!--${node.data}-->` })
@@ -46,6 +48,12 @@ export function tokenizePage(html: string): TokenizedPage {
     }
   }
   return { tokens, facts }
+}
+
+/** Each rule is a token, so that a message can quote the rule that was changed instead of the start of the stylesheet. */
+function splitStylesheet(css: string): readonly string[] {
+  const rules = css.split(/(?<=\})/).map(collapseWhitespace)
+  return rules.filter((rule) => rule !== '')
 }
 
 function addFact(facts: Map<string, string[]>, element: Dom.Element): void {

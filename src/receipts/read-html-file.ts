@@ -22,11 +22,33 @@ export interface ProofFile {
 /**
  * @returns undefined if it is some other web page
  * @throws {RangeError} if the data was changed or is corrupt
- * @throws {NoPriceError} if a later release wrote a kind of file that this one doesn't know
+ * @throws {NoPriceError} if a later release wrote a kind of file that this one doesn't know, or the data was removed
  */
 export function readHtmlFile(html: string): ProofFile | undefined {
   const blocks = findBlocks(html)
-  return blocks.has('file-info') ? readNumberedFormat(html, blocks) : readLegacyFormat(html)
+  if (blocks.has('file-info')) return readNumberedFormat(html, blocks)
+  const file = readLegacyFormat(html)
+  return html.includes(' data-fact="') ? reportMissingBlocks(file) : file
+}
+
+/**
+ * Only numbered formats mark their facts, so this file has lost its format number. Mail gateways that remove all `script`
+ * elements cause this. The legacy reader can still verify a receipt, from the values and signatures that it displays.
+ */
+function reportMissingBlocks(file: ProofFile | undefined): ProofFile {
+  if (file === undefined) {
+    throw new NoPriceError(
+      'its signed data was removed, which some mail gateways do. Ask for the file in a ZIP archive',
+    )
+  }
+  return {
+    ...file,
+    comparePage(records) {
+      const difference = file.comparePage(records)
+      if (difference?.kind === 'changed-fact') return difference
+      return { kind: 'other-content', added: [], removed: ['<script type="application/json" id="file-info">'] }
+    },
+  }
 }
 
 function readNumberedFormat(html: string, blocks: DataBlocks): ProofFile {

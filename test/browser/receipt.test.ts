@@ -64,6 +64,7 @@ describe('a proof file in a browser', { skip: WITHOUT_BROWSER }, () => {
     for (const [index, name] of names.entries()) {
       const page = await openFile(t, getSampleFile(name), { colorScheme: index === 0 ? 'dark' : 'light' })
       await page.locator('summary').click()
+      assert.equal(await page.locator('.details').isVisible(), true)
       assert.equal(await getVerdict(await page.content()), 'valid', name)
       assert.deepEqual([await accessibilityProblems(page), await overflowOf(page)], [[], 0], name)
       await takeScreenshot(page, `file-${name}`)
@@ -73,6 +74,8 @@ describe('a proof file in a browser', { skip: WITHOUT_BROWSER }, () => {
   it('prints on one page, with the signatures and a note that only the .html file can be checked', async (t) => {
     const page = await openFile(t, getSampleFile('price-with-names'))
     assert.doesNotMatch(await page.locator('main').innerText(), /0x[0-9a-f]{130}|printout/)
+    // Not all browsers can print the content of a closed details element.
+    assert.equal(await page.locator('details .signature').count(), 0)
     await page.emulateMedia({ media: 'print' })
     assert.equal(await page.evaluate('document.querySelector(".signature").checkVisibility()'), true)
     assert.match(await page.locator('.printed:visible').innerText(), /Only the original \.html file can be checked/)

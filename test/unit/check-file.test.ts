@@ -62,6 +62,8 @@ describe('a file that displays something other than what was signed', () => {
       ['price', '1 January 2025 at 00:00 UTC', '2 January 2025 at 00:00 UTC'],
       ['price', 'Coinbase', 'Kraken'],
       ['price', 'ETH', 'BTC'],
+      ['price', '1', '100'],
+      ['closes', '1', '100'],
       ['price', bob.address, dave.address],
       ['price-with-names', 'oslo', FORGED_NAME],
       ['closes', '3,004.25', '3,005.25'],
@@ -76,10 +78,19 @@ describe('a file that displays something other than what was signed', () => {
     }
   })
 
+  it('is invalid, with both values, if an editor also dropped the attribute that marks the fact', async () => {
+    const price = edit(getReceipt(), /<strong.*<\/strong>/, '<b>4,000.00 USD</b>')
+    assert.match(await getVerdict(price), /^invalid: it shows the price "4,000.00 USD", .* "3,021.455 USD"$/)
+    const title = edit(getReceipt(), /<title.*<\/title>/, '<title>BTC-USD</title>')
+    assert.match(await getVerdict(title), /^invalid: it shows the title "BTC-USD", .* "ETH-USD /)
+  })
+
   it('is invalid if a row or a warning is missing, or a second price was added', async () => {
     const cases: readonly (readonly [SampleFileName, ...Edit])[] = [
       ['closes', /<tr><th scope="row".*\n/, ''],
       ['simulated', /<p [^>]*class="mark">.*/, ''],
+      ['simulated', 'Simulated:', ''],
+      ['closes-simulated', 'Simulated prices', 'Prices'],
       ['proposal', /<p [^>]*class="mark">.*/, ''],
       ['price', '</h1>', '<strong data-fact="price">4,000.00 USD</strong></h1>'],
       ['price', '3,021.455 USD', '<span></span>1<!-- -->3,021.455 USD'],
@@ -126,6 +137,25 @@ describe('a file whose signed data holds', () => {
     }
   })
 
+  it('is not accused if a sanitizer removed its data attributes, unless a fact was changed too', async () => {
+    for (const name of KINDS) {
+      const sanitized = edit(getSampleFile(name), / data-fact="[^"]*"/g, '')
+      assert.match(await getVerdict(sanitized), /^not-proven: /, name)
+      assert.match(await getVerdict(edit(sanitized, '>ETH<', '>BTC<')), /^invalid: .*"BTC".*"ETH"/, name)
+    }
+  })
+
+  it('is reported as incomplete if a sanitizer removed its script elements', async () => {
+    const scripts = /<script.*<\/script>/g
+    assert.match(await getVerdict(edit(getReceipt(), scripts, '')), /^not-proven: .*page is missing .*file-info/)
+    await assert.rejects(check(edit(getSampleFile('closes'), scripts, '')), /its signed data was removed/)
+  })
+
+  it('has an added style rule quoted, rather than its whole stylesheet', async () => {
+    const html = edit(getReceipt(), '</style>', 'h1::after { content: "0" }</style>')
+    assert.match(await getVerdict(html), /^not-proven: .*extra content: "h1::after \{ content: "0" \}"$/)
+  })
+
   it('is not proven after any other change that a browser could display', async () => {
     const edits: readonly Edit[] = [
       ['</style>', 'strong { font-size: 0 } h1::after { content: "4,000 USD" }</style>'],
@@ -138,8 +168,8 @@ describe('a file whose signed data holds', () => {
       ['<strong ', '<strong style="opacity:0" '],
       ['<html lang="en">', '<html lang="en" dir="rtl">'],
       ['</main>', '<body hidden></main>'],
-      ['1 <span', '100 <span'],
-      ['1 <span', '\u202e1 <span'],
+      ['<h1>', '<h1>10'],
+      ['<h1>', '<h1>\u202e'],
       ['<header>', '<!--> 4,000 USD --><header>'],
       ['<header>', '<!-- --!> 4,000 USD --><header>'],
       ['<header>', '<!--[if mso]><p>4,000 USD</p><![endif]--><header>'],

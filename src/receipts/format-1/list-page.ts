@@ -62,6 +62,7 @@ export function renderListPage({ list, createdAt }: ListContent<unknown>, page: 
       page.tables,
       prices.some(isProvisional) && legend,
     ]),
+    detailsLabel: 'Details and signers',
     details: [
       markup`<h2>What this file proves</h2>
 <p>Once verified, it proves that these were the network's prices, except where a row says otherwise. ${rules.join(' ')}</p>`,
@@ -84,8 +85,8 @@ function renderHeadline(pair: string, isSimulated: boolean, { subject, firstDate
   const first = markFact('date range', formatLongDate(firstDate))
   const last = markFact('date range', formatLongDate(lastDate))
   const range = firstDate === lastDate ? markup`on ${first}` : markup`from ${first} to ${last}`
-  const prices = isSimulated ? 'Simulated prices' : 'Prices'
-  return markup`${prices} of 1 ${markFact('asset', base)} in ${markFact('currency', quote)} ${subject} ${range}`
+  const prices = isSimulated ? markFact('warning', 'Simulated prices') : 'Prices'
+  return markup`${prices} of ${markFact('quantity', '1')} ${markFact('asset', base)} in ${markFact('currency', quote)} ${subject} ${range}`
 }
 
 /** Renders a price for people, after the plain decimal that releases 0.3 to 0.5 read. */

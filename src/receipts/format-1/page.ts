@@ -24,6 +24,8 @@ interface Page extends TemplateContext {
   /** The signers that the status line counts and names. */
   readonly signers: readonly Address[]
   readonly content: Markup | false
+  readonly detailsLabel: string
+  /** They follow the `details` element instead of being inside it, because not all browsers can print a closed one. */
   readonly details: readonly (Markup | false)[]
 }
 
@@ -32,6 +34,10 @@ const MAX_NAMES_IN_STATUS = 6
 
 /** This block identifies the format. It goes in the head, so that a truncated file is still recognized. */
 const INFO_BLOCK = 'file-info'
+
+/** A reader may find the file in an archive years later, so it names the software that can check it. */
+const HOW_TO_VERIFY = markup`<h2>How to verify</h2>
+<p>This file was created with gossip-price. Members of the network serve the /check page on their nodes. You can also use a saved copy of that page, or the command <b>gossip-price verify</b>. Get the network's fingerprint or list of signers from a member that you know, never from this file or its sender.</p>`
 
 export function renderPage(page: Page): string {
   const blockIds = [...page.blocks.keys()]
@@ -60,10 +66,10 @@ ${joinLines([...page.warnings, renderStatus(page)])}
 <p class="instruction"><b>To verify this file,</b> drop it on the <b>/check</b> page of an organization that you trust. Type the address yourself instead of following the sender's link.</p>
 <p class="printed"><b>A printout or PDF can't be verified.</b> Only the original .html file can be checked. Ask the sender for it, and drop it on the <b>/check</b> page of an organization that you trust.</p>
 ${page.content}
-<details>
-<summary>Details and signatures</summary>
-${joinLines(page.details)}
-</details>
+<details><summary>${page.detailsLabel}</summary></details>
+<div class="details">
+${joinLines([...page.details, HOW_TO_VERIFY])}
+</div>
 </main>
 ${joinLines(blockIds.filter((id) => id !== INFO_BLOCK).map(renderBlock))}
 </body>

@@ -40,6 +40,7 @@ export function renderReceipt({ price, signatures, disputed }: ReceiptContent, c
     ],
     signers: price.signers,
     content: false,
+    detailsLabel: 'Details and signatures',
     details: [
       renderSignedData(price),
       markup`<h2>What this receipt proves</h2>
@@ -55,9 +56,9 @@ export function renderReceipt({ price, signatures, disputed }: ReceiptContent, c
 function renderHeadline({ statement }: SignedPrice, isSimulated: boolean): Markup {
   const { base, quote } = splitPair(statement.pair)
   const amount = markup`<strong data-fact="price">${formatAmount(formatPrice(statement.price))} ${quote}</strong>`
-  const price = markup`1 ${markFact('asset', base)} was ${amount}`
+  const price = markup`${markFact('quantity', '1')} ${markFact('asset', base)} was ${amount}`
   const time = markFact('time', formatLongTime(statement.observedAt))
-  if (isSimulated) return markup`Simulated: ${price} on ${time}`
+  if (isSimulated) return markup`${markFact('warning', 'Simulated:')} ${price} on ${time}`
   return markup`${price} at ${markFact('source', formatSource(statement.source))} on ${time}`
 }
 

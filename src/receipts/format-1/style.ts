@@ -16,7 +16,7 @@ h2, summary, caption { font-size: 1em; font-weight: 600; text-align: left; }
 h2 { margin: 1.4rem 0 0.4rem; }
 h2 ~ p { margin-top: 0.5rem; }
 .soft, dt, thead th { color: var(--soft); }
-.soft, details { font-size: 0.875rem; }
+.soft, details, .details { font-size: 0.875rem; }
 .mark, .instruction, .printed { padding: 0.7rem 1rem; border-radius: 0.4rem; }
 .mark { border-left: 0.35rem solid; background: var(--mark); color: var(--mark-ink); font-weight: 600; }
 .instruction { background: var(--panel); font-size: 0.9375rem; }
@@ -24,6 +24,9 @@ h2 ~ p { margin-top: 0.5rem; }
 .status bdi { display: inline-block; max-width: 100%; margin: 0.15rem 0; padding: 0 0.5rem; overflow: hidden; border: 1px solid var(--rule); border-radius: 0.3rem; font-weight: 600; vertical-align: middle; }
 details { margin-top: 1.5rem; padding-top: 0.7rem; border-top: 1px solid var(--rule); }
 summary { cursor: pointer; }
+@media screen {
+  details:not([open]) + .details { display: none; }
+}
 dl { display: grid; grid-template-columns: max-content minmax(0, 1fr); gap: 0.2rem 1.3rem; }
 ol { list-style: none; }
 ol li { padding: 0.4rem 0; border-bottom: 1px solid var(--rule); }
@@ -56,8 +59,7 @@ small { color: var(--soft); font-size: 0.85em; white-space: nowrap; }
   li, tr, .months table { break-inside: avoid; }
   th, td { padding-block: 0.05rem; line-height: 1.25; }
   .printed { display: block; }
-  .instruction, summary { display: none; }
-  details::details-content { content-visibility: visible; }
+  .instruction, details { display: none; }
 }
 `
 
