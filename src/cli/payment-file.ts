@@ -144,7 +144,7 @@ async function findSource({ url: urls, ...flags }: ValueFlags): Promise<ValueSou
   return { pairs, client, versions: Array.isArray(versions) ? versions : [] }
 }
 
-/** Others can have delivered the prices, but not their time-stamps. */
+/** Others can have delivered the prices, but not their timestamps. */
 function onProblem({ node, code, message }: NodeProblem): void {
   if (code === 'unreachable') printNote(`${node}: ${message}`)
 }

@@ -215,7 +215,7 @@ export interface PricesOfDay {
   readonly prices: readonly VerifiedPrice[]
   /**
    * JSON text: what the signers have signed of the day, as `/v1/rounds/signed` lists it, and `signed`, the record that proves it.
-   * `stamp` is its time-stamp, if a node has one: this client does not verify it. Undefined before they have signed it;
+   * `stamp` is its timestamp, if a node has one: this client does not verify it. Undefined before they have signed it;
    * then each price has their `signatures`.
    */
   readonly proof: string | undefined

@@ -61,7 +61,7 @@ export class DayFiles {
     return { days: [listed], signed: [itself ?? signed[0]].flatMap((each) => each ?? []), next: null }
   }
 
-  /** The time-stamps of those of these days that have one. They are not verified. @throws {DataFault} */
+  /** The timestamps of those of these days that have one. They are not verified. @throws {DataFault} */
   stampsOf(days: readonly DayNumber[]): Promise<ReadonlyMap<DayNumber, StampProof>> {
     const read = (path: string) => requestBody(`${this.#node}${path}`, this.#settings, bytesOf).catch(unlessMissing)
     return findStamps(days, stampsInFiles(read, this.index))
@@ -147,7 +147,7 @@ export async function listDays(
   throw new DataFault('invalid', 'it returned no list of signed days')
 }
 
-/** The earliest time-stamps of these days that any node or archive has. They are not verified. */
+/** The earliest timestamps of these days that any node or archive has. They are not verified. */
 export async function askForStamps(
   settings: Settings,
   days: readonly DayNumber[],
@@ -168,7 +168,7 @@ export async function askForStamps(
         if (stampedDay(stamp) < stampedDay(stamps.get(day))) stamps.set(day, stamp)
       }
     } catch (error) {
-      const message = `its time-stamps cannot be read: ${faultOf(error).message}`
+      const message = `its timestamps cannot be read: ${faultOf(error).message}`
       settings.signal?.throwIfAborted()
       settings.onProblem?.({ node, code: 'unreachable', message })
     }

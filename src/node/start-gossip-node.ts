@@ -114,7 +114,7 @@ export async function startGossipNode(starting: NodeContext, entry: Entry | unde
     days.start(peers.dayStreams)
   }
   const stamper = startStamper(ofDays, days)
-  shutdown.add('time-stamps', () => stamper?.stop())
+  shutdown.add('timestamps', () => stamper?.stop())
   const saveVersions = createVersionWriter(logger, table.table, versions)
   node.events.subscribe((activity) => {
     if (activity.kind !== 'table') return

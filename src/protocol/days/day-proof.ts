@@ -46,7 +46,7 @@ export interface PriceDayProof extends DayProof {
   readonly stamp?: StampProof
 }
 
-/** The time-stamp of a signed record. */
+/** The timestamp of a signed record. */
 export interface DayStamp {
   /** What was stamped: a `SignedRecord` as JSON. */
   readonly text: string
