@@ -16,11 +16,11 @@ async function readList(html: string) {
   return result.list
 }
 
-describe('a proof of payments', () => {
-  // The file is written as if Vancouver had no daylight saving time.
-  const createFormer = () =>
-    createPage({ ...paymentsOfDay('America/Vancouver'), offsets: [{ from: 0, offset: -8 * HOUR_MS }] })
+// The file is written as if Vancouver had no daylight saving time.
+const createFormer = () =>
+  createPage({ ...paymentsOfDay('America/Vancouver'), offsets: [{ from: 0, offset: -8 * HOUR_MS }] })
 
+describe('a proof of payments', () => {
   it('stays valid when its time zone gets other rules, and names its offsets', async () => {
     const { prices, offsets } = await readList(createFormer())
     assert.deepEqual([prices[0]?.texts[0], offsets], ['2025-06-30 04:00:05', 'UTC-08:00'])
