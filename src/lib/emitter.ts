@@ -9,10 +9,6 @@ export class Emitter<Event extends { readonly kind: string }> {
     this.#logger = logger
   }
 
-  get hasListeners(): boolean {
-    return this.#listeners.size > 0
-  }
-
   /** @returns ends the subscription */
   subscribe(listener: (event: Event) => void): () => void {
     this.#listeners.add(listener)
