@@ -50,9 +50,10 @@ function askAboutTickers(draft: Draft, { types }: Mapping, amount: Column): bool
     /^[A-Z\d/_-]{3,}$/.test(text) && (isCurrency(text) || isTradingPair(text)) && matchAsset(text, base) === 'other'
   const isOtherCoin = (word: string): boolean => isOtherAsset(word) && !isFiatCurrency(word)
   const isLabel = (text: string): boolean => text.split(' ').length === 2 && text.split(' ').some(isOtherCoin)
-  /** Finds a cell such as `SOL`, `SOL_USDT` or `3.5 SOL`. A label such as `SOL wallet` counts only if it is typical of its column. */
+  /** Finds a cell such as `SOL`, `SOL_USDT` or `3.5 SOL`. A label such as `SOL wallet` counts only if most rows have one. */
   function findOtherAsset(column: Column): PlacedCell | undefined {
-    const hasLabels = areMost(column, (cell) => isLabel(formatCell(cell)))
+    const isMostlyFilled = 2 * column.cells.length > amount.cells.length
+    const hasLabels = isMostlyFilled && areMost(column, (cell) => isLabel(formatCell(cell)))
     return column.cells.find(({ cell }) => {
       const text = formatCell(cell)
       return isOtherAsset(text) || (isLabel(text) && (hasLabels || readAnyDecimal(text) !== undefined))

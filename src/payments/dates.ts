@@ -33,6 +33,9 @@ function parseMonth(word: string): number {
 const TIME =
   /^(.*?)(?:^|[ T,]+|(?<=日))(?:(?:at|um|à|kl\.?) )?(?:(午前|午後) ?)?(\d{1,2})(?::|\.(?=\d\d)| ?[Hh] ?|時)(\d\d)?(?:(?::|分)(\d\d)?(?:[.,](\d+))?)?[分秒]?(?: ?Uhr)?(?: ?([AaPp])\.?[Mm]\.?)?(?: ?(?:(Z|UTC|GMT)? ?([+-]\d{1,2}(?::?\d\d)?)?(?: UTC| \([^)]+\))?|([A-Z]{2,5})))$/
 
+/** Java and Unix write `Fri Sep 01 12:00:00 EDT 2017`. */
+const YEAR_AFTER_CLOCK = /^(?<day>\w{3} \w{3} \d\d?) (?<clock>\d\d:\d\d:\d\d(?: \S+)?) (?<year>\d{4})$/
+
 /**
  * Reads a date or time as people and programs write it.
  *
@@ -45,7 +48,9 @@ export function readTime(cell: Cell | undefined, order: DateOrder, nowYear = 2_0
     return { day, time, offset: undefined }
   }
   // Days of the week add nothing.
-  const text = formatCell(cell).replace(/ ?\([月火水木金土日]\)|^\p{L}{2,4}\.?,? (?=\d+[-/.])/u, '')
+  const text = formatCell(cell)
+    .replace(/ ?\([月火水木金土日]\)|^\p{L}{2,4}\.?,? (?=\d+[-/.])/u, '')
+    .replace(YEAR_AFTER_CLOCK, '$<day> $<year> $<clock>')
   if (/^1\d{9}(?:\d{3})?(?:\.\d+)?$/.test(text)) {
     // Seconds or milliseconds since 1970.
     const iso = new Date(Number(text) * (/^\d{13}/.test(text) ? 1 : 1_000)).toISOString()

@@ -202,6 +202,41 @@ const BINANCE: readonly KnownExport[] = [
   },
 ]
 
+const BITTREX_ORDERS: Omit<KnownExport, 'layouts' | 'types'> = {
+  program: 'Bittrex',
+  time: 'Closed',
+  amounts: [
+    { column: 'Quantity', asset: 'Exchange', quoteFirst: true },
+    // Despite its name, this column has the order's total.
+    { column: 'Price', asset: 'Exchange', quoteFirst: true, direction: 'opposite' },
+  ],
+}
+
+const BITTREX_SIDES = { in: 'LIMIT_BUY, MARKET_BUY, CEILING_MARKET_BUY', out: 'LIMIT_SELL, MARKET_SELL' }
+
+/** `Quantity` is what was ordered, so it overstates an order that was filled only in part. The total is always right. */
+const refusePartialFill: KnownExport['treatRow'] = (readCell, base) =>
+  readCell('Exchange').endsWith(`-${base}`) && /[1-9]/.test(readCell('QuantityRemaining'))
+    ? { treat: null, reason: 'the order was only partly filled' }
+    : undefined
+
+const BITTREX: readonly KnownExport[] = [
+  {
+    ...BITTREX_ORDERS,
+    layouts: ['OrderUuid, Exchange, Type, Quantity, Limit, CommissionPaid, Price, Opened, Closed'],
+    types: [{ column: 'Type', ...BITTREX_SIDES }],
+  },
+  {
+    ...BITTREX_ORDERS,
+    layouts: [
+      `Uuid, Exchange, TimeStamp, OrderType, Limit, Quantity, QuantityRemaining, Commission, Price, PricePerUnit, IsConditional,
+       Condition, ConditionTarget, ImmediateOrCancel, Closed, TimeInForceTypeId?, TimeInForce?`,
+    ],
+    types: [{ column: 'OrderType', ...BITTREX_SIDES }],
+    treatRow: refusePartialFill,
+  },
+]
+
 const KRAKEN: readonly KnownExport[] = [
   {
     program: 'Kraken',
@@ -221,7 +256,7 @@ const KRAKEN: readonly KnownExport[] = [
       },
       {
         column: 'subtype',
-        'as signed': 'empty, tradespot, reward, airdrop, delistingconversion, dustsweeping',
+        'as signed': 'empty, tradespot, buy, sell, reward, airdrop, delistingconversion, dustsweeping',
         skip: `spottostaking, stakingtospot, spotfromstaking, stakingfromspot, spottofutures, spotfromfutures, allocation,
           deallocation, autoallocate, autoallocation, migration`,
       },
@@ -339,6 +374,7 @@ const UPHOLD: readonly KnownExport[] = [
 export const EXCHANGE_EXPORTS: readonly KnownExport[] = [
   ...COINBASE,
   ...BINANCE,
+  ...BITTREX,
   ...KRAKEN,
   CRYPTO_COM,
   CASH_APP,

@@ -16,11 +16,11 @@ export interface KnownExport {
   readonly aliases?: Readonly<Record<string, string>>
   /** Type columns that a layout doesn't have are ignored. */
   readonly types: readonly KnownTypes[]
-  /** Decides rows whose type alone doesn't give their direction. `readCell` takes a header. */
+  /** Decides rows whose type alone doesn't settle them. A null treatment refuses the row. `readCell` takes a header. */
   readonly treatRow?: (
     readCell: (header: string) => string,
     base: string,
-  ) => { treat: Treatment; reason: string } | undefined
+  ) => { treat: Treatment | null; reason: string } | undefined
 }
 
 interface KnownAmount extends AmountMapping {

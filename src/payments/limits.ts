@@ -4,6 +4,8 @@ import { TableError } from './table.ts'
 
 /** Per table. */
 export const MAX_PAYMENTS = 10_000
+/** Release 0.5 valued tables with this many payments beyond the limit, so they are still accepted. */
+export const TOLERATED_EXTRA_PAYMENTS = 100
 /** Per table, up to its last row with content. */
 export const MAX_ROWS = 200_000
 /** Per sheet, in the rectangle that encloses its content. */

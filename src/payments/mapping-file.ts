@@ -82,6 +82,7 @@ const AMOUNT = checkObject(
   {
     column: STRING,
     asset: STRING,
+    quoteFirst: BOOLEAN,
     unit: STRING,
     direction: checkChoice(COLUMN_DIRECTIONS),
     onlyTypes: checkList(STRING),

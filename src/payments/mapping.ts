@@ -61,6 +61,8 @@ export interface AmountMapping {
   readonly column: string
   /** The column with each amount's asset or trading pair. */
   readonly asset?: string | undefined
+  /** Whether the pairs in that column start with the currency of the price, as in `USD-ETH`. */
+  readonly quoteFirst?: boolean | undefined
   /** The unit of plain numbers, such as `ETH` or `wei`. By default it comes from the header or a title. */
   readonly unit?: string | undefined
   readonly direction?: (typeof COLUMN_DIRECTIONS)[number] | undefined

@@ -94,7 +94,9 @@ export function proposeAmounts(draft: Draft, time: Column, preset: readonly Amou
     }))
   }
   const amounts = chosen.length === 0 ? defaults : mergeChosenAmounts(chosen, defaults, draft)
-  const isOneOfTwo = amounts.filter(({ direction }) => direction !== 'opposite').length > 1
+  const ownColumns = amounts
+    .filter(({ direction }) => direction !== 'opposite')
+    .map(({ column }) => requireColumn(columns, column))
 
   function completeAmount(amount: AmountMapping): AmountMapping {
     if (amount.direction === 'opposite') return amount
@@ -107,7 +109,7 @@ export function proposeAmounts(draft: Draft, time: Column, preset: readonly Amou
     else if (!isPreset) {
       const assetColumn = findAssetColumn(
         column,
-        { isOneOfTwo, isOutgoing: isOutgoingDefault(amount, defaults) },
+        { amountColumns: ownColumns, isOutgoing: isOutgoingDefault(amount, defaults) },
         asking,
       )
       asset = assetColumn && identify(assetColumn)
@@ -258,10 +260,11 @@ function readFirstTwo({ cells }: Column): readonly number[] {
 /** Finds the column with the asset of an amount, by its header or else by its content. */
 function findAssetColumn(
   amount: Column,
-  { isOneOfTwo, isOutgoing }: { readonly isOneOfTwo: boolean; readonly isOutgoing: boolean },
+  { amountColumns, isOutgoing }: { readonly amountColumns: readonly Column[]; readonly isOutgoing: boolean },
   draft: Draft,
 ): Column | undefined {
   const { columns, base } = draft
+  const isOneOfTwo = amountColumns.length > 1
   const hasBase = ({ cells }: Column): boolean =>
     [...new Set(cells.map(({ cell }) => formatCell(cell)))].some((text) => isAsset(text, base))
   const possible = columns.filter(
@@ -291,8 +294,23 @@ function findAssetColumn(
     isOneOfTwo ? [] : titledWithBase,
     candidates.filter(({ index }) => Math.abs(index - amount.index) === 1),
     isOneOfTwo ? candidates.filter(({ plain }) => amount.plain.includes(plain.split(' ')[0] ?? plain)) : [],
+    isOneOfTwo ? findOnCommonSide(amount, amountColumns, titled) : [],
   ]
   return chooseColumn(removeCopies(selections.find(({ length }) => length === 1) ?? candidates), 'asset', draft)
+}
+
+/** In `Buy, Cur., Sell, Cur.`, both neighbors of `Sell` could be its asset. Only the right side has one for every amount column. */
+function findOnCommonSide(
+  amount: Column,
+  amountColumns: readonly Column[],
+  assetColumns: readonly Column[],
+): readonly Column[] {
+  const findNeighbor = (column: Column, offset: number): Column | undefined =>
+    assetColumns.find(({ index }) => index === column.index + offset)
+  const commonOffsets = [-1, 1].filter((offset) =>
+    amountColumns.every((column) => findNeighbor(column, offset) !== undefined),
+  )
+  return commonOffsets.flatMap((offset) => findNeighbor(amount, offset) ?? [])
 }
 
 /** Some programs identify a token by its chain and contract address. */

@@ -3,7 +3,7 @@ import { mentionsAsset } from './assets.ts'
 import { type Sheet, findColumns, readColumns, splitList } from './columns.ts'
 import { skipDuplicates } from './duplicates.ts'
 import { createExportMapping, findKnownExport } from './known-exports.ts'
-import { MAX_PAYMENTS, createLimitError } from './limits.ts'
+import { MAX_PAYMENTS, TOLERATED_EXTRA_PAYMENTS, createLimitError } from './limits.ts'
 import { type MappingFile, findSavedMapping, formatMappingFile } from './mapping-file.ts'
 import type { PaymentTable } from './payments.ts'
 import { findHeaderRow } from './propose-columns.ts'
@@ -272,7 +272,7 @@ function requireExistingValues(proposals: readonly Proposal[], answers: Answers)
 }
 
 function requirePaymentLimit(name: string, tables: readonly PaymentTable[]): void {
-  if (tables.some(({ payments }) => payments.length > MAX_PAYMENTS)) {
+  if (tables.some(({ payments }) => payments.length > MAX_PAYMENTS + TOLERATED_EXTRA_PAYMENTS)) {
     throw new TableError(`${name}: ${createLimitError(MAX_PAYMENTS, 'payments in one table').message}`)
   }
 }

@@ -143,9 +143,16 @@ function isOutgoingColumn({ direction }: AmountColumn): boolean {
   return direction === 'out' || direction === 'reversed'
 }
 
+/** Returns a row's asset, or its trading pair in the usual order. The result is undefined if there is no asset column. */
+function readAssetCell({ asset, quoteFirst }: AmountColumn, cells: readonly Cell[]): string | undefined {
+  if (asset === undefined) return undefined
+  const text = formatCell(cells[asset.index])
+  return quoteFirst === true ? text.split(/[/_-]/).toReversed().join('-') : text
+}
+
 /** The unit is the first of these that exists: a word next to the number, the asset column, the header, and the title. */
 function createCellReader(source: AmountColumn, { base, mark, match }: LegContext): CellReader {
-  const { column, asset: assetColumn } = source
+  const { column } = source
   const columnUnit = source.unit ?? findUnit(column.name, base)
   const isBaseUnit = (unit: string | undefined): boolean => unit !== undefined && typeof match(unit) === 'number'
   const isForeignColumn = columnUnit !== undefined && isCurrency(columnUnit) && !isBaseUnit(columnUnit)
@@ -160,7 +167,7 @@ function createCellReader(source: AmountColumn, { base, mark, match }: LegContex
     const words = number?.unit.split(' ').filter((word) => word !== '') ?? []
     const directions = words.map((word) => findDirection(word.toLowerCase()))
     const cellUnit = words.filter((_, index) => directions[index] === undefined).join(' ')
-    const rowAsset = assetColumn && formatCell(cells[assetColumn.index])
+    const rowAsset = readAssetCell(source, cells)
     // The header can refine the asset column, for example from ETH to gwei.
     const usesColumnUnit = rowAsset === undefined || (match(rowAsset) === 0 && isBaseUnit(columnUnit))
     const rowUnit = usesColumnUnit ? columnUnit : rowAsset
@@ -196,7 +203,7 @@ function createCellReader(source: AmountColumn, { base, mark, match }: LegContex
 function createOtherSideReader(source: AmountColumn, { base, mark, match }: LegContext): CellReader {
   return (cells) => {
     const cell = cells[source.column.index]
-    const rowAsset = source.asset ? formatCell(cells[source.asset.index]) : (source.unit ?? '')
+    const rowAsset = readAssetCell(source, cells) ?? source.unit ?? ''
     const isBase = isQuotedIn(rowAsset, base) || (rowAsset !== '' && match(rowAsset) === 0)
     const written = findAmountInText(formatCell(cell), (name) => match(name) === 0) ?? (isBase ? cell : null)
     if (!isFilled(written)) return undefined

@@ -74,7 +74,7 @@ const COIN_TRACKING_TYPES: KnownExport['types'] = [
 const COIN_TRACKING: readonly KnownExport[] = [
   {
     program: 'CoinTracking',
-    layouts: ['Type, Buy, Cur., Sell, Cur., Fee, Cur., Exchange, Group, Comment, Date, Tx-ID?'],
+    layouts: ['Type, Buy, Cur., Sell, Cur., Fee?, Cur.?, Exchange, Group?, Comment, Date, Tx-ID?'],
     time: 'Date',
     amounts: [
       { column: 'Buy', asset: 'column C' },

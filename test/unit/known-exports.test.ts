@@ -13,6 +13,8 @@ const ETHERSCAN =
 const KRAKEN = 'txid,refid,time,type,subtype,aclass,asset,amount,fee,balance'
 const KRAKEN_TRADES = 'txid,ordertxid,pair,time,type,ordertype,price,cost,fee,vol,margin,misc,ledgers'
 const FILLS = 'portfolio,trade id,product,side,created at,size,size unit,price,fee,total,price/fee/total unit'
+const BITTREX =
+  'Uuid,Exchange,TimeStamp,OrderType,Limit,Quantity,QuantityRemaining,Commission,Price,PricePerUnit,IsConditional,Condition,ConditionTarget,ImmediateOrCancel,Closed'
 const BINANCE_TRADES = 'Date(UTC),Market,Type,Price,Amount,Total,Fee,Fee Coin'
 const BINANCE_FILLS = 'Date(UTC),Pair,Side,Price,Executed,Amount,Fee'
 const BINANCE_TRANSFERS = 'Date(UTC),Coin,Network,Amount,TransactionFee,Address,TXID,SourceAddress,PaymentID,Status'
@@ -78,6 +80,12 @@ const LAYOUTS: readonly (readonly [header: string, row: string, amount: string])
     '2',
   ],
   ['Date(UTC),type,Amount,Asset,Symbol,Transaction ID', '@1,REALIZED_PNL,-2,ETH,ETHUSD_PERP,1', '-2'],
+  [
+    'OrderUuid,Exchange,Type,Quantity,Limit,CommissionPaid,Price,Opened,Closed',
+    'a,BTC-ETH,LIMIT_SELL,2,1,0,3,@1,@2',
+    '-2',
+  ],
+  [BITTREX, 'a,USD-ETH,@1,LIMIT_BUY,1,2,0,0,3,1,False,,0,False,@2', '2'],
   [KRAKEN, 'L,R,@1,trade,,currency,XETH,-2,0,0', '-2'],
   [KRAKEN_TRADES, 'T,O,XETHZEUR,@1,sell,limit,1,2,0,2,0,,L', '-2'],
   [CRYPTO_COM, '@1,Sent,ETH,-2,,,USD,1,1,crypto_withdrawal', '-2'],
@@ -117,6 +125,7 @@ const LAYOUTS: readonly (readonly [header: string, row: string, amount: string])
     '1793887500,,,SENT,0x1,0,ETH,0xa,,2,ETH,1,',
     '-2',
   ],
+  ['Type,Buy,Cur.,Sell,Cur.,Exchange,Comment,Date', 'Trade,5,USD,2,ETH,a,,@1', '-2'],
   ['Type,Buy,Cur.,Sell,Cur.,Fee,Cur.,Exchange,Group,Comment,Date', 'Trade,5,USD,2,ETH,,,a,,,@1', '-2'],
   [
     'Type,Buy,Cur.,Value in BTC,Value in EUR,Sell,Cur.,Value in BTC,Value in EUR,Spread,Exchange,Group,Date',
@@ -189,6 +198,11 @@ describe('rows of known exports', () => {
   const toEther = 'Converted 1,500.50 USDC to 0.5 ETH'
   const fromEther = 'Converted 0.5 ETH to 1,500.50 USDC'
   const cases: Readonly<Record<string, readonly [table: string, outcomes: string]>> = {
+    'a pair that starts with the currency of its price': [
+      `${BITTREX}\na,ETH-LTC,@1,LIMIT_BUY,0.1,5,1,0,0.4,0.1,False,,0,False,@1\nb,BTC-LTC,@2,LIMIT_BUY,0.1,5,0,0,0.5,0.1,False,,0,False,@2`,
+      '-0.4, other-asset',
+    ],
+    'a partly filled order': [`${BITTREX}\na,USD-ETH,@1,LIMIT_BUY,1,2,0.5,0,3,1,False,,0,False,@2`, 'refused'],
     'a conversion to ether': [createCoinbaseTable(['Convert', 'USDC', '1500.5', toEther]), '0.5'],
     'a conversion from ether': [createCoinbaseTable(['Convert', 'ETH', '0.5', fromEther]), '-0.5'],
     'a conversion to ether in two rows': [

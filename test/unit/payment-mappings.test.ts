@@ -15,6 +15,25 @@ import { readOutcomes, readQuestions, readTable, saveMapping } from '../helpers/
 
 const PLAIN = 'Time,Amount\n@1,0.85\n@2,0.3'
 
+describe('a proposal without doubts', () => {
+  const cases: Readonly<Record<string, readonly [table: string, outcomes: string]>> = {
+    'an occasional note that mentions another asset': [
+      'Time,Amount,Note\n@1,0.85,\n@2,0.3,BTC conference',
+      '0.85, 0.3',
+    ],
+    'assets after their amounts': ['Buy,Cur.,Sell,Cur.,Time\n0.85,ETH,900,USD,@1\n400,USD,0.3,ETH,@2', '0.85, -0.3'],
+    'assets before their amounts': ['Cur.,Buy,Cur.,Sell,Time\nETH,0.85,USD,900,@1\nUSD,400,ETH,0.3,@2', '0.85, -0.3'],
+  }
+  for (const [title, [table, outcomes]] of Object.entries(cases)) {
+    it(`is applied to ${title}`, async () => assert.equal(await readOutcomes(table), outcomes))
+  }
+
+  it('reads times that end with the year', async () => {
+    const [file] = await readTable('Time,ETH\nTue Sep 01 12:00:00 EDT 2026,0.85', { timezone: 'UTC' })
+    assert.equal(file?.tables[0]?.payments[0]?.timeMs, Date.parse('2026-09-01T16:00:00Z'))
+  })
+})
+
 describe('content that casts doubt on a default', () => {
   const cases: Readonly<
     Record<string, readonly [table: string, answers: Answers, outcomes: string, fileName?: string]>

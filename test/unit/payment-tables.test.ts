@@ -177,6 +177,11 @@ describe('a table of payments', () => {
     }
   })
 
+  it('is valued if it has as many rows as release 0.5 accepted', async () => {
+    const rows = Array.from({ length: 10_100 }, () => '2026-11-03 13:05,1.5')
+    assert.equal((await read(rows.join('\n'), berlin)).payments.length, 10_100)
+  })
+
   it('is refused at once when it is too large', async () => {
     const rows = Array.from({ length: 10_101 }, () => '2026-11-03 13:05,1.5')
     await assert.rejects(read(`time,amount\n${rows.join('\n')}`, berlin), { message: /10,000 payments/ })
