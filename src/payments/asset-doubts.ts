@@ -210,7 +210,11 @@ export function askAboutOtherSide(draft: Draft, result: PaymentTable): void {
   )
   const names = enumerated([...new Set(mentions.map(({ column }) => `"${column.name}"`))])
   const example = describeCell({ row: first.row, cell: readCell(first.row, first.column) })
-  const text = `${base} appears in ${names} but not as the amount of ${formatRows(mentions.map(({ row }) => row))}, for example ${example}. If it is the other side of a trade, choose the column with its amount. If the amount is already in ${base}, use --alias, and to decide single rows, use --row`
+  const text = [
+    `${base} appears in ${names} but not as the amount of ${formatRows(mentions.map(({ row }) => row))}, for example ${example}.`,
+    'If it is the other side of a trade, choose the column with its amount.',
+    `If the amount is already in ${base}, use --alias, and to decide single rows, use --row`,
+  ].join(' ')
   const question = createColumnQuestion('otherSide', text, isInText ? [first.column] : numeric)
   questions.push({ ...question, answers: [...question.answers, 'none'] })
 }

@@ -30,8 +30,21 @@ function parseMonth(word: string): number {
   return plain.length > 2 && found.length === 1 ? (found[0] ?? 0) : 0
 }
 
-const TIME =
-  /^(.*?)(?:^|[ T,]+|(?<=日))(?:(?:at|um|à|kl\.?) )?(?:(午前|午後) ?)?(\d{1,2})(?::|\.(?=\d\d)| ?[Hh] ?|時)(\d\d)?(?:(?::|分)(\d\d)?(?:[.,](\d+))?)?[分秒]?(?: ?Uhr)?(?: ?([AaPp])\.?[Mm]\.?)?(?: ?(?:(Z|UTC|GMT)? ?([+-]\d{1,2}(?::?\d\d)?)?(?: UTC| \([^)]+\))?|([A-Z]{2,5})))$/
+const TIME_PARTS = [
+  // The date, and what separates it from the time.
+  /^(.*?)(?:^|[ T,]+|(?<=日))(?:(?:at|um|à|kl\.?) )?/,
+  // Morning or afternoon in Japanese.
+  /(?:(午前|午後) ?)?/,
+  // Hours and minutes.
+  /(\d{1,2})(?::|\.(?=\d\d)| ?[Hh] ?|時)(\d\d)?/,
+  // Seconds and their fraction.
+  /(?:(?::|分)(\d\d)?(?:[.,](\d+))?)?[分秒]?(?: ?Uhr)?/,
+  // AM or PM.
+  /(?: ?([AaPp])\.?[Mm]\.?)?/,
+  // An offset from UTC, or the abbreviation of a time zone.
+  /(?: ?(?:(Z|UTC|GMT)? ?([+-]\d{1,2}(?::?\d\d)?)?(?: UTC| \([^)]+\))?|([A-Z]{2,5})))$/,
+]
+const TIME = new RegExp(TIME_PARTS.map(({ source }) => source).join(''))
 
 /** Java and Unix write `Fri Sep 01 12:00:00 EDT 2017`. */
 const YEAR_AFTER_CLOCK = /^(?<day>\w{3} \w{3} \d\d?) (?<clock>\d\d:\d\d:\d\d(?: \S+)?) (?<year>\d{4})$/

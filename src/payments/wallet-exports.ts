@@ -67,7 +67,11 @@ const COIN_TRACKING_TYPES: KnownExport['types'] = [
     column: 'Type',
     'as signed': `Trade, Deposit, Withdrawal, Income, Other Income, Income (non taxable), Interest Income, Lending Income, Gift/Tip,
       Gift / Tip, Reward/Bonus, Reward / Bonus, Mining, Airdrop, Staking, Masternode, Margin Profit, Spend, Donation, Gift, Stolen,
-      Lost, Margin Loss, Margin Fee, Other Fee, Other Expense, Expense (non taxable), Einzahlung, Auszahlung, Einnahme, Ausgabe`,
+      Lost, Margin Loss, Margin Fee, Other Fee, Other Expense, Expense (non taxable), Airdrop (non taxable), Swap (non taxable),
+      Mining (commercial), Minting, Dividends Income, LP Rewards, Margin Trade, Derivatives / Futures Trade, Liquidation,
+      Derivatives / Futures Profit, Derivatives / Futures Loss, Borrowing Fee, Settlement Fee, Provide Liquidity, Remove Liquidity,
+      Receive LP Token, Return LP Token, Receive Loan, Repay Loan, Send Collateral, Receive Collateral,
+      Einzahlung, Auszahlung, Einnahme, Ausgabe`,
   },
 ]
 
