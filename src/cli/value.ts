@@ -8,7 +8,7 @@ import { isMainAmount } from '../payments/read-rows.ts'
 import { groupByReason } from '../payments/summary.ts'
 import { type OpenedPayments, type ValueRequest, type ValuedFiles, valueFiles } from '../payments/value-files.ts'
 import { PAYMENT_TIME_ZONE_TEXT, parsePaymentTimeZone } from '../payments/zones.ts'
-import { createMomentsPage } from '../receipts/write-file.ts'
+import { createMomentsPageParts } from '../receipts/write-file.ts'
 import { checkFile } from './check-file.ts'
 import { type RpcFlags, rpcOption } from './computed-prices.ts'
 import { parseNodeUrl, parsePair, parser, several } from './flags.ts'
@@ -134,7 +134,7 @@ async function writeValues(
   const { nowMs, versions } = request
   const result = await valueFiles(opened, request)
   const { valued, contents, summary } = result
-  const page = valued.proof && createMomentsPage(valued.proof, { nowMs, versions })
+  const page = valued.proof && createMomentsPageParts(valued.proof, { nowMs, versions })
   const written: (readonly string[])[] = []
   for (const [index, content] of contents.entries()) {
     const proofs = index > 0 || page === undefined ? [] : [{ end: '-proof', extension: '.html', content: page }]

@@ -40,7 +40,8 @@ interface NewFile {
   readonly end: string
   /** @default that of the first file */
   readonly extension?: string
-  readonly content: Uint8Array | string
+  /** The parts of a list are written one after the other. */
+  readonly content: Uint8Array | string | readonly string[]
 }
 
 /**

@@ -54,6 +54,33 @@ export function momentRule({ timeMs, day }: Payment, rule: Rule): MomentRule {
   return rule === 'moment' ? { at: timeMs } : { day, rule }
 }
 
+/**
+ * Finds the day of a round by a binary search. An index of all rounds would take several megabytes per year.
+ *
+ * @param days - in ascending order
+ */
+export function findDay(days: readonly PricesOfDay[], round: number): PricesOfDay | undefined {
+  const day = findFirstSorted(days, ({ end, intervalMs }) => end.getTime() > round * intervalMs)
+  return day !== undefined && day.start.getTime() <= round * day.intervalMs ? day : undefined
+}
+
+function findRoundPrice(days: readonly PricesOfDay[], round: number): VerifiedPrice | undefined {
+  const price = findFirstSorted(findDay(days, round)?.prices ?? [], (each) => each.round >= round)
+  return price?.round === round ? price : undefined
+}
+
+/** Returns the first item that passes a test, provided that all later items pass it too. */
+function findFirstSorted<Item>(items: readonly Item[], test: (item: Item) => boolean): Item | undefined {
+  let low = 0
+  let high = items.length
+  while (low < high) {
+    const middle = Math.floor((low + high) / 2)
+    if (test(items[middle] as Item)) high = middle
+    else low = middle + 1
+  }
+  return items[low]
+}
+
 /** The prices of the days that some moments need. */
 interface DayPrices {
   readonly days: readonly PricesOfDay[]
@@ -77,7 +104,6 @@ export async function readDayPrices(
   const networkIntervalMs = days[0]?.intervalMs
   const intervalMs = chain?.chooseIntervalMs(networkIntervalMs) ?? networkIntervalMs ?? DAY_MS
   const incomplete = days.filter(({ until, end }) => until < end)
-  const byRound = new Map(days.flatMap(({ prices }) => prices.map((price) => [price.round, price])))
 
   function findSigned(rule: MomentRule): FoundPrice | NoPrice {
     const range = roundsOf(rule, { intervalMs, timeZone })
@@ -95,7 +121,7 @@ export async function readDayPrices(
 
     const prices: VerifiedPrice[] = []
     for (let round = range.first; round <= range.last; round++) {
-      const price = byRound.get(round)
+      const price = findRoundPrice(days, round)
       if (price !== undefined && !(isAtMoment && price.time.getTime() > rule.at)) prices.push(price)
     }
     const last = prices.at(-1)

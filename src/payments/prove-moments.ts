@@ -8,27 +8,23 @@ import type { ListedDay } from '../protocol/days/verify-day.ts'
 import { toHex } from '../protocol/hex.ts'
 import type { MomentProof, MomentsProof, ProvenRounds } from '../protocol/proofs/verify-moments.ts'
 import { listStamps } from '../protocol/stamps/day-stamps.ts'
+import { findDay } from './day-prices.ts'
 import type { ValuedPayment } from './value-payments.ts'
 
 /**
  * Proves prices in a file. It lacks moments that nothing proves yet.
  *
- * @param days - those of which the prices are
+ * @param days - the days that contain the prices, in ascending order
  */
 export function proveMoments(
   moments: readonly Pick<ValuedPayment, 'rule' | 'found'>[],
   days: readonly PricesOfDay[],
   { pair, timeZone }: Pick<MomentsProof, 'pair' | 'timeZone'>,
 ): MomentsProof {
-  const dayOfRound = new Map<number, PricesOfDay>()
-  for (const day of days) {
-    const [first, next] = [day.start, day.end].map((time) => time.getTime() / day.intervalMs) as [number, number]
-    if (day.proof !== undefined) for (let round = first; round < next; round++) dayOfRound.set(round, day)
-  }
   const needed = new Set<number>()
   const proofs = moments.flatMap(({ rule, found: { rounds, single } }): MomentProof | readonly [] => {
     const numbers = Array.from({ length: rounds.last - rounds.first + 1 }, (_, index) => rounds.first + index)
-    if (numbers.every((round) => dayOfRound.has(round))) {
+    if (numbers.every((round) => findDay(days, round)?.proof !== undefined)) {
       for (const round of numbers) needed.add(round)
       return rule
     }
@@ -40,7 +36,7 @@ export function proveMoments(
   /** By their text, in the order of their places. */
   const signed = new Map<string, SignedRecord>()
   const stamps = new Map<DayNumber, StampProof>()
-  const byDay = Map.groupBy(needed, (round) => dayOfRound.get(round) as PricesOfDay)
+  const byDay = Map.groupBy(needed, (round) => findDay(days, round) as PricesOfDay)
   const proven = Array.from(byDay, ([{ proof = '', leaves = new Uint8Array() }, rounds]) => {
     const { signed: by, stamp, ...listed } = JSON.parse(proof) as ListedDay & Pick<PriceDayProof, 'signed' | 'stamp'>
     if (stamp !== undefined) stamps.set(listed.record.day, stamp)

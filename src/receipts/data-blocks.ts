@@ -34,6 +34,31 @@ export function findBlocks(html: string): DataBlocks {
   return blocks
 }
 
+/** Returns blocks with the same ids and no content, for a page that {@link insertBlocks} completes. */
+export function createEmptyBlocks(blocks: DataBlocks): DataBlocks {
+  return new Map(Array.from(blocks.keys(), (id) => [id, '']))
+}
+
+/**
+ * Fills the empty blocks of a page with the result of {@link serializeBlocks}, and returns the page in consecutive parts.
+ *
+ * @throws {RangeError} if {@link findBlocks} would not find exactly these blocks in the result
+ */
+export function insertBlocks(html: string, blocks: DataBlocks): readonly string[] {
+  const found = findBlocks(html)
+  const canBeReadBack =
+    found.size === blocks.size && [...blocks].every(([id, json]) => found.get(id) === '' && !json.includes('<'))
+  if (!canBeReadBack) throw new RangeError('its data cannot be read back')
+  const parts: string[] = []
+  let start = 0
+  for (const match of html.matchAll(BLOCK)) {
+    const end = match.index + match[0].length
+    parts.push(html.slice(start, end), blocks.get(match.groups?.['id'] as BlockId) ?? '')
+    start = end
+  }
+  return [...parts, html.slice(start)]
+}
+
 /** Replaces the JSON of each block with a placeholder, so that an HTML parser doesn't have to read megabytes of it. */
 export function replaceBlockContents(html: string, placeholder: string): string {
   return html.replaceAll(BLOCK, `$<startTag>${placeholder}`)

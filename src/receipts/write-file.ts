@@ -7,7 +7,7 @@ import type { ClosesProof } from '../protocol/proofs/verify-daily-closes.ts'
 import type { MomentsProof } from '../protocol/proofs/verify-moments.ts'
 import { recoverAddress } from '../protocol/recover-address.ts'
 import { type Attestation, type PriceStatement, listSignatures } from '../protocol/statement.ts'
-import { type BlockId, findBlocks, serializeBlocks } from './data-blocks.ts'
+import { type BlockId, createEmptyBlocks, insertBlocks, serializeBlocks } from './data-blocks.ts'
 import { type FileInfo, type PriceProof, InvalidSignatureError, verifyFileData } from './file-data.ts'
 import { CURRENT_FORMAT, renderFile } from './formats.ts'
 
@@ -43,16 +43,25 @@ export function createReceipt({ id, statement, signatures }: Attestation, option
   const signed = { id, network, pair, price, round, observedAt, source, proposer }
   const proof: PriceProof = { ...signed, signatures: listSignatures(signatures) }
   const proofs = { 'price-proof': proof, 'signed-day': options.signedDay }
-  return createFile({ kind: 'price', disputed: options.disputed }, proofs, options)
+  return createFile({ kind: 'price', disputed: options.disputed }, proofs, options).join('')
 }
 
 /** @throws {InvalidProofError} */
 export function createClosesPage(proof: ClosesProof, options: ListOptions): string {
-  return createFile({ kind: 'closes', createdAt: Math.floor(options.nowMs) }, { closes: proof }, options)
+  return createFile({ kind: 'closes', createdAt: Math.floor(options.nowMs) }, { closes: proof }, options).join('')
 }
 
 /** @throws {InvalidProofError} */
 export function createMomentsPage(proof: MomentsProof, options: ListOptions): string {
+  return createMomentsPageParts(proof, options).join('')
+}
+
+/**
+ * Returns the page in consecutive parts. Writing them one by one saves two copies of a proof that can have many megabytes.
+ *
+ * @throws {InvalidProofError}
+ */
+export function createMomentsPageParts(proof: MomentsProof, options: ListOptions): readonly string[] {
   const info = { kind: 'moments', createdAt: Math.floor(options.nowMs) } as const
   try {
     return createFile(info, { moments: proof }, options)
@@ -73,23 +82,20 @@ function dropInvalidSignatures({ record, signatures }: SignedRecord, network: st
 /**
  * Checks its own output with the checker's steps, but verifies the signatures only once: the page is rendered from the
  * serialized and verified blocks, so the checker renders an identical page if it finds the same blocks in the output.
+ * The template gets empty blocks, which are filled afterwards, because it would copy their text several times.
  */
 function createFile(
   info: Omit<FileInfo, 'format'>,
   proofs: Partial<Record<BlockId, unknown>>,
   { versions = [] }: FileOptions,
-): string {
+): readonly string[] {
   const blocks = serializeBlocks({
     'file-info': { format: CURRENT_FORMAT, ...info },
     ...proofs,
     versions: versions.length === 0 ? undefined : versions,
   })
   try {
-    const html = renderFile(verifyFileData(blocks), blocks)
-    const written = findBlocks(html)
-    const isReadBack = written.size === blocks.size && [...blocks].every(([id, json]) => written.get(id) === json)
-    if (!isReadBack) throw new RangeError('its data cannot be read back')
-    return html
+    return insertBlocks(renderFile(verifyFileData(blocks), createEmptyBlocks(blocks)), blocks)
   } catch (cause) {
     if (!(cause instanceof RangeError)) throw cause
     const advice = 'Run "gossip-price verify" to check the database that the prices came from'
