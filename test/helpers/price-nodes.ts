@@ -22,9 +22,9 @@ const CURRENT_ROUND = Math.floor(Date.now() / INTERVAL_MS)
 /** A statement that was observed at the start of a recent round, signed by three signers. */
 export function proposal(
   text: string,
-  { age = 0, proposer = alice, signers = [alice, bob, carol], network = OPTIONS.network }: ProposalOptions = {},
+  { age = 0, proposer = alice, signers = [alice, bob, carol], network = OPTIONS.network, atMs }: ProposalOptions = {},
 ): CommittedRow {
-  const observedAt = (CURRENT_ROUND - age) * INTERVAL_MS
+  const observedAt = atMs ?? (CURRENT_ROUND - age) * INTERVAL_MS
   const proposed = statement({ price: price(text), observedAt, proposer: proposer.address, network })
   const lastSignedAtMs = observedAt + 1_000
   return { attestation: attest(proposed, ...signers), lastSignedAtMs, createdAtMs: lastSignedAtMs, excluded: false }
@@ -33,6 +33,8 @@ export function proposal(
 interface ProposalOptions {
   /** Rounds before the current one. */
   readonly age?: number
+  /** The exact time of the observation, instead of `age`. */
+  readonly atMs?: number
   readonly proposer?: typeof alice
   readonly signers?: readonly (typeof alice)[]
   readonly network?: string

@@ -590,14 +590,16 @@ const LISTEN = ['--listen', '127.0.0.1:0']
 async function prepareCommand(t: TestContext) {
   const directory = await temporaryDirectory(t)
   const chain = await startDevChain(t)
-  const node = await nodeWith(t, proposal('3021.455'))
+  // A new feed accepts a price for little more than a round, so the price must be fresh when the test starts.
+  const observedAt = Date.now() - 10_000
+  const node = await nodeWith(t, proposal('3021.455', { atMs: observedAt }))
   const { address, privateKey } = testSigner(10)
   const password = new SecretValue('of the test')
   await writeFile(join(directory, 'key.json'), await sealKeystore(privateKey, { password, cost: 'light' }))
   await writeFile(join(directory, 'password'), password.reveal())
   const [, method = '', amount] = /cast rpc (\w+) ADDRESS (0x\w+)/.exec(textOf('docs/contracts.md')) ?? []
   await chain.call(method, address, amount)
-  return { directory, chain, node, address, key: ['--key-file', 'key.json', '--password-file', 'password'] }
+  return { directory, chain, node, address, observedAt, key: ['--key-file', 'key.json', '--password-file', 'password'] }
 }
 
 describe('the command gossip-price deploy', { concurrency: true }, () => {
@@ -740,9 +742,8 @@ describe('the command gossip-price push', () => {
 
 describe('the command gossip-price push, with a forged price,', () => {
   it('logs an error, and fails its health check', async (t) => {
-    const { directory, chain, node, key } = await prepareCommand(t)
+    const { directory, chain, node, key, observedAt } = await prepareCommand(t)
     const feed = await deployFeed(chain)
-    const { observedAt } = proposal('3021.455').attestation.statement
     await forgePrice(chain, feed, { observedAt })
     await chain.call('evm_mine')
     const args = ['push', '--feed', feed, '--rpc', chain.url, '--node', node.server.url, ...key, ...LISTEN]
