@@ -48,7 +48,7 @@ const SECTIONS: Readonly<Record<string, Section>> = {
       {
         description: `CPU time, traffic and disk of one node among ${signers} connected signers; only with --only`,
         optional: true,
-        measure: (workbench) => measureNodeCost(workbench, { signers, intervalSeconds: signers > 19 ? 30 : 10 }),
+        measure: (workbench) => measureNodeCost(workbench, { signers, intervalSeconds: signers > 19 ? 60 : 10 }),
       },
     ]),
   ),
