@@ -14,6 +14,7 @@ import {
   shapeAttestation,
   wireAttestation,
 } from '../src/core/gossip/price-message.ts'
+import { isErr } from '../src/lib/result.ts'
 import { createSignerSet } from '../src/protocol/signer-set.ts'
 import { type Attestation, roundAt } from '../src/protocol/statement.ts'
 import { RULES, engineRulesOf } from '../test/helpers/test-engine.ts'
@@ -109,7 +110,7 @@ export const priceMessage: Target = {
 /** Checks that a well-formed attestation has the same content as the wire message. */
 function shapeIsKept(wire: WireAttestation): void {
   const shaped = shapeAttestation(wire, PRICE_RULES)
-  if ('fault' in shaped) return
+  if (isErr(shaped)) return
   const { price: units, round, observedAt, pair, source } = shaped.statement
   rule(isDeepStrictEqual(priceToBytes(units), wire.price), 'a price has one encoding')
   rule(BigInt(round) === wire.round && BigInt(observedAt) === wire.observedAt, 'rounds and times are read exactly')

@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
+import { isErr } from '../src/lib/result.ts'
 import {
   RefusalMessage,
   type ShapedRefusal,
@@ -31,7 +32,7 @@ export const refusal: Target = {
     const inShape: ShapedRefusal[] = []
     for (const one of wire.refusals) {
       const shaped = shapeRefusal(one, { network })
-      if ('fault' in shaped) return shaped.fault
+      if (isErr(shaped)) return shaped.error
       if ('refusal' in shaped) inShape.push(shaped)
     }
     if (inShape.length === 0) return 'empty or unknown'

@@ -1,7 +1,8 @@
 import { loadSecp256k1 } from '../src/keys/native-secp256k1.ts'
+import { isErr } from '../src/lib/result.ts'
 import { fromHex, toHex } from '../src/protocol/hex.ts'
 import { nobleSecp256k1 } from '../src/protocol/noble-secp256k1.ts'
-import { SIGNATURE_BYTES, recoverSigner, signatureFault } from '../src/protocol/signature.ts'
+import { SIGNATURE_BYTES, recoverSigner, validateSignatureFormat } from '../src/protocol/signature.ts'
 import { attest, statement, testSigners } from '../test/helpers/statements.ts'
 import { type Target, rule } from './target.ts'
 
@@ -25,7 +26,7 @@ export const signature: Target = {
     const digest = new Uint8Array(DIGEST_BYTES)
     digest.set(input.subarray(0, DIGEST_BYTES))
     const bytes = input.slice(DIGEST_BYTES)
-    const found = signatureFault(bytes)
+    const found = validateSignatureFormat(bytes)?.error
     if (found !== undefined) return found
     rule(bytes.length === SIGNATURE_BYTES, 'a signature has 65 bytes')
     const isPortablesTurn = digest.reduce((sum, byte) => sum + byte, 0) % PORTABLE_ONCE_IN === 0
@@ -36,6 +37,6 @@ export const signature: Target = {
       const portable = recoverSigner(nobleSecp256k1, signed)
       rule(JSON.stringify(recovered) === JSON.stringify(portable), 'both curves return the same result')
     }
-    return 'fault' in recovered ? recovered.fault : 'a signer'
+    return isErr(recovered) ? recovered.error : 'a signer'
   },
 }

@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
+import { isErr } from '../src/lib/result.ts'
 import { StatusMessage, encodeStatusMessage, shapeStatus } from '../src/p2p/notices/status-message.ts'
 import type { Hex } from '../src/protocol/hex.ts'
 import { type NetworkConstants, agreedConstants } from '../src/protocol/network.ts'
@@ -51,7 +52,7 @@ export const status: Target = {
     const wire = decodeBothWays(input, StatusMessage)
     if (wire === undefined) return 'malformed'
     const shaped = shapeStatus(wire)
-    if ('fault' in shaped) return shaped.fault
+    if (isErr(shaped)) return shaped.error
     const [signer] = testSigners(1)
     rule(signer !== undefined, 'there is a signer')
     const again = StatusMessage.decode(encodeStatusMessage({ ...shaped, signer: signer.address }))

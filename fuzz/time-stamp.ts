@@ -1,3 +1,4 @@
+import { isInvalidData } from '../src/lib/errors.ts'
 import { readTimeStamp } from '../src/protocol/stamps/time-stamp.ts'
 import { type Target, bytesOf, rule } from './target.ts'
 
@@ -43,7 +44,7 @@ export const timeStamp: Target = {
       rule(found.timeMs === (await TIME).timeMs, 'an authority has signed the time')
       return 'a time'
     } catch (error) {
-      if (error instanceof RangeError) return removeDetails(error.message)
+      if (isInvalidData(error)) return removeDetails(error.message)
       throw error
     }
   },

@@ -4,6 +4,7 @@ import { LATER_TURNS, TURN_STAGGER_MS } from '../src/core/consensus/timing.ts'
 import type { Instant } from '../src/lib/clock.ts'
 import { topicNames } from '../src/core/gossip/topics.ts'
 import { PriceMessage, shapeAttestation } from '../src/core/gossip/price-message.ts'
+import { isErr } from '../src/lib/result.ts'
 import { recoverSigner } from '../src/protocol/signature.ts'
 import { type SignatureSet, type StatementId, slotOf } from '../src/protocol/statement.ts'
 import type { SignedStatus } from '../src/protocol/status.ts'
@@ -146,11 +147,11 @@ export class Checks implements ProcessObserver {
     if (topic !== topicNames(scenario.constants.network).prices) return
     for (const wire of PriceMessage.decode(data).attestations) {
       const shaped = shapeAttestation(wire, scenario.constants)
-      if ('fault' in shaped) {
+      if (isErr(shaped)) {
         this.#fail(
           new Violation(
             'no-internal-error',
-            `${process.machine.name} publishes a statement that is not in shape: ${shaped.fault}`,
+            `${process.machine.name} publishes a statement that is not in shape: ${shaped.error}`,
           ),
         )
         return

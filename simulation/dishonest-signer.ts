@@ -1,5 +1,6 @@
 import type { PrivateKey } from '../src/keys/keystore.ts'
 import type { Random } from '../src/lib/clock.ts'
+import { isErr } from '../src/lib/result.ts'
 import { getSignerPeerGoal } from '../src/p2p/peer-selection.ts'
 import { topicNames } from '../src/core/gossip/topics.ts'
 import { accept } from '../src/core/gossip/validation-result.ts'
@@ -234,7 +235,7 @@ export class DishonestSigner {
   #read(wire: WireAttestation): Attestation | undefined {
     const { curve, scenario } = this.#world
     const shaped = shapeAttestation(wire, scenario.constants)
-    if ('fault' in shaped) return undefined
+    if (isErr(shaped)) return undefined
     const id = statementId(shaped.statement)
     const signatures = shaped.signatures.flatMap((signature) => {
       const recovered = recoverSigner(curve, { id, signature })

@@ -1,5 +1,5 @@
 import { parseArgs } from 'node:util'
-import { messageOf } from '../src/lib/error-code.ts'
+import { messageOf } from '../src/lib/errors.ts'
 import type { CommandComponents } from './command.ts'
 import { type RemovalOutcome, type RemovalScenario, getRoundsLimit, simulateRemoval } from './dishonest-agreement.ts'
 import { SEED_LIMIT, UsageError, readNumber } from './options.ts'

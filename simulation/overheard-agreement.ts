@@ -10,7 +10,7 @@ import {
   changeId,
   changeIdOf,
 } from '../src/protocol/members/network-version.ts'
-import { type VersionChain, electorsOf, successorFault } from '../src/protocol/members/version-chain.ts'
+import { type VersionChain, electorsOf, validateSuccessor } from '../src/protocol/members/version-chain.ts'
 import { type AgreementMessage, SIGNATURE } from './agreement-node.ts'
 
 /** Everything that honest members have ever signed, and the chains that the dishonest members could complete with it. */
@@ -69,7 +69,7 @@ export class OverheardAgreement {
     const before = this.chains.get(version.parent)
     if (before === undefined || this.chains.has(id)) return
     const signed = this.coSign(merged)
-    if (successorFault(this.getParent(version.parent), signed) !== undefined) return
+    if (validateSuccessor(this.getParent(version.parent), signed) !== undefined) return
     for (const other of this.chains.values()) {
       const rival = other[before.length]
       if (rival !== undefined && changeIdOf(rival.version) !== changeIdOf(version)) this.hasContradiction = true

@@ -1,6 +1,7 @@
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { sha256 } from '@noble/hashes/sha2.js'
+import { isErr } from '../lib/result.ts'
 import { encodeUtf8 } from '../lib/text.ts'
 import { LAST_ROUND } from '../protocol/days/day-record.ts'
 import { toBase64 } from '../protocol/hex.ts'
@@ -106,7 +107,7 @@ export async function checkPageResponse(view: NodeView): Promise<ApiResponse> {
 function describeSigners({ network, client, versions }: CheckedNetwork): string {
   if (client === null) return `This page doesn't know who signs the prices of ${network}.`
   const newest = readVersion((versions.at(-1) as Partial<SignedVersionJson> | undefined)?.version)
-  const members = 'fault' in newest ? [] : newest.members.filter(({ toRound }) => toRound === 0)
+  const members = isErr(newest) ? [] : newest.members.filter(({ toRound }) => toRound === 0)
   const listed = reportedSignerSet(client.signers ?? null).signersAt(LAST_ROUND)
   const signers = client.pin === undefined ? listed : members.map(({ signer }) => signer)
   return `This page checks proof files from the network ${network}, whose prices are signed by ${readableSigners(signers, members)}.`

@@ -1,7 +1,7 @@
 import { STATUS_CODES } from 'node:http'
 import type { Duplex } from 'node:stream'
 import { TableUnavailableError } from '../core/consensus/price-rows.ts'
-import { codeOf } from '../lib/error-code.ts'
+import { codeOf } from '../lib/errors.ts'
 
 export const PROBLEM_TYPE = 'application/problem+json'
 

@@ -60,7 +60,7 @@ export function proofRoutes(prices: PriceReader | undefined): Routes {
         const { attestation } = await requestedPrice(request)
         const day = await requireTable(prices).dayProof(attestation)
         const data = pastPriceData(attestation, day)
-        if (typeof data === 'object') throw new Problem(409, `There is no such proof: ${data.fault}.`)
+        if (typeof data === 'object') throw new Problem(409, `There is no such proof: ${data.error}.`)
         return plainText([data])
       },
     },

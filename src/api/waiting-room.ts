@@ -1,3 +1,4 @@
+import { isErr } from '../lib/result.ts'
 import { asSentence, counted } from '../lib/text.ts'
 import type { Membership } from '../members/membership.ts'
 import { type Named, addCommand, reachText } from '../members/network-text.ts'
@@ -62,7 +63,7 @@ function nextStep({ current, pending, online }: Membership): string {
 
 function invitationParts(text: string): HtmlValue {
   const invitation = parseInvitation(text)
-  if ('fault' in invitation || invitation.networkKey !== undefined) {
+  if (isErr(invitation) || invitation.networkKey !== undefined) {
     const secret = 'The invitation contains the key of the network, so no page shows it. This command prints it:'
     return command(secret, 'gossip-price network invite')
   }

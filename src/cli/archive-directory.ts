@@ -1,5 +1,6 @@
 import { mkdir, readFile, readdir } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
+import { isInvalidData } from '../lib/errors.ts'
 import { unlessMissing, writeWhole } from '../lib/files.ts'
 import { type DayIndex, DAYS, DAY_INDEX, dayOfName, historyByDay } from '../protocol/days/day-files.ts'
 import type { DayNumber } from '../protocol/days/day-record.ts'
@@ -57,7 +58,7 @@ export class ArchiveDirectory {
     try {
       return readIndex((await this.read(DAY_INDEX))?.toString() ?? '')
     } catch (error) {
-      if (error instanceof RangeError) return undefined
+      if (isInvalidData(error)) return undefined
       throw error
     }
   }

@@ -5,7 +5,7 @@ import type { Command } from 'commander'
 import {
   type Equivocation,
   type EquivocationFault,
-  equivocationFault,
+  validateEquivocation,
   isByProposer,
 } from '../core/consensus/equivocation.ts'
 import {
@@ -140,7 +140,7 @@ function parse(read: () => string): { readonly claim?: Equivocation; readonly fa
 
 /** Computes everything again from the statements and the signatures. */
 function findFault(claim: Equivocation): string | undefined {
-  const fault = equivocationFault(nobleSecp256k1, claim)
+  const fault = validateEquivocation(nobleSecp256k1, claim)?.error
   return fault && FAULTS[fault]
 }
 

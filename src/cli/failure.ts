@@ -3,7 +3,7 @@ import { FATAL_CODES, TableUnavailableError } from '../core/consensus/price-rows
 import { EmbeddedPostgresError } from '../db/embedded/binaries.ts'
 import { KeyError } from '../keys/key-error.ts'
 import { TextError } from '../lib/decode-text.ts'
-import { messageOf } from '../lib/error-code.ts'
+import { messageOf } from '../lib/errors.ts'
 import { redactUrls } from '../lib/secret-value.ts'
 import { EXIT } from '../node/process.ts'
 

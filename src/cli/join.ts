@@ -1,4 +1,5 @@
 import { type Command, InvalidArgumentError } from 'commander'
+import { isErr } from '../lib/result.ts'
 import { parseInvitation } from '../protocol/members/invitation.ts'
 import { isMemberName } from '../protocol/members/network-version.ts'
 import { CommandError } from './failure.ts'
@@ -33,8 +34,8 @@ export function register(command: Command): void {
       // Mail programs break long lines.
       const text = texts.join('')
       const invitation = text.startsWith('@') ? undefined : parseInvitation(text)
-      if (invitation !== undefined && 'fault' in invitation) {
-        throw new CommandError(`this invitation cannot be used: ${invitation.fault}`)
+      if (invitation !== undefined && isErr(invitation)) {
+        throw new CommandError(`this invitation cannot be used: ${invitation.error}`)
       }
       process.env['GP_JOIN'] = text
       await startNode(flags, { founds: false })

@@ -1,6 +1,7 @@
 import type { Command } from 'commander'
 import { encodeQR } from 'qr'
 import { readEnvironment } from '../config/environment.ts'
+import { isErr } from '../lib/result.ts'
 import { reachText } from '../members/network-text.ts'
 import { parseInvitation } from '../protocol/members/invitation.ts'
 import { UNISWAP } from '../protocol/uniswap-v3.ts'
@@ -117,7 +118,7 @@ export function register(commands: Command): void {
  */
 function printInvitation(text: string): void {
   const invitation = parseInvitation(text)
-  if ('fault' in invitation) return printLines([text])
+  if (isErr(invitation)) return printLines([text])
   const limit = reachText(invitation)
   if (limit !== undefined) {
     process.stderr.write(`gossip-price: ${limit}, and print it again with gossip-price network invite\n`)
@@ -134,7 +135,7 @@ function printInvitation(text: string): void {
 /** Prints an invitation among the lines of a log, unless that is stored somewhere and the invitation is secret. */
 function showInvitation(text: string): void {
   const invitation = parseInvitation(text)
-  const isSecret = 'fault' in invitation || invitation.networkKey !== undefined
+  const isSecret = isErr(invitation) || invitation.networkKey !== undefined
   if (process.stdout.isTTY || !isSecret) printInvitation(text)
   else process.stderr.write('gossip-price: the invitation is secret; gossip-price network invite prints it\n')
 }

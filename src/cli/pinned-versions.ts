@@ -1,4 +1,6 @@
 import { loadSecp256k1 } from '../keys/native-secp256k1.ts'
+import { InvalidDataError } from '../lib/errors.ts'
+import { isErr } from '../lib/result.ts'
 import { parseJson } from '../lib/text.ts'
 import type { VersionId } from '../protocol/members/network-version.ts'
 import { type ChainFault, pinnedChain } from '../protocol/members/pinned-chain.ts'
@@ -29,11 +31,11 @@ export async function readPinnedVersions(pin: VersionId, flags: PinFlags): Promi
       ? await queryDatabase(flags, (database) => readRows(database, (reader) => reader.versions(pin)))
       : await (await findNode({ url })).get<unknown>('/v1/network/versions')
   const found = trustOf(items, pin, network)
-  if (!('fault' in found)) return found
+  if (!isErr(found)) return found
   const place = url ?? 'the database'
-  if (found.rivals !== undefined) throw new CommandError(`in ${place}, ${found.fault}`)
+  if (found.rivals !== undefined) throw new CommandError(`in ${place}, ${found.error}`)
   const advice = url === undefined ? ', or name a node that has them with --url' : ''
-  throw new CommandError(`the versions in ${place} do not lead to ${pin}: ${found.fault}. Check the hash${advice}`)
+  throw new CommandError(`the versions in ${place} do not lead to ${pin}: ${found.error}. Check the hash${advice}`)
 }
 
 /**
@@ -44,7 +46,7 @@ export async function readPinnedVersions(pin: VersionId, flags: PinFlags): Promi
  */
 function trustOf(json: unknown, pin: VersionId, network: string | undefined): ValidationData | ChainFault {
   const versions = pinnedChain(loadSecp256k1().curve, Array.isArray(json) ? json : [], pin)
-  if ('fault' in versions) return versions
+  if (isErr(versions)) return versions
   const { network: own, interval: intervalMs } = (versions[0] as SignedVersion).version
   if (network === undefined || network === own) return { network: own, intervalMs, versions }
   throw new CommandError(`${pin} is a fingerprint of the network ${own}, not of ${network}: correct --network or --pin`)
@@ -53,7 +55,7 @@ function trustOf(json: unknown, pin: VersionId, network: string | undefined): Va
 /**
  * The same for files, most of which have the versions of their network: they need a node or database only if they do not.
  *
- * @returns what takes the versions that a file has, and throws a {@link RangeError} when the file is of another network
+ * @returns what takes the versions that a file has, and throws an {@link InvalidDataError} when the file is of another network
  */
 export function pinnedVersionsOfFiles(
   pin: VersionId,
@@ -63,11 +65,11 @@ export function pinnedVersionsOfFiles(
   let elsewhere: Promise<ValidationData> | undefined
   return async (items) => {
     const found = isNamed ? undefined : trustOf(items, pin, flags.network)
-    if (found !== undefined && !('fault' in found)) return found
+    if (found !== undefined && !isErr(found)) return found
     elsewhere ??= readPinnedVersions(pin, flags)
     return elsewhere.catch((error: unknown) => {
       if (isNamed || items.length === 0) throw error
-      throw new RangeError(
+      throw new InvalidDataError(
         'its network has another fingerprint. If a member has told you yours, the file is false, or older than the last change of the network: ask for a new one, or name a node of the network with --url',
       )
     })
@@ -79,7 +81,7 @@ export function pinnedVersionsOfFiles(
  *
  * @param versions - its file with the versions of the network
  * @throws {CommandError} when nobody is trusted
- * @throws {RangeError} when the versions do not lead to the pinned one
+ * @throws {InvalidDataError} when the versions do not lead to the pinned one
  */
 export function trustIn(versions: string | undefined, trusted: ValidationData, pin?: VersionId): ValidationData {
   if (pin === undefined) {
@@ -89,6 +91,6 @@ export function trustIn(versions: string | undefined, trusted: ValidationData, p
     )
   }
   const found = trustOf(parseJson(versions ?? ''), pin, trusted.network)
-  if ('fault' in found) throw new RangeError(`they do not lead to ${pin}: ${found.fault}`)
+  if (isErr(found)) throw new InvalidDataError(`they do not lead to ${pin}: ${found.error}`)
   return found
 }

@@ -2,7 +2,7 @@ import { readFile } from 'node:fs/promises'
 import { type Command, Option } from 'commander'
 import type { PriceReader } from '../db/read/price-reader.ts'
 import { loadSecp256k1 } from '../keys/native-secp256k1.ts'
-import { codeOf } from '../lib/error-code.ts'
+import { codeOf } from '../lib/errors.ts'
 import type { PriceDayProof } from '../protocol/days/day-proof.ts'
 import { formatPrice } from '../protocol/price.ts'
 import { pastPriceData, priceCalldata } from '../protocol/proofs/price-calldata.ts'
@@ -77,7 +77,7 @@ async function prove(url: string, name: string, flags: ProveFlags): Promise<stri
     const signedDay = await reader?.dayProof(attestation)
     if (flags.past !== true) return JSON.stringify(createPriceProof(attestation, row.table, signedDay), undefined, 2)
     const data = pastPriceData(attestation, signedDay)
-    if (typeof data === 'object') throw new CommandError(data.fault)
+    if (typeof data === 'object') throw new CommandError(data.error)
     return data
   }
   // No record of a day has disputed statements.

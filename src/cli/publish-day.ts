@@ -1,7 +1,7 @@
+import { InvalidDataError, toInvalidDataError } from '../lib/errors.ts'
 import { printable } from '../lib/text.ts'
 import { type DayIndex, dayFile } from '../protocol/days/day-files.ts'
 import { type DayNumber, dayText, recordId } from '../protocol/days/day-record.ts'
-import { asFault } from '../protocol/stamps/verify-stamps.ts'
 import { type ArchiveVerifier, type VerifiedFile, hasAllPrices } from '../verify/archive.ts'
 import type { ArchiveDirectory } from './archive-directory.ts'
 
@@ -21,7 +21,7 @@ export interface Publication {
 /** The file of one pair and day that the archive had before this run. */
 interface LocalFile {
   readonly text: string
-  readonly result: VerifiedFile | RangeError
+  readonly result: VerifiedFile | InvalidDataError
 }
 
 /**
@@ -40,7 +40,7 @@ export async function publishDay(day: DayNumber, index: DayIndex, publication: P
     if (text === undefined) continue
     const result = await verifyFile(text, { pair, day, index }, publication)
     localFiles.set(pair, { text, result })
-    if (!(result instanceof RangeError)) bestFiles.set(pair, result)
+    if (!(result instanceof InvalidDataError)) bestFiles.set(pair, result)
   }
 
   // The network may not have had every pair on this day, or for the whole day. Only all files together show what is missing.
@@ -86,10 +86,10 @@ async function verifyFile(
   text: string,
   { pair, day, index }: FileAddress,
   { verifier }: Publication,
-): Promise<VerifiedFile | RangeError> {
-  const file = await verifier.file(pair, day, text).catch(asFault)
-  if (file instanceof RangeError || recordId(file.record) === index.days[day]) return file
-  return new RangeError('its record is not the one that was signed')
+): Promise<VerifiedFile | InvalidDataError> {
+  const file = await verifier.file(pair, day, text).catch(toInvalidDataError)
+  if (file instanceof InvalidDataError || recordId(file.record) === index.days[day]) return file
+  return new InvalidDataError('its record is not the one that was signed')
 }
 
 async function downloadFile(address: FileAddress, publication: Publication): Promise<VerifiedFile | undefined> {
@@ -97,7 +97,7 @@ async function downloadFile(address: FileAddress, publication: Publication): Pro
   const bytes = await publication.download(path)
   if (bytes === undefined) return undefined
   const file = await verifyFile(bytes.toString(), address, publication)
-  if (!(file instanceof RangeError)) return file
+  if (!(file instanceof InvalidDataError)) return file
   publication.problems.push(`${publication.sourceUrl}/${path} is not what was signed: ${file.message}`)
   return undefined
 }
@@ -108,7 +108,7 @@ function countOrderedRounds(file: VerifiedFile | undefined): number {
 }
 
 function describeDefect({ result }: LocalFile, replacement?: VerifiedFile): string {
-  if (result instanceof RangeError) return result.message
+  if (result instanceof InvalidDataError) return result.message
   if (!result.isOrdered) return 'its rounds are out of order'
   const roundCount = result.rounds.length
   if (replacement === undefined) return `it contains only ${roundCount} of the day's rounds`

@@ -2,6 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { Command } from 'commander'
 import { loadSecp256k1 } from '../keys/native-secp256k1.ts'
 import { systemClock } from '../lib/clock.ts'
+import { isInvalidData, toInvalidDataError } from '../lib/errors.ts'
 import { counted, printable } from '../lib/text.ts'
 import { EXIT } from '../node/process.ts'
 import { type DayIndex, DAY_INDEX, VERSIONS, daysOf } from '../protocol/days/day-files.ts'
@@ -9,7 +10,7 @@ import { type DayNumber, dayText, recordId, startOfDay } from '../protocol/days/
 import { fromBase64 } from '../protocol/hex.ts'
 import { contradictionIn } from '../protocol/members/version-chain.ts'
 import { STAMP_LIST, stampFiles, stampListText, stampsInFiles } from '../protocol/stamps/day-stamps.ts'
-import { asFault, dateRecord, isDamaged } from '../protocol/stamps/verify-stamps.ts'
+import { dateRecord, isDamaged } from '../protocol/stamps/verify-stamps.ts'
 import {
   ArchiveVerifier,
   UNRECOGNIZED_DAYS_ADVICE,
@@ -63,7 +64,7 @@ export function register(command: Command): void {
   withTrustFlags(command).action(async (directory: string, flags: TrustFlags & { readonly url: string }) => {
     const node = new NodeApi(flags.url)
     const problems = await publish(directory, node, flags).catch((cause: unknown) => {
-      const message = `the files of ${node.url} are not what your signers have signed: ${asFault(cause).message}`
+      const message = `the files of ${node.url} are not what your signers have signed: ${toInvalidDataError(cause).message}`
       throw new CommandError(cause instanceof UntrustedIndexError ? `${message}. ${UNTRUSTED_ADVICE}` : message, {
         cause,
       })
@@ -176,7 +177,7 @@ async function requireSameVersions(archive: ArchiveDirectory, { chain }: Verifie
     localChain = parseVersions(localText)
   } catch (error) {
     // A corrupt file is of no use to anybody, so it can be replaced.
-    if (error instanceof RangeError) return
+    if (isInvalidData(error)) return
     throw error
   }
   if (chain.length >= localChain.length && contradictionIn(localChain, chain) === undefined) return

@@ -1,5 +1,5 @@
 import { readFile, writeFile } from 'node:fs/promises'
-import { codeOf } from '../lib/error-code.ts'
+import { codeOf } from '../lib/errors.ts'
 import { type MappingFile, parseMappingFile } from '../payments/mapping-file.ts'
 import { TableError } from '../payments/table.ts'
 import { CommandError } from './failure.ts'

@@ -1,9 +1,10 @@
+import { toInvalidDataError } from '../lib/errors.ts'
 import { asSentence, parseJson, printable } from '../lib/text.ts'
 import { EXIT } from '../node/process.ts'
 import { type DayIndex, DAY_INDEX, VERSIONS, dayFile, daysOf } from '../protocol/days/day-files.ts'
 import { type DayNumber, type DayRecordId, dayText, recordId } from '../protocol/days/day-record.ts'
 import { STAMPS, STAMP_LIST, stampFiles, stampListText } from '../protocol/stamps/day-stamps.ts'
-import { type DatedRecord, asFault, isDamaged } from '../protocol/stamps/verify-stamps.ts'
+import { type DatedRecord, isDamaged } from '../protocol/stamps/verify-stamps.ts'
 import {
   ArchiveVerifier,
   UNRECOGNIZED_DAYS_ADVICE,
@@ -181,7 +182,7 @@ class CheckedArchive extends ArchiveDirectory {
     try {
       return await action()
     } catch (error) {
-      this.faults.set(path, asFault(error).message)
+      this.faults.set(path, toInvalidDataError(error).message)
       if (error instanceof UntrustedIndexError) this.isUntrusted = true
       return undefined
     }

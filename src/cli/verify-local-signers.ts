@@ -1,4 +1,4 @@
-import { messageOf } from '../lib/error-code.ts'
+import { messageOf } from '../lib/errors.ts'
 import { counted, printable } from '../lib/text.ts'
 import { controlOf } from '../members/control-socket.ts'
 import { signerEntries } from '../protocol/members/network-version.ts'

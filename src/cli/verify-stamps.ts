@@ -2,6 +2,7 @@ import { join } from 'node:path'
 import { parseOption } from '../config/config.ts'
 import { VARIABLES } from '../config/variables.ts'
 import { loadSecp256k1 } from '../keys/native-secp256k1.ts'
+import { InvalidDataError, toInvalidDataError } from '../lib/errors.ts'
 import { counted, enumerated, printable, utcText } from '../lib/text.ts'
 import { EXIT } from '../node/process.ts'
 import { type DayIndex, DAY_INDEX, daysOf } from '../protocol/days/day-files.ts'
@@ -12,7 +13,6 @@ import { UnknownAuthorityError } from '../protocol/stamps/stamp-errors.ts'
 import {
   type DatedRecord,
   type StampReader,
-  asFault,
   dateRecords,
   describeStamps,
   readStamp,
@@ -112,9 +112,9 @@ export class PastComparison {
     const faults = new Map<DayNumber, string>()
     for (const day of days) {
       const stamp = (await source.read(day)) ?? { text: '', token: '' }
-      const found = await readStamp(stamp, rules, this.trust).catch(asFault)
+      const found = await readStamp(stamp, rules, this.trust).catch(toInvalidDataError)
       if ('isSigned' in found && found.isSigned) own.push(found)
-      const fault = found instanceof RangeError ? found : found.fault
+      const fault = found instanceof InvalidDataError ? found : found.fault
       if (fault !== undefined) faults.set(day, fault.message)
     }
     for (const [reason, same] of Map.groupBy(faults.keys(), (day) => faults.get(day))) {

@@ -3,7 +3,7 @@ import { rm, writeFile } from 'node:fs/promises'
 import { format, parse } from 'node:path'
 import type { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
-import { codeOf } from '../lib/error-code.ts'
+import { codeOf } from '../lib/errors.ts'
 import { CommandError } from './failure.ts'
 
 /** Writes a file to the current directory. @returns its name @throws {CommandError} */

@@ -1,3 +1,4 @@
+import { isErr } from '../lib/result.ts'
 import { constantsOf } from '../protocol/members/network-version.ts'
 import { dissentOf, pinnedChain } from '../protocol/members/pinned-chain.ts'
 import { type SignedVersion, rulesByRound } from '../protocol/members/version-chain.ts'
@@ -30,7 +31,7 @@ export async function renewTrust(settings: Settings): Promise<readonly NodeProbl
   })
   const versions = answers.flatMap((answer) => answer.versions)
   const chain = pinnedChain(curve, versions, pin, trust.versions)
-  if ('fault' in chain) {
+  if (isErr(chain)) {
     if (chain.rivals === undefined) return answers.map(({ node, fault }) => problemOf(node, fault))
     return answers.flatMap(({ node, versions: own }) => {
       const message = dissentOf(own, chain)

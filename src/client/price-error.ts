@@ -1,4 +1,4 @@
-import { CodedError } from '../lib/error-code.ts'
+import { CodedError } from '../lib/errors.ts'
 import type * as Api from './client.d.ts'
 
 /** Why there is no price. */

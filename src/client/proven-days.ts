@@ -2,7 +2,7 @@ import { inParallel, takeTurns } from '../lib/async.ts'
 import { type Range, rangesOf } from '../lib/ranges.ts'
 import type { Address } from '../protocol/address.ts'
 import { readRecord } from '../protocol/days/day-json.ts'
-import { type SignedRecord, readSignedRecord, signersFault, verifyRecordIn } from '../protocol/days/day-proof.ts'
+import { type SignedRecord, readSignedRecord, validateDaySigners, verifyRecordIn } from '../protocol/days/day-proof.ts'
 import {
   type DayNumber,
   type DayRecord,
@@ -267,7 +267,8 @@ export class ProvenDays {
     const record = readRecord(signed.record, network)
     const known = this.#signed.get(recordId(record))
     if (known !== undefined) return known
-    const areEnough = (signers: Iterable<Address>): boolean => signersFault(record, signers, this.#rules) === undefined
+    const areEnough = (signers: Iterable<Address>): boolean =>
+      validateDaySigners(record, signers, this.#rules) === undefined
     if (!areEnough(readSignedRecord(curve, signed, network, areEnough).signers)) return undefined
     const counted = { record, signatures: signed.signatures }
     this.#signed.set(this.#compare(record), counted)

@@ -1,5 +1,5 @@
 import { parseEnv } from 'node:util'
-import { codeOf } from '../lib/error-code.ts'
+import { codeOf } from '../lib/errors.ts'
 import { readPartialText } from '../lib/files.ts'
 import { nearest } from '../lib/nearest.ts'
 import { withoutInvisible } from '../lib/text.ts'

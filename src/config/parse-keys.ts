@@ -1,5 +1,6 @@
 import { X509Certificate } from 'node:crypto'
 import { addressOfPrivateKey } from '../keys/keystore.ts'
+import { isErr } from '../lib/result.ts'
 import { SecretValue } from '../lib/secret-value.ts'
 import { type Address, parseAddress } from '../protocol/address.ts'
 import { fromHex, toHex } from '../protocol/hex.ts'
@@ -40,8 +41,8 @@ function swarmKeyDigits(text: string): string | undefined {
 /** An invitation to a network, or a file with one. It may contain the key of a private network. */
 export const parseJoin: Parse<SecretValue<Invitation>> = orFile((content) => {
   const invitation = parseInvitation(content)
-  return 'fault' in invitation
-    ? fault(`an invitation, as gossip-price network invite prints it (${invitation.fault})`)
+  return isErr(invitation)
+    ? fault(`an invitation, as gossip-price network invite prints it (${invitation.error})`)
     : { value: new SecretValue(invitation) }
 })
 

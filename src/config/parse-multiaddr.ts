@@ -1,7 +1,7 @@
 import { isIP } from 'node:net'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { type Component, multiaddr } from '@multiformats/multiaddr'
-import { messageOf } from '../lib/error-code.ts'
+import { messageOf } from '../lib/errors.ts'
 import { isHostname } from './parse-url.ts'
 import { type Parse, fault, parseList } from './parse.ts'
 

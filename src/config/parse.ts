@@ -1,4 +1,4 @@
-import { codeOf } from '../lib/error-code.ts'
+import { codeOf } from '../lib/errors.ts'
 import { TextError } from '../lib/decode-text.ts'
 import { readTextFile } from '../lib/files.ts'
 import { nearest } from '../lib/nearest.ts'

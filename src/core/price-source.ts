@@ -1,4 +1,4 @@
-import { CodedError } from '../lib/error-code.ts'
+import { CodedError } from '../lib/errors.ts'
 import type { Logger } from '../lib/logger.ts'
 import type { NetworkConstants } from '../protocol/network.ts'
 import type { Observation } from '../protocol/price.ts'

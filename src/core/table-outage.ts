@@ -1,4 +1,4 @@
-import { messageOf } from '../lib/error-code.ts'
+import { messageOf } from '../lib/errors.ts'
 import { FATAL_CODES, TableUnavailableError } from './consensus/price-rows.ts'
 import type { Components } from '../lib/components.ts'
 import { retryDelayMs } from '../lib/back-off.ts'

@@ -2,6 +2,7 @@ import { createHash, randomBytes } from 'node:crypto'
 import axios, { isAxiosError } from 'axios'
 import { withTimeout } from '../lib/async.ts'
 import type { Components } from '../lib/components.ts'
+import { InvalidDataError } from '../lib/errors.ts'
 import { isLoopback } from '../lib/loopback.ts'
 import { DAY_MS, HOUR_MS } from '../lib/moment.ts'
 import { ScheduledTask } from '../lib/scheduled-task.ts'
@@ -166,7 +167,7 @@ export class DayStamper {
     const { wallMs } = clock.now()
     if (Math.abs(stamp.timeMs - wallMs) <= CLOCK_TOLERANCE_MS) return { ...stamp, token: toBase64(answer) }
     const times = `it says ${utcText(stamp.timeMs)}, and this machine ${utcText(wallMs)}`
-    throw new RangeError(`${times}, so one of the two clocks is wrong`)
+    throw new InvalidDataError(`${times}, so one of the two clocks is wrong`)
   }
 }
 

@@ -1,4 +1,4 @@
-import { valid } from '../lib/fault.ts'
+import { unwrap } from '../lib/result.ts'
 import { type Json, decodeObject, readObjects } from '../lib/json.ts'
 import type { Address } from '../protocol/address.ts'
 import {
@@ -107,7 +107,7 @@ export function decodeDays(curve: Curve, bytes: Uint8Array, wanted: WantedDays):
   const readAnnouncement = (item: Json, dataOf: typeof announcementData): Announcement => {
     const { day, id } = item as unknown as Announcement
     if (!isCount(day) || !isHash(id)) throw new Error('an announcement is malformed')
-    return { day, id, ...valid(readSignature(curve, dataOf(network, day, id).digest, item)) }
+    return { day, id, ...unwrap(readSignature(curve, dataOf(network, day, id).digest, item)) }
   }
   // Whoever does not know a change of the members yet may take a complete record for an incomplete one, and gets it again.
   const complete = readObjects(json['complete'], RECORDS_LIMIT)

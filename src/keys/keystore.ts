@@ -1,5 +1,5 @@
 import { createCipheriv, createDecipheriv, pbkdf2, randomBytes, randomUUID, scrypt, timingSafeEqual } from 'node:crypto'
-import { messageOf } from '../lib/error-code.ts'
+import { messageOf } from '../lib/errors.ts'
 import { type Json, isObject } from '../lib/json.ts'
 import { SecretValue } from '../lib/secret-value.ts'
 import { parseJson } from '../lib/text.ts'

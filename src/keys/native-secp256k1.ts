@@ -1,5 +1,5 @@
 import { createRequire } from 'node:module'
-import { messageOf } from '../lib/error-code.ts'
+import { messageOf } from '../lib/errors.ts'
 import { firstLine } from '../lib/text.ts'
 import { type Address, addressFromBytes, addressOfPublicKey } from '../protocol/address.ts'
 import { equalBytes, fromHex, toHex } from '../protocol/hex.ts'

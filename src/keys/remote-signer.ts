@@ -1,6 +1,6 @@
 import type { Components } from '../lib/components.ts'
 import { type RetryPace, retryDelayMs, waited } from '../lib/back-off.ts'
-import { certificateFault } from '../lib/client-certificate.ts'
+import { validateClientCertificate } from '../lib/client-certificate.ts'
 import { readTextFile } from '../lib/files.ts'
 import { followFile } from '../lib/follow-file.ts'
 import type { Logger } from '../lib/logger.ts'
@@ -131,7 +131,7 @@ function followCertificateFile(logger: Logger, path: string): () => string {
 /** @throws {KeyError} when the file has no certificate, no private key, or one of another certificate */
 function readCertificate(file: string): string {
   const pem = readTextFile(file)
-  const fault = certificateFault({ cert: pem, key: pem })
+  const fault = validateClientCertificate({ cert: pem, key: pem })?.error
   if (fault === undefined) return pem
   const hint = 'it must contain the TLS client certificate and then its private key, unencrypted'
   throw new KeyError('unreadable', `${file}, which GP_REMOTESIGNERCERTFILE names, cannot be used: ${fault}; ${hint}`)

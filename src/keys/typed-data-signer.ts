@@ -1,4 +1,4 @@
-import { CodedError } from '../lib/error-code.ts'
+import { CodedError } from '../lib/errors.ts'
 import type { Address } from '../protocol/address.ts'
 import type { DataToSign } from '../protocol/eip712.ts'
 import { fromHex } from '../protocol/hex.ts'

@@ -3,7 +3,7 @@ import { open, rename, rm, writeFile } from 'node:fs/promises'
 import { devNull } from 'node:os'
 import { dirname } from 'node:path'
 import { TextError, checkSize, decodeText } from './decode-text.ts'
-import { codeOf } from './error-code.ts'
+import { codeOf } from './errors.ts'
 
 /** Quotes a text as one word of a POSIX shell. */
 export function quoteForShell(text: string): string {

@@ -1,5 +1,5 @@
 import { statSync } from 'node:fs'
-import { messageOf } from './error-code.ts'
+import { messageOf } from './errors.ts'
 import type { Logger } from './logger.ts'
 
 interface FollowedFile {

@@ -1,4 +1,4 @@
-import { valid } from '../lib/fault.ts'
+import { unwrap } from '../lib/result.ts'
 import { type Json, readObjects } from '../lib/json.ts'
 import { type Address, isAddress } from '../protocol/address.ts'
 import { isHash, toHex } from '../protocol/hex.ts'
@@ -52,7 +52,7 @@ export function readApprovals(
       [parent, change, signedChange].every(isHash) && [number, signedNumber].every(isCount) && isAddress(leader)
     if (!isWellFormed) throw new Error('an approval is malformed')
     const approval = { network, parent, number, leader, change, signedNumber, signedChange }
-    return { approval, ...valid(readSignature(curve, approvalData(approval).digest, item)) }
+    return { approval, ...unwrap(readSignature(curve, approvalData(approval).digest, item)) }
   })
 }
 
@@ -63,9 +63,9 @@ export function readApprovals(
  */
 export function readCertificates(curve: Curve, json: unknown, electorate: Electorate): readonly Certificate[] {
   return readObjects(json, CERTIFICATES_LIMIT).map((item) => {
-    const { id, version, signatures } = valid(readSignedVersion(curve, item, electorate.electors))
+    const { id, version, signatures } = unwrap(readSignedVersion(curve, item, electorate.electors))
     const approvals = readApprovals(curve, item['approvals'], { ...electorate, parentId: version.parent })
-    const ancestors = readObjects(item['ancestors'], ITEMS_LIMIT).map((ancestor) => valid(readVersion(ancestor)))
+    const ancestors = readObjects(item['ancestors'], ITEMS_LIMIT).map((ancestor) => unwrap(readVersion(ancestor)))
     return { id, version, signatures, approvals, ancestors }
   })
 }

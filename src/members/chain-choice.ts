@@ -1,4 +1,4 @@
-import type { Fault } from '../lib/fault.ts'
+import { type Result } from '../lib/result.ts'
 import { changeIdOf } from '../protocol/members/network-version.ts'
 import {
   type SignedVersion,
@@ -17,8 +17,8 @@ import type { Round } from '../protocol/statement.ts'
  *
  * @returns one of the two chains, or the reason why the offered chain is rejected
  */
-export function chooseChain(known: VersionChain, offered: VersionChain, round: Round): VersionChain | Fault {
-  if (!haveSameChanges(known, offered)) return { fault: 'it contradicts a version that is complete here' }
+export function chooseChain(known: VersionChain, offered: VersionChain, round: Round): Result<VersionChain> {
+  if (!haveSameChanges(known, offered)) return { error: 'it contradicts a version that is complete here' }
   const [knownTip, offeredTip] = [known.at(-1), offered.at(-1)]
   if (offeredTip === undefined || offered.length < known.length) return known
   // Enough current members have signed a version on top of the offered chain.
@@ -29,7 +29,7 @@ export function chooseChain(known: VersionChain, offered: VersionChain, round: R
   // can also hide a complete version for weeks, and refusing the honest repeat would then split the network.
   const isLateRepeat = isSettled(known, round) || contradictionIn(known, offered) !== undefined
   if (isLateRepeat && !isSignedByCurrentMembers(offeredTip)) {
-    return { fault: 'the last one repeats an old change, and too few current members have signed it' }
+    return { error: 'the last one repeats an old change, and too few current members have signed it' }
   }
   return offered
 }

@@ -1,5 +1,5 @@
 import type { VerificationBudget } from '../core/gossip/signature-verifier.ts'
-import { valid } from '../lib/fault.ts'
+import { unwrap } from '../lib/result.ts'
 import { type Json, decodeObject, isObject, readObjects } from '../lib/json.ts'
 import { type Address, isAddress } from '../protocol/address.ts'
 import { isHash, toHex } from '../protocol/hex.ts'
@@ -99,7 +99,7 @@ export function decodeMembers(curve: Curve, bytes: Uint8Array, wanted: WantedMem
     newest,
     versions,
     pending: {
-      changes: readObjects(json['changes'], ITEMS_LIMIT).map((change): NetworkChange => valid(readChange(change))),
+      changes: readObjects(json['changes'], ITEMS_LIMIT).map((change): NetworkChange => unwrap(readChange(change))),
       approvals: readApprovals(curve, json['approvals'], electorate),
       proposed: readObjects(json['proposed'], ITEMS_LIMIT)
         .filter(isVersion)
@@ -148,7 +148,7 @@ function readJoinRequest(curve: Curve, json: Json, network: string): SignedJoinR
     throw new Error('a request to join is malformed')
   }
   const request = { name, requestedAt }
-  return { ...request, ...valid(readSignature(curve, joinRequestData(network, request).digest, json)) }
+  return { ...request, ...unwrap(readSignature(curve, joinRequestData(network, request).digest, json)) }
 }
 
 /**
@@ -174,7 +174,7 @@ function readOfferedVersions(
     const isTrusted = trusted.has(read.id)
     // Other nodes may need all signatures that it has.
     const signers = read.version.members.map(({ signer }) => signer)
-    versions.push(isTrusted ? valid(readSignedVersion(curve, item, signers)) : read)
+    versions.push(isTrusted ? unwrap(readSignedVersion(curve, item, signers)) : read)
     if (!isTrusted && !isDecided(read, rules)) break
     next = new NextVersion({ root }, versions)
   }
@@ -187,9 +187,9 @@ function readDecidedVersion(
   json: SignedVersionJson,
   { founder, electors }: Pick<NextVersion, 'founder' | 'electors'>,
 ): SignedVersion {
-  const signed = valid(readSignedVersion(curve, json, electors))
+  const signed = unwrap(readSignedVersion(curve, json, electors))
   const isFounded = founder !== undefined && signed.signatures.has(founder)
-  return isFounded ? valid(readSignedVersion(curve, json, electorsOf(signed.version))) : signed
+  return isFounded ? unwrap(readSignedVersion(curve, json, electorsOf(signed.version))) : signed
 }
 
 function isDecided({ version, signatures }: SignedVersion, { founder, needed }: NextVersion): boolean {
@@ -204,7 +204,7 @@ function idsLeadingTo(ids: readonly VersionId[], json: readonly SignedVersionJso
   for (const [index, { version }] of [...json.entries()].toReversed()) {
     const next = json[index + 1]?.version.parent
     if (next !== undefined && !known.has(next)) continue
-    const id = versionId(valid(readVersion(version)))
+    const id = versionId(unwrap(readVersion(version)))
     if (next === undefined ? known.has(id) : next === id) known.add(version.parent)
     else if (next !== undefined) break
   }

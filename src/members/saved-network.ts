@@ -1,8 +1,8 @@
 import { readFile, rm } from 'node:fs/promises'
-import { messageOf } from '../lib/error-code.ts'
+import { messageOf } from '../lib/errors.ts'
 import { type Config, networkFileIn } from '../config/config.ts'
 import { ConfigError } from '../config/problem.ts'
-import { valid } from '../lib/fault.ts'
+import { unwrap } from '../lib/result.ts'
 import { unlessMissing, writeWhole } from '../lib/files.ts'
 import { type Address, checksumAddress } from '../protocol/address.ts'
 import { fromHex, toHex } from '../protocol/hex.ts'
@@ -11,7 +11,7 @@ import type { NetworkConstants } from '../protocol/network.ts'
 import { configuredVersion } from '../protocol/members/network-version.ts'
 import type { Secp256k1 } from '../protocol/signature.ts'
 import { createSignerSet } from '../protocol/signer-set.ts'
-import { type VersionChain, chainFault } from '../protocol/members/version-chain.ts'
+import { type VersionChain, validateChain } from '../protocol/members/version-chain.ts'
 import { readChain, signedVersionJson } from '../protocol/members/version-json.ts'
 import { certificateJson, readCertificates } from './approval-json.ts'
 import type { DismissedRequests } from './join-requests.ts'
@@ -55,7 +55,7 @@ export async function readNetwork(curve: Secp256k1, dataDir: string): Promise<Sa
   try {
     // What this node wrote itself; signatures are verified again, since others may have written to the disk.
     const { versions, networkKey, ...saved } = JSON.parse(text)
-    const chain = valid(readChain(curve, versions))
+    const chain = unwrap(readChain(curve, versions))
     const { electors } = new NextVersion(saved, chain)
     const { certificates } = saved.decisions
     const decisions = {
@@ -145,7 +145,7 @@ export async function findNetwork({ config, curve, own, entry }: FindOptions): P
 function canBeSame({ network, root, chain }: SavedNetwork, { network: name, pin }: Invitation): boolean {
   if (network !== name) return false
   if (pin.kind === 'version') return true
-  return root.kind === 'founder' ? root.founder === pin.founder : chainFault(chain, pin) === undefined
+  return root.kind === 'founder' ? root.founder === pin.founder : validateChain(chain, pin) === undefined
 }
 
 /**
@@ -157,7 +157,7 @@ export function isInvitedElsewhere(
   { pin }: Invitation,
   { chain, other }: { readonly chain: VersionChain; readonly other: VersionChain },
 ): boolean {
-  return pin.kind === 'version' && chain.every(({ id }) => id !== pin.id) && chainFault(other, pin) === undefined
+  return pin.kind === 'version' && chain.every(({ id }) => id !== pin.id) && validateChain(other, pin) === undefined
 }
 
 /** For a data directory that belongs to another network than the one to join or to create. */

@@ -1,7 +1,7 @@
 import { sourceDelayMs } from '../core/consensus/timing.ts'
 import type { PriceReader } from '../db/read/price-reader.ts'
 import type { Clock } from '../lib/clock.ts'
-import { messageOf } from '../lib/error-code.ts'
+import { messageOf } from '../lib/errors.ts'
 import { type ConstantsByRound, type NetworkConstants, constantsAt } from '../protocol/network.ts'
 import { greatestAgeMs } from '../protocol/price-rules.ts'
 import type { PriceStatement } from '../protocol/statement.ts'

@@ -6,7 +6,7 @@ import { readTextFile, writeWhole } from '../lib/files.ts'
 import type { Logger } from '../lib/logger.ts'
 import { type SavedNetwork, forgetInvitation } from '../members/saved-network.ts'
 import { checksumAddress } from '../protocol/address.ts'
-import { type TrustRoot, chainFault } from '../protocol/members/version-chain.ts'
+import { type TrustRoot, validateChain } from '../protocol/members/version-chain.ts'
 
 /** A member of the keystore in a data directory. Other programs ignore it, as they do the `x-ethers` of ethers. */
 const MEMBER = 'x-gossip-price'
@@ -46,7 +46,7 @@ export async function requireSameNetwork(keystore: string, network: SavedNetwork
   const { root, chain } = network
   const isOther =
     chain.length > 0
-      ? chainFault(chain, known.root) !== undefined
+      ? validateChain(chain, known.root) !== undefined
       : root.kind === 'founder' && known.root.kind === 'founder' && root.founder !== known.root.founder
   if (!isOther) return
   await forgetInvitation(dataDir)

@@ -4,7 +4,7 @@ import type { Transport } from '@libp2p/interface'
 import { tcp } from '@libp2p/tcp'
 import { webSockets } from '@libp2p/websockets'
 import type { Libp2pOptions } from 'libp2p'
-import { codeOf } from '../lib/error-code.ts'
+import { codeOf } from '../lib/errors.ts'
 import { RELAY_STREAMS_LIMIT } from './relay-server.ts'
 
 /**

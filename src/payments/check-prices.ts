@@ -1,3 +1,4 @@
+import { isErr } from '../lib/result.ts'
 import { requireColumn } from './columns.ts'
 import { type PriceSource, momentRule, readDayPrices } from './day-prices.ts'
 import { type DecimalMark, findDecimalMark, readDecimal } from './decimals.ts'
@@ -75,7 +76,7 @@ export async function checkPrices(
     if (text === undefined || Number(text) === 0 || Number(amount) === 0) return []
     const prices = rulesOf(payment).flatMap((rule) => {
       const found = history.find(momentRule(payment, rule))
-      return 'fault' in found ? [] : [[rule, found.price] as const]
+      return isErr(found) ? [] : [[rule, found.price] as const]
     })
     const rounding = 10 ** -(text.split('.')[1]?.length ?? 0) / 2
     const [number, size] = [Math.abs(Number(text)), Math.abs(Number(amount))]

@@ -1,7 +1,7 @@
 import type { ComputedPrice } from '../chain/pool-reader.ts'
 import type { PriceOptions, PricesOfDay, VerifiedPrice } from '../client/client.d.ts'
 import { PriceError, pricesWithProof } from '../client/index.ts'
-import type { Fault } from '../lib/fault.ts'
+import { type Err, type Result, isErr } from '../lib/result.ts'
 import { DAY_MS } from '../lib/moment.ts'
 import type { Range } from '../lib/ranges.ts'
 import { utcText } from '../lib/text.ts'
@@ -43,7 +43,7 @@ export interface PriceSource {
 }
 
 /** `isLacking`: the network has no price, as far as the nodes know. */
-type NoPrice = Fault & { readonly isLacking?: boolean }
+type NoPrice = Err & { readonly isLacking?: boolean }
 
 function isLacking(error: unknown): boolean {
   return error instanceof PriceError && (error.code === 'no-price' || error.code === 'too-old')
@@ -85,7 +85,7 @@ function findFirstSorted<Item>(items: readonly Item[], test: (item: Item) => boo
 interface DayPrices {
   readonly days: readonly PricesOfDay[]
   /** The price that counts, or why there is none. */
-  readonly find: (rule: MomentRule) => FoundPrice | Fault
+  readonly find: (rule: MomentRule) => Result<FoundPrice>
 }
 
 /** @throws {PriceError} when no node or archive has prices */
@@ -113,11 +113,11 @@ export async function readDayPrices(
     const finalMs = computeFinalTimeMs(range.last, intervalMs, lastDay?.quietPeriodMs)
     if (finalMs > Date.now()) {
       const reason = isAtMoment ? 'its price can still change' : 'the day has not ended'
-      return { fault: `${reason}: try again after ${utcText(finalMs)}` }
+      return { error: `${reason}: try again after ${utcText(finalMs)}` }
     }
     const [start, end] = [new Date(range.first * intervalMs), new Date((range.last + 1) * intervalMs)]
     const { error } = incomplete.find((day) => day.until < end && day.end > start) ?? {}
-    if (error !== undefined) return { fault: error.message, isLacking: isLacking(error) }
+    if (error !== undefined) return { error: error.message, isLacking: isLacking(error) }
 
     const prices: VerifiedPrice[] = []
     for (let round = range.first; round <= range.last; round++) {
@@ -128,7 +128,7 @@ export async function readDayPrices(
     const oldestMs = isAtMoment ? rule.at - MOST_ROUNDS * intervalMs : 0
     if (last === undefined || last.time.getTime() < oldestMs) {
       const fault = isAtMoment ? `no price from ${utcText(oldestMs)} to ${utcText(rule.at)}` : 'the day has no price'
-      return { fault, isLacking: true }
+      return { error: fault, isLacking: true }
     }
     if (rule.rule !== 'mean') {
       const { value, price } = last
@@ -141,7 +141,7 @@ export async function readDayPrices(
 
   /** Of the rounds that a computed price needs; none unless the network lacks the price. */
   function startsOf(rule: MomentRule, signed: FoundPrice | NoPrice): readonly number[] {
-    if (!('fault' in signed) || signed.isLacking !== true) return []
+    if (!isErr(signed) || signed.isLacking !== true) return []
     if (rule.rule === undefined) return [findComputedRoundStartMs(rule.at, intervalMs)]
     const { first, last } = roundsOf(rule, { intervalMs, timeZone })
     const length = rule.rule === 'mean' ? last + 1 - first : 1
@@ -149,7 +149,7 @@ export async function readDayPrices(
   }
   const ofChain = await chain.compute(rules.flatMap((rule) => startsOf(rule, findSigned(rule))))
 
-  function find(rule: MomentRule): FoundPrice | Fault {
+  function find(rule: MomentRule): Result<FoundPrice> {
     const signed = findSigned(rule)
     const rounds = startsOf(rule, signed).map((startMs) => ofChain.get(startMs))
     const prices = rounds.flatMap((round) => round?.price ?? [])

@@ -1,5 +1,5 @@
-import type { Fault } from '../lib/fault.ts'
 import { DAY_MS } from '../lib/moment.ts'
+import { type Result } from '../lib/result.ts'
 import { type Price, formatPrice, parsePrice } from '../protocol/price.ts'
 import { readTime } from './dates.ts'
 import { type NamedBytes, readTextTable } from './table-file.ts'
@@ -26,7 +26,7 @@ export interface OfficialRates {
   readonly currency: string
   /** The name of their file. */
   readonly source: string
-  on(day: string): OfficialRate | Fault
+  on(day: string): Result<OfficialRate>
 }
 
 /**
@@ -76,7 +76,7 @@ export async function readOfficialRates(
         // A weekday after the last rate has one of its own, which the file does not know yet.
         if (day > newest && time.getUTCDay() % 6 !== 0) break
       }
-      return { fault: `${name} has no rate for ${wanted}${wanted > newest ? `: its last one is of ${newest}` : ''}` }
+      return { error: `${name} has no rate for ${wanted}${wanted > newest ? `: its last one is of ${newest}` : ''}` }
     },
   }
 }

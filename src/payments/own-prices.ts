@@ -1,4 +1,5 @@
 import { HOUR_MS } from '../lib/moment.ts'
+import { isErr } from '../lib/result.ts'
 import type { MomentRule } from '../protocol/proofs/verify-moments.ts'
 import { findOtherCurrency } from './assets.ts'
 import type { Column } from './columns.ts'
@@ -141,7 +142,7 @@ async function findCause(
   const history = await readDayPrices(past, timed[0]?.valued.table.timeZone ?? 'UTC', source)
   const differenceAt = ({ price, ours, valued }: OwnPrice, moment: MomentRule = valued.rule): number => {
     const found = history.find(moment)
-    if ('fault' in found) return Infinity
+    if (isErr(found)) return Infinity
     const change = Number(found.price) / Number(valued.found.price)
     return Math.abs(price / (ours * change) - 1)
   }

@@ -98,7 +98,7 @@ export function createTimeReader(sheet: Sheet, mapping: Mapping): (row: Row) => 
     const timeZone = rowZone?.zone ?? mapping.timeZone
     const timeMs = resolveTime({ ...written, zoneName: written.zoneName ?? rowZone?.zoneName }, timeZone)
     if (typeof timeMs === 'number') return { timeMs, hasTime: true, day: formatClock(timeMs, resultZone).slice(0, 10) }
-    return { problem: timeMs.fault, needsTimeZone: timeZone === undefined && written.offset === undefined }
+    return { problem: timeMs.error, needsTimeZone: timeZone === undefined && written.offset === undefined }
   }
 }
 

@@ -18,7 +18,7 @@ const MARGIN = { rows: 1_000, columns: 20 }
  *
  * @returns the range to read, such as `A1:Z1200`, or undefined if the whole workbook can be read
  * @throws {TableError} if the content exceeds a limit
- * @throws {RangeError} if the archive is truncated
+ * @throws {InvalidDataError} if the archive is truncated
  */
 export async function findRangeToRead(bytes: Uint8Array): Promise<string | undefined> {
   const entries = listZipEntries(bytes)

@@ -1,3 +1,4 @@
+import { isErr } from '../lib/result.ts'
 import { shortId } from '../lib/text.ts'
 import type { MomentRule, MomentsProof } from '../protocol/proofs/verify-moments.ts'
 import { UNISWAP } from '../protocol/uniswap-v3.ts'
@@ -98,8 +99,8 @@ export async function valuePayments(files: readonly PaymentFile[], options: Valu
     const unpriced = { table, row, typeValues, amount, asset: table.base, kind: 'refused' } as const
     const found = find(rule)
     const rate = rates?.on(day)
-    if ('fault' in found) others.push({ ...unpriced, reason: found.fault })
-    else if (rate !== undefined && 'fault' in rate) others.push({ ...unpriced, reason: rate.fault })
+    if (isErr(found)) others.push({ ...unpriced, reason: found.error })
+    else if (rate !== undefined && isErr(rate)) others.push({ ...unpriced, reason: rate.error })
     else {
       const converted = rate && computeValue(amount, rate.convert(found.value), otherPlaces)
       valued.push({ table, payment, rule, found, value: computeValue(amount, found.value, places), converted, rate })

@@ -1,3 +1,5 @@
+import { InvalidDataError } from '../lib/errors.ts'
+
 /** Reads the files in a ZIP archive, with the decompressor that Node.js and browsers have built in. */
 
 export interface ZipEntry {
@@ -12,7 +14,7 @@ const END_RECORD_BYTES = 22
 const DIRECTORY_ENTRY_BYTES = 46
 const LOCAL_HEADER_BYTES = 30
 
-/** @throws {RangeError} if the archive is truncated */
+/** @throws {InvalidDataError} if the archive is truncated */
 export function listZipEntries(bytes: Uint8Array): readonly ZipEntry[] {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
   const readUint16 = (offset: number): number => view.getUint16(offset, true)
@@ -20,7 +22,7 @@ export function listZipEntries(bytes: Uint8Array): readonly ZipEntry[] {
   const end = bytes.findLastIndex(
     (_, offset) => offset <= bytes.length - END_RECORD_BYTES && readUint32(offset) === END_OF_DIRECTORY,
   )
-  if (end === -1) throw new RangeError('the archive has no directory')
+  if (end === -1) throw new InvalidDataError('the archive has no directory')
 
   const entries: ZipEntry[] = []
   // Only the directory has the sizes of files that were written as a stream.

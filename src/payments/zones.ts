@@ -1,5 +1,5 @@
-import type { Fault } from '../lib/fault.ts'
 import { DAY_MS, HOUR_MS, isTimeZone, localMoments, localText, offsetsOf } from '../lib/moment.ts'
+import { type Result } from '../lib/result.ts'
 
 /** What a file says of a time zone. */
 interface WrittenZone {
@@ -136,11 +136,11 @@ export function formatClock(ms: number, zone: string): string {
 export function resolveTime(
   { day, time = '00:00:00', offset, zoneName = '' }: WrittenTime,
   zone: string | undefined,
-): number | Fault {
+): Result<number> {
   const named = offset === undefined ? zonesCalled(zoneName) : []
   const fixed = offset ?? (named.length === 0 && /^[+-]|^UTC$/.test(zone ?? '') ? zone?.replace('UTC', 'Z') : undefined)
   const shownMs = Date.parse(`${day}T${time}${fixed ?? 'Z'}`)
-  if (Number.isNaN(shownMs)) return { fault: 'there is no such time' }
+  if (Number.isNaN(shownMs)) return { error: 'there is no such time' }
   if (fixed !== undefined) return shownMs
   const momentsIn = (name: string): readonly number[] => {
     const steady = steadyOffset(shownMs, name)
@@ -156,9 +156,9 @@ export function resolveTime(
     if (!isSummer && named.length === 1) return ms
   }
   if (named.length > 0 || zone === undefined)
-    return { fault: `its time is in ${zoneName}, not in ${zone}: choose another --timezone` }
+    return { error: `its time is in ${zoneName}, not in ${zone}: choose another --timezone` }
   const [ms, again] = moments
   if (again !== undefined)
-    return { fault: `clocks in ${zone} showed this time twice, so it needs an offset such as +02:00` }
-  return ms ?? { fault: `clocks in ${zone} skipped this time` }
+    return { error: `clocks in ${zone} showed this time twice, so it needs an offset such as +02:00` }
+  return ms ?? { error: `clocks in ${zone} skipped this time` }
 }

@@ -1,3 +1,5 @@
+import { InvalidDataError } from '../lib/errors.ts'
+
 /** Bytes as text: `0x` and lower-case hexadecimal digits, the only form used. */
 export type Hex = `0x${string}`
 
@@ -28,7 +30,7 @@ export function toHex(bytes: Uint8Array): Hex {
 /**
  * The bytes of a lower-case `0x…` text.
  *
- * @throws {RangeError} when the text is anything else
+ * @throws {InvalidDataError} when the text is anything else
  */
 export function fromHex(text: string): Uint8Array {
   const bytes = new Uint8Array(Math.max(1, text.length >> 1) - 1)
@@ -39,7 +41,7 @@ export function fromHex(text: string): Uint8Array {
 /**
  * Writes the bytes of a lower-case `0x…` text to a part of `target`.
  *
- * @throws {RangeError} when the text is anything else, or has not `length` bytes
+ * @throws {InvalidDataError} when the text is anything else, or has not `length` bytes
  */
 export function writeHex(text: string, target: Uint8Array, start = 0, length = target.length): void {
   const isComplete = text.length === 2 * length + 2 && text.startsWith('0x')
@@ -54,7 +56,7 @@ export function writeHex(text: string, target: Uint8Array, start = 0, length = t
     bytes |= byte
   }
   if (!isComplete || codes > 127 || bytes < 0) {
-    throw new RangeError('expected 0x and two lower-case hexadecimal digits for each byte')
+    throw new InvalidDataError('expected 0x and two lower-case hexadecimal digits for each byte')
   }
 }
 
@@ -98,11 +100,11 @@ export function toBase64(bytes: Uint8Array): string {
   return btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join(''))
 }
 
-/** @throws {RangeError} when the text is no base64 */
+/** @throws {InvalidDataError} when the text is no base64 */
 export function fromBase64(text: string): Uint8Array {
   try {
     return Uint8Array.from(atob(text), (character) => character.charCodeAt(0))
   } catch (cause) {
-    throw new RangeError('it is damaged', { cause })
+    throw new InvalidDataError('it is damaged', { cause })
   }
 }

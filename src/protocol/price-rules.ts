@@ -1,3 +1,4 @@
+import { InvalidDataError } from '../lib/errors.ts'
 import { type Address, isAddress } from './address.ts'
 import type { NetworkConstants } from './network.ts'
 import { isPriceTextFault, priceFromInteger } from './price.ts'
@@ -21,10 +22,10 @@ export function invalidMembers(members: StatementMembers): readonly (keyof Price
   return invalid
 }
 
-/** @throws {RangeError} when a member is invalid */
+/** @throws {InvalidDataError} when a member is invalid */
 export function readStatement(members: StatementMembers): PriceStatement {
   const [invalid] = invalidMembers(members)
-  if (invalid !== undefined) throw new RangeError(`its ${invalid} is invalid`)
+  if (invalid !== undefined) throw new InvalidDataError(`its ${invalid} is invalid`)
   return members as PriceStatement
 }
 

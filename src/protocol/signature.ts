@@ -1,3 +1,4 @@
+import { type Err } from '../lib/result.ts'
 import type { Address } from './address.ts'
 import { type Hex, fromHex, toHex } from './hex.ts'
 import type { Signature } from './statement.ts'
@@ -20,7 +21,7 @@ export interface Secp256k1 {
   /**
    * The address whose key made a signature over a digest; undefined when no key can have.
    *
-   * @param signature - 65 bytes for which {@link signatureFault} is undefined
+   * @param signature - 65 bytes for which {@link validateSignatureFormat} is undefined
    */
   recover(digest: Uint8Array, signature: Signature): Address | undefined
   /** The address of a private key (32 bytes); undefined when it is zero or not below the group order. */
@@ -39,12 +40,12 @@ const ORDER = 0xfffffffffffffffffffffffffffffffebaaedce6af48a03bbfd25e8cd0364141
  * half. For every signature (r, s, v) the twin (r, n − s, v′) recovers to the same signer; one spelling must be the
  * only one, and no library checks it while recovering.
  */
-export function signatureFault(signature: Uint8Array): SignatureFault | undefined {
-  if (signature.length !== SIGNATURE_BYTES) return 'signature-length'
-  if (signature[64] !== 27 && signature[64] !== 28) return 'signature-v'
+export function validateSignatureFormat(signature: Uint8Array): Err<SignatureFault> | undefined {
+  if (signature.length !== SIGNATURE_BYTES) return { error: 'signature-length' }
+  if (signature[64] !== 27 && signature[64] !== 28) return { error: 'signature-v' }
   const [r, s] = [numberAt(signature, 0), numberAt(signature, 32)]
-  if (r === 0n || r >= ORDER || s === 0n || s >= ORDER) return 'signature-range'
-  return s > ORDER / 2n ? 'high-s' : undefined
+  if (r === 0n || r >= ORDER || s === 0n || s >= ORDER) return { error: 'signature-range' }
+  return s > ORDER / 2n ? { error: 'high-s' } : undefined
 }
 
 /** A signature, and the digest that was signed. */
@@ -61,11 +62,11 @@ export interface SignedDigest {
 export function recoverSigner(
   curve: Curve,
   signed: SignedDigest,
-): { readonly signer: Address } | { readonly fault: SignatureFault | 'unrecoverable' } {
-  const fault = signatureFault(signed.signature)
-  if (fault !== undefined) return { fault }
+): { readonly signer: Address } | Err<SignatureFault | 'unrecoverable'> {
+  const formatError = validateSignatureFormat(signed.signature)
+  if (formatError !== undefined) return formatError
   const signer = curve.recover(fromHex(signed.id), signed.signature)
-  return signer === undefined ? { fault: 'unrecoverable' } : { signer }
+  return signer === undefined ? { error: 'unrecoverable' } : { signer }
 }
 
 /**

@@ -1,7 +1,7 @@
 import { ChainClient, ChainError } from '../chain/chain-client.ts'
 import { latestPrice } from '../client/index.ts'
 import { systemClock as clock } from '../lib/clock.ts'
-import { messageOf } from '../lib/error-code.ts'
+import { messageOf } from '../lib/errors.ts'
 import { printable } from '../lib/text.ts'
 import { type Address, checksumAddress, parseAddress } from '../protocol/address.ts'
 import type { Hex } from '../protocol/hex.ts'

@@ -1,3 +1,4 @@
+import { isErr } from '../lib/result.ts'
 import { utcText } from '../lib/text.ts'
 import type { Address } from '../protocol/address.ts'
 import type { Hex } from '../protocol/hex.ts'
@@ -57,7 +58,7 @@ export async function signersOfPrice(nodes: readonly string[], id: string): Prom
   const listed = price?.proof?.signatures ?? price?.signatures
   return (Array.isArray(listed) ? listed : []).flatMap((each) => {
     const signed = readSignature(CURVE, id as Hex, each)
-    return 'fault' in signed ? [] : [signed.signer]
+    return isErr(signed) ? [] : [signed.signer]
   })
 }
 
@@ -124,8 +125,8 @@ export class PinnedNetwork {
   async read(nodes: readonly string[]): Promise<string | undefined> {
     const lists = await this.#components.versionsOf(nodes)
     const chain = pinnedChain(CURVE, lists.flat(), this.#pin, this.#chain)
-    if ('fault' in chain) {
-      const cause = lists.flat().length === 0 ? 'none responds, or their network has no versions' : chain.fault
+    if (isErr(chain)) {
+      const cause = lists.flat().length === 0 ? 'none responds, or their network has no versions' : chain.error
       return `the nodes have no versions that lead to --pin ${this.#pin}: ${cause}`
     }
     this.#haveAllAnswered = lists.every(({ length }) => length > 0)

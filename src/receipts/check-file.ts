@@ -1,5 +1,6 @@
 /** The checker. `gossip-price verify FILE` and the page `/check` both get their verdicts from it. */
-import { signersFault } from '../protocol/days/day-proof.ts'
+import { isInvalidData } from '../lib/errors.ts'
+import { validateDaySigners } from '../protocol/days/day-proof.ts'
 import type { DayRules } from '../protocol/days/day-record.ts'
 import type { VersionChain } from '../protocol/members/version-chain.ts'
 import { signedVersionJson } from '../protocol/members/version-json.ts'
@@ -26,7 +27,7 @@ export interface CheckOptions {
    * Returns whom the reader trusts.
    *
    * @param fileVersions - the network versions in the file, which count only if they follow from a trusted fingerprint
-   * @throws {RangeError} if they show that the file belongs to a different network
+   * @throws {InvalidDataError} if they show that the file belongs to a different network
    */
   readonly resolveTrust: (fileVersions: readonly unknown[]) => Trust | Promise<Trust>
   readonly stampTrust: StampReader
@@ -82,7 +83,7 @@ export async function checkFile(text: string, { resolveTrust, stampTrust }: Chec
     const fileVersions = file.memberList.flatMap((chain) => chain.slice(-1)).map(signedVersionJson)
     return await checkSigners(file, await resolveTrust(fileVersions), stampTrust)
   } catch (error) {
-    if (!(error instanceof RangeError)) throw error
+    if (!isInvalidData(error)) throw error
     const isTruncated = isHtml && !/<\/html>/i.test(text)
     return { status: 'invalid', code: 'corrupt', message: isTruncated ? INCOMPLETE : error.message }
   }
@@ -138,7 +139,7 @@ function verifyTimestamps(prices: FilePrices, rules: DayRules, trust: StampReade
   const records =
     prices.kind === 'price' ? [prices.price.record ?? []].flat() : prices.list.prices.flatMap((entry) => entry.provenBy)
   const counted = records.filter(
-    ({ signedDay, signers }) => signersFault({ day: signedDay }, signers, rules) === undefined,
+    ({ signedDay, signers }) => validateDaySigners({ day: signedDay }, signers, rules) === undefined,
   )
   return dateRecords(counted, rules, trust)
 }

@@ -1,3 +1,5 @@
+import { InvalidDataError } from '../lib/errors.ts'
+
 /** A file carries its data as JSON in `<script type="application/json">` elements, which browsers neither run nor display. */
 
 /** Every format keeps these ids and their meaning. See "Receipts and other proof files" in docs/protocol.md. */
@@ -23,12 +25,12 @@ export function serializeBlocks(values: Partial<Record<BlockId, unknown>>): Data
   return new Map(ids.map((id) => [id, JSON.stringify(values[id]).replaceAll('<', String.raw`\u003c`)]))
 }
 
-/** @throws {RangeError} if a block occurs twice, because other programs might read the other one */
+/** @throws {InvalidDataError} if a block occurs twice, because other programs might read the other one */
 export function findBlocks(html: string): DataBlocks {
   const blocks = new Map<BlockId, string>()
   for (const { groups = {} } of html.matchAll(BLOCK)) {
     const id = groups['id'] as BlockId
-    if (blocks.has(id)) throw new RangeError(`it contains the data block "${id}" twice`)
+    if (blocks.has(id)) throw new InvalidDataError(`it contains the data block "${id}" twice`)
     blocks.set(id, groups['json'] ?? '')
   }
   return blocks
@@ -42,13 +44,13 @@ export function createEmptyBlocks(blocks: DataBlocks): DataBlocks {
 /**
  * Fills the empty blocks of a page with the result of {@link serializeBlocks}, and returns the page in consecutive parts.
  *
- * @throws {RangeError} if {@link findBlocks} would not find exactly these blocks in the result
+ * @throws {InvalidDataError} if {@link findBlocks} would not find exactly these blocks in the result
  */
 export function insertBlocks(html: string, blocks: DataBlocks): readonly string[] {
   const found = findBlocks(html)
   const canBeReadBack =
     found.size === blocks.size && [...blocks].every(([id, json]) => found.get(id) === '' && !json.includes('<'))
-  if (!canBeReadBack) throw new RangeError('its data cannot be read back')
+  if (!canBeReadBack) throw new InvalidDataError('its data cannot be read back')
   const parts: string[] = []
   let start = 0
   for (const match of html.matchAll(BLOCK)) {

@@ -1,4 +1,5 @@
 /** Verifies the data blocks of a file that has a format number. Writers and the checker both use it. */
+import { InvalidDataError } from '../lib/errors.ts'
 import { isKnownTimeZone, readMoment } from '../lib/moment.ts'
 import { parseJson } from '../lib/text.ts'
 import type { PriceDayProof } from '../protocol/days/day-proof.ts'
@@ -40,38 +41,38 @@ type VerifiedProof =
 export type FileData = VerifiedProof & { readonly info: FileInfo; readonly memberList: MemberList }
 
 /** A file lists a signature that is not valid, even though its other signatures may be enough. */
-export class InvalidSignatureError extends RangeError {}
+export class InvalidSignatureError extends InvalidDataError {}
 
 const LATEST_TIME_MS = Date.UTC(9999, 0)
 
-/** @throws {RangeError} if the block is malformed */
+/** @throws {InvalidDataError} if the block is malformed */
 export function readFileInfo(blocks: DataBlocks): FileInfo {
   const info = parseBlock(blocks, 'file-info') as FileInfo | null
   if (info === null || !Number.isSafeInteger(info.format) || info.format < 1) {
-    throw new RangeError('its format number is malformed')
+    throw new InvalidDataError('its format number is malformed')
   }
   const hasValidFlag = info.disputed === undefined || typeof info.disputed === 'boolean'
   const hasValidTime = info.createdAt === undefined || isTime(info.createdAt)
-  if (!hasValidFlag || !hasValidTime) throw new RangeError('its data block "file-info" is malformed')
+  if (!hasValidFlag || !hasValidTime) throw new InvalidDataError('its data block "file-info" is malformed')
   return info
 }
 
 /**
  * Verifies all signatures and hashes, and that the unsigned inputs can't carry arbitrary text to the page.
  *
- * @throws {RangeError} if the data was changed or is corrupt
+ * @throws {InvalidDataError} if the data was changed or is corrupt
  */
 export function verifyFileData(blocks: DataBlocks): FileData {
   try {
     const info = readFileInfo(blocks)
     const verified = verifyProof(info.kind, blocks)
     const proofBlocks = (['price-proof', 'closes', 'moments'] as const).filter((id) => blocks.has(id))
-    if (proofBlocks.length > 1) throw new RangeError('it contains more than one proof')
+    if (proofBlocks.length > 1) throw new InvalidDataError('it contains more than one proof')
     const versions = blocks.has('versions') ? parseBlock(blocks, 'versions') : []
     return { ...verified, info, memberList: verifyMemberList(versions, getNetwork(verified)) }
   } catch (error) {
     // Untrusted JSON of the wrong shape makes the verifiers fail with a TypeError.
-    throw error instanceof TypeError ? new RangeError('its data is malformed', { cause: error }) : error
+    throw error instanceof TypeError ? new InvalidDataError('its data is malformed', { cause: error }) : error
   }
 }
 
@@ -90,7 +91,7 @@ function verifyProof(kind: FileInfo['kind'], blocks: DataBlocks): VerifiedProof 
     requireAllValidInList(proof, list, (index) => proof.moments[index]?.signedPrice?.signatures)
     return { kind, proof, list }
   }
-  throw new RangeError('its data block "file-info" is malformed')
+  throw new InvalidDataError('its data block "file-info" is malformed')
 }
 
 function verifyReceipt(blocks: DataBlocks): VerifiedProof {
@@ -104,7 +105,7 @@ function verifyReceipt(blocks: DataBlocks): VerifiedProof {
     signedDay,
   })
   // The page lists these signers, so it isn't enough that some of the signatures are valid.
-  if (signatures.length === 0) throw new RangeError('its price has no signatures')
+  if (signatures.length === 0) throw new InvalidDataError('its price has no signatures')
   requireAllValid(signatures, price.signers)
   if (signedDay !== undefined) requireAllValid(signedDay.signed.signatures, [...(price.record?.signers ?? [])])
   return { kind: 'price', proof, price }
@@ -135,18 +136,18 @@ function requireAllValid(signatures: readonly ListedSignature[], validSigners: r
 
 function validateLocalTimes({ timeZone, offsets = [], moments }: MomentsProof): void {
   if (typeof timeZone !== 'string' || !/^[\w+:/-]+$/.test(timeZone) || !isKnownTimeZone(timeZone)) {
-    throw new RangeError('its time zone is unknown')
+    throw new InvalidDataError('its time zone is unknown')
   }
   const areAscending = offsets.every(
     ({ from, offset }, index) =>
       isTime(from) && Number.isSafeInteger(offset) && from > (offsets[index - 1]?.from ?? -1),
   )
   if (!areAscending || (offsets.length === 0 && timeZone !== 'UTC')) {
-    throw new RangeError('its UTC offsets are missing or malformed')
+    throw new InvalidDataError('its UTC offsets are missing or malformed')
   }
-  if (moments.length === 0) throw new RangeError('it has no prices')
+  if (moments.length === 0) throw new InvalidDataError('it has no prices')
   if (moments.some((entry) => 'day' in entry && readMoment(entry.day) === undefined)) {
-    throw new RangeError('one of its dates does not exist')
+    throw new InvalidDataError('one of its dates does not exist')
   }
 }
 
@@ -156,6 +157,6 @@ function isTime(ms: number): boolean {
 
 function parseBlock(blocks: DataBlocks, id: BlockId): unknown {
   const json = parseJson(blocks.get(id) ?? '')
-  if (json === undefined) throw new RangeError(`its data block "${id}" is missing or malformed`)
+  if (json === undefined) throw new InvalidDataError(`its data block "${id}" is missing or malformed`)
   return json
 }

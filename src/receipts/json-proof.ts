@@ -1,4 +1,5 @@
 /** Reads the proofs that commands and the HTTP API return as JSON. */
+import { InvalidDataError } from '../lib/errors.ts'
 import { parseJson } from '../lib/text.ts'
 import { hashText } from '../protocol/eip712.ts'
 import { toHex } from '../protocol/hex.ts'
@@ -25,7 +26,7 @@ interface ProofJson extends Fields<'network' | 'id' | 'priceInteger' | keyof Pri
  *
  * @param expectedNetwork - used if the proof doesn't name its network
  * @returns undefined if the text is none of these
- * @throws {RangeError} if the proof was changed or is corrupt
+ * @throws {InvalidDataError} if the proof was changed or is corrupt
  */
 export function readJsonProof(text: string, expectedNetwork: string | undefined): FilePrices | undefined {
   const json = (parseJson(text) ?? {}) as ProofJson & Partial<MomentsProof> & { readonly proof?: ProofJson }
@@ -48,7 +49,7 @@ function readListProof(json: Partial<MomentsProof>): FilePrices {
     return { kind: 'moments', list: readMoments(json) }
   } catch (error) {
     // Untrusted JSON of the wrong shape makes the verifiers fail with a TypeError.
-    throw error instanceof TypeError ? new RangeError('its data is malformed', { cause: error }) : error
+    throw error instanceof TypeError ? new InvalidDataError('its data is malformed', { cause: error }) : error
   }
 }
 

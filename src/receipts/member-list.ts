@@ -1,9 +1,11 @@
+import { InvalidDataError } from '../lib/errors.ts'
+import { isErr } from '../lib/result.ts'
 import { type NetworkVersion, NO_VERSION, type VersionId } from '../protocol/members/network-version.ts'
 import {
   type SignedVersion,
   type VersionChain,
   contradictionIn,
-  successorFault,
+  validateSuccessor,
 } from '../protocol/members/version-chain.ts'
 import { readSignedVersion } from '../protocol/members/version-json.ts'
 import { recoverAddress } from '../protocol/recover-address.ts'
@@ -20,18 +22,18 @@ export type MemberList = readonly VersionChain[]
  * own, so only {@link isConfirmedBy} shows that the names are right.
  *
  * @param json - untrusted, in the format of `/v1/network/versions`
- * @throws {RangeError} if a version is malformed, belongs to another network, or is not properly signed
+ * @throws {InvalidDataError} if a version is malformed, belongs to another network, or is not properly signed
  */
 export function verifyMemberList(json: unknown, network: string): MemberList {
-  if (!Array.isArray(json)) throw new RangeError('its member list is malformed')
+  if (!Array.isArray(json)) throw new InvalidDataError('its member list is malformed')
   const chains = new Map<VersionId, VersionChain>([[NO_VERSION, []]])
   return json.map((item: unknown) => {
     const signed = readSignedVersion({ recover: recoverAddress }, item)
-    if ('fault' in signed) throw new RangeError(`its member list is invalid: ${signed.fault}`)
+    if (isErr(signed)) throw new InvalidDataError(`its member list is invalid: ${signed.error}`)
     const ancestors = chains.get(signed.version.parent)
     const problem = findProblem(signed, ancestors, network)
     if (problem !== undefined) {
-      throw new RangeError(`version ${signed.version.number} of its member list is invalid: ${problem}`)
+      throw new InvalidDataError(`version ${signed.version.number} of its member list is invalid: ${problem}`)
     }
     const chain = [...(ancestors ?? []), signed]
     chains.set(signed.id, chain)
@@ -43,7 +45,7 @@ function findProblem(signed: SignedVersion, ancestors: VersionChain | undefined,
   if (signed.version.network !== network) return `it belongs to the network ${signed.version.network}`
   if (ancestors === undefined) return 'the version before it is missing'
   const parent = ancestors.at(-1)
-  return parent === undefined ? findFirstVersionProblem(signed) : successorFault(parent.version, signed)
+  return parent === undefined ? findFirstVersionProblem(signed) : validateSuccessor(parent.version, signed)?.error
 }
 
 /**

@@ -21,7 +21,7 @@ export interface ProofFile {
 
 /**
  * @returns undefined if it is some other web page
- * @throws {RangeError} if the data was changed or is corrupt
+ * @throws {InvalidDataError} if the data was changed or is corrupt
  * @throws {NoPriceError} if a later release wrote a kind of file that this one doesn't know, or the data was removed
  */
 export function readHtmlFile(html: string): ProofFile | undefined {

@@ -1,4 +1,5 @@
 /** Creates receipts, files of daily closes and proofs of payments in the current format. */
+import { isInvalidData } from '../lib/errors.ts'
 import type { PriceDayProof, SignedRecord } from '../protocol/days/day-proof.ts'
 import { recordId } from '../protocol/days/day-record.ts'
 import { validSignatures } from '../protocol/members/version-json.ts'
@@ -97,7 +98,7 @@ function createFile(
   try {
     return insertBlocks(renderFile(verifyFileData(blocks), createEmptyBlocks(blocks)), blocks)
   } catch (cause) {
-    if (!(cause instanceof RangeError)) throw cause
+    if (!isInvalidData(cause)) throw cause
     const advice = 'Run "gossip-price verify" to check the database that the prices came from'
     throw new InvalidProofError(`the file would not pass verification: ${cause.message}. ${advice}`, { cause })
   }

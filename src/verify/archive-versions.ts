@@ -1,6 +1,8 @@
 import { loadSecp256k1 } from '../keys/native-secp256k1.ts'
+import { InvalidDataError } from '../lib/errors.ts'
+import { isErr } from '../lib/result.ts'
 import { parseJson } from '../lib/text.ts'
-import { type VersionChain, chainFault, electorsOf } from '../protocol/members/version-chain.ts'
+import { type VersionChain, validateChain, electorsOf } from '../protocol/members/version-chain.ts'
 import { readChain, signedVersionJson } from '../protocol/members/version-json.ts'
 import type { ValidationData } from './validation-data.ts'
 
@@ -17,19 +19,19 @@ export interface VerifiedVersions {
   readonly isConfirmed: boolean
 }
 
-/** @throws {RangeError} if the file is malformed */
+/** @throws {InvalidDataError} if the file is malformed */
 export function parseVersions(text: string): VersionChain {
   const json = parseJson(text)
-  if (json === undefined) throw new RangeError('it is not valid JSON')
+  if (json === undefined) throw new InvalidDataError('it is not valid JSON')
   const chain = readChain(loadSecp256k1().curve, json)
-  if ('fault' in chain) throw new RangeError(chain.fault)
+  if (isErr(chain)) throw new InvalidDataError(chain.error)
   return chain
 }
 
 /**
  * Verifies an archive's file of network versions.
  *
- * @throws {RangeError} if it is corrupt, or belongs to another network than the one that the reader trusts
+ * @throws {InvalidDataError} if it is corrupt, or belongs to another network than the one that the reader trusts
  */
 export function verifyVersions(text: string, trusted: ValidationData): VerifiedVersions {
   const chain = parseVersions(text)
@@ -38,15 +40,15 @@ export function verifyVersions(text: string, trusted: ValidationData): VerifiedV
   const newest = chain.at(-1)
   if (first === undefined || newest === undefined) return confirmed
 
-  const brokenLink = chainFault(chain, { kind: 'version', id: newest.id })
-  if (brokenLink !== undefined) throw new RangeError(brokenLink)
+  const brokenLink = validateChain(chain, { kind: 'version', id: newest.id })?.error
+  if (brokenLink !== undefined) throw new InvalidDataError(brokenLink)
   const { versions, network, signers = [], minimumSigners = 1 } = trusted
   if (versions !== undefined) {
-    if (versions.at(-1)?.id !== newest.id) throw new RangeError('they do not follow from the pinned version')
+    if (versions.at(-1)?.id !== newest.id) throw new InvalidDataError('they do not follow from the pinned version')
     return confirmed
   }
   if (network !== undefined && newest.version.network !== network) {
-    throw new RangeError(`they belong to the network ${newest.version.network}`)
+    throw new InvalidDataError(`they belong to the network ${newest.version.network}`)
   }
 
   const trustedSigners = new Set(signers.map(({ address }) => address))
@@ -55,9 +57,9 @@ export function verifyVersions(text: string, trusted: ValidationData): VerifiedV
 
   const trustedMembers = electorsOf(newest.version).filter((member) => trustedSigners.has(member))
   if (chain.length === 1 || trustedMembers.length < minimumSigners) {
-    throw new RangeError(`${trustedSignatures.length} of your signers have signed the newest version`)
+    throw new InvalidDataError(`${trustedSignatures.length} of your signers have signed the newest version`)
   }
-  const unapprovedChange = chainFault(chain, { kind: 'version', id: first.id })
-  if (unapprovedChange !== undefined) throw new RangeError(unapprovedChange)
+  const unapprovedChange = validateChain(chain, { kind: 'version', id: first.id })?.error
+  if (unapprovedChange !== undefined) throw new InvalidDataError(unapprovedChange)
   return { ...confirmed, isConfirmed: false }
 }

@@ -1,4 +1,5 @@
 import { loadSecp256k1 } from '../keys/native-secp256k1.ts'
+import { InvalidDataError } from '../lib/errors.ts'
 import { isAscending } from '../lib/lists.ts'
 import { counted, enumerated } from '../lib/text.ts'
 import {
@@ -10,7 +11,7 @@ import {
   readDayIndex,
 } from '../protocol/days/day-files.ts'
 import { readRecord } from '../protocol/days/day-json.ts'
-import { ONLY_FORMER_SIGNERS, signersFault } from '../protocol/days/day-proof.ts'
+import { ONLY_FORMER_SIGNERS, validateDaySigners } from '../protocol/days/day-proof.ts'
 import {
   type DayNumber,
   type DayRecord,
@@ -28,7 +29,7 @@ import { type ValidationData, rulesOf } from './validation-data.ts'
 
 /**
  * Verifies signed days as files, wherever they come from. Each file is made again from what was verified, so that nothing in it
- * can be anything else. All functions throw a RangeError when a file was changed or damaged.
+ * can be anything else. All functions throw an InvalidDataError when a file was changed or damaged.
  */
 
 export interface VerifiedFile extends PairOfDay {
@@ -54,7 +55,7 @@ export interface VerifiedIndex extends DayIndex {
 }
 
 /** The index may be intact, but the reader's current signers haven't signed its newest record, on which all others depend. */
-export class UntrustedIndexError extends RangeError {}
+export class UntrustedIndexError extends InvalidDataError {}
 
 /** How a reader can get the {@link VerifiedIndex.unrecognized} days accepted. */
 export const UNRECOGNIZED_DAYS_ADVICE = `If signers have joined or left, use --pin, or list all of them in --signers with their rounds (ADDRESS@FIRST-LAST). You can also wait: a genuine day is confirmed by the day that is signed ${HISTORY_DELAY} days later.`
@@ -105,23 +106,24 @@ export class ArchiveVerifier {
     const knowsAllSigners = this.#trusted.versions !== undefined
     const signed = listed.signed.map(({ record, signatures: all }, position) => {
       const signatures = validSignatures(curve, recordId(record), all)
-      const fault = signersFault(record, signatures.keys(), rules)
+      const fault = validateDaySigners(record, signatures.keys(), rules)?.error
       if (fault !== undefined) {
         const message = `${fault} (${dayText(record.day, this.#network)})`
         const isRecent = record.day > newestDay - HISTORY_DELAY
-        if (signatures.size === 0) throw new RangeError(message)
+        if (signatures.size === 0) throw new InvalidDataError(message)
         if (position === 0) throw new UntrustedIndexError(message)
         if (fault === ONLY_FORMER_SIGNERS) unproven.push(record.day)
         else if (isRecent && !knowsAllSigners) unrecognized.push(record.day)
-        else throw new RangeError(message)
+        else throw new InvalidDataError(message)
       }
-      if (listed.days[record.day] !== recordId(record)) throw new RangeError('it has another id for a signed record')
+      if (listed.days[record.day] !== recordId(record))
+        throw new InvalidDataError('it has another id for a signed record')
       return { record, signatures: listSignatures(signatures) }
     })
     const newest = signed[0]?.record
     // It contains the ids of records, and not their days.
     if (newest?.history !== recordsRoot(historyOf(listed)) || daysOf(listed).some((day) => day > newest.day)) {
-      throw new RangeError('its days are not those that the newest record contains')
+      throw new InvalidDataError('its days are not those that the newest record contains')
     }
     const index = { ...listed, intervalMs, signed }
     return { ...index, text: dayIndexText(index), rules, unproven, unrecognized }
@@ -133,7 +135,7 @@ export class ArchiveVerifier {
     const { record: ownRecord, pairPath, rounds } = (parseJson(text) ?? {}) as Partial<ListedDay>
     const record = readRecord(ownRecord, network)
     if (record.day !== day || !Array.isArray(rounds) || rounds.length === 0 || !Array.isArray(pairPath)) {
-      throw new RangeError('it has no prices of this day')
+      throw new InvalidDataError('it has no prices of this day')
     }
     const prices = await verifyDay(record, { rounds, pairPath }, { pair })
     const [first] = prices
@@ -143,7 +145,7 @@ export class ArchiveVerifier {
       if (shortest === longest) this.#intervalMs ??= 1_000 * shortest
       const seconds = this.#intervalMs === undefined ? shortest : this.#intervalMs / 1_000
       if (seconds < shortest || seconds > longest)
-        throw new RangeError(`its rounds last ${shortest} s, not ${seconds} s`)
+        throw new InvalidDataError(`its rounds last ${shortest} s, not ${seconds} s`)
     }
     const priceOf = new Map(prices.map(({ statement }) => [statement.round, statement]))
     const made = rounds.map(({ round, ids }) => {
@@ -190,7 +192,7 @@ function parseJson(text: string): unknown {
   try {
     return JSON.parse(text)
   } catch {
-    throw new RangeError('it is not valid JSON')
+    throw new InvalidDataError('it is not valid JSON')
   }
 }
 

@@ -1,7 +1,7 @@
-import { messageOf } from '../lib/error-code.ts'
+import { messageOf } from '../lib/errors.ts'
 import { RecentMap } from '../lib/recent-map.ts'
 import { readSignedDay, readStoredDay } from '../protocol/days/day-json.ts'
-import { signersFault } from '../protocol/days/day-proof.ts'
+import { validateDaySigners } from '../protocol/days/day-proof.ts'
 import {
   type DayNumber,
   type DayRules,
@@ -179,7 +179,7 @@ export class SignedRecords {
   }
 
   #signersFault({ record, signatures }: SignedDay): string | undefined {
-    return signersFault(record, signatures.keys(), this.rules)
+    return validateDaySigners(record, signatures.keys(), this.rules)?.error
   }
 
   /** The root over the records in the table that a record contains; undefined if one is missing. */

@@ -1,4 +1,4 @@
-import { messageOf } from '../lib/error-code.ts'
+import { messageOf } from '../lib/errors.ts'
 import { TableUnavailableError } from '../core/consensus/price-rows.ts'
 import type { Components } from '../lib/components.ts'
 import { unlessAborted } from '../lib/async.ts'

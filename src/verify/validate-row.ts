@@ -1,4 +1,6 @@
+import { InvalidDataError } from '../lib/errors.ts'
 import { isObject } from '../lib/json.ts'
+import { isErr } from '../lib/result.ts'
 import { parseJson, printable } from '../lib/text.ts'
 import { type Address, isAddress } from '../protocol/address.ts'
 import { type Hex, fromHex } from '../protocol/hex.ts'
@@ -98,17 +100,17 @@ export function validateRow(row: RawRow, { curve, expected }: RowOptions): reado
  * The attestation that a row is.
  *
  * @param row - one in which {@link validateRow} finds no fault
- * @throws {RangeError} for another
+ * @throws {InvalidDataError} for another
  */
 export function attestationOfRow(row: RawRow): Attestation {
   const [id, statement, entries] = [readId(row, refuse), readColumns(row, refuse), readSignData(row, refuse)]
-  if (id === undefined || statement === undefined || entries === undefined) throw new RangeError('no such row')
+  if (id === undefined || statement === undefined || entries === undefined) throw new InvalidDataError('no such row')
   const signatures = entries.map(({ signer, signature }) => [signer as Address, fromHex(signature)] as const)
   return { id, statement, signatures: new Map(signatures) }
 }
 
 const refuse: Note = (_, message) => {
-  throw new RangeError(message)
+  throw new InvalidDataError(message)
 }
 
 /** As Postgres prints a numeric with 18 decimals. */
@@ -210,8 +212,8 @@ function entryFaults(curve: Secp256k1, { signer, signature }: SignDataEntry, sig
     return [...faults, { code: 'signature-format', message }]
   }
   const recovered = recoverSigner(curve, { id: signed, signature: fromHex(signature) })
-  if ('fault' in recovered) {
-    const message = `the signature of ${shown(signer)} ${SIGNATURE_FAULTS[recovered.fault]}`
+  if (isErr(recovered)) {
+    const message = `the signature of ${shown(signer)} ${SIGNATURE_FAULTS[recovered.error]}`
     return [...faults, { code: 'signature-format', message }]
   }
   if (recovered.signer === signer || !isAddress(signer)) return faults

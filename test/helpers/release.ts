@@ -7,7 +7,7 @@ import { promisify } from 'node:util'
 
 const run = promisify(execFile)
 
-const ROOT = join(import.meta.dirname, '..', '..')
+const ROOT = join(import.meta.dirname, '../..')
 /** Not in node_modules, where Node refuses to run the TypeScript of a release's build script. */
 const CACHE = join(ROOT, '.cache', 'releases')
 

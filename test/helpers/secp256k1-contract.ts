@@ -139,19 +139,19 @@ function describeRecovery(curve: Secp256k1): void {
   ]
   for (const { name, signature } of outOfRange) {
     it(`recovers no signer from ${name}`, () => {
-      assert.deepEqual(answerOf(curve, DIGEST, signature), { fault: 'signature-range' })
+      assert.deepEqual(answerOf(curve, DIGEST, signature), { error: 'signature-range' })
       assert.equal(curve.recover(DIGEST, signature), undefined)
     })
   }
 
   it('rejects high s, although a signer could be recovered', () => {
-    assert.deepEqual(answerOf(curve, DIGEST, twinOf(valid)), { fault: 'high-s' })
+    assert.deepEqual(answerOf(curve, DIGEST, twinOf(valid)), { error: 'high-s' })
     assert.equal(curve.recover(DIGEST, twinOf(valid)), curve.addressOf(KEY))
   })
 
   for (const wrong of [0, 1, 26, 29, 30, 31, 255]) {
     it(`v ${wrong} is refused`, () => {
-      assert.deepEqual(answerOf(curve, DIGEST, signatureOf({ r, s, v: wrong })), { fault: 'signature-v' })
+      assert.deepEqual(answerOf(curve, DIGEST, signatureOf({ r, s, v: wrong })), { error: 'signature-v' })
       assert.equal(curve.recover(DIGEST, signatureOf({ r, s, v: wrong })), undefined)
     })
   }
@@ -160,7 +160,7 @@ function describeRecovery(curve: Secp256k1): void {
     const smallest = [...Array(16).keys()].map((index) => signatureOf({ r: BigInt(index + 1), s, v: 29 }))
     assert.ok(smallest.some((signature) => curve.recover(DIGEST, signature) !== undefined))
     for (const signature of smallest) {
-      assert.deepEqual(answerOf(curve, DIGEST, signature), { fault: 'signature-v' })
+      assert.deepEqual(answerOf(curve, DIGEST, signature), { error: 'signature-v' })
     }
   })
 
@@ -172,13 +172,13 @@ function describeRecovery(curve: Secp256k1): void {
   it('recovers no signer if the public key is the point at infinity', () => {
     for (const k of [1n, 2n, 3n, 0xc0ffeen, ORDER - 2n]) {
       const signature = signatureOfInfinity(DIGEST, k)
-      assert.deepEqual(answerOf(curve, DIGEST, signature), { fault: 'unrecoverable' }, `nonce ${k}`)
+      assert.deepEqual(answerOf(curve, DIGEST, signature), { error: 'unrecoverable' }, `nonce ${k}`)
     }
   })
 
   for (const wrong of [27, 28]) {
     it(`recovers no signer if r is not the x of a point, v ${wrong}`, () => {
-      assert.deepEqual(answerOf(curve, DIGEST, signatureOf({ r: 5n, s, v: wrong })), { fault: 'unrecoverable' })
+      assert.deepEqual(answerOf(curve, DIGEST, signatureOf({ r: 5n, s, v: wrong })), { error: 'unrecoverable' })
     })
   }
 
@@ -195,7 +195,7 @@ function describeRecovery(curve: Secp256k1): void {
     it(`rejects a signature of ${length} bytes`, () => {
       const signature = new Uint8Array(length)
       signature.set(valid.subarray(0, length))
-      assert.deepEqual(answerOf(curve, DIGEST, signature), { fault: 'signature-length' })
+      assert.deepEqual(answerOf(curve, DIGEST, signature), { error: 'signature-length' })
     })
   }
 }

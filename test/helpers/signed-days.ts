@@ -1,8 +1,9 @@
+import { InvalidDataError } from '../../src/lib/errors.ts'
 import type { StoredDay } from '../../src/protocol/days/day-json.ts'
 import {
   type PriceDayProof,
   readSignedRecord,
-  signersFault,
+  validateDaySigners,
   verifyPriceDay,
 } from '../../src/protocol/days/day-proof.ts'
 import {
@@ -44,15 +45,15 @@ export function signDay(
   return { ...unsigned, rounds, signatures: new Map(signers.map(sign)) }
 }
 
-/** A signed record. @throws {RangeError} also when it does not count by these rules */
+/** A signed record. @throws {InvalidDataError} also when it does not count by these rules */
 export function readCountedRecord(json: unknown, rules: DayRules): DayRecord {
   const { record, signers } = readSignedRecord(testCurve, json, rules.network)
-  const fault = signersFault(record, signers, rules)
-  if (fault !== undefined) throw new RangeError(fault)
+  const fault = validateDaySigners(record, signers, rules)?.error
+  if (fault !== undefined) throw new InvalidDataError(fault)
   return record
 }
 
-/** What a {@link PriceDayProof} says of a price. @throws {RangeError} when it is none, or does not count by these rules */
+/** What a {@link PriceDayProof} says of a price. @throws {InvalidDataError} when it is none, or does not count by these rules */
 export function readRole(
   price: Parameters<typeof verifyPriceDay>[1],
   json: unknown,

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { createPostgresPriceReader } from '../../src/db/read/postgres-price-reader.ts'
 import { unmeasured } from '../../src/lib/measurements.ts'
+import { isErr } from '../../src/lib/result.ts'
 import { signedVersionJson } from '../../src/protocol/members/version-json.ts'
 import { createRowReader } from '../../src/verify/row-reader.ts'
 import { nobleSecp256k1 } from '../../src/protocol/noble-secp256k1.ts'
@@ -42,7 +43,7 @@ it('stores each version of a network once, and returns all of them with their si
   database.defer(() => reader.close())
   const read = await reader.versions(second.id)
   const chain = pinnedChain(nobleSecp256k1, read, first.id)
-  assert.deepEqual('fault' in chain || chain.map(({ version }) => version), [first.version, second.version])
+  assert.deepEqual(isErr(chain) || chain.map(({ version }) => version), [first.version, second.version])
   assert.deepEqual(await reader.versions(`${first.id.slice(0, -1)}x` as typeof first.id), [])
 })
 

@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { describe, it } from 'node:test'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import type { Connection } from '@libp2p/interface'
-import { type Equivocation, equivocationFault } from '../../src/core/consensus/equivocation.ts'
+import { type Equivocation, validateEquivocation } from '../../src/core/consensus/equivocation.ts'
 import { evidenceDirectory, evidenceNames, parseEvidence } from '../../src/db/disk/evidence.ts'
 import { loadSigningKey } from '../../src/keys/signing-key.ts'
 import { messageStream } from '../../src/p2p/message-stream.ts'
@@ -209,7 +209,7 @@ describe('dishonest peers and signers', { timeout: 480_000 }, () => {
           const proofs = await evidenceOf(node)
           return proofs.length >= dishonestSigners.length && proofs
         }, `${node.name} has proof`)
-        for (const proof of evidence) assert.equal(equivocationFault(nobleSecp256k1, proof), undefined)
+        for (const proof of evidence) assert.equal(validateEquivocation(nobleSecp256k1, proof), undefined)
         assert.deepEqual(evidence.map(({ signer }) => signer).toSorted(), dishonestSigners)
         assert.equal(takeExpectedErrors(node, /^equivocation: /).length, dishonestSigners.length)
         await network.until(

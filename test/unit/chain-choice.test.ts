@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { DAY_MS } from '../../src/lib/moment.ts'
+import { isErr } from '../../src/lib/result.ts'
 import { chooseChain } from '../../src/members/chain-choice.ts'
 import type { Round } from '../../src/protocol/statement.ts'
 import { type TestSigner, testSigners } from '../helpers/statements.ts'
@@ -56,5 +57,5 @@ test('a chain with another change is rejected, however long it is', () => {
   const known = [first, versionWith(signers.slice(1, 4), { day: 1, number: 2 })]
   const rival = versionWith(signers.slice(0, 3), { day: 1, number: 3 })
   const longer = [first, rival, nextVersion(rival, { deviation: 1, firstRound: dayRound(2) }, founders)]
-  assert.ok('fault' in chooseChain(known, longer, dayRound(2)))
+  assert.ok(isErr(chooseChain(known, longer, dayRound(2))))
 })

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import { InvalidDataError } from '../../src/lib/errors.ts'
 import type { PriceDayProof } from '../../src/protocol/days/day-proof.ts'
 import {
   type DayNumber,
@@ -101,9 +102,9 @@ describe('the proof of a price by the record of its day', () => {
       { signed: { ...proof.signed, record: { ...newest.record, history: toHex(fromHex(old.id)) } } },
     ]
     for (const change of changes) {
-      assert.throws(() => verify({ ...proof, ...change }, PRESENT_LIST), RangeError, JSON.stringify(change))
+      assert.throws(() => verify({ ...proof, ...change }, PRESENT_LIST), InvalidDataError, JSON.stringify(change))
     }
-    for (const nothing of [null, undefined, {}, 7]) assert.throws(() => verify(nothing, PRESENT_LIST), RangeError)
+    for (const nothing of [null, undefined, {}, 7]) assert.throws(() => verify(nothing, PRESENT_LIST), InvalidDataError)
     assert.throws(() => verify(proof, PRESENT_LIST, `0x${'5'.repeat(64)}` as StatementId), /does not contain it/)
   })
 })

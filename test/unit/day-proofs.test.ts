@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import { InvalidDataError } from '../../src/lib/errors.ts'
 import type { StoredDay } from '../../src/protocol/days/day-json.ts'
 import { type DayNumber, type RoundContent, rootsOfPairs } from '../../src/protocol/days/day-record.ts'
 import { createSignerSet } from '../../src/protocol/signer-set.ts'
@@ -74,7 +75,7 @@ describe('a proof by the record of a day', () => {
     const rounds = [{ ...ETHER, ids: [FIRST] }]
     assert.throws(
       () => proveRounds(rounds, rootsOfPairs(day.rounds), proveDay(day.record, provingDay(day, []))),
-      RangeError,
+      InvalidDataError,
     )
   })
 })

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import { InvalidDataError } from '../../src/lib/errors.ts'
 import {
   type ListedDay,
   type ListedDays,
@@ -129,7 +130,7 @@ describe('test/vectors/signed-days.json', () => {
       const read = () =>
         readCountedRecord({ record, signatures }, { ...rules, at: () => ({ signers, minimumSigners: minimum }) })
       if (valid) assert.deepEqual(read(), record)
-      else assert.throws(read, RangeError)
+      else assert.throws(read, InvalidDataError)
     })
   }
 
@@ -138,7 +139,7 @@ describe('test/vectors/signed-days.json', () => {
       const price = proof.prices.find((each) => each.id === id) ?? assert.fail(`no price ${id}`)
       const statement = { pair: price.pair, round: round(Number(price.round)) }
       const verify = () => readRole({ id: price.id, statement }, { ...proof.signedDay, ...change }, rules)
-      if (result === 'invalid') assert.throws(verify, RangeError)
+      if (result === 'invalid') assert.throws(verify, InvalidDataError)
       else assert.equal(verify(), result)
     })
   }
@@ -166,7 +167,7 @@ describe('test/vectors/signed-days.json', () => {
     it(`has an invalid answer: ${what}`, async () => {
       const second = { ...(answer.days[1] ?? assert.fail('there are days')), ...change }
       const count = await countPrices(second).catch((error: unknown) => error)
-      assert.ok(count === undefined || count instanceof RangeError, String(count))
+      assert.ok(count === undefined || count instanceof InvalidDataError, String(count))
     })
   }
 })

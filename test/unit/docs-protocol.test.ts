@@ -4,6 +4,7 @@ import { describe, it } from 'node:test'
 import { type Hex, type TypedData, hashStruct, hashTypedData, keccak256, recoverAddress, toHex } from 'viem'
 import { IGNORE_CODES, REJECT_SEVERITIES } from '../../src/core/gossip/validation-result.ts'
 import { readAttestations } from '../../src/core/gossip/price-message.ts'
+import { isErr } from '../../src/lib/result.ts'
 import { RefusalMessage, shapeRefusal } from '../../src/p2p/notices/refusal-message.ts'
 import { StatusMessage, shapeStatus } from '../../src/p2p/notices/status-message.ts'
 import { fillIn } from '../../src/exchanges/exchange-answer.ts'
@@ -37,11 +38,11 @@ const rules = { network: 'vectors', intervalMs: 600_000, maximumSigners: 16 }
 const DIGESTS: Readonly<Record<MessageVector['kind'], (bytes: Uint8Array) => string>> = {
   price: (bytes) => {
     const read = readAttestations(bytes, rules)
-    return 'fault' in read ? read.fault : statementId(read[0]?.statement ?? assert.fail('there is a statement'))
+    return isErr(read) ? read.error : statementId(read[0]?.statement ?? assert.fail('there is a statement'))
   },
   status: (bytes) => {
     const read = shapeStatus(StatusMessage.decode(bytes))
-    return 'fault' in read ? read.fault : statusData(read.status).digest
+    return isErr(read) ? read.error : statusData(read.status).digest
   },
   refusal: (bytes) => {
     const [wire = assert.fail('there is a refusal')] = RefusalMessage.decode(bytes).refusals

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { equivocationFault } from '../../src/core/consensus/equivocation.ts'
+import { validateEquivocation } from '../../src/core/consensus/equivocation.ts'
 import type { Attestation } from '../../src/protocol/statement.ts'
 import { TestEngine, attestFake as attest } from '../helpers/test-engine.ts'
 import { createKeyedHashCurve } from '../helpers/keyed-hash-curve.ts'
@@ -54,7 +54,7 @@ describe('a proposer of two statements in one slot', () => {
         equivocation.statements.map(({ id }) => id),
         ids,
       )
-      assert.equal(equivocationFault(createKeyedHashCurve(), equivocation), undefined)
+      assert.equal(validateEquivocation(createKeyedHashCurve(), equivocation), undefined)
     })
   }
 
@@ -122,7 +122,7 @@ describe('a co-signer of two statements in one slot', () => {
       assert.deepEqual(reportedSigners(node).toSorted(), addresses(alice, bob).toSorted())
       const proof = node.equivocations().find(({ signer }) => signer === bob.address)
       assert.ok(proof)
-      assert.equal(equivocationFault(createKeyedHashCurve(), proof), undefined)
+      assert.equal(validateEquivocation(createKeyedHashCurve(), proof), undefined)
     })
   }
 

@@ -3,7 +3,7 @@ import { describe, it } from 'node:test'
 import {
   type Equivocation,
   createEquivocation,
-  equivocationFault,
+  validateEquivocation,
   isByProposer,
 } from '../../src/core/consensus/equivocation.ts'
 import { type TestSigner, alice, attest, bob, price, statement, testCurve } from '../helpers/statements.ts'
@@ -33,7 +33,7 @@ describe('equivocation proof', () => {
   })
 
   it('is valid with two conflicting statements signed by the same signer', () => {
-    assert.equal(equivocationFault(testCurve, valid), undefined)
+    assert.equal(validateEquivocation(testCurve, valid), undefined)
   })
 
   const swapped = { ...second, signature: first.signature }
@@ -101,7 +101,7 @@ describe('equivocation proof', () => {
 
   for (const { name, proof, fault } of invalidProofs) {
     it(`${name} is invalid: ${fault}`, () => {
-      assert.equal(equivocationFault(testCurve, proof), fault)
+      assert.equal(validateEquivocation(testCurve, proof)?.error, fault)
     })
   }
 })

@@ -3,7 +3,7 @@ import { mkdir, readFile, readdir, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { type TestContext, describe, it } from 'node:test'
 import { type Hex, type TypedDataDefinition, hashTypedData, recoverTypedDataAddress } from 'viem'
-import { createEquivocation, equivocationFault } from '../../src/core/consensus/equivocation.ts'
+import { createEquivocation, validateEquivocation } from '../../src/core/consensus/equivocation.ts'
 import {
   EVIDENCE_FILES_LIMIT,
   EvidenceFormatError,
@@ -57,7 +57,7 @@ describe('evidence file', () => {
 
   it('is parsed back to the same equivocation', () => {
     assert.deepEqual(parseEvidence(text), equivocation)
-    assert.equal(equivocationFault(testCurve, parseEvidence(text)), undefined)
+    assert.equal(validateEquivocation(testCurve, parseEvidence(text)), undefined)
   })
 
   it('contains integers as decimal strings', () => {

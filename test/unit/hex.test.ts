@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import { InvalidDataError } from '../../src/lib/errors.ts'
 import { fromHex, isHash, toHex, writeHex } from '../../src/protocol/hex.ts'
 
 describe('hex encoding', () => {
@@ -29,7 +30,7 @@ describe('hex encoding', () => {
     const target = new Uint8Array(4)
     writeHex('0xabcd', target, 1, 2)
     assert.deepEqual(target, Uint8Array.of(0, 0xab, 0xcd, 0))
-    for (const text of ['0xab', '0xabcdef']) assert.throws(() => writeHex(text, target, 1, 2), RangeError)
+    for (const text of ['0xab', '0xabcdef']) assert.throws(() => writeHex(text, target, 1, 2), InvalidDataError)
   })
 
   it('tells hashes from all other values', () => {
@@ -58,7 +59,7 @@ describe('hex encoding', () => {
     '0x0é',
   ]) {
     it(`rejects ${JSON.stringify(text)}`, () => {
-      assert.throws(() => fromHex(text), RangeError)
+      assert.throws(() => fromHex(text), InvalidDataError)
     })
   }
 })

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { parseJoin } from '../../src/config/parse-keys.ts'
+import { isErr } from '../../src/lib/result.ts'
 import { type Invitation, formatInvitation, parseInvitation } from '../../src/protocol/members/invitation.ts'
 import type { VersionId } from '../../src/protocol/members/network-version.ts'
 import { testSigners } from '../helpers/statements.ts'
@@ -17,7 +18,7 @@ const text = formatInvitation(invitation)
 
 const faultOf = (pasted: string): string => {
   const parsed = parseInvitation(pasted)
-  return 'fault' in parsed ? parsed.fault : assert.fail('the invitation is accepted')
+  return isErr(parsed) ? parsed.error : assert.fail('the invitation is accepted')
 }
 
 describe('an invitation', () => {

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { hashTypedData } from 'viem'
 import { loadSecp256k1 } from '../../src/keys/native-secp256k1.ts'
+import { isErr } from '../../src/lib/result.ts'
 import type { Address } from '../../src/protocol/address.ts'
 import { domainOf } from '../../src/protocol/eip712.ts'
 import { fromHex } from '../../src/protocol/hex.ts'
@@ -18,7 +19,7 @@ import {
 } from '../../src/protocol/members/network-version.ts'
 import { createSignerSet, formatSigner, parseSigner } from '../../src/protocol/signer-set.ts'
 import type { Round } from '../../src/protocol/statement.ts'
-import { type SignedVersion, chainFault, preferredChain } from '../../src/protocol/members/version-chain.ts'
+import { type SignedVersion, validateChain, preferredChain } from '../../src/protocol/members/version-chain.ts'
 import { readChain, readVersion, signedVersionJson } from '../../src/protocol/members/version-json.ts'
 
 const { curve } = loadSecp256k1()
@@ -101,8 +102,8 @@ describe('a version of a network', () => {
       { members: [{ ...member, signer: member?.signer.toUpperCase() }] },
       { members: [member, { ...member, fromRound: 5 }] },
     ]
-    for (const change of invalid) assert.ok('fault' in readVersion({ ...version, ...change }), JSON.stringify(change))
-    assert.ok('fault' in readVersion(null))
+    for (const change of invalid) assert.ok(isErr(readVersion({ ...version, ...change })), JSON.stringify(change))
+    assert.ok(isErr(readVersion(null)))
   })
 })
 
@@ -111,29 +112,32 @@ describe('a chain of versions', () => {
   const pinned = { kind: 'version', id: second.id } as const
 
   test('is trusted by the variables of the network, or by one of its hashes', () => {
-    assert.equal(chainFault([first, second, third], configured), undefined)
-    assert.equal(chainFault([first, second, third], pinned), undefined)
+    assert.equal(validateChain([first, second, third], configured), undefined)
+    assert.equal(validateChain([first, second, third], pinned), undefined)
     // What a pinned version builds on needs no signatures.
-    assert.equal(chainFault([sign(first.version), sign(second.version), third], pinned), undefined)
-    assert.match(chainFault([first, second, sign(third.version, A, B, C, D)], pinned) ?? '', /3 of its 4 signatures/)
-    assert.match(chainFault([first], pinned) ?? '', /pinned/)
-    assert.match(chainFault([second, third], pinned) ?? '', /first version is missing/)
-    assert.match(chainFault([first, third], configured) ?? '', /does not follow/)
+    assert.equal(validateChain([sign(first.version), sign(second.version), third], pinned), undefined)
+    assert.match(
+      validateChain([first, second, sign(third.version, A, B, C, D)], pinned)?.error ?? '',
+      /3 of its 4 signatures/,
+    )
+    assert.match(validateChain([first], pinned)?.error ?? '', /pinned/)
+    assert.match(validateChain([second, third], pinned)?.error ?? '', /first version is missing/)
+    assert.match(validateChain([first, third], configured)?.error ?? '', /does not follow/)
   })
 
   test('cannot change who signed earlier rounds', () => {
     const members = second.version.members.filter(({ signer }) => signer !== C)
     const forged = sign({ ...second.version, members }, A, B, C)
-    assert.match(chainFault([first, forged], configured) ?? '', /cannot change/)
+    assert.match(validateChain([first, forged], configured)?.error ?? '', /cannot change/)
   })
 
   test('begins with a version that the founder and all other members signed', () => {
     const founder = { kind: 'founder', founder: A } as const
     const draft = { ...BEFORE, members: [] }
     const founding = next(draft, { members: named(A, B, C) }, 50)
-    assert.equal(chainFault([sign(founding, A, B, C)], founder), undefined)
-    assert.match(chainFault([sign(founding, A, B)], founder) ?? '', /1 of its 3 members/)
-    assert.match(chainFault([sign(founding, A, B, C)], { kind: 'founder', founder: D }) ?? '', /founder/)
+    assert.equal(validateChain([sign(founding, A, B, C)], founder), undefined)
+    assert.match(validateChain([sign(founding, A, B)], founder)?.error ?? '', /1 of its 3 members/)
+    assert.match(validateChain([sign(founding, A, B, C)], { kind: 'founder', founder: D })?.error ?? '', /founder/)
   })
 
   test('is preferred when it is longer, or when its last version has a higher number', () => {
@@ -152,6 +156,6 @@ describe('a chain of versions', () => {
     const read = readChain(curve, json)
     assert.deepEqual(read, [first, second])
     json[1].signatures[0].signature = json[0].signatures[0].signature
-    assert.ok('fault' in readChain(curve, json))
+    assert.ok(isErr(readChain(curve, json)))
   })
 })

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { describe, test } from 'node:test'
+import { isErr } from '../../src/lib/result.ts'
 import type { VersionId } from '../../src/protocol/members/network-version.ts'
 import { pinnedChain } from '../../src/protocol/members/pinned-chain.ts'
 import { testCurve } from '../helpers/statements.ts'
@@ -31,16 +32,16 @@ function versionsOf(names: readonly string[]): readonly unknown[] {
 }
 
 function numbersOf(chain: ReturnType<typeof pinnedChain>): readonly number[] {
-  return 'fault' in chain ? [] : chain.map(({ version }) => version.number)
+  return isErr(chain) ? [] : chain.map(({ version }) => version.number)
 }
 
 describe('versions that follow from a pinned one, as clients in other languages find them', () => {
   for (const { name, pin, versions, known = [], numbers = [], contradiction } of vectors.cases) {
     test(name, () => {
       const before = pinnedChain(testCurve, versionsOf(known), idOf(pin))
-      const chain = pinnedChain(testCurve, versionsOf(versions), idOf(pin), 'fault' in before ? [] : before)
+      const chain = pinnedChain(testCurve, versionsOf(versions), idOf(pin), isErr(before) ? [] : before)
       assert.deepEqual(numbersOf(chain), numbers)
-      const rivals = 'fault' in chain ? chain.rivals : undefined
+      const rivals = isErr(chain) ? chain.rivals : undefined
       assert.deepEqual(rivals?.map(({ id }) => id).toSorted(), contradiction?.map(idOf).toSorted())
     })
   }
@@ -50,7 +51,7 @@ test('a contradiction names who signed what, and what to do', () => {
   const chain = pinnedChain(testCurve, versionsOf(['first', 'second', 'another second one']), idOf('first'))
   const signers = '0x1d44[0-9a-f]{36} "lagos", 0x5f56[0-9a-f]{36}, 0xf834[0-9a-f]{36}'
   const words = `${idOf('second')}, signed by ${signers}; and ${idOf('another second one')}, signed by ${signers}: .*Pin`
-  assert.match('fault' in chain ? chain.fault : '', new RegExp(words))
+  assert.match(isErr(chain) ? chain.error : '', new RegExp(words))
 })
 
 test('what is no version is ignored', () => {

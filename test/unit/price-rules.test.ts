@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import { InvalidDataError } from '../../src/lib/errors.ts'
 import {
   type PriceRules,
   greatestAgeMs,
@@ -99,7 +100,7 @@ it('invalidMembers names what no statement can have', () => {
   ]
   for (const change of changes) {
     assert.deepEqual(invalidMembers({ ...valid, ...change }), Object.keys(change))
-    assert.throws(() => readStatement({ ...valid, ...change }), RangeError)
+    assert.throws(() => readStatement({ ...valid, ...change }), InvalidDataError)
   }
   assert.equal(readStatement(valid), valid)
 })

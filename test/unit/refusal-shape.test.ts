@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { RejectCode } from '../../src/core/gossip/validation-result.ts'
 import { topicNames } from '../../src/core/gossip/topics.ts'
+import { isErr } from '../../src/lib/result.ts'
 import {
   REFUSALS_LIMIT,
   REFUSAL_BYTES_LIMIT,
@@ -109,7 +110,7 @@ const faults: Readonly<Record<string, readonly [WireRefusal, RejectCode]>> = {
 describe('shapeRefusal: invalid refusals', () => {
   for (const [name, [wire, fault]] of Object.entries(faults)) {
     it(`returns ${fault} for ${name}`, () => {
-      assert.deepEqual(shapeRefusal(wire, { network }), { fault })
+      assert.deepEqual(shapeRefusal(wire, { network }), { error: fault })
     })
   }
 
@@ -126,7 +127,7 @@ describe('shapeRefusal: invalid refusals', () => {
     const codes = order.map((_, validCount) => {
       const rest = order.slice(validCount).map((key) => [key, allInvalid[key]])
       const shaped = shapeRefusal({ ...feedDown, ...Object.fromEntries(rest) }, { network })
-      return 'fault' in shaped ? shaped.fault : undefined
+      return isErr(shaped) ? shaped.error : undefined
     })
     assert.deepEqual(codes, [
       'bad-statement',
@@ -147,9 +148,9 @@ describe('shapeRefusal: unknown reasons', () => {
 
   it('returns a fault if the statement, time or signature is invalid', () => {
     const later = { ...valid, reason: 'later' }
-    assert.deepEqual(shapeRefusal({ ...later, statement: new Uint8Array() }, { network }), { fault: 'bad-statement' })
-    assert.deepEqual(shapeRefusal({ ...later, refusedAt: 2n ** 53n }, { network }), { fault: 'bad-time' })
-    assert.deepEqual(shapeRefusal({ ...later, signature: highS }, { network }), { fault: 'high-s' })
+    assert.deepEqual(shapeRefusal({ ...later, statement: new Uint8Array() }, { network }), { error: 'bad-statement' })
+    assert.deepEqual(shapeRefusal({ ...later, refusedAt: 2n ** 53n }, { network }), { error: 'bad-time' })
+    assert.deepEqual(shapeRefusal({ ...later, signature: highS }, { network }), { error: 'high-s' })
   })
 })
 

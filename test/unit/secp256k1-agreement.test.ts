@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { loadSecp256k1 } from '../../src/keys/native-secp256k1.ts'
+import { isErr } from '../../src/lib/result.ts'
 import { toHex } from '../../src/protocol/hex.ts'
 import { nobleSecp256k1 } from '../../src/protocol/noble-secp256k1.ts'
 import { type Secp256k1, recoverSigner } from '../../src/protocol/signature.ts'
@@ -79,7 +80,7 @@ describe('libsecp256k1 and @noble/secp256k1', { skip: fault?.reason ?? false }, 
         const signature = modify(native.sign(bytes32(digest), bytes32(privateKey)))
         const answers = answersOf(native, bytes32(digest), signature)
         assert.deepEqual(answers, answersOf(nobleSecp256k1, bytes32(digest), signature), toHex(signature))
-        seen.add('fault' in answers.checked ? answers.checked.fault : 'signer')
+        seen.add(isErr(answers.checked) ? answers.checked.error : 'signer')
       }),
       { numRuns: 100 },
     )

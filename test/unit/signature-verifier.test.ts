@@ -46,7 +46,7 @@ describe('SignatureVerifier.recover', () => {
     }
     const budget = new TimeBudget({ clock }, { burstMs: 9, share: 0.001 })
     assert.deepEqual(await verifier.recover(signedBy(alice), budget), { signer: alice.address })
-    assert.deepEqual(await verifier.recover(signedBy(bob), budget), { fault: 'budget' })
+    assert.deepEqual(await verifier.recover(signedBy(bob), budget), { error: 'budget' })
     assert.equal(curve.recoveries, 1)
   })
 
@@ -57,7 +57,7 @@ describe('SignatureVerifier.recover', () => {
       yields += 1
       return others.promise
     })
-    assert.deepEqual(await verifier.recover(signedBy(alice), NONE), { fault: 'budget' })
+    assert.deepEqual(await verifier.recover(signedBy(alice), NONE), { error: 'budget' })
     assert.equal(yields, 0)
     const recovering = verifier.recover(signedBy(alice))
     await new Promise((resolve) => setImmediate(resolve))
@@ -80,10 +80,10 @@ describe('SignatureVerifier cache', () => {
     const known = signedBy(bob)
     verifier.remember(known, bob.address)
     const { id } = signedBy(bob, '2')
-    assert.deepEqual(await verifier.recover({ ...known, id }, NONE), { fault: 'budget' })
+    assert.deepEqual(await verifier.recover({ ...known, id }, NONE), { error: 'budget' })
     for (let bit = 0; bit < 8; bit++) {
       const signature = Uint8Array.from(known.signature, (byte, index) => (index === 50 ? byte ^ (1 << bit) : byte))
-      assert.deepEqual(await verifier.recover({ ...known, signature }, NONE), { fault: 'budget' })
+      assert.deepEqual(await verifier.recover({ ...known, signature }, NONE), { error: 'budget' })
     }
   })
 

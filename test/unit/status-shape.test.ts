@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { RejectCode } from '../../src/core/gossip/validation-result.ts'
 import { topicNames } from '../../src/core/gossip/topics.ts'
+import { isErr } from '../../src/lib/result.ts'
 import {
   STATUS_BYTES_LIMIT,
   StatusMessage,
@@ -195,19 +196,19 @@ describe('shapeStatus: valid reports', () => {
 describe('shapeStatus: invalid statuses', () => {
   for (const [name, [changes, fault]] of Object.entries(faults)) {
     it(`returns ${fault} for ${name}`, () => {
-      assert.deepEqual(shapeOf(changes), { fault })
+      assert.deepEqual(shapeOf(changes), { error: fault })
     })
   }
 
   for (const [name, changes] of Object.entries(faultyConstants)) {
     it(`returns bad-constants for ${name}`, () => {
-      assert.deepEqual(shapeOf({ constants: { ...valid.constants, ...changes } }), { fault: 'bad-constants' })
+      assert.deepEqual(shapeOf({ constants: { ...valid.constants, ...changes } }), { error: 'bad-constants' })
     })
   }
 
   for (const [name, [changes, fault]] of Object.entries(faultyReports)) {
     it(`returns ${fault} for ${name}`, () => {
-      assert.deepEqual(shapeOf({ report: { ...valid.report, ...changes } }), { fault })
+      assert.deepEqual(shapeOf({ report: { ...valid.report, ...changes } }), { error: fault })
     })
   }
 
@@ -220,7 +221,7 @@ describe('shapeStatus: invalid statuses', () => {
       [{ report: { clockKnown: true, clockOffset: String(-(2n ** 63n)) } }, 'bad-clock-offset'],
     ] as const) {
       const wire = StatusMessage.decode(other.encode(other.fromObject({ ...fields, ...changes })).finish())
-      assert.deepEqual(shapeStatus(wire), { fault })
+      assert.deepEqual(shapeStatus(wire), { error: fault })
       assert.deepEqual(StatusMessage.decode(StatusMessage.encode(wire)), wire)
     }
   })
@@ -240,7 +241,7 @@ describe('shapeStatus: invalid statuses', () => {
     const codes = order.map((_, validCount) => {
       const rest = order.slice(validCount).map((key) => [key, allInvalid[key]])
       const shaped = shapeOf(Object.fromEntries(rest) as Partial<WireStatus>)
-      return 'fault' in shaped ? shaped.fault : undefined
+      return isErr(shaped) ? shaped.error : undefined
     })
     assert.deepEqual(codes, [
       'bad-peer-id',

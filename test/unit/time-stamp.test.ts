@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { createHash } from 'node:crypto'
 import { describe, it } from 'node:test'
+import { InvalidDataError } from '../../src/lib/errors.ts'
 import { encodeUtf8 } from '../../src/lib/text.ts'
 import { toHex } from '../../src/protocol/hex.ts'
 import { readTimeStamp, timeStampRequest } from '../../src/protocol/stamps/time-stamp.ts'
@@ -59,7 +60,7 @@ describe('a timestamp', { skip: WITHOUT_OPENSSL }, () => {
       const changed = answer.slice()
       changed[index] = (changed[index] ?? 0) ^ 1
       const found = await readTimeStamp(changed, DATA, { subtle, roots }).catch((error: unknown) => {
-        assert.ok(error instanceof RangeError, String(error))
+        assert.ok(error instanceof InvalidDataError, String(error))
         refused++
       })
       // The algorithm of a signature, or a certificate that is known anyway, can be another one.

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { type Hex, hashTypedData, keccak256, recoverAddress, stringToHex } from 'viem'
 import { loadSecp256k1 } from '../../src/keys/native-secp256k1.ts'
+import { InvalidDataError } from '../../src/lib/errors.ts'
 import { fromHex, toHex } from '../../src/protocol/hex.ts'
 import { nobleSecp256k1 } from '../../src/protocol/noble-secp256k1.ts'
 import type { RawRow } from '../../src/verify/rows.ts'
@@ -84,7 +85,7 @@ describe('validateRow: valid rows', () => {
     const again = attestationOfRow(rawRow(attestation))
     assert.deepEqual([again.id, again.statement], [attestation.id, attestation.statement])
     assert.deepEqual(new Map(again.signatures), new Map(attestation.signatures))
-    assert.throws(() => attestationOfRow({ ...sound, price: null }), RangeError)
+    assert.throws(() => attestationOfRow({ ...sound, price: null }), InvalidDataError)
   })
 })
 

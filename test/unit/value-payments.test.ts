@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict'
 import { type TestContext, describe, it } from 'node:test'
 import type { PriceOptions } from '../../src/client/client.d.ts'
+import { InvalidDataError } from '../../src/lib/errors.ts'
+import { isErr } from '../../src/lib/result.ts'
 import { checkPrices } from '../../src/payments/check-prices.ts'
 import { type ChainPrices, readDayPrices } from '../../src/payments/day-prices.ts'
 import type { Rule } from '../../src/payments/mapping.ts'
@@ -219,7 +221,7 @@ describe('a payment in a round that is not signed as part of a day yet', () => {
     const client = { nodes: ['http://node'], ...trusted } as PriceOptions
     const { find } = await run(readDayPrices([{ at: paidAt }], 'UTC', { pair: 'ETH-USD', client }))
     const found = find({ at: paidAt })
-    return 'fault' in found ? found.fault : found.price
+    return isErr(found) ? found.error : found.price
   }
 
   it('has no price while the last rows of its round may still be in their quiet period', async (t) => {
@@ -259,7 +261,7 @@ describe('the proof of values', () => {
       change(['signed', 0, 'record', 'prices'], proof?.signed[0]?.record.history),
       change(['pair'], 'ETH-EUR'),
     ]
-    for (const changed of changes) assert.throws(() => readMoments(changed), RangeError)
+    for (const changed of changes) assert.throws(() => readMoments(changed), InvalidDataError)
   })
 
   it('counts only for those who trust its signers', async (t) => {

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import { InvalidDataError } from '../../src/lib/errors.ts'
 import type { StoredDay } from '../../src/protocol/days/day-json.ts'
 import type { ListedDayProof } from '../../src/protocol/days/day-proof.ts'
 import { type DayNumber, recordsPath } from '../../src/protocol/days/day-record.ts'
@@ -108,7 +109,7 @@ function readFile(json: string, shown: readonly string[]): PriceList | undefined
   const cells = shown.map((text) => `<td class="shown">${text}</td>`).join('')
   const warning = '<body class="simulated"><p class="mark">It is simulated</p>'
   const file = readLegacyFile(`${warning}${cells}<script id="closes">${json}</script>`)
-  if (file?.difference !== undefined) throw new RangeError(file.difference.kind)
+  if (file?.difference !== undefined) throw new InvalidDataError(file.difference.kind)
   return file?.prices.kind === 'closes' ? file.prices.list : undefined
 }
 
@@ -151,7 +152,7 @@ describe('the closes of a month', () => {
         { close: other },
       ]
       for (const change of forged)
-        assert.throws(() => readCloses(edit(index, change)), RangeError, JSON.stringify(change))
+        assert.throws(() => readCloses(edit(index, change)), InvalidDataError, JSON.stringify(change))
       for (const isUnproven of [undefined, true]) {
         assert.equal(resultOf(edit(index, { close: null, proof: undefined, isUnproven }), index), 'unproven')
       }
@@ -241,11 +242,11 @@ describe('the closes of a file', () => {
     ])
     assert.equal(readFile(JSON.stringify(proof), shown)?.prices.length, 3)
     for (const change of changes) {
-      assert.throws(() => readFile(JSON.stringify(change), shown), RangeError, JSON.stringify(change))
+      assert.throws(() => readFile(JSON.stringify(change), shown), InvalidDataError, JSON.stringify(change))
     }
-    assert.throws(() => readFile('{', shown), RangeError)
+    assert.throws(() => readFile('{', shown), InvalidDataError)
     for (const texts of [shown.with(5, '3121.455'), shown.slice(1), [...shown, '1']]) {
-      assert.throws(() => readFile(JSON.stringify(proof), texts), RangeError)
+      assert.throws(() => readFile(JSON.stringify(proof), texts), InvalidDataError)
     }
   })
   it('names days of simulated prices by their beginning, and reads files that name them by their rounds', () => {
@@ -260,6 +261,6 @@ describe('the closes of a file', () => {
     const rounds = `rounds ${day * 60} to ${day * 60 + 59}`
     const former = shown.map((text) => (text === shown[2] ? rounds : text))
     for (const texts of [shown, former]) assert.equal(readFile(JSON.stringify(json), texts)?.prices.length, 1)
-    assert.throws(() => readFile(JSON.stringify(json), shown.with(2, '2024-12-31T08:00Z')), RangeError)
+    assert.throws(() => readFile(JSON.stringify(json), shown.with(2, '2024-12-31T08:00Z')), InvalidDataError)
   })
 })

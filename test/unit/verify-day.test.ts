@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
+import { InvalidDataError } from '../../src/lib/errors.ts'
 import { type DayFile, dayFile } from '../../src/protocol/days/day-files.ts'
 import type { DayNumber } from '../../src/protocol/days/day-record.ts'
 import { verifyDay } from '../../src/protocol/days/verify-day.ts'
@@ -30,6 +31,6 @@ it('refuses ids that are no texts', async () => {
   const record = { network: 'test-network', prices: '0x00' } as const
   for (const id of [null, 1, {}, ['0x00']]) {
     const rounds = [{ round: 1, ids: [id], price: null }] as unknown as DayFile['rounds']
-    await assert.rejects(verifyDay(record, { pairPath: [], rounds }, { pair: PAIR }), RangeError)
+    await assert.rejects(verifyDay(record, { pairPath: [], rounds }, { pair: PAIR }), InvalidDataError)
   }
 })

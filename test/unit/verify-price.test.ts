@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import { InvalidDataError } from '../../src/lib/errors.ts'
 import { createSignerSet, parseSigner } from '../../src/protocol/signer-set.ts'
 import { type Attestation, listSignatures } from '../../src/protocol/statement.ts'
 import { type PriceVerdict, judgePrice, readSignedPrice } from '../../src/protocol/proofs/verify-price.ts'
@@ -86,7 +87,7 @@ describe('a price', () => {
       { ...proof, signed: { ...signed, signatures: [] } },
       { ...proof, signed: { ...signed, record: { ...signed.record, day: 1 } } },
     ]
-    for (const change of changes) assert.throws(() => read(change), RangeError, JSON.stringify(change))
+    for (const change of changes) assert.throws(() => read(change), InvalidDataError, JSON.stringify(change))
     assert.throws(() => read(proof, other), /does not contain it/)
   })
 

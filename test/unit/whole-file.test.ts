@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { chmod, mkdir, readFile, readdir, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { describe, it } from 'node:test'
-import { codeOf } from '../../src/lib/error-code.ts'
+import { codeOf } from '../../src/lib/errors.ts'
 import { unlessMissing, writeWhole } from '../../src/lib/files.ts'
 import { temporaryDirectory } from '../helpers/temporary-directory.ts'
 

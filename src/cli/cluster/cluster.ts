@@ -19,7 +19,7 @@ import { startSimulatedPriceServer } from '../../exchanges/simulated-price-serve
 import { type ClusterOptions, isSimulated, nodeNames, planProcesses } from './cluster-plan.ts'
 import { type NodeProcess, type ProcessComponents, startProcess } from './node-process.ts'
 import { findBusyPort, findPorts } from '../../lib/free-port.ts'
-import { codeOf } from '../../lib/error-code.ts'
+import { codeOf } from '../../lib/errors.ts'
 
 interface ClusterComponents extends ProcessComponents {
   /** Called with the number of signing nodes that have started, from when Postgres runs. An error ends the start. */

@@ -1,3 +1,4 @@
+import { type Err, isErr } from '../../lib/result.ts'
 import type { Address } from '../../protocol/address.ts'
 import { type Secp256k1, recoverSigner } from '../../protocol/signature.ts'
 import { type PriceStatement, type Signature, type Slot, type StatementId, slotOf } from '../../protocol/statement.ts'
@@ -38,16 +39,16 @@ export function isByProposer({ signer, slot }: Equivocation): boolean {
 export type EquivocationFault = 'same-statement' | 'other-slot' | 'wrong-id' | 'bad-signature' | 'other-signer'
 
 /** Why an equivocation proves nothing; undefined when its signer did sign both statements. */
-export function equivocationFault(
+export function validateEquivocation(
   curve: Secp256k1,
   { signer, slot, statements }: Equivocation,
-): EquivocationFault | undefined {
+): Err<EquivocationFault> | undefined {
   for (const { id, statement, signature } of statements) {
-    if (slotOf(statement) !== slotOf(slot)) return 'other-slot'
-    if (statementId(statement) !== id) return 'wrong-id'
+    if (slotOf(statement) !== slotOf(slot)) return { error: 'other-slot' }
+    if (statementId(statement) !== id) return { error: 'wrong-id' }
     const recovered = recoverSigner(curve, { id, signature })
-    if ('fault' in recovered) return 'bad-signature'
-    if (recovered.signer !== signer) return 'other-signer'
+    if (isErr(recovered)) return { error: 'bad-signature' }
+    if (recovered.signer !== signer) return { error: 'other-signer' }
   }
-  return statements[0].id === statements[1].id ? 'same-statement' : undefined
+  return statements[0].id === statements[1].id ? { error: 'same-statement' } : undefined
 }

@@ -1,4 +1,4 @@
-import { CodedError } from '../../lib/error-code.ts'
+import { CodedError } from '../../lib/errors.ts'
 import type { Hex } from '../../protocol/hex.ts'
 import type { Attestation, Round, StatementId } from '../../protocol/statement.ts'
 

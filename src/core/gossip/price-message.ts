@@ -1,8 +1,9 @@
+import { type Err, isErr } from '../../lib/result.ts'
 import { ADDRESS_BYTES, addressFromBytes } from '../../protocol/address.ts'
 import { equalBytes, fromHex, toHex } from '../../protocol/hex.ts'
 import { type NetworkConstants, SIGNATURES_LIMIT } from '../../protocol/network.ts'
 import { type Price, isPriceTextFault, priceFromInteger } from '../../protocol/price.ts'
-import { signatureFault } from '../../protocol/signature.ts'
+import { validateSignatureFormat } from '../../protocol/signature.ts'
 import {
   type Attestation,
   type PriceStatement,
@@ -62,44 +63,38 @@ export interface ShapedAttestation {
  * @returns at least one attestation, or what is invalid without any signature being verified
  * @throws {MalformedMessageError}
  */
-export function readAttestations(
-  data: Uint8Array,
-  rules: ShapeRules,
-): readonly ShapedAttestation[] | { readonly fault: RejectCode } {
+export function readAttestations(data: Uint8Array, rules: ShapeRules): readonly ShapedAttestation[] | Err<RejectCode> {
   const { network, attestations } = PriceMessage.decode(data)
-  if (network !== rules.network) return { fault: 'wrong-network' }
-  if (attestations.length === 0) return { fault: 'empty' }
+  if (network !== rules.network) return { error: 'wrong-network' }
+  if (attestations.length === 0) return { error: 'empty' }
   const shaped: ShapedAttestation[] = []
   for (const wire of attestations) {
     const one = shapeAttestation(wire, rules)
-    if ('fault' in one) return one
+    if (isErr(one)) return one
     shaped.push(one)
   }
   return shaped
 }
 
 /** Checks the fields of one attestation and converts them. */
-export function shapeAttestation(
-  wire: WireAttestation,
-  rules: ShapeRules,
-): ShapedAttestation | { readonly fault: RejectCode } {
+export function shapeAttestation(wire: WireAttestation, rules: ShapeRules): ShapedAttestation | Err<RejectCode> {
   const { pair, source, signatures } = wire
-  if (!isPair(pair)) return { fault: 'bad-pair' }
-  if (!isName(source)) return { fault: 'bad-source' }
+  if (!isPair(pair)) return { error: 'bad-pair' }
+  if (!isName(source)) return { error: 'bad-source' }
   const price = priceFromBytes(wire.price)
-  if (price === undefined) return { fault: 'bad-price' }
-  if (wire.proposer.length !== ADDRESS_BYTES) return { fault: 'bad-proposer' }
-  if (wire.observedAt > BigInt(Number.MAX_SAFE_INTEGER)) return { fault: 'bad-time' }
+  if (price === undefined) return { error: 'bad-price' }
+  if (wire.proposer.length !== ADDRESS_BYTES) return { error: 'bad-proposer' }
+  if (wire.observedAt > BigInt(Number.MAX_SAFE_INTEGER)) return { error: 'bad-time' }
   const observedAt = Number(wire.observedAt)
   const round = roundAt(observedAt, rules.intervalMs)
-  if (wire.round !== BigInt(round)) return { fault: 'bad-round' }
-  if (signatures.length === 0) return { fault: 'proposer-signature' }
-  if (signatures.length > rules.maximumSigners) return { fault: 'too-many-signatures' }
+  if (wire.round !== BigInt(round)) return { error: 'bad-round' }
+  if (signatures.length === 0) return { error: 'proposer-signature' }
+  if (signatures.length > rules.maximumSigners) return { error: 'too-many-signatures' }
   for (const [index, signature] of signatures.entries()) {
-    const fault = signatureFault(signature)
-    if (fault !== undefined) return { fault }
+    const formatError = validateSignatureFormat(signature)
+    if (formatError !== undefined) return formatError
     if (signatures.some((other, before) => before < index && equalBytes(other, signature))) {
-      return { fault: 'duplicate-signer' }
+      return { error: 'duplicate-signer' }
     }
   }
   const proposer = addressFromBytes(wire.proposer)

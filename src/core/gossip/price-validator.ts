@@ -1,3 +1,4 @@
+import { isErr } from '../../lib/result.ts'
 import { type PoolView, STATEMENTS_PER_SLOT } from '../consensus/statement-pool.ts'
 import type { Clock } from '../../lib/clock.ts'
 import type { Address } from '../../protocol/address.ts'
@@ -74,7 +75,7 @@ export function createPriceValidator(components: PriceValidatorComponents, rules
 
   async function validate(data: Uint8Array, sender: Sender): Promise<ValidationResult> {
     const attestations = readAttestations(data, rules)
-    if ('fault' in attestations) return reject(attestations.fault)
+    if (isErr(attestations)) return reject(attestations.error)
 
     const valid: Attestation[] = []
     const left: IgnoreCode[] = []
@@ -148,8 +149,8 @@ export function createPriceValidator(components: PriceValidatorComponents, rules
     for (const [index, signature] of signatures.entries()) {
       if (holders[index] !== undefined) continue
       const recovered = await verifier.recover({ id, signature }, sender.budget)
-      if ('fault' in recovered) {
-        if (recovered.fault !== 'budget') return { code: recovered.fault }
+      if (isErr(recovered)) {
+        if (recovered.error !== 'budget') return { code: recovered.error }
         left = 'budget'
         break
       }

@@ -1,5 +1,6 @@
 import type { Clock } from '../../lib/clock.ts'
 import { RecentMap } from '../../lib/recent-map.ts'
+import { type Err } from '../../lib/result.ts'
 import { TokenBucket } from '../../lib/token-bucket.ts'
 import type { Address } from '../../protocol/address.ts'
 import { type Secp256k1, type SignedDigest, recoverSigner } from '../../protocol/signature.ts'
@@ -42,7 +43,7 @@ export class TimeBudget {
 export type VerificationBudget = Pick<TimeBudget, 'hasTime' | 'spend'>
 
 /** `budget`: there is no time left to verify it. */
-export type Recovery = ReturnType<typeof recoverSigner> | { readonly fault: 'budget' }
+export type Recovery = ReturnType<typeof recoverSigner> | Err<'budget'>
 
 /**
  * Finds out who signed, within a budget of time, and lets other work run in between. Signatures that count are held by
@@ -62,7 +63,7 @@ export class SignatureVerifier {
   async recover(signed: SignedDigest, budget?: VerificationBudget): Promise<Recovery> {
     const remembered = this.#notCounted.get(keyOf(signed))
     if (remembered !== undefined) return { signer: remembered }
-    if (budget?.hasTime() === false) return { fault: 'budget' }
+    if (budget?.hasTime() === false) return { error: 'budget' }
     await this.#yieldToEventLoop()
     const recover = (): Recovery => recoverSigner(this.#curve, signed)
     return budget === undefined ? recover() : budget.spend(recover)

@@ -1,7 +1,7 @@
 import { type Client, DatabaseError, type QueryResultRow } from 'pg'
 import { TableUnavailableError } from '../../core/consensus/price-rows.ts'
 import type { Components } from '../../lib/components.ts'
-import { codeOf } from '../../lib/error-code.ts'
+import { codeOf } from '../../lib/errors.ts'
 import { closeClient, connectDatabase } from './connection.ts'
 import { asUnavailable } from './database-fault.ts'
 import { describeDatabase } from './database-target.ts'

@@ -1,6 +1,6 @@
 import { once } from 'node:events'
 import { Client, DatabaseError } from 'pg'
-import { messageOf } from '../../lib/error-code.ts'
+import { messageOf } from '../../lib/errors.ts'
 import { TableUnavailableError } from '../../core/consensus/price-rows.ts'
 import { type ConnectionSettings, ConnectionStringError } from '../../lib/connection-string.ts'
 import type { Logger } from '../../lib/logger.ts'

@@ -11,8 +11,8 @@ import {
   getCACertificates,
 } from 'node:tls'
 import type { ConnectionSettings } from '../../lib/connection-string.ts'
-import { certificateFault } from '../../lib/client-certificate.ts'
-import { codeOf } from '../../lib/error-code.ts'
+import { validateClientCertificate } from '../../lib/client-certificate.ts'
+import { codeOf } from '../../lib/errors.ts'
 import { TextError } from '../../lib/decode-text.ts'
 import { quoteForShell, readPartialText } from '../../lib/files.ts'
 import type { Logger } from '../../lib/logger.ts'
@@ -108,7 +108,7 @@ function clientCertificate(logger: Logger, settings: ConnectionSettings): Secure
     if (key === undefined)
       throw new TlsFileError('there is a client certificate, and no key for it: name the file of its key in sslkey')
     const own = { cert, key, passphrase: settings['sslpassword'] }
-    const fault = certificateFault(own)
+    const fault = validateClientCertificate(own)?.error
     if (fault === undefined) return own
     throw new TlsFileError(
       `the client certificate is not usable, because ${fault}: check sslcert, sslkey and sslpassword`,

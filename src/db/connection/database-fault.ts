@@ -1,6 +1,6 @@
 import { DatabaseError } from 'pg'
 import { type TableUnavailableCode, TableUnavailableError } from '../../core/consensus/price-rows.ts'
-import { CodedError, codeOf } from '../../lib/error-code.ts'
+import { CodedError, codeOf } from '../../lib/errors.ts'
 import { TlsFileError } from './credentials.ts'
 import { describeDatabase, readTarget } from './database-target.ts'
 

@@ -63,7 +63,7 @@ interface Evidence {
 }
 
 /**
- * What a file of evidence claims. Whether it is true is another question: see `equivocationFault`.
+ * What a file of evidence claims. Whether it is true is another question: see `validateEquivocation`.
  *
  * @throws {EvidenceFormatError}
  */

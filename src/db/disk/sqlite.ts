@@ -1,7 +1,7 @@
 import { accessSync, constants, existsSync, statSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
 import { DatabaseSync, type SQLInputValue, type StatementSync } from 'node:sqlite'
-import { CodedError } from '../../lib/error-code.ts'
+import { CodedError } from '../../lib/errors.ts'
 import { getOrInsert } from '../../lib/memoize.ts'
 
 export type NodeDiskErrorCode = 'in-use' | 'foreign' | 'newer' | 'corrupt' | 'full' | 'read-only' | 'unusable'

@@ -1,7 +1,7 @@
 import { access, chmod, constants, cp, mkdir, readFile, readdir, rm, symlink } from 'node:fs/promises'
 import { basename, dirname, join, relative } from 'node:path'
 import process from 'node:process'
-import { CodedError, codeOf } from '../../lib/error-code.ts'
+import { CodedError, codeOf } from '../../lib/errors.ts'
 
 type EmbeddedPostgresErrorCode =
   /** No usable package with a Postgres for this platform is installed. */

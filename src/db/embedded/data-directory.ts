@@ -5,7 +5,7 @@ import { chmod, chown, mkdir, readFile, readdir, rename, rm, stat, writeFile } f
 import { dirname, join } from 'node:path'
 import process from 'node:process'
 import { promisify } from 'node:util'
-import { codeOf } from '../../lib/error-code.ts'
+import { codeOf } from '../../lib/errors.ts'
 import { quoteForShell, unlessMissing, writeWhole } from '../../lib/files.ts'
 import { type Binaries, EmbeddedPostgresError } from './binaries.ts'
 

@@ -1,7 +1,7 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { closeSync, constants, openSync, readSync } from 'node:fs'
 import { open, stat } from 'node:fs/promises'
-import { codeOf } from '../../lib/error-code.ts'
+import { codeOf } from '../../lib/errors.ts'
 import { type ServerPaths, type ServerUser, run } from './data-directory.ts'
 
 const { O_NONBLOCK, O_RDONLY, O_RDWR, O_WRONLY } = constants

@@ -1,7 +1,7 @@
 import { readFile, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import process from 'node:process'
-import { codeOf } from '../../lib/error-code.ts'
+import { codeOf } from '../../lib/errors.ts'
 import { unlessMissing } from '../../lib/files.ts'
 import { run } from './data-directory.ts'
 

@@ -1,6 +1,6 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import type { QueryResultRow } from 'pg'
-import { messageOf } from '../../lib/error-code.ts'
+import { messageOf } from '../../lib/errors.ts'
 import { TableUnavailableError } from '../../core/consensus/price-rows.ts'
 import { loadSecp256k1 } from '../../keys/native-secp256k1.ts'
 import { oneAtATime } from '../../lib/async.ts'

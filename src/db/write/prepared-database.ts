@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { DatabaseError } from 'pg'
 import { TableUnavailableError } from '../../core/consensus/price-rows.ts'
-import { codeOf } from '../../lib/error-code.ts'
+import { codeOf } from '../../lib/errors.ts'
 import type { Address } from '../../protocol/address.ts'
 import { ConnectionPool, type PoolComponents } from '../connection/connection-pool.ts'
 import { migrate } from '../connection/migrations.ts'

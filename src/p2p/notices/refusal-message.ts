@@ -1,6 +1,7 @@
+import { type Err } from '../../lib/result.ts'
 import { equalBytes, fromHex, toHex } from '../../protocol/hex.ts'
 import { type SignedRefusal, isRefusalReason } from '../../protocol/refusal.ts'
-import { signatureFault } from '../../protocol/signature.ts'
+import { validateSignatureFormat } from '../../protocol/signature.ts'
 import type { StatementId } from '../../protocol/statement.ts'
 import type { RejectCode } from '../../core/gossip/validation-result.ts'
 import { HEADER, WIRE_VERSION } from '../../core/gossip/header.ts'
@@ -62,20 +63,20 @@ export function encodeRefusalMessage(
 export function shapeRefusal(
   wire: WireRefusal,
   { network }: { readonly network: string },
-): ShapedRefusal | { readonly fault: RejectCode } | { readonly unknown: 'reason' } {
+): ShapedRefusal | Err<RejectCode> | { readonly unknown: 'reason' } {
   const { reason, signature } = wire
-  if (wire.statement.length !== ID_BYTES) return { fault: 'bad-statement' }
-  if (!REASON.test(reason)) return { fault: 'bad-reason' }
-  if (wire.refusedAt > BigInt(Number.MAX_SAFE_INTEGER)) return { fault: 'bad-time' }
-  const fault = signatureFault(signature)
-  if (fault !== undefined) return { fault }
+  if (wire.statement.length !== ID_BYTES) return { error: 'bad-statement' }
+  if (!REASON.test(reason)) return { error: 'bad-reason' }
+  if (wire.refusedAt > BigInt(Number.MAX_SAFE_INTEGER)) return { error: 'bad-time' }
+  const formatError = validateSignatureFormat(signature)
+  if (formatError !== undefined) return formatError
   if (!isRefusalReason(reason)) return { unknown: 'reason' }
 
   // The price belongs to the reason `deviation`, the other statement to `slot-signed`.
   const ownPrice = reason === 'deviation' ? priceFromBytes(wire.ownPrice) : undefined
-  if (reason === 'deviation' ? ownPrice === undefined : wire.ownPrice.length > 0) return { fault: 'bad-price' }
+  if (reason === 'deviation' ? ownPrice === undefined : wire.ownPrice.length > 0) return { error: 'bad-price' }
   const isReference = wire.signedInstead.length === ID_BYTES && !equalBytes(wire.signedInstead, wire.statement)
-  if (reason === 'slot-signed' ? !isReference : wire.signedInstead.length > 0) return { fault: 'bad-reference' }
+  if (reason === 'slot-signed' ? !isReference : wire.signedInstead.length > 0) return { error: 'bad-reference' }
   const signedInstead = isReference ? (toHex(wire.signedInstead) as StatementId) : undefined
   const statement = toHex(wire.statement) as StatementId
   return {

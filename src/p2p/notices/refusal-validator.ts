@@ -2,6 +2,7 @@ import type { PoolView } from '../../core/consensus/statement-pool.ts'
 import { collectWindowEnd } from '../../core/consensus/timing.ts'
 import type { MessageRules } from '../../core/gossip/price-validator.ts'
 import type { Clock } from '../../lib/clock.ts'
+import { isErr } from '../../lib/result.ts'
 import { equalBytes } from '../../protocol/hex.ts'
 import type { SignedRefusal } from '../../protocol/refusal.ts'
 import { refusalData } from '../../protocol/typed-data.ts'
@@ -39,7 +40,7 @@ export function createRefusalValidator(components: RefusalValidatorComponents, r
     const left: IgnoreCode[] = []
     for (const wire of message.refusals) {
       const shaped = shapeRefusal(wire, rules)
-      if ('fault' in shaped) return reject(shaped.fault)
+      if (isErr(shaped)) return reject(shaped.error)
       if ('unknown' in shaped) left.push('unknown-reason')
       else refusals.push(shaped)
     }
@@ -72,7 +73,7 @@ export function createRefusalValidator(components: RefusalValidatorComponents, r
 
     const signed = { id: refusalData(refusal).digest, signature }
     const recovered = await verifier.recover(signed, sender.budget)
-    if ('fault' in recovered) return recovered.fault
+    if (isErr(recovered)) return recovered.error
     const { signer } = recovered
     // The statement may have got more signatures and refusals in the meantime.
     const now = pool.get(id)

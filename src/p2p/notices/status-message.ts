@@ -1,7 +1,8 @@
+import { type Err, isErr } from '../../lib/result.ts'
 import { type Address, isAddress } from '../../protocol/address.ts'
 import { ZERO_HASH, fromHex, isHash, toHex } from '../../protocol/hex.ts'
 import { DEVIATION_SCALE, OPEN_SIGNERS_HASH, PAIRS_LIMIT, SIGNATURES_LIMIT } from '../../protocol/network.ts'
-import { signatureFault } from '../../protocol/signature.ts'
+import { validateSignatureFormat } from '../../protocol/signature.ts'
 import { isCount, isName, isPair } from '../../protocol/statement.ts'
 import { type NodeReport, REPORT_PEERS_LIMIT, REPORT_SIGNERS_LIMIT, type SignedStatus } from '../../protocol/status.ts'
 import type { RejectCode } from '../../core/gossip/validation-result.ts'
@@ -80,18 +81,18 @@ const AGENT = /^[\u0020-\u007e]{1,64}$/
 const SIGNER_COUNT_LIMIT = 65_535
 
 /** Checks that the fields of a status are in range and safe to print. Its signature is not verified yet. */
-export function shapeStatus(wire: WireStatus): Omit<SignedStatus, 'signer'> | { readonly fault: RejectCode } {
+export function shapeStatus(wire: WireStatus): Omit<SignedStatus, 'signer'> | Err<RejectCode> {
   const { network, peerId, instance, sequence, sentAt, agent, signature } = wire
-  if (!PEER_ID.test(peerId)) return { fault: 'bad-peer-id' }
-  if (!INSTANCE.test(instance)) return { fault: 'bad-instance' }
-  if (!isCount(sequence)) return { fault: 'bad-sequence' }
-  if (!isCount(sentAt)) return { fault: 'bad-time' }
-  if (!AGENT.test(agent)) return { fault: 'bad-agent' }
-  if (!arePossible(wire.constants)) return { fault: 'bad-constants' }
+  if (!PEER_ID.test(peerId)) return { error: 'bad-peer-id' }
+  if (!INSTANCE.test(instance)) return { error: 'bad-instance' }
+  if (!isCount(sequence)) return { error: 'bad-sequence' }
+  if (!isCount(sentAt)) return { error: 'bad-time' }
+  if (!AGENT.test(agent)) return { error: 'bad-agent' }
+  if (!arePossible(wire.constants)) return { error: 'bad-constants' }
   const report = shapeReport(wire.report)
-  if ('fault' in report) return report
-  const fault = signatureFault(signature)
-  if (fault !== undefined) return { fault }
+  if (isErr(report)) return report
+  const formatError = validateSignatureFormat(signature)
+  if (formatError !== undefined) return formatError
   const constants = { network, ...wire.constants }
   return { status: { peerId, instance, sequence, sentAt, agent, constants, report }, signature }
 }
@@ -107,20 +108,20 @@ function arePossible(constants: WireConstants): boolean {
   return isHash(signersHash) && (signerCount === 0) === (signersHash === OPEN_SIGNERS_HASH)
 }
 
-function shapeReport({ clockKnown, ...report }: WireReport): NodeReport | { readonly fault: RejectCode } {
+function shapeReport({ clockKnown, ...report }: WireReport): NodeReport | Err<RejectCode> {
   const { uptimeMs, peers, clockOffsetMs, received, outbox, lastCommittedAtMs, historyRoot } = report
-  if (!isCount(uptimeMs)) return { fault: 'bad-uptime' }
-  if (!peers.every((peer) => LISTED_PEER_ID.test(peer)) || !isAscending(peers)) return { fault: 'bad-peers' }
-  if (!Number.isSafeInteger(clockOffsetMs) || (!clockKnown && clockOffsetMs !== 0)) return { fault: 'bad-clock-offset' }
+  if (!isCount(uptimeMs)) return { error: 'bad-uptime' }
+  if (!peers.every((peer) => LISTED_PEER_ID.test(peer)) || !isAscending(peers)) return { error: 'bad-peers' }
+  if (!Number.isSafeInteger(clockOffsetMs) || (!clockKnown && clockOffsetMs !== 0)) return { error: 'bad-clock-offset' }
   const isReceivedValid = received.every(({ signer, statements, signatures }) => {
     return isAddress(signer) && isCount(statements) && isCount(signatures) && statements + signatures > 0
   })
-  if (!isReceivedValid || !isAscending(received.map(({ signer }) => signer))) return { fault: 'bad-received' }
-  if (!isCount(outbox)) return { fault: 'bad-outbox' }
-  if (!isCount(lastCommittedAtMs)) return { fault: 'bad-last-committed' }
+  if (!isReceivedValid || !isAscending(received.map(({ signer }) => signer))) return { error: 'bad-received' }
+  if (!isCount(outbox)) return { error: 'bad-outbox' }
+  if (!isCount(lastCommittedAtMs)) return { error: 'bad-last-committed' }
   // Zeros are what is hashed where there is no root, so they cannot be one.
   const isRoot = isHash(historyRoot) && historyRoot !== ZERO_HASH
-  if (historyRoot !== '0x' && !isRoot) return { fault: 'bad-history-root' }
+  if (historyRoot !== '0x' && !isRoot) return { error: 'bad-history-root' }
   return {
     ...report,
     clockOffsetMs: clockKnown ? clockOffsetMs : undefined,

@@ -7,6 +7,7 @@ import { type ValidationResult, accept, acceptFromAuthor, ignore, reject } from 
 import type { Instant } from '../../lib/clock.ts'
 import { type Components, forPart } from '../../lib/components.ts'
 import { Emitter } from '../../lib/emitter.ts'
+import { isErr } from '../../lib/result.ts'
 import { TokenBuckets } from '../../lib/token-bucket.ts'
 import type { ConstantsByRound } from '../../protocol/network.ts'
 import { type Round, roundAt } from '../../protocol/statement.ts'
@@ -68,7 +69,7 @@ export class StatusReceiver implements Validator {
     const wire = StatusMessage.decode(data)
     if (wire.network !== constants.network) return reject('wrong-network')
     const shaped = shapeStatus(wire)
-    if ('fault' in shaped) return reject(shaped.fault)
+    if (isErr(shaped)) return reject(shaped.error)
 
     const at = clock.now()
     const { status, signature } = shaped
@@ -81,9 +82,9 @@ export class StatusReceiver implements Validator {
     const isIntroduction = isOfSender && this.#ownStatuses.take(sender.peerId, 1, at.monoMs)
     const signed = { id: statusData(status).digest, signature }
     const recovered = await verifier.recover(signed, isIntroduction ? undefined : sender.budget)
-    if ('fault' in recovered) {
+    if (isErr(recovered)) {
       if (distance !== undefined) return ignore(distance)
-      return recovered.fault === 'budget' ? ignore('budget') : reject(recovered.fault)
+      return recovered.error === 'budget' ? ignore('budget') : reject(recovered.error)
     }
     const { signer } = recovered
     const checked = { status, signer, signature }

@@ -4,6 +4,7 @@ import type { SignatureVerifier, VerificationBudget } from '../../core/gossip/si
 import type { Components } from '../../lib/components.ts'
 import { partsOf } from '../../lib/lists.ts'
 import { MalformedMessageError } from '../../lib/protobuf.ts'
+import { isErr } from '../../lib/result.ts'
 import type { Address } from '../../protocol/address.ts'
 import type { Hex } from '../../protocol/hex.ts'
 import { type UtcDay, type UtcDayHash, type HistoryRange, type PriceHistory, covers } from '../../protocol/history.ts'
@@ -129,7 +130,7 @@ export class HistorySession {
     const valid: Attestation[] = []
     for (const wire of messages.flatMap((message) => this.#decode(message))) {
       const shaped = shapeAttestation(wire, { network, intervalMs, maximumSigners: SIGNATURES_LIMIT })
-      if ('fault' in shaped) throw this.#peer.blame(shaped.fault)
+      if (isErr(shaped)) throw this.#peer.blame(shaped.error)
       const { statement } = shaped
       const id = statementId(statement)
       if (!missing.delete(id)) throw this.#peer.blame('not-asked')
@@ -164,8 +165,8 @@ export class HistorySession {
     for (;;) {
       this.#peer.signal.throwIfAborted()
       const recovered = await verifier.recover({ id, signature }, budget)
-      if (!('fault' in recovered)) return recovered.signer
-      if (recovered.fault !== 'budget') throw this.#peer.blame(recovered.fault)
+      if (!isErr(recovered)) return recovered.signer
+      if (recovered.error !== 'budget') throw this.#peer.blame(recovered.error)
       await clock.sleep(BUDGET_PAUSE_MS, this.#peer.signal)
     }
   }

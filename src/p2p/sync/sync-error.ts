@@ -1,4 +1,4 @@
-import { CodedError } from '../../lib/error-code.ts'
+import { CodedError } from '../../lib/errors.ts'
 
 export type SyncErrorCode =
   | 'not-connected'

@@ -1,3 +1,4 @@
+import { InvalidDataError } from '../../lib/errors.ts'
 import { DAY_MS } from '../../lib/moment.ts'
 import { parseIsoTime, utcText } from '../../lib/text.ts'
 import { isHash } from '../hex.ts'
@@ -98,7 +99,7 @@ export function dayIndexText({ network, intervalMs, pairs, signed, days }: DayIn
  * Reads an index without what else is in the JSON. Its signatures are not verified.
  *
  * @param network - whose records they must be. @default what the index says
- * @throws {RangeError} when it is malformed
+ * @throws {InvalidDataError} when it is malformed
  */
 export function readDayIndex(json: unknown, network?: string): DayIndex {
   const { network: ownNetwork, intervalMs, pairs, signed, days } = (json ?? {}) as DayIndex
@@ -114,7 +115,7 @@ export function readDayIndex(json: unknown, network?: string): DayIndex {
     typeof days === 'object' &&
     days !== null &&
     Object.entries(days).every(([day, id]) => /^\d{1,9}$/.test(day) && isHash(id))
-  if (!isValid) throw new RangeError('it is no list of signed days')
+  if (!isValid) throw new InvalidDataError('it is no list of signed days')
   const records = signed.map((each: SignedRecord | null) => {
     return { record: readRecord(each?.record, name), signatures: each?.signatures ?? [] }
   })

@@ -1,4 +1,5 @@
-import { valid } from '../../lib/fault.ts'
+import { InvalidDataError } from '../../lib/errors.ts'
+import { unwrap } from '../../lib/result.ts'
 import { type Json, isTextList } from '../../lib/json.ts'
 import {
   type DayNumber,
@@ -33,17 +34,17 @@ export function storedDayJson(day: StoredDay): Json {
 export function readSignedDay(curve: Curve, json: Json, network: string): SignedDay {
   const record = readRecord(json['record'], network)
   const id = recordId(record)
-  const signatures = valid(readSignatures(curve, id, json['signatures']))
+  const signatures = unwrap(readSignatures(curve, id, json['signatures']))
   return { id, record, historyDays: readDayNumbers(json['historyDays']), signatures }
 }
 
-/** @throws {RangeError} when it is malformed */
+/** @throws {InvalidDataError} when it is malformed */
 export function readRecord(json: unknown, network: string): DayRecord {
   const { day, prices, closes, history } = (json ?? {}) as DayRecord
   if (isCount(day) && isHash(prices) && isHash(history) && Array.isArray(closes) && closes.every(isStatementId)) {
     return { network, day, prices, closes, history }
   }
-  throw new RangeError('the record of a day is malformed')
+  throw new InvalidDataError('the record of a day is malformed')
 }
 
 /** @throws also when its rounds are not those that were signed */

@@ -1,3 +1,5 @@
+import { InvalidDataError } from '../../lib/errors.ts'
+import { type Err } from '../../lib/result.ts'
 import type { Address } from '../address.ts'
 import { readRecord } from './day-json.ts'
 import {
@@ -72,11 +74,11 @@ export interface RecordOfSigners {
 }
 
 /**
- * Reads a record and who has signed it. Whether it counts for a reader depends on them: see {@link signersFault}.
+ * Reads a record and who has signed it. Whether it counts for a reader depends on them: see {@link validateDaySigners}.
  *
  * @param json - a {@link SignedRecord}: nothing of it is trusted
  * @param areEnough - ends it when these have signed, since each signature takes milliseconds. @default all signatures are read
- * @throws {RangeError} when it was changed or damaged
+ * @throws {InvalidDataError} when it was changed or damaged
  */
 export function readSignedRecord(
   curve: Curve,
@@ -87,7 +89,7 @@ export function readSignedRecord(
   const { record: text, signatures: listed } = (json ?? {}) as SignedRecord
   const record = readRecord(text, network)
   const signers = new Set(validSignatures(curve, recordId(record), listed, areEnough).keys())
-  if (signers.size === 0) throw new RangeError('nobody has signed the record of a day')
+  if (signers.size === 0) throw new InvalidDataError('nobody has signed the record of a day')
   return { record, signers }
 }
 
@@ -95,14 +97,14 @@ export function readSignedRecord(
  * Verifies that a record is, or is contained in, one that was verified. Then all who signed it may have left since.
  *
  * @param json - a {@link DayProof}, without `signed`: nothing of it is trusted
- * @throws {RangeError} when it is not
+ * @throws {InvalidDataError} when it is not
  */
 export function verifyRecordIn(signed: DayRecord, json: unknown): DayRecord {
   const { record: text, historyPath } = (json ?? {}) as DayProof
   const record = readRecord(text, signed.network)
   const id = recordId(record)
   if (id !== recordId(signed) && pathRoot(hashOfRecord(id), historyPath) !== signed.history) {
-    throw new RangeError('the signed record does not contain that of its day')
+    throw new InvalidDataError('the signed record does not contain that of its day')
   }
   return record
 }
@@ -111,15 +113,16 @@ export function verifyRecordIn(signed: DayRecord, json: unknown): DayRecord {
 export const ONLY_FORMER_SIGNERS = 'only former signers have signed the record of a day'
 
 /** Why the signatures of these signers do not make a record count. */
-export function signersFault(
+export function validateDaySigners(
   { day }: Pick<DayRecord, 'day'>,
   signers: Iterable<Address>,
   rules: DayRules,
-): string | undefined {
+): Err | undefined {
   const { has, needed } = signersOf(day, rules)
   const counted = Array.from(signers).filter(has)
-  if (counted.length < needed) return `${counted.length} of the signers have signed the record of a day, not ${needed}`
-  return areOfPresent(counted, rules) ? undefined : ONLY_FORMER_SIGNERS
+  if (counted.length < needed)
+    return { error: `${counted.length} of the signers have signed the record of a day, not ${needed}` }
+  return areOfPresent(counted, rules) ? undefined : { error: ONLY_FORMER_SIGNERS }
 }
 
 /**
@@ -128,7 +131,7 @@ export function signersFault(
  * @param signed - the record that proves it, which was verified
  * @param json - a {@link PriceDayProof}: nothing of it is trusted
  * @returns `price`: it is the price of its round; `proposal`: the price is another one of its statements
- * @throws {RangeError} when the record does not contain the price
+ * @throws {InvalidDataError} when the record does not contain the price
  */
 export function verifyPriceDay(
   signed: DayRecord,
@@ -140,13 +143,14 @@ export function verifyPriceDay(
   const { pair, round } = statement
   const isListed = Array.isArray(ids) && ids.every(isStatementId) && ids.includes(id)
   if (!isListed || pathRoot(hashOfRound({ pair, round, ids }), path) !== record.prices) {
-    throw new RangeError('the record of its day does not contain it')
+    throw new InvalidDataError('the record of its day does not contain it')
   }
   return priceOfRound(ids) === id ? 'price' : 'proposal'
 }
 
-/** The root to which a path leads that is not trusted. @throws {RangeError} when it is malformed */
+/** The root to which a path leads that is not trusted. @throws {InvalidDataError} when it is malformed */
 export function pathRoot(hash: Uint8Array, path: unknown): Hex {
-  if (!Array.isArray(path) || !path.every(isHash)) throw new RangeError('a path to the record of its day is malformed')
+  if (!Array.isArray(path) || !path.every(isHash))
+    throw new InvalidDataError('a path to the record of its day is malformed')
   return toHex(rootOfPath(hash, path.map(fromHex)))
 }

@@ -1,3 +1,4 @@
+import { InvalidDataError } from '../../lib/errors.ts'
 import { memoize } from '../../lib/memoize.ts'
 import { equalBytes } from '../hex.ts'
 import { keccak256 } from '../keccak.ts'
@@ -24,13 +25,13 @@ export function merkleRoot(hashes: readonly Uint8Array[]): Uint8Array {
 /**
  * The hashes that lead from one of these hashes to their root: see {@link rootOfPath}.
  *
- * @throws {RangeError} when it is none of them
+ * @throws {InvalidDataError} when it is none of them
  */
 export function merklePath(hashes: readonly Uint8Array[], from: Uint8Array): readonly Uint8Array[] {
   const nodes = keptNodesOf(hashes)
   const path: Uint8Array[] = []
   let index = nodes.findIndex((node) => equalBytes(node, from))
-  if (index === -1 || index >= hashes.length) throw new RangeError('the tree does not contain this hash')
+  if (index === -1 || index >= hashes.length) throw new InvalidDataError('the tree does not contain this hash')
   for (; index < nodes.length - 1; index = hashes.length + (index >> 1)) path.push(nodes[index ^ 1] as Uint8Array)
   return path
 }

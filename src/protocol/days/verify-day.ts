@@ -1,3 +1,4 @@
+import { InvalidDataError } from '../../lib/errors.ts'
 import { isTextList } from '../../lib/json.ts'
 import { isAscending } from '../../lib/lists.ts'
 import { type ListedDayProof, type SignedRecord, pathRoot } from './day-proof.ts'
@@ -46,7 +47,7 @@ interface VerifyDayOptions {
  * Verifies the prices of a pair by the record of their day.
  *
  * @returns the price of each round that has one, in ascending order. They can be a part of the day: see {@link isWholeDay}
- * @throws {RangeError} when they are not what was signed
+ * @throws {InvalidDataError} when they are not what was signed
  */
 export async function verifyDay(
   { network, prices }: Pick<DayRecord, 'network' | 'prices'>,
@@ -61,7 +62,7 @@ export async function verifyDay(
     if (leaves.length % ROUNDS_OF_TURN === 0) await endTurn?.()
   }
   if (pathRoot(merkleRoot(leaves), pairPath) === prices) return found
-  throw new RangeError('its rounds are not those that were signed')
+  throw new InvalidDataError('its rounds are not those that were signed')
 }
 
 /**
@@ -69,21 +70,21 @@ export async function verifyDay(
  *
  * @param json - nothing of it is trusted
  * @returns its leaf in the tree of its day, and its price, if it has one
- * @throws {RangeError} when the price is not that of the round
+ * @throws {InvalidDataError} when the price is not that of the round
  */
 export function readRound(
   json: ListedDay['rounds'][number] | null,
   { network, pair }: Pick<PriceStatement, 'network' | 'pair'>,
 ): { readonly leaf: Uint8Array; readonly price: ProvenPrice | undefined } {
   const { round, ids, price } = json ?? {}
-  if (!isCount(round) || !isTextList(ids)) throw new RangeError('a round is malformed')
+  if (!isCount(round) || !isTextList(ids)) throw new InvalidDataError('a round is malformed')
   // Throws if a text is no id.
   const leaf = hashOfRound({ pair, round, ids })
   const id = priceOfRound(ids)
   if (id === undefined) return { leaf, price: undefined }
   const { price: value, observedAt, source, proposer } = price ?? {}
   const statement = readStatement(typedMembers(network, { pair, price: value, round, observedAt, source, proposer }))
-  if (statementId(statement) !== id) throw new RangeError(`the price of round ${round} is not what was signed`)
+  if (statementId(statement) !== id) throw new InvalidDataError(`the price of round ${round} is not what was signed`)
   return { leaf, price: { id, statement } }
 }
 

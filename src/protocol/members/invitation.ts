@@ -1,7 +1,8 @@
 import { multiaddr } from '@multiformats/multiaddr'
 import { bech32m } from '@scure/base'
+import { InvalidDataError } from '../../lib/errors.ts'
+import { type Result } from '../../lib/result.ts'
 import { ADDRESS_BYTES, addressFromBytes } from '../address.ts'
-import type { Fault } from '../../lib/fault.ts'
 import { encodeUtf8 } from '../../lib/text.ts'
 import { fromHex, toHex } from '../hex.ts'
 import type { VersionId } from './network-version.ts'
@@ -59,18 +60,18 @@ function invitedAddress(address: string): string {
  *
  * @returns what is wrong with it, when it cannot be used
  */
-export function parseInvitation(text: string): Invitation | Fault {
+export function parseInvitation(text: string): Result<Invitation> {
   const characters = text.toLowerCase().replace(/[^a-z0-9]/g, '')
   // The other characters of an invitation are never a 1.
   const line = characters.slice(characters.lastIndexOf(START))
-  if (!line.startsWith(START)) return { fault: `an invitation begins with ${START}` }
-  if (line.length > LONGEST) return { fault: 'this is too long for an invitation: paste the invitation alone' }
+  if (!line.startsWith(START)) return { error: `an invitation begins with ${START}` }
+  if (line.length > LONGEST) return { error: 'this is too long for an invitation: paste the invitation alone' }
   const stray = Array.from(line).findIndex((each, index) => index >= START.length && !ALPHABET.includes(each))
-  if (stray >= 0) return { fault: `${describePlace(line, stray)} is mistyped: no invitation contains it` }
+  if (stray >= 0) return { error: `${describePlace(line, stray)} is mistyped: no invitation contains it` }
   const words = bech32m.decodeUnsafe(line, LONGEST)?.words
-  if (words === undefined) return { fault: checksumFault(line) }
+  if (words === undefined) return { error: checksumFault(line) }
   const bytes = bech32m.fromWordsUnsafe(words)
-  return (bytes && decode(bytes)) ?? { fault: 'this version of gossip-price cannot read it: update gossip-price' }
+  return (bytes && decode(bytes)) ?? { error: 'this version of gossip-price cannot read it: update gossip-price' }
 }
 
 function describePlace(line: string, index: number): string {
@@ -93,7 +94,7 @@ function checksumFault(line: string): string {
 function decode(bytes: Uint8Array): Invitation | undefined {
   let offset = 0
   const take = (length: number): Uint8Array => {
-    if (offset + length > bytes.length) throw new RangeError('the invitation is too short')
+    if (offset + length > bytes.length) throw new InvalidDataError('the invitation is too short')
     offset += length
     return bytes.subarray(offset - length, offset)
   }

@@ -1,4 +1,5 @@
 import { getOrInsert } from '../../lib/memoize.ts'
+import { isErr } from '../../lib/result.ts'
 import type { Address } from '../address.ts'
 import { type NetworkConstants, signerText } from '../network.ts'
 import {
@@ -16,14 +17,14 @@ import {
   contradictionIn,
   electorsOf,
   preferredChain,
-  successorFault,
+  validateSuccessor,
 } from './version-chain.ts'
 import { type SignedVersionJson, readSignedVersion, readVersion, signedVersionJson } from './version-json.ts'
 
 /** Why no versions are trusted. */
 export interface ChainFault {
   /** What is wrong, and what to do. */
-  readonly fault: string
+  readonly error: string
   /** Two versions that follow the same one, and contradict each other. */
   readonly rivals?: readonly Rival[]
 }
@@ -69,8 +70,8 @@ export function pinnedChain(
     start.unshift({ id, version: next.version, signatures: new Map() })
   }
   const [first] = start
-  if (first === undefined) return { fault: 'the pinned version is not among them' }
-  if (first.version.parent !== NO_VERSION) return { fault: 'a version before the pinned one is missing' }
+  if (first === undefined) return { error: 'the pinned version is not among them' }
+  if (first.version.parent !== NO_VERSION) return { error: 'a version before the pinned one is missing' }
   return longestChain(curve, supplied, { start, known })
 }
 
@@ -84,14 +85,14 @@ export function configuredChain(
   const root = { id: NO_VERSION, version: configuredVersion(constants), signatures: new Map() }
   const supplied = byId([...known.map(signedVersionJson), ...items])
   const chain = longestChain(curve, supplied, { start: [root], known: [root, ...known] })
-  return 'fault' in chain ? chain : chain.slice(1)
+  return isErr(chain) ? chain : chain.slice(1)
 }
 
 function byId(items: readonly unknown[]): ReadonlyMap<VersionId, Supplied> {
   const supplied = new Map<VersionId, Supplied>()
   for (const json of items) {
     const version = readVersion((json as Partial<SignedVersionJson> | null)?.version)
-    if ('fault' in version) continue
+    if (isErr(version)) continue
     getOrInsert(supplied, versionId(version), () => ({ version, copies: [] })).copies.push(json)
   }
   return supplied
@@ -105,7 +106,7 @@ function longestChain(
   const followerOf = (parent: SignedVersion, { copies }: Supplied): SignedVersion | undefined => {
     for (const json of copies) {
       const next = readSignedVersion(curve, json, electorsOf(parent.version))
-      if (!('fault' in next) && successorFault(parent.version, next) === undefined) return next
+      if (!isErr(next) && validateSuccessor(parent.version, next) === undefined) return next
     }
     return undefined
   }
@@ -135,13 +136,13 @@ function contradiction(one: VersionChain, other: VersionChain, place: number): C
     return { id, signedBy: signers.map((signer) => signerText({ nameOf }, signer)).join(', ') }
   })
   const described = rivals.map(({ id, signedBy }) => `${id}, signed by ${signedBy}`)
-  return { fault: `two versions of the network contradict each other: ${described.join('; and ')}: ${ADVICE}`, rivals }
+  return { error: `two versions of the network contradict each other: ${described.join('; and ')}: ${ADVICE}`, rivals }
 }
 
 /** What is wrong with the versions of one supplier, if those of all contradict each other; undefined if nothing is. */
-export function dissentOf(items: readonly unknown[], { fault, rivals = [] }: ChainFault): string | undefined {
+export function dissentOf(items: readonly unknown[], { error, rivals = [] }: ChainFault): string | undefined {
   const supplied = byId(items)
   const [own, ...others] = rivals.filter(({ id }) => supplied.has(id))
-  if (own === undefined || others.length > 0) return own && fault
+  if (own === undefined || others.length > 0) return own && error
   return `it has version ${own.id} of the network, signed by ${own.signedBy}, and other nodes contradict it: ${ADVICE}`
 }

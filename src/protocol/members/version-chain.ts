@@ -1,4 +1,5 @@
 import { DAY_MS } from '../../lib/moment.ts'
+import { type Err } from '../../lib/result.ts'
 import type { Address } from '../address.ts'
 import type { ConstantsByRound, NetworkConstants } from '../network.ts'
 import {
@@ -46,46 +47,47 @@ export function neededApprovals({ minimum, members }: Pick<NetworkChange, 'minim
 }
 
 /** Why `next` cannot follow `parent`; undefined when it can. */
-export function successorFault(parent: NetworkVersion, next: SignedVersion): string | undefined {
+export function validateSuccessor(parent: NetworkVersion, next: SignedVersion): Err | undefined {
   const { version, id } = next
-  if (version.number <= parent.number) return 'its number is not above that of its parent'
-  if (version.firstRound <= parent.firstRound) return 'its first round is not after that of its parent'
+  if (version.number <= parent.number) return { error: 'its number is not above that of its parent' }
+  if (version.firstRound <= parent.firstRound) return { error: 'its first round is not after that of its parent' }
   // Also compares all that must not change: name, interval, maximum and the signers of earlier rounds.
-  if (versionId(applyChange(parent, changeOf(version), version)) !== id) return 'it changes what cannot change'
+  if (versionId(applyChange(parent, changeOf(version), version)) !== id)
+    return { error: 'it changes what cannot change' }
   const signed = electorsOf(parent).filter((elector) => next.signatures.has(elector)).length
   const needed = neededApprovals(changeOf(parent))
-  return signed < needed ? `${signed} of its ${needed} signatures are there` : undefined
+  return signed < needed ? { error: `${signed} of its ${needed} signatures are there` } : undefined
 }
 
 /** Why a chain is not to be trusted; undefined when it is. */
-export function chainFault(chain: VersionChain, root: TrustRoot): string | undefined {
+export function validateChain(chain: VersionChain, root: TrustRoot): Err | undefined {
   const [first] = chain
-  if (first === undefined) return 'there is no version'
+  if (first === undefined) return { error: 'there is no version' }
   const start = root.kind === 'version' ? chain.findIndex(({ id }) => id === root.id) : 0
-  if (start < 0) return 'the pinned version is not among them'
-  if (first.version.parent !== NO_VERSION) return 'the first version is missing'
-  const faultOf = (next: SignedVersion, index: number): string | undefined => {
+  if (start < 0) return { error: 'the pinned version is not among them' }
+  if (first.version.parent !== NO_VERSION) return { error: 'the first version is missing' }
+  const faultOf = (next: SignedVersion, index: number): Err | undefined => {
     const parent = chain[index - 1]
-    if (parent === undefined) return firstFault(next, root)
-    if (next.version.parent !== parent.id) return 'it does not follow the version before'
+    if (parent === undefined) return validateFirstVersion(next, root)
+    if (next.version.parent !== parent.id) return { error: 'it does not follow the version before' }
     // What the pinned version builds on is trusted with it.
-    return index > start ? successorFault(parent.version, next) : undefined
+    return index > start ? validateSuccessor(parent.version, next) : undefined
   }
   for (const [index, next] of chain.entries()) {
     const fault = faultOf(next, index)
-    if (fault !== undefined) return `version ${next.version.number}: ${fault}`
+    if (fault !== undefined) return { error: `version ${next.version.number}: ${fault.error}` }
   }
   return undefined
 }
 
-function firstFault(first: SignedVersion, root: TrustRoot): string | undefined {
+function validateFirstVersion(first: SignedVersion, root: TrustRoot): Err | undefined {
   if (root.kind === 'version') return undefined
-  if (root.kind === 'configured') return successorFault(root.version, first)
+  if (root.kind === 'configured') return validateSuccessor(root.version, first)
   const members = electorsOf(first.version)
-  if (!members.includes(root.founder)) return 'the founder is not a member'
-  if (members.length < first.version.minimum) return 'it names fewer members than a quorum takes'
+  if (!members.includes(root.founder)) return { error: 'the founder is not a member' }
+  if (members.length < first.version.minimum) return { error: 'it names fewer members than a quorum takes' }
   const missing = members.filter((signer) => !first.signatures.has(signer)).length
-  return missing > 0 ? `${missing} of its ${members.length} members have not signed it` : undefined
+  return missing > 0 ? { error: `${missing} of its ${members.length} members have not signed it` } : undefined
 }
 
 /** A change can be repeated for so long, milliseconds: later, members that it excluded could postpone it. */

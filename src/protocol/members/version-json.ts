@@ -1,5 +1,5 @@
-import type { Fault } from '../../lib/fault.ts'
 import { isAscending } from '../../lib/lists.ts'
+import { type Result, isErr } from '../../lib/result.ts'
 import { type Address, isAddress } from '../address.ts'
 import { type Hex, fromHex, isHash } from '../hex.ts'
 import { PAIRS_LIMIT, SIGNATURES_LIMIT } from '../network.ts'
@@ -41,22 +41,22 @@ export function signedVersionJson({ version, signatures }: SignedVersion): Signe
 }
 
 /** Reads a signed version, and verifies its signatures: all, or those of `signers`. */
-export function readSignedVersion(curve: Curve, json: unknown, signers?: readonly Address[]): SignedVersion | Fault {
+export function readSignedVersion(curve: Curve, json: unknown, signers?: readonly Address[]): Result<SignedVersion> {
   const { version: text, signatures: listed } = (json ?? {}) as Partial<SignedVersionJson>
   const version = readVersion(text)
-  if ('fault' in version) return version
+  if (isErr(version)) return version
   const id = versionId(version)
   const signatures = readSignatures(curve, id, listed, signers)
-  return 'fault' in signatures ? signatures : { id, version, signatures }
+  return isErr(signatures) ? signatures : { id, version, signatures }
 }
 
 /** Reads versions, oldest first, and verifies their signatures. It does not check whether they follow each other. */
-export function readChain(curve: Curve, json: unknown): VersionChain | Fault {
-  if (!Array.isArray(json)) return { fault: 'the versions of a network are an array' }
+export function readChain(curve: Curve, json: unknown): Result<VersionChain> {
+  if (!Array.isArray(json)) return { error: 'the versions of a network are an array' }
   const chain: SignedVersion[] = []
   for (const item of json) {
     const signed = readSignedVersion(curve, item)
-    if ('fault' in signed) return signed
+    if (isErr(signed)) return signed
     chain.push(signed)
   }
   return chain
@@ -72,13 +72,13 @@ export function readSignatures(
   id: Hex,
   json: unknown,
   signers?: readonly Address[],
-): SignatureSet | Fault {
-  if (!Array.isArray(json)) return { fault: 'signatures are an array' }
+): Result<SignatureSet> {
+  if (!Array.isArray(json)) return { error: 'signatures are an array' }
   const bySigner = new Map(json.map((item: Partial<ListedSignature> | null) => [item?.signer, item]))
   const set = new Map<Address, Signature>()
   for (const item of signers?.flatMap((signer) => bySigner.get(signer) ?? []) ?? json) {
     const signed = readSignature(curve, id, item)
-    if ('fault' in signed) return signed
+    if (isErr(signed)) return signed
     set.set(signed.signer, signed.signature)
   }
   return set
@@ -99,7 +99,7 @@ export function validSignatures(
   // Whoever made the list could otherwise keep its readers busy with invalid ones.
   for (const item of Array.isArray(json) ? json.slice(0, MEMBERS_LIMIT) : []) {
     const signed = readSignature(curve, digest, item)
-    if ('fault' in signed) continue
+    if (isErr(signed)) continue
     set.set(signed.signer, signed.signature)
     if (areEnough(set.keys())) break
   }
@@ -107,22 +107,22 @@ export function validSignatures(
 }
 
 /** Reads a signature over a digest, and verifies that it is by the signer that it names. */
-export function readSignature(curve: Curve, digest: Hex, json: unknown): Signed | Fault {
+export function readSignature(curve: Curve, digest: Hex, json: unknown): Result<Signed> {
   const { signer, signature: text } = (json ?? {}) as Partial<ListedSignature>
-  if (typeof text !== 'string' || !/^0x[0-9a-f]{130}$/.test(text)) return { fault: 'a signature is not 65 bytes' }
+  if (typeof text !== 'string' || !/^0x[0-9a-f]{130}$/.test(text)) return { error: 'a signature is not 65 bytes' }
   const signature = fromHex(text)
   const recovered = recoverSigner(curve, { id: digest, signature })
-  if ('fault' in recovered) return { fault: `a signature is invalid: ${recovered.fault}` }
+  if (isErr(recovered)) return { error: `a signature is invalid: ${recovered.error}` }
   if (recovered.signer !== signer)
-    return { fault: `a signature is by ${recovered.signer}, not by the signer that it names` }
+    return { error: `a signature is by ${recovered.signer}, not by the signer that it names` }
   return { signer, signature }
 }
 
 /** Reads a version from JSON. @returns what is wrong with it, when it is none */
-export function readVersion(json: unknown): NetworkVersion | Fault {
+export function readVersion(json: unknown): Result<NetworkVersion> {
   const value = json as NetworkVersion
   const fault = versionFault(value)
-  if (fault !== undefined) return { fault }
+  if (fault !== undefined) return { error: fault }
   // Without what else is in the JSON.
   const names = NETWORK_VERSION.types.NetworkVersion.map(({ name }) => [name, value[name]])
   const members = value.members.map(({ signer, name, fromRound, toRound }) => ({ signer, name, fromRound, toRound }))
@@ -170,9 +170,9 @@ function membersFault(members: readonly Member[]): string | undefined {
  * Reads a change from JSON, in whatever order its pairs and members are. It is one if it could lead to the first version of a
  * network.
  */
-export function readChange(json: unknown): NetworkChange | Fault {
+export function readChange(json: unknown): Result<NetworkChange> {
   const { members, pairs, ...rest } = (json ?? {}) as Partial<NetworkChange>
-  if (!Array.isArray(members) || !Array.isArray(pairs)) return { fault: 'members or pairs are missing' }
+  if (!Array.isArray(members) || !Array.isArray(pairs)) return { error: 'members or pairs are missing' }
   const entries = members.map((member: Member | null) => {
     return { signer: member?.signer, name: member?.name, fromRound: 0, toRound: 0 } as Member
   })
@@ -187,5 +187,5 @@ export function readChange(json: unknown): NetworkChange | Fault {
     maximum: SIGNATURES_LIMIT,
     members: entries.toSorted(compareMembers),
   })
-  return 'fault' in version ? version : changeOf(version)
+  return isErr(version) ? version : changeOf(version)
 }

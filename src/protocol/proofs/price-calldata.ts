@@ -1,4 +1,4 @@
-import type { Fault } from '../../lib/fault.ts'
+import { type Result } from '../../lib/result.ts'
 import type { PriceDayProof } from '../days/day-proof.ts'
 import { hashOfIds, priceOfRound } from '../days/day-record.ts'
 import { hashText } from '../eip712.ts'
@@ -35,12 +35,12 @@ export function priceCalldata({ statement, signatures }: SubmittedPrice): Hex {
 export function pastPriceData(
   { id, statement }: Pick<Attestation, 'id' | 'statement'>,
   day: PriceDayProof | undefined,
-): Hex | Fault {
+): Result<Hex> {
   if (day === undefined) {
-    return { fault: 'no signed record contains this price: it is of today, disputed, or older than the first record' }
+    return { error: 'no signed record contains this price: it is of today, disputed, or older than the first record' }
   }
   const price = priceOfRound(day.ids)
-  if (price !== id) return { fault: `this is another proposal of its round, whose price is ${price}` }
+  if (price !== id) return { error: `this is another proposal of its round, whose price is ${price}` }
   return encodePastPrice(statement, day)
 }
 

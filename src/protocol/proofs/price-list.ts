@@ -1,3 +1,4 @@
+import { InvalidDataError } from '../../lib/errors.ts'
 import { memoize } from '../../lib/memoize.ts'
 import type { Address } from '../address.ts'
 import {
@@ -5,7 +6,7 @@ import {
   type ListedStamp,
   type SignedRecord,
   readSignedRecord,
-  signersFault,
+  validateDaySigners,
   verifyRecordIn,
 } from '../days/day-proof.ts'
 import { type DayRecord, recordId } from '../days/day-record.ts'
@@ -75,10 +76,10 @@ export interface ReadRecord {
  * Reads the signed records of a file.
  *
  * @returns what reads those that they prove
- * @throws {RangeError} when the file was changed or damaged
+ * @throws {InvalidDataError} when the file was changed or damaged
  */
 export function readRecords({ network, pair, signed, stamps }: ListProof): (proof: ListedDayProof) => ReadRecord {
-  if (!isName(network) || !isPair(pair) || !Array.isArray(signed)) throw new RangeError('it is incomplete')
+  if (!isName(network) || !isPair(pair) || !Array.isArray(signed)) throw new InvalidDataError('it is incomplete')
   const records = signed.map((each) => readSignedRecord({ recover: recoverAddress }, each, network))
   const stampOfDay = new Map<unknown, object>()
   // A price is valid whatever its stamp is.
@@ -87,14 +88,14 @@ export function readRecords({ network, pair, signed, stamps }: ListProof): (proo
   }
   return (proof) => {
     const by = records[proof.signedBy]
-    if (by === undefined) throw new RangeError('a signed record is missing')
+    if (by === undefined) throw new InvalidDataError('a signed record is missing')
     const record = verifyRecordIn(by.record, proof)
     const own = { day: record.day, id: recordId(record), stamp: stampOfDay.get(record.day) }
     return { record, by: { ...own, role: 'price', signedDay: by.record.day, signers: by.signers } }
   }
 }
 
-/** @throws {RangeError} when a member is invalid */
+/** @throws {InvalidDataError} when a member is invalid */
 export function readPriceText(
   { price, round, observedAt, source, proposer }: PriceText,
   { network, pair }: Pick<ListProof, 'network' | 'pair'>,
@@ -133,7 +134,9 @@ export function judgeList({ prices: listed, unprovenBefore = [] }: PriceList, ru
   const prices = [...new Set(listed.flatMap((each) => each.prices))]
   const rules = prices[0] && dayRules(prices[0].statement, rulesAt)
   const recordFault = memoize(({ signedDay, signers }: RecordOfPrice) =>
-    rules === undefined ? 'no price shows the length of rounds' : signersFault({ day: signedDay }, signers, rules),
+    rules === undefined
+      ? 'no price shows the length of rounds'
+      : validateDaySigners({ day: signedDay }, signers, rules)?.error,
   )
   const judged = listed.map(({ texts: [at], prices: own, shown, provenBy }) => {
     const unproven = provenBy.map(recordFault).find((fault) => fault !== undefined)

@@ -1,3 +1,4 @@
+import { InvalidDataError } from '../../lib/errors.ts'
 import { utcText } from '../../lib/text.ts'
 import type { ListedDayProof } from '../days/day-proof.ts'
 import { type DayNumber, HISTORY_DELAY, dayLabel, dayOf, dayText, hasRecord } from '../days/day-record.ts'
@@ -49,15 +50,15 @@ interface ReadDay extends Omit<CloseProof, 'close'> {
  * Reads the closes of a file, and verifies all signatures and hashes.
  *
  * @param json - a {@link ClosesProof}: nothing of it is trusted
- * @throws {RangeError} when it was changed or damaged
+ * @throws {InvalidDataError} when it was changed or damaged
  */
 export function readCloses(json: unknown): PriceList {
   const proof = (json ?? {}) as ClosesProof
   const readRecord = readRecords(proof)
   const { network, pair, days } = proof
-  if (!Array.isArray(days) || days.length === 0) throw new RangeError('it has no days')
+  if (!Array.isArray(days) || days.length === 0) throw new InvalidDataError('it has no days')
   const closes = days.map((each: CloseProof | null, index) => {
-    if (!isCount(each?.day) || each.day !== days[0].day + index) throw new RangeError('a day is missing')
+    if (!isCount(each?.day) || each.day !== days[0].day + index) throw new InvalidDataError('a day is missing')
     return each.close === null ? undefined : readPriceText(each.close, proof)
   })
   const any = closes.find((close) => close !== undefined)?.statement
@@ -86,9 +87,10 @@ function findSigned({ name, pair, close, others = [] }: ReadDay, { record, by }:
   if (close === undefined) {
     const ids = others.map((each) => each.pair !== pair && readPriceText(each, { ...record, pair: each.pair }).id)
     if (ids.join() === record.closes.join()) return { prices: [], shown: 'no-price', provenBy: [by] }
-    throw new RangeError(`the record of ${name} does not show that it had no price`)
+    throw new InvalidDataError(`the record of ${name} does not show that it had no price`)
   }
-  if (!record.closes.includes(close.id)) throw new RangeError(`the price of ${name} is not the last one in its record`)
+  if (!record.closes.includes(close.id))
+    throw new InvalidDataError(`the price of ${name} is not the last one in its record`)
   return { prices: [{ ...close, signers: [], record: by }], shown: 'proven', provenBy: [by] }
 }
 
@@ -97,13 +99,13 @@ function findUnsigned({ day, name, close, signatures = [] }: ReadDay, records: r
   const { exists, around } = recordsAround(day, records)
   // Files written by release 0.3 omit the records of days without a price.
   if (exists === true && close !== undefined) {
-    throw new RangeError(`the record of ${name} is missing, which those of later days contain`)
+    throw new InvalidDataError(`the record of ${name} is missing, which those of later days contain`)
   }
   const provenBy = exists === false ? around.map(({ by }) => by) : []
   const shown = exists === false ? 'no-record' : 'unproven'
   if (close === undefined) return { prices: [], shown, provenBy }
   const { statement } = close
-  if (!isOfDay(statement, day)) throw new RangeError(`the price of ${name} is of another day`)
+  if (!isOfDay(statement, day)) throw new InvalidDataError(`the price of ${name} is of another day`)
   // When the file was made, the day was perhaps not signed yet. Only other prices of the last round can then replace this one.
   const isLast = !isOfDay(statement, day, statement.round + 1)
   const prices = [readSignedPrice({ ...close, signatures })]

@@ -1,3 +1,4 @@
+import { InvalidDataError } from '../../lib/errors.ts'
 import {
   type TimeZone,
   type ZoneOffset,
@@ -84,14 +85,14 @@ interface Feed extends Pick<ListProof, 'network' | 'pair'> {
  * Reads the prices of a file, and verifies all signatures and hashes.
  *
  * @param json - a {@link MomentsProof}: nothing of it is trusted
- * @throws {RangeError} when it was changed or damaged
+ * @throws {InvalidDataError} when it was changed or damaged
  */
 export function readMoments(json: unknown): PriceList {
   const proof = (json ?? {}) as MomentsProof
   const readRecord = readRecords(proof)
   const { network, pair, timeZone, offsets, days, moments, payments, ledger } = proof
   if (typeof timeZone !== 'string' || !Array.isArray(days) || !Array.isArray(moments)) {
-    throw new RangeError('it is incomplete')
+    throw new InvalidDataError('it is incomplete')
   }
   const rounds = new Map<number, KnownRound>()
   const complete = new Map<number, RecordOfPrice>()
@@ -109,11 +110,11 @@ export function readMoments(json: unknown): PriceList {
   return { network, pair, about: [timeZone], prices, offsets: zone, payments, ledger }
 }
 
-/** Nobody has signed them. @throws {RangeError} when the time zone never had one */
+/** Nobody has signed them. @throws {InvalidDataError} when the time zone never had one */
 function readOffsets(json: readonly ZoneOffset[], timeZone: string): readonly ZoneOffset[] {
   for (const offset of new Set(json.map((each) => each.offset))) {
     if (!hasOffset(timeZone, offset))
-      throw new RangeError(`${timeZone} never was ${offsetText(offset)}, as far as is known here`)
+      throw new InvalidDataError(`${timeZone} never was ${offsetText(offset)}, as far as is known here`)
   }
   return json
 }
@@ -137,7 +138,7 @@ function readRounds(
       : pairPath === undefined
         ? read.every(({ leaf, path }) => pathRoot(leaf, path) === record.prices)
         : pathRoot(merkleRoot(read.map(({ leaf }) => leaf)), pairPath) === record.prices
-  if (!leadsToRecord) throw new RangeError('the rounds of a day are not those that were signed')
+  if (!leadsToRecord) throw new InvalidDataError('the rounds of a day are not those that were signed')
   return read.map(({ round, price }) => [round, price])
 }
 
@@ -154,7 +155,7 @@ type Found = FoundPrice & { readonly texts: readonly [price: string, time: strin
 
 function readSigned(text: NonNullable<MomentProof['signedPrice']>, rule: MomentRule, feed: Feed): Found {
   const price = readPriceText(text, feed)
-  if (!isPossible(price.statement, rule, feed)) throw new RangeError('a price is of another time')
+  if (!isPossible(price.statement, rule, feed)) throw new InvalidDataError('a price is of another time')
   const prices = [readSignedPrice({ ...price, signatures: text.signatures })]
   return { texts: textsOf(price, feed), prices, shown: rule.rule === undefined ? 'signed' : 'unproven', provenBy: [] }
 }
@@ -177,7 +178,7 @@ function findLast(rule: MomentRule, feed: Feed): Found {
     if (price === undefined || price.statement.observedAt > endMs) continue
     return { texts: textsOf(price, feed), prices: [price], shown: 'proven', provenBy: [...provenBy] }
   }
-  throw new RangeError('there is no price at one of its times')
+  throw new InvalidDataError('there is no price at one of its times')
 }
 
 function findMean(rule: MomentRule, feed: Feed): Found {
@@ -185,7 +186,7 @@ function findMean(rule: MomentRule, feed: Feed): Found {
   const rounds = Array.from({ length: last + 1 - first }, (_, index) => knownRound(first + index, feed))
   const prices = rounds.flatMap(({ price }) => price ?? [])
   const mean = meanPrice(prices.map(({ statement }) => statement.price))
-  if (mean === undefined) throw new RangeError('a day has no price')
+  if (mean === undefined) throw new InvalidDataError('a day has no price')
   const provenBy = [...new Set(rounds.map(({ record }) => record))]
   return { texts: [formatPrice(mean), 'mean', '–'], prices, shown: 'proven', provenBy }
 }
@@ -197,9 +198,9 @@ function textsOf({ id, statement: { price, observedAt } }: ProvenPrice, { timeZo
 function knownRound(round: number, feed: Feed): KnownRound {
   const record = feed.complete.get(dayOfRound(round as Round, feed))
   const known = feed.rounds.get(round) ?? (record && { price: undefined, record })
-  if (known === undefined) throw new RangeError(`round ${round} is missing, which can have another price`)
+  if (known === undefined) throw new InvalidDataError(`round ${round} is missing, which can have another price`)
   const { round: of = round, observedAt = round * feed.intervalMs } = known.price?.statement ?? {}
-  if (roundAt(observedAt, feed.intervalMs) !== of) throw new RangeError('its rounds have different lengths')
+  if (roundAt(observedAt, feed.intervalMs) !== of) throw new InvalidDataError('its rounds have different lengths')
   return known
 }
 
@@ -221,16 +222,16 @@ function ruleOf(moment: MomentProof): MomentRule {
   if ('day' in moment && /^\d{4}-\d\d-\d\d$/.test(moment.day) && ['close', 'mean'].includes(moment.rule)) {
     return { day: moment.day, rule: moment.rule }
   }
-  throw new RangeError('a time is malformed')
+  throw new InvalidDataError('a time is malformed')
 }
 
-/** The length of a round, which follows from the number and time of any. @throws {RangeError} when it does not */
+/** The length of a round, which follows from the number and time of any. @throws {InvalidDataError} when it does not */
 function intervalOf(rounds: Iterable<KnownRound>): number {
   for (const { price } of rounds) {
     if (price === undefined) continue
     const [shortest, longest] = possibleSeconds(price.statement.round, price.statement.observedAt)
     if (shortest === longest) return 1_000 * shortest
-    throw new RangeError('the length of its rounds cannot be calculated')
+    throw new InvalidDataError('the length of its rounds cannot be calculated')
   }
   return DAY_MS
 }

@@ -1,7 +1,8 @@
+import { InvalidDataError } from '../../lib/errors.ts'
 import { parseJson } from '../../lib/text.ts'
 import type { Address } from '../address.ts'
 import { readRecord } from '../days/day-json.ts'
-import { type PriceDayProof, readSignedRecord, signersFault, verifyPriceDay } from '../days/day-proof.ts'
+import { type PriceDayProof, readSignedRecord, validateDaySigners, verifyPriceDay } from '../days/day-proof.ts'
 import { type DayNumber, type DayRules, LAST_ROUND, recordId, signersOf } from '../days/day-record.ts'
 import type { ProvenPrice } from '../days/verify-day.ts'
 import { type PriceFault, type PriceRules, type StatementMembers, priceFaults, readStatement } from '../price-rules.ts'
@@ -66,25 +67,25 @@ export interface PriceVerdict {
  * Reads a price and who has signed it, and verifies all hashes: what is wrong was changed or damaged. It does not show whether
  * the signers can be trusted: see {@link judgePrice}.
  *
- * @throws {RangeError}
+ * @throws {InvalidDataError}
  */
 export function readSignedPrice({ id, statement: members, signatures, signedDay }: SignedPriceText): SignedPrice {
   const statement = readStatement(members)
   const digest = statementId(statement)
-  if (digest !== id) throw new RangeError('its price, time or other data is not what was signed')
+  if (digest !== id) throw new InvalidDataError('its price, time or other data is not what was signed')
   const signers = [...validSignatures({ recover: recoverAddress }, digest, signatures).keys()]
   const record = readRecordOfPrice({ id: digest, statement }, signedDay)
-  if (signers.length === 0 && record === undefined) throw new RangeError('none of its signatures is valid')
+  if (signers.length === 0 && record === undefined) throw new InvalidDataError('none of its signatures is valid')
   const [fault] = priceFaults(statement, undefined, {})
-  if (fault !== undefined) throw new RangeError(fault.message)
+  if (fault !== undefined) throw new InvalidDataError(fault.message)
   return { id: digest, statement, signers, record }
 }
 
-/** @throws {RangeError} when it was changed or damaged */
+/** @throws {InvalidDataError} when it was changed or damaged */
 function readRecordOfPrice(price: ProvenPrice, signedDay: unknown): RecordOfPrice | undefined {
   if (signedDay === undefined || signedDay === null || signedDay === '') return undefined
   const proof = typeof signedDay === 'string' ? parseJson(signedDay) : signedDay
-  if (proof === undefined) throw new RangeError('the record of its day is malformed')
+  if (proof === undefined) throw new InvalidDataError('the record of its day is malformed')
   const { record, signed: json, stamp } = (proof ?? {}) as PriceDayProof
   const { record: signed, signers } = readSignedRecord({ recover: recoverAddress }, json, price.statement.network)
   const role = verifyPriceDay(signed, price, proof)
@@ -106,7 +107,7 @@ export function judgePrice({ statement, signers: all, record }: SignedPrice, rul
   const [invalid] = priceFaults(statement, undefined, rules)
   if (invalid !== undefined) return { ...verdict, fault: invalid }
 
-  const recordFault = record && signersFault({ day: record.signedDay }, recordSigners, days)
+  const recordFault = record && validateDaySigners({ day: record.signedDay }, recordSigners, days)?.error
   if (record !== undefined && recordFault === undefined) return { ...verdict, role: record.role }
 
   const [fault] = priceFaults(statement, signers, rules)

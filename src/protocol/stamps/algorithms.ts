@@ -189,7 +189,7 @@ async function verifyEcdsa(
   return subtle.verify(algorithm, key, rawSignature, message as BufferSource)
 }
 
-/** @throws {RangeError} if the number doesn't fit into `size` bytes */
+/** @throws {InvalidDataError} if the number doesn't fit into `size` bytes */
 function readScalar(element: Asn1Element | undefined, size: number): Uint8Array {
   const magnitude = readMagnitude(element)
   const scalar = new Uint8Array(size)

@@ -1,10 +1,11 @@
+import { InvalidDataError } from '../../lib/errors.ts'
 import { parseIsoTime } from '../../lib/text.ts'
 
 /**
  * A reader for the ASN.1 encodings of timestamps and certificates (ITU-T X.690). Certificates use DER. The CMS envelope of a
  * timestamp may use BER, so indefinite lengths and chunked octet strings are accepted too.
  *
- * The input is untrusted. Every function throws a `RangeError` if its element is missing or malformed.
+ * The input is untrusted. Every function throws an `InvalidDataError` if its element is missing or malformed.
  */
 
 export interface Asn1Element {
@@ -159,7 +160,7 @@ export function readTime(element: Asn1Element | undefined): number {
   const { year = '', month, day, hour, minute, second, fraction = '' } = TIME_PATTERN.exec(text)?.groups ?? {}
   const milliseconds = fraction.padEnd(3, '0').slice(0, 3)
   const timeMs = parseIsoTime(`${expandYear(year)}-${month}-${day}T${hour}:${minute}:${second}.${milliseconds}Z`)
-  if (timeMs === undefined) throw new RangeError('it contains a malformed time')
+  if (timeMs === undefined) throw new InvalidDataError('it contains a malformed time')
   return timeMs
 }
 
@@ -173,6 +174,6 @@ function decodeUnsigned(bytes: Uint8Array): number {
   return bytes.reduce((value, byte) => 256 * value + byte, 0)
 }
 
-function createCorruptError(): RangeError {
-  return new RangeError('it is corrupt')
+function createCorruptError(): InvalidDataError {
+  return new InvalidDataError('it is corrupt')
 }

@@ -1,3 +1,4 @@
+import { InvalidDataError } from '../../lib/errors.ts'
 import {
   type SignedMessage,
   type SubjectPublicKeyInfo,
@@ -103,7 +104,7 @@ const EXTENSION_IDS = {
 /**
  * Parses a certificate in DER, without verifying it.
  *
- * @throws {RangeError} if it is malformed
+ * @throws {InvalidDataError} if it is malformed
  */
 export function parseCertificate(encoded: Uint8Array): Certificate {
   const [tbsCertificate, signatureAlgorithm, signatureValue] = readChildren(parseElement(encoded))
@@ -143,7 +144,7 @@ function readExtensions(element: Asn1Element | undefined): Extensions {
   for (const extension of element === undefined ? [] : readChildren(element)) {
     const [extnID, ...fields] = readChildren(extension)
     const id = readOid(extnID)
-    if (extensions.has(id)) throw new RangeError(`one of its certificates contains the extension ${id} twice`)
+    if (extensions.has(id)) throw new InvalidDataError(`one of its certificates contains the extension ${id} twice`)
     const critical = fields.length > 1 && readBoolean(fields[0])
     extensions.set(id, { critical, extnValue: readOctetString(fields.at(-1)) })
   }

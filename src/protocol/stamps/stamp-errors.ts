@@ -1,8 +1,10 @@
+import { InvalidDataError } from '../../lib/errors.ts'
+
 /**
  * Reasons why a timestamp doesn't count although nothing shows that it is corrupt. Another reader, with other trust anchors or
- * other software, may accept it. A corrupt or forged timestamp throws a plain `RangeError`.
+ * other software, may accept it. A corrupt or forged timestamp throws a plain `InvalidDataError`.
  */
-export class UnverifiedStampError extends RangeError {}
+export class UnverifiedStampError extends InvalidDataError {}
 
 /** The signature is valid, but the certificates don't lead to any trust anchor. */
 export class UnknownAuthorityError extends UnverifiedStampError {}

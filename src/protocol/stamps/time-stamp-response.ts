@@ -1,3 +1,4 @@
+import { InvalidDataError } from '../../lib/errors.ts'
 import {
   type AlgorithmIdentifier,
   type SignedMessage,
@@ -63,20 +64,20 @@ const ID_AA_SIGNING_CERTIFICATE_V2 = '1.2.840.113549.1.9.16.2.47'
 const GRANTED_WITH_MODS = 1
 const NOT_A_TIMESTAMP = 'it is not a timestamp'
 
-/** @throws {RangeError} if the response is malformed or contains no timestamp */
+/** @throws {InvalidDataError} if the response is malformed or contains no timestamp */
 export function parseTimeStampResponse(response: Uint8Array): TimeStampToken {
   const [statusInfo, timeStampToken] = readChildren(parseElement(response))
   const [status] = readChildren(statusInfo)
-  if (readCount(status) > GRANTED_WITH_MODS) throw new RangeError('the server rejected the request')
+  if (readCount(status) > GRANTED_WITH_MODS) throw new InvalidDataError('the server rejected the request')
 
   const [contentType, ...contentFields] = readChildren(timeStampToken)
-  if (readOid(contentType) !== ID_SIGNED_DATA) throw new RangeError(NOT_A_TIMESTAMP)
+  if (readOid(contentType) !== ID_SIGNED_DATA) throw new InvalidDataError(NOT_A_TIMESTAMP)
   const signedData = findExplicitField(contentFields, 0)
   const [_version, _digestAlgorithms, encapContentInfo, ...remainingFields] = readChildren(signedData)
   const [signerInfo] = readChildren(remainingFields.at(-1))
 
   const [eContentType, ...eContentFields] = readChildren(encapContentInfo)
-  if (readOid(eContentType) !== ID_CT_TST_INFO) throw new RangeError(NOT_A_TIMESTAMP)
+  if (readOid(eContentType) !== ID_CT_TST_INFO) throw new InvalidDataError(NOT_A_TIMESTAMP)
   const eContent = readOctetString(findExplicitField(eContentFields, 0))
   return {
     tstInfo: parseTstInfo(eContent),
@@ -114,7 +115,7 @@ function readSignerInfo(signerInfo: Asn1Element | undefined): SignerInfo {
     attributes.set(readOid(attrType), readChildren(attrValues)[0])
   }
   // Unlike `eContentType`, this copy of the type is signed.
-  if (readOid(attributes.get(ID_CONTENT_TYPE)) !== ID_CT_TST_INFO) throw new RangeError(NOT_A_TIMESTAMP)
+  if (readOid(attributes.get(ID_CONTENT_TYPE)) !== ID_CT_TST_INFO) throw new InvalidDataError(NOT_A_TIMESTAMP)
 
   // The attributes are sent with the tag [0], but signed with the tag of a SET (RFC 5652, section 5.4).
   const message = Uint8Array.from(requireElement(signedAttrs).encoded)
@@ -136,7 +137,7 @@ function readSignerInfo(signerInfo: Asn1Element | undefined): SignerInfo {
 function readSigningCertificate(attributes: ReadonlyMap<string, Asn1Element | undefined>): EssCertId {
   const signingCertificateV2 = attributes.get(ID_AA_SIGNING_CERTIFICATE_V2)
   const signingCertificate = signingCertificateV2 ?? attributes.get(ID_AA_SIGNING_CERTIFICATE)
-  if (signingCertificate === undefined) throw new RangeError("it doesn't identify its authority's certificate")
+  if (signingCertificate === undefined) throw new InvalidDataError("it doesn't identify its authority's certificate")
   const [certs] = readChildren(signingCertificate)
   const [essCertId] = readChildren(certs)
   const fields = readChildren(essCertId)

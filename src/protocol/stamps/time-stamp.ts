@@ -1,3 +1,4 @@
+import { InvalidDataError } from '../../lib/errors.ts'
 import { memoize } from '../../lib/memoize.ts'
 import { type Hex, equalBytes, fromHex, toHex } from '../hex.ts'
 import { computeDigest, getHashName, verifySignature } from './algorithms.ts'
@@ -50,21 +51,21 @@ export function timeStampRequest(hash: Hex, nonce: Hex): Uint8Array {
  *
  * @param response - an untrusted TimeStampResp
  * @param nonce - the nonce of the request, if this is the response to a request that we have just sent
- * @throws {RangeError} unless it is a timestamp for this data from a trusted authority. See `stamp-errors.ts` for subclasses.
+ * @throws {InvalidDataError} unless it is a timestamp for this data from a trusted authority. See `stamp-errors.ts` for subclasses.
  */
 export async function readTimeStamp(
   response: Uint8Array,
   data: Uint8Array,
   { subtle, roots, nonce }: StampTrust & { readonly nonce?: Hex },
 ): Promise<TimeStamp> {
-  if (subtle === undefined) throw new RangeError('browsers can verify it only over HTTPS and in local files')
+  if (subtle === undefined) throw new InvalidDataError('browsers can verify it only over HTTPS and in local files')
   const { tstInfo, eContent, certificates, signerInfo } = parseTimeStampResponse(response)
 
   const { hashAlgorithm, hashedMessage } = tstInfo.messageImprint
   const dataHash = await computeDigest(subtle, getHashName(hashAlgorithm), data)
-  if (!equalBytes(hashedMessage, dataHash)) throw new RangeError('it is a timestamp for different data')
+  if (!equalBytes(hashedMessage, dataHash)) throw new InvalidDataError('it is a timestamp for different data')
   if (nonce !== undefined && (tstInfo.nonce === undefined || toHex(tstInfo.nonce) !== nonce)) {
-    throw new RangeError('it is the response to another request')
+    throw new InvalidDataError('it is the response to another request')
   }
 
   // The token must include the signer's certificate even if that is an anchor, because other readers have other anchors.
@@ -74,11 +75,11 @@ export async function readTimeStamp(
   const isSigned =
     equalBytes(signerInfo.messageDigest, contentHash) &&
     (await verifySignature(subtle, signer.subjectPublicKeyInfo, signerInfo))
-  if (!isSigned) throw new RangeError('its signature is not valid')
+  if (!isSigned) throw new InvalidDataError('its signature is not valid')
 
   const timeMs = tstInfo.genTimeMs
   // Path validation checks this too, but this failure doesn't depend on whom the reader trusts.
-  if (!isValidAt(signer, timeMs)) throw new RangeError('its certificate had expired or was not yet valid')
+  if (!isValidAt(signer, timeMs)) throw new InvalidDataError('its certificate had expired or was not yet valid')
   await verifyCertificatePath(signer, { subtle, anchors: roots.map(parseAnchor), intermediates: included, timeMs })
   return { timeMs, authority: getAuthorityName(signer) }
 }
@@ -91,5 +92,5 @@ async function findSigner(
   for (const certificate of certificates) {
     if (equalBytes(await computeDigest(subtle, hashName, certificate.encoded), certHash)) return certificate
   }
-  throw new RangeError("it doesn't include its authority's certificate")
+  throw new InvalidDataError("it doesn't include its authority's certificate")
 }

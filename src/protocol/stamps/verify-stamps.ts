@@ -1,3 +1,4 @@
+import { InvalidDataError, toInvalidDataError } from '../../lib/errors.ts'
 import { memoize } from '../../lib/memoize.ts'
 import { counted, encodeUtf8, enumerated, parseJson } from '../../lib/text.ts'
 import { type DayStamp, type RecordOfSigners, type StampProof, pathRoot, readSignedRecord } from '../days/day-proof.ts'
@@ -38,7 +39,7 @@ export interface DatedRecord {
   /** Whether that was made more than {@link LATE_DAYS} after the day. */
   readonly isLate?: boolean
   /** Why its stamp does not count; undefined if it does, or there is none. */
-  readonly fault?: RangeError | undefined
+  readonly fault?: InvalidDataError | undefined
   /** The record that was stamped, if enough signers have signed it: the same, a later one, or that of another past. */
   readonly stamped?: DatedRecord | undefined
 }
@@ -83,13 +84,13 @@ export async function dateRecord(
     const found = await readStamp(json as DayStamp, rules, reader)
     if (found.isSigned) stamped = found
     if (id !== found.id && pathRoot(hashOfRecord(id), (json as StampProof).historyPath) !== found.history) {
-      throw new RangeError('it is of another record')
+      throw new InvalidDataError('it is of another record')
     }
     const { stamp, fault } = found
     const isLate = stamp !== undefined && stamp.timeMs > startOfDay(day + 1 + LATE_DAYS, rules)
     return { ...own, stamp, isLate, fault, stamped }
   } catch (error) {
-    return { ...own, fault: asFault(error), stamped }
+    return { ...own, fault: toInvalidDataError(error), stamped }
   }
 }
 
@@ -97,7 +98,7 @@ export async function dateRecord(
  * Reads the record in a stamp. Its signatures must have been stamped with it: otherwise one signer could have records stamped
  * now, which the others sign later.
  *
- * @throws {RangeError} when it has no record
+ * @throws {InvalidDataError} when it has no record
  */
 export async function readStamp(
   dayStamp: DayStamp,
@@ -112,7 +113,7 @@ export async function readStamp(
   const { has, needed } = signersOf(day, rules)
   const { length } = [...signers].filter(has)
   const found = { day, name: dayText(day, rules.network), id: recordId(record), history, isSigned: length >= needed }
-  if (!found.isSigned && !(stamp instanceof RangeError && isDamaged(stamp))) {
+  if (!found.isSigned && !(stamp instanceof InvalidDataError && isDamaged(stamp))) {
     const others =
       signers.size === length
         ? 'the others can have joined since'
@@ -120,9 +121,9 @@ export async function readStamp(
     const fault = `${length} of the signers had signed the stamped record, not ${needed}: ${others}`
     return { ...found, fault: new OtherSignersError(fault) }
   }
-  if (stamp instanceof RangeError) return { ...found, fault: stamp }
+  if (stamp instanceof InvalidDataError) return { ...found, fault: stamp }
   if (stamp.timeMs >= startOfDay(day + 1, rules)) return { ...found, stamp }
-  return { ...found, fault: new RangeError('its time is before the end of its day') }
+  return { ...found, fault: new InvalidDataError('its time is before the end of its day') }
 }
 
 const openedBy = /* @__PURE__ */ memoize((_reader: StampReader) => new Map<string, ReturnType<typeof openStamp>>())
@@ -131,20 +132,14 @@ async function openStamp(
   { text, token }: DayStamp,
   network: string,
   { curve = { recover: recoverAddress }, ...trust }: StampReader,
-): Promise<RecordOfSigners & { readonly stamp: TimeStamp | RangeError }> {
-  if (typeof text !== 'string' || typeof token !== 'string') throw new RangeError('it is malformed')
+): Promise<RecordOfSigners & { readonly stamp: TimeStamp | InvalidDataError }> {
+  if (typeof text !== 'string' || typeof token !== 'string') throw new InvalidDataError('it is malformed')
   const signed = readSignedRecord(curve, parseJson(text), network)
-  return { ...signed, stamp: await readTimeStamp(fromBase64(token), encodeUtf8(text), trust).catch(asFault) }
-}
-
-/** @throws an error that is not about what was read */
-export function asFault(error: unknown): RangeError {
-  if (error instanceof RangeError) return error
-  throw error
+  return { ...signed, stamp: await readTimeStamp(fromBase64(token), encodeUtf8(text), trust).catch(toInvalidDataError) }
 }
 
 /** Whether a timestamp is invalid for every reader, whichever signers, authorities and algorithms they accept. */
-export function isDamaged(fault: RangeError | undefined): boolean {
+export function isDamaged(fault: InvalidDataError | undefined): boolean {
   return fault !== undefined && !(fault instanceof UnverifiedStampError)
 }
 

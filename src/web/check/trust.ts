@@ -1,5 +1,7 @@
 /** Whose signatures the check page accepts: those of its own network, or those that the reader has pasted. Never a file's. */
 import type { CheckedNetwork } from '../../api/check-page.ts'
+import { InvalidDataError } from '../../lib/errors.ts'
+import { isErr } from '../../lib/result.ts'
 import type { VersionId } from '../../protocol/members/network-version.ts'
 import { pinnedChain } from '../../protocol/members/pinned-chain.ts'
 import { type SignedVersion, type VersionChain, rulesByRound } from '../../protocol/members/version-chain.ts'
@@ -74,14 +76,14 @@ function trustFingerprint(fingerprint: string, fileVersions: readonly unknown[],
       "it has no member list to compare with the fingerprint. Paste the signers' addresses instead",
     )
   }
-  throw new RangeError(
+  throw new InvalidDataError(
     "its network has a different fingerprint. Either the file is forged, or it is older than the network's last change",
   )
 }
 
 function findChain(versions: readonly unknown[], fingerprint: string): VersionChain | undefined {
   const chain = pinnedChain({ recover: recoverAddress }, versions, fingerprint as VersionId)
-  return 'fault' in chain ? undefined : chain
+  return isErr(chain) ? undefined : chain
 }
 
 function trustChain(versions: VersionChain): Trust {

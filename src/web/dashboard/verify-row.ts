@@ -1,3 +1,5 @@
+import { isInvalidData } from '../../lib/errors.ts'
+import { isErr } from '../../lib/result.ts'
 import { asSentence } from '../../lib/text.ts'
 import type { Address } from '../../protocol/address.ts'
 import type { VersionId } from '../../protocol/members/network-version.ts'
@@ -59,7 +61,7 @@ export function verifyRow(row: RowToVerify, rulesAt: RulesAt = () => ({})): RowR
     const needsRecord = role !== undefined && signers.length < price.signers.length
     return { signers: needsRecord ? price.signers : signers, role, needsRecord, note: note && asSentence(note) }
   } catch (error) {
-    return invalidRow(asSentence(error instanceof RangeError ? error.message : 'its proof is malformed'))
+    return invalidRow(asSentence(isInvalidData(error) ? error.message : 'its proof is malformed'))
   }
 }
 
@@ -80,13 +82,13 @@ export interface PinnedRules {
 
 export function pinnedRules({ pin, versions, known }: PinnedVersions): PinnedRules {
   const before = readChain(nobleSecp256k1, known)
-  const chain = pinnedChain(nobleSecp256k1, versions, pin.toLowerCase() as VersionId, 'fault' in before ? [] : before)
-  if ('fault' in chain) {
+  const chain = pinnedChain(nobleSecp256k1, versions, pin.toLowerCase() as VersionId, isErr(before) ? [] : before)
+  if (isErr(chain)) {
     const isMissing = chain.rivals === undefined
     const problem = isMissing
       ? 'This node has no network versions that lead to the one that you pinned'
       : 'This node has invalid network versions'
-    return { at: `${problem}: ${chain.fault}.`, verified: [] }
+    return { at: `${problem}: ${chain.error}.`, verified: [] }
   }
   const rulesOf = rulesByRound(chain)
   const network = chain[0]?.version.network ?? ''

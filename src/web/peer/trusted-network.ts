@@ -1,3 +1,4 @@
+import { isErr } from '../../lib/result.ts'
 import type { Hex } from '../../protocol/hex.ts'
 import { type ConstantsByRound, type NetworkConstants, agreedConstants } from '../../protocol/network.ts'
 import type { VersionId } from '../../protocol/members/network-version.ts'
@@ -66,11 +67,11 @@ export class TrustedNetwork {
 
   #take(versions: readonly SignedVersionJson[]): string | undefined {
     let chain = this.#follow(versions, [])
-    if ('fault' in chain && chain.rivals !== undefined) {
-      this.contradiction = chain.fault
+    if (isErr(chain) && chain.rivals !== undefined) {
+      this.contradiction = chain.error
       if (this.#chain.length > 0) chain = this.#follow(versions, this.#chain)
     }
-    if ('fault' in chain) return chain.fault
+    if (isErr(chain)) return chain.error
     this.#chain = preferredChain(this.#chain, chain) ?? this.#chain
     return undefined
   }

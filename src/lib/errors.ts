@@ -1,0 +1,51 @@
+/** The code of an error of the operating system, such as `ENOENT`; other errors as text. */
+export function codeOf(error: unknown): string {
+  return error instanceof Error && 'code' in error ? String(error.code) : String(error)
+}
+
+/** What was thrown, as text for people. */
+export function messageOf(error: unknown): string {
+  // Node joins the errors of several addresses of one host without a message.
+  if (error instanceof AggregateError && error.message === '') return error.errors.map(messageOf).join('; ')
+  if (!(error instanceof Error)) return String(error)
+  return error.message === '' ? error.name : error.message
+}
+
+/** An error with a message for people, and a code that programs can rely on. */
+export class CodedError<Code extends string> extends Error {
+  readonly code: Code
+
+  constructor(code: Code, message: string, options?: ErrorOptions) {
+    super(message, options)
+    this.code = code
+  }
+}
+
+/**
+ * Signed data, or a file that contains it, is malformed or fails verification. Deeply nested parsers and verifiers throw
+ * this error instead of passing a `Result` up through every level. The message can follow a colon.
+ */
+export class InvalidDataError<Code extends string = string> extends CodedError<Code | 'invalid'> {
+  override readonly name: string = 'InvalidDataError'
+
+  constructor(message: string, options?: ErrorOptions & { readonly code?: Code }) {
+    super(options?.code ?? 'invalid', message, options)
+  }
+}
+
+/**
+ * Returns an error that was caught while reading untrusted data as an {@link InvalidDataError}. That includes a
+ * `RangeError`, which built-ins such as `BigInt` and `Date` throw for a value that is out of range.
+ *
+ * @throws any other error, because it says nothing about the data
+ */
+export function toInvalidDataError(error: unknown): InvalidDataError {
+  if (error instanceof InvalidDataError) return error
+  if (error instanceof RangeError) return new InvalidDataError(error.message, { cause: error })
+  throw error
+}
+
+/** Whether {@link toInvalidDataError} accepts the error. */
+export function isInvalidData(error: unknown): error is InvalidDataError | RangeError {
+  return error instanceof InvalidDataError || error instanceof RangeError
+}
