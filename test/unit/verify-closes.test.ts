@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { InvalidDataError } from '../../src/lib/errors.ts'
+import { InvalidDataError, isInvalidData } from '../../src/lib/errors.ts'
 import type { StoredDay } from '../../src/protocol/days/day-json.ts'
 import type { ListedDayProof } from '../../src/protocol/days/day-proof.ts'
 import { type DayNumber, recordsPath } from '../../src/protocol/days/day-record.ts'
@@ -242,7 +242,7 @@ describe('the closes of a file', () => {
     ])
     assert.equal(readFile(JSON.stringify(proof), shown)?.prices.length, 3)
     for (const change of changes) {
-      assert.throws(() => readFile(JSON.stringify(change), shown), InvalidDataError, JSON.stringify(change))
+      assert.throws(() => readFile(JSON.stringify(change), shown), isInvalidData, JSON.stringify(change))
     }
     assert.throws(() => readFile('{', shown), InvalidDataError)
     for (const texts of [shown.with(5, '3121.455'), shown.slice(1), [...shown, '1']]) {
