@@ -54,7 +54,7 @@ describe('the API reference', { skip: WITHOUT_BROWSER }, () => {
     return { ...api, page, url }
   }
 
-  it('opens the route that a link names, and sends requests that work without editing', async (t) => {
+  it('opens the route that a link points to, and sends requests that work without editing', async (t) => {
     const { page, url } = await openTab(t)
     await page.goto(`${url}docs#pricesAt`)
     const priceAt = await execute(page.locator('#operations-Prices-pricesAt'))
@@ -68,7 +68,7 @@ describe('the API reference', { skip: WITHOUT_BROWSER }, () => {
     assert.match(rounds.body, /"pair": "ETH-USD"/)
   })
 
-  it('describes the events, but does not offer a request that would never end', async (t) => {
+  it('documents the event stream, but does not offer to send a request that would never end', async (t) => {
     const { page, url } = await openTab(t)
     await page.goto(`${url}docs#stream`)
     const stream = page.locator('#operations-Events-stream')

@@ -46,7 +46,7 @@ async function nextPrice(page: Page): Promise<void> {
   await until(async () => ((await timesOf(page))[0] ?? newest) !== newest, 'the page shows a newer price')
 }
 
-describe('browsers as peers', { skip: WITHOUT_BROWSER, timeout: 600_000 }, () => {
+describe('browser peers', { skip: WITHOUT_BROWSER, timeout: 600_000 }, () => {
   let browser: Browser
 
   before(async () => {
@@ -66,7 +66,7 @@ describe('browsers as peers', { skip: WITHOUT_BROWSER, timeout: 600_000 }, () =>
     return page
   }
 
-  it('receive prices while nodes are stopped, and show them offline', async (t) => {
+  it('receive prices while some nodes are stopped, and still show them when offline', async (t) => {
     const database = await createTestDatabase(t)
     const network = await NodeNetwork.open(t, { databaseUrl: database.url, signers: 2, env: ENV })
     network.coinbase.setPrice('ETH-USD', '3021.455')
@@ -82,12 +82,12 @@ describe('browsers as peers', { skip: WITHOUT_BROWSER, timeout: 600_000 }, () =>
     network.coinbase.always(answers.status(503))
     const second = await openPeer(t, `${node2.httpUrl}/peer#${pin}`, AS_OVER_HTTP)
 
-    await t.test('fetch what they missed', async () => {
+    await t.test('fetch the prices that they missed', async () => {
       await until(() => showSameRounds(first, second), 'both pages show the same rounds')
     })
     network.coinbase.always(answers.ok())
 
-    await t.test('say what they trust, and fit on a phone', async () => {
+    await t.test('show which signers they trust, and fit on a phone screen', async () => {
       await first.locator('#trust[data-from=node]').waitFor()
       await first.goto(`${node1.httpUrl}/peer#${pin}`)
       for (const page of [first, second]) await page.locator('#trust[data-from=link]').waitFor()
@@ -95,21 +95,21 @@ describe('browsers as peers', { skip: WITHOUT_BROWSER, timeout: 600_000 }, () =>
       await second.close()
     })
 
-    await t.test('show the prices of the dashboard', async (step) => {
+    await t.test('show the same prices as the dashboard', async (step) => {
       const { page } = await watchDashboard(step, { browser, options: { url: node2.httpUrl ?? '' } })
       await page.locator('#proof[data-check=true]').waitFor()
       await nextPrice(page)
       assert.equal(await page.locator('#rounds tr[data-state=false]').count(), 0)
     })
 
-    await t.test('trust no node that shows another network than their link', async () => {
+    await t.test('do not trust a node whose network does not match the fingerprint in the link', async () => {
       const page = await openPeer(t, `${node1.httpUrl}/peer#0x${'12'.repeat(32)}`)
       await page.locator('#problem', { hasText: '0x1212' }).waitFor()
       assert.deepEqual(await timesOf(page), [])
       await page.close()
     })
 
-    await t.test('continue through other nodes', async () => {
+    await t.test('keep receiving prices through other nodes', async () => {
       await node1.stop()
       await nextPrice(first)
       await nextPrice(first)
@@ -119,7 +119,7 @@ describe('browsers as peers', { skip: WITHOUT_BROWSER, timeout: 600_000 }, () =>
       await nextPrice(first)
     })
 
-    await t.test('open without any node', async () => {
+    await t.test('open the page when no node is reachable', async () => {
       await Promise.all([node2.stop(), bootstrap.stop()])
       const times = await timesOf(first)
       await first.reload()

@@ -87,8 +87,8 @@ const SIGNS: Readonly<Record<string, string>> = { valid: '✓', 'NOT PROVEN': '!
 
 const PINNED = { client: { pin: VERSION.id }, chain: [VERSION] }
 
-describe('the page that checks files', { skip: WITHOUT_BROWSER }, () => {
-  it('gives the same verdicts as the command, for files of every release and changed copies', async (t) => {
+describe('the check page', { skip: WITHOUT_BROWSER }, () => {
+  it('gives the same verdicts as the command for files of every release and for modified copies', async (t) => {
     const directory = await temporaryDirectory(t)
     // No two of these have different records of the same day.
     const legacy = ['5586858-price', '80a74b8d-closes-unsigned', 'd2fea960-payments', '3a9813aa-price-companies']
@@ -145,7 +145,7 @@ describe('the page that checks files', { skip: WITHOUT_BROWSER }, () => {
     assert.match((await checkFiles(page, { 'march.html': receipt })).join(), /✓ Genuine/)
   })
 
-  it('rejects two receipts with different signed records of the same day, also one after the other', async (t) => {
+  it('rejects two receipts with conflicting records for the same day, even if they are checked one after the other', async (t) => {
     const [first = '', second = ''] = ['3021.455', '4000'].map((amount) => {
       const signed = attest(statement({ price: price(amount) }), alice, bob, carol)
       return createReceipt(signed, { disputed: false, signedDay: proveByDay(signed) })
@@ -191,7 +191,7 @@ describe('the page that checks files', { skip: WITHOUT_BROWSER }, () => {
     assert.match(empty, /\? No signed price/)
   })
 
-  it('keeps working when members change, but does not accept members that only a file names', async (t) => {
+  it('keeps working when the members change, but does not accept members that only the file lists', async (t) => {
     const [first] = TEST_CHAIN as [SignedVersion]
     const joined = [dave, testSigner(5), testSigner(6)]
     const members = joined.map(({ address }) => ({ signer: address, name: `new ${address.slice(2, 6)}` }))

@@ -18,7 +18,7 @@ describe('the dashboard behind a proxy', { skip: WITHOUT_BROWSER, timeout: 240_0
 
   after(closeBrowser)
 
-  it('loads and receives live updates below a path', async (t) => {
+  it('loads and receives live updates under a path prefix', async (t) => {
     const { server, node } = await startApi(t, { hosts: [PUBLIC], components: { files: await loadAssets() } })
     const url = await startPathProxy(t, { url: server.url, path: '/eth/', host: PUBLIC })
     const { page } = await watchDashboard(t, { browser, options: { url } })

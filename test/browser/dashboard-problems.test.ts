@@ -16,7 +16,7 @@ describe('the dashboard when something is wrong', { skip: WITHOUT_BROWSER }, () 
 
   after(closeBrowser)
 
-  it('says once why there is no price, and keeps the chart large', async (t) => {
+  it('explains only once why there is no price, and does not shrink the chart', async (t) => {
     const world = new SampleNetwork({ nodes: 4, rounds: 60 })
     const problem = 'coinbase (api.coinbase.com) answered HTTP 503 "Something went wrong": the fault is on its side'
     world.signVersion(['lagos', 'oslo', 'pune', 'lima'])
@@ -37,7 +37,7 @@ describe('the dashboard when something is wrong', { skip: WITHOUT_BROWSER }, () 
     assert.deepEqual(await accessibilityProblems(page), [])
   })
 
-  it('shows a price as current although the clock of the computer is wrong, which it names', async (t) => {
+  it("shows a price as current when the computer's clock is wrong, and warns about the clock", async (t) => {
     const world = new SampleNetwork({ nodes: 4, rounds: 60 })
     const { page } = await openDashboard(t, { browser, world })
     await page.addInitScript('{ const now = Date.now; Date.now = () => now() + 7_200_000 }')

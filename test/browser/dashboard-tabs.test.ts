@@ -19,7 +19,7 @@ describe('the dashboard in many tabs', { skip: WITHOUT_BROWSER, timeout: 240_000
 
   after(closeBrowser)
 
-  it('uses one event stream, also after the first tab is closed or frozen', async (t) => {
+  it('shares one event stream, even after the first tab is closed or frozen', async (t) => {
     const world = new SampleNetwork({ rounds: 3 })
     // A browser opens only six connections to a host.
     const { server } = await serveDashboard(t, { world, limits: { streams: 1 } })
@@ -44,7 +44,7 @@ describe('the dashboard in many tabs', { skip: WITHOUT_BROWSER, timeout: 240_000
     await shows(second, '912.25')
   })
 
-  it('reads events of the worker that a tab of an earlier version has started', async (t) => {
+  it('reads events from a shared worker that a tab of an older release started', async (t) => {
     const world = new SampleNetwork({ rounds: 3 })
     const { server } = await serveDashboard(t, { world })
     const { page } = await watchDashboard(t, { browser, options: { url: server.url } })

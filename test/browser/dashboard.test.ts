@@ -35,7 +35,7 @@ describe('the dashboard', { skip: WITHOUT_BROWSER }, () => {
       assert.doesNotMatch(await answer.text(), /<style|<script>| (?:style|on\w+)=/)
     })
 
-    await t.test('says what the network is, and that its prices are simulated', async () => {
+    await t.test('describes the network, and says that its prices are simulated', async () => {
       await page
         .locator('#intro')
         .getByText(/4 signers .* a simulated exchange.* at least 3 /)
@@ -69,7 +69,7 @@ describe('the dashboard', { skip: WITHOUT_BROWSER }, () => {
       await findSigner(second, 'written').waitFor()
     })
 
-    await t.test('marks a proposal that was refused, and shows the reason from the keyboard', async () => {
+    await t.test('marks a refused proposal, and lets keyboard users open the reason', async () => {
       const refused = world.propose(third)
       world.refuse(refused, first)
       await findSigner(third, 'unsigned').waitFor()
@@ -91,7 +91,7 @@ describe('the dashboard', { skip: WITHOUT_BROWSER }, () => {
       assert.equal(await page.locator('#rounds tr[data-state=false]').count(), 0)
     })
 
-    await t.test('keeps the focus on a line when another one is added above it', async () => {
+    await t.test('keeps the focus on a table row when a new row is added above it', async () => {
       const line = page.locator('#rounds tr', { hasText: '3,123.46' })
       await line.locator('button').focus()
       world.commitNext('3153.455')
@@ -99,21 +99,24 @@ describe('the dashboard', { skip: WITHOUT_BROWSER }, () => {
       assert.equal(await line.locator('button:focus').count(), 1)
     })
 
-    await t.test('does not show the price as current without its node, and continues when it is back', async () => {
-      assert.equal(problems.join('\n'), '')
-      breakStream()
-      await page.locator('#newest[data-state=lost]').waitFor()
-      await page.locator('#round[data-phase=unknown]').waitFor()
-      assert.doesNotMatch(await page.title(), /\d/)
-      assert.deepEqual(await accessibilityProblems(page), [])
-      world.commitNext('3223.455')
-      await page.locator('#newest[data-state=current]', { hasText: '3,223.46' }).waitFor()
-      // Chromium itself logs a lost connection to the console.
-      assert.deepEqual(
-        problems.splice(0).filter((problem) => !problem.includes('net::ERR_')),
-        [],
-      )
-    })
+    await t.test(
+      'stops showing the price as current while its node is down, and resumes when the node is back',
+      async () => {
+        assert.equal(problems.join('\n'), '')
+        breakStream()
+        await page.locator('#newest[data-state=lost]').waitFor()
+        await page.locator('#round[data-phase=unknown]').waitFor()
+        assert.doesNotMatch(await page.title(), /\d/)
+        assert.deepEqual(await accessibilityProblems(page), [])
+        world.commitNext('3223.455')
+        await page.locator('#newest[data-state=current]', { hasText: '3,223.46' }).waitFor()
+        // Chromium itself logs a lost connection to the console.
+        assert.deepEqual(
+          problems.splice(0).filter((problem) => !problem.includes('net::ERR_')),
+          [],
+        )
+      },
+    )
 
     await t.test('marks rows that were changed in the table as invalid', async () => {
       world.falsify(0)

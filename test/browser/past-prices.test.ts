@@ -19,7 +19,7 @@ describe('past prices on the dashboard', { skip: WITHOUT_BROWSER }, () => {
 
   after(closeBrowser)
 
-  it('are found on a phone by their time, a link or a finger, or the reason why there are none', async (t) => {
+  it('can be found on a phone by time, by link or by tapping, with an explanation when there is no price', async (t) => {
     const { page } = await openDashboard(t, { browser, world, context: ON_PHONE })
     const { time, id } = world.round('ETH-USD', world.newest - 9)
     // A minute later, as clocks in India show it.
@@ -66,7 +66,7 @@ describe('past prices on the dashboard', { skip: WITHOUT_BROWSER }, () => {
     assert.equal(await overflowOf(page), 0)
   })
 
-  it('are shown by day, and the chart, the list, the spreadsheet and the link follow', async (t) => {
+  it('can be browsed by day, which updates the chart, the table, the spreadsheet link and the URL', async (t) => {
     // The gap must not be at the end of the day there.
     const timezoneId = new Date(world.newest * INTERVAL_MS).getUTCHours() < 18 ? 'Asia/Tokyo' : 'America/Lima'
     const { page } = await openDashboard(t, { browser, world, context: { timezoneId } })

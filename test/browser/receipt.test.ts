@@ -47,7 +47,7 @@ describe('a proof file in a browser', { skip: WITHOUT_BROWSER }, () => {
     assert.equal(body, createReceipt(attestation, { disputed: false, signedDay: proveByDay(attestation) }))
   })
 
-  it('fits on the first screen of a phone, with its warnings, and needs no JavaScript', async (t) => {
+  it('fits on the first screen of a phone along with its warnings, and needs no JavaScript', async (t) => {
     const page = await openFile(t, getSampleFile('simulated-and-disputed'), { javaScriptEnabled: false })
     assert.equal(
       await page.locator('h1').innerText(),

@@ -58,7 +58,7 @@ describe('the pages of a node', { skip: WITHOUT_BROWSER }, () => {
     assert.deepEqual(await findNavigation(page).getByRole('link').allInnerTexts(), LINKS)
   })
 
-  it('link to no prices on a bootstrap node', async (t) => {
+  it('hide the links to prices on a bootstrap node', async (t) => {
     const world = new SampleNetwork({ nodes: 4, rounds: 0 })
     world.described = { ...world.described, role: 'bootstrap' }
     const { page, url } = await openSite(t, world)

@@ -37,8 +37,8 @@ function stampedReceipt(authority: TimeStampAuthority): string {
   return createReceipt(price, { disputed: false, signedDay: { ...proof, stamp } })
 }
 
-describe('the time-stamp of a receipt', { skip: WITHOUT_BROWSER || WITHOUT_OPENSSL }, () => {
-  it('is verified by the page that checks files, with the authorities of its node, without a connection', async (t) => {
+describe('the timestamp of a receipt', { skip: WITHOUT_BROWSER || WITHOUT_OPENSSL }, () => {
+  it("is verified offline by the check page, using the timestamp authorities of the page's node", async (t) => {
     const [authority, other] = [await createAuthority(t), await createAuthority(t, { curve: 'P-256' })]
     const described = { client: { signers: SIGNERS, minimum: 3 }, stampRoots: [toBase64(authority.root)] }
     const { server } = await startApi(t, { components: { view: Object.assign(new FakeNode(), { described }) } })

@@ -66,8 +66,8 @@ function createUpload(name: string, content: string) {
   return { name, mimeType: '', buffer: Buffer.from(content) }
 }
 
-describe('the page that values payments', { skip: WITHOUT_BROWSER }, () => {
-  it('reads a file in the browser, and makes both files there', async (t) => {
+describe('the payments page', { skip: WITHOUT_BROWSER }, () => {
+  it('reads a file and creates both output files in the browser', async (t) => {
     const { url, sent } = await serve(t)
     const page = await openPhone(t, url)
     const day = new Date(Date.now() - 3 * DAY_MS).toISOString().slice(0, 10)
@@ -174,7 +174,7 @@ describe('the page that values payments', { skip: WITHOUT_BROWSER }, () => {
     assert.match(await confirm(), /^3 payments, 2\.35 ETH/)
   })
 
-  it('names the field that helps where a file is ambiguous', async (t) => {
+  it('points to the field to fill in when a file is ambiguous', async (t) => {
     const { url } = await serve(t)
     const page = await openPhone(t, url)
     const buffer = Buffer.from('Date,Amount\n01/02/2026 10:00,1.5\n')

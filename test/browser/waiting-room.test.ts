@@ -13,7 +13,7 @@ import { testMembership } from '../helpers/test-membership.ts'
 import { TIMEOUT_MS } from '../helpers/until.ts'
 
 it(
-  'a new network has a page with who asks to join, which becomes the dashboard',
+  'a new network serves a page that lists join requests and later turns into the dashboard',
   { skip: WITHOUT_BROWSER },
   async (t) => {
     const asking = testMembership({ state: 'founding', version: undefined, members: [] })

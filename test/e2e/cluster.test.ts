@@ -46,7 +46,7 @@ async function signersOf(cluster: Command, introductions = NODES): Promise<Reado
 const OPTIONS = { timeout: 420_000, skip: !CAN_LIST_PROCESSES && 'processes are looked for in /proc' }
 
 describe('gossip-price cluster', OPTIONS, () => {
-  it('commits verifiable rows, and continues with its data after each kind of end', async (t) => {
+  it('commits verifiable rows, and resumes with its data however it was stopped', async (t) => {
     const directory = await temporaryDirectory(t)
     // Any free port: other commands have to detect it.
     const env = { GP_HTTPADDR: '127.0.0.1:0', GP_MINIMUMSIGNERCOUNT: '2' }
@@ -66,7 +66,7 @@ describe('gossip-price cluster', OPTIONS, () => {
       assert.deepEqual([row.network, row.source], ['gossip-price-5s-simulated', 'simulated'])
     }
 
-    await t.test('prices, status and why find it when run in the same directory', async () => {
+    await t.test('is found by the commands prices, status and why when they run in the same directory', async () => {
       const [[, dashboard = ''] = []] = await cluster.printed(/^ *dashboard +(http:\/\/\S+)$/)
       const [prices, status, why] = await Promise.all([
         runCli(['prices', '--json'], { directory }),
@@ -82,13 +82,13 @@ describe('gossip-price cluster', OPTIONS, () => {
       assert.ok(why.stdout.startsWith(`${rows[0]?.id}: committed\n`), why.stdout)
     })
 
-    await t.test('another cluster in the same directory exits with an error', async () => {
+    await t.test('makes a second cluster in the same directory exit with an error', async () => {
       const { exitCode, stderr } = await runCli(['cluster', '--simulate'], { directory })
       assert.equal(exitCode, 1)
       assert.match(stderr, /\.gossip-price already: .* --data-dir$/m)
     })
 
-    await t.test('killed nodes are started again with the same keys', async () => {
+    await t.test('restarts killed nodes with the same keys', async () => {
       const nodes = (await cluster.descendants()).filter(({ args }) => args.endsWith('main.js node'))
       assert.equal(nodes.length, NODES + 1)
       // Each start of a node costs much, and all are started by the same code.
@@ -98,7 +98,7 @@ describe('gossip-price cluster', OPTIONS, () => {
       assert.deepEqual(await signersOf(cluster, NODES + signing.length), signers)
     })
 
-    await t.test('SIGKILL leaves none of its processes', async () => {
+    await t.test('leaves no processes behind after SIGKILL', async () => {
       const processes = await cluster.descendants()
       assert.ok(processes.length >= FEWEST_PROCESSES, `${processes.length} processes`)
       cluster.send('SIGKILL')
@@ -107,7 +107,7 @@ describe('gossip-price cluster', OPTIONS, () => {
     })
 
     await t.test(
-      'on a terminal it continues, simulates prices when Coinbase is unreachable, and logs to a file',
+      'resumes in a terminal, simulates prices when Coinbase is unreachable, and logs to a file',
       async () => {
         const closed = await freePorts(1)
         const shown = startCommand(t, ['cluster', ...FLAGS, '--port-base', await portBase()], {

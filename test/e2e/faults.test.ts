@@ -10,7 +10,7 @@ const NODES = 4
 
 // The simulator injects these faults thousands of times, and test/long has more of them with real nodes.
 describe('four node processes with a shared Postgres', { timeout: 900_000 }, () => {
-  it('lose no statement with quorum under faults', async (t) => {
+  it('lose no statement that has a quorum when faults are injected', async (t) => {
     const postgres = await startOwnPostgres(t)
     const coinbase = await startCoinbaseMock()
     const services = [postgres.url, coinbase.url].map((url) => Number(new URL(url).port))
@@ -20,10 +20,10 @@ describe('four node processes with a shared Postgres', { timeout: 900_000 }, () 
     const places = hosts === undefined ? {} : { places: hosts }
     const cluster = await createProcessCluster(t, { nodes: NODES, interval: 2, databaseOf, coinbase, ...places })
     await cluster.start()
-    await t.test('a network partition of one node', { skip }, () =>
+    await t.test('one node is partitioned from the network', { skip }, () =>
       disconnectNode({ cluster, hosts: hosts ?? [], number: 0 }, { rounds: 1 }),
     )
-    await t.test('Postgres killed, and then all nodes while they wait for it', () =>
+    await t.test('Postgres is killed, and then all nodes are killed while they wait for it', () =>
       stopAll({ cluster, postgres }, { rounds: 1, how: 'kill' }),
     )
     await t.test('all nodes are healthy at the end', () => checkCluster(cluster))

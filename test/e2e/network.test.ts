@@ -44,7 +44,7 @@ async function startOrganisations(t: TestContext) {
 }
 
 describe('gossip-price network create and join', { timeout: 240_000 }, () => {
-  it('make a private network that signs prices, nodes that start again without its variables, and one from a backup of its key', async (t) => {
+  it('set up a private network that signs prices, and whose nodes restart without variables or from a key backup', async (t) => {
     const { database, directoryOf, start, run } = await startOrganisations(t)
     const port = await freePorts(1)
     const founder = { GP_CONNECTIONADDR: `/ip4/127.0.0.1/tcp/${port}`, GP_HTTPADDR: '127.0.0.1:0' }

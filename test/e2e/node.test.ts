@@ -121,7 +121,7 @@ describe('gossip-price node', OPTIONS, () => {
     const rows = stdout.trimEnd().split('\n')
     for (const row of rows) await prove(JSON.parse(row) as ProvableRow)
 
-    await t.test('other commands find a node without GP_SIGNERS, and the database that it was given', async () => {
+    await t.test('lets other commands find it and its configured database when GP_SIGNERS is not set', async () => {
       await until(async () => (await tableRows(url)).length > 0, 'the second node has written a row')
       for (const command of [['prices'], ['verify'], ['prove', 'latest']]) {
         const { exitCode, stderr } = await runCli([...command, '--data-dir', '1'], { directory })
@@ -166,7 +166,7 @@ describe('gossip-price node', OPTIONS, () => {
     })
   })
 
-  it('stops on SIGTERM during its start', async (t) => {
+  it('stops on SIGTERM during startup', async (t) => {
     const directory = await temporaryDirectory(t)
     const priceUrl = `http://127.0.0.1:${await freePorts(1)}`
     const env = { GP_CONNECTIONADDR: '/ip4/127.0.0.1/tcp/0', GP_HTTPADDR: '', GP_PRICEURL: priceUrl }

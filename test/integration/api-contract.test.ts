@@ -151,7 +151,7 @@ describe('the OpenAPI document', () => {
     for (const [path, target] of targets) contract.check(path, await ask(target))
   })
 
-  it('describes the 304 responses of what has not changed', async (t) => {
+  it('describes the 304 responses for unchanged resources', async (t) => {
     const { ask, contract, node, table } = await startWithContract(t)
     showSignedDay(node, table)
     const targets = SAMPLES.filter(([path]) => /openapi|days\/|stamps|versions/.test(path))
@@ -209,7 +209,7 @@ describe('the OpenAPI document', () => {
 })
 
 describe('GET /docs', () => {
-  it('loads only files of this node, and adds nothing but data: images to the content security policy', async (t) => {
+  it("loads only the node's own files, and relaxes the content security policy only for data: images", async (t) => {
     const { ask } = await startApi(t, { components: { files: [...(await loadAssets()), ...(await findLargeFiles())] } })
     const { status, headers, body } = await ask('/docs')
     assert.equal(status, 200)
@@ -243,8 +243,8 @@ describe('GET /docs', () => {
   })
 })
 
-describe('the proof of a quorum whose row is not written yet', () => {
-  it('is in the lists of statements and of provisional prices', async (t) => {
+describe('the proof of a statement that has a quorum but no row yet', () => {
+  it('is included in the lists of statements and of provisional prices', async (t) => {
     const { ask } = await startApi(t)
     const { prices } = (await ask('/v1/prices?proof=true')).json() as { prices: Record<string, unknown>[] }
     const proof = prices.find((each) => each['id'] === id)?.['proof'] ?? assert.fail('it is committed later')
@@ -280,7 +280,7 @@ describe('GET /v1/prices/{id}', () => {
     assert.equal(((await ask(`/v1/statements/${upperCase}/why`)).json() as { id: string }).id, id)
   })
 
-  it('accepts the first digits of an id, as long as no other id begins with them', async (t) => {
+  it('accepts a prefix of an id if it is unambiguous', async (t) => {
     const { ask, contract, table } = await startWithContract(t)
     const digits = id.slice(0, 8)
     for (const [path, suffix] of [
@@ -326,7 +326,7 @@ describe('the "why" endpoints', () => {
     readonly statements: readonly Explanation[]
   }
 
-  it('pass on what the table has of a statement', async (t) => {
+  it("include the statement's row from the table", async (t) => {
     const { ask, table } = await startApi(t)
     const why = async (each: string) => (await ask(`/v1/statements/${each}/why`)).json() as Explanation
     const { id: written } = committed().attestation
@@ -373,7 +373,7 @@ describe('the "why" endpoints', () => {
 })
 
 describe('paginated lists', () => {
-  it('return every price once, to the last page', async (t) => {
+  it('return every price exactly once across all pages', async (t) => {
     const { ask } = await startApi(t)
     const seen: string[] = []
     let cursor: string | null = ''
@@ -436,7 +436,7 @@ describe('paginated lists', () => {
     assert.deepEqual([fromMs, toMs], [OBSERVED_AT, OBSERVED_AT + 86_400_000])
   })
 
-  it('are whole CSV files if they have a start and no limit', async (t) => {
+  it('return the whole range as CSV if the request has a start and no limit', async (t) => {
     const { ask, table } = await startApi(t)
     const { attestation, ...row } = committed()
     const { statement: signed } = attestation
@@ -450,7 +450,7 @@ describe('paginated lists', () => {
     assert.equal(await linesOf('to=2030-01-01'), 101)
   })
 
-  it('are CSV files if requested, with the next page in the header Link', async (t) => {
+  it('return CSV on request, with the next page in the Link header', async (t) => {
     const { ask } = await startApi(t)
     const all = (await ask('/v1/prices?format=csv')).body
     const [header, ...rows] = all.trimEnd().split('\r\n')
@@ -470,7 +470,7 @@ describe('paginated lists', () => {
     assert.equal(latest, `time,pair,price,round,id,final,median\r\n${price}\r\n`)
   })
 
-  it('contain the rounds that start in the requested time', async (t) => {
+  it('contain the rounds that start in the requested time range', async (t) => {
     const { ask, table } = await startApi(t)
     const roundsOf = async (query: string): Promise<unknown> => {
       const answer = await ask(`/v1/rounds?${query}`)
@@ -487,7 +487,7 @@ describe('paginated lists', () => {
     assert.deepEqual((table.asked.at(-1) as { after: unknown }).after, { round: 6, pair: 'ETH-USD' })
   })
 
-  it('end before the requested time, also with the cursor of a request without one', async (t) => {
+  it('respect the requested end time, even with a cursor from a request that had none', async (t) => {
     const { ask, table } = await startApi(t)
     const to = '1970-01-01T01:00:00Z'
     await ask(`/v1/rounds/signed?pair=ETH-USD&to=${to}&cursor=${cursor(['r', 7, 'ETH-USD'])}`)
@@ -559,7 +559,7 @@ describe('invalid input', () => {
   ]
   const WRONG_IDS = ['0x', 'latest1', id.toUpperCase(), id.slice(0, 7), `${id}0`, '%00', '..', '%2e%2e%2fetc']
 
-  it('returns a problem document that names the parameter, without a query to the table', async (t) => {
+  it('returns a problem document that identifies the parameter, without querying the table', async (t) => {
     const { ask, contract, table } = await startWithContract(t, { limits: { burst: 10_000 } })
     for (const [path, query, parameter] of WRONG) {
       const answer = await ask(`${path}${query}`)

@@ -217,7 +217,7 @@ describe('the API with a Postgres database', () => {
     assert.match(body, /^gp_http_streams 0$/m)
   })
 
-  it('returns 503 while there is no database, and stays alive', async (t) => {
+  it('returns 503 while there is no database, and keeps running', async (t) => {
     const { ask, contract, reader } = await startOnDatabase(t)
     await reader.close()
     const answer = await ask('/v1/prices')

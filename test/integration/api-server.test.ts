@@ -47,7 +47,7 @@ async function rest(socket: Socket): Promise<string> {
   return text
 }
 
-it('a node without members serves its metrics, and says everywhere else what it waits for', async (t) => {
+it('a node without members serves its metrics, and explains at all other URLs what it is waiting for', async (t) => {
   const reason = 'waiting for the first members'
   const metrics = { text: async () => 'gp_open_decisions 1', contentType: 'text/plain' }
   const server = await startFoundingServer(
@@ -194,7 +194,7 @@ describe('request handling', () => {
     assert.match(await exchange(t, server.url, smuggled), /^HTTP\/1\.1 400 /)
   })
 
-  it('accepts requests although idle connections occupy all slots', async (t) => {
+  it('accepts requests even if idle connections occupy all slots', async (t) => {
     const { server, ask } = await startApi(t, { limits: { connections: 4 } })
     const stream = await openStream(t, server)
     const idle: Socket[] = []
@@ -224,7 +224,7 @@ describe('request handling', () => {
     assert.match(await exchange(t, server.url, 'GET /livez HTTP/1.1\r\nhost: local'), /^HTTP\/1\.1 408 /)
   })
 
-  it('keeps idle connections for longer than load balancers, and tells clients to use them for a shorter time', async (t) => {
+  it('keeps idle connections open longer than load balancers do, and advertises a shorter timeout to clients', async (t) => {
     const { ask } = await startApi(t)
     let keptMs = 0
     const onRequest = (message: unknown): void => {
@@ -398,7 +398,7 @@ describe('the dashboard', () => {
     assert.equal((await ask('/index.html')).body, first.body)
   })
 
-  it('sends the program of browser peers compressed, unless a client cannot read that', async (t) => {
+  it("compresses the browser peer's script unless the client doesn't accept gzip", async (t) => {
     const { ask } = await startApi(t, { components: { files: await findLargeFiles() } })
     const small = await ask('/peer.js', { headers: { 'accept-encoding': 'gzip, deflate, br' } })
     const large = await ask('/peer.js')

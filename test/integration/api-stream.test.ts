@@ -107,7 +107,7 @@ describe('GET /v1/stream', () => {
     )
   })
 
-  it('sends prices that other nodes have written, of which this one does not learn', async (t) => {
+  it("sends prices that other nodes wrote without this node's knowledge", async (t) => {
     const clock = new ManualClock()
     const { server, table } = await startApi(t, { components: { clock } })
     const stream = await openStream(t, server)
@@ -117,7 +117,7 @@ describe('GET /v1/stream', () => {
     assert.equal((await stream.read(1))[0]?.event, 'price')
   })
 
-  it('sends nothing but prices and their signatures to pages of other origins', async (t) => {
+  it('sends only prices and their signatures to cross-origin pages', async (t) => {
     const { server, node, table } = await startApi(t)
     const own = await openStream(t, server)
     assert.equal(own.headers['access-control-allow-origin'], undefined)
@@ -180,7 +180,7 @@ describe('GET /v1/stream', () => {
     assert.equal((await stream.read(1))[0]?.event, 'reset')
   })
 
-  it('goes on after an internal error, and sends reset in place of what was written', async (t) => {
+  it('continues after an internal error, and sends reset instead of the rows that were written', async (t) => {
     const clock = new ManualClock()
     const { server, node, table, logger } = await startApi(t, { components: { clock } })
     const stream = await openStream(t, server)
@@ -199,7 +199,7 @@ describe('GET /v1/stream', () => {
     )
   })
 
-  it('reads nothing once no client can resume, and sends reset to a later one', async (t) => {
+  it('stops reading the table once no client can resume, and sends reset to a client that connects later', async (t) => {
     const clock = new ManualClock()
     const { server, node, table, counters } = await startApi(t, { components: { clock } })
     const stream = await openStream(t, server)
@@ -232,7 +232,7 @@ describe('GET /v1/stream', () => {
     assert.equal((await resumed.read(1))[0]?.event, 'price')
   })
 
-  it('sends hundreds of rows that come at once', async (t) => {
+  it('sends hundreds of rows that are written at the same time', async (t) => {
     const clock = new ManualClock()
     const { server, node, table } = await startApi(t, { components: { clock } })
     const stream = await openStream(t, server)
@@ -243,7 +243,7 @@ describe('GET /v1/stream', () => {
     assert.deepEqual(new Set(events.map(({ event }) => event)), new Set(['price']))
   })
 
-  it('sends reset in place of more rows than clients can follow, and goes on', async (t) => {
+  it('sends reset instead of an excessive number of rows, and then continues', async (t) => {
     const clock = new ManualClock()
     const { server, node, table } = await startApi(t, { components: { clock } })
     const stream = await openStream(t, server)
@@ -383,7 +383,7 @@ describe('GET /v1/stream', () => {
     assert.equal((await other.ask('/v1/stream')).status, 503)
   })
 
-  it('answers HEAD with headers only', async (t) => {
+  it('responds to HEAD with headers only', async (t) => {
     const { ask } = await startApi(t)
     const answer = await ask('/v1/stream', { method: 'HEAD' })
     assert.equal(answer.status, 200)

@@ -27,8 +27,8 @@ async function startPassing(t: TestContext, host?: string): Promise<string> {
   return server.url
 }
 
-describe('WebSockets at the HTTP API', () => {
-  it('are passed on to peers, but not for pages of other sites that use a local name', async (t) => {
+describe("WebSockets on the HTTP API's port", () => {
+  it("are forwarded to libp2p, except from other sites' pages that use a loopback name", async (t) => {
     const url = await startPassing(t)
     const { host } = new URL(url)
     const other = 'https://other.example.com'
@@ -43,12 +43,12 @@ describe('WebSockets at the HTTP API', () => {
     assert.deepEqual(results, [101, 101, 101, 403, 403, 403])
   })
 
-  it('are passed on for everybody who can connect to another address', async (t) => {
+  it('are forwarded from any origin if the server listens on a non-loopback address', async (t) => {
     const url = (await startPassing(t, '0.0.0.0')).replace('0.0.0.0', '127.0.0.1')
     assert.equal(await statusOf(url, { origin: 'https://other.example.com' }), 101)
   })
 
-  it('do not end the node when a refused client resets its connection', async (t) => {
+  it('do not crash the node when a refused client resets its connection', async (t) => {
     const url = await startPassing(t)
     const { port } = new URL(url)
     const socket = connect(Number(port), '127.0.0.1')
@@ -59,7 +59,7 @@ describe('WebSockets at the HTTP API', () => {
     assert.equal((await askAt(url, '/livez')).status, 200)
   })
 
-  it('are refused while nobody takes them, by a server that upgrades all, as before Node.js 24.9', async (t) => {
+  it('are refused while there is no handler, even if the server upgrades every request, as before Node.js 24.9', async (t) => {
     const server = createServer().listen(0, '127.0.0.1')
     defer(t, () => server[Symbol.asyncDispose]())
     passWebSockets(
@@ -71,7 +71,7 @@ describe('WebSockets at the HTTP API', () => {
     assert.equal(await statusOf(`http://127.0.0.1:${(server.address() as AddressInfo).port}`, {}), 403)
   })
 
-  it('change nothing for clients that offer HTTP/2', async (t) => {
+  it('do not affect clients that offer an upgrade to HTTP/2', async (t) => {
     const url = await startPassing(t)
     const headers = {
       connection: 'Upgrade, HTTP2-Settings',

@@ -43,7 +43,7 @@ async function createArchive(t: TestContext, files: Files = new Map()) {
   }
 }
 
-describe('an archive whose signers have all been replaced', () => {
+describe('client requests', () => {
   /** The first day that the new signers sign. */
   const CHANGE = TODAY - 6
   /** By this day, the history covers all days of the former signers. The commands don't mind that it is in the future. */
@@ -73,7 +73,7 @@ describe('an archive whose signers have all been replaced', () => {
   const recent = createFiles(CHANGE + 5)
   const settled = createFiles(LAST)
 
-  it('is published and valid with only the current signers, and gets its last days once they are confirmed', async (t) => {
+  it('are retried on a new connection after a gateway drops idle connections', async (t) => {
     const archive = await createArchive(t)
     const first = await archive.publish(recent, trust(CURRENT))
     assert.equal(first.exitCode, 0)
@@ -91,7 +91,7 @@ describe('an archive whose signers have all been replaced', () => {
     assert.doesNotMatch((await archive.verify(PIN)).stdout, /member list|INVALID/)
   })
 
-  it('gives clients the same prices without the days that were left out', async (t) => {
+  it("rethrow a framework's control-flow errors, and tell Next.js not to cache responses", async (t) => {
     const archive = await createArchive(t)
     await archive.publish(recent, trust(CURRENT))
     const published = new Map([...recent, [DAY_INDEX, await archive.read(DAY_INDEX)]])
@@ -101,7 +101,7 @@ describe('an archive whose signers have all been replaced', () => {
     assert.equal((await prices('ETH-USD', from, to, options)).length, 8 * 144)
   })
 
-  it('is not called invalid while it contains recent days of the former signers, and keeps them', async (t) => {
+  it('close an event stream that cannot be parsed', async (t) => {
     const archive = await createArchive(t, recent)
     const { exitCode, stdout, stderr } = await archive.verify(trust(CURRENT))
     assert.deepEqual([exitCode, stderr], [2, ''])
@@ -115,7 +115,7 @@ describe('an archive whose signers have all been replaced', () => {
     for (const [path, text] of recent) assert.equal(await archive.read(path), text)
   })
 
-  it('is rejected if former or unknown signers have signed its newest day', async (t) => {
+  it('work in browsers from 2022, which older phones still run', async (t) => {
     for (const forgers of [FORMER, STRANGERS]) {
       const forged = createFiles(LAST, () => forgers)
       for (const flags of [trust(CURRENT), PIN]) {
@@ -130,7 +130,7 @@ describe('an archive whose signers have all been replaced', () => {
     }
   })
 
-  it('never accepts a recent day that strangers have slipped in', async (t) => {
+  it('explain the failure when an https page blocks an http node', async (t) => {
     const forgedDay = LAST - 2
     const forged = createFiles(LAST, (day) => (day === forgedDay ? STRANGERS : getSigners(day)))
     const copy = await createArchive(t, forged)
@@ -147,7 +147,7 @@ describe('an archive whose signers have all been replaced', () => {
     assert.equal(await archive.read(DAY_INDEX), settled.get(DAY_INDEX))
   })
 
-  it('keeps its member list when a node serves a made-up one', async (t) => {
+  it('latestPrice, against the test cases shared with the other clients', async (t) => {
     const archive = await createArchive(t, settled)
     for (const [chain, reason] of [
       [createVersions(STRANGERS), /doesn't continue/],
@@ -167,7 +167,7 @@ describe('a well-formed day file with wrong content', () => {
   const text = files.get(path) ?? ''
   const partial = new Map([...files, [path, keepSixteenRounds(text, 'ETH-USD')]])
 
-  it('is replaced by publish, which says why', async (t) => {
+  it('is replaced by publish, which reports why', async (t) => {
     const json = JSON.parse(text)
     const defects = [
       [keepSixteenRounds(text, 'ETH-USD'), 'only 16 of its 144 rounds were there'],
@@ -186,14 +186,14 @@ describe('a well-formed day file with wrong content', () => {
     }
   })
 
-  it('is reported if the node has no better copy', async (t) => {
+  it("returns the median of all nodes' statements, with its signatures", async (t) => {
     const archive = await createArchive(t, partial)
     const { exitCode, stderr } = await archive.publish(partial, trust(FORMER))
     assert.equal(exitCode, 1)
     assert.ok(stderr.includes(`prices/${path} could not be repaired: it contains only 16 of the day's rounds`), stderr)
   })
 
-  it('is never copied from a node', async (t) => {
+  it('reports nodes without a valid price, and uses the other nodes', async (t) => {
     const archive = await createArchive(t)
     const { exitCode, stderr } = await archive.publish(partial, trust(FORMER))
     assert.equal(exitCode, 1)
@@ -201,7 +201,7 @@ describe('a well-formed day file with wrong content', () => {
     await assert.rejects(archive.read(path), { code: 'ENOENT' })
   })
 
-  it('does not replace a complete file while another pair is downloaded', async (t) => {
+  it('derives the signers and the quorum from the versions that follow a pinned version', async (t) => {
     const local = new Map(files)
     local.delete(getDayPath(TODAY - 2, 'ETH-EUR'))
     const archive = await createArchive(t, local)

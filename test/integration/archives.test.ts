@@ -35,8 +35,8 @@ function invalidIn({ stdout }: CliResult, directory: string): readonly string[] 
   return Array.from(stdout.matchAll(/^(.*): INVALID: /gm), ([, file = '']) => file.slice(directory.length + 1))
 }
 
-describe('gossip-price publish', () => {
-  it('writes the same files as those of the node, and later only what is missing', async (t) => {
+describe('rejects conflicting network versions, and reports which node serves which', () => {
+  it('writes the same files that the node serves, and only the missing ones on later runs', async (t) => {
     const directory = await temporaryDirectory(t)
     const pairs = ['ETH-EUR', 'ETH-USD']
     for (const [served, count] of [
@@ -55,7 +55,7 @@ describe('gossip-price publish', () => {
     assert.equal(exitCode, 0, stdout)
   })
 
-  it('ends with 1 if the newest day is old, or a file is missing or false', async (t) => {
+  it('watchPrices', async (t) => {
     const directory = await temporaryDirectory(t)
     const [damaged, missing] = [...files.keys()].filter((path) => path.includes('ETH-USD')) as [string, string]
     const incomplete = new Map(files)
@@ -78,7 +78,7 @@ describe('gossip-price publish', () => {
     assert.equal((await runCli(['verify', 'prices', ...PIN], { directory })).exitCode, 0)
   })
 
-  it('replaces files that are damaged, also while another command writes them', async (t) => {
+  it('yields every round, including rounds missed during an interruption', async (t) => {
     const directory = await temporaryDirectory(t)
     const { url } = await serveFiles(t, files)
     const publish = (): Promise<CliResult> => runCli(['publish', 'prices', '--url', url, ...PIN], { directory })
@@ -95,7 +95,7 @@ describe('gossip-price publish', () => {
     assert.match((await publish()).stdout, /; 0 new files/)
   })
 
-  it('writes nothing when the index has an old record as a day after the newest one', async (t) => {
+  it('watchPrices with a pinned network version', async (t) => {
     const directory = await temporaryDirectory(t)
     const text = files.get(DAY_INDEX) ?? ''
     const day = Object.keys(historyByDay(readDayIndex(JSON.parse(text)))).at(-1)
@@ -106,7 +106,7 @@ describe('gossip-price publish', () => {
     await assert.rejects(readFile(join(directory, 'prices', DAY_INDEX)), { code: 'ENOENT' })
   })
 
-  it('writes what is proven after most signers have changed', async (t) => {
+  it('remembers the newest version, so that older conflicting versions do not stop it', async (t) => {
     const directory = await temporaryDirectory(t)
     const change = FIRST + 10
     const signers = (day: number): readonly TestSigner[] => (day < change ? [alice, bob, carol] : [dave])
@@ -124,7 +124,7 @@ describe('gossip-price publish', () => {
     assert.match(stdout, /former members have signed/)
   })
 
-  it('writes nothing when others have signed, or the directory has newer days or another network', async (t) => {
+  it('writes nothing if untrusted signers have signed, or the directory contains newer days or another network', async (t) => {
     const directory = await temporaryDirectory(t)
     const { url } = await serveFiles(t, files)
     const older = await serveFiles(t, sample(11))
@@ -141,8 +141,8 @@ describe('gossip-price publish', () => {
   })
 })
 
-describe('gossip-price verify DIRECTORY', () => {
-  it('names all files in which one bit was changed, and no others', async (t) => {
+describe('yields a price when it reaches a quorum, and again when it is written', () => {
+  it('the gossip-price-client package', async (t) => {
     const directory = await temporaryDirectory(t)
     const random = seededRandom(1)
     const days = [...files.keys()].filter((path) => path.includes('ETH-USD'))
@@ -163,7 +163,7 @@ describe('gossip-price verify DIRECTORY', () => {
     }
   })
 
-  it('does not call a file lost that only has another end', async (t) => {
+  it('is a single file without imports', async (t) => {
     const directory = await temporaryDirectory(t)
     const [path = '', text] = [...files].find(([name]) => name.includes('ETH-USD')) ?? []
     await writeFiles(directory, new Map([...files, [path, `${text}\r\n`]]))
@@ -173,7 +173,7 @@ describe('gossip-price verify DIRECTORY', () => {
     assert.doesNotMatch(result.stderr, /delete/i)
   })
 
-  it('names an index that has null in place of its days', async (t) => {
+  it('creates no Intl object on import, which would dominate the import time', async (t) => {
     const directory = await temporaryDirectory(t)
     await writeFiles(
       directory,
@@ -183,7 +183,7 @@ describe('gossip-price verify DIRECTORY', () => {
     assert.deepEqual([result.exitCode, invalidIn(result, directory)], [1, [DAY_INDEX]])
   })
 
-  it('names files that are missing or do not belong there', async (t) => {
+  it('includes a browser bundle without WebAssembly that is smaller than 30 kB compressed', async (t) => {
     const directory = await temporaryDirectory(t)
     const missing = [...files.keys()].find((path) => path.includes('ETH-USD')) ?? ''
     const other = 'v1/days/ETH-USD/2001-01-01.json'
@@ -221,9 +221,9 @@ async function verify(t: TestContext, archive: Files): Promise<readonly [number 
   return [result.exitCode, invalidIn(result, directory)]
 }
 
-describe('a day of an archive', () => {
+describe('a day in an archive', () => {
   const [day = ''] = [...changing.keys()].filter((path) => path.startsWith('v1/days/ETH-USD/')).slice(9)
-  it('can have a pair for a part of it, as publish and verify see', async (t) => {
+  it('works with the commands from the manual while a node is running', async (t) => {
     const directory = await temporaryDirectory(t)
     const { url } = await serveFiles(t, changing)
     const { exitCode, stderr } = await runCli(['publish', 'prices', '--url', url, ...PIN], { directory })
@@ -231,20 +231,20 @@ describe('a day of an archive', () => {
     assert.deepEqual(await verify(t, changing), [0, []])
   })
 
-  it('is invalid with a part of its prices, or with them in another order', async (t) => {
+  it('is invalid if some of its prices are missing or out of order', async (t) => {
     const text = changing.get(day) ?? ''
     for (const edited of [keepSixteenRounds(text, 'ETH-USD'), reverseRounds(text)]) {
       assert.deepEqual(await verify(t, new Map([...changing, [day, edited]])), [1, [day]])
     }
   })
 
-  it('is invalid if the index hides a pair, with its files or without them', async (t) => {
+  it('running nodes whose network changes its signers, quorum, quiet period, pairs and source', async (t) => {
     const hidden = withIndex(changing, (text) => text.replace('"ETH-EUR",', ''))
     assert.deepEqual(await verify(t, hidden), [1, [DAY_INDEX]])
     assert.deepEqual(await verify(t, without(hidden, 'v1/days/ETH-EUR')), [1, [DAY_INDEX]])
   })
 
-  it('is valid without a pair that never had a price, which earlier indexes hide', async (t) => {
+  it('miss no round, and apply the old rules to statements of earlier rounds, even after a restart', async (t) => {
     const unpriced = sample(12, { pairs: PAIRS, unpriced: ['ETH-EUR'] })
     const earlier = without(
       withIndex(unpriced, (text) => text.replace('"ETH-EUR",', '')),
@@ -282,12 +282,12 @@ for ask in (lambda: prices("ETH-USD", start, **options), lambda: price_at("ETH-U
 print(json.dumps({"found": found, "closes": closes, "first": price_at("ETH-USD", start, **options).id, "errors": errors}))
 `
 
-describe('an archive at a web server', () => {
+describe('an archive on a web server', () => {
   const skip = missingPython('eth_account')
   const complete = sample(12, { unsigned: [] })
   const someDay = [...complete.keys()].findLast((path) => path.includes('ETH-USD')) ?? ''
 
-  it('answers the clients when all nodes are stopped', { skip }, async (t) => {
+  it('prints the scenario, and the number of messages and SQL statements per row', { skip }, async (t) => {
     const incomplete = new Map(complete)
     incomplete.delete(someDay)
     const older = sample(11, { unsigned: [] })
@@ -314,7 +314,7 @@ describe('an archive at a web server', () => {
     for (const [, message] of errors.slice(0, 2)) assert.ok(message.includes(day), message)
   })
 
-  it('has the same prices for all clients of a pair that was not always there', { skip }, async (t) => {
+  it('gives all clients the same prices for a pair that did not always exist', { skip }, async (t) => {
     const { url } = await serveFiles(t, changing)
     const hidden = new Map(changing)
     hidden.delete([...changing.keys()].find((path) => path.startsWith('v1/days/ETH-EUR/')) ?? '')
@@ -353,7 +353,7 @@ print(json.dumps({"found": ids, "told": [[problem.code, problem.message] for pro
     })
   })
 
-  it('has a removed pair for Python beside an old newest price, as a node does', { skip }, async (t) => {
+  it('prints one readable line per event with --trace', { skip }, async (t) => {
     const removedAt = (FIRST + 1.5) * DAY_MS
     const hasPair = (pair: string, round: number): boolean => pair === 'ETH-USD' || round * INTERVAL_MS < removedAt
     const attestation = attest(statement({ pair: 'ETH-EUR', observedAt: removedAt - INTERVAL_MS }), alice, bob, carol)

@@ -32,7 +32,7 @@ async function deploy(text = '3021.455'): Promise<Deployed> {
 }
 
 describe('ChainlinkAdapter', () => {
-  it('serves a contract that was written for a feed of Chainlink', async () => {
+  it('works with a contract that was written for a Chainlink feed', async () => {
     const { chain, feed, adapter } = await deploy()
     const { Lending } = await compileSources({ 'Lending.sol': await readFile(LENDING, 'utf8') })
     assert.ok(Lending)
@@ -44,7 +44,7 @@ describe('ChainlinkAdapter', () => {
     assert.equal(await loanWith(feed), 4_532_182_500n * 10n ** 10n)
   })
 
-  it('has the price with any number of decimals, and all else as the feed has it', async () => {
+  it('scales the price to any number of decimals, and passes everything else through from the feed', async () => {
     const { feed, adapter } = await deploy('3021.999999999999999999')
     const [round, , startedAt, updatedAt, answeredIn] = (await feed.read('latestRoundData')) as readonly bigint[]
     const answers = {
@@ -69,7 +69,7 @@ describe('ChainlinkAdapter', () => {
     await assert.rejects(adapter(37), /InvalidDecimals/)
   })
 
-  it('reverts beyond the maximum age where it returns no time, and never returns 0', async () => {
+  it('reverts on a stale price in functions that return no timestamp, and never returns 0', async () => {
     const { chain, adapter } = await deploy('0.00000123')
     const adapted = await adapter(8)
     chain.time = OBSERVED_AT / 1_000 + MAX_AGE_S

@@ -16,8 +16,8 @@ function errorOf(node: string): Promise<string> {
   )
 }
 
-describe('requests of the client', () => {
-  it('are repeated on a new connection after a gateway has forgotten the idle ones', async (t) => {
+describe('client requests', () => {
+  it('are retried on a new connection after a gateway drops idle connections', async (t) => {
     const node = await nodeWith(t, proposal('3021.455'))
     const gateway = await startForgetfulGateway(t, node.server.url)
     for (const count of [1, 4, 2, 1]) {
@@ -27,7 +27,7 @@ describe('requests of the client', () => {
     }
   })
 
-  it('pass on the errors by which frameworks steer a page, and tell Next.js to store no response', async (t) => {
+  it("rethrow a framework's control-flow errors, and tell Next.js not to cache responses", async (t) => {
     const steering = Object.assign(new Error('the page is dynamic'), { digest: 'DYNAMIC_SERVER_USAGE' })
     const asked = t.mock.method(globalThis, 'fetch', () => Promise.reject(steering))
     const pinned = { nodes: options.nodes, pin: TEST_CHAIN[0]?.id ?? '' }
@@ -44,7 +44,7 @@ describe('requests of the client', () => {
     }
   })
 
-  it('close a stream of events that cannot be read', async (t) => {
+  it('close an event stream that cannot be parsed', async (t) => {
     const closed = Promise.withResolvers<void>()
     const server = createServer((request, response) => {
       if (request.url?.startsWith('/v1/stream') !== true) return void response.writeHead(503).end()
@@ -60,14 +60,14 @@ describe('requests of the client', () => {
     assert.equal((await next).done, true)
   })
 
-  it('work in browsers of 2022, as on phones that get no newer one', async (t) => {
+  it('work in browsers from 2022, which older phones still run', async (t) => {
     t.mock.method(URL, 'canParse', () => assert.fail('there is none'))
     const node = await nodeWith(t, proposal('3021.455'))
     assert.equal((await latestPrice('ETH-USD', { ...options, nodes: [node.server.url] })).price, '3021.455')
     await assert.rejects(latestPrice('ETH-USD', { ...options, nodes: ['node.example'] }), { code: 'options' })
   })
 
-  it('name the reason when a page with https refuses a node with http', async (t) => {
+  it('explain the failure when an https page blocks an http node', async (t) => {
     t.mock.method(globalThis, 'fetch', () => Promise.reject(new TypeError('Failed to fetch')))
     const refused = /Failed to fetch\. In pages with https:\/\/, browsers refuse requests to addresses with http:\/\//
     assert.doesNotMatch(await errorOf('http://node.example'), refused)

@@ -49,7 +49,7 @@ function rowsOf(names: readonly string[] = []): readonly ServedPrice[] {
   return names.map((name) => vectors.rows[name] ?? assert.fail(`no row ${name}`))
 }
 
-describe('latestPrice, with the same nodes as clients in other languages', () => {
+describe('latestPrice, against the test cases shared with the other clients', () => {
   for (const { name, nodes, provisional, isFirstRelease = false, code, ...expected } of vectors.cases) {
     it(`${code ?? 'returns a price'}: ${name}`, async (t) => {
       const urls = await Promise.all(
@@ -70,7 +70,7 @@ describe('latestPrice, with the same nodes as clients in other languages', () =>
 })
 
 describe('latestPrice', () => {
-  it('returns the median of the statements of all nodes, with its signatures', async (t) => {
+  it("returns the median of all nodes' statements, with its signatures", async (t) => {
     const [low, middle, high] = [
       proposal('3021.1', { proposer: bob }),
       proposal('3021.455', { signers: [carol, alice, bob, dave] }),
@@ -98,7 +98,7 @@ describe('latestPrice', () => {
     )
   })
 
-  it('reports nodes that have no valid price, and uses the others', async (t) => {
+  it('reports nodes without a valid price, and uses the other nodes', async (t) => {
     const [good, other] = [
       await nodeWith(t, proposal('3021.455')),
       await nodeWith(t, proposal('5', { network: 'other' })),
@@ -120,7 +120,7 @@ describe('latestPrice', () => {
     assert.match(problems[2]?.message ?? '', / other, not test-network/)
   })
 
-  it('takes signers and quorum from the versions of the network that follow from a pinned one', async (t) => {
+  it('derives the signers and the quorum from the versions that follow a pinned version', async (t) => {
     const [first] = TEST_CHAIN as [SignedVersion]
     const members = [alice, bob, carol, dave].map(({ address }) => ({ signer: address, name: '' }))
     const { round } = proposal('1').attestation.statement
@@ -150,7 +150,7 @@ describe('latestPrice', () => {
     await assert.rejects(latestPrice('ETH-USD', { ...pinned, nodes: [await stoppedServer()] }), { code: 'unreachable' })
   })
 
-  it('refuses versions of the network that contradict each other, and says which node has which', async (t) => {
+  it('rejects conflicting network versions, and reports which node serves which', async (t) => {
     const { first, second, other } = contradictingVersions()
     const [honest, dishonest] = [await nodeWith(t, proposal('3021.455')), await nodeWith(t, proposal('1'))]
     honest.node.chain = [first, second]
@@ -190,7 +190,7 @@ describe('latestPrice', () => {
 })
 
 describe('watchPrices', () => {
-  it('returns every round, also those of an interruption', async (t) => {
+  it('yields every round, including rounds missed during an interruption', async (t) => {
     const [first, second, third, fourth] = [3, 2, 1, 0].map((age) => proposal(`${4 - age}`, { age })) as [
       CommittedRow,
       CommittedRow,
@@ -227,8 +227,8 @@ describe('watchPrices', () => {
   })
 })
 
-describe('watchPrices with a pinned version of the network', () => {
-  it('remembers the newest version, so that older ones which contradict it do not stop it', async (t) => {
+describe('watchPrices with a pinned network version', () => {
+  it('remembers the newest version, so that older conflicting versions do not stop it', async (t) => {
     const { first, second, other } = contradictingVersions()
     const [honest, dishonest] = [await nodeWith(t, proposal('1', { age: 1 })), await nodeWith(t)]
     honest.node.chain = [first, second]
@@ -255,7 +255,7 @@ function contradictingVersions(): Readonly<Record<'first' | 'second' | 'other', 
 }
 
 describe('watchPrices with provisional prices', () => {
-  it('returns a price when its quorum is reached, and again when it is written', async (t) => {
+  it('yields a price when it reaches a quorum, and again when it is written', async (t) => {
     const { server, node, table } = await nodeWith(t, proposal('1', { age: 1 }))
     const options = { ...OPTIONS, nodes: [server.url], maxAgeMs: 3_600_000, provisional: true }
     const prices = watchPrices('ETH-USD', options)
@@ -283,8 +283,8 @@ describe('watchPrices with provisional prices', () => {
   })
 })
 
-describe('the package gossip-price-client', () => {
-  it('is one file without imports', async () => {
+describe('the gossip-price-client package', () => {
+  it('is a single file without imports', async () => {
     const code = await readFile(new URL('../../dist/client/index.js', import.meta.url), 'utf8')
     assert.doesNotMatch(code, /\bimport\b|\brequire\(/)
     const name = ['gossip-price', 'client'].join('/')
@@ -292,11 +292,11 @@ describe('the package gossip-price-client', () => {
     const required = createRequire(import.meta.url)(name) as typeof client
     assert.deepEqual(Object.keys(required).toSorted(), Object.keys(client).toSorted())
   })
-  it('creates no Intl object when it is imported, which would take longer than all the rest', async () => {
+  it('creates no Intl object on import, which would dominate the import time', async () => {
     const code = await readFile(new URL('../../dist/client/index.js', import.meta.url), 'utf8')
     assert.doesNotMatch(code, /^var .*\bIntl\./m)
   })
-  it('has a file for browsers without WebAssembly, smaller than 30 kB compressed', async (t) => {
+  it('includes a browser bundle without WebAssembly that is smaller than 30 kB compressed', async (t) => {
     const file = new URL('../../dist/client/browser.js', import.meta.url)
     const code = await readFile(file)
     assert.ok(gzipSync(code).length < 30_000)

@@ -28,7 +28,7 @@ const PROGRAM = `
 `
 
 // Without a terminal, as after nohup: npm, the parent process, ends at SIGHUP whatever nohup does.
-it('a process without a terminal continues after SIGHUP and the end of npm, and stops at SIGTERM', async () => {
+it('a process without a terminal keeps running after SIGHUP and after npm exits, and stops on SIGTERM', async () => {
   const shell = `"$@" & echo $!; read -r _`
   const args = ['-c', shell, 'sh', process.execPath, '--input-type=module', '-e', PROGRAM]
   const env = { ...process.env, npm_lifecycle_event: 'node' }

@@ -67,8 +67,8 @@ async function start(t: TestContext) {
   return { cli, directory }
 }
 
-describe('an auditor with a list of present signers', () => {
-  it('verifies a receipt of a year ago, all of whose signers have left', async (t) => {
+describe('an auditor with a list of the current signers', () => {
+  it('verifies a year-old receipt whose signers have all left', async (t) => {
     const { cli } = await start(t)
     const [row] = rowsOf(dayAt('2024-01-01'), FORMER)
     const receipt = (await cli('prove', row?.attestation.id ?? '', '--html')).stdout.trim()
@@ -79,7 +79,7 @@ describe('an auditor with a list of present signers', () => {
     assert.equal((await cli('verify', receipt, '--signers', FORMER_LIST ?? '')).exitCode, 0)
   })
 
-  it('verifies the last price of each day of a range', async (t) => {
+  it('shrinking a failed scenario', async (t) => {
     const { cli, directory } = await start(t)
     const range = ['--from', '2024-01-01', '--to', '2024-01-04', '--pair', 'ETH-USD']
     const written = await cli('prices', '--html', ...range)
@@ -104,7 +104,7 @@ describe('an auditor with a list of present signers', () => {
     }
   })
 
-  it('sees which days a file does not prove, and is told what cannot be written', async (t) => {
+  it('sees which days a file does not prove, and gets an error for ranges that cannot be written', async (t) => {
     const { cli, directory } = await start(t)
     const name = (await cli('prices', '--year', '2025', '--html', '--pair', 'ETH-USD')).stdout.trim()
     const html = await readFile(join(directory, name), 'utf8')

@@ -81,7 +81,7 @@ function sign(signed: PriceStatement, ...signers: readonly TestSigner[]): Hex[] 
 }
 
 describe('GossipPriceFeed', () => {
-  it('is compiled in the file that programs import, and so is its adapter', async () => {
+  it('and its adapter match the compiled JSON files that programs import', async () => {
     const contracts = await describeContracts()
     for (const name of ['GossipPriceFeed', 'ChainlinkAdapter'] as const) {
       const { abi, bytecode } = compiledContract(name)
@@ -95,7 +95,7 @@ describe('GossipPriceFeed', () => {
     }
   })
 
-  it('stores the price that gossip-price prove --calldata prints, for readers of Chainlink feeds', async (t) => {
+  it('stores the price that gossip-price prove --calldata prints, and serves it through the Chainlink interface', async (t) => {
     const database = await createTestDatabase(t)
     const row = priceRow()
     await tableOf(database).write([row])
@@ -119,7 +119,7 @@ describe('GossipPriceFeed', () => {
     await assert.rejects(feed.read('latestPrice', 60n), /^Error: TooOld/)
   })
 
-  it('emits the event of Chainlink feeds for each price', async () => {
+  it("emits Chainlink's price event for each price", async () => {
     const { chain, submit } = await deploy()
     const { price: current, round, observedAt } = statement()
     await submit(statement(), alice, bob, carol)
@@ -130,14 +130,14 @@ describe('GossipPriceFeed', () => {
     )
   })
 
-  it('refuses a minimum that is not more than half of the signers', async () => {
+  it('rejects a minimum that is not more than half of the signers', async () => {
     for (const minimum of [1, 2]) await assert.rejects(deploy({ minimum }), /InvalidSigners/)
     const { feed } = await deploy()
     await assert.rejects(feed.send(alice, 'setSigners', sorted(testSigners(6)), 3), /InvalidSigners/)
     await feed.send(alice, 'setSigners', sorted(testSigners(5)), 3)
   })
 
-  it('accepts the signatures of a minimum of signers, whoever else signed', async () => {
+  it('accepts a price with the minimum number of listed signers, regardless of who else signed', async () => {
     const { feed, submit } = await deploy()
     const others = [5, 6, 7, 8].map(testSigner)
     await submit(statement(), ...others, bob, carol, dave)
@@ -173,7 +173,7 @@ describe('GossipPriceFeed', () => {
     await feed.send(dave, 'submit', ...argumentsOf(valid, [first, second, third]))
   })
 
-  it('accepts only the round of the time', async () => {
+  it('accepts only signatures for the round that contains the observation time', async () => {
     for (const { name, observedAt, round, interval, isValid } of ROUND_CASES) {
       const { feed } = await deploy({ interval })
       const signed = statement({ observedAt, round: round as PriceStatement['round'] })
@@ -183,7 +183,7 @@ describe('GossipPriceFeed', () => {
     }
   })
 
-  it('rejects a high s, even where the signer is right', async () => {
+  it('rejects a non-canonical (high s) signature, even from a listed signer', async () => {
     const signed = statement()
     const { id } = attest(signed)
     const r = numberToHex(hexToBigInt(sign(signed, alice)[0]?.slice(0, 66) as Hex), { size: 32 })
@@ -201,7 +201,7 @@ describe('GossipPriceFeed', () => {
     assert.equal(await submitted((1n << 255n) | (ORDER - high)), id)
   })
 
-  it('rejects old and future times, seconds, and rounds that are not newer', async () => {
+  it('rejects old and future timestamps, timestamps in seconds, and rounds that are not newer', async () => {
     const { chain, feed, submit } = await deploy()
     const quorum = [alice, bob, carol]
     const at = (observedAt: number) => submit(statement({ observedAt }), ...quorum)
@@ -224,7 +224,7 @@ describe('GossipPriceFeed', () => {
     await at(chain.time * 1000)
   })
 
-  it('lets its owner alone replace the signers, and keeps the price', async () => {
+  it('lets only its owner replace the signers, and keeps the stored price', async () => {
     const { chain, feed, submit } = await deploy()
     await submit(statement(), alice, bob, carol)
     const signers = [bob, carol, dave, ...testSigners(6).slice(4)]
@@ -249,7 +249,7 @@ describe('GossipPriceFeed', () => {
     await assert.rejects(feed.send(alice, 'setSigners', [first, second], 0), /InvalidSigners/)
   })
 
-  it('changes its owner when the new one accepts', async () => {
+  it('transfers ownership once the new owner accepts', async () => {
     const { feed } = await deploy()
     await assert.rejects(feed.send(bob, 'transferOwnership', bob.address), /NotOwner/)
     await feed.send(alice, 'transferOwnership', bob.address)
@@ -260,7 +260,7 @@ describe('GossipPriceFeed', () => {
     await feed.send(bob, 'setSigners', sorted(SIGNERS), 3)
   })
 
-  it('uses the documented gas', async () => {
+  it('uses the documented amount of gas', async () => {
     for (const [signatures = '', signers = '', documented = ''] of new Document('docs/contracts.md').table('## Gas')) {
       const all = testSigners(Number(signers))
       const { submit } = await deploy({ signers: sorted(all), minimum: Number(signatures) })

@@ -19,8 +19,8 @@ async function serve(t: TestContext, directory: string) {
   return { control, logger, server, client: controlOf(directory) }
 }
 
-describe('the control socket of a node', () => {
-  it('passes on what the operator asks and approves, and what is wrong with it', async (t) => {
+describe("a node's control socket", () => {
+  it("forwards the operator's requests and approvals, and returns their errors", async (t) => {
     const directory = await temporaryDirectory(t)
     const { control, client } = await serve(t, directory)
     const membership = await client.membership()
@@ -34,7 +34,7 @@ describe('the control socket of a node', () => {
     assert.equal((await stat(join(directory, 'control.sock'))).mode & 0o777, 0o600)
   })
 
-  it('works in a directory with a long path, and after a process that was killed', async (t) => {
+  it('works in a directory with a long path, and after the previous process was killed', async (t) => {
     const directory = join(await temporaryDirectory(t), 'd'.repeat(120))
     await mkdir(directory)
     await writeFile(join(directory, 'control.sock'), '')
@@ -45,7 +45,7 @@ describe('the control socket of a node', () => {
     await assert.rejects(client.membership(), /no node is running on .* \(ENOENT\)/)
   })
 
-  it('logs errors of its server, and works again afterwards', async (t) => {
+  it('logs server errors, and keeps working afterwards', async (t) => {
     const listen = t.mock.method(Server.prototype, 'listen')
     const { client, logger } = await serve(t, await temporaryDirectory(t))
     const server = listen.mock.calls[0]?.this as Server
@@ -54,7 +54,7 @@ describe('the control socket of a node', () => {
     assert.equal((await client.membership()).network, 'acme-eth')
   })
 
-  it('survives commands that are killed', async (t) => {
+  it('keeps working when a connected command is killed', async (t) => {
     const directory = await temporaryDirectory(t)
     const { client } = await serve(t, directory)
     const socket = createConnection(join(directory, 'control.sock'))

@@ -147,7 +147,7 @@ async function readPages(ask: TestApi['ask'], query: string): Promise<readonly P
 }
 
 describe('a price of a signed day', () => {
-  it('has its proof over HTTP and from the command', async (t) => {
+  it('comes with its proof over HTTP and on the command line', async (t) => {
     const { ask, database, log } = await start(t)
     for (const rows of [ROWS[0], ROWS[3], ROWS[11]]) {
       const attestations = (rows ?? []).map(({ attestation }) => attestation)
@@ -169,7 +169,7 @@ describe('a price of a signed day', () => {
     assert.deepEqual(log.lines, [])
   })
 
-  it('has its proof for contracts over HTTP and from the command', async (t) => {
+  it('comes with its proof for contracts over HTTP and on the command line', async (t) => {
     const { ask, database } = await start(t)
     const options = { directory: await temporaryDirectory(t), env: { GP_DATABASEURL: database.url } }
     const [{ attestation }, other] = ROWS[0] ?? assert.fail()
@@ -185,7 +185,7 @@ describe('a price of a signed day', () => {
     for (const text of [body, stderr]) assert.match(text, new RegExp(`whose price is ${attestation.id}`))
   })
 
-  it('has none if the role may not read the records, or the tables are of an earlier version', async (t) => {
+  it("has no day proof if the role can't read the records, or if the schema is from an older release", async (t) => {
     const database = await createTestDatabase(t)
     await tableOf(database).write(ROWS.flat())
     const { role, url } = await database.createRole()
@@ -206,7 +206,7 @@ describe('a price of a signed day', () => {
 })
 
 describe('the rounds of signed days', () => {
-  it('are pages that prove themselves', async (t) => {
+  it('are served as self-contained, verifiable pages', async (t) => {
     const { ask, log } = await start(t)
     const pages = await readPages(ask, 'pair=ETH-USD&limit=5')
     assert.deepEqual(
@@ -227,7 +227,7 @@ describe('the rounds of signed days', () => {
     assert.deepEqual(log.lines, [])
   })
 
-  it('are files that everybody may keep, and pages of all sites can read', async (t) => {
+  it('are served as files that anyone may cache and any origin can read', async (t) => {
     const { ask } = await start(t)
     const [{ days: listed } = assert.fail()] = await readPages(ask, 'pair=ETH-USD&to=2025-01-02')
     const file = await ask('/v1/days/ETH-USD/2025-01-01.json')
@@ -252,7 +252,7 @@ describe('the rounds of signed days', () => {
     }
   })
 
-  it('name all pairs of the network, also one that was removed before it had a price', async (t) => {
+  it("list all of the network's pairs, including one that was removed before it had a price", async (t) => {
     const { ask, node, database } = await start(t, DAYS.slice(0, 1))
     const day = (FIRST + 1) as DayNumber
     const [from, before] = [firstRoundOf(day, CONSTANTS), firstRoundOf(day + 1, CONSTANTS)]
@@ -267,7 +267,7 @@ describe('the rounds of signed days', () => {
     assert.deepEqual(rounds, [{ round: from, ids: [], price: null }])
   })
 
-  it('are in pages of a limited size, however many rounds a day has', async (t) => {
+  it('are split into pages of limited size, regardless of how many rounds a day has', async (t) => {
     const days = Array.from({ length: 40 }, (_, index) => (FIRST + index) as DayNumber)
     const { ask, server } = await start(t, days)
     // The second time, the node knows the other pair.
@@ -287,7 +287,7 @@ describe('the rounds of signed days', () => {
     assert.equal(((await compressed.json()) as PageResponse).days.length, 35)
   })
 
-  it('leave out days whose rows are not what was signed, and the log says so once', async (t) => {
+  it('omit days whose rows differ from what was signed, and log that once', async (t) => {
     const { ask, database, log } = await start(t)
     await manipulate(
       database,
@@ -311,7 +311,7 @@ describe('the rounds of signed days', () => {
     for (const line of log.at('warn')) assert.match(line, /gossip-price verify/)
   })
 
-  it('leave out days with a price or an id that no node writes', async (t) => {
+  it('omit days with a price or an id that no node would write', async (t) => {
     const { ask, database, log } = await start(t)
     await manipulate(
       database,
@@ -328,7 +328,7 @@ describe('the rounds of signed days', () => {
     assert.equal(log.at('warn').length, 3)
   })
 
-  it('prove themselves when earlier records are missing, and the log names the record that contains those', async (t) => {
+  it('remain verifiable when earlier records are missing, and the log identifies the record that contains them', async (t) => {
     const { ask, database, log } = await start(t)
     await manipulate(database, `DELETE FROM signed_days WHERE day = ${DAYS[0]}`)
     const [page = assert.fail()] = await readPages(ask, 'pair=ETH-USD')

@@ -19,7 +19,7 @@ import { TIMEOUT_MS, until } from '../helpers/until.ts'
 const logger = new RecordingLogger()
 
 describe('a database with row-level security', () => {
-  it('is an error instead of a table without prices, unless a policy shows all rows', async (t) => {
+  it('causes an error instead of an empty result, unless a policy exposes all rows', async (t) => {
     const database = await createTestDatabase(t)
     const { role, url } = await database.createRole()
     await database.query(`GRANT SELECT ON ALL TABLES IN SCHEMA public TO ${role}`)
@@ -33,7 +33,7 @@ describe('a database with row-level security', () => {
   })
 })
 
-it('a database whose transactions are serializable by default has others for nodes, which would fail now and then', async (t) => {
+it('nodes use READ COMMITTED even if the database defaults to SERIALIZABLE, which would cause sporadic failures', async (t) => {
   const database = await createTestDatabase(t)
   const { url } = database
   await database.query(`ALTER DATABASE ${readTarget(url).database} SET default_transaction_isolation = 'serializable'`)
@@ -44,7 +44,7 @@ it('a database whose transactions are serializable by default has others for nod
 })
 
 describe('several servers in a connection string', () => {
-  it('are an error that names them when more than one accepts writes', async (t) => {
+  it('cause an error that lists them when more than one accepts writes', async (t) => {
     const [one, other] = [await startOwnPostgres(t), await startOwnPostgres(t)]
     const { user, password = '', database } = readTarget(one.url)
     await query(other.url, `ALTER ROLE ${user} PASSWORD '${password}'`)
@@ -68,7 +68,7 @@ describe('several servers in a connection string', () => {
 
 describe('a database that waits for a synchronous standby', () => {
   // Postgres itself does not end a commit that waits.
-  it('is named as the reason, before any timeout', async (t) => {
+  it('is reported as the cause before any timeout expires', async (t) => {
     const postgres = await startOwnPostgres(t)
     const table = tableOf({ url: postgres.url, defer: (release) => defer(t, release) })
     await table.write([priceRow()])
@@ -80,7 +80,7 @@ describe('a database that waits for a synchronous standby', () => {
 })
 
 describe('the clock of a database', () => {
-  it('is compared with that of the node', async (t) => {
+  it("is compared with the node's clock", async (t) => {
     const table = tableOf(await createTestDatabase(t))
     /** The difference that is reported, in minutes; positive when the database is ahead. */
     const differenceTo = async (wallMs: number): Promise<number | undefined> => {
@@ -96,8 +96,8 @@ describe('the clock of a database', () => {
   })
 })
 
-describe('a table that a forgotten transaction has locked', () => {
-  it('is reported with the connection, and since when if the role may see it', async (t) => {
+describe('a table locked by a forgotten transaction', () => {
+  it("is reported with the blocking connection, and with the transaction's start time if the role may see it", async (t) => {
     const database = await createTestDatabase(t)
     const { role, url } = await database.createRole()
     await database.query(`GRANT INSERT ON networks TO ${role}`)
@@ -128,8 +128,8 @@ describe('a table that a forgotten transaction has locked', () => {
   })
 })
 
-describe('a database that was moved', () => {
-  it('is migrated although logical replication copies no sequences', async (t) => {
+describe('a database that was moved to another server', () => {
+  it('can be migrated although logical replication does not copy sequences', async (t) => {
     const database = await createTestDatabase(t)
     const [last] = await database.query<{ name: string }>('SELECT name FROM pgmigrations ORDER BY id DESC LIMIT 1')
     await database.query('DROP TABLE gossip_price_migrations')
@@ -138,7 +138,7 @@ describe('a database that was moved', () => {
     assert.deepEqual(await migrate({ logger }, { url: database.url }), [last?.name])
   })
 
-  it('has the days of time zones by their former names', async (t) => {
+  it('returns daily prices for time zones that are given by their former names', async (t) => {
     const database = await createTestDatabase(t)
     await tableOf(database).write([priceRow()])
     const daysIn = (timezone: string) => readerOf(database).days({ timezone, from: '2025-01-01', to: '2025-01-02' })

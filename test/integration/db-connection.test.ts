@@ -64,7 +64,7 @@ describe('a connection string', () => {
     )
   })
 
-  it('is completed by PG* variables, which do not override it', async (t) => {
+  it('is completed from PG* variables, which do not override it', async (t) => {
     const { database, user, password, port, name, directory } = await partsOf(t)
     const right = { PGHOST: '127.0.0.1', PGPORT: port, PGUSER: user, PGPASSWORD: password, PGDATABASE: name }
     const wrong = { PGHOST: 'nowhere.invalid', PGPORT: '1', PGUSER: 'x', PGPASSWORD: 'x', PGDATABASE: 'x' }
@@ -90,7 +90,7 @@ describe('a connection string', () => {
   })
 })
 
-it('commands use the database and the network of the node that runs here, and need no password in a file', async (t) => {
+it('commands use the database and network of the local node, without a password in a file', async (t) => {
   const { database, directory } = await partsOf(t)
   await tableOf(database, { network: 'other' }).write([priceRow({ network: 'other' })])
   const prices = async (...args: string[]): Promise<readonly string[]> => {
@@ -120,7 +120,7 @@ it('commands use the database and the network of the node that runs here, and ne
   assert.equal((await runCli(['evidence'], { directory })).exitCode, 1, 'it must not say that there is none')
 })
 
-it('the error for a wrong password names the source of the password without showing it', async (t) => {
+it('the error for a wrong password says where the password came from without showing it', async (t) => {
   const { user, port, name, directory } = await partsOf(t)
   const ask = async (url: string, env = {}): Promise<string> =>
     (await runCli(['prices', '--database', url], { directory, env })).stderr
@@ -167,7 +167,7 @@ it('all commands work with a search_path that does not include public', async (t
   await tableOf(empty).write([priceRow()])
 })
 
-it('connecting is not tried again without TLS when it is aborted during the handshake', async (t) => {
+it('a connection that is aborted during the TLS handshake is not retried without TLS', async (t) => {
   const end = new AbortController()
   let connections = 0
   const server = createServer((socket) => {

@@ -31,8 +31,8 @@ async function createBarePackage(t: TestContext): Promise<string> {
   return native
 }
 
-describe('the package of the embedded Postgres binaries', () => {
-  it('is completed with the missing links and permissions, also by several processes at once', async (t) => {
+describe('the package with the embedded Postgres binaries', () => {
+  it('gets its missing links and permissions, even when several processes repair it at once', async (t) => {
     const native = await createBarePackage(t)
     const unused = join(native, 'unused')
     await Promise.all(Array.from({ length: 8 }, () => completeBinaries(native, unused)))
@@ -41,7 +41,7 @@ describe('the package of the embedded Postgres binaries', () => {
     await assert.rejects(access(unused))
   })
 
-  it('is completed in another directory when this user cannot write to it, at every start', async (t) => {
+  it('is prepared in another directory at every start when this user cannot write to it', async (t) => {
     const native = await createBarePackage(t)
     const directory = join(await temporaryDirectory(t), 'programs')
     // File modes do not restrict root, so the check runs as another user.

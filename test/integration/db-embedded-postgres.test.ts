@@ -105,7 +105,7 @@ const isUp = (url: string): Promise<boolean> =>
   )
 
 describe('the embedded Postgres', () => {
-  it('is created once by several processes, durable, and on loopback with a password only', async (t) => {
+  it('is created only once by concurrent processes, is durable, listens only on loopback and requires a password', async (t) => {
     const directory = await temporaryDirectory(t)
     // As a killed start leaves it.
     await mkdir(join(directory, 'data.making-2147483647-abcdef'))
@@ -147,7 +147,7 @@ describe('the embedded Postgres', () => {
     }
   })
 
-  it('keeps its data after a restart, on the given port, also with the permissions of restored data', async (t) => {
+  it('keeps its data after a restart on the given port, even with the permissions of a restored backup', async (t) => {
     const directory = await preparedDirectory(t)
     const first = await start(t, directory)
     await query(first.url, 'CREATE TABLE kept AS SELECT 42 AS answer')
@@ -160,7 +160,7 @@ describe('the embedded Postgres', () => {
     assert.deepEqual(await query(second.url, 'SELECT answer FROM kept'), [{ answer: 42 }])
   })
 
-  it('is shared by later users of the directory, also when the first one is killed, and stops with the last one', async (t) => {
+  it('is shared with processes that start later, survives the first one being killed, and stops with the last one', async (t) => {
     const directory = await preparedDirectory(t)
     const owner = await startOwner(t, directory)
     const second = await start(t, directory)
@@ -178,7 +178,7 @@ describe('the embedded Postgres', () => {
     await noServerLeft(directory)
   })
 
-  it('stops when its only user process is killed', async (t) => {
+  it('stops when the only process that uses it is killed', async (t) => {
     const directory = await preparedDirectory(t)
     const owner = await startOwner(t, directory)
     assert.notEqual((await processesNaming(directory)).length, 1)
@@ -187,7 +187,7 @@ describe('the embedded Postgres', () => {
     assert.match(await readFile(join(directory, 'postgres.log'), 'utf8'), /database system is shut down\n$/)
   })
 
-  it('stays available during the shutdown of its users after Ctrl-C', async (t) => {
+  it('stays available while the processes that use it shut down after Ctrl-C', async (t) => {
     const directory = await preparedDirectory(t)
     const owner = await startOwner(t, directory)
     process.kill(-(owner.process.pid ?? assert.fail()), 'SIGINT')
@@ -226,7 +226,7 @@ describe('the embedded Postgres', () => {
     assert.notDeepEqual(await readdir(join(directory, 'data', 'pg_dynshmem')), [])
   })
 
-  it('names the command that keeps the rows of another major version, and copies them after it', async (t) => {
+  it('prints the command needed to upgrade data from another major version, and copies the rows once it has been run', async (t) => {
     const directory = await preparedDirectory(t)
     const first = await start(t, directory)
     const [row, other] = [priceRow(), priceRow({ price: price('77') })]
@@ -302,7 +302,7 @@ describe('the embedded Postgres', () => {
     assert.ok(await isUp(first.url))
   })
 
-  it('reports that its package is not installed, and names the alternative', async (t) => {
+  it('reports that its package is not installed, and suggests an alternative', async (t) => {
     const { arch } = process
     defer(t, () => Object.defineProperty(process, 'arch', { value: arch }))
     Object.defineProperty(process, 'arch', { value: 'abacus' })
@@ -331,7 +331,7 @@ describe('the embedded Postgres', () => {
     assert.ok(await isUp(other.url))
   })
 
-  it('is started only once by several processes even with such a stale postmaster.pid', async (t) => {
+  it('is started only once by concurrent processes, even with a stale postmaster.pid', async (t) => {
     const [directory, elsewhere] = [await preparedDirectory(t), await preparedDirectory(t)]
     const other = await start(t, elsewhere)
     await leavePidFile(directory, await pidOf(elsewhere), other.port)
@@ -357,8 +357,8 @@ async function uidOf(directory: string): Promise<number> {
   return (await stat(`/proc/${await pidOf(directory)}`)).uid
 }
 
-describe('the user of an embedded Postgres that root starts', { skip: onlyForRoot }, () => {
-  it('is unprivileged, and "nobody" with access to the directory when it is closed to other users', async (t) => {
+describe('the system user of an embedded Postgres that is started by root', { skip: onlyForRoot }, () => {
+  it('is the unprivileged user "nobody", who can access the directory even if other users cannot', async (t) => {
     const directory = await preparedDirectory(t, 0o755)
     for (const mode of [0o755, 0o700, 0o755]) {
       await chmod(directory, mode)
@@ -372,7 +372,7 @@ describe('the user of an embedded Postgres that root starts', { skip: onlyForRoo
     }
   })
 
-  it('can run the binaries from a closed directory, for example below /root', async (t) => {
+  it('can run the binaries from a private directory, for example one under /root', async (t) => {
     const directory = await preparedDirectory(t, 0o700)
     const { postgres } = await findBinaries(join(directory, 'programs'))
     await promisify(execFile)('cp', ['-a', join(postgres, '..', '..'), join(directory, 'native')])
@@ -383,13 +383,13 @@ describe('the user of an embedded Postgres that root starts', { skip: onlyForRoo
     assert.match((await promisify(execFile)(file, args, options)).stdout, /^\d+\n$/)
   })
 
-  it('is unprivileged even if the data directory belongs to root, as created by earlier versions', async (t) => {
+  it('is unprivileged even if the data directory belongs to root, as it did in earlier releases', async (t) => {
     const directory = await preparedDirectory(t, 0o700)
     await promisify(execFile)('chown', ['-R', '0:0', join(directory, 'data')])
     assert.ok(await isUp((await start(t, directory)).url))
   })
 
-  it('cannot be changed without the required tools, and the error names the alternative', async (t) => {
+  it('cannot be changed without the required tools, and the error suggests an alternative', async (t) => {
     const directory = await preparedDirectory(t, 0o700)
     await symlink('/usr/bin/id', join(directory, 'id'))
     const path = process.env['PATH'] ?? ''
@@ -401,7 +401,7 @@ describe('the user of an embedded Postgres that root starts', { skip: onlyForRoo
     })
   })
 
-  it('is the owner of a directory that does not belong to root', async (t) => {
+  it("is the directory's owner if that is not root", async (t) => {
     const directory = await preparedDirectory(t, 0o700)
     await promisify(execFile)('chown', ['-R', `${NOBODY}:${NOBODY}`, directory])
     await start(t, directory)
@@ -409,16 +409,20 @@ describe('the user of an embedded Postgres that root starts', { skip: onlyForRoo
   })
 })
 
-it('a user id without a name is told to set GP_DATABASEURL', { skip: onlyForRoot }, async (t) => {
-  const directory = await temporaryDirectory(t)
-  await chown(directory, 12_345, 12_345)
-  await assert.rejects(start(t, directory), {
-    code: 'cannot-run',
-    message: /12345 has no name .* GP_DATABASEURL/,
-  })
-})
+it(
+  'running under a user id without a name fails with the advice to set GP_DATABASEURL',
+  { skip: onlyForRoot },
+  async (t) => {
+    const directory = await temporaryDirectory(t)
+    await chown(directory, 12_345, 12_345)
+    await assert.rejects(start(t, directory), {
+      code: 'cannot-run',
+      message: /12345 has no name .* GP_DATABASEURL/,
+    })
+  },
+)
 
-it('data of another user are not touched', { skip: onlyForRoot }, async (t) => {
+it('data that belongs to another user is not touched', { skip: onlyForRoot }, async (t) => {
   const directory = await preparedDirectory(t)
   const { uid } = await stat(join(directory, 'data'))
   await chmod(directory, 0o777)
@@ -427,7 +431,7 @@ it('data of another user are not touched', { skip: onlyForRoot }, async (t) => {
 })
 
 it(
-  'a disk that refuses owners, as exFAT does, is an error that a restart does not correct',
+  'a file system without file ownership, such as exFAT, causes a permanent error',
   { skip: onlyForRoot },
   async (t) => {
     const directory = await temporaryDirectory(t, 0o777)

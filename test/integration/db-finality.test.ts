@@ -166,7 +166,7 @@ describe('registering the quiet period', () => {
     assert.deepEqual(await read(), [{ signer: network.signer('node1'), seconds: '2.5' }])
   })
 
-  it('causes a warning, and no outage, if the role lacks the privilege', async (t) => {
+  it('causes a warning but no outage if the role is missing the privilege', async (t) => {
     const database = await createTestDatabase(t)
     const { role, url } = await database.createRole()
     await database.query(

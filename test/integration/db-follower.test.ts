@@ -96,7 +96,7 @@ describe('following the prices table', () => {
     assert.deepEqual(reported, IDS.slice(0, 2))
   })
 
-  it('reports a row that is committed after it has read the existing rows, and before it looks for new ones', async (t) => {
+  it('reports a row that is committed between reading the existing rows and the first poll', async (t) => {
     const database = await createTestDatabase(t)
     await tableOf(database).write(ROWS.slice(0, 1))
     const { follower, reported, untilReported, newest } = await followerOn(database)
@@ -109,7 +109,7 @@ describe('following the prices table', () => {
     assert.deepEqual(reported, IDS.slice(0, 2))
   })
 
-  it('can be stopped while the database does not answer', async (t) => {
+  it('can be stopped while the database is not responding', async (t) => {
     const database = await createTestDatabase(t)
     const server = await startSilentServer(t, database.url)
     const { follower, reported, prices } = await followerOn(database, { url: server.url })
@@ -121,7 +121,7 @@ describe('following the prices table', () => {
     assert.deepEqual(reported, [])
   })
 
-  it('reports one network only, or all of them, also new ones', async (t) => {
+  it('reports either one network or all networks, including new ones', async (t) => {
     const database = await createTestDatabase(t)
     const one = await followerOn(database, { network: 'test-network' })
     const all = await followerOn(database)
@@ -190,7 +190,7 @@ async function commandOn(t: TestContext, database: TestDatabase, ...args: string
 }
 
 describe('gossip-price prices --follow', () => {
-  it('prints rows as they are committed, below one heading, and exits with 0 on Ctrl-C', async (t) => {
+  it('prints rows under a single header as they are committed, and exits with 0 on Ctrl-C', async (t) => {
     const database = await createTestDatabase(t)
     await tableOf(database).write(ROWS.slice(0, 2))
     const command = await commandOn(t, database, '--limit', '1')

@@ -25,7 +25,7 @@ async function damage(database: TestDatabase): Promise<void> {
   await database.query(`UPDATE pg_index SET indisvalid = false WHERE indexrelid = 'prices_round'::regclass`)
 }
 
-it('several processes build what is missing or unfinished once', async (t) => {
+it('concurrent processes build each missing or unfinished index only once', async (t) => {
   const database = await createTestDatabase(t)
   const before = await indexesOf(database)
   await damage(database)
@@ -44,7 +44,7 @@ it('several processes build what is missing or unfinished once', async (t) => {
   assert.equal(logger.at('info').length, 2)
 })
 
-it('a role that does not own the tables builds nothing', async (t) => {
+it('a role that does not own the tables builds no indexes', async (t) => {
   const database = await createTestDatabase(t)
   await damage(database)
   const before = await indexesOf(database)
@@ -53,18 +53,22 @@ it('a role that does not own the tables builds nothing', async (t) => {
   assert.deepEqual(await indexesOf(database), before)
 })
 
-it('behind a pooler, no other client gets the settings of the build', { skip: WITHOUT_POOLER }, async (t) => {
-  const database = await createTestDatabase(t)
-  await damage(database)
-  await database.query(`DO $$ BEGIN
+it(
+  'behind a pooler, the settings of an index build do not leak to other clients',
+  { skip: WITHOUT_POOLER },
+  async (t) => {
+    const database = await createTestDatabase(t)
+    await damage(database)
+    await database.query(`DO $$ BEGIN
     EXECUTE format('ALTER DATABASE %I SET statement_timeout = 50000', current_database());
   END $$`)
-  const url = await startPooler(t, database.url, { mode: 'transaction' })
-  await buildIndexes({ logger: new RecordingLogger() }, { url })
-  assert.ok((await indexesOf(database)).every(({ valid }) => valid))
-  // At the same time, so that each gets another connection of the pooler.
-  const timeouts = await Promise.all(
-    [1, 2, 3].map(() => query(url, `SELECT current_setting('statement_timeout') AS timeout, pg_sleep(0.1)::text`)),
-  )
-  assert.deepEqual(new Set(timeouts.flat().map((row) => (row as { timeout: string }).timeout)), new Set(['50s']))
-})
+    const url = await startPooler(t, database.url, { mode: 'transaction' })
+    await buildIndexes({ logger: new RecordingLogger() }, { url })
+    assert.ok((await indexesOf(database)).every(({ valid }) => valid))
+    // At the same time, so that each gets another connection of the pooler.
+    const timeouts = await Promise.all(
+      [1, 2, 3].map(() => query(url, `SELECT current_setting('statement_timeout') AS timeout, pg_sleep(0.1)::text`)),
+    )
+    assert.deepEqual(new Set(timeouts.flat().map((row) => (row as { timeout: string }).timeout)), new Set(['50s']))
+  },
+)

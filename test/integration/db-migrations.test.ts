@@ -39,7 +39,7 @@ it('five concurrent processes apply the migrations once', async (t) => {
   )
 })
 
-it('migrations run concurrently with earlier versions, which use a session-level lock', async (t) => {
+it('migrations can run concurrently with earlier releases, which use a session-level lock', async (t) => {
   const database = await createTestDatabase(t, { migrated: false })
   const earlier = (): Promise<readonly unknown[]> =>
     runner({
@@ -83,7 +83,7 @@ async function migrateOther(database: TestDatabase, names: readonly string[]): P
   }
 }
 
-it('another program with a table pgmigrations can go on to migrate', async (t) => {
+it('another program that uses the table pgmigrations can still migrate', async (t) => {
   const database = await createTestDatabase(t, { migrated: false })
   const now = (): Promise<readonly string[]> => migrate({ logger: new RecordingLogger() }, { url: database.url })
   await migrateOther(database, ['1_first'])
@@ -98,7 +98,7 @@ it('another program with a table pgmigrations can go on to migrate', async (t) =
   assert.equal(await migrateOther(database, ['1_first', '2_second', '3_third']), 1)
 })
 
-it('a table pgmigrations that cannot be read is left alone', async (t) => {
+it('an unreadable pgmigrations table is left alone', async (t) => {
   const logger = new RecordingLogger()
   for (const columns of ['name text', 'version integer']) {
     const database = await createTestDatabase(t, { migrated: false })
@@ -109,14 +109,14 @@ it('a table pgmigrations that cannot be read is left alone', async (t) => {
   }
 })
 
-it('a program that comes later can migrate once pgmigrations is dropped', async (t) => {
+it('a program that is installed later can migrate once pgmigrations is dropped', async (t) => {
   const database = await createTestDatabase(t)
   await database.query('DROP TABLE pgmigrations')
   assert.deepEqual(await migrate({ logger: new RecordingLogger() }, { url: database.url }), [])
   assert.equal(await migrateOther(database, ['1_first']), 1)
 })
 
-it('the list of a released version is continued, which its nodes read', async (t) => {
+it('pgmigrations is kept up to date for nodes of earlier releases, which read it', async (t) => {
   const database = await createTestDatabase(t)
   const { url } = await database.createRole()
   await database.query('GRANT CREATE ON SCHEMA public TO PUBLIC')
@@ -133,7 +133,7 @@ it('the list of a released version is continued, which its nodes read', async (t
   assert.deepEqual([await now(), await now(url)], [[], []])
 })
 
-it('tables of other programs are named, and left as they are', async (t) => {
+it('conflicting tables of other programs are reported and left unchanged', async (t) => {
   for (const name of ['prices', 'networks', 'daily_prices']) {
     const database = await createTestDatabase(t, { migrated: false })
     await database.query(`CREATE TABLE ${name} (id integer, price money)`)
@@ -143,14 +143,14 @@ it('tables of other programs are named, and left as they are', async (t) => {
   }
 })
 
-it('our own tables without their list are not taken for those of another program', async (t) => {
+it("our own tables are not mistaken for another program's when the migration history is missing", async (t) => {
   const database = await createTestDatabase(t)
   await database.query('DROP TABLE gossip_price_migrations, pgmigrations')
   const migrating = migrate({ logger: new RecordingLogger() }, { url: database.url })
   await assert.rejects(migrating, { code: 'other', message: /restore the whole backup/ })
 })
 
-it('tables that somebody has removed are named, with a way out', async (t) => {
+it('dropped tables are reported with recovery instructions', async (t) => {
   const database = await createTestDatabase(t)
   await database.query('DROP TABLE equivocations')
   const migrating = migrate({ logger: new RecordingLogger() }, { url: database.url })
@@ -160,7 +160,7 @@ it('tables that somebody has removed are named, with a way out', async (t) => {
   assert.deepEqual(await migrate({ logger: new RecordingLogger() }, { url: database.url }), NAMES)
 })
 
-it('the steps for logical replication publish all tables except those that nodes fill on each server', async (t) => {
+it('the instructions for logical replication publish all tables except those that nodes fill on each server', async (t) => {
   const database = await createTestDatabase(t)
   await database.query(/^CREATE PUBLICATION [^;]*/m.exec(textOf('docs/database.md'))?.[0] ?? '')
   const others = await database.query(`
@@ -203,7 +203,7 @@ it('a role without the privilege to migrate can use a migrated database', async 
   assert.deepEqual(await migrate({ logger: new RecordingLogger() }, { url }), [])
 })
 
-it('a role without the privilege to migrate gets an error that names the migrate command', async (t) => {
+it('a role without the privilege to migrate gets an error that suggests the migrate command', async (t) => {
   const database = await createTestDatabase(t, { migrated: false })
   const { url } = await database.createRole()
   await assert.rejects(migrate({ logger: new RecordingLogger() }, { url }), {

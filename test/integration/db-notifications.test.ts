@@ -43,7 +43,7 @@ async function payloadsDuring(database: TestDatabase, task: () => Promise<unknow
 const idOf = ({ attestation }: ReturnType<typeof priceRow>): string => attestation.id
 
 describe('notifications of new rows', () => {
-  it('contain the new rows of a statement together, and disputed statements separately', async (t) => {
+  it('list the new rows of one SQL statement together, and disputed rows separately', async (t) => {
     const database = await createTestDatabase(t)
     const table = tableOf(database)
     const rows = Array.from({ length: 5 }, (_, index) => priceRow({ round: round(index) }))

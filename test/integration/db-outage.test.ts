@@ -22,7 +22,7 @@ function tableAt(t: TestContext, url: string): { table: PostgresPriceTable; logg
   return { table, logger }
 }
 
-describe('errors of an unavailable database', () => {
+describe('writing to an unavailable database', () => {
   const SECRET = 'a-secret-password'
 
   /** Expects reads and writes to fail with `code`, without the password in the error or the log. */
@@ -47,12 +47,12 @@ describe('errors of an unavailable database', () => {
     assert.doesNotMatch(inspect(logger.lines, { depth: 10 }), new RegExp(SECRET))
   }
 
-  it('report a wrong password', (t) => failsWith(t, () => undefined, 'wrong-password', /refuses this user/))
+  it('reports a wrong password', (t) => failsWith(t, () => undefined, 'wrong-password', /refuses this user/))
 
-  it('report a refused connection', (t) =>
+  it('reports a refused connection', (t) =>
     failsWith(t, (url) => (url.port = '1'), 'unreachable', /127\.0\.0\.1:1\/.* cannot be reached .*ECONNREFUSED/))
 
-  it('report an unknown host', (t) =>
+  it('reports an unknown host', (t) =>
     failsWith(
       t,
       (url) => (url.hostname = 'nowhere.invalid'),
@@ -60,13 +60,13 @@ describe('errors of an unavailable database', () => {
       /nowhere\.invalid:\d+\/.* cannot be reached/,
     ))
 
-  it('report a missing database', async (t) => {
+  it('reports a missing database', async (t) => {
     const { url } = await createTestDatabase(t)
     const { table } = tableAt(t, url.replace(/[^/]*$/, 'no_such_database'))
     await assert.rejects(table.write([priceRow()]), { code: 'no-database', message: /no_such_database: create it/ })
   })
 
-  it('report a closed table instead of reconnecting', async (t) => {
+  it('fails instead of reconnecting after the table has been closed', async (t) => {
     const database = await createTestDatabase(t)
     const table = tableOf(database)
     await table.write([priceRow()])
@@ -76,7 +76,7 @@ describe('errors of an unavailable database', () => {
   })
 })
 
-it('reconnects when the server became read-only, since another one may be the primary now', async (t) => {
+it('reconnects when the server becomes read-only, since another server may now be the primary', async (t) => {
   const database = await createTestDatabase(t)
   const { table } = tableAt(t, database.url)
   const name = new URL(database.url).pathname.slice(1)

@@ -80,7 +80,7 @@ describe('the price history in Postgres', { timeout: 300_000 }, () => {
     assert.equal(history.newestObservedMs, OBSERVED_AT + 2 * INTERVAL_MS)
   })
 
-  it('has a row that was committed during the first read, which did not see it', async (t) => {
+  it('includes a row that was committed during the first read but missed by it', async (t) => {
     const database = await createTestDatabase(t)
     const { history, statements } = historyOf(database, { clock: new ManualClock() })
     const rows = manyRows(1)
@@ -120,7 +120,7 @@ describe('the price history in Postgres', { timeout: 300_000 }, () => {
     assert.deepEqual([days.map(({ day, leaves }) => [day, leaves]), again], [[[TODAY - 5, 1]], days])
   })
 
-  it('is read again after an unknown row or dispute, and when another server answers', async (t) => {
+  it('is read again after an unknown row or dispute, and after a switch to another server', async (t) => {
     const database = await createTestDatabase(t)
     const { history } = historyOf(database, { clock: new ManualClock() })
     const rows = rowsOfOneSlot(2)
@@ -138,7 +138,7 @@ describe('the price history in Postgres', { timeout: 300_000 }, () => {
     }
   })
 
-  it('reads only the last days when other nodes wrote unknown rows', async (t) => {
+  it('rereads only the most recent days when other nodes have written unknown rows', async (t) => {
     const database = await createTestDatabase(t)
     const { history, statements } = historyOf(database, { clock: new ManualClock() })
     const old = [0, 1, 300, 2_000].map((days) => priceRow({ observedAt: OBSERVED_AT - days * DAY_MS }))
@@ -274,7 +274,7 @@ describe('the price history in Postgres', { timeout: 300_000 }, () => {
     assert.equal(days.length, 2)
   })
 
-  it('is unavailable while its tables are missing, with the reason, and works once they exist', async (t) => {
+  it('reports why it is unavailable while its tables are missing, and works once they exist', async (t) => {
     const database = await createTestDatabase(t, { migrated: false })
     const { history, table } = historyOf(database)
     await assert.rejects(rootIn(history, ALL), { name: 'TableUnavailableError', code: 'not-migrated' })

@@ -86,7 +86,7 @@ describe('reading prices', () => {
     assert.equal(await reader.price(`0x${'00'.repeat(32)}` as StatementId), undefined)
   })
 
-  it('returns up to three ids that begin with some digits', async (t) => {
+  it('returns up to three ids that start with a given prefix', async (t) => {
     const { reader, write } = await startReader(t)
     const rows = Array.from({ length: 4 }, (_, age) => priceRow({ observedAt: OBSERVED_AT - age * INTERVAL_MS }))
     await write(...rows)
@@ -174,7 +174,7 @@ describe('reading prices', () => {
     assert.equal(found.lastSignedAtMs, found.createdAtMs)
   })
 
-  it('paginates past manipulated rows that cannot be listed', async (t) => {
+  it('paginates past tampered rows that cannot be listed', async (t) => {
     const { database, reader } = await startReader(t)
     await tableOf(database).write([])
     await dropConstraints(database)
@@ -371,7 +371,7 @@ describe('queries of the price reader', () => {
     }
   })
 
-  it('find ids by their first digits in the order of any language', async (t) => {
+  it('find ids by prefix under any collation', async (t) => {
     const database = await createTestDatabase(t)
     for (const [digits, id] of [
       ['0x12', '0x12faab'],

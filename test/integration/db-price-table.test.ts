@@ -25,15 +25,15 @@ const manyRows = (count: number): PriceRow[] =>
 /** What the name of a server has in common with those of its physical copies. */
 const databaseOf = (name: string): string => name.slice(0, 18)
 
-describe('the statements of some rounds', () => {
+describe('reading the statement ids in a range of rounds', () => {
   const ALL = { from: round(0), before: round(10) }
 
-  it('are asked for after a migration, as for a write, because pending rows may exist before the tables', async (t) => {
+  it('migrates the database first, as a write does, because pending rows may exist before the tables do', async (t) => {
     const database = await createTestDatabase(t, { migrated: false })
     assert.deepEqual((await tableOf(database).contents(ALL)).committed, new Set())
   })
 
-  it('are those of the network, with the disputed ones apart', async (t) => {
+  it("returns the network's ids, with disputed ones listed separately", async (t) => {
     const database = await createTestDatabase(t)
     const table = tableOf(database)
     const rows = manyRows(5)
@@ -46,7 +46,7 @@ describe('the statements of some rounds', () => {
     assert.equal(disputed.size, 1)
   })
 
-  it('come with a name for the server, another one after a restart and for a restored table', async (t) => {
+  it('returns a server identifier that changes after a restart or when a table is restored', async (t) => {
     const postgres = await startOwnPostgres(t)
     const table = tableOf({ url: postgres.url, defer: (close) => defer(t, close) })
     const first = await table.contents(ALL)
@@ -72,7 +72,7 @@ describe('the statements of some rounds', () => {
     assert.notEqual(databaseOf(another.server), databaseOf(server))
   })
 
-  it('are refused when the table has another interval', async (t) => {
+  it('fails when the table has a different round length', async (t) => {
     const database = await createTestDatabase(t)
     await tableOf(database).write(manyRows(1))
     const other = tableOf(database, { intervalMs: INTERVAL_MS / 2 })
@@ -164,7 +164,7 @@ describe('writing rows', () => {
     assert.equal(counters.count('gp_sql_statements_total', { statement: 'insert_prices' }), 0)
   })
 
-  it('writes a row again that the database loses meanwhile', async (t) => {
+  it('writes a row again if the database loses it during the write', async (t) => {
     const database = await createTestDatabase(t)
     const table = tableOf(database)
     const row = priceRow()
@@ -195,7 +195,7 @@ describe('writing rows', () => {
     assert.deepEqual(kindsOf(await tableOf(database).write([row]), [row]), ['written'])
   })
 
-  it('needs only the privileges named in the error about missing ones', async (t) => {
+  it('needs only the privileges that the "permission denied" error lists', async (t) => {
     const database = await createTestDatabase(t)
     const { role, url } = await database.createRole()
     const table = tableOf(database, { url })
@@ -208,7 +208,7 @@ describe('writing rows', () => {
 })
 
 describe('concurrent writers', () => {
-  it('insert every row exactly once, and report it as written by one writer', async (t) => {
+  it('insert every row exactly once, and only one writer reports it as written', async (t) => {
     const database = await createTestDatabase(t)
     const rows = manyRows(120)
     const writers = Array.from({ length: 8 }, () => tableOf(database))
@@ -275,7 +275,7 @@ describe('reading rows that were written', () => {
   })
 })
 
-describe('the interval of a network', () => {
+describe('the round length of a network', () => {
   const MINUTE_MS = 60_000
 
   it('is registered by the first write', async (t) => {
@@ -286,7 +286,7 @@ describe('the interval of a network', () => {
     ])
   })
 
-  it('must match that of the node, otherwise the error names the setting to change', async (t) => {
+  it("must match the node's, otherwise the error says which setting to change", async (t) => {
     const database = await createTestDatabase(t)
     await tableOf(database).write([priceRow()])
     const row = priceRow({ pair: 'BTC-USD' })
@@ -330,7 +330,7 @@ describe('the interval of a network', () => {
     await assert.rejects(change, { code: '55P03' })
   })
 
-  it('is the same for all rows when nodes with different intervals start concurrently on an empty table', async (t) => {
+  it('is the same for all rows when nodes with different round lengths start concurrently on an empty table', async (t) => {
     const database = await createTestDatabase(t)
     const answers = await Promise.allSettled(
       Array.from({ length: 8 }, (_, index) =>

@@ -81,7 +81,7 @@ describe('following rounds', () => {
     assert.match(reported[6] ?? '', /^round \d+ of ETH-USD in test-network has no price [^\n]+$/)
   })
 
-  it('does not wait for the end of rounds that follow each other without a pause', async (t) => {
+  it('does not wait for a pause when rounds arrive back to back', async (t) => {
     const database = await createTestDatabase(t)
     const table = tableOf(database)
     let written = 0

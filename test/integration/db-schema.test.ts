@@ -103,7 +103,7 @@ const REFUSED: readonly (readonly [what: string, constraint: string, overrides: 
 ]
 
 describe('the prices table', () => {
-  it('rejects invalid rows with the name of the violated constraint', async (t) => {
+  it('rejects invalid rows and reports the violated constraint', async (t) => {
     const database = await databaseWithNetwork(t)
     await insert(database)
     for (const [what, constraint, overrides] of REFUSED) {
@@ -143,7 +143,7 @@ describe('the prices table', () => {
 describe('append-only tables', () => {
   for (const table of ['prices', 'equivocations']) {
     for (const change of [`UPDATE ${table} SET price = 1`, `DELETE FROM ${table}`, `TRUNCATE ${table}`]) {
-      it(`rejects ${change}`, async (t) => {
+      it(`reject ${change}`, async (t) => {
         const database = await databaseWithNetwork(t)
         await insert(database, {}, table)
         const verb = change.split(' ')[0]

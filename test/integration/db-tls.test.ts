@@ -34,7 +34,7 @@ async function check(url: string, cases: readonly Case[]): Promise<void> {
   }
 }
 
-it('sslmode, sslrootcert, sslcert and sslkey have the same meaning as in psql', async (t) => {
+it('sslmode, sslrootcert, sslcert and sslkey behave as they do in psql', async (t) => {
   const server = await startTlsPostgres(t)
   const { url, certificate, key } = server
   const unrelated = join(dirname(certificate), 'unrelated.crt')
@@ -123,7 +123,7 @@ it('default files that cannot be read are ignored, and a certificate without its
   assert.doesNotMatch(withoutFiles.stderr, /certificate/)
 })
 
-it('a server without TLS is accepted unless sslmode requires TLS, which is reported as an error', async (t) => {
+it('a server without TLS is accepted unless sslmode requires TLS, in which case an error is reported', async (t) => {
   const { url } = await createTestDatabase(t)
   await check(url, [
     ['', false],

@@ -47,7 +47,7 @@ it('stores each version of a network once, and returns all of them with their si
   assert.deepEqual(await reader.versions(`${first.id.slice(0, -1)}x` as typeof first.id), [])
 })
 
-it('a role that may write prices may write versions, without another grant', async (t) => {
+it('a role that may write prices can write versions without another grant', async (t) => {
   const database = await createTestDatabase(t)
   const { role, url } = await database.createRole()
   const migration = `DROP TABLE network_versions, gossip_price_migrations CASCADE;

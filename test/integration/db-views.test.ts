@@ -134,7 +134,7 @@ it('a disputed slot is excluded from all views, but its row remains in the table
   assert.notEqual(latest[0]?.price, 1)
 })
 
-it('views read only the part of the table that a query is for', async (t) => {
+it('views read only the part of the table that a query needs', async (t) => {
   const database = await createTestDatabase(t)
   await writeRound(database, ['1'])
   await database.query(`

@@ -55,7 +55,7 @@ const signers = testSigners(8)
 const rows = Array.from({ length: 20 }, (_, index) => priceRow({ round: round(index) }, signers))
 
 describe('nodes that share a database', { timeout: 480_000 }, () => {
-  it('do not all write each row, observers included', async (t) => {
+  it('do not all write every row, even if some are observers', async (t) => {
     const database = await createTestDatabase(t)
     const nodes = [...signers, testSigner(9), testSigner(10)].map((signer) => startWriting(t, database.url, signer))
     // Each takes as long as the turns of all nodes.
@@ -67,14 +67,14 @@ describe('nodes that share a database', { timeout: 480_000 }, () => {
     assert.ok(writes <= (nodes.length * few.length) / 2, `${writes} writes for ${few.length} rows`)
   })
 
-  it('write rows that the nodes with earlier turns did not write', async (t) => {
+  it('write the rows that nodes with earlier turns failed to write', async (t) => {
     const database = await createTestDatabase(t)
     const nodes = signers.slice(-2).map((signer) => startWriting(t, database.url, signer))
     await settle(nodes, rows)
     assert.equal(await countRows(database), rows.length)
   })
 
-  it('do the same behind a pooler', { skip: WITHOUT_POOLER }, async (t) => {
+  it('take turns behind a pooler too', { skip: WITHOUT_POOLER }, async (t) => {
     const database = await createTestDatabase(t)
     const url = await startPooler(t, database.url, { mode: 'transaction' })
     const nodes = signers.map((signer) => startWriting(t, url, signer))
@@ -85,7 +85,7 @@ describe('nodes that share a database', { timeout: 480_000 }, () => {
     assert.ok(writes <= 2 * rows.length, `${writes} writes for ${rows.length} rows`)
   })
 
-  it('write every row if each has its own database', async (t) => {
+  it('all write every row if each has its own database', async (t) => {
     const few = rows.slice(0, 4)
     for (const signer of signers.slice(0, 2)) {
       const database = await createTestDatabase(t)

@@ -37,7 +37,7 @@ async function run(script: string, options: { readonly url?: string; readonly cw
 }
 
 describe('the example programs for rows', () => {
-  it('verify a row and its proof, and detect invalid ones', async (t) => {
+  it('verify a row and its proof, and detect invalid rows', async (t) => {
     const database = await createTestDatabase(t)
     const row = priceRow()
     await tableOf(database).write([row])
@@ -61,7 +61,7 @@ describe('the example programs for rows', () => {
     assert.match(await run(rowScript, database), /IS FALSE/)
   })
 
-  it('follow the table, even when a connection fails silently', async (t) => {
+  it('keep following the table when a connection fails silently', async (t) => {
     const database = await createTestDatabase(t)
     const server = await startSilentServer(t, database.url)
     const program = textOf('examples/follow.js')
@@ -89,7 +89,7 @@ describe('the example programs for rows', () => {
 })
 
 describe('the files in sql/', () => {
-  it('select prices of now and of the past, the last final round, a chart, hourly prices and disputed slots', async (t) => {
+  it('select current and past prices, the last final round, chart data, hourly prices and disputed slots', async (t) => {
     const database = await createTestDatabase(t)
     const network = 'gossip-price'
     // A round that is final.
@@ -115,7 +115,7 @@ describe('the files in sql/', () => {
     assert.deepEqual(new Set(disputed?.map((row) => row['signed_both'])), new Set([alice.address, bob.address]))
   })
 
-  it('create the table of the Go original as a view of ETH-USD in one network, replacing that of release 0.5', async (t) => {
+  it("recreate the Go original's table as a view of ETH-USD in one network, replacing the view from release 0.5", async (t) => {
     const database = await createTestDatabase(t)
     const network = 'gossip-price'
     const row = priceRow({ network, price: price('3021.456') })
@@ -131,7 +131,7 @@ describe('the files in sql/', () => {
     assert.deepEqual([rate, others], [{ id: row.attestation.id, price: '3021.46', first_signer: alice.address }, []])
   })
 
-  it('create a role that can migrate, and others that can write or read, for an administrator who is no superuser', async (t) => {
+  it('let an administrator who is not a superuser create roles for migrating, writing and reading', async (t) => {
     const database = await createTestDatabase(t, { migrated: false })
     const components = { logger: new RecordingLogger() }
     const administrator = await database.createRole()
@@ -167,7 +167,7 @@ describe('the files in sql/', () => {
 })
 
 describe('the example requests in docs/api.md', () => {
-  it('return 200', async (t) => {
+  it('return status 200', async (t) => {
     const { server, ask } = await startApi(t, {
       components: { metrics: { contentType: 'text/plain', text: async () => '' } },
     })

@@ -65,7 +65,7 @@ describe('the schema reference in docs/database.md', () => {
 })
 
 describe('the introductory queries in the manual', () => {
-  it('return rows in the network of the quick start', async (t) => {
+  it('return rows in the quick start network', async (t) => {
     const database = await createTestDatabase(t)
     const network = 'gossip-price-10s-simulated'
     const observedAt = Date.UTC(2025, 0, 1) + INTERVAL_MS

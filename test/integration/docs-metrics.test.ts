@@ -32,7 +32,7 @@ async function seriesOf({ metrics }: Awaited<ReturnType<typeof start>>): Promise
 }
 
 describe('metrics of libp2p and gossipsub', () => {
-  it('are separate for each host in one process', async (t) => {
+  it('are kept separately for each host in a process', async (t) => {
     const [a, b] = [await start(t), await start(t)]
     const topic = MEASURED_TOPICS.prices
     const subscribed = once(a.host.services.pubsub as unknown as EventTarget, 'subscription-change')
@@ -48,7 +48,7 @@ describe('metrics of libp2p and gossipsub', () => {
     }
   })
 
-  it('do not grow with the number of past peers or of unknown topics', async (t) => {
+  it('do not grow with the number of past peers or unknown topics', async (t) => {
     const measured = await start(t)
     const { host } = measured
     const visit = async (number: number, { beats = 0 } = {}): Promise<void> => {

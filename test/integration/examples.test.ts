@@ -14,7 +14,7 @@ import { alice, bob, carol } from '../helpers/statements.ts'
 import { temporaryDirectory } from '../helpers/temporary-directory.ts'
 
 describe('the examples', { timeout: 300_000 }, () => {
-  it('run in an empty directory, after what they say to install', async (t) => {
+  it('run in an empty directory after installing the packages that they list', async (t) => {
     const database = await createTestDatabase(t)
     const env = { GP_FETCHPRICEINTERVAL: `${roundThatLasts()}`, GP_QUIETPERIOD: '1' }
     const nodes = await NodeNetwork.open(t, { databaseUrl: database.url, signers: 3, env })

@@ -38,8 +38,8 @@ async function openExchanges(
   return { clock, failures, sources }
 }
 
-describe('exchanges at a base URL', () => {
-  it('are asked in their own formats and symbols, for every pair that they have', async (t) => {
+describe('exchanges behind a base URL', () => {
+  it('are queried in their own formats and symbols, for every pair that they list', async (t) => {
     const { sources } = await openExchanges(t, EXCHANGE_NAMES, ['BTC-USD', 'BTC-EUR'])
     const { observations, faults } = await sources.fetch(['BTC-USD', 'BTC-EUR'], never)
     assert.deepEqual(faults, [])
@@ -50,7 +50,7 @@ describe('exchanges at a base URL', () => {
     }
   })
 
-  it('are left out when they are stale or far from the others, while more than half remain', async (t) => {
+  it('are excluded when they are stale or far from the others, as long as more than half remain', async (t) => {
     const { failures, sources } = await openExchanges(t)
     const { observations: before } = await sources.fetch(['ETH-USD'], never)
     failures.set('kraken', 'stale')
@@ -61,7 +61,7 @@ describe('exchanges at a base URL', () => {
     assert.match(faults[0]?.reason ?? '', /^Only 2 of 4 .* 60 min old; gemini gave .* median/)
   })
 
-  it('do not delay the price when one never answers and another is down', async (t) => {
+  it('do not delay the price when one never responds and another is down', async (t) => {
     const { clock, failures, sources } = await openExchanges(t)
     failures.set('kraken', 'slow')
     const fetching = sources.fetch(['ETH-USD'], never)
@@ -100,7 +100,7 @@ describe('the exchanges of a network', () => {
     assert.deepEqual(await used(), ['gemini BTC-USD price', 'kraken BTC-USD price'])
   })
 
-  it('are reported when this version does not know them', async () => {
+  it('are reported when this release does not support them', async () => {
     const constants = fixedConstants({ ...CONSTANTS, source: 'kraken.later' })
     const components = { clock: new ManualClock(), logger: new RecordingLogger() }
     const prices = createCurrentPrices(components, { sources: ['kraken'], priceUrl: undefined, constants })

@@ -5,8 +5,8 @@ import { describe, it } from 'node:test'
 import { findRelease } from '../helpers/release.ts'
 import { temporaryDirectory } from '../helpers/temporary-directory.ts'
 
-describe('finding a release for the test of mixed versions', () => {
-  it('accepts a tag, and explains a shallow clone, an unknown release and a missing repository', async (t) => {
+describe('finding a release for the mixed-version test', () => {
+  it('accepts a tag, and explains the failure for a shallow clone, an unknown release or a missing repository', async (t) => {
     const directory = await temporaryDirectory(t)
     const [full, shallow] = [join(directory, 'full'), join(directory, 'shallow')]
     const git = (...args: string[]) =>

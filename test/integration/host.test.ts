@@ -35,7 +35,7 @@ describe('the libp2p host', { timeout: 300_000 }, () => {
 
   const refuses = (options: NodeOptions, message: RegExp) => assert.rejects(network.node(options), { message })
 
-  it('reports a listen address in use with the setting to change, and leaves no socket open', async () => {
+  it('reports which setting to change when a listen address is in use, and leaves no socket open', async () => {
     const occupied = createServer().listen(0, '127.0.0.1')
     await once(occupied, 'listening')
     const address = `/ip4/127.0.0.1/tcp/${(occupied.address() as AddressInfo).port}`
@@ -56,7 +56,7 @@ describe('the libp2p host', { timeout: 300_000 }, () => {
     await refuses({ listen }, /^\/ip6\/2001:db8::1\/tcp\/0 is no address of this machine/)
   })
 
-  it('announces additional addresses to peers, unless they name another peer id', async () => {
+  it('announces additional addresses to peers, unless they contain a different peer id', async () => {
     const [a, b] = await network.nodes(2, { announce: ['/dns4/node.example/tcp/443/wss'], idle: true })
     assert.ok(a && b)
     const connection = await a.host.dial(multiaddr(b.address))
@@ -66,7 +66,7 @@ describe('the libp2p host', { timeout: 300_000 }, () => {
     await refuses({ announce }, /^GP_ANNOUNCEADDR: .* names another peer than this node, which is 12D3/)
   })
 
-  it('forgets the oldest departed peers when there are too many, but never a connected one', async () => {
+  it('forgets the oldest disconnected peers when there are too many, but never a connected peer', async () => {
     const [node, staying, leaving] = await network.nodes(3, { idle: true })
     assert.ok(node && staying && leaving)
     const { peerStore } = node.host
@@ -127,7 +127,7 @@ describe('the libp2p host', { timeout: 300_000 }, () => {
     assert.ok(!protocols.some((protocol) => protocol.includes('floodsub')))
   })
 
-  it('answers DHT requests for peers, and refuses to store or serve anything else', async () => {
+  it('responds to DHT peer lookups, and refuses to store or serve anything else', async () => {
     const [a, b] = await network.nodes(2, { idle: true })
     assert.ok(a && b)
     await a.host.dial(multiaddr(b.address))
@@ -213,7 +213,7 @@ describe('the libp2p host', { timeout: 300_000 }, () => {
     assert.deepEqual(restricted.host.getPeers().map(String), [allowed.peerId])
   })
 
-  it('reports a connection closed during the handshake as a peer that may be too busy', async (t) => {
+  it('reports that the peer may be too busy when a connection closes during the handshake', async (t) => {
     const busy = createServer((socket) => socket.once('data', () => socket.end())).listen(0, '127.0.0.1')
     t.after(() => busy.close())
     await once(busy, 'listening')

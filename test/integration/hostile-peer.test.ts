@@ -87,7 +87,7 @@ interface Explanation {
 }
 
 describe('dishonest peers and signers', { timeout: 480_000 }, () => {
-  it('neither stop honest nodes nor bring false rows into the table', async (t) => {
+  it('can neither stop honest nodes nor get invalid rows into the table', async (t) => {
     const insiders = testSigners(6)
     const [alice, bob, carol, dave, erin, grace] = insiders
     assert.ok(alice && bob && carol && dave && erin && grace)
@@ -124,37 +124,40 @@ describe('dishonest peers and signers', { timeout: 480_000 }, () => {
     const good = attest(hostile.statement(alice), alice, bob, carol)
     const valid = attest(hostile.statement(bob), bob, alice, carol)
 
-    await t.test('invalid messages are counted by reason and not forwarded, and their valid parts are', async () => {
-      const forged = attest(hostile.statement(carol), UNLISTED_SIGNER)
-      const invalid = {
-        malformed: Uint8Array.of(0xff, 0xff, 0xff),
-        'proposer-signature': message([forged]),
-        'wrong-network': message([valid], { network: 'another' }),
-      }
-      for (const bytes of Object.values(invalid)) await dishonest.publish(bytes)
-      for (const code of Object.keys(invalid)) {
-        const isCounted = (): boolean => nodes.every((node) => validatedMessages(node, { codes: [code] }) > 0)
-        await network.until(isCounted, `a message is counted as ${code}`)
-      }
-      const mixed = message([good, attest(hostile.statement(alice, { pair: 'LTC-USD' }), alice)])
-      await listener.publish(mixed)
-      for (let attempt = 0; attempt < 20; attempt++) await listener.publish(message([valid], { attempt }))
-      const rows = await untilCommitted(good, valid)
-      for (const row of rows) assert.ok((await prove(row)).length >= 3)
-      const forwarded = listener.receivedOn(TOPICS.prices).flatMap((bytes) => PriceMessage.decode(bytes).attestations)
-      const [signature = assert.fail()] = good.signatures.values()
-      assert.ok(forwarded.some(({ signatures: [first] }) => first !== undefined && equalBytes(first, signature)))
-      assert.ok(forwarded.every(({ pair }) => pair === 'ETH-USD'))
-      for (const bytes of Object.values(invalid)) assert.ok(!received(bytes))
-      const commits = ({ logger }: HonestNode): number =>
-        logger.lines.filter(({ message: line, facts }) => line.startsWith('committed: ') && facts['id'] === valid.id)
-          .length
-      await network.until(() => nodes.every((node) => commits(node) > 0), 'every node knows the row')
-      assert.ok(
-        nodes.every((node) => commits(node) === 1),
-        'a repeated statement is committed once',
-      )
-    })
+    await t.test(
+      'invalid messages are counted by reason and not forwarded, but their valid contents are forwarded',
+      async () => {
+        const forged = attest(hostile.statement(carol), UNLISTED_SIGNER)
+        const invalid = {
+          malformed: Uint8Array.of(0xff, 0xff, 0xff),
+          'proposer-signature': message([forged]),
+          'wrong-network': message([valid], { network: 'another' }),
+        }
+        for (const bytes of Object.values(invalid)) await dishonest.publish(bytes)
+        for (const code of Object.keys(invalid)) {
+          const isCounted = (): boolean => nodes.every((node) => validatedMessages(node, { codes: [code] }) > 0)
+          await network.until(isCounted, `a message is counted as ${code}`)
+        }
+        const mixed = message([good, attest(hostile.statement(alice, { pair: 'LTC-USD' }), alice)])
+        await listener.publish(mixed)
+        for (let attempt = 0; attempt < 20; attempt++) await listener.publish(message([valid], { attempt }))
+        const rows = await untilCommitted(good, valid)
+        for (const row of rows) assert.ok((await prove(row)).length >= 3)
+        const forwarded = listener.receivedOn(TOPICS.prices).flatMap((bytes) => PriceMessage.decode(bytes).attestations)
+        const [signature = assert.fail()] = good.signatures.values()
+        assert.ok(forwarded.some(({ signatures: [first] }) => first !== undefined && equalBytes(first, signature)))
+        assert.ok(forwarded.every(({ pair }) => pair === 'ETH-USD'))
+        for (const bytes of Object.values(invalid)) assert.ok(!received(bytes))
+        const commits = ({ logger }: HonestNode): number =>
+          logger.lines.filter(({ message: line, facts }) => line.startsWith('committed: ') && facts['id'] === valid.id)
+            .length
+        await network.until(() => nodes.every((node) => commits(node) > 0), 'every node knows the row')
+        assert.ok(
+          nodes.every((node) => commits(node) === 1),
+          'a repeated statement is committed once',
+        )
+      },
+    )
 
     await t.test('a signature that arrives after its row was committed is reported as late, and counted', async () => {
       await listener.publish(message([attest(valid.statement, bob, grace)]))
@@ -168,68 +171,74 @@ describe('dishonest peers and signers', { timeout: 480_000 }, () => {
       assert.match(body, new RegExp(`^gp_late_signatures_total\\{signer="${grace.address}"\\} 1$`, 'm'))
     })
 
-    await t.test('two statements for one slot are refused, proven by every node, and in no view', async () => {
-      const contested = [attest(hostile.statement(dave), dave)]
-      contested.push(attest(hostile.statement(dave, { price: SIMILAR_PRICE }), dave))
-      await listener.publish(message(contested))
-      // Messages that arrive over several paths are counted once.
-      const refusals = (): ReadonlySet<string> =>
-        new Set(
-          listener
-            .receivedOn(TOPICS.refusals)
-            .flatMap((bytes) => RefusalMessage.decode(bytes).refusals)
-            .filter(({ reason }) => reason === 'slot-contested')
-            .map(({ signature }) => toHex(signature)),
+    await t.test(
+      'two statements for one slot are refused, recorded as evidence by every node, and excluded from all views',
+      async () => {
+        const contested = [attest(hostile.statement(dave), dave)]
+        contested.push(attest(hostile.statement(dave, { price: SIMILAR_PRICE }), dave))
+        await listener.publish(message(contested))
+        // Messages that arrive over several paths are counted once.
+        const refusals = (): ReadonlySet<string> =>
+          new Set(
+            listener
+              .receivedOn(TOPICS.refusals)
+              .flatMap((bytes) => RefusalMessage.decode(bytes).refusals)
+              .filter(({ reason }) => reason === 'slot-contested')
+              .map(({ signature }) => toHex(signature)),
+          )
+        await network.until(() => refusals().size === 2 * nodes.length, 'all nodes refuse both statements')
+
+        // Three signers are a quorum, also if they are dishonest.
+        const disputed = [DEVIATING_PRICE, price('2501')].map((each) =>
+          attest(hostile.statement(erin, { price: each }), erin, alice, bob),
         )
-      await network.until(() => refusals().size === 2 * nodes.length, 'all nodes refuse both statements')
-
-      // Three signers are a quorum, also if they are dishonest.
-      const disputed = [DEVIATING_PRICE, price('2501')].map((each) =>
-        attest(hostile.statement(erin, { price: each }), erin, alice, bob),
-      )
-      for (const one of disputed) await listener.publish(message([one]))
-      const [first] = await network.until(async () => {
-        const ids = await idsOf('equivocations')
-        return ids.length > 0 && ids
-      }, 'an equivocation is stored')
-      const inTable = await idsOf('prices')
-      assert.deepEqual(
-        disputed.map(({ id }) => id === first || inTable.includes(id)),
-        [true, true],
-      )
-      assert.deepEqual(
-        await idsOf('undisputed_prices'),
-        inTable.filter((id) => !disputed.some((one) => one.id === id)),
-      )
-      assert.ok(contested.every(({ id }) => !inTable.includes(id)))
-
-      const dishonestSigners = [dave, erin, alice, bob].map(({ address }) => address).toSorted()
-      for (const node of nodes) {
-        const evidence = await network.until(async () => {
-          const proofs = await evidenceOf(node)
-          return proofs.length >= dishonestSigners.length && proofs
-        }, `${node.name} has proof`)
-        for (const proof of evidence) assert.equal(validateEquivocation(nobleSecp256k1, proof), undefined)
-        assert.deepEqual(evidence.map(({ signer }) => signer).toSorted(), dishonestSigners)
-        assert.equal(takeExpectedErrors(node, /^equivocation: /).length, dishonestSigners.length)
-        await network.until(
-          () => node.line('error', /^disputed slot: /) !== undefined,
-          `${node.name} reports the disputed slot`,
+        for (const one of disputed) await listener.publish(message([one]))
+        const [first] = await network.until(async () => {
+          const ids = await idsOf('equivocations')
+          return ids.length > 0 && ids
+        }, 'an equivocation is stored')
+        const inTable = await idsOf('prices')
+        assert.deepEqual(
+          disputed.map(({ id }) => id === first || inTable.includes(id)),
+          [true, true],
         )
-        takeExpectedErrors(node, /^disputed slot: /)
-      }
-    })
+        assert.deepEqual(
+          await idsOf('undisputed_prices'),
+          inTable.filter((id) => !disputed.some((one) => one.id === id)),
+        )
+        assert.ok(contested.every(({ id }) => !inTable.includes(id)))
 
-    await t.test('a node with other constants, and a second process with the key of a node, are reported', async () => {
-      const warning = `${node4.signer} runs this network with other constants; all nodes must have the same: GP_QUIETPERIOD is 2 s there, 1 s here`
-      await network.until(() => node1.logger.at('warn').includes(warning), 'other constants are reported')
-      const key = await loadSigningKey({ kind: 'data-dir', directory: node4.dataDir }, new RecordingLogger())
-      await listener.publish(statusNaming(hostile, { peer: listener, signer: key }), TOPICS.status)
-      const shared = /^another process signs with this node's key 0x\w{40}: stop one of the two/
-      await network.until(() => node4.line('error', shared) ?? false, 'the node reports it')
-      takeExpectedErrors(node4, shared)
-      for (const node of nodes) assert.equal(node.line('error', shared), undefined)
-    })
+        const dishonestSigners = [dave, erin, alice, bob].map(({ address }) => address).toSorted()
+        for (const node of nodes) {
+          const evidence = await network.until(async () => {
+            const proofs = await evidenceOf(node)
+            return proofs.length >= dishonestSigners.length && proofs
+          }, `${node.name} has proof`)
+          for (const proof of evidence) assert.equal(validateEquivocation(nobleSecp256k1, proof), undefined)
+          assert.deepEqual(evidence.map(({ signer }) => signer).toSorted(), dishonestSigners)
+          assert.equal(takeExpectedErrors(node, /^equivocation: /).length, dishonestSigners.length)
+          await network.until(
+            () => node.line('error', /^disputed slot: /) !== undefined,
+            `${node.name} reports the disputed slot`,
+          )
+          takeExpectedErrors(node, /^disputed slot: /)
+        }
+      },
+    )
+
+    await t.test(
+      "a node with different constants and a second process using a node's key are both reported",
+      async () => {
+        const warning = `${node4.signer} runs this network with other constants; all nodes must have the same: GP_QUIETPERIOD is 2 s there, 1 s here`
+        await network.until(() => node1.logger.at('warn').includes(warning), 'other constants are reported')
+        const key = await loadSigningKey({ kind: 'data-dir', directory: node4.dataDir }, new RecordingLogger())
+        await listener.publish(statusNaming(hostile, { peer: listener, signer: key }), TOPICS.status)
+        const shared = /^another process signs with this node's key 0x\w{40}: stop one of the two/
+        await network.until(() => node4.line('error', shared) ?? false, 'the node reports it')
+        takeExpectedErrors(node4, shared)
+        for (const node of nodes) assert.equal(node.line('error', shared), undefined)
+      },
+    )
 
     await t.test('peers are banned for wasted signatures, malformed requests and floods', async () => {
       const known = attest(hostile.statement(carol, { price: DEVIATING_PRICE }), carol)
@@ -256,23 +265,26 @@ describe('dishonest peers and signers', { timeout: 480_000 }, () => {
       }
     })
 
-    await t.test('statements of others are still co-signed and committed, and every node is ready', async () => {
-      network.coinbase.setPrice(UNPRICED_PAIR, '2800')
-      network.coinbase.always(answers.ok())
-      const honest = attest(hostile.statement(grace, { pair: UNPRICED_PAIR, price: price('2800') }), grace)
-      await listener.publish(message([honest]))
-      const rows = await untilCommitted(honest)
-      await Promise.all(rows.map(prove))
-      assert.ok(rows.every(({ proposer }) => proposer !== UNLISTED_SIGNER.address))
-      await network.until(() => sockets.every(({ destroyed }) => destroyed), 'silent connections are closed')
-      await network.until(() => nodes.every((node) => node.readiness().length === 0), 'every node is ready')
-      assert.deepEqual(
-        nodes.map((node) => bannedPeers(node)),
-        [3, 0, 0, 0],
-        'no other peer with this address is banned',
-      )
-      for (const peer of [listener, dishonest]) await waitUntilConnected(hostile, peer)
-    })
+    await t.test(
+      "other signers' statements are still co-signed and committed, and every node stays ready",
+      async () => {
+        network.coinbase.setPrice(UNPRICED_PAIR, '2800')
+        network.coinbase.always(answers.ok())
+        const honest = attest(hostile.statement(grace, { pair: UNPRICED_PAIR, price: price('2800') }), grace)
+        await listener.publish(message([honest]))
+        const rows = await untilCommitted(honest)
+        await Promise.all(rows.map(prove))
+        assert.ok(rows.every(({ proposer }) => proposer !== UNLISTED_SIGNER.address))
+        await network.until(() => sockets.every(({ destroyed }) => destroyed), 'silent connections are closed')
+        await network.until(() => nodes.every((node) => node.readiness().length === 0), 'every node is ready')
+        assert.deepEqual(
+          nodes.map((node) => bannedPeers(node)),
+          [3, 0, 0, 0],
+          'no other peer with this address is banned',
+        )
+        for (const peer of [listener, dishonest]) await waitUntilConnected(hostile, peer)
+      },
+    )
   })
 })
 

@@ -36,7 +36,7 @@ async function failureOf(url = SECURE, clock = new ManualClock()): Promise<strin
   return outcome.message
 }
 
-describe('the price feed through a proxy from the environment', () => {
+describe('the HTTP source with a proxy from the environment', () => {
   let proxy: Server
   let port: number
   let closedPort: number
@@ -95,19 +95,19 @@ describe('the price feed through a proxy from the environment', () => {
     })
   }
 
-  it('reports that the proxy requires authentication, and names the variable', async (t) => {
+  it('reports that the proxy requires authentication, and which variable to change', async (t) => {
     useProxies(t, { HTTPS_PROXY: `http://127.0.0.1:${port}` })
     tunnelAnswer = 'HTTP/1.1 407 Proxy Authentication Required\r\nContent-Length: 0\r\n\r\n'
     assert.match(await failureOf(), /^The proxy 127\.0\.0\.1:\d+ of HTTPS_PROXY .* password/)
   })
 
-  it('reports an HTTP error of the proxy with the source and the proxy', async (t) => {
+  it('reports an HTTP error from the proxy, mentioning both the source and the proxy', async (t) => {
     useProxies(t, { HTTPS_PROXY: `http://127.0.0.1:${port}` })
     tunnelAnswer = 'HTTP/1.1 503 Service Unavailable\r\nContent-Length: 0\r\n\r\n'
     assert.match(await failureOf(), /^coinbase \(prices\.invalid .* 127\.0\.0\.1:\d+ of HTTPS_PROXY\) .* 503: .* proxy/)
   })
 
-  it('reports a timeout of the proxy, and closes the connection', async (t) => {
+  it('reports a proxy timeout and closes the connection', async (t) => {
     useProxies(t, { HTTPS_PROXY: `http://127.0.0.1:${port}` })
     tunnelAnswer = ''
     const clock = new ManualClock()

@@ -10,7 +10,7 @@ import { type CoinbaseMock, startCoinbaseMock } from '../helpers/coinbase-mock.t
 import { ManualClock } from '../helpers/manual-clock.ts'
 import { selfSigned } from '../helpers/self-signed.ts'
 
-describe('the Coinbase feed over TLS', () => {
+describe('the Coinbase source over TLS', () => {
   const { key, certificate } = selfSigned()
   const trusted = getCACertificates('default')
   let plain: CoinbaseMock

@@ -37,7 +37,7 @@ function dateBefore(clock: ManualClock, ms: number): string {
   return new Date(clock.now().wallMs - ms).toUTCString()
 }
 
-describe('the Coinbase feed', () => {
+describe('the Coinbase source', () => {
   let coinbase: CoinbaseMock
   let clock: ManualClock
   let counters: RecordingCounters
@@ -75,7 +75,7 @@ describe('the Coinbase feed', () => {
       }
     })
 
-    it('warns once about an old Date without an Age, which a wrong clock explains just as well', async () => {
+    it('warns only once about an old Date header without an Age header, since a wrong clock could also explain it', async () => {
       const logger = new RecordingLogger()
       const exchange = { ...EXCHANGES.coinbase, url: `${coinbase.url}/v2/exchange-rates?currency={BASE}` }
       const feed = createHttpFeed({ clock, logger }, { source: 'coinbase', exchange })
@@ -114,7 +114,7 @@ describe('the Coinbase feed', () => {
     assert.equal(coinbase.requests[0].base, 'ETH')
   })
 
-  it('sets the time of an observation to the end of the response', async () => {
+  it('timestamps an observation when the response is complete', async () => {
     const startMs = clock.now().wallMs
     coinbase.next(answers.hang())
     const hanging = new AbortController()
@@ -127,7 +127,7 @@ describe('the Coinbase feed', () => {
     assert.equal(observations[0]?.observedAtMs, startMs + 1_234)
   })
 
-  it('leaves nothing of its requests in memory', async (t) => {
+  it('does not leak memory for its requests', async (t) => {
     const agents: WeakRef<Agent>[] = []
     const connect = t.mock.method(Agent.prototype, 'createConnection')
     for (let count = 0; count < 10; count++) {
@@ -186,7 +186,7 @@ describe('the Coinbase feed', () => {
     ['a JSON number', answers.usd(3021.455)],
   ]
   for (const [title, answer] of invalidPrices) {
-    it(`reports ${title} as a fault of its pair, and still returns other pairs`, async () => {
+    it(`reports ${title} as a problem with that pair, and still returns the other pairs`, async () => {
       coinbase.next(answer)
       const { observations, faults } = await createFeed().fetch(['ETH-USD', 'ETH-EUR'], never)
       assert.deepEqual(
@@ -236,7 +236,7 @@ describe('the Coinbase feed', () => {
       assert.equal(clock.pending, 0)
     })
 
-    it('ends an aborted request with the reason of the abort', async () => {
+    it('rejects an aborted request with the abort reason', async () => {
       coinbase.next(answers.hang())
       const abort = new AbortController()
       const fetching = createFeed().fetch(['ETH-USD'], abort.signal)
@@ -256,7 +256,7 @@ describe('the Coinbase feed', () => {
   })
 
   describe('rate limits', () => {
-    it('reports 429 without Retry-After as rate-limited, without a waiting time', async () => {
+    it('reports a 429 without Retry-After as rate-limited, with no retry delay', async () => {
       coinbase.next(answers.tooManyRequests())
       const failure = await failureOf(fetchUsd())
       assert.equal(failure.code, 'rate-limited')
@@ -264,7 +264,7 @@ describe('the Coinbase feed', () => {
       assert.match(failure.message, /HTTP 429/)
     })
 
-    it('reads the waiting time of a 429 response, in seconds or as a date', async () => {
+    it('reads the retry delay of a 429 response, in seconds or as a date', async () => {
       coinbase.next(
         answers.tooManyRequests('30'),
         answers.tooManyRequests('Wed, 01 Jan 2025 00:01:30 GMT', 'Wed, 01 Jan 2025 00:00:00 GMT'),
@@ -273,7 +273,7 @@ describe('the Coinbase feed', () => {
       assert.equal((await failureOf(fetchUsd())).retryAfterMs, 90_000)
     })
 
-    it('sends no request before the waiting time is over', async () => {
+    it('sends no request until the retry delay has passed', async () => {
       const feed = createFeed()
       coinbase.next(answers.tooManyRequests('30'))
       await failureOf(feed.fetch(['ETH-USD'], never))
@@ -289,7 +289,7 @@ describe('the Coinbase feed', () => {
   })
 
   describe('connection errors', () => {
-    it('names the address that refused the connection, and what to do', async () => {
+    it('reports the address that refused the connection, and what to do', async () => {
       const { url } = coinbase
       await coinbase.close()
       const failure = await failureOf(createFeed(url).fetch(['ETH-USD'], never))
@@ -297,7 +297,7 @@ describe('the Coinbase feed', () => {
       assert.match(failure.message, / 127\.0\.0\.1:\d+ \(ECONNREFUSED\): .*correct GP_PRICEURL/)
     })
 
-    it('names the redirect target if that refused the connection', async () => {
+    it('reports the redirect target if it refused the connection', async () => {
       const closedHost = new URL(coinbase.url).host
       await coinbase.close()
       const other = await startCoinbaseMock()
@@ -338,7 +338,7 @@ describe('the Coinbase feed', () => {
       assert.equal(observations.length, 1)
     })
 
-    it('does not include credentials of the URL in errors', async () => {
+    it("does not include the URL's credentials in errors", async () => {
       coinbase.always(answers.status(401))
       const url = coinbase.url.replace('http://', 'http://user:hunter2@')
       const failure = await failureOf(createFeed(url).fetch(['ETH-USD'], never))

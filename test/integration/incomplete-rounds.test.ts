@@ -17,7 +17,7 @@ const CONSTANTS = { ...fixedConstants(constantsOf([alice])), intervalMs: INTERVA
 const DAY = (OBSERVED_AT / 86_400_000) as DayNumber
 const DAY_AFTER = (DAY + 1) as DayNumber
 
-it('names the rounds of which the table lacks signed prices, until it has them', async (t) => {
+it('reports rounds whose signed prices are missing from the table, until they are written', async (t) => {
   const table = tableOf(await createTestDatabase(t))
   const [first, second, other, third] = [
     priceRow(),

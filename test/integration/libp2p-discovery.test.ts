@@ -18,7 +18,7 @@ describe('peer discovery', { timeout: 300_000 }, () => {
   const network = new Libp2pNetwork()
   afterEach(() => network.stop())
 
-  it('connects five nodes that only know a bootstrap address without peer id', async () => {
+  it('connects five nodes that only know a bootstrap address without a peer id', async () => {
     const bootstrap = await network.bootstrap()
     const nodes = await network.nodes(5, { bootstrap: [bootstrap.address] })
     await allConnected(nodes)
@@ -37,7 +37,7 @@ describe('peer discovery', { timeout: 300_000 }, () => {
     await allConnected([hub, ...others])
   })
 
-  it('works with any gossip node as bootstrap address', async () => {
+  it('works with any gossip node as the bootstrap node', async () => {
     const first = await network.node()
     const others = await network.nodes(3, { bootstrap: [first.address] })
     await allConnected([first, ...others])
@@ -59,7 +59,7 @@ describe('peer discovery', { timeout: 300_000 }, () => {
     await allConnected(nodes)
   })
 
-  it('is not needed by connected nodes while the bootstrap node is down, and they reconnect to it when it is back', async () => {
+  it('keeps nodes connected while the bootstrap node is down, and reconnects them to it when it is back', async () => {
     const dataDir = await network.dataDir()
     const bootstrap = await network.bootstrap({ dataDir })
     const nodes = await network.nodes(3, { bootstrap: [bootstrap.address] })

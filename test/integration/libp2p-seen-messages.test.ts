@@ -80,7 +80,7 @@ describe('a message whose first copy was not validated', { timeout: 300_000 }, (
     assert.ok(internalsOf(middle).getScore(a.peerId) >= 0)
   })
 
-  it('causes no IDONTWANT before it is validated, so other peers still send their copies', async () => {
+  it('triggers no IDONTWANT before it is validated, so other peers still send their copies', async () => {
     const result = Promise.withResolvers<ValidationResult>()
     const middle = await network.node({
       idle: true,

@@ -102,7 +102,7 @@ describe('the statement topic', { timeout: 300_000 }, () => {
     await receives(c, 'news')
   })
 
-  it('logs and counts an exception during validation, without lowering the score of the peer', async () => {
+  it("logs and counts an exception during validation, without lowering the peer's score", async () => {
     const { a, b, c } = await line(async (text) => {
       if (text.startsWith('bad')) throw new TypeError('an internal error')
       return accept
@@ -167,7 +167,7 @@ describe('the statement topic', { timeout: 300_000 }, () => {
     assert.deepEqual(b.received, ['once', 'twice'])
   })
 
-  it('publishes to no peer without an error when there are no subscribers', async () => {
+  it('publishes without an error when there are no subscribers', async () => {
     const alone = await network.node()
     assert.equal(await alone.publish('no subscriber'), 0)
     assert.deepEqual(alone.received, [])
@@ -198,7 +198,7 @@ describe('the statement topic', { timeout: 300_000 }, () => {
     await receives(b, 'received at once')
   })
 
-  it('receives nothing after stop', async () => {
+  it('receives nothing after it is stopped', async () => {
     const { a, b } = await pair()
     b.topic.stop()
     await a.publish('no subscriber')
@@ -207,7 +207,7 @@ describe('the statement topic', { timeout: 300_000 }, () => {
     assert.deepEqual(b.received, [])
   })
 
-  it('adds a peer that restarts to the mesh again within seconds', async () => {
+  it('adds a restarted peer back to the mesh within seconds', async () => {
     const privateKey = await generateKeyPair('Ed25519')
     const [a, b] = await Promise.all([network.node({ idle: true }), network.node({ idle: true, privateKey })])
     await a.dial(b)
@@ -237,7 +237,7 @@ describe('the statement topic', { timeout: 300_000 }, () => {
     assert.equal(a.host.getConnections(b.host.peerId).length, 1, 'without a new connection')
   })
 
-  it('keeps a peer that has replaced its stream when the old one breaks', async () => {
+  it('keeps a peer that has replaced its stream when the old stream breaks', async () => {
     const { a, b } = await pair()
     const [connection] = a.host.getConnections(b.host.peerId)
     const old = connection?.streams.find(

@@ -74,8 +74,8 @@ const LOSSES: Readonly<Record<string, string>> = {
   'all tables are dropped': 'DROP SCHEMA public CASCADE; CREATE SCHEMA public',
 }
 
-describe('rows of two weeks that a database has lost', { timeout: 300_000 }, () => {
-  it('come back whatever lost them, also to a node that has not seen their signatures', async (t) => {
+describe('rows from the last two weeks that a database has lost', { timeout: 300_000 }, () => {
+  it('are restored regardless of how they were lost, even by a node that has not seen their signatures', async (t) => {
     const database = await createTestDatabase(t)
     await tableOf(database).write(ROWS)
     await tableOf(database).write([SECOND])

@@ -22,8 +22,8 @@ async function startWithCli(t: TestContext, state = testMembership()) {
   return { control, cli }
 }
 
-describe('gossip-price members', { timeout: 300_000 }, () => {
-  it('shows members, requests and changes, with names that stay text', async (t) => {
+describe('fails with an error that reports where it ends', { timeout: 300_000 }, () => {
+  it('does no harm next to an honest node if it ${what}', async (t) => {
     const [own = assert.fail(), , , , kyoto = assert.fail()] = ADDRESSES
     const { current = assert.fail(), ...rest } = testMembership()
     const change = { ...current, minimum: 4 }
@@ -47,7 +47,7 @@ describe('gossip-price members', { timeout: 300_000 }, () => {
     assert.match((await cli('members', 'list')).stdout, /^acme-eth: 3 of 4 members online/)
   })
 
-  it('proposes changes, and approves those of others by the same command or their ids', async (t) => {
+  it('is retried after a connection failure, even if it is missing the newest days', async (t) => {
     const { cli, control } = await startWithCli(t)
     const added = await cli('members', 'add', 'kyoto')
     assert.equal(added.exitCode, 0, added.stderr)
@@ -68,7 +68,7 @@ describe('gossip-price members', { timeout: 300_000 }, () => {
     assert.deepEqual(control.approved[2]?.pairs, ['ETH-USD', 'BTC-USD'])
   })
 
-  it('says when an approved change has to wait behind a signed one', async (t) => {
+  it('with a missing day causes an error that identifies the day, unless a second archive fills the gap', async (t) => {
     const { current = assert.fail(), electors } = testMembership()
     const change = { ...current, deviation: 1 }
     const id = changeId(change)
@@ -78,7 +78,7 @@ describe('gossip-price members', { timeout: 300_000 }, () => {
     assert.match(stdout, new RegExp(`signed by oslo\\..*members approve ${id.slice(0, 10)}`, 's'))
   })
 
-  it('says that a member whose approval is needed cannot be removed against its will', async (t) => {
+  it('a pair that the network only had for part of the time', async (t) => {
     const { current = assert.fail(), electors, ...rest } = testMembership()
     const three = { ...current, members: current.members.slice(0, 3) }
     const { cli } = await startWithCli(t, { ...rest, current: three, electors: electors.slice(0, 3) })
@@ -87,7 +87,7 @@ describe('gossip-price members', { timeout: 300_000 }, () => {
     assert.match((await cli('members', 'rename', 'lima', 'quito')).stdout, / 2 more approvals needed/)
   })
 
-  it('states the fault tolerance now, and after every change of the members or the quorum', async (t) => {
+  it("returns the prices that exist from ${what === 'node' ? 'a node' : 'an archive'}", async (t) => {
     const { cli } = await startWithCli(t)
     const output = async (...args: string[]) => (await cli(...args)).stdout
     assert.match(await output('members'), /3 out of 4 tolerates 1 offline member or 1 dishonest member/)
@@ -105,7 +105,7 @@ describe('gossip-price members', { timeout: 300_000 }, () => {
     assert.match(json.warnings.join(), /use a quorum of 3/)
   })
 
-  it('warns about a change that makes the records of days too large to send', async (t) => {
+  it('is rejected if an archive hides one of its files, or part of a file', async (t) => {
     const { cli } = await startWithCli(t, testMembership({ interval: 2_000 }))
     assert.doesNotMatch((await cli('members')).stdout, /record of a day/)
     const warning = /record of a day needs about 28 MB.* at least 3 seconds/
@@ -113,13 +113,13 @@ describe('gossip-price members', { timeout: 300_000 }, () => {
     assert.match((await cli('members')).stdout, warning)
   })
 
-  it('prints the signers for older nodes, and the invitation, alone', async (t) => {
+  it('causes an error if the network never had the pair', async (t) => {
     const { cli } = await startWithCli(t)
     assert.equal((await cli('members', 'signers')).stdout, `${ADDRESSES.slice(0, 4).join(',')}\n`)
     assert.equal((await cli('network', 'invite')).stdout, 'gp1qtest\n')
   })
 
-  it('adopts the constants of a running network by its name', async (t) => {
+  it('adopts the constants of a running network, given its name', async (t) => {
     const { cli, control } = await startWithCli(t, testMembership({ state: 'configured', version: undefined }))
     assert.match((await cli('network', 'create', 'acme', '--adopt')).stderr, /belongs to acme-eth/)
     const adopted = await cli('network', 'create', 'acme-eth', '--adopt')
@@ -128,7 +128,7 @@ describe('gossip-price members', { timeout: 300_000 }, () => {
     assert.deepEqual(control.approved, [control.state.current])
   })
 
-  it('says that no node is running', async (t) => {
+  it('returns its prices from a node, even for a period that ends after the removal', async (t) => {
     const directory = await temporaryDirectory(t)
     const { exitCode, stderr } = await runCli(['members'], { directory })
     assert.equal(exitCode, 1)
@@ -136,8 +136,8 @@ describe('gossip-price members', { timeout: 300_000 }, () => {
   })
 })
 
-describe('a QR code on a terminal', () => {
-  it('can be scanned', () => {
+describe('cannot be faked by a node, whether it serves or hides the later signed days', () => {
+  it('an index with a missing day', () => {
     const text = 'GP1QQYXZCMDV5KK2ARG4W46H2AT4W46H2AT4W46H2AT4W46H2ATPQZVVVMYQURP7SQ3F70Y6'
     const { width, lines } = qrCode(text)
     const rows = lines.flatMap((line) => {

@@ -135,7 +135,7 @@ describe('a node whose own signature is a quorum', { timeout: 480_000, concurren
     assert.equal(countLogged('info', 'signing again: '), 1)
   })
 
-  it('does not sign in rounds in which its key may have signed elsewhere', async (t) => {
+  it('does not sign in rounds in which its key may have been used elsewhere', async (t) => {
     const intervalMs = 4_000
     const otherClocksAheadMs = 10_000
     const { network } = await openAlone(t, { GP_FETCHPRICEINTERVAL: `${intervalMs / 1_000}` })

@@ -31,7 +31,7 @@ async function insertFalseRows(
 }
 
 describe('the table audit of a running node', { timeout: 300_000 }, () => {
-  it('reports each manipulated row with the reason, and no row that was valid at its time', async (t) => {
+  it('reports each manipulated row with the reason, but no row that was valid when it was signed', async (t) => {
     const database = await createTestDatabase(t)
     await tableOf(database).write([...ROWS, SIGNED_BY_TWO])
     const env = {

@@ -208,7 +208,7 @@ describe('the HTTP address of a node', { timeout: 300_000 }, () => {
     }
   })
 
-  it('also stops a child process of a cluster with exit code 1 if the port is in use', async (t) => {
+  it("also makes a cluster's child process exit with code 1 if the port is in use", async (t) => {
     const occupied = createServer().listen(0, '127.0.0.1')
     await once(occupied, 'listening')
     defer(t, () => occupied.close())

@@ -29,7 +29,7 @@ interface Shown {
 
 // They wait for timers most of the time, so they run at the same time.
 describe('a signer', { timeout: 480_000, concurrency: true }, () => {
-  it('that restarts within a round sends its earlier statement again, and makes no other', async (t) => {
+  it('that restarts within a round resends its earlier statement, and makes no new one', async (t) => {
     const database = await createTestDatabase(t)
     const network = await NodeNetwork.open(t, {
       databaseUrl: database.url,

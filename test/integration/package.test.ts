@@ -77,8 +77,8 @@ describe('the npm package', () => {
   })
 })
 
-describe('installing', () => {
-  it('globally from a git URL builds the program, also over an earlier installation', async (t) => {
+describe('installation', () => {
+  it('builds the program when installing globally from a git URL, even over an earlier installation', async (t) => {
     const env = await offlineNpm(t)
     const checkout = await createCheckout(t, env)
     const prefix = await temporaryDirectory(t)
@@ -92,7 +92,7 @@ describe('installing', () => {
     }
   })
 
-  it('globally from a git URL fails with one message on Node 20', async (t) => {
+  it('fails with a single message when installing globally from a git URL on Node 20', async (t) => {
     const env = await offlineNpm(t)
     const checkout = await createCheckout(t, env)
     const prefix = await temporaryDirectory(t)
@@ -113,7 +113,7 @@ describe('installing', () => {
     assert.doesNotMatch(stderr, / {4}at /)
   })
 
-  it('is what a fresh clone asks for, instead of printing a stack trace', async (t) => {
+  it('is suggested in a fresh clone, instead of a stack trace', async (t) => {
     const env = await offlineNpm(t)
     const { exitCode, stderr } = await runProgram(['npm', 'start'], { directory: await createCheckout(t, env), env })
     assert.deepEqual(
@@ -127,7 +127,7 @@ describe('installing', () => {
     assert.deepEqual(result, { exitCode: 0, stdout: '', stderr: '' })
   })
 
-  it('the client from a tarball survives copying the project', async (t) => {
+  it('of the client from a tarball still works after the project is copied', async (t) => {
     const env = await offlineNpm(t)
     const [project, copy] = [await temporaryDirectory(t), await temporaryDirectory(t)]
     await writeFile(join(project, 'package.json'), '{}')

@@ -104,7 +104,7 @@ describe('GossipPrice.pastPrice', () => {
     })
   }
 
-  it('uses the documented gas for a price of a year ago', async () => {
+  it('uses the documented amount of gas for a year-old price', async () => {
     const all = testSigners(4)
     const prices = all.map(({ address }, index) => statement({ proposer: address, price: price(`${3000 + index}`) }))
     const rules = { network: 'test-network', intervalMs: INTERVAL_MS }

@@ -35,10 +35,10 @@ async function databaseWith(t: TestContext, rows: readonly ReturnType<typeof pri
   return database
 }
 
-describe('the price at a moment', () => {
+describe('the price at a given time', () => {
   const pair = 'ETH-USD'
 
-  it('is the last one that was observed before or at it', async (t) => {
+  it('is the last price observed at or before that time', async (t) => {
     // The median of the second round is observed last.
     const second = [
       row(1, 100, { price: price('1'), proposer: alice.address }),
@@ -56,7 +56,7 @@ describe('the price at a moment', () => {
     assert.equal(await at(3 * INTERVAL_MS + 901), undefined)
   })
 
-  it('is missing in a gap, whose ends are named', async (t) => {
+  it('is missing during a gap, whose start and end are reported', async (t) => {
     const disputed = [row(2, 0), row(2, 0, { price: price('5') })]
     const reader = await readerWith(t, [row(0, 10), ...disputed, row(9, 20)])
     const times = { beforeMs: START + 10, afterMs: START + 9 * INTERVAL_MS + 20 }
@@ -69,7 +69,7 @@ describe('the price at a moment', () => {
     assert.deepEqual([unknown.price, unknown.beforeMs, unknown.afterMs], [undefined, undefined, undefined])
   })
 
-  it('is final when no other price can be observed before it, and unknown in the future', async (t) => {
+  it('is final once no other price can be observed before that time, and unknown for the future', async (t) => {
     const now = Date.now()
     const reader = await readerWith(t, [priceRow({ observedAt: now - 3 * INTERVAL_MS })])
     const recent = await reader.priceAt({ pair, timeMs: now, maxAgeMs: 4 * INTERVAL_MS })
@@ -91,7 +91,7 @@ async function commandOn(t: TestContext, rows: readonly ReturnType<typeof priceR
 describe('gossip-price prices', () => {
   const PAIR = ['--pair', 'ETH-USD']
 
-  it('--at prints the price at each moment of a list, and names those without one', async (t) => {
+  it('--at prints the price at each time in a list, and reports the times without a price', async (t) => {
     const rows = [rowAt('2025-03-01T12:00:00Z', '3021.455'), rowAt('2025-03-01T13:00:00Z', '7')]
     const run = await commandOn(t, [...rows, rowAt('2025-03-01T13:00:00Z', '1', { pair: 'BTC-USD' })])
     // A column of a German spreadsheet, in local time.
@@ -142,10 +142,10 @@ describe('gossip-price prices', () => {
   })
 })
 
-describe('the prices of a day', () => {
+describe('daily prices', () => {
   const none = { open: null, high: null, low: null, close: null, mean: null, rounds: 0, closeId: null }
 
-  it('are those of the rounds that begin in it, also of days without any', async (t) => {
+  it('cover the rounds that start on each day, and include days without prices', async (t) => {
     const rows = [
       // Observed on the next day, in a round of this one.
       rowAt('2025-03-01T23:59:59.999Z', '3'),
@@ -206,7 +206,7 @@ describe('the prices of a day', () => {
     assert.deepEqual([day?.high, day?.close, day?.rounds, day?.missing], ['2', '2', 1, 143])
   })
 
-  it('are signed if records have all rounds of the day, also for a role that may not read the records', async (t) => {
+  it('are marked as signed if records cover all rounds of the day, even for a role that may not read the records', async (t) => {
     const times = ['2025-03-01T12:00:00Z', '2025-03-02T12:00:00Z', '2025-03-04T12:00:00Z']
     const rows = times.map((time) => rowAt(time, '1'))
     const database = await databaseWith(t, rows)
@@ -234,7 +234,7 @@ describe('the prices of a day', () => {
     )
   })
 
-  it('begin at midnight in a time zone, also when its clocks change', async (t) => {
+  it('start at midnight in the given time zone, even across daylight saving changes', async (t) => {
     const rows = [
       rowAt('2024-12-31T15:00:00Z', '1'),
       rowAt('2024-12-31T14:50:00Z', '2'),
@@ -266,7 +266,7 @@ describe('the prices of a day', () => {
     assert.equal(azores?.open, '3')
   })
 
-  it('are not final today, and end with today', async (t) => {
+  it('end with today, which is not final', async (t) => {
     const now = Date.now()
     const reader = await readerWith(t, [priceRow({ observedAt: now - 400 * 86_400_000 })])
     const days = await reader.days({ timezone: 'UTC' })

@@ -106,7 +106,7 @@ async function runUntilKilled(
 }
 
 describe('a node that is killed at a random time', { timeout: 300_000 }, () => {
-  it('loses no statement with quorum, stores it before sending it, and signs no slot twice', async (t) => {
+  it('loses no statement that has a quorum, stores it before sending it, and signs no slot twice', async (t) => {
     const seed = Date.now() % 1_000_000
     t.diagnostic(`seed ${seed}`)
     const random = randomFrom(seed)

@@ -103,7 +103,7 @@ it('the price of a round is its median statement, for SQL views and the price re
   assert.deepEqual([rounds.length, views.length], [expected.length, expected.length])
 })
 
-it('the price of a round does not depend on the language by which a database sorts text', async (t) => {
+it("the price of a round does not depend on the database's collation", async (t) => {
   // In Danish, aa comes after z.
   const rows = ['0x1', '0xaa', '0xb'].map((start, index) => {
     const proposer = SIGNERS[index]?.address ?? assert.fail()

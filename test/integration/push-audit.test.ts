@@ -104,7 +104,7 @@ describe('the audit of gossip-price push', () => {
     })
   }
 
-  it('finds a price that was overwritten in the same block, in every process, and within a limit of 10 blocks', async (t) => {
+  it('finds a price that was overwritten in the same block, in every process, even if log requests are limited to 10 blocks', async (t) => {
     const { world, feed, sender, start, forge, submit } = await prepare(t)
     const backup = await start({ delayMs: 2 * MINUTE_MS, servers: [world.addServer({ logBlocks: 10 })] })
     await world.run(INTERVAL_MS)
@@ -117,7 +117,7 @@ describe('the audit of gossip-price push', () => {
     assert.deepEqual([world.paidBy(sender), world.paidBy(backup)], [1, 0])
   })
 
-  it('reads events again that a lagging server has omitted', async (t) => {
+  it('rereads events that a lagging RPC endpoint omitted', async (t) => {
     const { world, sender, forge, submit } = await prepare(t)
     await world.run(INTERVAL_MS)
     let omissions = 1
@@ -128,7 +128,7 @@ describe('the audit of gossip-price push', () => {
     assert.deepEqual(getUnsigned(sender), [1])
   })
 
-  it('warns if the server has no events, and still checks the stored price', async (t) => {
+  it("warns if the RPC endpoint doesn't serve events, and still checks the stored price", async (t) => {
     const { world, sender, forge } = await prepare(t)
     world.server.behaviour.logBlocks = 0
     await forge(1)
@@ -253,7 +253,7 @@ describe('lookUpPrice', () => {
     getRules: () => ({ signers: reportedSignerSet(SIGNERS), minimumSigners: 3 }),
   }
 
-  it('finds a price on a node of release 0.1', async (t) => {
+  it('finds a price on a node that runs release 0.1', async (t) => {
     const node = await serve(t, { prices: [provedPriceJson(row)], provisional: [], isFirstRelease: true })
     assert.equal(await lookUpPrice(requestNode, node, lookup), 'signed')
   })

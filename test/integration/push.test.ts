@@ -39,7 +39,7 @@ const MINUTE_MS = 60 * SECOND_MS
 const HOUR_MS = 60 * MINUTE_MS
 
 describe('gossip-price push', () => {
-  it('sends a price that differs enough, and not one that does not', async (t) => {
+  it('sends a price only if it deviates enough', async (t) => {
     const world = await PushWorld.start(t)
     const feed = await deployFeed(world.chain.dev)
     world.priceOf = (round) => (([3_000n, 3_014n, 3_015n, 3_000n][round] ?? 3_000n) * ETHER) as Price
@@ -57,7 +57,7 @@ describe('gossip-price push', () => {
     assert.equal(world.paidBy(sender), 2)
   })
 
-  it('replaces a price that is pending by the newest one, which alone is paid for', async (t) => {
+  it('replaces a pending price with the newest one, and pays only for the newest', async (t) => {
     const fees = { gwei: 10 }
     const world = await PushWorld.start(t, { baseFee: () => fees.gwei })
     const feed = await deployFeed(world.chain.dev)
@@ -126,7 +126,7 @@ describe('gossip-price push', () => {
     assert.deepEqual([world.paidBy(sender), sender.pusher.status.problems], [2, []])
   })
 
-  it('keeps the heartbeat and names the cause when its clock is slow', async (t) => {
+  it('keeps the heartbeat and reports the cause when its clock is slow', async (t) => {
     const world = await PushWorld.start(t)
     const { pusher } = await world.addPusher(await deployFeed(world.chain.dev))
     await world.run(MINUTE_MS)
@@ -137,7 +137,7 @@ describe('gossip-price push', () => {
     assert.match(pusher.status.problems.join(), /clock .* is slow/)
   })
 
-  it('leaves pushes to another program, and makes them when that one stops', async (t) => {
+  it('leaves updates to another process, and takes over when that process stops', async (t) => {
     const world = await PushWorld.start(t)
     const feed = await deployFeed(world.chain.dev)
     const first = await world.addPusher(feed)
@@ -153,7 +153,7 @@ describe('gossip-price push', () => {
     world.assertNothingPaidTwice()
   })
 
-  it('counts how long a feed has needed a price without nodes, and only one program pays after that', async (t) => {
+  it('measures how long an update has been due while the nodes are down, and only one process pays afterwards', async (t) => {
     const world = await PushWorld.start(t)
     const feed = await deployFeed(world.chain.dev)
     const first = await world.addPusher(feed)
@@ -169,7 +169,7 @@ describe('gossip-price push', () => {
     assert.deepEqual([world.paidBy(first), world.paidBy(second)], [2, 0])
   })
 
-  it('names an empty balance, and continues when it is filled', async (t) => {
+  it('reports an empty balance, and continues once the account is funded', async (t) => {
     const world = await PushWorld.start(t)
     const sender = await world.addPusher(await deployFeed(world.chain.dev), { balance: 0n })
     await world.run(MINUTE_MS)
@@ -179,7 +179,7 @@ describe('gossip-price push', () => {
     assert.deepEqual([sender.pusher.status.problems, world.paidBy(sender)], [[], 1])
   })
 
-  it('refuses the key of a signer, and a heartbeat that no network can keep', async (t) => {
+  it("rejects a signer's key, and a heartbeat that is too short for the network", async (t) => {
     const world = await PushWorld.start(t)
     const feed = await deployFeed(world.chain.dev)
     const signer = await world.addPusher(feed, { key: alice })
@@ -213,7 +213,7 @@ describe('gossip-price push --pin', () => {
     [alice, bob, carol],
   )
 
-  it('replaces the signers of the feed when those of the network change, and no price is late or refused', async (t) => {
+  it("updates the feed's signers when the network's change, without a late or rejected price", async (t) => {
     for (const heartbeatMs of [11 * MINUTE_MS, 20 * MINUTE_MS + 25 * SECOND_MS]) {
       const world = await PushWorld.start(t)
       const owner = testSigner(20)
@@ -242,7 +242,7 @@ describe('gossip-price push --pin', () => {
     }
   })
 
-  it('names the transaction that another owner has to send, and since when the lists differ', async (t) => {
+  it('reports the transaction that a different owner has to send, and since when the lists have differed', async (t) => {
     const world = await PushWorld.start(t)
     const feed = await deployFeed(world.chain.dev)
     world.versions = [first, second]
@@ -291,7 +291,7 @@ describe('gossip-price push --pin', () => {
     assert.match(pusher.status.warnings.join(), /submission window of 620 s .* 630 s/)
   })
 
-  it('brings back no former signers while a node does not respond that may have a newer version', async (t) => {
+  it('does not restore former signers while a node that may have a newer version is unreachable', async (t) => {
     const world = await PushWorld.start(t)
     const owner = testSigner(20)
     const feed = await deployFeed(world.chain.dev, owner)
@@ -308,7 +308,7 @@ describe('gossip-price push --pin', () => {
     assert.deepEqual([pusher.status.warnings, pusher.status.problems], [[], []])
   })
 
-  it('goes on with prices of the remaining signers while the list cannot be replaced, and says why', async (t) => {
+  it('keeps sending prices from the remaining signers while the list cannot be updated, and reports why', async (t) => {
     const fees = { gwei: 10 }
     const world = await PushWorld.start(t, { baseFee: () => fees.gwei })
     const owner = testSigner(20)
@@ -328,7 +328,7 @@ describe('gossip-price push --pin', () => {
     assert.equal(pusher.status.prices, pusher.status.transactions.taken - 1)
   })
 
-  it('needs more than half of the signers where the network needs fewer, unless no price has so many', async (t) => {
+  it("requires a majority of the signers even if the network's quorum is lower, unless no price can have that many signatures", async (t) => {
     const six = [...before, eve, frank]
     for (const [maximum, expected] of [
       [16, listOf(six, 4)],
@@ -351,7 +351,7 @@ describe('gossip-price push --pin', () => {
     }
   })
 
-  it('says in advance when the network changes its source', async (t) => {
+  it('warns in advance when the network changes its source', async (t) => {
     const world = await PushWorld.start(t)
     world.versions = [first, nextVersion(first, { firstRound: firstRound + 3, source: 'kraken' }, [alice, bob, carol])]
     const { pusher } = await world.addPusher(await deployFeed(world.chain.dev), { pin: first.id })
@@ -359,7 +359,7 @@ describe('gossip-price push --pin', () => {
     assert.match(pusher.status.warnings.join(), /^from 2025-01-01T00:30:00Z on, .* no ETH-USD from coinbase/)
   })
 
-  it('takes signers from versions alone that the members have signed, and of the network of the feed', async (t) => {
+  it("accepts signers only from versions that the members signed and that belong to the feed's network", async (t) => {
     const world = await PushWorld.start(t)
     const owner = testSigner(20)
     const feed = await deployFeed(world.chain.dev, owner)
@@ -377,8 +377,8 @@ describe('gossip-price push --pin', () => {
   })
 })
 
-describe('gossip-price push, after a reason to wait has passed,', () => {
-  it('sends the next price when the owner of the feed has replaced a signer', async (t) => {
+describe('gossip-price push, when it recovers from an obstacle,', () => {
+  it("sends the next price after the feed's owner has replaced a signer", async (t) => {
     const world = await PushWorld.start(t)
     const feed = await deployFeed(world.chain.dev)
     const sender = await world.addPusher(feed)
@@ -391,7 +391,7 @@ describe('gossip-price push, after a reason to wait has passed,', () => {
     assert.equal(sender.pusher.status.transactions.reverted, 0)
   })
 
-  it('sends a price with other signatures when the feed has refused it for those of a replaced signer', async (t) => {
+  it('resends a price with other signatures after the feed rejected those of a replaced signer', async (t) => {
     const world = await PushWorld.start(t)
     const feed = await deployFeed(world.chain.dev)
     const signers = [alice, bob, carol, dave].toSorted((a, b) => (a.address < b.address ? -1 : 1))
@@ -405,7 +405,7 @@ describe('gossip-price push, after a reason to wait has passed,', () => {
     assert.match(sender.alarms.join(), /would not take .* TooFewSigners/)
   })
 
-  it('sends prices of other feeds when one cannot be kept up to date', async (t) => {
+  it('keeps updating the other feeds when one cannot be kept up to date', async (t) => {
     const world = await PushWorld.start(t)
     const [first, second] = [await deployFeed(world.chain.dev), await deployFeed(world.chain.dev)]
     const sender = await world.addPusher([{ feed: first, maxFee: 1n }, second])
@@ -419,7 +419,7 @@ describe('gossip-price push, after a reason to wait has passed,', () => {
     )
   })
 
-  it('pays for the newest price alone when the chain has halted, with fees that have not risen', async (t) => {
+  it('pays only for the newest price after the chain has halted, and its fees have not escalated', async (t) => {
     for (const chainId of [1, 31_337]) {
       const world = await PushWorld.start(t, { chainId })
       const feed = await deployFeed(world.chain.dev)
@@ -442,7 +442,7 @@ describe('gossip-price push, after a reason to wait has passed,', () => {
     }
   })
 
-  it('sends a price again that a reorganisation has removed', async (t) => {
+  it('resends a price that a reorg has removed', async (t) => {
     const world = await PushWorld.start(t)
     const feed = await deployFeed(world.chain.dev)
     const sender = await world.addPusher(feed, { heartbeatMs: 2 * HOUR_MS })
@@ -456,7 +456,7 @@ describe('gossip-price push, after a reason to wait has passed,', () => {
     world.assertNothingPaidTwice()
   })
 
-  it('waits as long as a server asks it to, and then asks less often', async (t) => {
+  it('waits as long as an RPC endpoint demands, and then sends requests less often', async (t) => {
     for (const limitStatus of [429, 200]) {
       // One request a second.
       const behaviour = { creditsPerSecond: 300, retryAfter: 20, limitStatus }
@@ -471,8 +471,8 @@ describe('gossip-price push, after a reason to wait has passed,', () => {
   })
 })
 
-describe('what gossip-price push pays for', () => {
-  it('is paid once when it is killed while a transaction is pending, and started again', async (t) => {
+describe('a transaction of gossip-price push', () => {
+  it('is paid for once if the process is killed while it is pending and then restarted', async (t) => {
     const fees = { gwei: 10 }
     const world = await PushWorld.start(t, { baseFee: () => fees.gwei })
     const feed = await deployFeed(world.chain.dev)
@@ -490,7 +490,7 @@ describe('what gossip-price push pays for', () => {
     assert.ok(world.paidBy(sender) >= 2)
   })
 
-  it('is paid once when two programs share a key', async (t) => {
+  it('is paid for once if two processes share a key', async (t) => {
     const world = await PushWorld.start(t)
     const feed = await deployFeed(world.chain.dev)
     const first = await world.addPusher(feed)
@@ -501,7 +501,7 @@ describe('what gossip-price push pays for', () => {
     assert.deepEqual([first.pusher.status.problems, second.pusher.status.problems], [[], []])
   })
 
-  it('is paid once with a server that loses requests and answers, and is behind', async (t) => {
+  it('is paid for once with an RPC endpoint that lags and drops requests and responses', async (t) => {
     const random = seededRandom(7)
     const behaviour = { isBalanced: true, lose: () => (['request', 'answer'] as const)[random.below(12)] }
     const world = await PushWorld.start(t, {}, behaviour)
@@ -515,7 +515,7 @@ describe('what gossip-price push pays for', () => {
     assert.ok(world.paidBy(sender) >= 4, `${world.paidBy(sender)}`)
   })
 
-  it('costs less than the limit of a day with a server that invents nonces and receipts', async (t) => {
+  it('stays within the daily fee limit with an RPC endpoint that invents nonces and receipts', async (t) => {
     const signed = new Set<unknown>()
     const forge = (method: string, result: unknown): unknown => {
       if (method === 'eth_sendRawTransaction') signed.add(result)
@@ -541,8 +541,8 @@ describe('what gossip-price push pays for', () => {
   })
 })
 
-describe('the servers of gossip-price push', () => {
-  it('are left out while they fail, are behind, or are of another chain', async (t) => {
+describe('the RPC endpoints of gossip-price push', () => {
+  it('are skipped while they fail, lag, or serve another chain', async (t) => {
     const world = await PushWorld.start(t, { chainId: 1 })
     const other = await PushWorld.start(t, { chainId: 5 })
     const [failing, late] = [world.addServer({ isDown: true }), world.addServer({ lag: 10 })]
@@ -564,7 +564,7 @@ describe('the servers of gossip-price push', () => {
     assert.ok(sender.pusher.status.transactions.taken >= 4)
   })
 
-  it('need 500 credits a second for four feeds', async (t) => {
+  it('need to allow 500 credits per second for four feeds', async (t) => {
     const world = await PushWorld.start(t, {}, { creditsPerSecond: 500 })
     const feeds: Address[] = []
     while (feeds.length < 4) feeds.push(await deployFeed(world.chain.dev))
@@ -603,7 +603,7 @@ async function prepareCommand(t: TestContext) {
 }
 
 describe('the command gossip-price deploy', { concurrency: true }, () => {
-  it('deploys a feed of the signers that the user names, and prints a command that gives it a price', async (t) => {
+  it('deploys a feed with the signers that the user specifies, and prints a command that submits a price', async (t) => {
     const { directory, chain, node, key } = await prepareCommand(t)
     const args = ['deploy', '--rpc', chain.url, '--node', await stoppedServer(), '--node', node.server.url, ...key]
     const untrusted = await runProcess(args, { directory })
@@ -619,7 +619,7 @@ describe('the command gossip-price deploy', { concurrency: true }, () => {
     await command.printed(/sent ETH-USD 3021\.455/)
   })
 
-  it('takes the arguments from the signed versions, and prints no secret', async (t) => {
+  it('derives the constructor arguments from the signed versions, and prints no secret', async (t) => {
     const { directory, chain, node, address, key } = await prepareCommand(t)
     const first = firstVersion(
       [alice, bob, carol, dave].map((signer) => [signer, '']),
@@ -695,7 +695,7 @@ describe('the command gossip-price deploy', { concurrency: true }, () => {
     assert.deepEqual([exitCode, owner, pendingOwner], [1, address, null])
   })
 
-  it('pays nothing for a feed that would get no price, or above --max-fee', async (t) => {
+  it('pays nothing if the feed would get no price, or if the fee exceeds --max-fee', async (t) => {
     const { directory, chain, node, address, key } = await prepareCommand(t)
     const strangers = [5, 6, 7].map((number) => testSigner(number).address)
     for (const [more, expected] of [
@@ -716,7 +716,7 @@ describe('the command gossip-price deploy', { concurrency: true }, () => {
 })
 
 describe('the command gossip-price push', () => {
-  it('pays with a key of its own for the newest price of a node', async (t) => {
+  it("submits a node's newest price, and pays with a separate key", async (t) => {
     const { directory, chain, node, key } = await prepareCommand(t)
     const feed = await deployFeed(chain)
     const down = await stoppedServer()
@@ -757,8 +757,8 @@ describe('the command gossip-price push, with a forged price,', () => {
   })
 })
 
-describe('signersOfPrice', () => {
-  it('finds who has signed a price, also when a node is down', async (t) => {
+describe('fetchPriceSigners', () => {
+  it('finds the signers of a price, even when a node is down', async (t) => {
     const row = proposal('3021.455')
     const node = await nodeWith(t, row)
     const signers = await signersOfPrice([await stoppedServer(), node.server.url], row.attestation.id)

@@ -65,7 +65,7 @@ describe('relays', { timeout: 300_000 }, () => {
   }
 
   for (const networkKey of [undefined, Buffer.alloc(32, 1)]) {
-    it(`connect nodes that cannot be dialled, with ${networkKey ? 'a' : 'no'} network key`, async () => {
+    it(`connect nodes that cannot be dialed, with ${networkKey ? 'a' : 'no'} network key`, async () => {
       const options = networkKey && { networkKey }
       const bootstrap = await network.bootstrap(options)
       const nodes = await network.nodes(3, { ...HIDDEN, ...options, bootstrap: [bootstrap.address] })
@@ -164,7 +164,7 @@ describe('relays', { timeout: 300_000 }, () => {
     }
   })
 
-  it('refuse peers that do not support the protocols of the network', async () => {
+  it("refuse peers that do not support the network's protocols", async () => {
     const bootstrap = await network.bootstrap()
     const member = await network.node({ ...HIDDEN, bootstrap: [bootstrap.address] })
     await until(() => member.host.getPeers().length === 1, 'it is connected')
@@ -174,7 +174,7 @@ describe('relays', { timeout: 300_000 }, () => {
     await assert.rejects(dialThrough(member, bootstrap, { peerId: outsider.peerId.toString() }), /connect via relay/)
   })
 
-  it('grant reservations to other implementations, which can be dialled at their relay addresses', async () => {
+  it('grant reservations to other libp2p implementations, which can then be dialed at their relay addresses', async () => {
     const bootstrap = await network.bootstrap()
     const relay = `${bootstrap.address}/p2p/${bootstrap.peerId}/p2p-circuit`
     const other = await startPlainNode({ supportsDht: true, listen: [relay] })

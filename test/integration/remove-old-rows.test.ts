@@ -62,7 +62,7 @@ async function createShell(t: TestContext, database: TestDatabase): Promise<(...
 }
 
 describe('removing old rows', { skip, timeout: 480_000 }, () => {
-  it('works with the commands in the manual, while a node is running', async (t) => {
+  it('works with the commands from the manual while a node is running', async (t) => {
     const database = await createHistory(t)
     const run = await createShell(t, database)
     const [, history = ''] = /^ +GP_HISTORY=(\d+)$/m.exec(SECTION) ?? assert.fail('the manual sets GP_HISTORY')

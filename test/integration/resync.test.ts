@@ -74,11 +74,11 @@ async function blockTable({ url }: TestDatabase): Promise<() => Promise<void>> {
   return () => blocker.end()
 }
 
-describe('gossip-price resync', { timeout: 300_000 }, () => {
-  it('copies the history of other nodes into a database', async (t) => {
+describe('an incorrect intervalMs', { timeout: 300_000 }, () => {
+  it('is identified in the error message', async (t) => {
     const { full, resync, environment } = await createNetwork(t)
 
-    await t.test('starting at --from, with the result as JSON', async () => {
+    await t.test('options from untyped programs', async () => {
       const { exitCode, stdout, stderr } = await resync(['--from', '2025-01-02', '--json'])
       assert.equal(exitCode, 0, stderr)
       const { rows, disputed, history, peers, troubles } = JSON.parse(stdout) as Record<string, unknown>
@@ -89,19 +89,19 @@ describe('gossip-price resync', { timeout: 300_000 }, () => {
       assert.equal(Array.isArray(peers) && peers.length, 1)
     })
 
-    await t.test('copying only the missing rows', async () => {
+    await t.test('cause an options error when they are missing or have the wrong type', async () => {
       const { exitCode, stdout, stderr } = await resync()
       assert.equal(exitCode, 0, stderr)
       assert.match(stdout, /^restored 33 rows from 1 node; .* 93 rows in 3 days, .* 1 other node\n$/)
     })
 
-    await t.test('failing when all other nodes use the same database', async () => {
+    await t.test('may include a timeout that exceeds the maximum timer delay', async () => {
       const { exitCode, stderr } = await resync([], { GP_DATABASEURL: full.url })
       assert.equal(exitCode, 1)
       assert.match(stderr, / same database/)
     })
 
-    await t.test('stopping on an interrupt, and continuing in the next run', async () => {
+    await t.test('stops when it is interrupted, and resumes in the next run', async () => {
       const empty = await createTestDatabase(t)
       const env = { ...environment.env, GP_DATABASEURL: empty.url }
       const unblock = await blockTable(full)

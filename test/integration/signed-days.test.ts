@@ -39,7 +39,7 @@ async function roundOf(database: TestDatabase): Promise<readonly unknown[]> {
 }
 
 describe('a signed day', () => {
-  it('is computed from its statements in the order of their prices, on all nodes', async (t) => {
+  it('is computed from its statements in price order, with the same result on all nodes', async (t) => {
     const database = await createTestDatabase(t)
     const table = tableOf(database)
     await table.write([CAROL, ALICE, BOB])
@@ -63,7 +63,7 @@ describe('a signed day', () => {
     assert.equal((await reader.price(ALICE.attestation.id))?.excluded, false)
   })
 
-  it('has no statement that was disputed before, and each one that the signers did not know as disputed', async (t) => {
+  it('excludes statements that were already disputed, and includes those that the signers did not know to be disputed', async (t) => {
     const [known, unknown] = [await createTestDatabase(t), await createTestDatabase(t)]
     for (const database of [known, unknown]) {
       await tableOf(database).write([ALICE, BOB, CAROL])
@@ -81,7 +81,7 @@ describe('a signed day', () => {
     )
   })
 
-  it('has the signed one of two statements of a slot, whichever was written first', async (t) => {
+  it('keeps the signed statement when a slot has two, regardless of which was written first', async (t) => {
     const [before, after] = [await createTestDatabase(t), await createTestDatabase(t)]
     await tableOf(before).write([SECOND, BOB])
     await tableOf(before).write([ALICE, CAROL])
@@ -100,14 +100,14 @@ describe('a signed day', () => {
     }
   })
 
-  it('is stored while others are', async (t) => {
+  it('can be stored concurrently with other days', async (t) => {
     const database = await createTestDatabase(t)
     const days = Array.from({ length: 12 }, (_, index) => (DAY + index) as DayNumber)
     await Promise.all(days.map((day) => signOther(database, day, [ALICE])))
     assert.equal((await database.query('SELECT FROM signed_days')).length, days.length)
   })
 
-  it('leaves out a statement that is being written while it is stored', async (t) => {
+  it('excludes a statement that is written while the day is being stored', async (t) => {
     const database = await createTestDatabase(t)
     await tableOf(database).write([BOB, CAROL])
     const other = await createTestDatabase(t)

@@ -39,7 +39,7 @@ describe('the simulated price server', () => {
     assert.ok(['EUR', 'GBP', 'BTC', 'SOL'].every((quote) => quote in data.rates))
   })
 
-  it('is supported by the Coinbase feed, which only needs its URL', async () => {
+  it('works with the Coinbase source, which only needs its URL', async () => {
     const feed = createCoinbaseFeed({ clock }, { url: server.url, source: 'simulated' })
     const { observations, faults } = await feed.fetch(['ETH-USD', 'ETH-EUR'], new AbortController().signal)
     assert.deepEqual(faults, [])
@@ -97,7 +97,7 @@ describe('the simulated price server', () => {
     await assert.rejects(start(server.port), /port is in use/)
   })
 
-  it('frees the port and closes connections on close, which may be called repeatedly', async () => {
+  it('frees the port and ends connections on close, which is idempotent', async () => {
     const other = await start()
     await fetch(`${other.url}/livez`)
     await Promise.all([other.close(), other.close()])

@@ -40,7 +40,7 @@ async function startDelayingProxy(t: TestContext, port: number, roundTripMs: num
 }
 
 describe('on a slow link without an IPv6 route', { timeout: 300_000 }, () => {
-  it('a node reaches its source, database, remote signer, RPC endpoint and peers, and commands reach it', async (t) => {
+  it('a node reaches its source, database, remote signer, RPC endpoint and peers, and commands reach the node', async (t) => {
     const database = await createTestDatabase(t)
     const source = await startCoinbaseMock()
     defer(t, () => source.close())
@@ -82,7 +82,7 @@ describe('on a slow link without an IPv6 route', { timeout: 300_000 }, () => {
     assert.deepEqual([failed.exitCode, failed.stdout], [1, ''])
   })
 
-  it('a dial has time for the round trips of all its handshakes', async (t) => {
+  it('the dial timeout allows for the round trips of all handshakes', async (t) => {
     const peers = new Libp2pNetwork()
     defer(t, () => peers.stop())
     const [near = assert.fail(), far = assert.fail()] = await peers.nodes(2, { idle: true })

@@ -65,7 +65,7 @@ async function serve(t: TestContext, count: number): Promise<{ readonly table: L
 }
 
 describe('a spreadsheet', () => {
-  it('has numbers and dates, and never evaluates text', async () => {
+  it('contains numbers and dates, and never evaluates text as a formula', async () => {
     const row = { time: '2025-01-02T03:04:05.000Z', pair: '=1+1', price: '0.000000000000000001', round: 7, final: true }
     const days = { day: '2025-03-30', close: null }
     const columns = [...Object.keys(row), ...Object.keys(days)]
@@ -76,14 +76,14 @@ describe('a spreadsheet', () => {
     ])
   })
 
-  it('has all rows of a range over HTTP, and not a page', async (t) => {
+  it('contains the whole range instead of one page when requested over HTTP', async (t) => {
     const { url } = await serve(t, 3)
     const { status, file } = await download(url)
     assert.deepEqual([status, (await rowsOf(file)).length], [200, 1 + 3 * PAGE])
     assert.equal((await download(`${url}&limit=3`)).status, 400)
   })
 
-  it('is a 503 without a database, and a download that fails if that is lost later', async (t) => {
+  it('returns 503 without a database, and aborts the download if the database is lost midway', async (t) => {
     const { table, url } = await serve(t, Infinity)
     const response = await open(url)
     assert.equal(response.statusCode, 200)
@@ -92,7 +92,7 @@ describe('a spreadsheet', () => {
     assert.equal((await download(url)).status, 503)
   })
 
-  it('is read from the database only while its client is there', async (t) => {
+  it('stops reading from the database when its client disconnects', async (t) => {
     const { url } = await serve(t, Infinity)
     const responses = await Promise.all([1, 2, 3, 4].map(() => open(url)))
     assert.deepEqual(

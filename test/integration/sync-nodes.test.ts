@@ -34,8 +34,8 @@ function outcomes({ counters }: ObservedNode, outcome: string): number {
 }
 
 // They wait for timers most of the time, so they run at the same time.
-describe('synchronisation between running nodes', { timeout: 480_000, concurrency: true }, () => {
-  it('completes histories in both directions, and every node reports the same root and who is online', async (t) => {
+describe('synchronization between running nodes', { timeout: 480_000, concurrency: true }, () => {
+  it('fills in missing history in both directions, and every node reports the same root and who is online', async (t) => {
     const [here, there, empty] = [await createTestDatabase(t), await createTestDatabase(t), await createTestDatabase(t)]
     // The databases have different prices for one slot, and each has a statement that the other lacks.
     await Promise.all([

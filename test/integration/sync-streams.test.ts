@@ -97,7 +97,7 @@ describe('sync requests over libp2p', { timeout: 300_000 }, () => {
     assert.equal(asked.counters.count('gp_sync_streams_failed_total', { code: 'too-long' }), 1)
   })
 
-  it('time out when they are missing or incomplete', async () => {
+  it('time out when the request is missing or incomplete', async () => {
     const [asking, asked] = await pair(async () => QUESTION)
     const [silent, dripping] = await Promise.all([rawStream(asking, asked), rawStream(asking, asked)])
     dripping.send(Uint8Array.of(QUESTION.length, 1))

@@ -40,7 +40,7 @@ async function cheat(data: Hex, header: { timestamp: bigint }): Promise<Hex> {
 }
 
 describe('TestPrices', () => {
-  it('gives a feed the prices that the example for Foundry expects', async () => {
+  it('gives a feed the prices that the Foundry example expects', async () => {
     const names = ['AggregatorV3Interface', 'GossipPrice', 'GossipPriceFeed', 'SignerList', 'TestPrices']
     const sources = names.map((name) => [`gossip-price/contracts/${name}.sol`, textOf(`contracts/${name}.sol`)])
     const contracts = await compileSources({ ...Object.fromEntries(sources), test: textOf('examples/Shop.t.sol') })

@@ -88,8 +88,8 @@ const linesOf = (text: string) =>
 const EXISTED = /existed on \d{4}-\d\d-\d\d \d\d:\d\d UTC, according to a timestamp from Local Trust GmbH/
 const LATER = /all signers together could have written the record later/
 
-describe('time-stamps', { skip: WITHOUT_OPENSSL }, () => {
-  it('of a proof are of the earliest stamped record that contains its day', async (t) => {
+describe('timestamps', { skip: WITHOUT_OPENSSL }, () => {
+  it("in a proof come from the earliest timestamped record that covers the proof's day", async (t) => {
     const { prove, verify, run } = await startPast(t, await createTestAuthority(t), { stamped: [6, 9, 12, 13] })
     const files = await Promise.all([9, 4, 0, 11].map(prove))
     const proofs = await Promise.all(files.map(async (file) => JSON.parse(await readFile(file, 'utf8'))))
@@ -116,7 +116,7 @@ describe('time-stamps', { skip: WITHOUT_OPENSSL }, () => {
     assert.match(unknown.stdout, /later; .*Local Trust GmbH is not a trusted authority.*--stamp-roots/)
   })
 
-  it('do not count with too few signatures, with unknown signers, or for another record', async (t) => {
+  it('are not accepted with too few signatures, with unknown signers, or for another record', async (t) => {
     const authority = await createTestAuthority(t)
     for (const [stampedSigners, reason] of [
       [[alice], /1 of the signers had signed the stamped record, not 3: the others can have joined since$/],
@@ -145,7 +145,7 @@ describe('time-stamps', { skip: WITHOUT_OPENSSL }, () => {
     }
   })
 
-  it('are in receipts, and in files of closes and of payments', async (t) => {
+  it('are included in receipts, files of daily closes and proofs of payments', async (t) => {
     const { run, verify, ids, cwd, api } = await startPast(t, await createTestAuthority(t))
     const receipt = (await run('prove', ids[9] ?? '', '--html')).stdout.trim()
     const closes = (await run('prices', '--html', '--from', nameOf(0), '--to', nameOf(COUNT))).stdout.trim()
@@ -166,7 +166,7 @@ describe('time-stamps', { skip: WITHOUT_OPENSSL }, () => {
     )
   })
 
-  it('are copied to archives, where openssl verifies them, and damaged ones are replaced', async (t) => {
+  it('are copied to archives, where openssl can verify them, and are replaced if corrupt', async (t) => {
     const authority = await createTestAuthority(t)
     const { publish, verify, run, archive } = await startPast(t, authority)
     assert.equal((await publish()).exitCode, 0)
@@ -189,7 +189,7 @@ describe('time-stamps', { skip: WITHOUT_OPENSSL }, () => {
     }
   })
 
-  it('of other signers than those of the reader are no damage, unless they are of another record', async (t) => {
+  it("by signers that the reader doesn't know are not corrupt, unless they belong to another record", async (t) => {
     const authority = await createTestAuthority(t)
     const few = await startPast(t, authority, { stampedSigners: [alice, bob] })
     assert.equal((await few.publish()).exitCode, 0)
@@ -208,7 +208,7 @@ describe('time-stamps', { skip: WITHOUT_OPENSSL }, () => {
     assert.deepEqual(await readdir(join(archive, 'v1/stamps')), [`${nameOf(12)}.json`, `${nameOf(12)}.tsr`])
   })
 
-  it('of payments are the earliest that any node has', async (t) => {
+  it('in a proof of payments are the earliest ones that any node has', async (t) => {
     const authority = await createTestAuthority(t)
     const [late, early] = [
       await startPast(t, authority, { stamped: [13] }),
@@ -224,7 +224,7 @@ describe('time-stamps', { skip: WITHOUT_OPENSSL }, () => {
     assert.deepEqual([await has(late, 13), await has(early, 9)], [false, true])
   })
 
-  it('that somebody has kept show another past', async (t) => {
+  it('that were saved earlier expose a rewritten history', async (t) => {
     const authority = await createTestAuthority(t)
     const genuine = await startPast(t, authority)
     const forged = await startPast(t, authority, { changed: [2, 7] })
@@ -263,7 +263,7 @@ describe('time-stamps', { skip: WITHOUT_OPENSSL }, () => {
     assert.deepEqual([uncompared.exitCode, /NOT compared/.test(uncompared.stderr)], [2, true])
   })
 
-  it('keep their bytes, are never changed, and are read and written by the roles of an earlier version', async (t) => {
+  it('are stored byte for byte, never change, and are accessible to the roles of an earlier release', async (t) => {
     const database = await createTestDatabase(t)
     await tableOf(database).write([priceRow()])
     await database.query(`DROP TABLE day_stamps;

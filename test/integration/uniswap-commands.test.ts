@@ -50,7 +50,7 @@ function linesOf({ stdout }: CliResult, ...names: readonly string[]): readonly (
 }
 
 describe('gossip-price verify --rpc', () => {
-  it('computes each row again, and prints both prices where they differ', async (t) => {
+  it('recomputes each row, and prints both prices where they differ', async (t) => {
     const { run, rows, priceAt } = await prepare(t, [72, 24], [24])
     const right = await run('verify', '--from', '2025-03-03')
     assert.equal(right.exitCode, 0, right.stderr)
@@ -63,7 +63,7 @@ describe('gossip-price verify --rpc', () => {
     assert.match(stdout, /: 1 finding above\n2 rows computed/)
   })
 
-  it('says how far back a server without an archive got, and when there is nothing to compute', async (t) => {
+  it('reports how far back a non-archive node reached, and when there is nothing to compute', async (t) => {
     const { run, provider } = await prepare(t, [72, 24])
     provider.states = 2
     const { exitCode, stdout, stderr } = await run('verify')
@@ -76,7 +76,7 @@ describe('gossip-price verify --rpc', () => {
 })
 
 describe('gossip-price prices --rpc', () => {
-  it('computes the moments, rounds and days that the network lacks, and marks them', async (t) => {
+  it('computes and marks the times, rounds and days that the network is missing', async (t) => {
     const { rows, run, priceAt, directory } = await prepare(t, [48])
     const moments = await run('prices', '--json', '--at', '2025-03-01T04:09:59Z', '2025-03-03T00:05:00Z')
     assert.deepEqual(linesOf(moments, 'price', 'origin', 'id'), [
@@ -110,7 +110,7 @@ describe('gossip-price prices --rpc', () => {
     assert.match((await run('prices', '--html')).stderr, /cannot be used with/)
   })
 
-  it('needs no node, and names a pair or a time that the chain does not have', async (t) => {
+  it('needs no node, and reports a pair or time that is not available on the chain', async (t) => {
     const { run, priceAt, provider, directory } = await prepare(t)
     await writeFile(join(directory, 'url.txt'), `${provider.url}\r\n`)
     const found = await run('prices', '--json', '--at', '2025-03-02T00:01Z', '2020-01-01T00:01Z', '--rpc', '@url.txt')
@@ -125,7 +125,7 @@ describe('gossip-price prices --rpc', () => {
     assert.equal((await run('prices', '--rpc', provider.url.replace('http', 'htp'))).exitCode, 78)
   })
 
-  it('continues where a server has stopped answering', async (t) => {
+  it('resumes from where an endpoint stopped responding', async (t) => {
     const { run, priceAt, provider, directory } = await prepare(t)
     const command = ['prices', '--json', '--at', '2025-03-04T00:01Z', '2025-03-02T00:01Z']
     provider.quota = 3
@@ -219,7 +219,7 @@ describe('the round of a computed price', () => {
     }
   })
 
-  it('has the length of --interval, or an assumed length that is printed', async (t) => {
+  it('has the length given by --interval, or an assumed length that is printed', async (t) => {
     const { run, chain, directory } = await prepare(t)
     await writeFile(join(directory, 'a.csv'), 'time,ETH\n2025-03-01T23:53:00Z,1\n')
     const expected = formatPrice(chain.priceAt(Date.parse('2025-03-01T23:52:00Z')))
@@ -269,7 +269,7 @@ describe('gossip-price value --rpc', () => {
     assert.ok((await readFile(join(directory, 'b-valued.csv'), 'utf8')).includes(`,${formatPrice(mean as Price)},`))
   })
 
-  it('does not convert USDC with rates of the dollar, and shows no URL in the command that it suggests', async (t) => {
+  it('does not convert USDC at dollar exchange rates, and shows no URL in the suggested command', async (t) => {
     const { run, directory, provider } = await prepare(t)
     await writeFile(join(directory, 'a.csv'), 'date,ETH\n2025-03-02,1\n')
     await writeFile(join(directory, 'rates.csv'), 'Date,USD,CHF\n2025-02-28,1.04,0.93\n')

@@ -13,7 +13,7 @@ const ENV = { GP_SOURCE: 'uniswap-v3', GP_PAIRS: 'ETH-USDC', GP_MAXDEVIATION: '0
 const NAMES = ['node1', 'node2', 'node3', 'node4']
 
 describe('nodes with the source uniswap-v3', () => {
-  it('sign the price of the chain although the server of one lies, and tell nobody their URLs', async (t) => {
+  it("sign the on-chain price even if one node's endpoint lies, and never reveal their RPC URLs", async (t) => {
     // A minute into a round, whenever the test runs.
     const startMs = (Math.floor(Date.now() / ROUND) + 1) * ROUND
     const aheadMs = startMs + 60_000 - Date.now()
@@ -57,7 +57,7 @@ describe('nodes with the source uniswap-v3', () => {
     }
   })
 
-  it('do not start with a server of another chain', async (t) => {
+  it('do not start with an RPC endpoint for another chain', async (t) => {
     const provider = await Provider.start(t, await UniswapChain.start(t, { timeMs: Date.UTC(2025) }))
     provider.chainId = 8_453
     const network = await NodeNetwork.open(t, { databaseUrl: 'postgres://127.0.0.1:1/none', signers: 3, env: ENV })

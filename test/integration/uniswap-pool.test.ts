@@ -48,8 +48,8 @@ async function startPrunedProvider(t: TestContext) {
   return { chain, provider: await Provider.start(t, chain) }
 }
 
-describe('the pool of uniswap-v3', () => {
-  it('has the mean tick of 300 s, rounded down, with swaps, missed blocks, and ticks of both signs', async (t) => {
+describe('the Uniswap v3 pool', () => {
+  it('returns the mean tick over 300 s, rounded down, with swaps, missed blocks, and positive and negative ticks', async (t) => {
     const chain = await UniswapChain.start(t, { timeMs: START - ROUND, tick: 40 })
     const provider = await Provider.start(t, chain)
     const swaps = [
@@ -76,7 +76,7 @@ describe('the pool of uniswap-v3', () => {
     assert.deepEqual(await read(provider, starts), expected)
   })
 
-  it('takes earlier blocks for observations that it has pruned, which needs an archive', async (t) => {
+  it('is read at earlier blocks for pruned observations, which requires an archive node', async (t) => {
     const chain = await UniswapChain.start(t, { timeMs: START - ROUND, observations: 5 })
     const provider = await Provider.start(t, chain)
     for (let step = 0; step < 16; step++)
@@ -126,7 +126,7 @@ describe('the pool of uniswap-v3', () => {
     await assert.rejects(read(provider, [START + 2 * DAY_MS]), /returns nothing.*may still be syncing/)
   })
 
-  it('is not read on another chain, and errors have no part of the URL', async (t) => {
+  it('is not read on another chain, and errors reveal no part of the URL', async (t) => {
     const provider = await Provider.start(t, await UniswapChain.start(t, { timeMs: START }))
     provider.chainId = 369
     await assert.rejects(read(provider, [START]), OtherChainError)
@@ -181,7 +181,7 @@ async function startObserver(t: TestContext, { priceUrl }: { readonly priceUrl?:
 }
 
 describe('a node with the source uniswap-v3', () => {
-  it('waits for a block 36 s after the start without a failure, and then needs two requests a round', async (t) => {
+  it('waits without an error for a block 36 s into the round, and then needs two requests per round', async (t) => {
     const { chain, provider, logger, source, observer, observed, failures, answerAt } = await startObserver(t)
     observer.start()
     await answerAt(START)
@@ -205,7 +205,7 @@ describe('a node with the source uniswap-v3', () => {
     assert.deepEqual([failures, logger.at('warn'), logger.at('info')], [[], [], []])
   })
 
-  it('leaves no listener on the signal of a request', async (t) => {
+  it("leaves no listener on a request's abort signal", async (t) => {
     const { chain, clock, source } = await startObserver(t)
     await chain.mine(START + 47 * SECOND)
     await clock.advance(51 * SECOND)
@@ -215,7 +215,7 @@ describe('a node with the source uniswap-v3', () => {
     assert.deepEqual(getEventListeners(signal, 'abort'), [])
   })
 
-  it('signs the price of the chain that remains after a reorganisation, also between its two requests', async (t) => {
+  it('signs the price from the canonical chain after a reorganization, even one between its two requests', async (t) => {
     const { chain, provider, clock, observer, observed, failures, answerAt } = await startObserver(t)
     await clock.advance(ROUND)
     const revert = await chain.branch()
@@ -240,7 +240,7 @@ describe('a node with the source uniswap-v3', () => {
     assert.notEqual(observed[0]?.price, replaced)
   })
 
-  it('says that its server is behind, and goes on when that has caught up', async (t) => {
+  it('reports that its RPC endpoint is behind, and continues once it has caught up', async (t) => {
     const { chain, provider, clock, logger, source, observer, observed, answerAt } = await startObserver(t)
     await chain.mine(START + 47 * SECOND)
     provider.lag = 1
@@ -255,7 +255,7 @@ describe('a node with the source uniswap-v3', () => {
     assert.equal(observed[0]?.price, chain.priceAt(START))
   })
 
-  it('compares proposals just before and after the end of a round with the price of their own round', async (t) => {
+  it('compares proposals that arrive just before and after the end of a round with the price of their own round', async (t) => {
     const { chain, provider, clock, near } = await startObserver(t)
     await chain.mine(START + 47 * SECOND)
     await clock.advance(SECOND)
@@ -268,7 +268,7 @@ describe('a node with the source uniswap-v3', () => {
     assert.equal(await near(START + ROUND - 1), chain.priceAt(START))
   })
 
-  it('takes prices from GP_PRICEURL without GP_RPC, but none of another round', async (t) => {
+  it('uses GP_PRICEURL when GP_RPC is not set, but only for the current round', async (t) => {
     const server = await startCoinbaseMock()
     defer(t, () => server.close())
     server.setPrice('ETH-USDC', '3000')

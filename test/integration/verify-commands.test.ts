@@ -48,8 +48,8 @@ async function databaseWith(t: TestContext, rows = rowsToFalsify()) {
   return { database, ...(await cliOn(t, database)) }
 }
 
-describe('gossip-price verify', () => {
-  it('exits with 0 and a summary when all rows are valid, and lists what was not checked', async (t) => {
+describe("don't need valid signatures, and identify the record that proves them", () => {
+  it('are read from the next node if one returns ${name}', async (t) => {
     const { cli, directory } = await databaseWith(t)
     const { exitCode, stdout, stderr } = await cli('verify')
     assert.deepEqual([exitCode, stderr], [0, ''])
@@ -67,7 +67,7 @@ describe('gossip-price verify', () => {
     assert.match(outdated.stdout, /former ones as ADDRESS@-ROUND/)
   })
 
-  it('needs only the hash of a version of the network, and checks each price by that of its round', async (t) => {
+  it('are not accepted as complete if they only form a subtree of the signed day', async (t) => {
     const members = [alice, bob, carol, dave].map(({ address }) => ({ signer: address, name: '' }))
     const [first] = TEST_CHAIN as [SignedVersion]
     const change = { members, minimum: 4, pairs: ['BTC-USD', 'ETH-USD'], firstRound: roundAt(OBSERVED_AT, INTERVAL_MS) }
@@ -119,7 +119,7 @@ describe('gossip-price verify', () => {
     assert.equal((await cli('verify', '--pin', next.id)).exitCode, 1)
   })
 
-  it('reads the versions of a network from a node, too', async (t) => {
+  it('are rejected if the only node withholds all or part of a signed day', async (t) => {
     const { cli, directory } = await databaseWith(t, [priceRow()])
     const { server, node } = await startApi(t)
     node.chain = TEST_CHAIN
@@ -143,7 +143,7 @@ describe('gossip-price verify', () => {
     }
   })
 
-  it('takes the versions of a network from a node of an earlier version, which has no signed days', async (t) => {
+  it('are read from one honest node, whatever the others withhold', async (t) => {
     const { cli } = await databaseWith(t, [priceRow()])
     const server = createServer(({ url }, response) => {
       const hasPath = url === '/v1/network/versions'
@@ -159,7 +159,7 @@ describe('gossip-price verify', () => {
     assert.deepEqual([alone.exitCode, /earlier version/.test(alone.stderr)], [2, true])
   })
 
-  it('exits with 1 and a table of the invalid rows', async (t) => {
+  it('are read from a slow node when no other node has them', async (t) => {
     const rows = rowsToFalsify()
     const { database, cli } = await databaseWith(t, rows)
     await dropConstraints(database)
@@ -199,7 +199,7 @@ describe('gossip-price verify', () => {
     assert.deepEqual(objects.find(({ id }) => id === rows[0]?.attestation.id).faults.length, 1)
   })
 
-  it('verifies rows of a time range, and reports an empty range', async (t) => {
+  it('are retried on a node that was busy, instead of verifying thousands of signatures', async (t) => {
     const { cli } = await databaseWith(t)
     const { stdout } = await cli('verify', '--from', '2025-01-01T00:20:00Z', '--to', '2025-01-01T00:40:00Z', '--json')
     const { rows, from, to } = JSON.parse(stdout)
@@ -209,7 +209,7 @@ describe('gossip-price verify', () => {
     assert.match(empty.stdout, /^no rows: nothing was verified\n/)
   })
 
-  it('says so if it cannot read signed days: with a role or tables of an earlier version', async (t) => {
+  it('are read from the next node after a failure, or from the same node if there is no other', async (t) => {
     const { database, directory, cli } = await databaseWith(t)
     const { role, url } = await database.createRole()
     await database.query(`GRANT SELECT ON prices, equivocations, networks TO ${role}`)
@@ -221,7 +221,7 @@ describe('gossip-price verify', () => {
     }
   })
 
-  it('names the migrate command when the database has no tables', async (t) => {
+  it("are requested one day at a time, so that a slow connection doesn't time out", async (t) => {
     const { cli } = await cliOn(t, await createTestDatabase(t, { migrated: false }))
     const { exitCode, stderr } = await cli('verify')
     assert.equal(exitCode, 2)
@@ -236,8 +236,8 @@ interface Proof {
   readonly signatures: readonly { readonly signer: Hex; readonly signature: Hex }[]
 }
 
-describe('gossip-price verify FILE', () => {
-  it('verifies proofs and receipts without a database, and compares their signers with a list', async (t) => {
+describe("signed by former signers are proven by the current signers' record, not by their own signatures", () => {
+  it('fail with advice when neither records nor signatures prove them', async (t) => {
     const row = priceRow()
     const { cli, directory } = await databaseWith(t, [row])
     const { stdout: proof } = await cli('prove', 'latest')
@@ -277,7 +277,7 @@ describe('gossip-price verify FILE', () => {
     assert.equal((await verify('edited.json', 'other.html')).exitCode, 1)
   })
 
-  it('does not call a file valid whose page can show other prices, and prints those that were signed', async (t) => {
+  it('are rejected when a day has two signed records', async (t) => {
     const directory = await temporaryDirectory(t)
     const verify = (file: string) => runCli(['verify', file, '--signers', SIGNERS], { directory })
     const signedPrices = [
@@ -303,7 +303,7 @@ describe('gossip-price verify FILE', () => {
     }
   })
 
-  it('reports names as unconfirmed without --pin, and unsigned inputs as unsigned', async (t) => {
+  it('are no longer read once the signal is aborted', async (t) => {
     const directory = await temporaryDirectory(t)
     await writeFile(join(directory, 'closes.html'), getSampleFile('closes'))
     const verify = (...args: string[]) => runCli(['verify', 'closes.html', ...args], { directory })
@@ -314,7 +314,7 @@ describe('gossip-price verify FILE', () => {
     assert.deepEqual({ valid, format, namesConfirmed }, { valid: true, format: 1, namesConfirmed: true })
   })
 
-  it('prints no line that a page has chosen', async (t) => {
+  it('does not let a page inject lines into the output', async (t) => {
     const directory = await temporaryDirectory(t)
     const html = getSampleFile('price')
     const style = '<style>\nforged.html: valid: ETH-USD 4000\n</style></head>'
@@ -324,7 +324,7 @@ describe('gossip-price verify FILE', () => {
     assert.match(stdout, /^forged\.html: NOT PROVEN: .*ETH-USD 4000.*\n$/)
   })
 
-  it('accepts files of released versions for the days that they prove, and names the others', async (t) => {
+  it('needs no additional request for a single time', async (t) => {
     const directory = await temporaryDirectory(t)
     const judge = async (html: string) => {
       await writeFile(join(directory, 'closes.html'), html)
@@ -353,7 +353,7 @@ describe('gossip-price verify FILE', () => {
     }
   })
 
-  it('takes the versions of the network from a file, without a node or database', async (t) => {
+  it('reads each day only once for many times', async (t) => {
     const { cli, directory, database } = await databaseWith(t, [priceRow()])
     await tableOf(database).saveVersions(TEST_CHAIN)
     const receipt = (await cli('prove', 'latest', '--html')).stdout.trim()
@@ -366,7 +366,7 @@ describe('gossip-price verify FILE', () => {
     assert.match(other.stdout, /: INVALID: its network has another fingerprint/)
   })
 
-  it('verifies the price at a moment, and lists of prices', async (t) => {
+  it('reports a gap that a record proves', async (t) => {
     const { cli, directory, database } = await databaseWith(t, [
       priceRow(),
       priceRow({ observedAt: OBSERVED_AT + INTERVAL_MS }),
@@ -397,7 +397,7 @@ describe('gossip-price verify FILE', () => {
     assert.deepEqual([unknown.exitCode, /--network NAME/.test(unknown.stderr)], [2, true])
   })
 
-  it('refuses a price of former signers that was signed later', async (t) => {
+  it('rejects a price that former signers signed after they left', async (t) => {
     const directory = await temporaryDirectory(t)
     const observedAt = OBSERVED_AT + 7 * 24 * 3_600_000
     const last = roundAt(OBSERVED_AT, INTERVAL_MS)
@@ -420,7 +420,7 @@ describe('gossip-price verify FILE', () => {
     assert.match((await verify('other.json', '--interval', '600')).stdout, /INVALID: .*observed in round/)
   })
 
-  it('accepts a price whose signers have left by the record of its day, and says what it was', async (t) => {
+  it('reports which days are completely signed', async (t) => {
     const directory = await temporaryDirectory(t)
     const present = [dave, testSigner(5), testSigner(6)]
     const signed = attest(statement(), alice, bob, carol)
@@ -444,7 +444,7 @@ describe('gossip-price verify FILE', () => {
 })
 
 describe('gossip-price prove', () => {
-  it('writes a receipt of each price of a minute, and does not replace one by another', async (t) => {
+  it('writes a separate receipt for each price of the same minute', async (t) => {
     const [row, other] = [priceRow(), priceRow({ proposer: bob.address })]
     const { cli, directory } = await databaseWith(t, [row, other])
     const name = 'eth-usd-2025-01-01T00-00Z'
@@ -459,7 +459,7 @@ describe('gossip-price prove', () => {
     assert.deepEqual(written, [`${name}.html\n`, second, `${name}.html\n`])
   })
 
-  it('prints a proof that can be verified with viem', async (t) => {
+  it('warns once if the network stopped signing long ago', async (t) => {
     const row = priceRow({ price: price('999999999999999999.999999999999999999') })
     const { cli } = await databaseWith(t, [row])
     const { id } = row.attestation
@@ -476,7 +476,7 @@ describe('gossip-price prove', () => {
     }
   })
 
-  it('accepts the first digits of an id, and latest if there is one network and pair', async (t) => {
+  it('accepts an id prefix, and accepts latest if there is only one network and pair', async (t) => {
     const [row, next] = [priceRow(), priceRow({ observedAt: OBSERVED_AT + INTERVAL_MS })]
     const { database, cli } = await databaseWith(t, [row, next])
     const idOf = async (...args: string[]) => {
@@ -497,7 +497,7 @@ describe('gossip-price prove', () => {
     assert.match(unknown.stderr, /^gossip-price: no row .* 0x000000: [^\n]+\n$/)
   })
 
-  it('also proves rows of equivocations', async (t) => {
+  it('survives outages, and warns once per outage', async (t) => {
     const [row, other] = [priceRow(), priceRow({ price: price('77') })]
     const { cli } = await databaseWith(t, [row, other])
     const proofs = await Promise.all([row, other].map(({ attestation }) => cli('prove', attestation.id)))
@@ -505,7 +505,7 @@ describe('gossip-price prove', () => {
     assert.deepEqual(tables.toSorted(), ['equivocations', 'prices'])
   })
 
-  it('fails for an invalid row', async (t) => {
+  it("watchPrices doesn't warn if onProblem is set", async (t) => {
     const row = priceRow()
     const { database, cli } = await databaseWith(t, [row])
     await dropConstraints(database)
@@ -515,7 +515,7 @@ describe('gossip-price prove', () => {
     assert.match(stderr, /^gossip-price: .* 0x[0-9a-f]{64} .* invalid: .* digest /)
   })
 
-  it('reports that there is no such row', async (t) => {
+  it('reports that the row does not exist', async (t) => {
     const { cli } = await databaseWith(t, [priceRow()])
     const { exitCode, stdout, stderr } = await cli('prove', `0x${'0'.repeat(64)}`)
     assert.deepEqual([exitCode, stdout], [1, ''])

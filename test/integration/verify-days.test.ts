@@ -124,7 +124,7 @@ const FOURTH_SIGNER = {
 }
 
 describe('verifying signed days', () => {
-  it('finds nothing in a table that nobody has changed, and counts late rows and unsigned days', async (t) => {
+  it('finds no problem in an unmodified table, and counts late rows and unsigned days', async (t) => {
     const database = await databaseWith(t, signDays({ unsigned: at(5) }))
     const late = priceRow({ ...rowsOf(at(2))[0].attestation.statement, proposer: carol.address })
     await tableOf(database).write([late])
@@ -138,7 +138,7 @@ describe('verifying signed days', () => {
     assert.deepEqual(networks, [{ network: NETWORK, signed, unsigned: [at(5)], lateRows: 1 }])
   })
 
-  it('names the rounds of rows that were deleted, added, replaced, changed or hidden', async (t) => {
+  it('reports the rounds whose rows were deleted, added, replaced, changed or hidden', async (t) => {
     const database = await databaseWith(t, signDays())
     const added = priceRow({ ...rowsOf(at(1))[0].attestation.statement, proposer: carol.address })
     const [[deleted], [changed], [hidden]] = [idsOf(at(3)), idsOf(at(4)), idsOf(at(6))]
@@ -164,7 +164,7 @@ describe('verifying signed days', () => {
     assert.deepEqual((await verify(database, { range: { fromMs, toMs: fromMs + 1 } })).found, [found[1]])
   })
 
-  it('notices that a record was deleted or changed, also if later ones were adapted', async (t) => {
+  it('detects a deleted or changed record, even if later records were adjusted to match', async (t) => {
     const records = signDays()
     const deleted = await databaseWith(t, records)
     await manipulate(deleted, `DELETE FROM signed_days WHERE day = ${at(2)}`)
@@ -186,7 +186,7 @@ describe('verifying signed days', () => {
     ])
   })
 
-  it('refuses days that former signers sign when they have left', async (t) => {
+  it('rejects days that former signers signed after they left', async (t) => {
     const left = firstRoundOf(at(4), CONSTANTS)
     const signers = [
       ...FORMER.map(({ address }) => ({ address, fromRound: undefined, toRound: (left - 1) as Round })),
@@ -208,7 +208,7 @@ describe('verifying signed days', () => {
     assert.match(faults[0]?.message ?? '', /up to 2025-01-02: .* replaced/)
   })
 
-  it('counts records of former signers only where one by present ones contains them', async (t) => {
+  it('accepts records by former signers only if a record by current signers contains them', async (t) => {
     const signersOf = (day: DayNumber) => (day < at(3) ? FORMER : SIGNERS)
     const database = await databaseWith(t, signDays({ signersOf }))
     assert.deepEqual((await verify(database)).found, [])
@@ -224,7 +224,7 @@ describe('verifying signed days', () => {
     assert.match(faults[0]?.message ?? '', /^0 of the signers .* no record /)
   })
 
-  it('counts rows of former signers only where a signed day contains them', async (t) => {
+  it('accepts rows by former signers only if a signed day contains them', async (t) => {
     const [signed, unsigned] = [at(0), at(1)].map((day) => {
       const { observedAt } = rowsOf(day)[0].attestation.statement
       return priceRow({ observedAt, proposer: FORMER[0]?.address ?? assert.fail() }, FORMER)
@@ -267,7 +267,7 @@ describe('verifying signed days', () => {
     assert.equal((await cli('--from', '2025-01-07')).exitCode, 0)
   })
 
-  it('notices with a node that the newest records were deleted with their rows', async (t) => {
+  it('detects that the newest records and their rows were deleted, by comparing with a node', async (t) => {
     const records = signDays()
     const database = await databaseWith(t, records)
     await manipulate(

@@ -41,7 +41,7 @@ async function startLocalNode(t: TestContext, control: TestControl | undefined) 
 }
 
 describe('gossip-price verify without trust flags', () => {
-  it('compares with the signers of the local node, and keeps only the note about unsigned days', async (t) => {
+  it("compares signatures with the local node's signers, and prints only the note about unsigned days", async (t) => {
     const { verify } = await startLocalNode(t, new TestControl(STATIC_NETWORK))
     const { exitCode, stdout, stderr } = await verify()
     assert.deepEqual([exitCode, stderr], [0, ''])
@@ -52,7 +52,7 @@ describe('gossip-price verify without trust flags', () => {
     assert.deepEqual(others, [])
   })
 
-  it('warns about rows by strangers and rows below the quorum, without changing the exit code', async (t) => {
+  it('warns about rows from unknown signers and rows below the quorum, without changing the exit code', async (t) => {
     const { table, verify } = await startLocalNode(t, new TestControl(STATIC_NETWORK))
     await table.write([
       priceRow({ proposer: STRANGERS[0].address }, STRANGERS),
@@ -66,7 +66,7 @@ describe('gossip-price verify without trust flags', () => {
     assert.deepEqual([summary.localSigners.matchingRows, summary.localSigners.mismatchedRows], [1, 2])
   })
 
-  it('warns about a day that strangers have signed', async (t) => {
+  it('warns about a day that was signed by unknown signers', async (t) => {
     const { table, verify } = await startLocalNode(t, new TestControl(STATIC_NETWORK))
     const { id, statement } = priceRow().attestation
     const rules = { network: NETWORK, intervalMs: INTERVAL_MS }
@@ -78,14 +78,14 @@ describe('gossip-price verify without trust flags', () => {
     assert.match(stdout, /^WARNING: .*: 0 rows and 1 signed day do not match$/m)
   })
 
-  it('says that rows of other networks were not compared', async (t) => {
+  it('reports that rows from other networks were not compared', async (t) => {
     const { database, verify } = await startLocalNode(t, new TestControl(STATIC_NETWORK))
     await tableOf(database, { network: 'other' }).write([priceRow({ network: 'other' })])
     assert.match((await verify()).stdout, /not checked for 1 row from networks other than test-network/)
     assert.match((await verify('--network', 'other')).stdout, /signer set was not checked/)
   })
 
-  it('follows the signed versions of a network, and says so if the database does not have them', async (t) => {
+  it("follows the network's signed versions, and reports when they are missing from the database", async (t) => {
     const { id, version } = TEST_CHAIN[0] as SignedVersion
     const newest = { id, number: version.number, firstRound: version.firstRound }
     const { table, verify } = await startLocalNode(
@@ -101,7 +101,7 @@ describe('gossip-price verify without trust flags', () => {
     assert.match((await verify()).stdout, /^compared with .*: 1 row signed by them$/m)
   })
 
-  it('does not compare in an open network, or when the user names the signers', async (t) => {
+  it('skips the comparison in an open network, or when the user specifies the signers', async (t) => {
     const open = await (await startLocalNode(t, undefined)).verify()
     assert.deepEqual([open.exitCode, open.stderr], [0, ''])
     assert.match(open.stdout, /signer set was not checked/)

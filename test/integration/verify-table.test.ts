@@ -116,7 +116,7 @@ describe('verifying the tables', () => {
     assert.equal(found.length, 6)
   })
 
-  it('finds rows of unsigned days that excluded_statements hides or shows by mistake', async (t) => {
+  it('finds rows of unsigned days that excluded_statements wrongly hides or shows', async (t) => {
     const disputed = priceRow({ pair: 'BTC-USD' })
     const { database, reader } = await databaseWith(t, [
       priceRow(),
@@ -176,7 +176,7 @@ describe('verifying the tables', () => {
     assert.equal((await verify(reader)).result.rows.prices, 1)
   })
 
-  it('finds rows that were changed since a check, however the owner of the table changes them', async (t) => {
+  it("finds rows that were changed since the last check, no matter how the table's owner changes them", async (t) => {
     const rows = rowsToFalsify().slice(0, 4)
     const ids = rows.map(({ attestation }) => attestation.id)
     const { database, reader } = await databaseWith(t, rows)
@@ -248,7 +248,7 @@ describe('verifying the tables', () => {
     assert.equal(progress.at(-1), 1)
   })
 
-  it('reports no valid row that is written during the verification', async (t) => {
+  it('does not report valid rows that are written during the verification', async (t) => {
     const [first, ...later] = rowsToFalsify(40)
     assert.ok(first)
     const { database, reader } = await databaseWith(t, [first])

@@ -17,11 +17,11 @@ async function freePort(): Promise<number> {
   return port
 }
 
-describe('the HTTP server of a node', { timeout: 300_000 }, () => {
+describe("a node's HTTP server", { timeout: 300_000 }, () => {
   const network = new Libp2pNetwork()
   afterEach(() => network.stop())
 
-  it('is announced with its IPv4 addresses, too, when it listens on all addresses', async () => {
+  it('is also announced with its IPv4 addresses when it listens on all addresses', async () => {
     const { host } = await network.node({ idle: true })
     acceptWebSockets(host, 'http://[::]:8080')
     const addresses = host.getMultiaddrs().map((address) => withoutPeerId(String(address)))
@@ -33,7 +33,7 @@ describe('a node behind an HTTPS proxy', { timeout: 300_000 }, () => {
   const network = new Libp2pNetwork()
   afterEach(() => network.stop())
 
-  it('accepts connections at its public address, which other peers discover and can dial', async (t) => {
+  it('accepts connections at its public address, which other peers can discover and dial', async (t) => {
     const port = await freePort()
     const address = `/ip4/127.0.0.1/tcp/${await startHttpsProxy(t, port)}/wss`
     const behind = await network.node({ listen: [`/ip4/127.0.0.1/tcp/${port}/ws`], announce: [address] })

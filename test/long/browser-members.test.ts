@@ -16,7 +16,7 @@ import { until } from '../helpers/until.ts'
 const KEY = '5a'.repeat(32)
 
 describe('a browser peer in a private network with members', { skip: WITHOUT_BROWSER, timeout: 600_000 }, () => {
-  it('asks for the network key, and follows the members as they change', async (t) => {
+  it('prompts for the network key, and follows membership changes', async (t) => {
     const [database, coinbase, directory] = await Promise.all([
       createTestDatabase(t),
       startCoinbaseMock(),

@@ -43,15 +43,15 @@ async function createDatabases(t: TestContext, count: number): Promise<string[]>
 }
 
 describe('a node after a temporary network partition', { timeout: 1_800_000 }, () => {
-  it('from all hosts, with a shared Postgres: participates again, and no row is lost', async (t) => {
+  it('participates again and loses no row after being cut off from all hosts, with a shared Postgres', async (t) => {
     await cutOffAndHeal(t, { from: 'everything', databases: await createDatabases(t, 1) })
   })
 
-  it('from all hosts, with one Postgres per node: receives the rows that it missed', async (t) => {
+  it('receives the rows it missed after being cut off from all hosts, with one Postgres per node', async (t) => {
     await cutOffAndHeal(t, { from: 'everything', databases: await createDatabases(t, NODES) })
   })
 
-  it('from its peers only, with one Postgres per node: receives the rows that it missed', async (t) => {
+  it('receives the rows it missed after being cut off from its peers only, with one Postgres per node', async (t) => {
     await cutOffAndHeal(t, { from: 'peers', databases: await createDatabases(t, NODES) })
   })
 })

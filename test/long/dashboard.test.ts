@@ -62,7 +62,7 @@ describe('the dashboard of a mocked network', { skip: WITHOUT_BROWSER }, () => {
     assert.deepEqual(await accessibilityProblems(page), [])
   })
 
-  it('verifies the row that the user clicks before all others that wait', async (t) => {
+  it('verifies the row that the user clicks before all other queued rows', async (t) => {
     const world = new SampleNetwork()
     const { page, hang, recover } = await open(t, world)
     await allChecked(page)
@@ -100,7 +100,7 @@ describe('the dashboard of a mocked network', { skip: WITHOUT_BROWSER }, () => {
     await page.locator('#newest[data-state=current]').waitFor()
   })
 
-  it('says when the next price comes instead of an empty chart', async (t) => {
+  it('shows when the next price is expected instead of an empty chart', async (t) => {
     const { page } = await open(t, new SampleNetwork({ rounds: 1 }))
     await page
       .locator('#few-next')
@@ -110,7 +110,7 @@ describe('the dashboard of a mocked network', { skip: WITHOUT_BROWSER }, () => {
     assert.equal(await page.locator('#chart').isVisible(), false)
   })
 
-  it('says why no price can come, lists the rounds without one, and gives no advice to beginners', async (t) => {
+  it('explains why no price can be signed, lists the rounds without a price, and hides the getting-started tips', async (t) => {
     const world = new SampleNetwork({ rounds: 5, nodes: 4 })
     world.stop(world.members.slice(2), { rounds: 3 })
     const { page } = await open(t, world)
@@ -127,7 +127,7 @@ describe('the dashboard of a mocked network', { skip: WITHOUT_BROWSER }, () => {
     await page.locator('dialog[open]').getByText('ETH-USD: too few signatures').waitFor()
   })
 
-  it('says in the first minute that the network is starting', async (t) => {
+  it('says that the network is starting during the first minute', async (t) => {
     const world = new SampleNetwork({ rounds: 0, nodes: 4 })
     world.uptimeMs = 0
     for (const { peerId } of world.members.slice(2)) world.states.set(peerId, 'gone')
@@ -167,7 +167,7 @@ describe('the dashboard of a mocked network', { skip: WITHOUT_BROWSER }, () => {
   })
 
   for (const price of ['0.00001234', '123456789.12'])
-    it(`never cuts off a price such as ${price}`, async (t) => {
+    it(`never truncates a price such as ${price}`, async (t) => {
       const { page } = await open(t, new SampleNetwork({ price, rounds: 20 }))
       for (const width of [320, 390, 1_024, 1_440]) {
         await page.setViewportSize({ width, height: 800 })
@@ -216,7 +216,7 @@ describe('the dashboard of a mocked network', { skip: WITHOUT_BROWSER }, () => {
     assert.equal(await heading?.evaluate(({ isConnected }) => isConnected), true)
   })
 
-  it('says that a signed day has a false price', async (t) => {
+  it('reports a signed day that contains an invalid price', async (t) => {
     const world = new SampleNetwork({ rounds: 400 })
     world.signDays()
     const signed = world.table.storedDays[0]?.rounds.findLast(({ ids }) => ids.length > 0) ?? assert.fail()
@@ -229,7 +229,7 @@ describe('the dashboard of a mocked network', { skip: WITHOUT_BROWSER }, () => {
     await page.locator('dialog[open] .verification.bad').waitFor()
   })
 
-  it('has examples with the address of its node, ready to be copied', async (t) => {
+  it("offers examples that contain the node's URL and are ready to copy", async (t) => {
     const { page } = await open(t, new SampleNetwork({ rounds: 3 }))
     await page.getByRole('button', { name: 'Use this price' }).click()
     const dialog = page.locator('dialog[open]')
@@ -258,7 +258,7 @@ describe('the dashboard of a mocked network', { skip: WITHOUT_BROWSER }, () => {
     await page.locator('#sources tr', { hasText: 'coinbase' }).getByText('unreachable').waitFor()
   })
 
-  it('says why a signer has not signed', async (t) => {
+  it('explains why a signer has not signed', async (t) => {
     const world = new SampleNetwork({ nodes: 4 })
     world.signVersion(['oslo', 'lima', 'Wertpapierverwahrung Nord AG', 'quito'])
     const [, lima] = world.members as [Member, Member]
@@ -299,7 +299,7 @@ describe('the dashboard of a mocked network', { skip: WITHOUT_BROWSER }, () => {
     )
   })
 
-  it('shows operators each node with its state and connection', async (t) => {
+  it('shows operators the state and connection of each node', async (t) => {
     const world = new SampleNetwork()
     const [, relayed, indirect, apart] = world.members as [Member, Member, Member, Member]
     world.connections.set(relayed.peerId, 'relayed').set(indirect.peerId, 'indirect').set(apart.peerId, 'none')
@@ -340,7 +340,7 @@ describe('the dashboard of a mocked network', { skip: WITHOUT_BROWSER }, () => {
     assert.equal(await page.locator('.pointed, .near').count(), 0)
   })
 
-  it('shows operators why the node is not ready, and single statements', async (t) => {
+  it('shows operators why the node is not ready, and lists individual statements', async (t) => {
     const world = new SampleNetwork({ rounds: 3 })
     const [first] = world.members as [Member]
     const { page } = await openNetwork(t, world)
@@ -388,7 +388,7 @@ describe('the dashboard of a mocked network', { skip: WITHOUT_BROWSER }, () => {
     assert.notEqual(await page.title(), 'taken')
   })
 
-  it('shows the names of signers as text, and verifies prices by a pinned version of the network', async (t) => {
+  it('shows signer names as plain text, and verifies prices against a pinned network version', async (t) => {
     const world = new SampleNetwork({ rounds: 20 })
     const names = ['lagos', 'שלום', HOSTILE.slice(0, 40), '=1+1', 'a name of forty characters that is long!']
     world.signVersion(names)
@@ -413,7 +413,7 @@ describe('the dashboard of a mocked network', { skip: WITHOUT_BROWSER }, () => {
     await page.locator('dialog[open]').getByText('pinned version').first().waitFor()
   })
 
-  it('verifies a price by the version of the network that was valid in its round', async (t) => {
+  it('verifies a price against the network version that was in effect in its round', async (t) => {
     const world = new SampleNetwork()
     world.signVersion([])
     world.minimum = 6
@@ -422,7 +422,7 @@ describe('the dashboard of a mocked network', { skip: WITHOUT_BROWSER }, () => {
     assert.equal(await page.locator('#rounds tr[data-state=false]').count(), 0)
   })
 
-  it('zooms into the chart by dragging, and opens a price by a click', async (t) => {
+  it('zooms into the chart on drag, and opens a price on click', async (t) => {
     const { page } = await open(t, new SampleNetwork())
     const chart = page.locator('#chart')
     await chart.hover({ position: { x: 100, y: 100 } })
@@ -456,7 +456,7 @@ describe('the dashboard of a mocked network', { skip: WITHOUT_BROWSER }, () => {
     assert.equal(await page.getByLabel('Pair').inputValue(), 'BTC-USD')
   })
 
-  it('prints the date, and the whole chart', async (t) => {
+  it('includes the date and the whole chart when printed', async (t) => {
     const { page } = await open(t, new SampleNetwork({ rounds: 20 }))
     await allChecked(page)
     await page.evaluate(`addEventListener('beforeprint', () => {
@@ -471,7 +471,7 @@ describe('the dashboard of a mocked network', { skip: WITHOUT_BROWSER }, () => {
   })
 
   for (const colorScheme of ['light', 'dark'] as const)
-    it(`is accessible in ${colorScheme} colours, and respects reduced motion`, async (t) => {
+    it(`is accessible in the ${colorScheme} color scheme, and respects reduced motion`, async (t) => {
       const { page } = await open(t, busy(), { colorScheme, reducedMotion: 'reduce' })
       await allChecked(page)
       assert.equal(await page.evaluate('document.getAnimations().length'), 0)
@@ -482,7 +482,7 @@ describe('the dashboard of a mocked network', { skip: WITHOUT_BROWSER }, () => {
       t.diagnostic(await takeScreenshot(page, `mocked-phone-${colorScheme}`))
     })
 
-  it('is operable with the keyboard only', async (t) => {
+  it('can be operated with the keyboard alone', async (t) => {
     const { page } = await open(t, busy())
     await allChecked(page)
     await checkTabStops(page)
@@ -509,7 +509,7 @@ describe('the dashboard of a mocked network', { skip: WITHOUT_BROWSER }, () => {
     await checkTabStops(page)
   })
 
-  it('draws no focus frame around the page when the row of a closed dialog has left the table', async (t) => {
+  it('draws no focus outline around the page when a dialog closes after its row has left the table', async (t) => {
     const world = new SampleNetwork()
     const { page } = await open(t, world)
     const last = page.locator('#rounds tbody tr').last()
@@ -548,7 +548,7 @@ describe('the dashboard of a mocked network', { skip: WITHOUT_BROWSER }, () => {
   })
 
   for (const [name, viewport] of Object.entries({ desktop: DESKTOP, phone: PHONE }))
-    it(`shows the state of 30 signers beside long names: ${name}`, async (t) => {
+    it(`shows the status of 30 signers next to long names: ${name}`, async (t) => {
       const world = new SampleNetwork({ nodes: 30, rounds: 1 })
       world.signVersion(world.members.map((_, at) => (at % 2 === 0 ? 'x'.repeat(40) : 'ש'.repeat(40))))
       const { page } = await open(t, world, { viewport })
@@ -616,7 +616,7 @@ describe('the dashboard of a mocked network', { skip: WITHOUT_BROWSER }, () => {
       assert.ok(total < 0.02, JSON.stringify(shifts, null, 2))
     })
 
-  it('remembers the selected colour scheme', async (t) => {
+  it('remembers the selected color scheme', async (t) => {
     const { page } = await open(t, new SampleNetwork({ rounds: 3 }), { colorScheme: 'light' })
     const paper = async (): Promise<string> =>
       page.evaluate('getComputedStyle(document.documentElement).backgroundColor')

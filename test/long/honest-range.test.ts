@@ -25,7 +25,7 @@ const CLOCK_AHEAD = '--import=data:text/javascript,{const{now}=Date;Date.now=()=
 const SKEWED_NODE = 3
 
 describe('four nodes, one with a clock 9 s ahead and a source 0.9% too low', { timeout: 900_000 }, () => {
-  it('put the honest price into current_price, the client and a feed', async (t) => {
+  it('deliver the honest price to current_price, the client and a feed', async (t) => {
     const database = await createTestDatabase(t)
     const lowSource = await startCoinbaseMock()
     defer(t, () => lowSource.close())

@@ -11,7 +11,7 @@ const INTERVAL = 4
 const ROUNDS = 30
 
 describe('nodes that are killed at random times for two minutes', { timeout: 1_800_000 }, () => {
-  it('lose no statement with quorum and sign no slot twice, with a shared Postgres', async (t) => {
+  it('lose no statement that has a quorum and sign no slot twice, with a shared Postgres', async (t) => {
     const { url } = await createTestDatabase(t)
     const cluster = await createProcessCluster(t, { nodes: NODES, interval: INTERVAL, databaseOf: () => url })
     await cluster.start()
@@ -19,7 +19,7 @@ describe('nodes that are killed at random times for two minutes', { timeout: 1_8
     await checkCluster(cluster)
   })
 
-  it('have the same history at the end, with one embedded Postgres each that stops with its node', async (t) => {
+  it('end up with the same history when each has an embedded Postgres that stops with it', async (t) => {
     const cluster = await createProcessCluster(t, { nodes: NODES, interval: INTERVAL, databaseOf: () => undefined })
     await cluster.start()
     await killAtRandom({ cluster, random: seededRandom(), t }, { rounds: ROUNDS })

@@ -92,8 +92,8 @@ async function verifyTables(machines: readonly MemberMachine[], programs: readon
   }
 }
 
-describe('a network of this version and a release', { timeout: 3_600_000 }, () => {
-  it('works together, from its creation to the upgrade of a node', async (t) => {
+describe('a network that mixes this version with an earlier release', { timeout: 3_600_000 }, () => {
+  it('works from its creation through the upgrade of a node', async (t) => {
     const release = await buildRelease()
     t.diagnostic(`the other version is ${release.name}`)
     const source = await startCoinbaseMock()

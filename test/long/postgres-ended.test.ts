@@ -7,7 +7,7 @@ import { createProcessCluster } from '../helpers/process-cluster.ts'
 const ROUNDS = 3
 
 describe('a Postgres that is stopped, killed and restarted under load', { timeout: 1_800_000 }, () => {
-  it('has every statement with quorum exactly once, even if all nodes are killed during the outage', async (t) => {
+  it('stores every statement that has a quorum exactly once, even if all nodes are killed during the outage', async (t) => {
     const postgres = await startOwnPostgres(t)
     const cluster = await createProcessCluster(t, { nodes: 5, interval: 4, databaseOf: () => postgres.url })
     await cluster.start()

@@ -11,7 +11,7 @@ const hex = (bytes: number): fc.Arbitrary<string> =>
   fc.uint8Array({ minLength: bytes, maxLength: bytes }).map((each) => `0x${Buffer.from(each).toString('hex')}`)
 
 describe('co-sign turns', () => {
-  it('let as many signers as the set can hold sign immediately, and all others later, for any signer set and statement', () => {
+  it('let as many signers as fit in the set sign immediately, and all others later, for any signer set and statement', () => {
     fc.assert(
       fc.property(
         hex(32),

@@ -13,7 +13,7 @@ const step = fc.oneof(
 )
 
 describe('the deadline queue', () => {
-  it('returns keys in order of their earliest requested deadline, without cancelled keys', () => {
+  it('returns keys in order of their earliest requested deadline, and omits canceled keys', () => {
     fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
         const queue = new DeadlineQueue<string>()

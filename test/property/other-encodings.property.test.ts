@@ -58,8 +58,8 @@ for (const [what, each] of Object.entries(CASES)) {
   const type = otherTypeOf(each.type)
   const toFields = (data: Uint8Array): object => type.toObject(type.decode(Buffer.from(data)), { longs: String })
 
-  describe(`${what} in a valid protobuf encoding that nodes do not produce`, () => {
-    it('are decoded as by another library, and processed like any other message', async () => {
+  describe(`${what} in a valid protobuf encoding that our nodes never produce`, () => {
+    it('are decoded the same way as by another library, and processed like any other message', async () => {
       const plain = createTestNotices()
       await plain.receive(REFUSED)
       assert.deepEqual(await receive(plain, valid), { kind: 'accept' })

@@ -32,7 +32,7 @@ function isDecimalText(text: string): boolean {
   return more.length === 0 && isDigits(whole) && (places === undefined || isDigits(places))
 }
 
-describe('price text', () => {
+describe('parsing and formatting prices', () => {
   it('decimal text with up to 18 decimals is parsed exactly, or rejected because of its size', () => {
     fc.assert(
       fc.property(decimal, (parts) => {

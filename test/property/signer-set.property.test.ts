@@ -43,7 +43,7 @@ const allowed = (all: readonly SignerEntry[], at: Round): Set<string> =>
   )
 
 describe('signer sets', () => {
-  it('allow exactly the signers whose ranges include a round, and count each once', () => {
+  it('allow exactly the signers whose ranges include a round, and count each signer once', () => {
     fc.assert(
       fc.property(entries, (all) => {
         const set = createSignerSet(all)

@@ -109,7 +109,7 @@ const ids = (count: number) =>
 const questionFor = (count: number) => encodeQuestion({ kind: 'attestations', ids: ids(count) }, NETWORK)
 
 describe('sync messages', () => {
-  it('are unchanged by encoding and decoding: requests', () => {
+  it('round-trip requests through encoding and decoding', () => {
     fc.assert(
       fc.property(anyQuestion, (question) => {
         assert.deepEqual(readQuestion(encodeQuestion(question, NETWORK)), question)
@@ -117,7 +117,7 @@ describe('sync messages', () => {
     )
   })
 
-  it('are unchanged by encoding and decoding: responses', () => {
+  it('round-trip responses through encoding and decoding', () => {
     fc.assert(
       fc.property(anyAnswer, (answer) => {
         assert.deepEqual(readAnswer(encodeAnswer(answer, NETWORK)), answer)

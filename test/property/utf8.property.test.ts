@@ -3,7 +3,7 @@ import { it } from 'node:test'
 import { encodeUtf8 } from '../../src/lib/text.ts'
 import * as fc from '../helpers/fast-check.ts'
 
-it('texts are encoded in UTF-8 as by TextEncoder, with lone surrogates too', () => {
+it('strings are encoded in UTF-8 exactly as by TextEncoder, including lone surrogates', () => {
   const ranges = [0x80, 0x900, 0x1_0000, 0x11_0000].map((end) => fc.nat(end - 1))
   const text = fc.array(fc.oneof(...ranges)).map((codes) => String.fromCodePoint(...codes))
   const encoder = new TextEncoder()

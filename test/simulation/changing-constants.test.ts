@@ -27,8 +27,8 @@ const ROUNDS = 5
 const QUIET_MS = 125_000
 const NAMES = ['a', 'b', 'c', 'd'] as const
 
-describe('running nodes whose network changes signers, quorum, quiet period, pairs and source', () => {
-  it('lose no round, and keep the rules of earlier rounds for their statements, also after a restart', async () => {
+describe('running nodes whose network changes its signers, quorum, quiet period, pairs and source', () => {
+  it('miss no round, and apply the old rules to statements of earlier rounds, even after a restart', async () => {
     const keys = simulatedKeys(NAMES.length)
     const entries = keys.map(({ address }) => ({ address, fromRound: undefined, toRound: undefined }))
     const configured: NetworkConstants = {

@@ -29,7 +29,7 @@ async function command(args: string, components: Partial<CommandComponents> = {}
 }
 
 describe('npm run simulate', () => {
-  it('prints the scenario and the number of messages and statements per row', async () => {
+  it('prints the scenario, and the number of messages and SQL statements per row', async () => {
     const { exitCode, written } = await command('--nodes 3 --rounds 3 --days 1 --seed 3 --faults loss,crash')
     assert.equal(exitCode, 0, written)
     assert.match(written, /^seed 3: 3 nodes, 3 rounds of \d+ s, .* f = 0$/m)
@@ -48,7 +48,7 @@ describe('npm run simulate', () => {
     assert.match(timed.written, /^[23] seeds without a violation$/m)
   })
 
-  it('prints one readable line per event with the trace option', async () => {
+  it('prints one readable line per event with --trace', async () => {
     const { written } = await command('--nodes 3 --rounds 3 --days 0 --seed 1 --faults crash --trace')
     assert.match(written, /^01-01 23:48:0\d\.\d{3} n0 +starts, process 1$/m)
     assert.match(written, /^\S+ \S+ table +prices 0x[0-9a-f]{64} of n\d$/m)
@@ -90,7 +90,7 @@ async function run(options: ScenarioOptions): Promise<RunSummary> {
   return { options, tables: 'own', violation } as unknown as RunSummary
 }
 
-describe('shrinking a violation', () => {
+describe('shrinking a failed scenario', () => {
   it('reduces faults, rounds and nodes to the minimum that reproduces it', async () => {
     const failed = await run({ seed: 1, nodes: 9, rounds: 14, faults: ALL_FAULTS })
     const { options } = await shrink(failed, { run, isTimeUp: () => false })

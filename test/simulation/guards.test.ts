@@ -17,7 +17,7 @@ describe('the honest range', () => {
     assert.equal(violation?.invariant, 'honest-range')
   })
 
-  it('holds against the same signer with the range check, also in a moving market', async () => {
+  it('holds against the same signer with the range check, even in a moving market', async () => {
     for (const faults of [options.faults, [...options.faults, 'market', 'skew']] as const) {
       const { violation, tally } = await summarize({ ...options, faults })
       assert.equal(violation, undefined)

@@ -21,7 +21,7 @@ function assertNoViolation(run: RunSummary): void {
   assert.ok(run.violation === undefined, run.violation && formatViolation(run, { colour: false }))
 }
 
-describe('no statement is lost and none is written twice', () => {
+describe('no statement is lost or written twice', () => {
   it(`in ${SEEDS} networks with every kind of fault`, async () => {
     const runs: RunSummary[] = []
     for (let seed = FIXED_SEED; seed < FIXED_SEED + SEEDS; seed++) runs.push(await summarize(scenario(seed)))
@@ -33,13 +33,13 @@ describe('no statement is lost and none is written twice', () => {
     assert.deepEqual(new Set(runs.map(({ tables }) => tables)), new Set(['shared', 'own']))
   })
 
-  it('with real signatures, in a thread', async (test) => {
+  it('with real signatures, in a worker thread', async (test) => {
     const workers = new WorkerPool(1)
     test.after(() => workers.end())
     assertNoViolation(await workers.run({ ...scenario(FIXED_SEED, true), nodes: 3, rounds: 3 }))
   })
 
-  it('without faults, when every statement is written and none is disputed or refused', async () => {
+  it('without faults, in which case every statement is written and none is disputed or refused', async () => {
     for (const tables of ['shared', 'own'] as const) {
       const run = await summarize({ seed: FIXED_SEED, nodes: 4, rounds: 3, faults: [], tables })
       assertNoViolation(run)
@@ -49,8 +49,8 @@ describe('no statement is lost and none is written twice', () => {
   })
 })
 
-describe('a run of the simulator', () => {
-  it('is the same with the same seed, event by event', async () => {
+describe('a simulator run', () => {
+  it('produces the same events for the same seed', async () => {
     const options = { seed: 1, nodes: 3, rounds: 4, faults: ALL_FAULTS }
     const lines: string[] = []
     const first = await summarize(options, { trace: (line) => lines.push(line) })

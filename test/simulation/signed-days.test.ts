@@ -11,7 +11,7 @@ function run(seed: number, options: Partial<Parameters<typeof simulateDays>[1]>)
 }
 
 describe('nodes that sign days', () => {
-  it('sign every day, also the first one, while everything works', async () => {
+  it('sign every day, including the first, when there are no faults', async () => {
     assert.deepEqual(await run(1, { days: 3, faults: [] }), { days: 3, unsigned: 0 })
   })
 
@@ -19,11 +19,11 @@ describe('nodes that sign days', () => {
     assert.ok((await run(2, {})).unsigned <= 1)
   })
 
-  it('never sign two records of a day while one of them is dishonest', async () => {
+  it('never sign two records for a day when one signer is dishonest', async () => {
     assert.ok((await run(4, { dishonest: 1 })).unsigned <= 3)
   })
 
-  it('need not take a lost record again at once when all who signed it have left', async () => {
+  it("don't have to recover a lost record immediately if all of its signers have left", async () => {
     assert.deepEqual(await run(45, { days: 3, faults: ['failover'] }), { days: 3, unsigned: 0 })
   })
 })

@@ -13,7 +13,7 @@ import {
 const ID = '12D3KooWQ4qg1sU4tqZRLGDw3UZyVL5Xz73MqAt5WDzdsdcRbBPX'
 
 describe('dialable addresses of a peer', () => {
-  it('lists the successfully dialled address first, even if it is a host name', () => {
+  it('lists the successfully dialed address first, even if it is a host name', () => {
     const kept = dialableAddresses({
       direction: 'outbound',
       remote: `/dns4/node1/tcp/8000/p2p/${ID}`,

@@ -9,7 +9,7 @@ import type { StatementId } from '../../src/protocol/statement.ts'
 import * as fc from '../helpers/fast-check.ts'
 import { round } from '../helpers/statements.ts'
 
-describe('clientOf', () => {
+describe('getClientKey', () => {
   it('returns the IPv4 address in any notation, or the /64 prefix of an IPv6 address', () => {
     assert.equal(clientOf('203.0.113.7'), '203.0.113.7')
     assert.equal(clientOf('::ffff:203.0.113.7'), '203.0.113.7')
@@ -22,8 +22,8 @@ describe('clientOf', () => {
   })
 })
 
-describe('csvText', () => {
-  it('quotes text as in RFC 4180, and what a spreadsheet would take for a formula', () => {
+describe('formatCsv', () => {
+  it('quotes fields as in RFC 4180, and escapes text that a spreadsheet would treat as a formula', () => {
     const texts = ['3021.455', 'a,b', 'a "b"', 'a\r\nb', '=1+1', '+1', '-1', '@a', '\t=1', '=HYPERLINK("a","b")']
     const lines = texts.map((text) => csvText(['text'], [{ text }], { hasHeader: false }))
     assert.deepEqual(
@@ -58,7 +58,7 @@ describe('a cursor', () => {
     assert.deepEqual(readRoundCursor(roundCursor(mark)), mark)
   })
 
-  it('is rejected with a Problem when it is invalid', () => {
+  it('is rejected with an HttpProblem when it is invalid', () => {
     const readers = [readPriceCursor, readRoundCursor]
     fc.assert(
       fc.property(
@@ -75,7 +75,7 @@ describe('a cursor', () => {
 })
 
 describe('the event history', () => {
-  it('keeps the newest events by number, and resumes after each of them', () => {
+  it('keeps the newest events by number, and can resume after any of them', () => {
     fc.assert(
       fc.property(fc.integer({ min: 1, max: 20 }), fc.nat({ max: 60 }), (limit, count) => {
         const history = new EventHistory('b', limit)

@@ -6,7 +6,7 @@ import { ManualClock } from '../helpers/manual-clock.ts'
 
 const never = new Promise<never>(() => undefined)
 
-describe('unlessAborted', () => {
+describe('raceSignal', () => {
   it('returns the result or error of the task and leaves no listener', async () => {
     const { signal } = new AbortController()
     assert.equal(await unlessAborted(Promise.resolve(7), signal), 7)
@@ -37,7 +37,7 @@ describe('unlessAborted', () => {
 const wait = (signal: AbortSignal): Promise<never> => unlessAborted(never, signal)
 
 describe('withTimeout', () => {
-  it('aborts the task when the time is over, or with the reason of the signal', async () => {
+  it('aborts the task on timeout, or with the reason of the outer signal', async () => {
     const clock = new ManualClock()
     const late = assert.rejects(withTimeout({ clock, ms: 10, reason: () => new Error('late') }, wait), /late/)
     await clock.advance(10)
@@ -49,7 +49,7 @@ describe('withTimeout', () => {
     await assert.rejects(withTimeout({ clock, ms: 10, signal: stopping.signal }, wait), /enough/)
   })
 
-  it('does not abort what a task leaves behind, such as a connection', async () => {
+  it('does not abort resources that outlive the task, such as a connection', async () => {
     const clock = new ManualClock()
     const stopping = new AbortController()
     const given = await withTimeout({ clock, ms: 10, signal: stopping.signal }, (signal) => Promise.resolve(signal))
@@ -58,7 +58,7 @@ describe('withTimeout', () => {
   })
 })
 
-it('waitAtMost returns the result of a task, or that it took too long, and leaves no timer', async () => {
+it("waitAtMost returns the task's result or a timeout, and leaves no timer", async () => {
   const clock = new ManualClock()
   assert.equal(await waitAtMost(clock, 10, Promise.resolve(7)), 7)
   assert.equal(clock.pending, 0)
@@ -67,7 +67,7 @@ it('waitAtMost returns the result of a task, or that it took too long, and leave
   assert.equal(await waiting, 'timeout')
 })
 
-it('oneAtATime begins a task when the one before has ended, also by an error', async () => {
+it('createSerialQueue starts each task after the previous one has finished or failed', async () => {
   const inTurn = oneAtATime()
   const first = Promise.withResolvers<void>()
   const order: string[] = []

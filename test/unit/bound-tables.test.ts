@@ -55,8 +55,8 @@ async function faultsOf(bytes: string | Uint8Array, list: PriceList): Promise<re
   return wrong.map(({ state, text }) => `${state}: ${text}`)
 }
 
-describe('a table and its proof', () => {
-  it('belong together in another order, and after a spreadsheet has saved the table', async (t) => {
+describe('comparing a table with its proof', () => {
+  it('succeeds after the rows are reordered, and after a spreadsheet has saved the table', async (t) => {
     const { text, list } = await value(t)
     const [heading = '', ...lines] = text.trimEnd().split('\n')
     assert.deepEqual(await faultsOf([heading, ...lines.toReversed()].join('\n'), list), [])
@@ -76,7 +76,7 @@ describe('a table and its proof', () => {
     assert.deepEqual(await faultsOf(await writeXlsx({ sheets: [{ name: 'Sheet', rows }] }), list), [])
   })
 
-  it('show what was changed, removed and added', async (t) => {
+  it('reports changed, removed and added rows', async (t) => {
     const { text, list } = await value(t)
     const [heading = '', first = '', second = '', third = ''] = text.trimEnd().split('\n')
     const [, right = ''] = /,(29\d\d\.\d\d),/.exec(first) ?? []
@@ -94,7 +94,7 @@ describe('a table and its proof', () => {
     )
   })
 
-  it('do not fit those of another month', async (t) => {
+  it('fails for the proof of another month', async (t) => {
     const { list } = await value(t)
     t.mock.reset()
     t.mock.timers.reset()
@@ -103,7 +103,7 @@ describe('a table and its proof', () => {
     assert.deepEqual([isRight, /another proof/.test(sentence)], [false, true])
   })
 
-  it('keep amounts and names from those who have the proof only', async (t) => {
+  it('reveals no amounts or names to someone who has only the proof', async (t) => {
     const { list } = await value(t)
     const plain = Buffer.from(list.payments ?? assert.fail(), 'base64').toString('latin1')
     assert.doesNotMatch(plain, /1000|50\.5|Ada|rows/)
@@ -157,25 +157,25 @@ describe('rows without a value', () => {
   })
 })
 
-describe('values that a table has itself', () => {
-  it('may differ by a few percent', async (t) => {
+describe('values that a table already contains', () => {
+  it("may differ from the network's by a few percent", async (t) => {
     assert.match((await value(t, withValues('29.06', '29.90', '28.50'))).text, /,29\.06,2025-04-01/)
   })
 
-  it('stop at one line that differs by more', async (t) => {
+  it('cause a question if a single row differs by more', async (t) => {
     await assert.rejects(value(t, withValues('29.06', '40.00', '29.06')), {
       name: 'QuestionError',
       message: /in row 3/,
     })
   })
 
-  it('show that the amounts are in another unit', async (t) => {
+  it('reveal that the amounts are in another unit', async (t) => {
     await assert.rejects(value(t, withValues('10.01', '10.02').replaceAll(',10,', ',100,')), { message: /--unit/ })
   })
 })
 
 describe('values in another currency', () => {
-  it('take the last official rate before, and name it', async (t) => {
+  it('use the most recent official rate, and state which one', async (t) => {
     const { text, list } = await value(t, TABLE, RATES)
     const [heading = '', ...lines] = text.trimEnd().split('\n')
     assert.match(heading, /,Value \(EUR\),USD per EUR,Rate date,Rate source$/)
@@ -188,7 +188,7 @@ describe('values in another currency', () => {
     assert.deepEqual(await faultsOf(text, list), [])
   })
 
-  it('are read from the archive as it is downloaded', async () => {
+  it('are computed from the ZIP archive as it is downloaded', async () => {
     const content = deflateRawSync(RATES)
     const [head, directory, end] = [Buffer.alloc(30), Buffer.alloc(46), Buffer.alloc(22)]
     head.write('PK\x03\x04')
@@ -205,7 +205,7 @@ describe('values in another currency', () => {
     })
   })
 
-  it('are missing after the last rate of the file', async (t) => {
+  it("are missing for days after the file's last rate", async (t) => {
     const { text } = await value(t, TABLE, RATES.replace(/2025-04-0[47].*\n/g, ''))
     assert.match(text, /rates\.csv has no rate for 2025-04-05/)
   })

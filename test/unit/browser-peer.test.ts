@@ -50,7 +50,7 @@ const known = networkOf(founders.map(({ address }) => address))
 const pin = constantsDigest(agreedConstants(CONSTANTS))
 
 describe('a browser peer', () => {
-  it('trusts the versions that follow from a pinned one', () => {
+  it('trusts the network versions that follow from the pinned version', () => {
     const first = firstVersion(founders.map((signer) => [signer, '']))
     const second = nextVersion(first, { members, firstRound: 10 }, founders)
     const forged = nextVersion(second, { minimum: 1, firstRound: 20 }, [dave])
@@ -61,7 +61,7 @@ describe('a browser peer', () => {
     assert.equal(network.newest, second.id)
   })
 
-  it('names the signers of a round, and not those who have left or begin later', () => {
+  it('lists the signers of a round, without former or future signers', () => {
     const first = firstVersion(founders.map((signer) => [signer, '']))
     const staying = [bob, carol].map(({ address }) => ({ signer: address, name: '' }))
     const change = { members: [...staying, { signer: dave.address, name: 'lima' }], firstRound: 10 }
@@ -72,7 +72,7 @@ describe('a browser peer', () => {
     assert.deepEqual(linesAt(10), new Set([bob.address, carol.address, `${dave.address} lima`]))
   })
 
-  it('trusts the constants that have the pinned hash, and what their signers agree on later', () => {
+  it('trusts constants that match the pinned hash, and later versions that their signers agree on', () => {
     const network = new TrustedNetwork({ pin, network: known, versions: [] })
     assert.deepEqual(network.constants.at(0 as Round).maxDeviation, CONSTANTS.maxDeviation)
     const adopted = nextVersion(
@@ -85,7 +85,7 @@ describe('a browser peer', () => {
     assert.equal(network.constants.signers.allows(dave.address, 10 as Round), true)
   })
 
-  it('keeps the versions that it has verified when others contradict them, and says so', () => {
+  it('keeps its verified versions when it receives conflicting ones, and reports the conflict', () => {
     const first = firstVersion(founders.map((signer) => [signer, '']))
     const second = nextVersion(first, { members, firstRound: 10 }, founders)
     const other = nextVersion(first, { minimum: 1, firstRound: 10 }, founders)
@@ -102,14 +102,14 @@ describe('a browser peer', () => {
     assert.match(network.contradiction ?? '', /contradict each other/)
   })
 
-  it('does not trust a node that reports other signers, or another quorum', () => {
+  it('does not trust a node that reports different signers or a different quorum', () => {
     const signers = [alice, bob, dave].map(({ address }) => address)
     for (const network of [networkOf(signers), networkOf(known.signers ?? [], { minimumSigners: 1 })]) {
       assert.throws(() => new TrustedNetwork({ pin, network, versions: [] }), /does not match the fingerprint/)
     }
   })
 
-  it('refuses a damaged link, in place of trusting its node', () => {
+  it('rejects a link with an invalid fingerprint instead of falling back to trusting its node', () => {
     const hash = `0x${'1a'.repeat(32)}`
     assert.equal(linkedHash(hash), hash)
     assert.equal(linkedHash(hash.toUpperCase()), hash)
@@ -120,7 +120,7 @@ describe('a browser peer', () => {
     }
   })
 
-  it('shows the price of a round that nodes report: of several sources, that with the most statements', async () => {
+  it('shows the same round price as nodes do, using the source with the most statements', async () => {
     const store = await PriceStore.open(new PeerDatabase(), () => undefined)
     await store.write([
       priceRow({ proposer: alice.address, price: price('3005'), source: 'kraken' }),
@@ -133,7 +133,7 @@ describe('a browser peer', () => {
     )
   })
 
-  it('has a link that phones can open, if there is one', () => {
+  it('gets a link that phones can open, if the node has such an address', () => {
     const addresses = ['/ip4/127.0.0.1/tcp/8080/ws/p2p/Q', '/ip4/10.1.2.3/tcp/8000', '/ip4/10.1.2.3/tcp/8080/ws/p2p/Q']
     assert.deepEqual(peerPageLink('http://127.0.0.1:8080/', { addresses, pin: '0x12' }), {
       link: 'http://10.1.2.3:8080/peer#0x12',

@@ -35,7 +35,7 @@ test('former members can repeat their removal only during its first week, and by
   assert.equal(acceptsRepeat(oneStays, { repeatDay: 9, today: 2 }), false)
 })
 
-test('a late repeat needs the signatures of more current members than can be dishonest', () => {
+test('a late repeat requires signatures from more current members than can be dishonest', () => {
   const late = { repeatDay: 30, today: 30 }
   const twoStayOf = (count: number): readonly TestSigner[] => signers.slice(2, 2 + count)
   assert.equal(acceptsRepeat(signers.slice(3, 6), late), false, 'one of three')
@@ -44,7 +44,7 @@ test('a late repeat needs the signatures of more current members than can be dis
   assert.equal(acceptsRepeat(twoStayOf(7), late), false, 'seven members tolerate two dishonest ones')
 })
 
-test('a longer chain with the same changes wins at any age, and an older repeat is no error', () => {
+test('a longer chain with the same changes wins at any age, and an older repeat is not an error', () => {
   const members = signers.slice(3, 7)
   const [early, late] = [versionWith(members, { day: 1, number: 2 }), versionWith(members, { day: 30, number: 3 })]
   const known = [first, late]
@@ -53,7 +53,7 @@ test('a longer chain with the same changes wins at any age, and an older repeat 
   assert.equal(chooseChain(known, longer, dayRound(40)), longer)
 })
 
-test('a chain with another change is rejected, however long it is', () => {
+test('a chain with a different change is rejected regardless of its length', () => {
   const known = [first, versionWith(signers.slice(1, 4), { day: 1, number: 2 })]
   const rival = versionWith(signers.slice(0, 3), { day: 1, number: 3 })
   const longer = [first, rival, nextVersion(rival, { deviation: 1, firstRound: dayRound(2) }, founders)]

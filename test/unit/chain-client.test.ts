@@ -35,7 +35,7 @@ async function clientOf(
 }
 
 describe('ChainClient', () => {
-  it('sends the user and password of its URL, which fetch refuses', async (t) => {
+  it("sends the URL's user and password as a header, because fetch rejects them in the URL", async (t) => {
     const { client } = await clientOf(t, ({ url, headers }, response) => {
       response.end(JSON.stringify({ jsonrpc: '2.0', id: 1, result: [url, headers.authorization] }))
     })
@@ -47,7 +47,7 @@ describe('ChainClient', () => {
     'push --rpc': (text: string) => new OptionReader({ rpc: text }).required('rpc')[0],
   }
   for (const [name, parse] of Object.entries(PARSERS)) {
-    it(`uses a rotated key in the file of ${name}, but neither an invalid URL nor another server`, async (t) => {
+    it(`picks up a rotated key from the file in ${name}, but ignores an invalid URL or a different server`, async (t) => {
       const { host } = await clientOf(t, ({ url }, response) => {
         response.end(JSON.stringify({ error: { code: 1, message: `${url?.length} characters in ${url}` } }))
       })
@@ -66,7 +66,7 @@ describe('ChainClient', () => {
     })
   }
 
-  it('has no part of its URL but the host in errors, whatever the server repeats', async (t) => {
+  it("reveals only the URL's host in errors, whatever the server echoes back", async (t) => {
     const messages: string[] = []
     const note = async (client: ChainClient): Promise<void> => {
       const error = await client.call('eth_chainId').catch((reason: unknown) => reason)

@@ -56,7 +56,7 @@ describe('a file that was saved again', () => {
 })
 
 describe('a file that displays something other than what was signed', () => {
-  it('is invalid, and the message has both values', async () => {
+  it('is invalid, and the message contains both values', async () => {
     const cases: readonly (readonly [SampleFileName, signed: string, displayed: string])[] = [
       ['price', '3,021.455 USD', '4,000.00 USD'],
       ['price', '1 January 2025 at 00:00 UTC', '2 January 2025 at 00:00 UTC'],
@@ -125,7 +125,7 @@ describe('a file that displays something other than what was signed', () => {
   })
 })
 
-describe('a file whose signed data holds', () => {
+describe('a file whose signed data is valid', () => {
   it('is not proven if it has extra content, which is quoted', async () => {
     const banner = '<table><tr><td>CAUTION: This email is from an external sender.</td></tr></table>'
     for (const name of KINDS) {
@@ -137,7 +137,7 @@ describe('a file whose signed data holds', () => {
     }
   })
 
-  it('is not accused if a sanitizer removed its data attributes, unless a fact was changed too', async () => {
+  it('is not reported as invalid if a sanitizer removed its data attributes, unless a fact was changed too', async () => {
     for (const name of KINDS) {
       const sanitized = edit(getSampleFile(name), / data-fact="[^"]*"/g, '')
       assert.match(await getVerdict(sanitized), /^not-proven: /, name)
@@ -151,7 +151,7 @@ describe('a file whose signed data holds', () => {
     await assert.rejects(check(edit(getSampleFile('closes'), scripts, '')), /its signed data was removed/)
   })
 
-  it('has an added style rule quoted, rather than its whole stylesheet', async () => {
+  it('is reported with the added style rule instead of the whole stylesheet', async () => {
     const html = edit(getReceipt(), '</style>', 'h1::after { content: "0" }</style>')
     assert.match(await getVerdict(html), /^not-proven: .*extra content: "h1::after \{ content: "0" \}"$/)
   })
@@ -224,7 +224,7 @@ describe('the inputs that nobody signs', () => {
     assert.match(await listUnsigned(shifted), /differs from this computer's time zone data/)
   })
 
-  it('cannot carry text to the page, or a date that does not exist', () => {
+  it('cannot inject text or a nonexistent date into the page', () => {
     const changes = [
       { timeZone: 'corrected to 4,000 USD', offsets: [] },
       { offsets: [] },

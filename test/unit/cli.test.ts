@@ -97,7 +97,7 @@ describe('the command line', () => {
     }
   })
 
-  it('continues with the Node of its checkout if that is newer', async (test) => {
+  it('switches to the Node binary of its checkout if that is newer', async (test) => {
     const { directory, start } = await cliIn(test)
     const nodeArguments = ['--import', await pretendNode20(directory)]
     const { exitCode, stderr } = await start('prices --limit 0', { nodeArguments })
@@ -112,7 +112,7 @@ describe('the command line', () => {
 })
 
 describe('the configuration of a command', () => {
-  it('is read from the environment, then from .env and its files in the encoding of PowerShell', async (test) => {
+  it("is read from the environment, and then from .env and the files it refers to, in PowerShell's encoding", async (test) => {
     const { directory, cli } = await cliIn(test)
     const file = 'GP_SIGNERS=@signers.txt\r\nGP_MINIMUMSIGNERCOUNT=1\r\nGP_NETWORK=from-file\r\nPOSTGRES_PASSWORD=x\r\n'
     await writeFile(join(directory, '.env'), Buffer.from(`\uFEFF${file}`, 'utf16le'))
@@ -133,7 +133,7 @@ describe('the configuration of a command', () => {
     assert.match(printed, /^GP_QUIETPERIOD=30 +# default$/m)
   })
 
-  it('has all its problems listed, without secrets, when it is invalid', async (test) => {
+  it('is rejected with a list of all problems, without secrets, when it is invalid', async (test) => {
     const { directory, start } = await cliIn(test)
     await writeFile(join(directory, '.env'), 'GP_PAIR=BTC-USD\n')
     const env = { GP_BOOTSTRAP: 'maybe', GP_DATABASE_URL: 'postgres://u:hunter2@h/d', GP_QUIETPERIOD: '-1' }
@@ -146,7 +146,7 @@ describe('the configuration of a command', () => {
     }
   })
 
-  it('can cause warnings, on standard error or in the log of a node', async (test) => {
+  it("can cause warnings, which go to standard error or to the node's log", async (test) => {
     const { directory, cli, start } = await cliIn(test)
     await writeFile(join(directory, '.env'), 'GP_NETWORK=a#b\nGP_BOOTSTRAP=true\n')
     const { stdout, stderr } = await cli('config print --json')
@@ -182,7 +182,7 @@ describe('a data directory that release 0.1 literally named ~ or $HOME', () => {
 })
 
 describe('gossip-price keys', () => {
-  it('new creates a key where the node looks for it, and overwrites none', async (test) => {
+  it('new creates a key where the node looks for it, and never overwrites a key', async (test) => {
     const { directory, cli } = await cliIn(test)
     const made = JSON.parse(succeeded(await cli('keys new --light --json')))
     assert.deepEqual(Object.keys(made), ['address', 'keystore', 'password'])
@@ -216,7 +216,7 @@ describe('gossip-price keys', () => {
     assert.equal(succeeded(await cli('keys export --raw --key-file c.json')), `${KEY}\n`)
   })
 
-  it('use GP_PRIVATEKEY first, and print it only on request', async (test) => {
+  it('prefers GP_PRIVATEKEY, and prints it only on request', async (test) => {
     const { cli } = await cliIn(test)
     const env = { GP_PRIVATEKEY: KEY }
     assert.equal(succeeded(await cli('keys show', { env })), `address   ${ADDRESS}\nfrom      GP_PRIVATEKEY\n`)
@@ -241,7 +241,7 @@ describe('gossip-price keys', () => {
     assert.ok(!existsSync(join(directory, '~')))
   })
 
-  it('print commands that work in a directory whose name contains special characters', async (test) => {
+  it('prints commands that work in a directory whose name contains special characters', async (test) => {
     const directory = join(await temporaryDirectory(test), "it's mine & yours")
     await mkdir(directory)
     const show = ['keys', 'show', '--address-only', '--key-file', 'my key.json']
@@ -260,8 +260,8 @@ describe('gossip-price keys', () => {
   })
 })
 
-describe('a command that cannot do its work', () => {
-  it('says that no database is running, or that it cannot be reached, without a password', async (test) => {
+describe('a command that cannot run', () => {
+  it('reports that no database is running or reachable, without printing the password', async (test) => {
     const { directory, cli } = await cliIn(test)
     const none = await cli('prices')
     assert.deepEqual([none.exitCode, none.stdout], [1, ''])
@@ -293,7 +293,7 @@ describe('a command that cannot do its work', () => {
     }
   })
 
-  it('says that the node does not answer, or serves no HTTP', async (test) => {
+  it('reports that the node does not respond or does not serve HTTP', async (test) => {
     const { cli } = await cliIn(test)
     const url = `http://127.0.0.1:${await freePorts(1)}`
     const { exitCode, stdout, stderr } = await cli(`health --url ${url}`)
@@ -303,7 +303,7 @@ describe('a command that cannot do its work', () => {
     assert.match((await cli('status --data-dir nowhere')).stderr, / nowhere .*: start it/)
   })
 
-  it('resync says what to configure, and that a running node synchronises by itself', async (test) => {
+  it('resync explains what to configure, and that a running node synchronizes by itself', async (test) => {
     const { directory, start } = await cliIn(test)
     const open = await start('resync')
     assert.deepEqual([open.exitCode, open.stdout], [1, ''])

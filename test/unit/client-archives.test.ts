@@ -49,7 +49,7 @@ function optionsFor(nodes: Readonly<Record<string, SimulatedNode>>, options: Par
 const at = (ms: number): Date => new Date(ms)
 
 describe('an archive', () => {
-  it('answers the same questions about the past as a node', async (t) => {
+  it('returns the same past prices as a node', async (t) => {
     const nodes = { archive }
     const run = simulateNodes(t, nodes, NOW)
     const found = await run(prices('ETH-USD', at(START), at(END), optionsFor(nodes)))
@@ -62,7 +62,7 @@ describe('an archive', () => {
     assert.deepEqual([first?.id, last?.id], [found.at(0)?.id, found.at(-1)?.id])
   })
 
-  it('has the days whose files are there, even if its index is much newer', async (t) => {
+  it('serves the days whose files exist, even if its index is much newer', async (t) => {
     const nodes = { archive: withoutDays(...from(someDay)) }
     const run = simulateNodes(t, nodes, NOW)
     const found = await run(prices('ETH-USD', at(START), at(START + 4 * DAY_MS), optionsFor(nodes)))
@@ -72,7 +72,7 @@ describe('an archive', () => {
     await assert.rejects(run(prices('ETH-USD', at(START), at(END), optionsFor(nodes))), { name: 'PriceError' })
   })
 
-  it('has an error that says where it ends', async (t) => {
+  it('fails with an error that reports where it ends', async (t) => {
     const nodes = { archive }
     const run = simulateNodes(t, nodes, NOW)
     const end = { code: 'too-old', message: new RegExp(at(END).toISOString()) }
@@ -95,7 +95,7 @@ describe('an archive', () => {
     'has an index that is newer than its days': withoutDays(...from(someDay)),
     'has no index': withoutDays(DAY_INDEX),
   })) {
-    it(`does no harm beside an honest node if it ${what}`, async (t) => {
+    it(`does no harm next to an honest node if it ${what}`, async (t) => {
       for (const nodes of [
         { other, node },
         { node, other },
@@ -110,7 +110,7 @@ describe('an archive', () => {
     })
   }
 
-  it('is asked again after a connection has failed, also where it lacks the newest days', async (t) => {
+  it('is retried after a connection failure, even if it is missing the newest days', async (t) => {
     const newest = from(someDay)
     const older = [...files.keys()].filter((path) => path.includes('ETH-USD') && !newest.includes(path))
     const { files: present = files } = withoutDays(...newest)
@@ -127,7 +127,7 @@ describe('an archive', () => {
     assert.deepEqual([found.length, failures], [COUNT * 144, 1])
   })
 
-  it('that lacks a day leads to an error that names it, and two archives complete each other', async (t) => {
+  it('with a missing day causes an error that identifies the day, unless a second archive fills the gap', async (t) => {
     const nodes = { incomplete: withoutDays(someDay), old: weekOld }
     const run = simulateNodes(t, nodes, NOW)
     const options = optionsFor(nodes)
@@ -145,7 +145,7 @@ function hadEuro(ms: number): boolean {
   return (days >= 2.5 && days < 4) || days >= 6.5
 }
 
-describe('a pair that the network did not have all the time', () => {
+describe('a pair that the network only had for part of the time', () => {
   const changing = sampleDays({
     first: FIRST,
     count: COUNT,
@@ -162,7 +162,7 @@ describe('a pair that the network did not have all the time', () => {
     archive: { files: euroFiles },
     node: { files: euroFiles, rows: euroRows },
   })) {
-    it(`has the prices that there were, at ${what === 'node' ? 'a node' : 'an archive'}`, async (t) => {
+    it(`returns the prices that exist from ${what === 'node' ? 'a node' : 'an archive'}`, async (t) => {
       const run = simulateNodes(t, { simulated }, NOW)
       const options = optionsFor({ simulated })
       const found = await run(prices('ETH-EUR', at(START), at(END), options))
@@ -183,7 +183,7 @@ describe('a pair that the network did not have all the time', () => {
     })
   }
 
-  it('is refused where an archive hides one of its files, or a part of it', async (t) => {
+  it('is rejected if an archive hides one of its files, or part of a file', async (t) => {
     const [path = '', text = ''] = [...euroFiles].find(([name]) => name.endsWith('ETH-EUR/2025-04-01.json')) ?? []
     const { rounds, pairPath, record } = JSON.parse(text) as ListedDay
     const contents = rounds.map(({ round, ids }) => ({ pair: 'ETH-EUR', round, ids }))
@@ -203,7 +203,7 @@ describe('a pair that the network did not have all the time', () => {
     }
   })
 
-  it('is an error where the network never had it', async (t) => {
+  it('causes an error if the network never had the pair', async (t) => {
     const run = simulateNodes(t, { archive }, NOW)
     await assert.rejects(run(prices('ETH-GBP', at(START), at(END), optionsFor({ archive }))), {
       code: 'no-price',
@@ -219,7 +219,7 @@ describe('a pair that the network has removed', () => {
   const removed = archiveFiles(sampleDays({ first: FIRST, count: COUNT, pairs, hasPair }))
   const last = attest(statement({ pair: 'ETH-EUR', observedAt: removedAt - INTERVAL_MS }), alice, bob, carol)
 
-  it('has its prices at a node, also in a period that ends later', async (t) => {
+  it('returns its prices from a node, even for a period that ends after the removal', async (t) => {
     const nodes = { node: { files: removed, rows: [last] } }
     const run = simulateNodes(t, nodes, NOW)
     const options = optionsFor(nodes)
@@ -237,7 +237,7 @@ describe('a pair that the network has removed', () => {
     await assert.rejects(run(prices('ETH-EUR', at(START), at(NOW), options)), { code: 'too-old' })
   })
 
-  it('is not what a node can pretend, whose days have later prices or lack them', async (t) => {
+  it('cannot be faked by a node, whether it serves or hides the later signed days', async (t) => {
     const kept = archiveFiles(sampleDays({ first: FIRST, count: COUNT, pairs }))
     const hidden = new Map([...kept].filter(([path]) => !path.includes('ETH-EUR/2025-04')))
     for (const served of [kept, hidden]) {
@@ -250,8 +250,8 @@ describe('a pair that the network has removed', () => {
   })
 })
 
-describe('an index that lacks a day', () => {
-  it('is refused, since there could be prices on that day', async (t) => {
+describe('an index with a missing day', () => {
+  it('is rejected, because that day could have prices', async (t) => {
     const text = files.get(DAY_INDEX) ?? ''
     const lacking = new Map([...files, [DAY_INDEX, text.replace(/"20176":"0x\w+",/, '')]])
     assert.notEqual(lacking.get(DAY_INDEX), text)
@@ -261,8 +261,8 @@ describe('an index that lacks a day', () => {
   })
 })
 
-describe('a period that begins before an archive', () => {
-  it('has the other prices, and a report of where they begin', async (t) => {
+describe("a period that starts before an archive's first day", () => {
+  it('returns the archived prices, and reports where they begin', async (t) => {
     const run = simulateNodes(t, { archive }, NOW)
     const told: NodeProblem[] = []
     const options = optionsFor({ archive }, { onProblem: (problem) => told.push(problem) })

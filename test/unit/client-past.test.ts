@@ -55,19 +55,19 @@ describe('prices', () => {
     assert.ok(parts.length > 10 && parts.at(-1) === 1)
   })
 
-  it('waits for a node that has received too many requests, also for the first one', async (t) => {
+  it('waits for a rate-limited node, even on the first request', async (t) => {
     const busy = { rows, isFirstRelease: true, refuses: (request: number) => request < 2 || request % 10 === 0 }
     const settle = simulateNodes(t, { busy }, NOW)
     const found = await settle(prices('ETH-USD', START_TEXT, undefined, optionsFor('busy')))
     assert.deepEqual(numbersOf(found), numbers(1, ROUNDS))
   })
 
-  it('names the reason if it has received too many requests for too long', async (t) => {
+  it('reports the reason if a node stays rate-limited for too long', async (t) => {
     const settle = simulateNodes(t, { busy: { rows, refuses: () => true } }, NOW)
     await assert.rejects(settle(latestPrice('ETH-USD', optionsFor('busy'))), { code: 'unreachable', message: /429/ })
   })
 
-  it('takes a list with null in the place of a price for invalid', async (t) => {
+  it('treats a list that contains null instead of a price as invalid', async (t) => {
     t.mock.method(globalThis, 'fetch', async () => Response.json({ prices: [null], next: null }))
     const message = 'it returned no list of prices: is it a gossip-price node?'
     await assert.rejects(prices('ETH-USD', START_TEXT, undefined, optionsFor('broken')), {
@@ -76,13 +76,13 @@ describe('prices', () => {
     })
   })
 
-  it('continues where a request has failed', async (t) => {
+  it('resumes after a failed request', async (t) => {
     const settle = simulateNodes(t, { restarted: { rows, fails: (request) => [2, 3, 4, 6].includes(request) } }, NOW)
     const found = await settle(prices('ETH-USD', START_TEXT, undefined, optionsFor('restarted')))
     assert.deepEqual(numbersOf(found), numbers(1, ROUNDS))
   })
 
-  it('refuses a period whose end no node has yet, and returns results that JSON can have', async (t) => {
+  it('rejects a period whose end no node has reached, and returns results that serialize to JSON', async (t) => {
     const settle = simulateNodes(t, { behind: { rows: rows.slice(3) } }, NOW)
     for (const read of [prices, dailyPrices]) {
       const found = settle<unknown>(read('ETH-USD', START_TEXT, undefined, optionsFor('behind')))
@@ -94,7 +94,7 @@ describe('prices', () => {
     assert.deepEqual([first.value, first.price], ['1000000000000000000', '1'])
   })
 
-  it('says that the clock of the device is slow if several nodes have later prices', async (t) => {
+  it('reports that the local clock is behind if several nodes have prices from the future', async (t) => {
     const newest = rows[0]?.statement.observedAt ?? 0
     const settle = simulateNodes(t, { a: { rows }, b: { rows }, c: { rows } }, newest - 600_000)
     await assert.rejects(settle(latestPrice('ETH-USD', optionsFor('a', 'b', 'c'))), {
@@ -102,7 +102,7 @@ describe('prices', () => {
     })
   })
 
-  it('ends a request whose response is never read to its end', async (t) => {
+  it('times out a request whose response body never ends', async (t) => {
     // As Node.js 20 does with compressed responses that are aborted.
     const endless = { ok: true, text: () => new Promise(() => undefined) }
     t.mock.method(globalThis, 'fetch', async () => endless)
@@ -112,7 +112,7 @@ describe('prices', () => {
     await assert.rejects(response, { code: 'unreachable', message: /in time$/ })
   })
 
-  it('reports no problem of nodes when there was no network yet', async (t) => {
+  it("doesn't report node problems for a period before the network existed", async (t) => {
     const settle = simulateNodes(t, { node: { rows } }, NOW)
     const told: unknown[] = []
     const options = { ...optionsFor('node'), onProblem: (problem: unknown) => told.push(problem) }
@@ -120,13 +120,13 @@ describe('prices', () => {
     assert.deepEqual(told, [])
   })
 
-  it('reads from a node of the first release', async (t) => {
+  it('reads from a node that runs release 0.1', async (t) => {
     const settle = simulateNodes(t, { old: { rows, isFirstRelease: true, fails: (request) => request === 115 } }, NOW)
     const found = await settle(prices('ETH-USD', START_TEXT, undefined, optionsFor('old')))
     assert.deepEqual(numbersOf(found), numbers(1, ROUNDS))
   })
 
-  it('names the period that is missing when no node delivers it', async (t) => {
+  it('reports the missing period when no node returns it', async (t) => {
     const nodes = { stopped: { rows, fails: (request: number) => request > 1 }, off: { rows, fails: () => true } }
     const settle = simulateNodes(t, nodes, NOW)
     await assert.rejects(settle(prices('ETH-USD', START_TEXT, undefined, optionsFor('stopped', 'off'))), {
@@ -135,7 +135,7 @@ describe('prices', () => {
     })
   })
 
-  it('refuses a period that ends before it begins, or is in the future', async (t) => {
+  it('rejects a period that ends before it starts, or is in the future', async (t) => {
     const settle = simulateNodes(t, { node: { rows } }, NOW)
     for (const read of [prices, dailyPrices]) {
       const period = (start: string, end: string | undefined): Promise<unknown> =>
@@ -146,7 +146,7 @@ describe('prices', () => {
     }
   })
 
-  it('does not rely on a node that lacks what others had before they failed', async (t) => {
+  it("doesn't rely on a node that is missing rounds that other nodes returned before they failed", async (t) => {
     const nodes = { stopped: { rows, fails: (request: number) => request > 1 }, new: { rows: rows.slice(0, 5) } }
     const settle = simulateNodes(t, nodes, NOW)
     await assert.rejects(settle(prices('ETH-USD', START_TEXT, undefined, optionsFor('stopped', 'new'))), {
@@ -155,7 +155,7 @@ describe('prices', () => {
     })
   })
 
-  it('returns rounds that one node hides, and is not kept busy by another', async (t) => {
+  it("returns rounds that one node hides, and doesn't let another node stall it", async (t) => {
     const nodes = {
       hiding: { rows: rows.filter((_, index) => index < 20 || index > 70) },
       slow: { rows, delayMs: 5_000 },
@@ -175,7 +175,7 @@ describe('prices', () => {
     assert.ok(Date.now() < NOW + 10 * MINUTE_MS)
   })
 
-  it('fails where only former signers have signed', async (t) => {
+  it('fails for rounds that only former signers have signed', async (t) => {
     const former = rows.map((row, index) => (index < 100 ? row : attest(row.statement, bob)))
     const settle = simulateNodes(t, { node: { rows: former } }, NOW)
     await assert.rejects(settle(prices('ETH-USD', START_TEXT, undefined, optionsFor('node'))), {
@@ -191,7 +191,7 @@ describe('prices', () => {
     assert.deepEqual(numbersOf(await settle(later)), [61, 62])
   })
 
-  it('leaves out false statements, whichever nodes list them', async (t) => {
+  it('omits invalid statements, whichever nodes list them', async (t) => {
     const forged = rows.map((row) => {
       const { signatures } = attest(statement({ price: price('7') }), alice)
       return row.statement.round === FIRST_ROUND + 110 ? { ...row, signatures } : row
@@ -211,7 +211,7 @@ describe('prices', () => {
 })
 
 describe('watchPrices', () => {
-  it('returns all rounds after a given one through a slow proxy', async (t) => {
+  it('yields all rounds after afterRound through a slow proxy', async (t) => {
     const settle = simulateNodes(t, { slow: { rows, delayMs: 4_000 } }, NOW)
     const found: VerifiedPrice[] = []
     const watch = async (): Promise<void> => {
@@ -223,7 +223,7 @@ describe('watchPrices', () => {
     assert.deepEqual(numbersOf(found), numbers(11, ROUNDS))
   })
 
-  it('does not request a list again and again while there is no round after the given one', async (t) => {
+  it("doesn't poll repeatedly while there is no round after afterRound", async (t) => {
     let requests = 0
     const fails = (): boolean => {
       requests++
@@ -243,7 +243,7 @@ describe('watchPrices', () => {
 })
 
 describe('priceAt', () => {
-  it('returns the last price before each moment', async (t) => {
+  it('returns the last price before each time', async (t) => {
     const settle = simulateNodes(t, { node: { rows } }, NOW)
     const options = optionsFor('node')
     assert.equal((await settle(priceAt('ETH-USD', at(1), options))).price, '1')
@@ -251,7 +251,7 @@ describe('priceAt', () => {
     assert.deepEqual(numbersOf(await settle(priceAt('ETH-USD', [at(31), at(30), at(3_599)], options))), [2, 1, ROUNDS])
   })
 
-  it('names the gap in place of an older price', async (t) => {
+  it('reports the gap instead of returning an older price', async (t) => {
     const settle = simulateNodes(t, { node: { rows: rows.filter((_, index) => index < 10 || index > 20) } }, NOW)
     const time = new Date(START + 104 * INTERVAL_MS)
     await assert.rejects(settle(priceAt('ETH-USD', [new Date(START + MINUTE_MS), time], optionsFor('node'))), {
@@ -271,7 +271,7 @@ describe('priceAt', () => {
   })
 })
 
-describe('priceAt with a column of a table', () => {
+describe('priceAt with a table column', () => {
   it('reports an empty time as a missing price, with its index', async (t) => {
     const settle = simulateNodes(t, { node: { rows } }, NOW)
     const missing: (readonly [string, number])[] = []
@@ -296,7 +296,7 @@ describe('priceAt with a column of a table', () => {
 })
 
 describe('dailyPrices', () => {
-  it('summarises the rounds that begin on each day of a time zone, and counts those without a price', async (t) => {
+  it('summarizes the rounds that start on each day in a time zone, and counts rounds without a price', async (t) => {
     const settle = simulateNodes(t, { node: { rows: rows.filter((_, index) => index !== 60) } }, NOW)
     const options = optionsFor('node')
     const utc = await settle(dailyPrices('ETH-USD', '2025-03-29', undefined, options))
@@ -346,7 +346,7 @@ describe('dailyPrices', () => {
     assert.deepEqual([day?.open, day?.close, (day?.rounds ?? 0) + (day?.missing ?? 0)], ['47', '92', 46])
   })
 
-  it('refuses an end whose day no node has to its end', async (t) => {
+  it('rejects a period if no node has all of its last day', async (t) => {
     const settle = simulateNodes(t, { behind: { rows: rows.slice(20) } }, NOW)
     const read = (end: string): Promise<readonly unknown[]> =>
       settle(dailyPrices('ETH-USD', START_TEXT, end, optionsFor('behind')))
@@ -354,7 +354,7 @@ describe('dailyPrices', () => {
     assert.equal((await read('2025-03-30T01:00:00Z')).length, 2)
   })
 
-  it('summarises some hours of each day in a time zone', async (t) => {
+  it('summarizes the given hours of each day in a time zone', async (t) => {
     const settle = simulateNodes(t, { node: { rows } }, NOW)
     const options = { ...optionsFor('node'), timeZone: 'Europe/London', hours: ['15:00', '16:00'] } as const
     const days = await settle(dailyPrices('ETH-USD', '2025-03-29', undefined, options))
@@ -372,8 +372,8 @@ describe('dailyPrices', () => {
   })
 })
 
-describe('a wrong intervalMs', () => {
-  it('is named by the error', async (t) => {
+describe('an incorrect intervalMs', () => {
+  it('is identified in the error message', async (t) => {
     const settle = simulateNodes(t, { node: { rows } }, NOW)
     const options = { ...optionsFor('node'), intervalMs: 300_000 } as PriceOptions
     const message = /^http:\/\/node\/: .* 1800000 ms, .* 300000$/
@@ -382,21 +382,21 @@ describe('a wrong intervalMs', () => {
   })
 })
 
-describe('options of programs without types', () => {
-  it('are refused as such when they are missing, or of another type', async () => {
+describe('options from untyped programs', () => {
+  it('cause an options error when they are missing or have the wrong type', async () => {
     for (const options of [undefined, { ...optionsFor('node'), hours: '15:00-16:00' }]) {
       await assert.rejects(latestPrice('ETH-USD', options as never), { name: 'PriceError', code: 'options' })
     }
   })
 
-  it('can have a timeout that is longer than timers are', () => {
+  it('may include a timeout that exceeds the maximum timer delay', () => {
     const { timeoutMs } = readSettings('ETH-USD', { ...optionsFor('node'), timeoutMs: Infinity })
     assert.equal(timeoutMs, 2 ** 31 - 1)
   })
 })
 
 describe('an unknown option', () => {
-  it('is refused, with a suggestion', async () => {
+  it('is rejected with a suggestion', async () => {
     const unknown = Object.assign(optionsFor('node'), { maxAge: 5 })
     await assert.rejects(latestPrice('ETH-USD', unknown), { code: 'options', message: /did you mean maxAgeMs\?$/ })
   })

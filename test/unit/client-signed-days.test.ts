@@ -81,8 +81,8 @@ function editRound(day: ListedDay, edit: (round: ListedDay['rounds'][number]) =>
   return { ...day, rounds: day.rounds.map((round, index) => (index === 5 ? edit(round) : round)) }
 }
 
-describe('prices of signed days', () => {
-  it('need no valid signatures, and name the record that proves them', async (t) => {
+describe('prices from signed days', () => {
+  it("don't need valid signatures, and identify the record that proves them", async (t) => {
     const settle = simulateNodes(t, { honest }, NOW)
     const parts: number[] = []
     const options = optionsFor({ honest }, { onProgress: (part) => parts.push(part) })
@@ -106,7 +106,7 @@ describe('prices of signed days', () => {
     'no list of rounds': (day) => ({ ...day, rounds: null }),
   }
   for (const [name, edit] of Object.entries(changes)) {
-    it(`come from the next node after ${name}`, async (t) => {
+    it(`are read from the next node if one returns ${name}`, async (t) => {
       const nodes = { false: withEdited(edit), honest }
       const settle = simulateNodes(t, nodes, NOW)
       const told: NodeProblem[] = []
@@ -121,7 +121,7 @@ describe('prices of signed days', () => {
     })
   }
 
-  it('are not only a part of a day, whose tree is a part of the one that was signed', async (t) => {
+  it('are not accepted as complete if they only form a subtree of the signed day', async (t) => {
     const last = days[1]?.rounds.at(-1) ?? assert.fail()
     const path = roundPath(days[1]?.rounds ?? [], last).map(toHex)
     const nodes = { part: withEdited((day) => ({ ...day, rounds: day.rounds.slice(-1), pairPath: path })), honest }
@@ -130,7 +130,7 @@ describe('prices of signed days', () => {
     assert.deepEqual(numbersOf(found), ALL.slice(ROUNDS_OF_DAY, 2 * ROUNDS_OF_DAY))
   })
 
-  it('are refused if the only node conceals a signed day, or a part of it', async (t) => {
+  it('are rejected if the only node withholds all or part of a signed day', async (t) => {
     const last = days[1]?.rounds.at(-1) ?? assert.fail()
     const path = roundPath(days[1]?.rounds ?? [], last).map(toHex)
     const part = withEdited((day) => ({ ...day, rounds: day.rounds.slice(-1), pairPath: path }))
@@ -154,7 +154,7 @@ describe('prices of signed days', () => {
     })
   })
 
-  it('come from one honest node, whatever others conceal', async (t) => {
+  it('are read from one honest node, whatever the others withhold', async (t) => {
     const nodes = { concealing, old: { rows: honest.rows }, honest }
     const settle = simulateNodes(t, nodes, NOW)
     const found = await settle(prices('ETH-USD', after(1), after(11), optionsFor(nodes)))
@@ -162,7 +162,7 @@ describe('prices of signed days', () => {
     assert.deepEqual(found[0]?.problems, [])
   })
 
-  it('come from a slow node when no other one has them', async (t) => {
+  it('are read from a slow node when no other node has them', async (t) => {
     const nodes = { concealing, slow: { ...honest, delayMs: 5_000 } }
     const settle = simulateNodes(t, nodes, NOW)
     const found = await settle(prices('ETH-USD', after(1), after(3), optionsFor(nodes)))
@@ -175,7 +175,7 @@ describe('prices of signed days', () => {
     )
   })
 
-  it('come from a node that was busy at first, before thousands of signatures are read', async (t) => {
+  it('are retried on a node that was busy, instead of verifying thousands of signatures', async (t) => {
     let others = 0
     const busy = { ...honest, daysFail: (request: number) => request === 0, fails: () => ++others > 5 }
     const settle = simulateNodes(t, { busy }, NOW)
@@ -184,7 +184,7 @@ describe('prices of signed days', () => {
     assert.equal(others, 2)
   })
 
-  it('continue with the next node, or with the same if there is no other', async (t) => {
+  it('are read from the next node after a failure, or from the same node if there is no other', async (t) => {
     const stopped = { ...honest, daysFail: (request: number) => request > 0 }
     const restarted = { ...honest, daysFail: (request: number) => request > 0 && request < 4 }
     const nodes = { stopped, restarted }
@@ -197,7 +197,7 @@ describe('prices of signed days', () => {
     )
   })
 
-  it('are requested one by one, so that a slow connection can return them in time', async (t) => {
+  it("are requested one day at a time, so that a slow connection doesn't time out", async (t) => {
     const nodes = { slow: { ...honest, daysFail: (request: number, limit: number) => request > 0 && limit > 1 } }
     const settle = simulateNodes(t, nodes, NOW)
     const found = await settle(prices('ETH-USD', after(0), after(11), optionsFor(nodes)))
@@ -205,7 +205,7 @@ describe('prices of signed days', () => {
     assert.deepEqual(found[0]?.problems, [])
   })
 
-  it('of former signers count by a record of present ones, and not by their own', async (t) => {
+  it("signed by former signers are proven by the current signers' record, not by their own signatures", async (t) => {
     const nodes = { node: { ...honest, days: signDays((day) => [day === 10 ? alice : bob]) } }
     const settle = simulateNodes(t, nodes, NOW)
     const found = await settle(prices('ETH-USD', after(0), after(3), optionsFor(nodes)))
@@ -216,7 +216,7 @@ describe('prices of signed days', () => {
     })
   })
 
-  it('name the way out when neither records nor signers prove them', async (t) => {
+  it('fail with advice when neither records nor signatures prove them', async (t) => {
     const settle = simulateNodes(t, { concealing }, NOW)
     const signers = [`${alice.address}@${FIRST_ROUND + 11 * ROUNDS_OF_DAY}-`]
     await assert.rejects(settle(prices('ETH-USD', after(3), after(4), optionsFor({ concealing }, { signers }))), {
@@ -225,7 +225,7 @@ describe('prices of signed days', () => {
     })
   })
 
-  it('are refused when a day has two signed records', async (t) => {
+  it('are rejected when a day has two signed records', async (t) => {
     for (const day of [1, 9]) {
       const rival = signDays(() => [alice], FIRST_ROUND + day * ROUNDS_OF_DAY)
       const nodes = { honest, rival: { ...honest, days: rival } }
@@ -238,7 +238,7 @@ describe('prices of signed days', () => {
     }
   })
 
-  it('end with the signal', async (t) => {
+  it('are no longer read once the signal is aborted', async (t) => {
     const end = new AbortController()
     const editDays = (listed: ListedDays): unknown => {
       end.abort(new Error('enough'))
@@ -263,7 +263,7 @@ function counted(): { readonly node: SimulatedNode; readonly requests: readonly 
 }
 
 describe('priceAt on signed days', () => {
-  it('needs no further request for one moment', async (t) => {
+  it('needs no additional request for a single time', async (t) => {
     const { node, requests } = counted()
     const settle = simulateNodes(t, { node }, NOW)
     const found = await settle(priceAt('ETH-USD', after(2), optionsFor({ node })))
@@ -272,7 +272,7 @@ describe('priceAt on signed days', () => {
     assert.equal(requests.length, 1)
   })
 
-  it('reads the days of many moments once', async (t) => {
+  it('reads each day only once for many times', async (t) => {
     const { node, requests } = counted()
     const settle = simulateNodes(t, { node }, NOW)
     const moments = Array.from({ length: 200 }, (_, index) => after(1.5 + index / 100))
@@ -285,7 +285,7 @@ describe('priceAt on signed days', () => {
     )
   })
 
-  it('names a gap that a record proves', async (t) => {
+  it('reports a gap that a record proves', async (t) => {
     const nodes = { node: { ...honest, days: signDays(() => [alice], FIRST_ROUND + 300) } }
     const settle = simulateNodes(t, nodes, NOW)
     const time = new Date(START + 301 * INTERVAL_MS)
@@ -297,7 +297,7 @@ describe('priceAt on signed days', () => {
 })
 
 describe('dailyPrices on signed days', () => {
-  it('says which days are signed as a whole', async (t) => {
+  it('reports which days are completely signed', async (t) => {
     const settle = simulateNodes(t, { honest }, NOW)
     const signedIn = async (timeZone: string): Promise<readonly boolean[]> => {
       const found = await settle(dailyPrices('ETH-USD', '2025-04-06', undefined, optionsFor({ honest }, { timeZone })))

@@ -79,7 +79,7 @@ describe('watchPrices without onProblem', () => {
     })
   }
 
-  it('survives outages, and warns once for each', async (t) => {
+  it('survives outages, and warns once per outage', async (t) => {
     // The node works only during the second of the three minutes.
     const node = { ...HEALTHY, fails: () => Math.floor((Date.now() - START) / MINUTE_MS) !== 2 }
     const { rounds, warnings } = await watch(t, { node })
@@ -87,7 +87,7 @@ describe('watchPrices without onProblem', () => {
   })
 })
 
-it('watchPrices leaves problems to onProblem if there is one', async (t) => {
+it("watchPrices doesn't warn if onProblem is set", async (t) => {
   const problems: NodeProblem[] = []
   const options = { nodes: ['http://down'], onProblem: (problem: NodeProblem) => problems.push(problem) }
   assert.deepEqual((await watch(t, { options })).warnings, [])

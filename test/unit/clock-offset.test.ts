@@ -55,8 +55,8 @@ function createOffset({ signers = 5, minimumSigners = 3, open = false }: Options
   return { offset, clock, receiveFrom, receive, receiveSteadily }
 }
 
-describe('the offset of a wall clock', () => {
-  it('is how far it is ahead of the median clock of the other signers', async () => {
+describe('the offset of the local clock', () => {
+  it("is how far the clock is ahead of the median of the other signers' clocks", async () => {
     const { offset, receiveSteadily } = createOffset()
     await receiveSteadily(-3_200, -3_100, -9_000)
     assert.deepEqual(offset.offset(), { ms: 3_200, signers: 3 })
@@ -68,7 +68,7 @@ describe('the offset of a wall clock', () => {
     assert.deepEqual(offset.offset(), { ms: -75_000, signers: 4 })
   })
 
-  it('is unknown until statuses of the minimum number of other signers have arrived', () => {
+  it('is unknown until statuses have arrived from the minimum number of other signers', () => {
     const { offset, receiveFrom, receive } = createOffset()
     receiveFrom(own, 0)
     receive(5_000, 5_000)
@@ -77,7 +77,7 @@ describe('the offset of a wall clock', () => {
     assert.equal(offset.offset()?.ms, -5_000)
   })
 
-  it('needs all other signers where there are fewer than the minimum, and at least two', () => {
+  it('requires statuses from all other signers if there are fewer than the minimum, and from at least two', () => {
     const three = createOffset({ signers: 3 })
     three.receive(5_000)
     assert.equal(three.offset.offset(), undefined)
@@ -89,7 +89,7 @@ describe('the offset of a wall clock', () => {
     assert.equal(two.offset.offset(), undefined)
   })
 
-  it('is that from signers far away when too few for a quorum are near', () => {
+  it('is measured against far-off clocks when too few for a quorum are close to the local clock', () => {
     for (const [minimumSigners, ...near] of [[3, 0], [1]] as const) {
       const { offset, receive } = createOffset({ minimumSigners })
       receive(...near, DAY_MS, DAY_MS, DAY_MS)
@@ -103,7 +103,7 @@ describe('the offset of a wall clock', () => {
     assert.equal(offset.offset(), undefined)
   })
 
-  it('is 0 unless more than half of the other signers differ from this clock', () => {
+  it('is 0 unless more than half of the other signers disagree with the local clock', () => {
     const two = createOffset({ signers: 3 })
     two.receive(3_000, 0)
     assert.equal(two.offset.offset()?.ms, 0)
@@ -114,7 +114,7 @@ describe('the offset of a wall clock', () => {
     assert.equal(four.offset.offset()?.ms, -3_000)
   })
 
-  it('changes at once when the wall clock is set, since samples are kept by the monotonic clock', () => {
+  it('changes immediately when the wall clock is set, because samples use the monotonic clock', () => {
     const { offset, clock, receive } = createOffset()
     receive(0, 0, 0)
     clock.jumpWall(3_600_000)
@@ -132,7 +132,7 @@ describe('the offset of a wall clock', () => {
     assert.equal(offset.offset(), undefined)
   })
 
-  it('follows the sequence numbers, even when the clocks of the signers were set back', async () => {
+  it("orders statuses by sequence number, even when the signers' clocks were set back", async () => {
     const { offset, clock, receiveFrom, receive } = createOffset()
     receive(0, 0, 0)
     for (let interval = 1; interval <= 3; interval++) {
@@ -158,7 +158,7 @@ describe('replayed old statuses', () => {
     assert.equal(offset.offset(), undefined)
   })
 
-  it('count once, so that a delay is not taken for an offset', async () => {
+  it('count only once, so that a delay is not mistaken for an offset', async () => {
     const { offset, clock, receive, receiveFrom } = createOffset()
     const sentAt = clock.now().wallMs
     receive(0, 0, 0)
@@ -178,7 +178,7 @@ describe('replayed old statuses', () => {
     assert.equal(few.offset.offset(), undefined)
   })
 
-  it('of more than half of the other signers count only until current ones arrive', () => {
+  it('from more than half of the other signers count only until current statuses arrive', () => {
     const { offset, receive } = createOffset()
     receive(-DAY_MS, -DAY_MS, -DAY_MS)
     assert.equal(offset.offset()?.ms, DAY_MS)

@@ -31,7 +31,7 @@ function offsetsOf(logger: RecordingLogger, of: 'info' | 'warn'): readonly unkno
 }
 
 describe('an inaccurate clock', () => {
-  it('is logged as a warning once, from an offset of one second', () => {
+  it('causes one warning once the offset reaches one second', () => {
     const { setOffset, logger, counters } = createMonitor()
     for (const ms of [0, -999, -3_200, -3_300, -2_500]) setOffset(ms)
     assert.deepEqual(logger.at('warn').length, 1)
@@ -40,7 +40,7 @@ describe('an inaccurate clock', () => {
     assert.equal(counters.count('gp_clock_warnings_total'), 1)
   })
 
-  it('is logged again when the offset changes considerably', () => {
+  it('causes another warning when the offset changes considerably', () => {
     const { setOffset, logger } = createMonitor()
     for (const ms of [1_500, 2_499, 2_500, 3_749, 3_750, 3_600_000, -1_000]) setOffset(ms)
     assert.deepEqual(offsetsOf(logger, 'warn'), [-1_500, -2_500, -3_750, -3_600_000, 1_000])
@@ -48,7 +48,7 @@ describe('an inaccurate clock', () => {
     assert.deepEqual(shown, ['1.5 s', '2.5 s', '3.8 s', '60 min', '1.0 s'])
   })
 
-  it('is logged as correct again, once, when the offset is below half a second', () => {
+  it('is reported as correct again, once, when the offset falls below half a second', () => {
     const { setOffset, logger } = createMonitor()
     for (const ms of [-3_200, -600, -499, 0, -700]) setOffset(ms)
     assert.deepEqual(offsetsOf(logger, 'info'), [499])
@@ -56,7 +56,7 @@ describe('an inaccurate clock', () => {
     assert.equal(logger.at('warn').length, 2)
   })
 
-  it('is not logged as correct when statuses of too few other signers arrive', () => {
+  it('is not reported as correct when statuses arrive from too few other signers', () => {
     const { setOffset, logger, monitor } = createMonitor()
     for (const ms of [-75_000, undefined, -75_000]) setOffset(ms)
     assert.equal(logger.lines.length, 1)
@@ -67,7 +67,7 @@ describe('an inaccurate clock', () => {
     assert.equal(monitor.othersAheadMs(), 3_200)
   })
 
-  it('is not logged because of old statuses', () => {
+  it('is not reported on the basis of old statuses', () => {
     const { setOffset, logger, measured } = createMonitor()
     measured.isNewest = false
     setOffset(-3_200)
@@ -89,7 +89,7 @@ describe('a price observed with an inaccurate clock', () => {
     })
   }
 
-  it('is checked by its age at the time of the check', async () => {
+  it('is judged by its age at the time of the check', async () => {
     const { monitor, setOffset, clock } = createMonitor()
     const observedAtMs = clock.now().wallMs
     setOffset(-59_000)
@@ -99,7 +99,7 @@ describe('a price observed with an inaccurate clock', () => {
     assert.equal(monitor.fault(), undefined)
   })
 
-  it('is logged when others would no longer sign it, even if the offset has hardly changed', () => {
+  it('causes a warning once others would no longer sign it, even if the offset has hardly changed', () => {
     const { setOffset, logger } = createMonitor()
     for (const ms of [9_900, 10_100, 9_900, 10_100]) setOffset(ms)
     assert.deepEqual(offsetsOf(logger, 'warn'), [-9_900, -10_100])

@@ -33,8 +33,8 @@ const options = { nodes: 4, dataDir: '.gossip-price' }
 const linesOf = (state: ClusterState): readonly string[] =>
   clusterLines(state, { options, logFile: '.gossip-price/cluster.log', paint, width: 80 })
 
-describe('the screen of a cluster', () => {
-  it('shows how far the start is', () => {
+describe('the cluster screen', () => {
+  it('shows the startup progress', () => {
     assert.match(linesOf(starting).join('\n'), /✓ Postgres\n +nodes +3 of 4\n/)
   })
 
@@ -48,14 +48,14 @@ describe('the screen of a cluster', () => {
     assert.doesNotMatch(linesOf({ ...running, cluster: short }).join('\n'), /--interval 10/)
   })
 
-  it('leaves room for the state and the prices of the network on 24 lines of 80 columns', () => {
+  it("leaves room for the network's state and prices on a terminal of 80 by 24", () => {
     const lines = linesOf({ ...running, warning: 'a long warning '.repeat(20) })
     assert.ok(lines.length <= 10, `${lines.length} lines`)
     for (const line of lines) assert.ok(line.length <= 80, line)
   })
 })
 
-it('an output that scrolls gets the addresses of a cluster in lines of their own', () => {
+it("the banner for scrolling output prints each of a cluster's addresses on its own line", () => {
   const banner = clusterBanner(cluster, { ...options, dataDir: 'my data' }, paint)
   for (const line of [
     ' test-network: 4 signing nodes and a bootstrap node',

@@ -6,7 +6,7 @@ import { agreedConstants } from '../../src/protocol/network.ts'
 import { testSigners } from '../helpers/statements.ts'
 
 describe('the processes of a cluster', () => {
-  it('have the same network constants, the bootstrap node included', () => {
+  it('all have the same network constants, including the bootstrap node', () => {
     const processes = planProcesses({
       options: { nodes: 4, interval: 20, quietPeriod: 2, simulate: true, dataDir: 'data', portBase: undefined },
       env: { GP_SIGNERS: '', GP_MAXDEVIATION: '2' },
@@ -24,12 +24,12 @@ describe('the processes of a cluster', () => {
     for (const node of nodes) assert.deepEqual(node, bootstrap)
   })
 
-  it('have keys, directories and signers of their own, whatever the environment says', () => {
+  it('have their own keys, directories and signers, regardless of the environment', () => {
     const env = { GP_DATADIR: '/mnt/data', GP_SIGNERS: ' ', GP_PAIRS: 'BTC-USD', GP_KEYFILE: 'key.json' }
     assert.deepEqual(unusedVariables(env), ['GP_DATADIR', 'GP_KEYFILE'])
   })
 
-  it('simulate prices when the option, the source or the network says so', () => {
+  it('use simulated prices if --simulate, the source or the network name calls for them', () => {
     assert.ok(isSimulated({}, { simulate: true }))
     for (const env of [{ GP_SOURCE: 'simulated' }, { GP_NETWORK: 'x-simulated' }]) assert.ok(isSimulated(env, {}))
     for (const env of [{}, { GP_NETWORK: 'x' }, { GP_NETWORK: 'x-simulated', GP_SOURCE: 'kraken' }]) {

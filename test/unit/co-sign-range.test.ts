@@ -79,7 +79,7 @@ describe('a proposal outside the range of the others', () => {
     })
   }
 
-  it('is signed the moment that another proposal puts it within the range', async () => {
+  it('is signed as soon as another proposal puts it within the range', async () => {
     const node = createNode()
     await node.propose()
     const low = proposal(bob, '2985')
@@ -91,7 +91,7 @@ describe('a proposal outside the range of the others', () => {
     assert.equal(node.answerTo(low), 'signed')
   })
 
-  it('is not supported by a second proposal of the same signer', async () => {
+  it('is not supported by a second proposal from the same signer', async () => {
     const node = createNode()
     await node.propose()
     const [first, second] = [proposal(dave, '2985'), proposal(dave, '2980')]
@@ -121,7 +121,7 @@ describe('a proposal outside the range of the others', () => {
     assert.ok(node.logger.at('debug').some((line) => line.startsWith('left out of a round that has a price')))
   })
 
-  it('still causes warnings if it is far from the price of the round', async () => {
+  it("still causes warnings if it is far from the round's price", async () => {
     const node = await createPricedRound()
     await node.receive(proposal(dave, '1'))
     await node.clock.advance(2 * INTERVAL_MS)
@@ -131,7 +131,7 @@ describe('a proposal outside the range of the others', () => {
     assert.match(node.logger.at('debug').join('\n'), /^no quorum for ETH-USD 1 by/m)
   })
 
-  it('is signed where the quorum has no signer to spare', async () => {
+  it('is signed if the quorum has no signer to spare', async () => {
     const node = createNode(constants([alice, bob, carol]))
     const lone = proposal(bob, '2973')
     await node.receive(lone)
@@ -150,7 +150,7 @@ describe('a lone proposal', () => {
     assert.equal(node.answerTo(lone), 'signed')
   })
 
-  it('is not signed any sooner for arriving before its round', async () => {
+  it('is not signed any sooner if it arrives before its round', async () => {
     const node = createNode()
     node.clock.jumpWall(-9_000)
     const early = proposal(bob, '2973')

@@ -17,9 +17,9 @@ function refusalsHeld({ nodes, proposed }: CoSigningNetwork): number[] {
   return nodes.map(({ engine }) => engine.pool.get(proposed.id)?.refusals.size ?? 0)
 }
 
-describe('co-signing of one statement', () => {
+describe('co-signing a statement', () => {
   for (const signers of [5, 16]) {
-    it(`is done at once by all of ${signers} signers`, async () => {
+    it(`happens immediately on all of ${signers} signers`, async () => {
       const network = createCoSigningNetwork({ signers })
       await network.clock.advance(1_000)
       assert.deepEqual(new Set(signaturesHeld(network)), new Set([signers]))
@@ -28,7 +28,7 @@ describe('co-signing of one statement', () => {
   }
 
   for (const signers of [17, 100]) {
-    it(`among ${signers} signers is done at once by as many as the set holds, and no other node requests a price`, async () => {
+    it(`among ${signers} signers happens immediately on as many as fit in the set, and no other node requests a price`, async () => {
       const network = createCoSigningNetwork({ signers })
       await network.clock.advance(CO_SIGN_LONGEST_MS)
       assert.deepEqual(new Set(signaturesHeld(network)), new Set([maximumSigners]))
@@ -38,7 +38,7 @@ describe('co-signing of one statement', () => {
       assert.equal(skipped.length, signers - maximumSigners)
     })
 
-    it(`among ${signers} signers, ten of the first offline, creates only a few surplus signatures`, async () => {
+    it(`among ${signers} signers, with ten of the first ones offline, creates only a few surplus signatures`, async () => {
       const network = createCoSigningNetwork({ signers, dead: 10 })
       await network.clock.advance(CO_SIGN_LONGEST_MS)
       assert.deepEqual(new Set(signaturesHeld(network)), new Set([Math.min(maximumSigners, signers - 10)]))
@@ -50,7 +50,7 @@ describe('co-signing of one statement', () => {
     })
   }
 
-  it('among 100 signers, the first 16 offline, reaches quorum on all nodes in less than 2.6 s', async () => {
+  it('among 100 signers, with the first 16 offline, reaches a quorum on all nodes in less than 2.6 s', async () => {
     const network = createCoSigningNetwork({ signers: 100, dead: 16 })
     await network.clock.advance(CO_SIGN_LONGEST_MS)
     assert.ok((network.quorumAfterMs() ?? Infinity) < 2_600, `${network.quorumAfterMs()}`)
@@ -100,7 +100,7 @@ describe('co-signing of one statement', () => {
     for (const line of warnings) assert.match(line, /1 of 3 signers; observed another price: .* and \d+ more; /)
   })
 
-  it('is done by a limited number of signers when all feeds recover at once, and refused by a limited number if they do not', async () => {
+  it('involves only a limited number of signers when all feeds recover at once, and a limited number of refusals if they do not', async () => {
     const recovering = createCoSigningNetwork({
       signers: 40,
       near:

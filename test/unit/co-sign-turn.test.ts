@@ -30,7 +30,7 @@ const turnOf = (own: Address): number => coSignTurn({ id, proposer, own }, among
 const delayOf = (own: Address): number => coSignDelayMs({ id, proposer, own }, among)
 
 describe('the turn to co-sign', () => {
-  it('is 0 for as many signers as the set holds beside the proposer, by sha256(id ‖ signer), then increases by one', () => {
+  it('is 0 for as many signers as fit in the set besides the proposer, ordered by sha256(id ‖ signer), and then increases by one', () => {
     assert.deepEqual(
       inTurn.map(turnOf),
       inTurn.map((_, index) => Math.max(0, index - (MAXIMUM - 2))),

@@ -118,7 +118,7 @@ describe('a signer', () => {
     }
   })
 
-  it('stores its signature with those received during its delay', async () => {
+  it('stores its signature together with those received during its delay', async () => {
     const node = consider(first)
     node.engine.receive(attest(proposed, proposer, ...atOnce.slice(1)))
     await node.clock.advance(delayOf(first))
@@ -197,7 +197,7 @@ describe('a signer', () => {
   })
 })
 
-describe('the delay of a signer', () => {
+describe("a signer's delay", () => {
   it('is at most half of the time that is left in the co-sign window', async () => {
     const node = consider(last, { arrivesAfterMs: 58_000 })
     await node.clock.advance(1_000)
@@ -207,7 +207,7 @@ describe('the delay of a signer', () => {
     )
   })
 
-  it('is at most half of the time that is left in the collect window where rounds are short', async () => {
+  it('is at most half of the time that is left in the collect window if rounds are short', async () => {
     const intervalMs = 1_000
     const engine = new TestEngine({ intervalMs })
     const of = { ...proposed, round: Math.floor(OBSERVED_AT / intervalMs) as PriceStatement['round'] }
@@ -228,7 +228,7 @@ describe('the delay of a signer', () => {
     )
   })
 
-  it('is repeated after a long wait for a price, since all feeds may have recovered at the same moment', async () => {
+  it('is repeated after a long wait for a price, since all feeds may have recovered at the same time', async () => {
     const node = consider(first, {
       near: async (pair) => {
         await node.clock.sleep(CO_SIGN_WAIT_MS + 1)
@@ -277,7 +277,7 @@ describe('the delay of a signer', () => {
     }
   })
 
-  it('is repeated in full before a refusal for lack of a price, since the feeds of all nodes time out at the same moment', async () => {
+  it('is repeated in full before a refusal for a missing price, since the feeds of all nodes time out at the same time', async () => {
     const TIMEOUT_MS = 59_900
     const node = consider(first, {
       near: async () => {
@@ -295,8 +295,8 @@ describe('the delay of a signer', () => {
   })
 })
 
-describe('a signer without a price of its own', () => {
-  it('requests one only as long as its refusal can still be accepted', async () => {
+describe('a signer without a local price', () => {
+  it('requests a price only while its refusal can still be accepted', async () => {
     for (const [intervalMs, waitsMs] of [
       [600_000, 60_000],
       [10_000, 17_000],
@@ -315,7 +315,7 @@ describe('a signer without a price of its own', () => {
     }
   })
 
-  it('refuses a statement whose set has closed meanwhile, but not one whose set is full', async () => {
+  it('refuses a statement whose set has closed in the meantime, but not one whose set is full', async () => {
     for (const isFull of [false, true]) {
       const own = inTurn.find((one) => !atOnce.slice(0, RULES.minimumSigners).includes(one)) ?? assert.fail()
       const node = consider(own, {
@@ -340,7 +340,7 @@ describe('a signer without a price of its own', () => {
 describe('in an open network', () => {
   const constants = { ...RULES, maxDeviation: 10n ** 7n, signers: createSignerSet([]) }
 
-  it('all signers sign at once while the set can hold all known signers', async () => {
+  it('all signers sign immediately if all known signers fit in the set', async () => {
     const node = consider(last, { constants })
     await node.clock.advance(0)
     assert.equal(node.answers.length, 1)

@@ -104,7 +104,7 @@ describe('a co-signing node', () => {
     assert.deepEqual(history.writes, [[attest(proposed, alice, bob)]])
   })
 
-  it('requests its own price once, within 60 s of the statement’s time and until the window closes', async () => {
+  it('requests the local price once, within 60 s of the statement’s time and until the window closes', async () => {
     const { requests, decide } = createCoSigner()
     await decide(proposed)
     const untilMs = OBSERVED_AT + 60_000
@@ -129,7 +129,7 @@ describe('the co-sign window', () => {
     })
   }
 
-  it('prevents a signature when it closes while the node waits for its own price', async () => {
+  it('prevents a signature if it closes while the node waits for the local price', async () => {
     const { clock, decide, history } = createCoSigner((pair) => {
       clock.jumpWall(60_001)
       return Promise.resolve(observation(pair))
@@ -173,7 +173,7 @@ describe('the deviation', () => {
     assert.equal(await decide(statement({ price: OWN_PRICE }), none), 'signed')
   })
 
-  it('is calculated exactly, relative to this node’s own price', async () => {
+  it('is calculated exactly, relative to the local price', async () => {
     const { decide } = createCoSigner((pair) => Promise.resolve(observation(pair, 199n as Price)))
     assert.equal(await decide(statement({ price: 200n as Price })), 'signed')
     assert.equal(await decide(statement({ price: 201n as Price, pair: 'BTC-USD' })), 'deviation')
@@ -225,7 +225,7 @@ describe('the published refusal', () => {
 })
 
 describe('a node refuses', () => {
-  it('while its feed is down, with the error message of the feed', async () => {
+  it("while its feed is down, with the feed's error message", async () => {
     const { clock, signer, history, constants } = createCoSigner()
     const observations = { near: () => Promise.resolve({ reason: 'api.coinbase.com does not answer' }), lookAgain }
     const answer = await coSign(
@@ -236,7 +236,7 @@ describe('a node refuses', () => {
     assert.deepEqual(history.writes, [])
   })
 
-  it('when it is not a signer of the round, without requesting a price', async () => {
+  it('when it is not a signer in the round, without requesting a price', async () => {
     const { requests, decide, constants } = createCoSigner()
     const until = { address: bob.address, fromRound: undefined, toRound: round(proposed.round - 1) }
     const retired = { ...constants, signers: createSignerSet([until]) }

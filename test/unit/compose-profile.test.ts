@@ -54,8 +54,8 @@ function endGroup({ pid = 0 }: ChildProcessByStdio<null, Readable, null>): void 
   }
 }
 
-describe('the profile simulate of docker compose', () => {
-  it('applies to all nodes, including running ones, until a start without it', async (t) => {
+describe('the simulate profile of Docker Compose', () => {
+  it('applies to all nodes, including running ones, until Compose is started without it', async (t) => {
     const run = await cluster(t)
     const own = { GP_NETWORK: 'mine', GP_PRICEURL: 'http://127.0.0.1:1' }
     assert.equal(await run('keys').ended, 0)
@@ -74,7 +74,7 @@ describe('the profile simulate of docker compose', () => {
     assert.equal(await run('node').line, 'node   ')
   })
 
-  it('starts the server of simulated prices, which stops after a start without it', async (t) => {
+  it('starts the simulated price server, which stops when Compose is started without the profile', async (t) => {
     const run = await cluster(t)
     const events: string[] = []
     const server = run('simulate-prices')

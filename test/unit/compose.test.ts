@@ -50,7 +50,7 @@ function requiredBy(name: string): readonly string[] {
 }
 
 describe('docker-compose.yaml', () => {
-  it('passes every variable to the signing nodes, or sets it', () => {
+  it('forwards or sets every variable for the signing nodes', () => {
     const expected = VARIABLE_NAMES.filter((name) => !NOT_FOR_ALL.has(name) && name !== 'GP_BOOTSTRAP')
     for (const node of SIGNERS) {
       const { environment = {} } = serviceOf(node)
@@ -75,7 +75,7 @@ describe('docker-compose.yaml', () => {
     assert.deepEqual(unknown, [])
   })
 
-  it('builds the image in one service, and the others use it without pulling', () => {
+  it('builds the image in one service, which the other services use without pulling', () => {
     const builders = Object.keys(services).filter((name) => serviceOf(name).build !== undefined)
     assert.deepEqual(builders, ['keys'])
     for (const name of ownImage) {
@@ -86,7 +86,7 @@ describe('docker-compose.yaml', () => {
     }
   })
 
-  it('keeps the password of its Postgres out of the URL, and does not use it for a database set by GP_DATABASEURL', () => {
+  it('keeps the bundled Postgres password out of the URL, and does not use it for a database set by GP_DATABASEURL', () => {
     const clients = ownImage.filter((name) => 'GP_DATABASEURL' in (serviceOf(name).environment ?? {}))
     assert.deepEqual(clients, ['migrate', ...SIGNERS])
     for (const name of clients) {
@@ -103,7 +103,7 @@ describe('docker-compose.yaml', () => {
     for (const { environment = {} } of Object.values(services)) assert.ok(!('COMPOSE_PROFILES' in environment))
   })
 
-  it('reports the server of simulated prices as healthy while simulation is off', async (t) => {
+  it('reports the simulated price server as healthy while simulation is off', async (t) => {
     const volume = await temporaryDirectory(t)
     const command = String(serviceOf('simulated-prices').healthcheck?.test)
     // The server is not running, so its health check is replaced by a failing one.

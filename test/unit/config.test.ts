@@ -75,7 +75,7 @@ describe('the configuration of an empty environment', () => {
     })
   })
 
-  it('is the same when every variable but GP_HTTPADDR is empty', () => {
+  it('is the same when every variable except GP_HTTPADDR is empty', () => {
     const empty = Object.fromEntries(VARIABLE_NAMES.map((name) => [name, ' ']))
     assert.deepEqual(comparable(configOf({ ...empty, GP_HTTPADDR: undefined })), comparable(configOf({})))
   })
@@ -136,7 +136,7 @@ describe('a valid value', () => {
     assert.deepEqual(configOf({ GP_BOOTSTRAPADDR }).dialAddresses, GP_BOOTSTRAPADDR.split(','))
   })
 
-  it('a database URL may name a socket directory instead of a host, and is kept unchanged', () => {
+  it('a database URL may specify a socket directory instead of a host, and is kept unchanged', () => {
     const GP_DATABASEURL = 'postgresql:///prices?host=/var/run/postgresql'
     assert.equal(configOf({ GP_DATABASEURL }).databaseUrl?.reveal(), GP_DATABASEURL)
   })
@@ -265,12 +265,12 @@ describe('a valid value', () => {
     assert.deepEqual(sources, ['kraken', 'coinbase', 'gemini'])
   })
 
-  it('any name can stand for a server at GP_PRICEURL', () => {
+  it('any source name is allowed with GP_PRICEURL', () => {
     const env = { GP_SOURCE: 'my.own-label', GP_PRICEURL: 'http://127.0.0.1:1/' }
     assert.equal(configOf(env).constants.source, 'my.own-label')
   })
 
-  it('an invitation to a simulated network replaces its name', () => {
+  it('an invitation to a simulated network overrides the network name', () => {
     const join = formatInvitation({
       network: 'x-simulated',
       pin: { kind: 'founder', founder: alice.address },
@@ -388,7 +388,7 @@ const OTHER_PROBLEMS: readonly (readonly [Environment, (Partial<ConfigProblem> &
   [{ GP_FLUX_CAPACITOR: '1' }, { value: undefined }],
 ]
 
-describe('the problem of an invalid value', () => {
+describe('the problem reported for an invalid value', () => {
   const invalid = Object.entries(INVALID).flatMap(([name, values]) =>
     values.map((value) => [{ [name]: value }] as const),
   )
@@ -413,7 +413,7 @@ describe('the problem of an invalid value', () => {
     assert.match(problemsOf({ GP_KEYFILE: 'key.json' })[0] ?? '', /^GP_KEYPASSWORDFILE is unset: [^\n]+$/)
   })
 
-  it('suggests only accepted values', () => {
+  it('suggests only valid values', () => {
     const cases: readonly Environment[] = [
       ...[...invalid, ...OTHER_PROBLEMS].map(([env]) => env),
       { GP_CONNECTIONADDR: 'localhost:8000' },
@@ -447,7 +447,7 @@ describe('the problem of an invalid value', () => {
     assert.ok(count >= 10, `${count} suggestions`)
   })
 
-  it('is reported for more than 64 pairs, the maximum in a status', () => {
+  it('is reported for more than 64 pairs, the most that a status can contain', () => {
     const pairs = Array.from({ length: 65 }, (_, index) => `P${index}-USD`)
     assert.equal(configOf({ GP_PAIRS: pairs.slice(0, 64).join() }).constants.pairs.length, 64)
     const [problem = '', ...more] = problemsOf({ GP_PAIRS: pairs.join() })
@@ -462,7 +462,7 @@ describe('the problem of an invalid value', () => {
     assert.match(problem, /\(longer than 1000 characters\)$/)
   })
 
-  it('contains no private key in its suggestion when one is set in the wrong variable', () => {
+  it('does not include a private key in its suggestion when the key is set in the wrong variable', () => {
     const GP_NETWORK = KEY.slice(2)
     const [problem = ''] = problemsOf({ GP_NETWORK, GP_SOURCE: 'simulated', GP_PRICEURL: 'http://h' })
     assert.match(problem, /^GP_NETWORK="\[redacted\]": .* -simulated/)
@@ -493,7 +493,7 @@ describe('the redacted value of a variable', () => {
     )
   })
 
-  it('contains no password of a URL', () => {
+  it('contains no URL password', () => {
     assert.equal(redact('postgres://u:pw@h/d', undefined), 'postgres://u:[redacted]@h/d')
     assert.equal(
       redact('postgres://u:p@w@h/d?sslpassword=a&x=1&Password=b&sslkey=c', 'url-password'),
@@ -525,7 +525,7 @@ describe('configuration problems', () => {
     ])
   })
 
-  it('are the message of the ConfigError', () => {
+  it('make up the message of the ConfigError', () => {
     assert.throws(
       () => configOf(env),
       (error) => error instanceof ConfigError && error.message === problemsOf(env).join('\n'),
@@ -536,7 +536,7 @@ describe('configuration problems', () => {
     assert.equal(problemsOf({ GP_BOOTSTRAP: 'true', GP_DATABASEURL: 'x', GP_SIGNERS: 'y' }).length, 2)
   })
 
-  it('are reported by line number for a file of signers, without its content', () => {
+  it('are reported by line number for a file of signers, without showing its contents', () => {
     const problems = problemsOf({ GP_SIGNERS: '@list', GP_MINIMUMSIGNERCOUNT: '1' }, { list: `${A}\nhunter2 # ?\n` })
     assert.match(problems.join('\n'), /^GP_SIGNERS="@list line 2": expected an address: .*$/)
   })
@@ -557,7 +557,7 @@ describe('configuration problems', () => {
     assert.ok(cpuTimeMs() - startMs < 10_000)
   })
 
-  it('are limited to ten for each variable, with their total number', () => {
+  it('are limited to ten per variable, followed by the total', () => {
     const list = Array.from({ length: 500 }, (_, index) => `nobody${index}`).join('\n')
     assert.throws(
       () => configOf({ GP_SIGNERS: '@list', GP_PAIRS: 'x' }, { list }),

@@ -53,7 +53,7 @@ describe('a connection string', () => {
     ['mysql://u:s3cret@h/db', /begins with postgres:\/\//],
   ]
   for (const [text, message] of FAULTS) {
-    it(`is rejected without repeating its content: ${text}`, () => {
+    it(`is rejected without echoing its content: ${text}`, () => {
       assert.throws(
         () => parseConnectionString(text),
         (error: Error) => {
@@ -66,7 +66,7 @@ describe('a connection string', () => {
   }
 })
 
-it('a node gives commands the password that only its environment has', (t) => {
+it('a node passes a password from its environment on to commands', (t) => {
   const password = "a'b\\ c"
   t.mock.property(process, 'env', { PGPASSWORD: password, PGUSER: 'other' })
   const settings = parseConnectionString(withEnvironment('postgres://u@h:1/db'))

@@ -20,7 +20,7 @@ function sources(extension: string): readonly (readonly [string, string])[] {
   return names.map((name) => [name, readFileSync(join(DASHBOARD, name), 'utf8')])
 }
 
-describe('the files of the dashboard', () => {
+describe("the dashboard's static files", () => {
   it('include every file that they refer to', () => {
     const links = [...texts('text/html'), ...texts('text/css')].flatMap(([path, text]) =>
       Array.from(text.matchAll(/(?:src="|href="|url\(["']?)([^"'#)]+)/g), ([, name = '']) => ({ path, name })),
@@ -32,7 +32,7 @@ describe('the files of the dashboard', () => {
     }
   })
 
-  it('use no URLs relative to the root of their host, since a proxy may serve them below a path', () => {
+  it('use no root-relative URLs, since a proxy may serve them under a path prefix', () => {
     for (const [path, text] of [...texts('text/html'), ...texts('text/css')])
       assert.doesNotMatch(text, /(?:src|href)="\/|url\(['"]?\//, path)
     for (const [path, text] of sources('.ts'))
@@ -57,7 +57,7 @@ describe('the files of the dashboard', () => {
       assert.doesNotMatch(text, /https?:|["'(]\/\//, path)
   })
 
-  it('define every colour once, for both themes', () => {
+  it('define every color once for both themes', () => {
     const sheets = sources('.css')
     const coloured = sheets.filter(([, text]) => /#[0-9a-f]{3,8}\b/i.test(text)).map(([path]) => path)
     assert.deepEqual(coloured, ['page/common.css'])

@@ -19,10 +19,10 @@ import { priceLabels } from '../../src/web/dashboard/format.ts'
 const INTERVAL_MS = 600_000
 const HOUR = 3_600_000
 
-describe('the data of the chart', () => {
+describe('the chart data', () => {
   const all = { fromMs: 0, toMs: 1e12 }
 
-  it('has the prices in the order of time, with a gap where rounds are missing', () => {
+  it('lists prices in chronological order, with a gap where rounds are missing', () => {
     const rounds = [roundOf(14, '3'), roundOf(11, '2'), roundOf(10, '1')]
     assert.deepEqual(chartPoints(rounds), [
       { entry: rounds[2], ms: 6_000_000, reachMs: 0 },
@@ -39,7 +39,7 @@ describe('the data of the chart', () => {
     assert.equal(chartPoints([roundOf(10, '1')], 10).length, 1)
   })
 
-  it('has the gap or the next price at each time', () => {
+  it('finds the gap or the nearest price for any time', () => {
     const points = chartPoints([roundOf(14, '3'), roundOf(11, '2'), roundOf(10, '1')])
     const found = [0, 6_200, 6_400, 6_601, 8_399, 8_400, 9_999].map((time) => nearest(points, time * 1_000))
     assert.deepEqual(
@@ -49,7 +49,7 @@ describe('the data of the chart', () => {
     assert.equal(nearest(chartPoints([]), 1), undefined)
   })
 
-  it('leads to the next price on both sides of a window', () => {
+  it('includes the nearest price on each side of a window', () => {
     const rounds = [20, 15, 14, 13, 5, 4].map((round) => roundOf(round, '1'))
     const shown = (from: number, to: number): readonly number[] => {
       const window = { fromMs: from * INTERVAL_MS, toMs: to * INTERVAL_MS }
@@ -61,7 +61,7 @@ describe('the data of the chart', () => {
     assert.deepEqual(shown(0, 4), [])
   })
 
-  it('has each price at the time at which it was observed, within its round', () => {
+  it('places each price at its observation time, clamped to its round', () => {
     for (const [observed, shown] of [
       [6_494, 6_494],
       [1, 6_000],
@@ -72,7 +72,7 @@ describe('the data of the chart', () => {
     }
   })
 
-  it('contains each round once, newest first, in its latest version', () => {
+  it('contains the latest version of each round once, newest first', () => {
     const merged = mergedRounds([roundOf(11, '2'), roundOf(10, '5')], [roundOf(10, '1'), roundOf(9, '1')])
     assert.deepEqual(
       merged.map(({ round, price }) => [round, price]),
@@ -91,7 +91,7 @@ describe('the data of the chart', () => {
   })
 })
 
-describe('the time range of the chart', () => {
+describe("the chart's time range", () => {
   const rounds = [roundOf(1_000, '1'), roundOf(900, '1')]
   const nowMs = 1_000 * INTERVAL_MS + 5_000
 
@@ -117,7 +117,7 @@ describe('the time range of the chart', () => {
     }
   })
 
-  it('is at least a few rounds long, even when there are fewer', () => {
+  it('spans at least a few rounds, even when there are fewer prices', () => {
     for (const few of [[], rounds.slice(0, 1)])
       for (const range of ['1h', '24h', 'all'] as const) {
         const { fromMs, toMs, widthMs } = shown(range, { from: few })
@@ -126,12 +126,12 @@ describe('the time range of the chart', () => {
       }
   })
 
-  it('includes the newest round even when the clock of this machine is behind', () => {
+  it('includes the newest round even when the local clock is behind', () => {
     const { fromMs, toMs } = shown('1h', { at: 0 })
     assert.ok(fromMs < 1_000 * INTERVAL_MS && toMs > 1_000 * INTERVAL_MS)
   })
 
-  it('lacks older rounds until it and the last 24 hours are covered, up to a limit', () => {
+  it('needs older rounds until both the range and the last 24 hours are covered, up to a limit', () => {
     const state = { ...EMPTY_STATE, range: 'all' as const, rounds, isWhole: false, nowMs }
     const oldestMs = Date.parse(rounds.at(-1)?.startTime ?? '')
     assert.deepEqual([missingBefore({ ...state, range: '1h' }), missingBefore(state)], [oldestMs, oldestMs])
@@ -143,7 +143,7 @@ describe('the time range of the chart', () => {
     )
   })
 
-  it('zooms around its centre and stays within the available range', () => {
+  it('zooms around its center and stays within the available range', () => {
     const outer = { fromMs: 0, toMs: 100 }
     assert.deepEqual(zoomed(outer, 0.5, outer), { fromMs: 25, toMs: 75 })
     assert.deepEqual(zoomed({ fromMs: 80, toMs: 100 }, 2, outer), { fromMs: 60, toMs: 100 })
@@ -153,13 +153,13 @@ describe('the time range of the chart', () => {
 
 const labelled = (step: number): string[] => priceLabels([3_037 + step, 3_037 + 2 * step], step)
 
-describe('the axes of the chart', () => {
-  it('have round prices, at most as many as fit', () => {
+describe("the chart's axes", () => {
+  it('have ticks at round prices, and no more than fit', () => {
     assert.deepEqual(priceTicks(2_989, 3_057, 4), { values: [3_000, 3_020, 3_040], step: 20 })
     assert.deepEqual(priceTicks(1, 1.9, 5).values.length, 5)
   })
 
-  it('have round local times', () => {
+  it('have ticks at round local times', () => {
     const fromMs = new Date(2026, 10, 21, 9, 12).getTime()
     const { values, step } = timeTicks({ fromMs, toMs: fromMs + 10 * HOUR }, 5)
     assert.equal(step, 2 * HOUR)
@@ -170,7 +170,7 @@ describe('the axes of the chart', () => {
   })
 })
 
-describe('the price labels of the chart', () => {
+describe("the chart's price labels", () => {
   it('have only as many decimals as their steps need', () => {
     assert.deepEqual(labelled(0.25), ['3,037.25', '3,037.50'])
     assert.deepEqual(labelled(2.5), ['3,039.5', '3,042.0'])

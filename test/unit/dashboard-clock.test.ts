@@ -14,8 +14,8 @@ function compare(nodeAheadMs: number, { offsetMs = 0, askedAgoMs = 0 } = {}): vo
   compareClocks({ ...network, nodes, clockOffsetMs: offsetMs }, nowMs - askedAgoMs)
 }
 
-describe('the time of the dashboard', () => {
-  it('is that of the nodes when the clock of the computer is wrong, which is named', (t) => {
+describe("the dashboard's clock", () => {
+  it("follows the nodes when the computer's clock is wrong, and reports the difference", (t) => {
     t.mock.timers.enable({ apis: ['Date'], now: 1_800_000_000_000 })
     compare(-2 * HOUR)
     assert.equal(networkNow(), Date.now() - 2 * HOUR)
@@ -25,7 +25,7 @@ describe('the time of the dashboard', () => {
     assert.match(clockText(), /computer's clock is 5 min behind/)
   })
 
-  it('is that of the computer when the clocks agree, or only that of the node is wrong', (t) => {
+  it("follows the computer when the clocks agree, or when only the node's clock is wrong", (t) => {
     t.mock.timers.enable({ apis: ['Date'], now: 1_800_000_000_000 })
     compare(-HOUR)
     for (const [aheadMs, how] of [

@@ -36,33 +36,33 @@ function textOf(day: number, role?: PriceRole, of = state): string {
   return finalityText({ kind: 'checked', row: { ...row, round: firstRoundOf(day, constants) }, result }, of)
 }
 
-describe('the signed days of the dashboard', () => {
-  it('say whether a price can still change', () => {
+describe('signed days on the dashboard', () => {
+  it('show whether a price can still change', () => {
     assert.match(textOf(yesterday, 'price'), /^(?!.*proposal).* nobody can /)
     assert.match(textOf(yesterday, 'proposal'), / nobody can .* proposal/)
     assert.match(textOf(yesterday + 1), / \d\d:00 UTC.* can still change/)
     assert.match(textOf(yesterday - 1), /not signed/)
   })
 
-  it('are not mentioned in networks that sign none', () => {
+  it("are not mentioned in networks that don't sign days", () => {
     assert.equal(textOf(yesterday, undefined, { ...state, signedDays: [] }), '')
     assert.equal(textOf(yesterday, 'price', { ...state, network: { ...network, signers: null } }), '')
   })
 
-  it('say why the last one is not signed', () => {
+  it('come with an explanation when the last day is not signed', () => {
     const day = Date.parse('2026-12-19') / 86_400_000
     assert.match(textOf(day, undefined, overdue), /overdue: the databases differ$/)
   })
 })
 
-describe('the calendar of days', () => {
-  it('has days from midnight to midnight in the time zone of the browser', () => {
+describe('the day calendar', () => {
+  it("has days that run from midnight to midnight in the browser's time zone", () => {
     const { fromMs, toMs } = windowOfDay('2026-02-28')
     assert.deepEqual([new Date(fromMs).getDate(), new Date(fromMs).getHours()], [28, 0])
     assert.deepEqual([new Date(toMs).getMonth(), new Date(toMs).getDate(), new Date(toMs).getHours()], [2, 1, 0])
   })
 
-  it('says whether a day is signed, can still be signed, or was left out', () => {
+  it('shows whether a day is signed, can still be signed, or was skipped', () => {
     const [before, after] = ['2026-12-10', '2026-12-20'].map((day) => dayNamed(day)) as [Day, Day]
     const signedDays = [{ day: 1, id: '0x', startTime: '2026-12-14T00:00:00Z', endTime: '2026-12-15T00:00:00Z' }]
     const now = { ...state, signedDays }

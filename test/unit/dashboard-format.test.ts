@@ -21,7 +21,7 @@ function shown(...prices: readonly string[]): readonly string[] {
 }
 
 describe('prices on the page', () => {
-  it('have the decimals that the prices of their pair need, and no zeros after them', () => {
+  it('have as many decimals as their pair needs, without extra trailing zeros', () => {
     assert.deepEqual(shown('0.00001234', '0.0000125'), ['0.00001234', '0.00001250'])
     assert.deepEqual(shown('0.000012345678901234'), ['0.000012346'])
     assert.deepEqual(shown('123456789.12', '123456790'), ['123,456,789.12', '123,456,790.00'])
@@ -32,7 +32,7 @@ describe('prices on the page', () => {
     assert.equal(priceWithSign({ pair: 'ETH-BTC', price: '0.0345' }), '0.0345')
   })
 
-  it('are displayed with thousands separators, and rounded', () => {
+  it('are rounded and displayed with thousands separators', () => {
     assert.equal(displayPrice('3021.455'), '3,021.46')
     assert.equal(displayPrice('3021.454'), '3,021.45')
     assert.equal(displayPrice('1234567.8'), '1,234,567.80')
@@ -58,7 +58,7 @@ describe('times on the page', () => {
     ])
   })
 
-  it('are never displayed as in the future when clocks differ', () => {
+  it('are never displayed as being in the future when clocks differ', () => {
     assert.equal(ago(-3_000), 'just now')
     assert.equal(ago(61_000), '1 min ago')
     assert.equal(duration(-5), '0 s')
@@ -68,7 +68,7 @@ describe('times on the page', () => {
     assert.deepEqual([0, 1, 65_000, 599_001, 3_725_000].map(countdown), ['0:00', '0:01', '1:05', '10:00', '1:02:05'])
   })
 
-  it('include the date unless it is today, and the time zone unless the column names it', () => {
+  it('include the date unless it is today, and the time zone unless the column header shows it', () => {
     const now = new Date(2026, 10, 21, 14, 0, 0).getTime()
     const today = new Date(2026, 10, 21, 9, 5, 7).getTime()
     assert.match(formatTime(today, now), /^09:05:07 UTC(?:[+-]\d+(?::\d\d)?)?$/)
@@ -86,13 +86,13 @@ describe('times on the page', () => {
 describe('a link to the page', () => {
   const pairs = ['ETH-USD', 'BTC-USD']
 
-  it('can name a pair and a network', () => {
+  it('can specify a pair and a network', () => {
     for (const search of ['', '?pair=BTC-USD', '?pair=btc-usd', `?pin=0x${'ab'.repeat(32)}&pair=ETH-USD`]) {
       assert.equal(linkFault(search, pairs), undefined, search)
     }
   })
 
-  it('is reported when it names an unknown pair, or a damaged hash', () => {
+  it('is reported as invalid if it has an unknown pair or a malformed fingerprint', () => {
     assert.match(linkFault('?pair=DOGE-USD', pairs) ?? '', /DOGE-USD.* ETH-USD, BTC-USD\.$/)
     for (const pin of ['', '0x12', `0x${'ab'.repeat(32)}.`]) {
       assert.match(linkFault(`?pin=${pin}`, pairs) ?? '', /damaged/, pin)
@@ -103,7 +103,7 @@ describe('a link to the page', () => {
 describe('times in a link to the page', () => {
   const pairs = ['ETH-USD']
 
-  it('are moments with a time zone, also with a plus sign that is not encoded', () => {
+  it('are parsed with their time zone, even if its plus sign is not URL-encoded', () => {
     const ms = Date.parse('2026-12-03T14:05:00Z')
     for (const text of [
       '2026-12-03T14:05Z',
@@ -121,12 +121,12 @@ describe('times in a link to the page', () => {
     ])
   })
 
-  it('are reported when they are none, or have no time zone', () => {
+  it('are reported as invalid if they are malformed or have no time zone', () => {
     for (const text of ['', '2026-12-03T14:05', '03.12.2026', '2026-02-30'])
       assert.match(linkFault(`?at=${text}`, pairs) ?? '', / time ".*"\. .* UTC/, text)
   })
 
-  it('can be a range, of which both ends are needed', () => {
+  it('can form a range, which needs both a start and an end', () => {
     const range = '?from=2026-12-03T14:05Z&to=2026-12-04'
     const [fromMs, toMs] = [Date.parse('2026-12-03T14:05Z'), Date.parse('2026-12-04')]
     assert.deepEqual(readLink(range).window, { fromMs, toMs })
@@ -141,7 +141,7 @@ describe('times in a link to the page', () => {
   })
 })
 
-describe('texts on the page', () => {
+describe('messages on the page', () => {
   it('contain shortened hexadecimal values', () => {
     assert.equal(shortHex('0x1d443bd1e3cd585b0908270c5e6397ee811ef489'), '0x1d44…f489')
     assert.equal(shortHex('short'), 'short')
@@ -157,7 +157,7 @@ describe('texts on the page', () => {
     )
   })
 
-  it('contain names in place of addresses', () => {
+  it('contain names instead of addresses', () => {
     const sentence = `0x${'ab'.repeat(20)} "a \\"b\\"" refused, and 0xabab1234 "lima" did not respond.`
     assert.equal(localText(sentence).replaceAll(/[\u2068\u2069]/g, ''), 'a "b" refused, and lima did not respond.')
   })

@@ -57,7 +57,7 @@ function summaryOf(seen: readonly SeenNode[], signers: readonly string[]): strin
 }
 
 describe('the network diagram', () => {
-  it('places this node at the top, and the others around in the order of their signers', () => {
+  it('places this node at the top, and the others around the circle in order of signer address', () => {
     const layout = networkLayout({ nodes, links: [], bootstraps: NONE, selfPeerId: 'peer-b', self: 'b' })
     assert.deepEqual(
       layout.nodes.map(({ key }) => key),
@@ -76,7 +76,7 @@ describe('the network diagram', () => {
     )
   })
 
-  it('draws a link that both ends report once, and none from a node to itself', () => {
+  it('draws a link once if both ends report it, and never links a node to itself', () => {
     const links = [
       { from: 'peer-a', to: 'peer-b' },
       { from: 'peer-b', to: 'peer-a' },
@@ -119,7 +119,7 @@ describe('the network diagram', () => {
     assert.equal(layout.links.length, 1)
   })
 
-  it('marks bootstrap nodes, even when no node is connected to them any more', () => {
+  it('marks bootstrap nodes, even when no node is connected to them anymore', () => {
     const bootstraps: Bootstraps = new Map([
       ['one', 'connected'],
       ['other', 'gone'],
@@ -189,7 +189,7 @@ describe('the network diagram', () => {
     })
   })
 
-  it('labels the node with a problem among many, and nothing that would cover its label', () => {
+  it('labels the node with a problem in a large network, and omits labels that would overlap it', () => {
     const many = Array.from({ length: 30 }, (_, at) => nodeOf(String(at).padStart(2, '0'), at === 1 ? 'gone' : 'here'))
     const graph = { nodes: many, links: [], bootstraps: NONE, selfPeerId: 'peer-00', self: '00' }
     const labelled = labelledNodes(networkLayout(graph).nodes).map(({ node }) => node?.signer)
@@ -217,7 +217,7 @@ describe('the network diagram', () => {
     )
   })
 
-  it('counts signers that were not seen yet, and observers while they are online', () => {
+  it('counts signers that have not been seen yet, and counts observers only while they are online', () => {
     assert.equal(summaryOf([nodeOf('a')], ['a', 'b', 'c', 'd']), '1 of 4 nodes online, 3 not seen yet')
     const observers = [nodeOf('b'), nodeOf('c', 'gone')]
     assert.equal(summaryOf([nodeOf('a'), ...observers], ['a']), '2 of 2 nodes online')
@@ -237,7 +237,7 @@ describe('the description of a node', () => {
   const factsOf = (node: SeenNode): ReadonlyMap<string, string | null> =>
     new Map(Object.entries(nodeFacts({ node, receivedAtMs: 0 }, stateOf(known))).filter(([, text]) => text !== null))
 
-  it('lists each peer that either side reports once', () => {
+  it('lists each peer once, whichever side reports the connection', () => {
     assert.deepEqual(peersOf(first.peerId, links), [second.peerId, third.peerId, sample.bootstrapPeer])
     assert.deepEqual(peersOf(third.peerId, links), [first.peerId])
   })
@@ -260,7 +260,7 @@ describe('the description of a node', () => {
     )
   })
 
-  it('contains only the facts in its status', () => {
+  it('contains only the facts that its status message reports', () => {
     const minimal: SeenNode = {
       ...second,
       uptimeMs: null,
@@ -285,7 +285,7 @@ describe('the description of a node', () => {
     assert.match(facts.get('Peers') ?? '', /^0x\w{4}…\w{4}$/)
   })
 
-  it('contains the time since its last status', () => {
+  it('contains the time since its last status message', () => {
     const held = { node: first, receivedAtMs: 1_000 }
     assert.equal(nodeCells(held, stateOf(known, 9_000))[0], '10 s ago')
     assert.equal(nodeCells(held, stateOf({ ...known, self: first.signer }, 9_000))[0], '–')

@@ -137,7 +137,7 @@ describe('the live round', () => {
     assert.equal(summarize(createState(20_000, { rounds: [] })), '0 waiting: waiting waiting waiting waiting')
   })
 
-  it('tells a proposal that was refused or ignored from one that was left out or is still being signed', () => {
+  it('distinguishes a refused or ignored proposal from one that was left out or is still being signed', () => {
     const summarizeWith = (statement: PendingStatement, elapsedMs = 500) =>
       summarize(createState(elapsedMs, { statements: [createStatement([A, B, C]), statement] }))
         .split(' ')
@@ -149,7 +149,7 @@ describe('the live round', () => {
     assert.equal(summarizeWith(createStatement([D], { phase: 'disputed' })), 'disputed')
   })
 
-  it('says so when no proposal can reach a quorum any more', () => {
+  it('reports when no proposal can reach a quorum anymore', () => {
     assert.match(summarize(createState(500, { statements: [createStatement([A], refusedBy(B))] })), /: proposed /)
     const state = createState(500, { statements: [createStatement([A], refusedBy(B, C))] })
     assert.match(summarize(state), /: unsigned /)
@@ -216,8 +216,8 @@ const introduce = (network: Partial<Network>, constants: Partial<Network['consta
   return parts.map((part) => (typeof part === 'string' ? part : part.emphasis)).join('')
 }
 
-describe('the sentence beside the price', () => {
-  it("has the network's interval, signers, source and quorum", () => {
+describe('the introduction next to the price', () => {
+  it("states the network's interval, signers, source and quorum", () => {
     assert.match(introduce({}), /^Every 10 minutes, 4 signers .* Coinbase, .* at least 3 of them have signed\.$/)
     assert.match(introduce({}, { minimumSigners: 4 }), / all 4 /)
     assert.match(introduce({}, { source: 'bitstamp.coinbase.kraken' }), /median .* Bitstamp, Coinbase and Kraken/)
@@ -229,7 +229,7 @@ describe('the sentence beside the price', () => {
     assert.match(introduce({ signers: [A, B, C, `${D}@-${ROUND - 1}`] }), / 3 signers /)
   })
 
-  it('claims no independent signers for a single signer or an open network', () => {
+  it('does not claim that signers are independent with a single signer or in an open network', () => {
     assert.match(introduce({ signers: [A] }, { minimumSigners: 1 }), /a single signer fetches .* no other signature/)
     assert.match(introduce({ signers: null }), /open network .* 3 signatures, which anyone can provide/)
   })

@@ -36,7 +36,7 @@ const sample = new SampleNetwork({ rounds: 0 })
 const [first] = sample.members as [Member]
 
 describe('the page state after an event', () => {
-  it('contains a committed statement in the list', () => {
+  it('lists a committed statement', () => {
     const own = new SampleNetwork({ rounds: 0 })
     const price = own.commit(own.propose(first))
     assert.deepEqual(
@@ -45,7 +45,7 @@ describe('the page state after an event', () => {
     )
   })
 
-  it('contains the newest version of a round of the selected pair, with a valid price', () => {
+  it('contains the newest version of a round if it belongs to the selected pair and has a valid price', () => {
     const own = new SampleNetwork({ rounds: 2, pairs: ['ETH-USD', 'BTC-USD'] })
     const round = own.round('ETH-USD', own.newest)
     const state = reported(known(own), { kind: 'round', data: { ...round, final: false } })
@@ -57,7 +57,7 @@ describe('the page state after an event', () => {
       assert.deepEqual(reported(known(own), { kind: 'round', data }).rounds, [])
   })
 
-  it('begins the list of rounds anew when more were missed than a page has', () => {
+  it('replaces the list of rounds when more than a page of rounds was missed', () => {
     const own = new SampleNetwork({ rounds: 9 })
     const newest = own.newest
     const roundOf = (age: number): RoundJson => own.round('ETH-USD', newest - age)
@@ -69,7 +69,7 @@ describe('the page state after an event', () => {
     assert.equal(withNewestRounds(state, { ...page, rounds: [...page.rounds, roundOf(2)] }).rounds.length, 4)
   })
 
-  it('keeps a limited number of bootstrap nodes that were connected', () => {
+  it('keeps a limited number of previously connected bootstrap nodes', () => {
     const loaded = sample.peers()
     const [peer] = loaded.peers
     assert.ok(peer)
@@ -88,7 +88,7 @@ describe('the next price', () => {
   const own = new SampleNetwork({ rounds: 1, nodes: 4 })
   const roundMs = own.newest * INTERVAL_MS
 
-  it('comes when the node expects it, and some rounds later if that has passed', () => {
+  it('is expected at the time that the node reports, or whole rounds later if that time has passed', () => {
     const state = withRounds(known(own), [own.round('ETH-USD', own.newest)])
     const dueMs = roundMs + INTERVAL_MS + QUIET_MS
     assert.deepEqual(
@@ -100,13 +100,13 @@ describe('the next price', () => {
   })
 })
 
-describe('while the database takes no prices', () => {
+describe('the page during a database outage', () => {
   const own = new SampleNetwork({ rounds: 9, nodes: 4 })
   const newest: RoundJson = own.round('ETH-USD', own.newest)
   own.stopDatabase({ rounds: 3 })
   const state = { ...known(own), statements: own.statements(), statementsAtMs: Date.now() }
 
-  it('shows signed prices that wait for it, which the browser can verify without it', () => {
+  it('shows signed prices that are waiting to be written, and can verify them without the database', () => {
     const shown = withUnstoredRounds(atTime(state, Date.now()))
     const [{ round, price: shownPrice, time, unstored = [] } = newest] = shown.rounds
     assert.deepEqual([round, shownPrice, time], [newest.round, newest.price, newest.time])
@@ -116,7 +116,7 @@ describe('while the database takes no prices', () => {
     assert.match(outageText(atTime(state, Date.now())), / 1[26] signed prices are waiting/)
   })
 
-  it('says that older prices cannot be read, unless they were loaded before', () => {
+  it('says that older prices cannot be loaded, unless it has already loaded them', () => {
     const tableError = 'the database does not answer'
     assert.match(
       outageText(atTime({ ...state, tableError, isLoaded: false }, Date.now())),
@@ -127,7 +127,7 @@ describe('while the database takes no prices', () => {
     assert.match(outageText(atTime(unknown, Date.now())), /does not answer\. Older/)
   })
 
-  it('shows none of them otherwise, nor one whose quiet period has not ended, unless there is no other price', () => {
+  it('hides unwritten prices outside an outage, and during their quiet period unless there is no other price', () => {
     const isBack = { ...state, isLoaded: true, network: { ...own.describe(), outage: null } }
     assert.deepEqual(
       [withUnstoredRounds(atTime(isBack, Date.now())).rounds, outageText(atTime(isBack, Date.now()))],
@@ -149,7 +149,7 @@ describe('a network without enough signers', () => {
   const health = { ...healthOf(['A quorum requires 3 signers.']), codes: ['signers'] }
   own.described = { health }
 
-  it('promises no price, and names who is missing', () => {
+  it('does not announce a next price, and lists the missing signers', () => {
     own.stop([carol, dave], { rounds: 3 })
     const state = known(own)
     const round = getLiveRound(atTime(state, nowMs))
@@ -164,7 +164,7 @@ describe('a network without enough signers', () => {
     for (const { address } of [carol, dave]) assert.ok(text.includes(shortHex(address)))
   })
 
-  it('promises no price either while a statement lacks signatures that cannot come', () => {
+  it('does not announce a next price while a statement needs signatures from offline signers', () => {
     own.sign(own.propose(alice), bob)
     const state = { ...known(own), statements: own.statements(), statementsAtMs: nowMs }
     assert.equal(getLiveRound(atTime(state, nowMs))?.phase, 'blocked')
@@ -173,7 +173,7 @@ describe('a network without enough signers', () => {
     own.states.set(dave.peerId, 'gone')
   })
 
-  it('has a signer back as soon as a price with its signature is there', () => {
+  it('counts a signer as online again as soon as a price with its signature arrives', () => {
     const price = own.commit(own.sign(own.propose(alice), dave))
     const state = { ...known(own), prices: [price] }
     const signedMs = Date.parse(price.lastSignedTime)
@@ -181,7 +181,7 @@ describe('a network without enough signers', () => {
     assert.match(absenceText(atTime(state, signedMs + 15_000)), / 2 of 4 /)
   })
 
-  it('has those online who sign the next price, before their first status arrives', () => {
+  it('counts the signers of the next price as online before their first status message arrives', () => {
     const early = new SampleNetwork({ rounds: 0, nodes: 4 })
     const [one, two, three, four] = early.members as [Member, Member, Member, Member]
     for (const { peerId } of [two, three, four]) early.states.set(peerId, 'gone')
@@ -193,7 +193,7 @@ describe('a network without enough signers', () => {
     assert.equal(summaryOf(atTime(state, Date.now() + 15_000)).text, '1 of 4 signers online')
   })
 
-  it('is starting in the first minute of its node', () => {
+  it("is shown as starting during the node's first minute", () => {
     own.uptimeMs = 20_000
     assert.match(absenceText(atTime(known(own), 0)), / starting: .* 3 signers/)
     own.states.set(dave.peerId, 'here')
@@ -217,7 +217,7 @@ describe('the header of a node that is ready', () => {
     assert.equal(summaryWith(problem('overdue', 'ETH-EUR', 'ETH-USD')).text, '2 pairs overdue')
   })
 
-  it('shows that this node or another one is not signing', () => {
+  it('shows that this node or another node is not signing', () => {
     assert.deepEqual(summaryWith(problem('not-signing', 'ETH-USD')), {
       text: 'This node needs attention',
       isWell: false,
@@ -235,7 +235,7 @@ describe('rounds without a price', () => {
   const listed = (rounds: readonly RoundJson[], ended: number, lines: number): readonly unknown[] =>
     listedEntries({ ...known(own), rounds, lines, nowMs: (ended + 1) * INTERVAL_MS + QUIET_MS })
 
-  it('are listed between the others, one line for each gap', () => {
+  it('are listed among the other rounds, with one table row per gap', () => {
     const single = { first: newest + 1, last: newest + 1 }
     const gap = { first: newest - 4, last: newest - 1 }
     assert.deepEqual(listed([late, early], newest + 1, 9), [single, late, gap, early])
@@ -244,7 +244,7 @@ describe('rounds without a price', () => {
     assert.equal(listed([late, early], newest + 1, 2).length, 3, 'one more than there are lines')
   })
 
-  it('are missing when their quiet period could have ended', () => {
+  it('count as missing once their quiet period could have ended', () => {
     const state = withRounds(known(own), [late])
     const dueMs = (newest + 2) * INTERVAL_MS + QUIET_MS
     assert.equal(failedRound(atTime(state, dueMs - 1)), undefined)
@@ -283,8 +283,8 @@ describe('a replaced signer', () => {
   })
 })
 
-describe('the last rounds of a signer', () => {
-  it('include those without a price, after the oldest that is known', () => {
+describe('the recent rounds of a signer', () => {
+  it('include rounds without a price, starting from the oldest known round', () => {
     const own = new SampleNetwork({ rounds: 9, nodes: 4 })
     const [alice] = own.members as [Member]
     const newest = own.newest
@@ -306,7 +306,7 @@ describe('the newest price', () => {
     connection: 'live',
   }
 
-  it('is current until clients refuse it as too old, or the connection is lost', () => {
+  it('is current until clients would reject it as too old, or until the connection is lost', () => {
     const [{ time }] = state.rounds as [RoundJson]
     assert.equal(currentnessOf(atTime(state, Date.parse(time) + 15 * 60_000)), 'current')
     assert.equal(currentnessOf(atTime(state, Date.parse(time) + 15 * 60_000 + 1)), 'old')
@@ -314,20 +314,20 @@ describe('the newest price', () => {
     assert.equal(currentnessOf(atTime({ ...state, rounds: [] }, round * INTERVAL_MS)), 'none')
   })
 
-  it('has a change in 24 hours, or since the oldest price', () => {
+  it('shows its change over 24 hours, or since the oldest price', () => {
     assert.equal(changeText({ rounds: [priced(0, '99'), priced(6, '110')] }), '▼ 10.00% in 1 h')
     const rounds = [priced(0, '110'), priced(1, '1'), priced(144, '100'), priced(145, '1')]
     assert.equal(changeText({ rounds }), '▲ 10.00% in 24 h')
     assert.equal(changeText({ rounds: rounds.slice(0, 1) }), '')
   })
 
-  it('has the lowest and the highest proposal of the signers', () => {
+  it('shows the lowest and highest proposals', () => {
     assert.equal(spreadOf('3021.4', '999.2', '3022'), 'Proposals from 999.20 to 3,022.00')
     assert.equal(spreadOf('3021.4', '3021.401'), 'All 2 proposals match')
     assert.equal(spreadOf('3021.4'), 'Only one proposal')
   })
 
-  it('names the signatures that are valid, and the signers of its round', () => {
+  it('shows the number of valid signatures and the number of signers in its round', () => {
     const row = own.proved(own.table.rows[0] ?? assert.fail())
     const signers = row.signers as readonly Address[]
     const check = (fault?: string): RowCheck => ({ kind: 'checked', row, result: { fault, signers } })
@@ -389,12 +389,12 @@ function windowOf(from: number, to: number): TimeWindow {
   return { fromMs, toMs }
 }
 
-describe('a page that is zoomed to a part of the past', () => {
+describe('a page that is zoomed in on a past time window', () => {
   const loaded = { ...withRounds(known(sample), [0, 1, 2, 3, 4, 5].map(unchanged)), isLoaded: true }
   const state = { ...loaded, isWhole: false }
   const nowMs = 1_800_000_000_000
 
-  it('shows the prices that it has, and says whether others have to be loaded', () => {
+  it('shows the prices that are already loaded, and reports whether more are needed', () => {
     const zoomed = withZoom(state, windowOf(3, 1))
     assert.deepEqual([agesIn(shownRounds(zoomed)), zoomed.zoom?.isLoaded], [[1, 2, 3, 4], true])
     const past = withZoom(state, windowOf(20, 10))
@@ -405,7 +405,7 @@ describe('a page that is zoomed to a part of the past', () => {
     assert.equal(shownRounds(withZoom(filled, undefined)), state.rounds)
   })
 
-  it('lacks the prices before those that it has, until there are no others', () => {
+  it('needs older prices until there are no more to load', () => {
     const past = withZoom(state, windowOf(20, 10))
     assert.equal(missingBefore(atTime(past, nowMs)), past.zoom?.window.toMs)
     const rounds = [11, 12].map(unchanged)
@@ -416,7 +416,7 @@ describe('a page that is zoomed to a part of the past', () => {
     assert.equal(missingBefore(atTime(filled, nowMs)), Date.parse(unchanged(5).startTime), 'the change in 24 hours')
   })
 
-  it('receives new prices only if they are in its window', () => {
+  it('adds new prices only if they fall within the window', () => {
     const past = withZoomedRounds(withZoom(state, windowOf(20, 10)), [11, 12, 30].map(unchanged), false)
     assert.deepEqual(agesIn(shownRounds(withRounds(past, [unchanged(-1)]))), [11, 12, 30])
     const current = withZoom(state, windowOf(2, -2))
@@ -431,7 +431,7 @@ describe('a page that is zoomed to a part of the past', () => {
   })
 })
 
-it('the spreadsheet has the range of the chart', () => {
+it('links to a spreadsheet with the same time range as the chart', () => {
   const window = { fromMs: Date.parse('2025-01-01'), toMs: Date.parse('2025-01-02T10:30:05Z') }
   assert.match(
     spreadsheetUrl(withZoom(known(sample), window)),

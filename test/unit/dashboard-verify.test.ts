@@ -29,7 +29,7 @@ const constants = {
 const validRow = rowAt(0)
 const otherRow = rowAt(1)
 
-describe('the verification of a row in the browser', () => {
+describe('row verification in the browser', () => {
   it('accepts a valid row, and counts its signers', () => {
     assert.deepEqual(verify(validRow, constants), {
       signers: validRow.signers,
@@ -85,7 +85,7 @@ describe('the verification of a row in the browser', () => {
       assertInvalid(verifyWithRounds(range), /^0 /)
   })
 
-  it('rejects a row of another network, even with valid signatures', () => {
+  it('rejects a row from another network, even with valid signatures', () => {
     assertInvalid(verify(validRow, { ...constants, network: 'another' }), /test-network.* another/)
   })
 
@@ -94,7 +94,7 @@ describe('the verification of a row in the browser', () => {
     assertInvalid(verify(withSignatures(kept), { ...constants, minimumSigners: 1 }), /proposer/)
   })
 
-  it('counts a signer once', () => {
+  it('counts each signer only once', () => {
     const [first] = validRow.proof.signatures
     assert.ok(first)
     const { signers } = verify(withSignatures([...validRow.proof.signatures, first]), constants)
@@ -152,14 +152,14 @@ describe('a row of a signed day', () => {
     assertInvalid(verify({ ...world.proved(other), isPriceOfRound: true }, own), /different price/)
   })
 
-  it('counts when its signers have left, if present ones have signed the day', () => {
+  it('is valid after its signers have left, if the current signers have signed the day', () => {
     assertInvalid(verify(sample.proved(price), later), /^\d .* not 3/)
     world.signDays(present)
     const { fault, role, needsRecord } = verify(world.proved(price), later)
     assert.deepEqual([fault, role, needsRecord], [undefined, 'price', true])
   })
 
-  it('counts with the signatures of a record that all verifiers count', () => {
+  it('counts the same record signatures as all other verifiers', () => {
     const { signers, minimum, interval: intervalMs, signatures, proof } = JSON.parse(textOf(VECTORS))
     const [{ observedAt, ...signed }] = proof.prices
     const row = {
@@ -179,7 +179,7 @@ describe('a row of a signed day', () => {
     }
   })
 
-  it('is invalid with a false record', () => {
+  it('is invalid if its record is invalid', () => {
     world.signDays()
     const row = world.proved(price)
     const signedDay = { ...(row.proof.signedDay ?? assert.fail()), path: [] }
@@ -207,14 +207,14 @@ function assertInvalid(result: RowResult, reason: RegExp): void {
   assert.match(result.fault ?? '', reason)
 }
 
-describe('the versions of a network that the dashboard verifies by a pinned one', () => {
+describe('network versions that the dashboard verifies against a pinned version', () => {
   const signers = [alice, bob, carol]
   const first = firstVersion(signers.map((signer) => [signer, '']))
   const second = nextVersion(first, { quietPeriod: 10_000, firstRound: 10 }, signers)
   const other = nextVersion(first, { minimum: 1, firstRound: 10 }, signers)
   const versions = [first, second, other].map(signedVersionJson)
 
-  it('are refused when they contradict each other, unless this browser has verified one before', () => {
+  it('are rejected if they conflict, unless this browser has already verified one of them', () => {
     const refused = pinnedRules({ pin: first.id, versions, known: [] })
     assert.match(JSON.stringify(refused.at), /invalid network versions: .* newer version/)
     assert.deepEqual(refused.verified, [])

@@ -8,7 +8,7 @@ import { RecordingLogger } from '../helpers/recorders.ts'
 const nameOf = (database: string, server: string): Hex => `0x${database.repeat(16)}${server.repeat(16)}`
 const [OWN, COPY, SEPARATE] = [nameOf('a', '1'), nameOf('a', '2'), nameOf('b', '1')]
 
-describe('two copies of a database that nodes write to', () => {
+describe('watchDatabaseCopies', () => {
   let clock: ManualClock
   let logger: RecordingLogger
   let table: { server: Hex | undefined }
@@ -35,26 +35,26 @@ describe('two copies of a database that nodes write to', () => {
     return logger.at('error')
   }
 
-  it('are one error that names the own database and the other node', async () => {
+  it('logs one error that names the local database and the other node', async () => {
     await hear(COPY)
     const [message = '', ...others] = await hear(COPY)
     assert.ok(message.includes('prices@here:5432/prices') && message.includes('<peer>'))
     assert.deepEqual(others, [])
   })
 
-  it('are no error during a failover', async () => {
+  it('logs no error during a failover', async () => {
     assert.deepEqual(await hear(COPY, OWN), [])
     table.server = COPY
     assert.deepEqual(await hear(OWN, COPY), [])
   })
 
-  it('are none when a node does not reach its own', async () => {
+  it('logs no error when a node cannot reach its database', async () => {
     assert.deepEqual(await hear(undefined), [])
     table.server = undefined
     assert.deepEqual(await hear(COPY), [])
   })
 
-  it('are not what organisations have that each made a database', async () => {
+  it('logs no error for databases that were created independently', async () => {
     assert.deepEqual(await hear(SEPARATE), [])
   })
 })

@@ -64,7 +64,7 @@ function announce(agreement: DayAgreement, { id, record }: UnsignedDay, ...signe
 }
 
 describe('DayAgreement', () => {
-  it('takes 32 announcements of each signer for a day, each once, until the day is complete', () => {
+  it('accepts up to 32 distinct announcements per signer and day, until the day is complete', () => {
     const agreement = createAgreement()
     const records = Array.from({ length: 33 }, (_, index) => dayWith(100, index))
     const [first, last] = [records[0] ?? assert.fail(), records[32] ?? assert.fail()]
@@ -78,7 +78,7 @@ describe('DayAgreement', () => {
     assert.deepEqual(agreement.pending(101 as DayNumber).announcements, [])
   })
 
-  it('signs a record that enough signers have announced, and of several the one with the lowest id', () => {
+  it('signs a record that enough signers have announced, choosing the lowest id if there are several', () => {
     const agreement = createAgreement()
     const records = [dayWith(100, 1), dayWith(100, 2)] as const
     for (const each of records) {
@@ -91,7 +91,7 @@ describe('DayAgreement', () => {
     for (const each of records) assert.deepEqual(agreement.nextTask([each]), { kind: 'sign', day: lowest })
   })
 
-  it('signs a record that it has not computed only if that is permitted and no other one can be completed', () => {
+  it('signs a record that it did not compute only if that record is permitted and no other can be completed', () => {
     const [own, other] = [dayWith(100, 1), dayWith(100, 2)]
     const taskAfter = (announcers: readonly Address[], signers: readonly Address[], signed: UnsignedDay[] = []) => {
       const agreement = createAgreement(signed)
@@ -106,7 +106,7 @@ describe('DayAgreement', () => {
     assert.equal(taskAfter(OTHERS, [BOB, CAROL], [own]), undefined, 'it never signs two records')
   })
 
-  it('signs nothing for a day of which it is no signer, or that others have completed', () => {
+  it('signs nothing for a day on which it is not a signer, or that others have completed', () => {
     const day = dayWith(100, 1)
     const observer = createAgreement([], STRANGER)
     announce(observer, day, BOB, CAROL, DAVE)
@@ -116,7 +116,7 @@ describe('DayAgreement', () => {
     assert.equal(agreement.nextTask([dayWith(100, 2)]), undefined)
   })
 
-  it('takes signatures of signers only, each once, over at most four records of a day', () => {
+  it('accepts signatures only from signers, once each, and for at most four records per day', () => {
     const agreement = createAgreement()
     const sign = (statement: number, ...signers: readonly Address[]): boolean =>
       agreement.takeSignatures(complete(dayWith(100, statement), signers))
@@ -133,7 +133,7 @@ describe('DayAgreement', () => {
     assert.equal(agreement.get(100 as DayNumber)?.signatures.size, 4)
   })
 
-  it('puts earlier records in order of their days, whenever they were completed', () => {
+  it('sorts earlier records by day, regardless of when they were completed', () => {
     const agreement = createAgreement()
     for (const day of [3, 1, 2]) agreement.takeSignatures(complete(dayWith(day, day)))
     assert.deepEqual(
@@ -142,7 +142,7 @@ describe('DayAgreement', () => {
     )
   })
 
-  it('names signers that are silent, and those that have another record than most', () => {
+  it('reports silent signers, and signers whose record differs from the majority', () => {
     const agreement = createAgreement()
     announce(agreement, dayWith(100, 1), OWN)
     announce(agreement, dayWith(100, 2), BOB)
@@ -151,7 +151,7 @@ describe('DayAgreement', () => {
     assert.deepEqual(agreement.missing(99 as DayNumber, SIGNERS), { silent: SIGNERS, differing: [] })
   })
 
-  it('signs other days when disputes change the table of a day again and again', () => {
+  it('still signs other days when disputes keep changing the rows of one day', () => {
     const agreement = createAgreement()
     const other = dayWith(101, 0)
     for (let change = 0; change < 50; change++) perform(agreement, [dayWith(100, change)])
@@ -162,7 +162,7 @@ describe('DayAgreement', () => {
     assert.deepEqual([agreement.hasSigned(100 as DayNumber), agreement.hasSigned(101 as DayNumber)], [false, true])
   })
 
-  it('waits with a signature that was lost while earlier records are missing, too', () => {
+  it('postpones recreating a lost signature while earlier records are also missing', () => {
     const first = complete(dayWith(1, 1))
     const signed = dayWith(9, 2, [first])
     const agreement = createAgreement()
@@ -177,7 +177,7 @@ describe('DayAgreement', () => {
     )
   })
 
-  it('gives up a record that was completed here alone when a later one does not contain it', () => {
+  it('abandons a record that was completed only on this node when a later record omits it', () => {
     const [late, later, newest] = [dayWith(1, 1), dayWith(9, 2), dayWith(10, 3, [dayWith(1, 1)])].map((day) =>
       complete(day),
     ) as [SignedDay, SignedDay, SignedDay]
@@ -196,7 +196,7 @@ describe('DayAgreement', () => {
     assert.equal(agreement.isFinal(late.record.day, 17 as DayNumber), true)
   })
 
-  it('replaces a record of former signers that the newest one does not contain', () => {
+  it('replaces a record by former signers that the newest record does not contain', () => {
     const [first, forged] = [complete(dayWith(1, 1), OTHERS), complete(dayWith(1, 7), OTHERS)]
     const second = complete(dayWith(2, 2))
     const newest = complete(dayWith(10, 3, [first, second]))
@@ -213,7 +213,7 @@ describe('DayAgreement', () => {
     assert.equal(agreement.get(first.record.day)?.id, first.id)
   })
 
-  it('restores what the newest record contains without computing the history of each', () => {
+  it('restores the records that the newest one contains without computing each history', () => {
     const first = complete(dayWith(1, 1))
     const second = complete(dayWith(9, 2, [first]))
     const newest = complete(dayWith(17, 3, [first, second]))
@@ -228,7 +228,7 @@ describe('DayAgreement', () => {
     assert.deepEqual(agreement.days(), [17, 9, 1])
   })
 
-  it('takes a record that only former signers have signed once a later one contains it', () => {
+  it('accepts a record signed only by former signers once a later record contains it', () => {
     const [first, later] = [complete(dayWith(1, 1), OTHERS), complete(dayWith(8, 2))]
     const newest = complete(dayWith(9, 3, [first]))
     const agreement = createAgreement()
@@ -240,7 +240,7 @@ describe('DayAgreement', () => {
     assert.deepEqual(agreement.days(), [8, 9, 1])
   })
 
-  it('waits for what only former signers have signed, and takes it once present ones confirm it', () => {
+  it('waits for a record signed only by former signers, and accepts it once current signers confirm it', () => {
     const former = complete(dayWith(1, 1), OTHERS)
     const { day } = former.record
     const confirmedBy = (signer: Address) => ({ day, id: former.id, signer, signature: SIGNATURE })
@@ -262,7 +262,7 @@ describe('DayAgreement', () => {
     }
   })
 
-  it('needs only the ids of earlier records, which are on the disk of a signer or with peers', () => {
+  it('needs only the ids of earlier records, which it gets from its disk or from peers', () => {
     const [first, second] = [dayWith(1, 1), dayWith(2, 2)]
     const newest = complete(dayWith(10, 3, [first, second]))
     const peer = createAgreement()
@@ -280,7 +280,7 @@ describe('DayAgreement', () => {
     }
   })
 
-  it('sends a peer only what the records that it has do not prove', () => {
+  it("sends a peer only the earlier records that the peer's own records do not prove", () => {
     const days = [dayWith(1, 1)]
     for (let day = 2; day <= 20; day++) days.push(dayWith(day, day, days.slice(0, Math.max(0, day - 8))))
     const agreement = createAgreement()
@@ -291,7 +291,7 @@ describe('DayAgreement', () => {
     assert.deepEqual(sent([3, 17]), [10, 11, 12])
   })
 
-  it('asks nodes that do not send earlier records for them', () => {
+  it('requests earlier records from nodes that do not send them automatically', () => {
     const former = complete(dayWith(1, 1), OTHERS)
     const second = complete(dayWith(2, 2))
     const newest = complete(dayWith(10, 3, [former, second]))
@@ -306,7 +306,7 @@ describe('DayAgreement', () => {
     assert.deepEqual(agreement.days(), [2, 10, 1])
   })
 
-  it('takes no record with another list of days than it was signed with', () => {
+  it('rejects a record whose list of history days differs from the one it was signed with', () => {
     const [first, second] = [complete(dayWith(1, 1)), complete(dayWith(2, 2))]
     const newest = complete(dayWith(10, 3, [first]))
     for (const historyDays of [[], [2], [1, 2]] as DayNumber[][]) {

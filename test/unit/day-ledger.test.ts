@@ -208,7 +208,7 @@ async function runTo(clock: ManualClock, day: number): Promise<void> {
 }
 
 describe('DayLedger', () => {
-  it('stores one record of each day in all tables, and completes those that were away', async (t) => {
+  it('stores one record per day in every table, and lets offline nodes catch up', async (t) => {
     const { nodes, clock } = startNodes(t)
     const [away] = nodes as [DayNode]
     away.isAway = true
@@ -231,7 +231,7 @@ describe('DayLedger', () => {
     assert.equal(new Set(ids).size, 1)
   })
 
-  it('signs a day at once when the database answers again', async (t) => {
+  it('signs a day as soon as the database is available again', async (t) => {
     const { nodes, clock } = startNodes(t)
     await runTo(clock, 0.9)
     for (const node of nodes) node.isAway = true
@@ -253,7 +253,7 @@ describe('DayLedger', () => {
     )
   })
 
-  it('signs every day while four databases are away in turn, for two days each', async (t) => {
+  it('signs every day while four databases are down in turn, for two days each', async (t) => {
     const { nodes, clock } = startNodes(t)
     for (let day = 1; day <= 9; day++) {
       for (const [index, node] of nodes.entries()) node.isAway = Math.floor(day / 2) % 4 === index
@@ -268,7 +268,7 @@ describe('DayLedger', () => {
     )
   })
 
-  it('goes on after a long pause, also if some lack the last record before it', async (t) => {
+  it('resumes after a long pause, even if some nodes are missing the last record before it', async (t) => {
     const { nodes, clock } = startNodes(t)
     await runTo(clock, 2.5)
     await Promise.all(nodes.map(({ ledger }) => ledger.stop()))
@@ -279,7 +279,7 @@ describe('DayLedger', () => {
     for (const node of nodes) assert.deepEqual(daysOf(node).slice(0, 2).concat(daysOf(node).slice(-1)), [0, 1, 30])
   })
 
-  it('waits until tables are equal, and signs what most have', async (t) => {
+  it('waits until the tables agree, and signs the record of the majority', async (t) => {
     const { nodes, clock } = startNodes(t)
     const round = (FIRST_DAY * DAY_MS) / INTERVAL_MS + 50
     for (const node of nodes.slice(0, 2)) node.lacks.add(round)
@@ -326,7 +326,7 @@ describe('DayLedger', () => {
       for (const node of nodes) assert.equal(node.stored.get(day)?.id, id)
     })
 
-    it('still has the rounds of that record when its own table has changed since', async (t) => {
+    it('keeps the rounds of that record even if the local table has changed since', async (t) => {
       const { nodes, clock } = startNodes(t, 3)
       const [first, second, third] = nodes as [DayNode, DayNode, DayNode]
       for (const node of [first, second]) node.lacks.add(lateRound)
@@ -340,7 +340,7 @@ describe('DayLedger', () => {
       for (const node of nodes) assert.equal(node.stored.get(day)?.id, id)
     })
 
-    it('leaves the day unsigned, and says why, if honest signers have signed different records', async (t) => {
+    it('leaves the day unsigned and explains why if honest signers have signed different records', async (t) => {
       const { nodes, clock } = startNodes(t, 3)
       const [first, second, third] = nodes as [DayNode, DayNode, DayNode]
       for (const node of [first, second]) node.lacks.add(lateRound)
@@ -383,7 +383,7 @@ describe('DayLedger', () => {
     }
   })
 
-  it('continues after a restart with what the disk and the table have', async (t) => {
+  it('resumes from the disk and the table after a restart', async (t) => {
     const { nodes, clock } = startNodes(t)
     for (const [index, node] of nodes.entries()) {
       await runTo(clock, index + 1.5)
@@ -394,7 +394,7 @@ describe('DayLedger', () => {
     assert.deepEqual(daysOf(nodes[0] as DayNode), [0, 1, 2, 3, 4, 5])
   })
 
-  it('knows the signed days as soon as the table answers after a start', async (t) => {
+  it('loads the signed days as soon as the table is available after startup', async (t) => {
     const { nodes, clock } = startNodes(t)
     const [node] = nodes as [DayNode]
     await runTo(clock, 2.5)
@@ -406,7 +406,7 @@ describe('DayLedger', () => {
     assert.equal(ledger.signedDays().length, 2)
   })
 
-  it('ignores false records in its table', async (t) => {
+  it('ignores invalid records in its table', async (t) => {
     const { nodes, clock } = startNodes(t)
     const [manipulated] = nodes as [DayNode]
     await runTo(clock, 2.5)
@@ -422,7 +422,7 @@ describe('DayLedger', () => {
     assert.equal(ledger.signedDays().length, 3)
   })
 
-  it('replaces records of former signers that later ones do not contain, and signs nothing without them', async (t) => {
+  it('replaces records by former signers that later records do not contain, and signs nothing until then', async (t) => {
     const { nodes, clock } = startNodes(t, 4, 9.5)
     const first = signedDay(FIRST_DAY - 2, RETIRED)
     const newest = signedDay(FIRST_DAY + 8, SIGNERS, [first])
@@ -455,7 +455,7 @@ describe('DayLedger', () => {
     // Too few to sign with the record, and too few to sign without it.
     { count: 3, having: 1, isKept: false },
   ]) {
-    it(`goes on while ${having} of ${count} signers have a record whose signers have all left`, async (t) => {
+    it(`keeps signing when ${having} of ${count} signers have a record whose signers have all left`, async (t) => {
       const { nodes, clock } = startNodes(t, count, 9.5)
       const former = signedDay(FIRST_DAY - 2, RETIRED)
       const first = former.record.day
@@ -482,7 +482,7 @@ describe('DayLedger', () => {
     })
   }
 
-  it('goes on after rows of signed_days were lost, with the ids on the disks of signers and of peers', async (t) => {
+  it('recovers from lost rows in signed_days using the ids on the disks of signers and peers', async (t) => {
     const { nodes, clock } = startNodes(t)
     const [away] = nodes as [DayNode]
     await runTo(clock, 2.5)
@@ -507,7 +507,7 @@ describe('DayLedger', () => {
     )
   })
 
-  it('gives a new record at once to a node that has not computed it', async (t) => {
+  it('immediately sends a new record to a node that has not computed it', async (t) => {
     const { nodes, clock } = startNodes(t, 4, 0.999)
     const [late, other] = nodes as [DayNode, DayNode]
     late.isAway = true
@@ -523,7 +523,7 @@ describe('DayLedger', () => {
     assert.deepEqual(nodes.map(daysOf), [[0], [0], [0], [0]])
   })
 
-  it('gives a new node all records of the past', async (t) => {
+  it('sends all past records to a new node', async (t) => {
     const { nodes, clock } = startNodes(t, 1, 40.5)
     const [node] = nodes as [DayNode]
     await node.ledger.stop()
@@ -541,7 +541,7 @@ describe('DayLedger', () => {
     )
   })
 
-  it('signs no day from before the signing history of its key is complete', async (t) => {
+  it('does not sign days that ended before the signing history of its key begins', async (t) => {
     const { nodes, clock } = startNodes(t, 3)
     const [restored] = nodes as [DayNode]
     restored.signsFromMs = (FIRST_DAY + 1.1) * DAY_MS
@@ -556,14 +556,14 @@ describe('DayLedger', () => {
     assert.deepEqual(daysOf(restored), [1, 2])
   })
 
-  it('signs the first day of a network whose keys were made elsewhere', async (t) => {
+  it('signs the first day of a network whose keys were generated elsewhere', async (t) => {
     const { nodes, clock } = startNodes(t)
     for (const node of nodes) node.signsFromMs = (FIRST_DAY + 0.5) * DAY_MS + 10_000
     await runTo(clock, 1.1)
     assert.deepEqual(nodes.map(daysOf), [[0], [0], [0], [0]])
   })
 
-  it('signs each day within half an hour, also after restarts at every minute around midnight', async (t) => {
+  it('signs each day within half an hour, even after a restart at any minute around midnight', async (t) => {
     const { nodes, clock } = startNodes(t)
     for (let minute = -2; minute < 13; minute++) {
       const midnight = minute + 3
@@ -579,7 +579,7 @@ describe('DayLedger', () => {
     }
   })
 
-  it('signs each day in time while an earlier one stays without a record', async (t) => {
+  it('signs each day on time while an earlier day has no record', async (t) => {
     const { nodes, clock } = startNodes(t)
     for (const node of nodes) node.signsFromMs = (FIRST_DAY + 1.1) * DAY_MS
     await runTo(clock, 7.9)
@@ -612,7 +612,7 @@ describe('DayLedger', () => {
     )
   })
 
-  it('verifies and keeps nothing that it cannot use', async (t) => {
+  it('neither verifies nor stores anything that it cannot use', async (t) => {
     const { nodes, clock } = startNodes(t, 1)
     const [node] = nodes as [DayNode]
     await runTo(clock, 1.5)
@@ -636,7 +636,7 @@ describe('DayLedger', () => {
     assert.ok((await size()) > before)
   })
 
-  it('takes no record of the past that former signers sign today', async (t) => {
+  it('rejects a past record that former signers sign today', async (t) => {
     const { nodes, clock } = startNodes(t, 1)
     const [node] = nodes as [DayNode]
     const send = async (day: StoredDay): Promise<void> => {
@@ -658,7 +658,7 @@ describe('DayLedger', () => {
     assert.deepEqual(daysOf(node), [-1])
   })
 
-  it('goes on when members change at midnight', async (t) => {
+  it('keeps signing when the members change at midnight', async (t) => {
     const clock = new ManualClock({ wallMs: (FIRST_DAY + 0.5) * DAY_MS })
     const change = (FIRST_ROUND + (2 * DAY_MS) / INTERVAL_MS) as Round
     const [leaving, ...others] = testSigners(5)
@@ -681,7 +681,7 @@ describe('DayLedger', () => {
     assert.deepEqual([signed[0], signed[4]], [[0], [1, 2, 3]])
   })
 
-  it('has no records while too few signers take part', async (t) => {
+  it('creates no records while too few signers participate', async (t) => {
     const { nodes, clock } = startNodes(t, 2)
     await runTo(clock, 3.5)
     assert.deepEqual(nodes.map(daysOf), [[], []])

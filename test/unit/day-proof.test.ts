@@ -59,19 +59,19 @@ function verify(proof: unknown, signers: readonly string[], id = IDS[1] as State
 
 const PRESENT_LIST = PRESENT.map(({ address }) => address)
 
-describe('the proof of a price by the record of its day', () => {
-  it('needs no signer of its time', () => {
+describe('proving a price with the record of its day', () => {
+  it('works without any signer from the time of the price', () => {
     assert.equal(verify(proofOf(newest), PRESENT_LIST), 'price')
     assert.equal(verify(proofOf(newest), PRESENT_LIST, IDS[2]), 'proposal')
   })
 
-  it('may be of the signed day itself', () => {
+  it("works if the day's own record is the signed one", () => {
     const signers = FORMER.map(({ address }) => address)
     assert.equal(verify(proofOf(old), signers), 'price')
     assert.throws(() => verify(proofOf(old), PRESENT_LIST), /0 of the signers/)
   })
 
-  it('does not count if only former signers have signed it: they can do so today', () => {
+  it('fails if only former signers signed the record, because they could have backdated it', () => {
     const list = [
       ...FORMER.map(({ address }) => `${address}@-1500`),
       ...PRESENT.map(({ address }) => `${address}@1501-`),
@@ -80,7 +80,7 @@ describe('the proof of a price by the record of its day', () => {
     assert.throws(() => verify(proofOf(old), list), /only former signers/)
   })
 
-  it('is refused when any part of it is changed, missing or malformed', () => {
+  it('fails if any part of the proof is changed, missing or malformed', () => {
     const proof = proofOf(newest)
     const path = proof.path.with(0, `0x${'ab'.repeat(32)}`)
     const changes: readonly Partial<Record<keyof PriceDayProof, unknown>>[] = [
@@ -109,8 +109,8 @@ describe('the proof of a price by the record of its day', () => {
   })
 })
 
-describe('the signatures of a file', () => {
-  it('are read up to the number of members that a network can have', () => {
+describe('the signatures in a file', () => {
+  it('are read only up to the maximum number of members', () => {
     const digest = IDS[0] ?? assert.fail()
     let verified = 0
     const curve = {

@@ -44,8 +44,8 @@ const OTHERS = ['BTC-USD', 'LTC-USD', 'SOL-USD'].flatMap((pair) =>
 )
 const LATER = [{ ...ETHER, round: round(9_999), ids: [] }]
 
-describe('a proof by the record of a day', () => {
-  it('is of a day with one round, or with several pairs and rounds', () => {
+describe("a proof from a day's record", () => {
+  it('works for a day with one round, and for a day with several pairs and rounds', () => {
     const others = [1, 2, 3, 4].map((number) => ({ pair: 'ETH-USD', round: round(number), ids: [THIRD] }))
     for (const rounds of [[ETHER], [ETHER, ...others], [ETHER, ...OTHERS], [...OTHERS, ...others, ETHER]]) {
       const day = sign(0, rounds)
@@ -55,7 +55,7 @@ describe('a proof by the record of a day', () => {
     }
   })
 
-  it('leads to a later record, whatever number of days that contains', () => {
+  it('leads to a later record, however many days that record covers', () => {
     const day = sign(0, [ETHER, ...OTHERS])
     const history = [day, ...[1, 2, 3, 4, 5, 6].map((number) => sign(number, LATER))]
     for (const count of [1, 2, 5, 7]) {
@@ -66,7 +66,7 @@ describe('a proof by the record of a day', () => {
     }
   })
 
-  it('is not made of rounds or records that were not signed', () => {
+  it('cannot be built from rounds or records that were not signed', () => {
     const day = sign(0, [ETHER, ...OTHERS])
     const history = [day, sign(1, LATER)]
     const newest = sign(20, LATER, history)

@@ -40,7 +40,7 @@ const CONTENTS: readonly RoundContent[] = [
 ]
 
 describe('the record of a day', () => {
-  it('has Merkle roots that contracts can verify with the library of OpenZeppelin', () => {
+  it("has Merkle roots that contracts can verify with OpenZeppelin's library", () => {
     const earlier = createDay({ network: NETWORK, day: day(0) }, CONTENTS, [])
     const { record, historyDays } = createDay({ network: NETWORK, day: day(9) }, CONTENTS, [earlier.record])
     const trees = ['BTC-USD', 'ETH-USD'].map((each) => {
@@ -65,7 +65,7 @@ describe('the record of a day', () => {
     assert.equal(id, hashTypedData({ domain, types, primaryType: 'Day', message }))
   })
 
-  it('belongs to the day in which a round begins, also where rounds do not divide a day', () => {
+  it("includes the rounds that start on that day, even if the round length doesn't divide a day", () => {
     const odd = { network: NETWORK, intervalMs: 7 * 3_600_000 }
     const days = Array.from({ length: 12 }, (_, index) => dayOf(round(index), odd))
     assert.deepEqual(days, [0, 0, 0, 0, 1, 1, 1, 2, 2, 2, 2, 3])
@@ -75,7 +75,7 @@ describe('the record of a day', () => {
     assert.equal(firstRoundOf(1, { network: 'x-simulated', intervalMs: 10_000 }), 60)
   })
 
-  it('is read from JSON only with valid signatures and all of its rounds', () => {
+  it('is parsed from JSON only if its signatures are valid and all of its rounds are present', () => {
     const unsigned = createDay({ network: NETWORK, day: day(9) }, CONTENTS, [])
     const signatures = new Map([[alice.address, testCurve.sign(fromHex(unsigned.id), alice.privateKey.reveal())]])
     const json = JSON.parse(JSON.stringify(storedDayJson({ ...unsigned, signatures, rounds: CONTENTS }))) as object
@@ -120,7 +120,7 @@ function announce(agreement: DayAgreement, { id, record }: UnsignedDay, ...signe
 }
 
 describe('DayAgreement', () => {
-  it('signs what as many signers have computed as have to sign', () => {
+  it('signs a record once the required number of signers have computed it', () => {
     const agreement = agreementOf()
     const computed = created(5)
     assert.deepEqual(agreement.nextTask([computed]), { kind: 'announce', day: computed })
@@ -130,7 +130,7 @@ describe('DayAgreement', () => {
     assert.deepEqual(agreement.nextTask([computed]), { kind: 'sign', day: computed })
   })
 
-  it('signs one record of a day, ever, and the same one again after a crash', () => {
+  it('never signs two records for a day, and signs the same record again after a crash', () => {
     const [first, second] = [created(5, 1), created(5, 2)]
     const agreement = agreementOf(new Map([[day(5), first]]))
     announce(agreement, second, 0, 1, 2, 3)
@@ -139,7 +139,7 @@ describe('DayAgreement', () => {
     assert.equal(agreement.nextTask([second]), undefined)
   })
 
-  it('signs what it has announced before, when its table has more by now', () => {
+  it('signs the record that it announced earlier, even if its table has gained rows since', () => {
     const agreement = agreementOf()
     const [before, now] = [created(5, 1), created(5, 2)]
     assert.equal(agreement.nextTask([before])?.kind, 'announce')
@@ -150,7 +150,7 @@ describe('DayAgreement', () => {
     assert.deepEqual(agreement.nextTask([now]), { kind: 'sign', day: before })
   })
 
-  it('has earlier records in its history eight days later, and never one that was completed after that', () => {
+  it('adds a record to the history eight days later, and never adds one that was completed after that', () => {
     const agreement = agreementOf()
     const historyDays = (number: number): unknown => agreement.recordsBefore(day(number))?.map((record) => record.day)
     for (const number of [0, 1, 3]) agreement.takeSignatures(signedBy(created(number), 3))
@@ -163,7 +163,7 @@ describe('DayAgreement', () => {
     assert.deepEqual(agreement.openDays(day(11)), [4, 5, 6, 7, 8, 9])
   })
 
-  it('ignores signers of other days, and what dishonest ones repeat without end', () => {
+  it('ignores the signers of other days, and endless repeats from dishonest signers', () => {
     const agreement = agreementOf()
     const stranger = {
       day: day(5),
@@ -179,7 +179,7 @@ describe('DayAgreement', () => {
     assert.equal(taken.filter((each) => each).length, 32)
   })
 
-  it('names the day and the record in an announcement', () => {
+  it('includes the day and the record in an announcement', () => {
     const { id } = created(5)
     const digests = [
       announcementData(NETWORK, day(5), id),

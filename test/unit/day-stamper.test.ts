@@ -60,7 +60,7 @@ function createStamper(t: TestContext, { servers, trusted, behindMs = 0, stamps 
 }
 
 describe('a node with a timestamp server', { skip: WITHOUT_OPENSSL }, () => {
-  it('stamps a record with its signatures by itself, and sends only a hash', async (t) => {
+  it('timestamps a record and its signatures automatically, and sends only a hash', async (t) => {
     const trusted = await createAuthority(t, CURVE)
     const requests: Uint8Array[] = []
     const url = await serveStamps(t, (request) => (requests.push(request), trusted.stamp(request)))
@@ -77,7 +77,7 @@ describe('a node with a timestamp server', { skip: WITHOUT_OPENSSL }, () => {
     assert.equal(clock.pending, 0)
   })
 
-  it('stamps only the last eight days when it starts late, 15 seconds apart, and each once', async (t) => {
+  it('timestamps only the last eight days when it starts late, once each and 15 seconds apart', async (t) => {
     const trusted = await createAuthority(t, CURVE)
     const times: number[] = []
     const url = await serveStamps(t, (request) => (times.push(clock.now().monoMs), trusted.stamp(request)))
@@ -94,7 +94,7 @@ describe('a node with a timestamp server', { skip: WITHOUT_OPENSSL }, () => {
     assert.equal(other.node.queries, 1)
   })
 
-  it('tries a server that is down for days every hour, says so after three, and catches up', async (t) => {
+  it('retries an unavailable server every hour, reports it after three days, and catches up', async (t) => {
     const trusted = await createAuthority(t, CURVE)
     let [isDown, requests] = [true, 0]
     const url = await serveStamps(t, (request, response) => {
@@ -117,7 +117,7 @@ describe('a node with a timestamp server', { skip: WITHOUT_OPENSSL }, () => {
     assert.deepEqual([stamped(), stamper.problem()], [[0, 1, 2, 3, 4], undefined])
   })
 
-  it('asks the next server when one is slow, after a pause', async (t) => {
+  it('tries the next server after a pause when one is slow', async (t) => {
     const trusted = await createAuthority(t, CURVE)
     const slow = await serveStamps(t, (_, response) => {
       response.write('0', () => void clock.advance(30_000))
@@ -139,7 +139,7 @@ describe('a node with a timestamp server', { skip: WITHOUT_OPENSSL }, () => {
     'a web page': { answer: Buffer.from('<h1>Log in</h1>'), reason: /no valid timestamp/ },
   }
   for (const [name, fault] of Object.entries(FAULTS)) {
-    it(`stores no answer with ${name}, and says why`, async (t) => {
+    it(`rejects a response with ${name}, and explains why`, async (t) => {
       const { reason, ...options } = { change: (bytes: Uint8Array) => bytes, answer: undefined, ...fault }
       const authority = await createAuthority(t, { ...CURVE, ...options })
       const trusted = 'isUnknown' in options ? await createAuthority(t, CURVE) : authority

@@ -118,7 +118,7 @@ describe('test/vectors/signed-days.json', () => {
   }
 
   for (const { what, day, before, after, result } of vectors.gaps.cases) {
-    it(`has a day whose record is ${result} by ${what}`, () => {
+    it(`contains a day whose record is ${result} by ${what}`, () => {
       const found = { none: false, signed: true, unknown: undefined }[result]
       assert.equal(hasRecord(day, before, after), found)
     })
@@ -126,7 +126,7 @@ describe('test/vectors/signed-days.json', () => {
 
   const { record, cases } = vectors.signatures
   for (const { what, minimum = vectors.minimum, signatures, valid } of cases) {
-    it(`has a record that is ${valid ? '' : 'not '}complete with the signatures of ${what}`, () => {
+    it(`contains a record that is ${valid ? '' : 'not '}complete with the signatures of ${what}`, () => {
       const read = () =>
         readCountedRecord({ record, signatures }, { ...rules, at: () => ({ signers, minimumSigners: minimum }) })
       if (valid) assert.deepEqual(read(), record)
@@ -135,7 +135,7 @@ describe('test/vectors/signed-days.json', () => {
   }
 
   for (const { what, id = proof.prices[0]?.id, change, result } of proof.cases) {
-    it(`has ${what}: ${result}`, () => {
+    it(`contains ${what}: ${result}`, () => {
       const price = proof.prices.find((each) => each.id === id) ?? assert.fail(`no price ${id}`)
       const statement = { pair: price.pair, round: round(Number(price.round)) }
       const verify = () => readRole({ id: price.id, statement }, { ...proof.signedDay, ...change }, rules)
@@ -145,7 +145,7 @@ describe('test/vectors/signed-days.json', () => {
   }
 
   for (const { what, prices, pairs, complete } of vectors.completeness.cases) {
-    it(`has a day that is ${complete ? '' : 'not '}complete with ${what}`, () => {
+    it(`contains a day that is ${complete ? '' : 'not '}complete with ${what}`, () => {
       assert.equal(isCompleteDay(prices, pairs), complete)
     })
   }
@@ -159,12 +159,12 @@ describe('test/vectors/signed-days.json', () => {
     return isWholeDay(ofDay.day, listed.rounds, rules) ? length : undefined
   }
 
-  it('has an answer with the rounds of signed days', async () => {
+  it('contains a response with the rounds of signed days', async () => {
     assert.deepEqual(await Promise.all(answer.days.map(countPrices)), [3, 3, 2, 2])
   })
 
   for (const { what, change } of invalid) {
-    it(`has an invalid answer: ${what}`, async () => {
+    it(`contains an invalid response: ${what}`, async () => {
       const second = { ...(answer.days[1] ?? assert.fail('there are days')), ...change }
       const count = await countPrices(second).catch((error: unknown) => error)
       assert.ok(count === undefined || count instanceof InvalidDataError, String(count))

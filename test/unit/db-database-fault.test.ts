@@ -113,7 +113,7 @@ describe('a database or connection error', () => {
     assert.equal(asUnavailable(once, DATABASE), once)
   })
 
-  it('is blamed on a row, outside triggers, only in the SQLSTATE classes 22 and 23', () => {
+  it('is attributed to a row only for SQLSTATE classes 22 and 23, unless a trigger raised it', () => {
     for (const code of ['22001', '22P02', '23505', '23514']) assert.ok(isRowError(databaseError(code)), code)
     for (const code of ['40P01', '42P01', '53100', '08006', '02200']) assert.ok(!isRowError(databaseError(code)), code)
     assert.ok(!isRowError(systemError('23505')))

@@ -32,7 +32,7 @@ describe('a table writer', () => {
     assert.equal(counters.count('gp_rows_total', { outcome: 'written' }), 2)
   })
 
-  it('counts a conflict when another writer was first, but not when the table has the row before', async () => {
+  it('counts a conflict when another writer was first, but not when the row was already in the table', async () => {
     const { writer, table, clock, counters } = createTestWriter({ turnDelayMs: () => 50 })
     table.outcomes.set(first.attestation.id, { kind: 'present' })
     table.outcomes.set(second.attestation.id, { kind: 'slot-taken' })
@@ -72,7 +72,7 @@ describe('a table writer', () => {
     assert.deepEqual(table.writes, [idsOf(many.slice(0, BATCH_SIZE)), idsOf(many.slice(BATCH_SIZE))])
   })
 
-  it('writes when a round lasts for days, as the longest ones do', async () => {
+  it('writes rows even when rounds last for days', async () => {
     const { writer, table, clock, logger } = createTestWriter({
       constants: { network: 'test-network', intervalMs: 7 * DAY_MS },
     })
@@ -93,7 +93,7 @@ describe('a table writer', () => {
     assert.deepEqual(table.writes, [idsOf([first])])
   })
 
-  it('tests the table at the start, so that a wrong password is reported before a row is due', async () => {
+  it('checks the table at startup, so that a wrong password is reported before a row is due', async () => {
     const { writer, table, clock, logger } = createTestWriter()
     table.fault = new TableUnavailableError('wrong-password', 'The password is wrong.')
     writer.start()
@@ -136,7 +136,7 @@ describe('a table writer', () => {
     assert.equal(logger.lines.find(({ level }) => level === 'error')?.facts['reason'], 'price_range')
   })
 
-  it('continues after an error in the handling of an outcome', async () => {
+  it('continues after an error while handling an outcome', async () => {
     const { table, clock, logger, counters, fatal } = createTestWriter()
     const writer = new TableWriter({
       table,
@@ -279,7 +279,7 @@ describe('stop', () => {
     assert.equal(writer.depth(), 0)
   })
 
-  it('waits three seconds for a table that does not answer, and ignores a later answer', async () => {
+  it('waits three seconds for an unresponsive table, and ignores a later response', async () => {
     const { writer, table, clock, logger, outcomes } = createTestWriter()
     const gate = Promise.withResolvers<void>()
     table.gate = gate.promise
@@ -332,7 +332,7 @@ describe('stop', () => {
   })
 })
 
-it('a table with another interval stops the writer, and is reported once', async () => {
+it('a table with a different round length stops the writer, and is reported once', async () => {
   const { writer, table, clock, fatal, outcomes, logger } = createTestWriter()
   table.fault = new TableUnavailableError('other-interval', 'The interval is another one.')
   writer.start()
@@ -349,7 +349,7 @@ it('a table with another interval stops the writer, and is reported once', async
   assert.equal(clock.pending, 0)
 })
 
-it('each row is reported once, also in the largest networks', async () => {
+it('each row is reported once, even in the largest networks', async () => {
   const { table, writer, clock, events } = createTestWriter()
   // Three rounds of 64 pairs and signers.
   for (let index = 0; index < 3 * 64 * 64; index++) table.committed.add(`0x${index}` as StatementId)

@@ -51,7 +51,7 @@ describe('a row that other nodes should write first', () => {
     assert.deepEqual(table.writes, [idsOf([second])])
   })
 
-  it('is not written when the table has it, like all others that it has', async () => {
+  it('is not written if it is already in the table, and neither are other rows that are already there', async () => {
     const { writer, table, clock, outcomes, counters } = await createWriter()
     for (const row of rows.slice(1)) writer.enqueue(row)
     table.committed.add(second.attestation.id)
@@ -87,7 +87,7 @@ describe('a row that other nodes should write first', () => {
     assert.deepEqual(table.writes, [idsOf([third, second])])
   })
 
-  it('is not written again when its write had no answer, and the table has it', async () => {
+  it('is not written again if its write got no response but the row is in the table', async () => {
     const { writer, table, clock, outcomes } = await createWriter()
     table.fault = unreachable
     writer.enqueue(first)
@@ -102,7 +102,7 @@ describe('a row that other nodes should write first', () => {
 })
 
 describe('after an outage', () => {
-  it('one question finds the rows that other nodes have written, and turns are counted from then', async () => {
+  it('one query finds the rows that other nodes have written, and turns restart from then', async () => {
     const { writer, table, clock, outcomes } = await createWriter()
     table.fault = unreachable
     for (const row of rows) writer.enqueue(row)
@@ -124,7 +124,7 @@ describe('after an outage', () => {
     assert.deepEqual(outcomes[0], [second.attestation.id, { kind: 'present' }])
   })
 
-  it('stopping writes all rows at once', async () => {
+  it('stopping writes all rows immediately', async () => {
     const { writer, table, clock } = await createWriter()
     table.fault = unreachable
     for (const row of [second, third]) writer.enqueue(row)
@@ -137,7 +137,7 @@ describe('after an outage', () => {
   })
 })
 
-describe('events of a writer', () => {
+describe("a writer's events", () => {
   const refused = { kind: 'refused', reason: 'no' } as const
 
   it('report each committed row once, whoever wrote it', async () => {
@@ -169,7 +169,7 @@ describe('events of a writer', () => {
     ])
   })
 
-  it('report when another server answers than before, the first one included', async () => {
+  it('report the first server that responds, and every change of server', async () => {
     const { writer, events, clock, table } = createTestWriter()
     writer.start()
     await clock.advance(60_000)

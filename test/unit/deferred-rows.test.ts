@@ -83,7 +83,7 @@ describe('a row that the table rejects for a fixable reason', () => {
     assert.deepEqual([[...table.committed], writer.depth()], [[bad.attestation.id], 3 * SAMPLE_SIZE])
   })
 
-  it('does not keep lost rows from being restored', async () => {
+  it('does not prevent lost rows from being restored', async () => {
     const { table, clock, store } = await startRejecting([bad])
     const lost = createRow(500)
     store.written.set(lost.attestation.id, lost)
@@ -99,8 +99,8 @@ describe('a row that the table rejects for a fixable reason', () => {
   })
 })
 
-describe('a rejected row from the history of a peer', () => {
-  it('waits like any other', async () => {
+describe("a rejected row from a peer's history", () => {
+  it('is deferred like any other row', async () => {
     const node = await startRejecting([])
     reject(node, [bad])
     assert.deepEqual([...(await node.writer.write([bad, good])).keys()], [good.attestation.id])
@@ -110,14 +110,14 @@ describe('a rejected row from the history of a peer', () => {
     assert.ok(node.table.committed.has(bad.attestation.id))
   })
 
-  it('is an error when too many rows wait already', async () => {
+  it('causes an error when too many rows are already deferred', async () => {
     const node = await startRejecting(createRows(DEFERRED_LIMIT))
     reject(node, [bad])
     await assert.rejects(node.writer.write([bad]), { name: 'TableUnavailableError', message: REASON })
     assert.equal(node.writer.depth(), DEFERRED_LIMIT)
   })
 
-  it('is an error for a writer that is not running, as in resync', async () => {
+  it('causes an error if the writer is not running, as in resync', async () => {
     const node = createTestWriter()
     reject(node, [bad])
     await assert.rejects(node.writer.write([bad, good]), { name: 'TableUnavailableError', message: REASON })

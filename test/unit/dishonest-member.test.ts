@@ -152,7 +152,7 @@ describe('one dishonest member of four does not split the network', () => {
 })
 
 describe('one dishonest member of four is removed within 20 rounds', () => {
-  test('although it answers every attempt with a higher one', async () => {
+  test('even if it responds to every attempt with a higher one', async () => {
     const network = new AttackedLedgers()
     network.onBroadcast = async (from, pending) => {
       const attempt = approvalOf(from, pending)
@@ -164,7 +164,7 @@ describe('one dishonest member of four is removed within 20 rounds', () => {
     await assertTakesEffect(network, REMOVAL)
   })
 
-  test('although it leads one node to ever higher numbers, and then stays silent', async () => {
+  test('even if it leads one node to ever higher numbers and then goes silent', async () => {
     const network = new AttackedLedgers()
     await network.approve(REMOVAL, alice)
     const attempt = await currentAttempt(network, alice)
@@ -176,7 +176,7 @@ describe('one dishonest member of four is removed within 20 rounds', () => {
     await assertTakesEffect(network, REMOVAL)
   })
 
-  test('although it keeps creating fresh versions of an old attempt', async () => {
+  test('even if it keeps creating fresh versions of an old attempt', async () => {
     const network = new AttackedLedgers()
     const createVersion = await leadOwnRemoval(network)
     // Each node signs a different version, so that none is complete.
@@ -192,7 +192,7 @@ describe('one dishonest member of four is removed within 20 rounds', () => {
     })
   })
 
-  test('although it leads its own removal, and postpones it by almost a week', async () => {
+  test('even if it leads its own removal and postpones it by almost a week', async () => {
     const network = new AttackedLedgers()
     const createVersion = await leadOwnRemoval(network)
     await network.send(alice, { proposed: [createVersion(network.round + Math.round((6.9 * DAY_MS) / ROUND_MS))] })
@@ -201,7 +201,7 @@ describe('one dishonest member of four is removed within 20 rounds', () => {
     assert.match(network.warningsOf(alice).join(), /does not sign it\. Check the clocks/)
   })
 
-  test('although it has collected repeats of the last change, and reveals one for every attempt', async () => {
+  test('even if it has collected repeats of the last change and reveals one per attempt', async () => {
     let number = 2
     const nextRepeat = (): SignedVersion =>
       nextVersion(FIRST, { ...CHANGE, number: number++, firstRound: START_ROUND - 100 }, [alice, bob, dave])
@@ -216,7 +216,7 @@ describe('one dishonest member of four is removed within 20 rounds', () => {
     await assertTakesEffect(network, REMOVAL)
   })
 
-  test('although it produces so much news that honest nodes would exceed the rate limits of their peers', async () => {
+  test('even if it produces so many updates that honest nodes would exceed the rate limits of their peers', async () => {
     const network = new AttackedLedgers()
     await network.approve(OTHER, alice)
     const attempt = await currentAttempt(network, alice)

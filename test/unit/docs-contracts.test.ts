@@ -10,7 +10,7 @@ function listFunctions(contract: Parameters<typeof compiledContract>[0]) {
 }
 
 describe('docs/contracts.md', () => {
-  it('lists the Chainlink functions that only the adapter has', () => {
+  it('lists the Chainlink functions that only the adapter provides', () => {
     const feed = listFunctions('GossipPriceFeed')
     const adapterOnly = listFunctions('ChainlinkAdapter').filter((name) => name !== 'feed' && !feed.includes(name))
     const line = MANUAL.split('\n').find((text) => text.includes('Only the adapter has')) ?? ''
@@ -18,7 +18,7 @@ describe('docs/contracts.md', () => {
     assert.deepEqual(documented.toSorted(), adapterOnly.toSorted())
   })
 
-  it('imports the feed in every example that uses it, from files that the remapping finds', () => {
+  it('imports the feed in every example that uses it, from paths that the remapping resolves', () => {
     const examples = Array.from(MANUAL.matchAll(/```solidity\n([^`]*)```/g), ([, code = '']) => code)
     const usingFeed = examples.filter((code) => code.includes('feed.'))
     assert.ok(usingFeed.length > 0)

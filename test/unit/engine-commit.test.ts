@@ -19,7 +19,7 @@ const proposed = statement()
 const quorum = attest(proposed, alice, bob, carol)
 const { id } = quorum
 
-describe('commit of a statement with quorum', () => {
+describe('the commit of a statement with a quorum', () => {
   it('is emitted exactly one quiet period after the last signature', async () => {
     const node = new TestEngine()
     node.receive(quorum)

@@ -30,7 +30,7 @@ function restart({ rules = SIGNERS, late = 0 }: { readonly rules?: NetworkConsta
   return node
 }
 
-describe('a statement with quorum', () => {
+describe('a statement with a quorum', () => {
   it('is stored on disk before this node publishes the signature that completes the quorum and before its row is committed', async () => {
     const { receive, clock, published, sent, onDisk, rows } = createSupportedDriver()
     await receive(attest(proposed, bob, carol))
@@ -126,7 +126,7 @@ describe('a restarted driver', () => {
     })
   }
 
-  it('reports no missing quorum when the table has what it signed before', async () => {
+  it('reports no missing quorum if the table already contains the statement that it signed earlier', async () => {
     const first = createSupportedDriver()
     await first.receive(attest(proposed, bob))
     for (const isInTable of [false, true]) {
@@ -139,7 +139,7 @@ describe('a restarted driver', () => {
     }
   })
 
-  it('reports no missing quorum for a statement that arrives with too few signatures after its row was seen', async () => {
+  it('reports no missing quorum for a statement that arrives with too few signatures after its row has been seen', async () => {
     const { receive, inTable, engine, clock, logger } = createDriver(SIGNERS)
     inTable.add(quorum.id)
     await receive(attest(proposed, bob, carol))

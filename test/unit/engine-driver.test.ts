@@ -102,7 +102,7 @@ describe('engine driver', () => {
     )
   })
 
-  it('does not republish what a remote signer was asked to sign and had not signed before the restart', () => {
+  it('does not republish a statement that a remote signer had not finished signing before the restart', () => {
     const { memory, published, republish } = createDriver()
     memory.record([attest(statement({ proposer: bob.address }), bob)])
     republish()
@@ -133,7 +133,7 @@ describe('engine driver', () => {
     )
   })
 
-  it('co-signs statements that arrive within the gathering time with one write to the disk', async () => {
+  it('co-signs statements that arrive within the batching delay with a single disk write', async () => {
     const { driver, clock, memory, published } = createDriver()
     for (const round of [0, 1]) {
       for (const proposer of [bob, carol]) {
@@ -147,7 +147,7 @@ describe('engine driver', () => {
     }
   })
 
-  it('co-signs at once when the statements of all other signers have arrived', async () => {
+  it('co-signs immediately once the statements of all other signers have arrived', async () => {
     const { driver, clock, expected, published } = createDriver()
     expected.statements = 2
     for (const [at, proposer] of [bob, carol].entries()) {
@@ -169,10 +169,10 @@ describe('engine driver', () => {
   })
 })
 
-describe('engine driver that does not co-sign a statement', () => {
+describe('an engine driver that does not co-sign a statement', () => {
   const proposed = statement({ proposer: bob.address })
 
-  it('warns when that is due to the price source or a deviation, and not when others must know why', async () => {
+  it('warns if the cause is the price source or a deviation, but not if the other nodes already know the cause', async () => {
     for (const [reason, text, warnings] of [
       ['the source is away', '3021.455', 1],
       [undefined, '2900', 1],
@@ -187,7 +187,7 @@ describe('engine driver that does not co-sign a statement', () => {
     }
   })
 
-  it('publishes a refusal with its own price, and stores it', async () => {
+  it('publishes a refusal with the local price, and stores it', async () => {
     const { receive, sees, refusals, engine, clock, counters } = createDriver()
     sees('2900')
     const received = attest(proposed, bob)
@@ -233,7 +233,7 @@ describe('engine driver that does not co-sign a statement', () => {
   })
 })
 
-describe('warning for an expired statement', () => {
+describe('the warning for an expired statement', () => {
   const proposed = statement({ proposer: bob.address })
   const received = attest(proposed, bob)
 
@@ -261,7 +261,7 @@ describe('warning for an expired statement', () => {
     assert.match(warning, new RegExp(`; .* 2968 \\(.*1\\.801 %\\): ${first}; [^;]*: ${second}; `))
   })
 
-  it('lists four signers that refused, and the number of the others', async () => {
+  it('lists four signers that refused, and counts the others', async () => {
     const many = Array.from({ length: 7 }, (_, index) => testSigner(index + 10))
     const warning = await expire(many.map((signer) => refusalOf(received.id, { signer, reason: 'disk' })))
     assert.match(warning, /: (?:0x[0-9a-f]{8},? ){4}and 3 more; /)
@@ -382,7 +382,7 @@ describe('equivocation', () => {
 describe('a signature with this node’s key that this node did not create', () => {
   const own = statement({ proposer: alice.address })
 
-  it('ends signing, and is counted every time, when its round began after the start', async () => {
+  it('stops all signing, and is counted every time, if its round began after the node started', async () => {
     const node = createDriver()
     await node.clock.advance(INTERVAL_MS)
     const observedAt = node.clock.now().wallMs

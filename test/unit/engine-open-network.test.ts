@@ -58,7 +58,7 @@ describe('a round with a limit of three signers', () => {
     assert.equal(node.engine.pool.notAdded(attest(ofBob).id, ofBob, node.clock.now()), undefined)
   })
 
-  it('reserves a place for the proposer when its signature is last', () => {
+  it('reserves room for the proposer when its signature comes last', () => {
     const node = create()
     node.receive(attest(proposed, bob, carol, dave, alice))
     assert.deepEqual(
@@ -67,7 +67,7 @@ describe('a round with a limit of three signers', () => {
     )
   })
 
-  it('stores no late signature and no refusal of a fourth signer', () => {
+  it('stores neither a late signature nor a refusal from a fourth signer', () => {
     const node = new TestEngine({ signersPerRound: 3, maximumSigners: 3 })
     node.receive(attest(proposed, alice, bob, carol))
     node.receive(attest(proposed, dave))
@@ -85,7 +85,7 @@ describe('a round with a limit of three signers', () => {
     assert.deepEqual([...(node.engine.pool.get(id)?.signatures.keys() ?? [])], [alice.address])
   })
 
-  it('always accepts signatures of this node', () => {
+  it("always accepts this node's signatures", () => {
     const node = create()
     node.receive(attest(proposed, alice, bob, carol))
     const own = statement({ proposer: eve.address })
@@ -95,7 +95,7 @@ describe('a round with a limit of three signers', () => {
     assert.equal(node.engine.pool.get(id)?.signatures.size, 4)
   })
 
-  it('tells who signed or refused in it and in the round before', async () => {
+  it('reports who signed or refused in it and in the previous round', async () => {
     const node = create()
     node.receive(attest(proposed, alice))
     node.refuse(id, bob)

@@ -51,7 +51,7 @@ describe('quorum', () => {
     assert.equal(node.engine.nextDelayMs(node.clock.now()), undefined)
   })
 
-  it('counts signatures received without that of the proposer when that one is already known', () => {
+  it("counts signatures that arrive without the proposer's if the proposer's is already known", () => {
     const node = new TestEngine()
     node.receive(attest(proposed, alice))
     node.receive(attest(proposed, bob, carol))
@@ -157,8 +157,8 @@ describe('closing a statement', () => {
   })
 })
 
-describe('what is known of a statement', () => {
-  it('is how long signatures are collected and until the row is due', async () => {
+describe('the information about a statement', () => {
+  it('includes how long signatures are still collected, and when the row is due', async () => {
     const node = new TestEngine({ maximumSigners: 5 })
     const times = (lateMs = 0): unknown => {
       const { wallMs, monoMs } = node.clock.now()
@@ -182,7 +182,7 @@ describe('what is known of a statement', () => {
     assert.deepEqual(times(), [undefined, undefined])
   })
 
-  it('is who signed when, in the set or too late for it, and each is told once', async () => {
+  it('includes who signed and when, whether in the set or too late for it, and reports each signer once', async () => {
     const node = new TestEngine({ maximumSigners: 3 })
     node.receive(attest(proposed, alice))
     await node.until(1_000)
@@ -203,7 +203,7 @@ describe('what is known of a statement', () => {
     assert.equal(signedAtMs?.get(bob.address), OBSERVED_AT + 1_000)
   })
 
-  it('is not since when it is held and when it was signed, after a restart', () => {
+  it('omits when it was first seen and when it was signed, after a restart', () => {
     const row = { attestation: attest(proposed, alice, bob, carol), lastSignedAtMs: OBSERVED_AT }
     for (const event of [{ kind: 'restored', ...row } as const, { kind: 'pending-row', row } as const]) {
       const node = new TestEngine()

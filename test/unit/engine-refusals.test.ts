@@ -23,7 +23,7 @@ describe('a refusal', () => {
     assert.deepEqual(node.engine.pool.get(id)?.refusals, new Map([[bob.address, refusal]]))
   })
 
-  it('is not replaced by a later refusal of the same signer with another reason', () => {
+  it('is not replaced by a later refusal from the same signer with another reason', () => {
     const node = holding()
     node.refuse(id, bob, 'feed-down')
     assert.deepEqual(node.refuse(id, bob, 'deviation'), [])

@@ -109,7 +109,7 @@ describe('the collect window', () => {
   })
 })
 
-describe('a statement with quorum does not expire', () => {
+describe('a statement with a quorum does not expire', () => {
   for (const phase of ['quorum', 'closed'] as const) {
     it(`in phase ${phase}: it is kept until its write outcome, and then removed`, async () => {
       const node = new TestEngine({ quietPeriodMs: phase === 'quorum' ? 2 * COLLECT_END_MS : QUIET_MS })

@@ -44,7 +44,7 @@ describe('an invalid line in .env', () => {
     assert.match(problemsOf('set PGPASSWORD=geheim').join(), /\b1 \D*\.env\b.* PGPASSWORD=VALUE\b[^=]*$/)
   })
 
-  it('is an error when an unclosed quote above makes it part of another value', () => {
+  it('is an error when an unclosed quote on an earlier line makes it part of another value', () => {
     const [problem = '', ...others] = problemsOf('POSTGRES_PASSWORD="a\nGP_SIGNERS=0xaa\nOTHER=b"\nGP_PAIRS=ETH-USD')
     assert.match(problem, /\b2 \D*\.env\b.*GP_SIGNERS/)
     assert.deepEqual(others, [])
@@ -85,7 +85,7 @@ describe('a line of .env', () => {
     assert.deepEqual([{ ...env }, problems], [{ ...parseEnv(text) }, []])
   })
 
-  it('has an empty value when only spaces follow, unlike in Node, which uses the next line', () => {
+  it('has an empty value when only spaces follow the equals sign, unlike in Node, which uses the next line', () => {
     assert.deepEqual({ ...read('GP_KEYFILE=  \nGP_SIGNERS=0xaa').env }, { GP_KEYFILE: '', GP_SIGNERS: '0xaa' })
   })
 

@@ -100,7 +100,7 @@ describe('equivocation proof', () => {
   ]
 
   for (const { name, proof, fault } of invalidProofs) {
-    it(`${name} is invalid: ${fault}`, () => {
+    it(`rejects ${name}: ${fault}`, () => {
       assert.equal(validateEquivocation(testCurve, proof)?.error, fault)
     })
   }

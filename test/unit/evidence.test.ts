@@ -68,7 +68,7 @@ describe('evidence file', () => {
     )
   })
 
-  it('has a name with round, pair, proposer and signer that differs for other statements', () => {
+  it('is named after the round, pair, proposer and signer, with a different name for different statements', () => {
     const { round, proposer } = equivocation.slot
     const start = `${round}-ETH-USD-${proposer.slice(2, 10)}-${bob.address.slice(2, 10)}-`
     assert.match(name, new RegExp(`^${start}[0-9a-f]{8}\\.json$`))
@@ -158,7 +158,7 @@ describe('evidence folder', () => {
     assert.match(logger.at('warn').join('\n'), /evidence .* 1000 [^\n]*$/)
   })
 
-  it('rejects when a file cannot be written, and can store it later', async (test) => {
+  it('rejects when a file cannot be written, and stores it on a later attempt', async (test) => {
     const { dataDir, directory, folder } = await createFolder(test)
     await writeFile(join(dataDir, 'evidence'), 'in the way')
     await assert.rejects(async () => folder.keep(equivocation))
@@ -205,7 +205,7 @@ describe('gossip-price evidence', () => {
     assert.match((await cli('list')).stdout, /^damaged\.json  damaged: /m)
   })
 
-  it('does not call a file invalid that it cannot decode', async (test) => {
+  it('does not report a file as invalid if it cannot decode it', async (test) => {
     const directory = await temporaryDirectory(test)
     await writeFile(join(directory, 'saved.json'), Buffer.from(text, 'utf16le'))
     const { stdout, stderr, exitCode } = await runCli(['evidence', 'check', 'saved.json'], { directory })

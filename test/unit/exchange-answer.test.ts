@@ -72,7 +72,7 @@ describe('reading exchange rates', () => {
     assert.equal(observations.length, 1)
   })
 
-  it('reports a fault for a missing or invalid rate, and returns the other rates', () => {
+  it("reports a missing or invalid rate, and returns the other rates", () => {
     const body = '{"data":{"currency":"ETH","rates":{"USD":"NaN","EUR":"2781.40"}}}'
     const { observations, faults } = readAnswer(body, { ...REQUEST, pairs: ['ETH-USD', 'ETH-EUR', 'ETH-GBP'] })
     assert.deepEqual(
@@ -91,7 +91,7 @@ describe('reading exchange rates', () => {
     it(`rejects a rate of ${rate}, and quotes it`, () => assert.ok(faultOf(rate).includes(` ${rate.slice(0, 60)}`)))
   }
   for (const rate of ['3021.455', 'null', '["3021.455"]']) {
-    it(`rejects a rate of ${rate}, which is no text`, () => assert.doesNotMatch(faultOf(rate), /3021/))
+    it(`rejects a rate of ${rate}, which is not a string`, () => assert.doesNotMatch(faultOf(rate), /3021/))
   }
 
   it('reports a quote as missing when only the object prototype has a property of that name', () => {
@@ -129,7 +129,7 @@ describe('reading exchange rates', () => {
     assert.match(error.message, / HTML .*GP_PRICEURL/)
   })
 
-  it('names GP_PAIRS, whatever an exchange answers for a pair that it does not list', () => {
+  it("mentions GP_PAIRS however an exchange responds to a pair that it does not list", () => {
     for (const body of ['<html>', '{"status":"error","reason":"Invalid pair"}', '"unknown"', '[{"pair":"BTC/USD"}]']) {
       for (const name of EXCHANGE_NAMES) {
         const read = () => readAnswer(body, { ...REQUEST, exchange: EXCHANGES[name] }).faults[0]?.reason ?? ''
@@ -184,11 +184,11 @@ describe('reading an error response', () => {
 const ask = (name: ExchangeName, answer: unknown, observedAtMs = REQUEST.observedAtMs) =>
   readAnswer(JSON.stringify(answer), { ...REQUEST, exchange: EXCHANGES[name], of: name, observedAtMs })
 
-describe('the answers of exchanges', () => {
+describe("exchange responses", () => {
   for (const name of EXCHANGE_NAMES) {
     const exchange = EXCHANGES[name]
 
-    it(`are read from the example of ${name}`, () => {
+    it(`are parsed from the example for ${name}`, () => {
       const { observations, faults } = ask(name, exchange.example, 0)
       const { price: at, time } = exchange
       assert.ok(
@@ -224,7 +224,7 @@ describe('the answers of exchanges', () => {
     assert.match(ask('gemini', answer, limitMs + 1).faults[0]?.reason ?? '', /ETH-USD .* 5 min old/)
   })
 
-  it('point to the local clock when a price is current by the clock of the exchange', () => {
+  it("blame the local clock when a price is current according to the exchange's clock", () => {
     const serverMs = REQUEST.observedAtMs - 3_600_000
     const reasonFor = (tradeMs: number) => {
       const asked = { ...REQUEST, exchange: EXCHANGES.gemini, times: { dateMs: serverMs, cacheAgeMs: undefined } }
@@ -241,7 +241,7 @@ describe('the answers of exchanges', () => {
     assert.match(invalid ?? '', /^bitstamp .*"2025-01-01" .* ETH-USD\b/)
   })
 
-  it('can be an error with status 200, as those of Kraken', () => {
+  it("can report an error with status 200, as Kraken does", () => {
     assert.throws(() => ask('kraken', { error: ['EQuery:Unknown asset pair'] }), {
       code: 'error-answer',
       message: /^kraken .* "EQuery:Unknown asset pair": .*GP_PAIRS/,
@@ -253,11 +253,11 @@ describe('the answers of exchanges', () => {
     ['bitstamp', { response_code: '400.002', response_explanation: 'Too many' }, '"Too many"'],
     ['gemini', { result: 'error', reason: 'InvalidSymbol', message: 'Unsupported symbol' }, '"Unsupported symbol"'],
   ] as const) {
-    it(`have a message when ${name} reports an error`, () =>
+    it(`include the message when ${name} reports an error`, () =>
       assert.equal(readErrorMessage(JSON.stringify(answer)), message))
   }
 
-  it('without a trade have no price', () => {
+  it("yield no price if they contain no trade", () => {
     for (const name of ['bitstamp', 'gemini'] as const) {
       assert.throws(() => ask(name, []), { code: 'unexpected-shape', message: /ETH-USD: .*GP_PAIRS/ })
     }
@@ -272,7 +272,7 @@ function urlOf(sources: readonly string[], priceUrl: string | undefined, name: s
   return fillIn(exchange.url, 'BTC-USD', exchange)
 }
 
-describe('the address of an exchange', () => {
+describe("the URL of an exchange", () => {
   const SEVERAL = ['coinbase', 'kraken', 'bitstamp', 'gemini']
   for (const [sources, priceUrl, name, expected] of [
     [['coinbase'], undefined, 'coinbase', 'https://api.coinbase.com/v2/exchange-rates?currency=BTC'],
@@ -283,7 +283,7 @@ describe('the address of an exchange', () => {
     [SEVERAL, 'http://h/', 'bitstamp', 'http://h/bitstamp/api/v2/transactions/btcusd/?time=hour'],
     [SEVERAL, 'http://h/proxy', 'gemini', 'http://h/proxy/gemini/v1/trades/BTCUSD?limit_trades=1'],
   ] as const) {
-    it(`of ${name} in GP_SOURCE=${sources.join(',')} is ${expected}${priceUrl ? ` at ${priceUrl}` : ''}`, () =>
+    it(`for ${name} in GP_SOURCE=${sources.join(',')} is ${expected}${priceUrl ? \` at ${priceUrl}` : ''}`, () =>
       assert.equal(urlOf(sources, priceUrl, name), expected))
   }
 })

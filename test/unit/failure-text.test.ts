@@ -21,8 +21,8 @@ function ended(
   return { id, phase, sentences: [], missing: absences, wouldPass: null }
 }
 
-describe('why a pair has no price in a round', () => {
-  it('names the signers that are missing for the statement with most signatures, and what they did', () => {
+describe('the explanation of why a pair has no price in a round', () => {
+  it('lists the signers that are missing from the statement with the most signatures, and what they did', () => {
     const nearest = ended('expired', [bob, 'not-connected'], [carol, 'never-heard'])
     const other = ended('expired', [alice, 'silent'], [bob, 'silent'], [carol, 'silent'])
     assert.equal(failureOf([other, nearest]), 'too few signatures; no response: bob and carol')
@@ -33,7 +33,7 @@ describe('why a pair has no price in a round', () => {
     )
   })
 
-  it('is the fault of the price source when nobody proposed one', () => {
+  it('blames the price source when nobody proposed a price', () => {
     assert.equal(failureOf([]), 'no signer proposed a price')
     assert.equal(
       failureOf([], 'coinbase answers with status 500'),
@@ -41,7 +41,7 @@ describe('why a pair has no price in a round', () => {
     )
   })
 
-  it('is not a lack of signatures when there are enough', () => {
+  it('does not blame missing signatures when there are enough', () => {
     assert.match(failureOf([ended('expired', [bob, 'silent']), ended('quorum')]), /will be written soon/)
     assert.match(failureOf([ended('closed')], undefined, true), /written when the database is available/)
     assert.match(failureOf([ended('parked')]), /the database rejected the price/)

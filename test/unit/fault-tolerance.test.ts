@@ -41,7 +41,7 @@ describe('fault tolerance', () => {
     assert.doesNotMatch(formatFaultTolerance(7, 5), /Days/)
   })
 
-  it('tells a founder which numbers of members suit the quorum', () => {
+  it('tells a founder which member counts suit the quorum', () => {
     assert.match(formatPlannedFaultTolerance(3), /3 out of 4 tolerates 1 offline.* 5 or more members need a larger/)
     assert.match(formatPlannedFaultTolerance(2), /no dishonest member.* 4 members and a quorum of 3/)
   })

@@ -15,7 +15,7 @@ import { alice } from '../helpers/statements.ts'
 const NO_DATA = '0xbad1e8f8'
 
 describe('FeedContract', () => {
-  it('keeps the constants that it has read, when a server answers only one request at a time', async () => {
+  it('keeps the constants that it has read when an RPC endpoint serves only one request at a time', async () => {
     let isLimited = false
     let answers = 0
     const call = async (): Promise<string> => {
@@ -33,7 +33,7 @@ describe('FeedContract', () => {
     assert.equal((await feed.constants()).maxAgeMs, 32)
   })
 
-  it('says that the address may be of another contract when that reverts', async () => {
+  it('reports that the address may belong to another contract if a call reverts', async () => {
     class RevertingChain extends ChainClient {
       override call(): Promise<unknown> {
         return Promise.reject(new ChainError('execution reverted', { kind: 'reverted' }))
@@ -46,8 +46,8 @@ describe('FeedContract', () => {
   })
 })
 
-describe('revertOf', () => {
-  it('finds the error of a contract in the answers of different servers, and nothing in damaged ones', async (t) => {
+describe('decodeRevertReason', () => {
+  it("finds a contract's error in the responses of different RPC endpoints, and returns nothing for corrupt ones", async (t) => {
     let data: unknown
     const server = createServer((_request, response) => {
       response.end(JSON.stringify({ jsonrpc: '2.0', id: 1, error: { code: 3, message: 'execution reverted', data } }))

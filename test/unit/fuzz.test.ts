@@ -15,7 +15,7 @@ describe('decoders do not throw, violate a rule or exceed the time limit', () =>
 })
 
 describe('fuzzing finds', () => {
-  it('a violated rule, and repeats it', async () => {
+  it('a violated rule, and reproduces it', async () => {
     const target = flawed(() => (input) => {
       rule(!input.includes(0x2e) || input.length % 7 !== 0, 'a planted rule')
       return 'read'

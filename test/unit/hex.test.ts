@@ -9,7 +9,7 @@ describe('hex encoding', () => {
     assert.deepEqual(fromHex(toHex(bytes)), bytes)
   })
 
-  it('encodes a part of a buffer', () => {
+  it('encodes a slice of a buffer', () => {
     assert.equal(toHex(Uint8Array.of(1, 0xab, 0xcd, 2).subarray(1, 3)), '0xabcd')
     assert.equal(toHex(Buffer.from('01abcd02', 'hex').subarray(1, 3)), '0xabcd')
   })
@@ -26,14 +26,14 @@ describe('hex encoding', () => {
     assert.equal(toHex(new Uint8Array(0)), '0x')
   })
 
-  it('writes to a part of an array, and only texts of its length', () => {
+  it('writes to a slice of an array, and rejects strings of the wrong length', () => {
     const target = new Uint8Array(4)
     writeHex('0xabcd', target, 1, 2)
     assert.deepEqual(target, Uint8Array.of(0, 0xab, 0xcd, 0))
     for (const text of ['0xab', '0xabcdef']) assert.throws(() => writeHex(text, target, 1, 2), InvalidDataError)
   })
 
-  it('tells hashes from all other values', () => {
+  it('distinguishes hashes from all other values', () => {
     const hash = `0x${'09af'.repeat(16)}`
     assert.equal(isHash(hash), true)
     // The last ones have the lower bits of a digit.

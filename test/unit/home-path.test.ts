@@ -12,20 +12,20 @@ function resolved(path: string): string {
   return expandHome(path, { warn: (message) => assert.fail(message) })
 }
 
-describe('path with a home directory variable', () => {
+describe('a path that starts with the home directory', () => {
   for (const path of ['~/node1', '$HOME/node1', '${HOME}/node1', '%USERPROFILE%\\node1', '$env:USERPROFILE\\node1']) {
-    it(`${path} is resolved to the home directory`, () => {
+    it(`${path} is expanded to the home directory`, () => {
       assert.equal(resolved(path), join(homedir(), 'node1'))
     })
   }
 
-  it('is resolved in all variables that name a file or directory', () => {
+  it('is expanded in all variables that specify a file or directory', () => {
     for (const name of ['GP_DATADIR', 'GP_KEYFILE', 'GP_TIMESTAMPROOTS']) {
       assert.deepEqual(cleanValues({ [name]: '~/node1' }, assert.fail), { [name]: join(homedir(), 'node1') })
     }
   })
 
-  it('is not changed when it does not start with such a variable', () => {
+  it('is left unchanged if it starts with anything else', () => {
     for (const path of ['/data', 'C:\\data', './~/node1', '~somebody/x', '$HOMES/x', 'a~/b']) {
       assert.equal(resolved(path), path)
     }

@@ -10,7 +10,7 @@ import { defer } from '../helpers/defer.ts'
 
 const SCRIPT = fileURLToPath(new URL('../../docker/health.sh', import.meta.url))
 
-it('the health check of the image prints the response of the node, and fails when its status is an error', async (t) => {
+it("the image's health check prints the node's response, and fails on an error status", async (t) => {
   const statuses: Readonly<Record<string, number>> = { '/readyz': 503, '/livez': 200 }
   const server = createServer(({ url = '' }, response) => {
     response.writeHead(statuses[url] ?? 404).end(`${url} of the node\n`)

@@ -463,8 +463,8 @@ describe('validation result codes', () => {
   }
 })
 
-describe('isNotValidated', () => {
-  it('returns true only for messages dropped before validation, which are validated when another peer sends them', () => {
+describe('wasDroppedUnvalidated', () => {
+  it('returns true only for messages that were dropped before validation and should be validated when another peer sends them', () => {
     const notValidated = [...IGNORE_CODES.map(ignore), ...REJECT_CODES.map(reject)].filter(isNotValidated)
     assert.deepEqual(notValidated.map(plain), [ignore('flood'), ignore('overload'), ignore('budget')])
     assert.equal(isNotValidated({ kind: 'accept' }), false)

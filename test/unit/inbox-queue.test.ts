@@ -20,7 +20,7 @@ function drain(queue: FairQueue<string>): string[] {
 }
 
 describe('fair queue', () => {
-  it('returns the items of its senders in turn', () => {
+  it('returns items from its senders in round-robin order', () => {
     const queue = new FairQueue<string>(10)
     for (const item of ['a1', 'a2', 'a3']) queue.push('a', item)
     for (const item of ['b1', 'b2']) queue.push('b', item)
@@ -90,7 +90,7 @@ function createBlocked(label: TopicLabel = 'prices', limits: Partial<TrafficLimi
 }
 
 describe('messages waiting for validation', () => {
-  it('are validated in turn, with one shared turn for unknown peers and one turn for each peer of a signer', async () => {
+  it("are validated in round-robin order, with one turn for each signer's peer and one for all unknown peers together", async () => {
     const node = createBlocked()
     node.signerPeers.add('known')
     const sent = ['one', 'two', 'three', 'known', 'known'].map((from) => node.send(from))

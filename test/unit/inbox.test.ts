@@ -35,7 +35,7 @@ describe('an accepted message', () => {
     )
   })
 
-  it('may contain the signatures after that of the proposer in any order', async () => {
+  it("may list the signatures that follow the proposer's in any order", async () => {
     const node = createTestInbox()
     const wire = wireAttestation(attest(eth, alice, bob, carol, dave))
     const [first, ...others] = wire.signatures
@@ -84,14 +84,14 @@ describe('an ignored message', () => {
     }
   })
 
-  it('with a stale statement has its other statements delivered', async () => {
+  it('still has its other statements delivered if one statement is stale', async () => {
     const node = createTestInbox()
     const old = attest(statement({ observedAt: OBSERVED_AT - 2 * INTERVAL_MS }), alice)
     assert.deepEqual(await node.receive(attest(eth, alice), old), { kind: 'ignore', code: 'stale' })
     assert.deepEqual(node.deliveries, [{ attestations: [attest(eth, alice)], reemit: true }])
   })
 
-  it('without new valid parts is not delivered', async () => {
+  it('is not delivered if it has no new valid parts', async () => {
     const node = createTestInbox()
     await node.receive(attest(eth, alice))
     await node.receive(attest(eth, alice))
@@ -113,7 +113,7 @@ describe('a rejected message', () => {
     assert.equal(node.engine.pool.census().collecting, 0)
   })
 
-  it('with a malformed part causes no signature recovery', async () => {
+  it('causes no signature recovery if any part is malformed', async () => {
     const node = createTestInbox()
     const malformed = { ...wireAttestation(attest(btc, alice)), round: 0n }
     const result = await node.receive(attest(eth, alice, bob, carol), unknownPair, malformed)
@@ -151,7 +151,7 @@ describe('a signature', () => {
     assert.deepEqual(result, reject('proposer-signature'))
   })
 
-  it('by another signer is delivered when the proposer’s signature differs from the known one', async () => {
+  it("from another signer is delivered when the proposer's signature differs from the known one", async () => {
     const node = createTestInbox()
     await node.receive(attest(eth, alice))
     const again = node.curve.signAgain(Buffer.from(attest(eth).id.slice(2), 'hex'), alice.privateKey.reveal())
@@ -230,8 +230,8 @@ describe('an internal error', () => {
   }
 })
 
-describe('a message of a signer', () => {
-  it('is its own when it has signed all statements in it', async () => {
+describe('a message from a signer', () => {
+  it('counts as authored by that signer if it has signed every statement in it', async () => {
     const node = createTestInbox({ signersOf: (peerId) => (peerId === SIGNER_PEER ? [alice.address] : []) })
     const fromAuthor = { kind: 'accept', fromAuthor: true }
     assert.deepEqual(await node.receive(attest(eth, alice)), fromAuthor)
@@ -341,7 +341,7 @@ describe('statements of different slots', () => {
   })
 })
 
-describe('a signature by a signer that is not allowed', () => {
+describe('a signature from a signer that is not allowed', () => {
   it('is recovered only once', async () => {
     const node = createTestInbox()
     await node.receive(attest(eth, alice, UNLISTED_SIGNER))
@@ -350,7 +350,7 @@ describe('a signature by a signer that is not allowed', () => {
     assert.equal(node.curve.recoveries, 2)
   })
 
-  it('counts once towards the limit of wasted signatures of its sender', async () => {
+  it("counts only once towards its sender's limit of wasted signatures", async () => {
     const node = createTestInbox({}, { limits: { wastedSignatures: { capacity: 2, refillPerSecond: 0.001 } } })
     const wire = wireAttestation(attest(eth, alice))
     const [first = new Uint8Array()] = wire.signatures
@@ -364,7 +364,7 @@ describe('a signature by a signer that is not allowed', () => {
   })
 })
 
-describe('a message of a peer that exceeds its validation time budget', () => {
+describe('a message from a peer that exceeds its validation time budget', () => {
   it('is delivered as far as it was validated, and validated again when another peer sends it', async () => {
     const node = createTestInbox()
     const recover = node.curve.recover.bind(node.curve)
@@ -383,7 +383,7 @@ describe('a message of a peer that exceeds its validation time budget', () => {
 })
 
 describe('the result code when the validation time budget is exceeded', () => {
-  it('is budget regardless of other faults, so that the message is validated again', async () => {
+  it('is "budget" regardless of other problems, so that the message is validated again', async () => {
     const node = createTestInbox()
     const recover = node.curve.recover.bind(node.curve)
     node.curve.recover = (digest, signature) => {

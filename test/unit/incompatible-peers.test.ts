@@ -95,7 +95,7 @@ describe('a peer with invalid or unsupported messages', () => {
     assert.deepEqual(named(), [], 'messages from before the disconnection are ignored')
   })
 
-  it('is listed among at most five peers, with peers of signers first', () => {
+  it("is one of at most five listed peers, with signers' peers first", () => {
     const { watch, signerPeer, connect } = createWatch()
     signerPeer.add('signer')
     for (const peerId of ['signer', ...Array.from({ length: 20 }, (_, index) => `unknown${index}`)]) {
@@ -106,7 +106,7 @@ describe('a peer with invalid or unsupported messages', () => {
     assert.match(watch.sentences()[0] ?? '', /^Peer signer sends prices .*: /)
   })
 
-  it('cannot flood the log with new peer ids, or suppress warnings about peers of signers', async () => {
+  it("cannot flood the log with new peer ids, or suppress warnings about signers' peers", async () => {
     const { clock, logger, watch, signerPeer } = createWatch()
     signerPeer.add('signer')
     const fault = { source: 'prices', data: message([]), verdict: reject('empty') } as const

@@ -30,7 +30,7 @@ const VALUES = {
 const around = (text: string, character: string): string =>
   `${character}${text.slice(0, 5)}${character}${text.slice(5)}${character}`
 
-describe('an invisible character in what somebody pasted', () => {
+describe('an invisible character in pasted text', () => {
   for (const [name, character] of Object.entries(CHARACTERS)) {
     it(`has no effect in variables and files: ${name}`, () => {
       const pasted = Object.entries(VALUES).map(([variable, value]) => [variable, around(value, character)] as const)
@@ -49,12 +49,12 @@ describe('an invisible character in what somebody pasted', () => {
     assert.equal(readParameters({ pair: 'ETH-\u200bUSD' }, ['pair']).pair, 'ETH-USD')
   })
 
-  it('is visible in errors of the client', () => {
+  it("is made visible in the client's errors", () => {
     const options = { nodes: ['http://127.0.0.1'], signers: [`${ADDRESS}\u200b`] }
     assert.throws(() => readSettings('ETH-USD', options), /aa\\u200b"/)
   })
 
-  it('stays in text that is not ASCII, where it can have a meaning', () => {
+  it('is kept in non-ASCII text, where it can be meaningful', () => {
     for (const text of ['می\u200cخواهم', '👩\u200d🚀', 'prix\u00a0élevé']) assert.equal(withoutInvisible(text), text)
     assert.equal(withoutInvisible('a\u00a0b'), 'a b')
   })

@@ -22,7 +22,7 @@ const faultOf = (pasted: string): string => {
 }
 
 describe('an invitation', () => {
-  it('has all that was put into it, without peer ids that nobody needs to dial', () => {
+  it('round-trips all fields, except for peer ids that are not needed for dialing', () => {
     assert.match(text, /^gp1[a-z0-9]+$/)
     assert.deepEqual(parseInvitation(text), invitation)
     const secret: Invitation = {
@@ -41,7 +41,7 @@ describe('an invitation', () => {
     })
   })
 
-  it('is read as people paste it', () => {
+  it('is parsed despite the changes that pasting introduces', () => {
     const half = text.length / 2
     const broken = `${text.slice(0, half)}\r\n  > ${text.slice(half)}`
     const pasted = [
@@ -54,7 +54,7 @@ describe('an invitation', () => {
     for (const each of pasted) assert.deepEqual(parseInvitation(each), invitation, each)
   })
 
-  it('names what is wrong with it', () => {
+  it('is rejected with a specific reason when it is invalid', () => {
     const at = 20
     const replacement = text.charAt(at) === 'q' ? 'p' : 'q'
     const mistyped = `${text.slice(0, at)}${replacement}${text.slice(at + 1)}`
@@ -67,7 +67,7 @@ describe('an invitation', () => {
     assert.match(faultOf(`gp1${'q'.repeat(2_000)}`), /too long/)
   })
 
-  it('is a variable that may be in a file, and never shows its content', () => {
+  it('can be configured in a variable or a file, and its content is never shown', () => {
     const files = { read: (path: string) => (path === 'join' ? { text: `${text}\n` } : { reason: 'no such file' }) }
     for (const value of [text, '@join']) {
       const parsed = parseJoin(value, files)

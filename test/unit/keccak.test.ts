@@ -35,7 +35,7 @@ it('keccak256 uses WebAssembly once it is ready', async (t) => {
   compare(keccak256)
 })
 
-it('keccak256 works where WebAssembly is refused', async (t) => {
+it('keccak256 works where WebAssembly is blocked', async (t) => {
   const refused = t.mock.method(WebAssembly, 'instantiate', () => Promise.reject(new Error('refused')))
   const keccak256 = await load('refused')
   while (refused.mock.callCount() === 0) await nextTurn()

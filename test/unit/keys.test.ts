@@ -74,7 +74,7 @@ function open(keystore: unknown, password = 'right') {
 }
 
 describe('a private key', () => {
-  it('has the same address as computed by another library', () => {
+  it('has the same address that another library computes', () => {
     const { address, privateKey } = generatePrivateKey()
     assert.equal(checksumAddress(address), privateKeyToAddress(toHex(privateKey.reveal())))
   })
@@ -164,12 +164,12 @@ describe('a keystore', () => {
     })
   }
 
-  it('without ciphertext is reported as damaged', async () => {
+  it('without ciphertext is reported as corrupt', async () => {
     await assert.rejects(open({ version: 3 }), isKeyError('damaged'))
     await assert.rejects(open({ version: 3, crypto: { kdf: 'rot13' } }), isKeyError('damaged'))
   })
 
-  it('with an address that does not match its key is reported as damaged', async () => {
+  it('with an address that does not match its key is reported as corrupt', async () => {
     const keystore = sealedByHand(new Uint8Array(32).fill(1))
     await assert.rejects(open({ ...keystore, address: '0'.repeat(40) }), isKeyError('damaged', /0x0{40} /))
     const forged = '\u001b[2J'
@@ -189,7 +189,7 @@ describe('a keystore', () => {
     }
   })
 
-  it('with an invalid private key is reported as damaged', async () => {
+  it('with an invalid private key is reported as corrupt', async () => {
     for (const bytes of [new Uint8Array(32), new Uint8Array(32).fill(0xff)]) {
       await assert.rejects(open(sealedByHand(bytes)), isKeyError('damaged'))
     }
@@ -217,7 +217,7 @@ describe('key files', () => {
     assert.equal(await readFile(file, 'utf8'), before)
   })
 
-  it('that exist prevent a new password file from being created', async (test) => {
+  it('prevent a new password file from being created if they already exist', async (test) => {
     const { file, passwordFile, privateKey } = await written(test)
     await rm(passwordFile)
     await assert.rejects(writeKeyFiles({ file, passwordFile }, { privateKey, cost: 'light' }, logger))
@@ -248,7 +248,7 @@ describe('key files', () => {
     })
   }
 
-  it('can be opened with a password file in UTF-16, also if an earlier version used its undecoded bytes', async (test) => {
+  it('can be opened with a UTF-16 password file, even if an older release used its undecoded bytes', async (test) => {
     const saved = Buffer.from('\uFEFFgeheim\r\n', 'utf16le')
     for (const password of ['geheim', /^[^\r]*/.exec(saved.toString())?.[0] ?? '']) {
       const { files, privateKey } = await foreign(test, { password, saved })
@@ -327,7 +327,7 @@ describe('key files', () => {
 })
 
 describe('signing key', () => {
-  it('is taken from the environment', async () => {
+  it('is read from the environment', async () => {
     const { address, privateKey } = generatePrivateKey()
     const key = await loadSigningKey({ kind: 'private-key', privateKey }, logger)
     assert.deepEqual([key.address, key.isNew, key.file], [address, false, undefined])

@@ -20,7 +20,7 @@ function createNode(reached: readonly string[]) {
   return { clock, forgotten, replace: () => replaceDeadAddresses([OLD, OSLO], dialled, { sinceMs, ...clock.now() }) }
 }
 
-test('an address at which nobody answers for long is replaced by those of other nodes', async () => {
+test('an address that stays unreachable is replaced by the addresses of other nodes', async () => {
   const { clock, forgotten, replace } = createNode([OSLO, LIMA])
   replace()
   await clock.advance(DEAD_MS - 1)
@@ -30,7 +30,7 @@ test('an address at which nobody answers for long is replaced by those of other 
   assert.deepEqual(forgotten, [OLD])
 })
 
-test('the only public address is kept: two nodes behind NAT would never find the others again', async () => {
+test('the only public address is kept, because two nodes behind NAT could not find the others without it', async () => {
   const { clock, forgotten, replace } = createNode([OSLO, PRIVATE])
   replace()
   await clock.advance(24 * DEAD_MS)

@@ -267,7 +267,7 @@ describe('rows of known exports', () => {
     assert.equal(await readOutcomes(table, { sent: 'all' }), '-2')
   })
 
-  it('keep their time zone whatever --timezone says', async () => {
+  it('keep their time zone regardless of --timezone', async () => {
     const [file] = await readTable(`${KRAKEN}\nL,R,2026-11-01 14:05:00,deposit,,c,ETH,1,0,0`, {
       timezone: 'Asia/Tokyo',
     })

@@ -25,7 +25,7 @@ async function signedDay(number: number): Promise<StoredDay> {
   return { ...computed, rounds, signatures: new Map([[alice.address, signature]]) }
 }
 
-it('writes signed days again that a database has lost, and computes none while it lacks rows', async (t) => {
+it('rewrites signed days that the database has lost, and computes no record while rows are missing', async (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'lasting-days-'))
   const disk = new NodeDisk({ clock: new ManualClock(), logger: new RecordingLogger() }, { directory })
   t.after(() => {

@@ -126,7 +126,7 @@ describe('a file without a format number', () => {
     }
   })
 
-  it('may repeat what its script said about its timestamp in a saved copy, but nothing else', async () => {
+  it("may contain its script's message about its timestamp in a saved copy, but nothing else", async () => {
     const html = readFile('3a9813aa-price-stamped')
     // A comment in this file has the certificate of its test authority.
     const stampRoots = [fromBase64(/<!-- root ([^ ]*) -->/.exec(html)?.[1] ?? '')]

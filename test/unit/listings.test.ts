@@ -91,7 +91,7 @@ function roundOf(row: CommittedRow): CommittedRound {
 }
 
 describe('round table', () => {
-  it('has time, price, proposals, finality and id on a terminal of 80 columns, and more on a wide one', () => {
+  it('shows time, price, proposals, finality and id on an 80-column terminal, and more on a wider one', () => {
     const row = rowOf('3021.455')
     const id = row.attestation.id.slice(0, 10)
     assert.equal(
@@ -110,7 +110,7 @@ describe('round table', () => {
 })
 
 describe('prices as CSV', () => {
-  it('quote text that a spreadsheet would take for a formula or for several fields', () => {
+  it('quote text that a spreadsheet would interpret as a formula or as several fields', () => {
     const row = rowOf('3021.455', '=1,"2"')
     const [heading = '', line = ''] = createFormat(ROW_LIST, { csv: true, width: 80 })([row]).split('\r\n')
     assert.match(heading, /^observedTime,pair,price,/)
@@ -154,7 +154,7 @@ const FOUND: FalseRow = {
 }
 
 describe('list of invalid rows', () => {
-  it('has one line per fault with aligned columns when the width is unlimited', () => {
+  it('has one line per problem with aligned columns when the width is unlimited', () => {
     const listing = new FindingList({ json: false, width: Infinity }).row(FOUND)
     const [heading = '', first = '', second = ''] = listing.split('\n')
     assert.equal(heading.indexOf('reason'), first.indexOf('the columns'))
@@ -162,7 +162,7 @@ describe('list of invalid rows', () => {
     assert.equal(heading.indexOf('table'), first.indexOf('prices'))
   })
 
-  it('shows the faults below each row on a terminal, as described in the header', () => {
+  it('shows the problems below each row on a terminal, as described in the header', () => {
     const listing = new FindingList({ json: false, width: 40 }).row(FOUND)
     assert.deepEqual(listing.split('\n'), [
       'False rows, with id, table and reasons:',
@@ -194,8 +194,8 @@ function falseDay(day: number): DayFault {
   return { code: 'missing-rows', message: '4 rows missing', ...place }
 }
 
-describe('list of false signed days', () => {
-  it('names rounds, and summarises what is beyond the first twenty', () => {
+describe('list of invalid signed days', () => {
+  it('identifies the rounds, and summarizes the findings after the first twenty', () => {
     const list = new FindingList({ json: false, width: Infinity })
     const lines = Array.from({ length: 50 }, (_, day) => list.day(falseDay(day)))
     assert.equal(lines[1], 'gossip-price, ETH-USD, round 144 at 1970-01-02T00:00:00Z: 4 rows missing\n')
@@ -203,7 +203,7 @@ describe('list of false signed days', () => {
     assert.match(list.end(), /^30 .* from 1970-01-21T00:00:00Z to 1970-02-19T00:00:00Z: --json .*\n$/)
   })
 
-  it('names the rounds of a day in a network of simulated prices', () => {
+  it('identifies the rounds of a day in a simulated network', () => {
     const list = new FindingList({ json: false, width: Infinity })
     const record = { code: 'missing-record', network: 'test-simulated', day: 2 as DayNumber, message: 'gone' } as const
     assert.match(list.day(record), /^test-simulated, .* rounds 120 to 179: gone\n$/)

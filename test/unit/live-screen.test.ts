@@ -53,7 +53,7 @@ describe('full-screen terminal output', () => {
     screen.close()
   })
 
-  it('draws nothing while the terminal is stopped, and then the newest content', () => {
+  it('draws nothing while the terminal is paused, and then draws the newest content', () => {
     const { screen, written, output, content } = terminal()
     output.writableLength = 10
     content.lines = ['old']

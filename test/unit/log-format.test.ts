@@ -28,7 +28,7 @@ describe('a log line in text format', () => {
     assert.match(line, /^node1 03:04:05 INFO /)
   })
 
-  it('contains colour codes only when colours are enabled', () => {
+  it('contains color codes only when colors are enabled', () => {
     const coloured = formatRecord(RECORD, { colour: true, prefix: { text: 'node1', colour: 'cyan' } })
     assert.ok(coloured.includes(ESCAPE))
     // eslint-disable-next-line no-control-regex

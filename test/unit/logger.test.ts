@@ -141,8 +141,8 @@ describe('a log record', () => {
   })
 })
 
-describe('a logger whose output stream', () => {
-  it('is slow drops lines, and logs how many were dropped', async () => {
+describe('a logger with a troubled output stream', () => {
+  it('drops lines if the stream is slow, and logs how many it dropped', async () => {
     const { stream, taken, take } = stalled()
     const logger = createLogger({ stream, clock: new ManualClock() }, { level: 'info', format: 'json' })
     for (let line = 0; line < 10; line++) logger.info(`line ${line} ${'x'.repeat(2 ** 20)}`)
@@ -157,7 +157,7 @@ describe('a logger whose output stream', () => {
     assert.deepEqual(messages, [...kept, dropped])
   })
 
-  it('is closed does not throw', async () => {
+  it('does not throw if the stream is closed', async () => {
     const stream = new Writable({
       write: (_chunk, _encoding, callback) => callback(Object.assign(new Error('EPIPE'), { code: 'EPIPE' })),
     })
@@ -168,7 +168,7 @@ describe('a logger whose output stream', () => {
     await logger.flush()
   })
 
-  it('is blocked waits at most two seconds in flush', async () => {
+  it('waits at most two seconds in flush if the stream is blocked', async () => {
     const { stream } = stalled()
     const clock = new ManualClock()
     const logger = createLogger({ stream, clock }, { level: 'info', format: 'json' })
@@ -178,7 +178,7 @@ describe('a logger whose output stream', () => {
     await flushed
   })
 
-  it('is working writes all lines before flush resolves', async () => {
+  it('writes all lines before flush resolves if the stream is working', async () => {
     const { stream, taken, take } = stalled()
     const logger = createLogger({ stream, clock: new ManualClock() }, { level: 'info', format: 'json' })
     logger.info('one')

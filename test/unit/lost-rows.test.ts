@@ -34,7 +34,7 @@ function lose({ table }: TestWriter, rows: readonly PriceRow[]): void {
 const sorted = (ids: readonly StatementId[]): readonly StatementId[] => ids.toSorted()
 
 describe('rows that a database has lost', () => {
-  it('are written again after a failover, also those of two weeks ago', async () => {
+  it('are rewritten after a failover, including rows that are two weeks old', async () => {
     const node = createNode([recent, ...old])
     const { writer, table, clock, logger } = node
     writer.start()
@@ -50,7 +50,7 @@ describe('rows that a database has lost', () => {
     assert.equal(node.store.written.size, 3)
   })
 
-  it('are written again after a start, when the database was restored meanwhile', async () => {
+  it('are rewritten at startup if the database was restored while the node was down', async () => {
     const node = createNode(old)
     lose(node, old)
     node.writer.start()
@@ -58,7 +58,7 @@ describe('rows that a database has lost', () => {
     assert.deepEqual(sorted(node.table.writes.flat()), sorted(idsOf(old)))
   })
 
-  it('are written by the node whose turn it is first', async () => {
+  it('are written by the node that has the first turn', async () => {
     const node = createNode(old, { turnDelayMs: ({ statement }) => (statement.round === NOW - 300 ? 0 : 500) })
     const { table, clock } = node
     lose(node, old)
@@ -72,7 +72,7 @@ describe('rows that a database has lost', () => {
     assert.equal(node.writer.depth(), 0)
   })
 
-  it('answer a node that has collected their signatures again', async () => {
+  it('are reported as an outcome to a node that has collected their signatures again', async () => {
     const node = createNode(old, { turnDelayMs: () => 500 })
     lose(node, old)
     node.writer.start()
@@ -85,7 +85,7 @@ describe('rows that a database has lost', () => {
     )
   })
 
-  it('are asked for one day at a time, and between rounds only the last ones', async () => {
+  it('are searched for one day at a time, and between rounds only among the most recent rounds', async () => {
     const { writer, table, clock } = createNode([])
     writer.start()
     await clock.advance(1_000)
@@ -98,7 +98,7 @@ describe('rows that a database has lost', () => {
     assert.equal(table.reads.length, 2)
   })
 
-  it('are found when something was changed or removed, or the server went back in time', async () => {
+  it('are found after rows were changed or removed, or after the server was rolled back', async () => {
     const node = createNode(old)
     const { writer, table, clock } = node
     table.insertions = 3
@@ -117,7 +117,7 @@ describe('rows that a database has lost', () => {
     }
   })
 
-  it('are looked for at once when a connection to the database has broken', async () => {
+  it('are searched for immediately after a database connection breaks', async () => {
     const node = createNode(old)
     const { writer, table, clock } = node
     writer.start()
@@ -129,7 +129,7 @@ describe('rows that a database has lost', () => {
     assert.deepEqual(sorted(table.writes.flat()), sorted(idsOf(old)))
   })
 
-  it('are written in several steps when there are thousands', async () => {
+  it('are written in several batches when there are thousands', async () => {
     const { attestation } = rowOf(1_000)
     const many = Array.from({ length: 2_500 }, (_, index) => {
       const statement = { ...attestation.statement, price: BigInt(index + 1) as Price }
@@ -143,7 +143,7 @@ describe('rows that a database has lost', () => {
     assert.ok(node.table.writes.every(({ length }) => length <= BATCH_SIZE))
   })
 
-  it('are kept with the reason when the database refuses them', async () => {
+  it('are parked with the reason when the database rejects them', async () => {
     const node = createNode(old)
     const { table, clock, store } = node
     const id = old[0]?.attestation.id ?? assert.fail()
@@ -156,8 +156,8 @@ describe('rows that a database has lost', () => {
   })
 })
 
-describe('the statements that a table lacks', () => {
-  it('are counted for a day before its record is computed, and written', async () => {
+describe('statements that are missing from the table', () => {
+  it("are counted and written before a day's record is computed", async () => {
     const node = createNode(old)
     const { writer, table, clock } = node
     writer.start()

@@ -45,7 +45,7 @@ it('manual clock: promises settled by a timer are processed before the next time
   assert.deepEqual(ran, ['step 1@10', 'between', 'step 2@20', 'step 3@30'])
 })
 
-it('manual clock: cancelled timers and aborted sleeps are removed', async () => {
+it('manual clock: canceled timers and aborted sleeps are removed', async () => {
   const clock = new ManualClock()
   const cancel = clock.after(10, () => assert.fail('cancelled'))
   cancel()

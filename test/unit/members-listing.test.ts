@@ -27,8 +27,8 @@ function listClaim(claim: Pick<PendingChange, 'comesFirst' | 'claimedBy'>): { te
   return { text: listingOf({ pending }), signedId: changeId(signed).slice(0, 10) }
 }
 
-describe('the list of members', () => {
-  it('says which signed change blocks another one, who claims it, and what to run', () => {
+describe('the member list', () => {
+  it('shows which signed change blocks another one, who claims to have signed it, and what to run', () => {
     const { text, signedId } = listClaim({ comesFirst: true, claimedBy: [oslo] })
     assert.match(text, /approved, but waiting/)
     assert.match(
@@ -41,13 +41,13 @@ describe('the list of members', () => {
     assert.doesNotMatch(listClaim({ comesFirst: true, claimedBy: [oslo, lima] }).text, /Unless/)
   })
 
-  it('does not advise to approve a change on the word of one member', () => {
+  it("does not recommend approving a change based on one member's claim", () => {
     const { text } = listClaim({ comesFirst: false, claimedBy: [oslo] })
     assert.match(text, /signed by oslo, but this node has seen no proof/)
     assert.doesNotMatch(text, /is blocked by|comes before/)
   })
 
-  it('says whose signature the first version lacks, and whether its node is connected', () => {
+  it('shows whose signature the first version is missing, and whether that node is connected', () => {
     const pending = [
       { id: changeId(current), change: current, approvedBy: [lagos], comesFirst: false, signedBy: [lagos, oslo] },
     ]
@@ -55,7 +55,7 @@ describe('the list of members', () => {
     assert.match(text, /oslo +● signed\n.*lima +○ .*, connected\n.*pune +○ .*, not connected/)
   })
 
-  it('says when a version begins and when members join and leave, and what counts until then', () => {
+  it('shows when a version takes effect, when members join and leave, and what applies until then', () => {
     const { version = assert.fail() } = testMembership()
     const [first = assert.fail(), second = assert.fail(), ...others] = members
     const text = listingOf({
@@ -68,7 +68,7 @@ describe('the list of members', () => {
     assert.match(text, /begins at 1970-01-01T17:00:00Z, in 20 min:\n {2}quorum, .*: 2 → 3/)
   })
 
-  it('says that a network can never change again, and what to do', () => {
+  it('reports that a network can never change again, and what to do', () => {
     const { version = assert.fail() } = testMembership()
     const [first = assert.fail(), ...others] = members
     const text = listingOf({
@@ -80,14 +80,14 @@ describe('the list of members', () => {
     assert.doesNotMatch(text, / ms|e\+/)
   })
 
-  it('suggests to add who is connected, each by another name, and to forget the others', () => {
+  it('suggests adding the connected nodes under distinct names, and dismissing the others', () => {
     const requests = ADDRESSES.slice(3).map((signer) => ({ signer, name: 'kyoto', requestedAt: 0 }))
     const text = listingOf({ requests, online: ADDRESSES.slice(4) })
     const [gone, one, another] = ADDRESSES.slice(3).map((address) => address.slice(0, 10))
     assert.match(text, new RegExp(`members add ${one} ${another} NAME\n.*members dismiss ${gone}\n`))
   })
 
-  it('has the command that adds all of them on one line, also in a narrow terminal', () => {
+  it('keeps the command that adds all nodes on one line, even in a narrow terminal', () => {
     const requests = Array.from({ length: 12 }, (_, at) => {
       const signer = `0x${at.toString(16).repeat(40)}` as (typeof ADDRESSES)[number]
       return { signer, name: `member ${at}`, requestedAt: 0 }

@@ -51,8 +51,8 @@ function ownersOf(signers: readonly TestSigner[]) {
   return signers.map(({ address }) => ({ signer: address, name: '' }))
 }
 
-describe('of a message about members', () => {
-  it('signatures are verified only of those who decide', () => {
+describe('decoding a members message', () => {
+  it('verifies only the signatures of electors', () => {
     const everybody = [...strangers, ...members]
     const second = nextVersion(first, { members: ownersOf([...members, dave]), firstRound: 10 }, everybody)
     const third = nextVersion(second, { minimum: 2, firstRound: 20 }, [...strangers, alice, bob, dave])
@@ -64,7 +64,7 @@ describe('of a message about members', () => {
     assert.equal(verified, 6)
   })
 
-  it('nothing is verified of versions whose members nobody has chosen', () => {
+  it('does not verify versions whose members were never approved', () => {
     const invented = nextVersion(first, { members: ownersOf(strangers), firstRound: 10 }, strangers)
     const next = nextVersion(invented, { minimum: 2, firstRound: 20 }, strangers)
     const other = firstVersion(strangers.map((signer) => [signer, '']))
@@ -81,7 +81,7 @@ describe('of a message about members', () => {
     assert.throws(() => read({ pending }), /nobody who decides/)
   })
 
-  it('a node that joins reads all versions up to the pinned one, with their signatures', () => {
+  it('gives a joining node all versions up to the pinned one, with their signatures', () => {
     const second = nextVersion(first, { members: ownersOf([bob, carol, dave]), firstRound: 10 }, members)
     const third = nextVersion(second, { minimum: 2, firstRound: 20 }, [bob, carol, dave])
     const versions = [first, second, third]
@@ -93,7 +93,7 @@ describe('of a message about members', () => {
     assert.deepEqual(founded.versions, versions)
   })
 
-  it('approvals count by the versions that came with them', () => {
+  it('checks approvals against the versions in the same message', () => {
     const second = nextVersion(first, { members: ownersOf([...members, dave]), firstRound: 10 }, members)
     const proposed = nextVersion(second, { minimum: 2, firstRound: 20 }, [dave])
     const change = changeIdOf(proposed.version)
@@ -115,7 +115,7 @@ describe('of a message about members', () => {
     assert.deepEqual(read({ pending }).pending, EMPTY.pending)
   })
 
-  it('requests to join are left out while there is no time to verify them', () => {
+  it('skips join requests while the verification budget is used up', () => {
     const clock = new ManualClock()
     const budget = new TimeBudget({ clock }, { burstMs: 1, share: 0.2 })
     const [name, requestedAt] = ['lagos', 1]

@@ -13,7 +13,7 @@ async function read(limit: number, ...chunks: readonly (readonly number[])[]): P
   return [...(await received).subarray()]
 }
 
-describe('messages with their length before them', () => {
+describe('length-prefixed messages', () => {
   it('are read as they were written, in chunks of any size', async () => {
     assert.deepEqual(await read(3, [3, 1, 2, 3]), [1, 2, 3])
     assert.deepEqual(await read(3, [3], [1], [2, 3]), [1, 2, 3])
@@ -24,12 +24,12 @@ describe('messages with their length before them', () => {
     assert.deepEqual([...(await messageStream(receiver, 300).read()).subarray()], long)
   })
 
-  it('are refused when they are too long, before they have arrived', async () => {
+  it('are rejected as too long before their content has arrived', async () => {
     await assert.rejects(read(999, [0xe8, 0x07]), { name: 'InvalidDataLengthError' })
     await assert.rejects(read(10, [0xff, 0xff], [0xff, 0xff], [0xff]), { name: 'InvalidDataLengthLengthError' })
   })
 
-  it('are refused when they are incomplete', async () => {
+  it('are rejected when they are incomplete', async () => {
     await assert.rejects(read(10, [2, 1]), { name: 'UnexpectedEOFError' })
     await assert.rejects(read(10), { name: 'UnexpectedEOFError' })
   })

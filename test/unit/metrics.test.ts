@@ -27,7 +27,7 @@ describe('metrics', () => {
     assert.match(metrics.contentType, /^text\/plain; version=0\.0\.4/)
   })
 
-  it('without a value are omitted, except for counters without labels, which start at 0', async () => {
+  it('are omitted while they have no value, except for counters without labels, which start at 0', async () => {
     const metrics = strictMetrics()
     assert.deepEqual(await linesOf(metrics, 'gp_equivocations_total'), ['gp_equivocations_total 0'])
     assert.deepEqual(await linesOf(metrics, 'gp_clock_offset_seconds'), [])
@@ -48,7 +48,7 @@ describe('metrics', () => {
     assert.deepEqual(await linesOf(metrics, 'gp_mesh_peers'), ['gp_mesh_peers{topic="b"} 2'])
   })
 
-  it('whose callback fails or returns undefined are omitted without affecting others', async () => {
+  it('are omitted if their callback fails or returns undefined, without affecting other metrics', async () => {
     const logger = new RecordingLogger()
     const metrics = strictMetrics(logger)
     metrics.gauges.watch('gp_clock_offset_seconds', () => undefined)
@@ -71,7 +71,7 @@ describe('metrics', () => {
     assert.equal(lines.length, (METRICS['gp_quorum_seconds']?.buckets?.length ?? 0) + 3)
   })
 
-  it('are limited to 1,000 label combinations, and further ones are counted as other', async () => {
+  it('are limited to 1,000 label combinations, and further combinations are counted as "other"', async () => {
     const metrics = strictMetrics()
     for (let number = 0; number < 1_500; number++) {
       metrics.counters.add('gp_late_signatures_total', { signer: `0x${number}` })
@@ -81,7 +81,7 @@ describe('metrics', () => {
     assert.equal(lines.at(-1), 'gp_late_signatures_total{signer="other"} 500')
   })
 
-  it('include those of the process', async () => {
+  it('include process metrics', async () => {
     const metrics = strictMetrics()
     measureProcess(metrics.registry)
     const text = await metrics.text()
@@ -100,7 +100,7 @@ describe('an undeclared metric or label', () => {
     ['__proto__', {}],
   ]
 
-  it('causes a RangeError in the metrics and counters of tests', () => {
+  it('throws a RangeError in the test implementations of metrics and counters', () => {
     for (const [name, labels] of WRONG) {
       assert.throws(() => strictMetrics().counters.add(name, labels), RangeError)
       assert.throws(() => new RecordingCounters().add(name, labels), RangeError)

@@ -68,13 +68,13 @@ function shown(text: string, timeZone: string): string[] {
 }
 
 describe('a time without an offset', () => {
-  it('is a moment in a time zone', () => {
+  it('is resolved in the given time zone', () => {
     assert.deepEqual(shown('2025-01-31 12:00', 'Europe/Berlin'), ['2025-01-31T11:00:00.000Z'])
     assert.deepEqual(shown('2025-07-31T12:00:01', 'Europe/Berlin'), ['2025-07-31T10:00:01.000Z'])
     assert.deepEqual(shown('2025-01-31', 'Asia/Tokyo'), ['2025-01-30T15:00:00.000Z'])
   })
 
-  it('is none or two when clocks change', () => {
+  it('matches no timestamp or two timestamps when the clocks change', () => {
     assert.deepEqual(shown('2025-03-30 02:30', 'Europe/Berlin'), [])
     assert.deepEqual(shown('2025-10-26 02:30', 'Europe/Berlin'), [
       '2025-10-26T00:30:00.000Z',
@@ -86,7 +86,7 @@ describe('a time without an offset', () => {
 })
 
 describe('a time zone', () => {
-  it('has the name of a place, or is UTC', () => {
+  it('must be UTC or an IANA place name', () => {
     for (const name of ['UTC', 'Asia/Tokyo', 'America/Argentina/Buenos_Aires', 'Etc/GMT+5']) assert.ok(isTimeZone(name))
     for (const name of ['', 'CET', 'IST', '+09:00', 'Asia/Tokio', 'Asia/Tokyo; x']) assert.ok(!isTimeZone(name), name)
   })

@@ -86,7 +86,7 @@ describe('alert rules', () => {
   })
 })
 
-describe('metrics of this project', () => {
+describe("this project's metrics", () => {
   it('pass the promtool metric checks', { skip }, async () => {
     const metrics = strictMetrics()
     for (const [name, { kind, labels = [] }] of Object.entries(METRICS)) {

@@ -24,7 +24,7 @@ function muxerOn(connection: MultiaddrConnection, clock: ManualClock) {
 }
 
 describe('the stream muxer', () => {
-  it('disconnects a peer that sends nothing and does not answer a ping', async () => {
+  it('disconnects a peer that sends nothing and does not respond to a ping', async () => {
     const { clock, client } = connect()
     muxerOn(client, clock)
     await clock.advance(24_999)
@@ -33,7 +33,7 @@ describe('the stream muxer', () => {
     assert.notEqual(client.status, 'open')
   })
 
-  it('keeps an idle connection to a peer that answers, with one ping for each period of silence', async () => {
+  it('keeps an idle connection to a responsive peer, with one ping per period of silence', async () => {
     const { clock, client, server } = connect()
     muxerOn(client, clock)
     muxerOn(server, new ManualClock())
@@ -48,7 +48,7 @@ describe('the stream muxer', () => {
     assert.equal(pings, 5)
   })
 
-  it('transfers more than a window, and sends a window update for half of one at the earliest', async () => {
+  it('transfers more than one window, and sends a window update only after half of the window is used', async () => {
     const { clock, client, server } = connect()
     const sender = muxerOn(client, clock)
     let frames = 0

@@ -17,8 +17,8 @@ const [lagos = assert.fail(), oslo = assert.fail(), , , kyoto = assert.fail(), s
 const membership = testMembership()
 const { current = assert.fail() } = membership
 
-describe('a change of members', () => {
-  it('adds who asks to join, by address, its beginning or name, and raises an unsafe quorum', () => {
+describe('a membership change', () => {
+  it('adds a node with a join request by address, address prefix or name, and raises an unsafe quorum', () => {
     for (const args of [['kyoto'], [kyoto], [kyoto.slice(0, 10)], [checksumAddress(kyoto), 'kyoto']]) {
       const { change, notes } = addMembers(membership, args)
       assert.deepEqual(change.members.at(-1), { signer: kyoto, name: 'kyoto' })
@@ -33,7 +33,7 @@ describe('a change of members', () => {
     assert.equal(addMembers(membership, ['kyoto'], 3).change.minimum, 3)
   })
 
-  it('adds several at once, with names, and says who has not asked', () => {
+  it('adds several members at once, with names, and warns about those without a join request', () => {
     const { change, notes } = addMembers(membership, [stranger, 'quito', 'kyoto'])
     assert.deepEqual(
       change.members.slice(4).map(({ name }) => name),
@@ -42,7 +42,7 @@ describe('a change of members', () => {
     assert.match(notes.join(), new RegExp(`${checksumAddress(stranger)} has not asked`))
   })
 
-  it('needs enough members for the quorum, and one key and name for each', () => {
+  it('requires enough members for the quorum, and a unique key and name for each', () => {
     const members = current.members.slice(0, 1)
     const founding = testMembership({ state: 'founding', current: { ...current, members } })
     assert.throws(() => addMembers(founding, ['kyoto']), /add 1 more /)
@@ -54,7 +54,7 @@ describe('a change of members', () => {
     assert.throws(() => addMembers(testMembership({ current: undefined }), ['kyoto']), /only the founder/)
   })
 
-  it('gives nobody the name of another node that asks to join, who may be the one that is meant', () => {
+  it('does not give a member the name of another node with a join request, which may be the intended one', () => {
     const requests = [kyoto, stranger].map((signer, index) => ({
       signer,
       name: ['kyoto', 'quito'][index] ?? '',
@@ -81,7 +81,7 @@ describe('a change of members', () => {
     assert.throws(() => renameMembers(membership, ['lagos', 'oslo']), /have one name/)
   })
 
-  it('lowers a quorum that would need all remaining members, where a smaller one is safe', () => {
+  it('lowers a quorum that would need all remaining members, if a smaller one is safe', () => {
     const { change: five } = addMembers(membership, ['kyoto'])
     const removed = removeMembers(testMembership({ current: five }), ['oslo'])
     assert.deepEqual([removed.change.members.length, removed.change.minimum], [4, 3])
@@ -89,7 +89,7 @@ describe('a change of members', () => {
     assert.equal(removeMembers(testMembership({ current: five }), ['oslo'], 4).change.minimum, 4)
   })
 
-  it('removes and replaces members, and warns when no key may be lost', () => {
+  it('removes and replaces members, and warns when the network could not survive a lost key', () => {
     const { change } = removeMembers(membership, ['oslo'])
     assert.deepEqual([change.members.length, change.minimum], [3, 3])
     assert.match(
@@ -106,7 +106,7 @@ describe('a change of members', () => {
     )
   })
 
-  it('changes constants as the variables write them', () => {
+  it('changes constants, given in the same format as the variables', () => {
     const flags = { addPair: ['BTC-USD,SOL-USD'], removePair: ['ETH-USD'], quietPeriod: '20', maxDeviation: '0.5' }
     const { change } = changeConstants(membership, flags)
     assert.deepEqual(changeLines(current, change), [
@@ -129,7 +129,7 @@ describe('a change of members', () => {
     assert.equal(changeConstants(founding, { minimum: 2 }).change.minimum, 2)
   })
 
-  it('is found by the beginning of its id, or alone', () => {
+  it('is selected by its id prefix, or without an id if it is the only one', () => {
     const id = changeId(current)
     const change = { id, change: current, approvedBy: [], comesFirst: false }
     assert.equal(findChange(testMembership({ pending: [change] }), undefined).change, current)
@@ -139,7 +139,7 @@ describe('a change of members', () => {
     assert.throws(() => findChange(membership, id), /no such change/)
   })
 
-  it('has names that stay text', () => {
+  it('escapes control characters in names', () => {
     assert.match(memberText({ signer: oslo, name: 'a\u001b[2J\nb' }), /^a\\u\{1b\}\[2J\\u\{a\}b 0x/)
   })
 })

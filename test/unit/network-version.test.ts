@@ -66,7 +66,7 @@ const first = sign(next(BEFORE, {}, 1_000), A, B, C)
 const second = sign(next(first.version, { members: named(A, B, C, E), minimum: 4 }, 1_010), A, B, C)
 const third = sign(next(second.version, { members: named(A, B, C, D, E) }, 1_020), A, B, C, E)
 
-describe('a version of a network', () => {
+describe('a network version', () => {
   test('has the digest that other libraries compute', () => {
     const { version, id } = second
     const message = JSON.parse(JSON.stringify(version))
@@ -86,7 +86,7 @@ describe('a version of a network', () => {
     assert.deepEqual({ ...constantsOf(first.version), signers: CONSTANTS.signers }, CONSTANTS)
   })
 
-  test('is read from JSON, and refused when it is not as nodes write it', () => {
+  test('is parsed from JSON, and rejected unless it has the form that nodes write', () => {
     const { version } = second
     const [member] = version.members
     assert.deepEqual(readVersion(JSON.parse(JSON.stringify({ ...version, more: 1 }))), version)
@@ -111,7 +111,7 @@ describe('a chain of versions', () => {
   const configured = { kind: 'configured', version: BEFORE } as const
   const pinned = { kind: 'version', id: second.id } as const
 
-  test('is trusted by the variables of the network, or by one of its hashes', () => {
+  test('is trusted based on the static configuration or on one of its hashes', () => {
     assert.equal(validateChain([first, second, third], configured), undefined)
     assert.equal(validateChain([first, second, third], pinned), undefined)
     // What a pinned version builds on needs no signatures.
@@ -151,7 +151,7 @@ describe('a chain of versions', () => {
     assert.equal(preferredChain([first, second], [first, other]), undefined)
   })
 
-  test('is the same after it was written to JSON, and its signatures are verified', () => {
+  test('round-trips through JSON, with its signatures verified', () => {
     const json = JSON.parse(JSON.stringify([first, second].map(signedVersionJson)))
     const read = readChain(curve, json)
     assert.deepEqual(read, [first, second])

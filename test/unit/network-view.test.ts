@@ -33,7 +33,7 @@ function createView() {
 }
 
 describe('node readiness', () => {
-  it('is published at the start, and then when it changes', async () => {
+  it('is published at startup and whenever it changes', async () => {
     const { clock, view, published } = createView()
     view.start()
     assert.deepEqual(published, [eventOf()])
@@ -47,7 +47,7 @@ describe('node readiness', () => {
     assert.deepEqual(published.slice(2), [eventOf()])
   })
 
-  it('is not published again when only a measured value of the same fault changes', async () => {
+  it('is not published again when only a measured value in the same problem changes', async () => {
     const { clock, view, published } = createView()
     view.start()
     const eventsAfter = async (...faults: readonly ReadinessFault[]): Promise<number> => {
@@ -119,7 +119,7 @@ describe('network view', () => {
     assert.ok(signers?.includes(bob.address))
   })
 
-  it('describes a private network by its newest version, with the connections that others report', () => {
+  it('describes a private network by its newest version, with the connections that other nodes report', () => {
     const view = createTestView(new ManualClock(), { versions: () => TEST_CHAIN, isPrivate: true })
     view.shown = () => [seenNode({ peers: ['other'] }), seenNode({ peerId: 'gone', state: 'gone' })]
     const { pin, private: isPrivate, version, names, links } = view.describe()
@@ -132,7 +132,7 @@ describe('network view', () => {
     assert.deepEqual(links, [{ from: PEER, to: 'other' }])
   })
 
-  it('names the pair first that the network began with, whatever was added', () => {
+  it("lists the network's original pair first, whatever pairs were added later", () => {
     const first = firstVersion([[alice, '']], { pairs: ['ETH-USD'] })
     const second = nextVersion(first, { firstRound: 1, pairs: ['BTC-USD', 'ETH-EUR', 'ETH-USD'] }, [alice])
     const chain = [first, second]
@@ -141,7 +141,7 @@ describe('network view', () => {
     assert.deepEqual(view.describe().constants?.pairs, ['ETH-USD', 'BTC-USD', 'ETH-EUR'])
   })
 
-  it('tells a node that is no member how it becomes one', () => {
+  it('tells a node that is not a member how to become one', () => {
     const { version } = firstVersion([[alice, '']])
     assert.deepEqual(notMemberTexts(version, alice.address), [])
     assert.match(notMemberTexts(version, bob.address).join(), /not a member.* members add 0x[\dA-Fa-f]{40}\.$/)
@@ -173,7 +173,7 @@ describe('network view', () => {
     assert.deepEqual([view.checks, clock.pending], [3, 0])
   })
 
-  it('publishes 100 events of unknown peers at once, then one per second, and all other events', async () => {
+  it('publishes a burst of 100 events about unknown peers, then one per second, and never limits other events', async () => {
     const { clock, view, published } = createView()
     for (let i = 0; i < 1_000; i++) view.publish({ kind: 'peer', data: { peerId: `unknown ${i}`, up: true } })
     assert.equal(published.length, 100)

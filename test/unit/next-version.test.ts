@@ -28,7 +28,7 @@ test('a change needs the approvals of more than half of the members, each counte
   )
 })
 
-test('a change leaves enough members for a quorum, and a version that nodes accept', () => {
+test('a change must leave enough members for a quorum, and result in a valid version', () => {
   const { version } = first
   const change = changeOf(version)
   const next = new NextVersion({ root: { kind: 'configured', version } }, [])
@@ -39,7 +39,7 @@ test('a change leaves enough members for a quorum, and a version that nodes acce
   assert.equal(new NextVersion({ root: { kind: 'founder', founder: alice.address } }, []).allows(change), false)
 })
 
-test('a version may be signed once enough members have approved exactly what it changes, in the attempt that led to it', () => {
+test('a version may be signed once enough members have approved exactly its change in the same attempt', () => {
   const proposed = nextVersion(first, { ...CHANGE, firstRound: 103, number: 5 }, [alice])
   const approvals = [alice, bob, carol].map((signer) => approve(signer))
   const permits = (changed: Partial<ProposedVersion>): boolean =>
@@ -118,7 +118,7 @@ test('a leader cannot add its delay to that of a version that has not begun yet'
   assert.deepEqual([isInTime(201), isInTime(202)], [true, false])
 })
 
-test('a version begins after two whole rounds, the first one of a founder in the next round', () => {
+test('a version begins after two full rounds, except that the first version of a founder begins in the next round', () => {
   const { version } = firstVersion([alice, bob, carol].map((signer) => [signer, '']))
   const founder = { root: { kind: 'founder', founder: alice.address }, draft: version } as const
   for (const [origin, noticeRounds] of [

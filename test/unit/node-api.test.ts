@@ -47,7 +47,7 @@ describe('a command with the URL of a node', () => {
 })
 
 describe('a command that reads a signed day', () => {
-  it('gets all of it, also where rounds last ten seconds', async (t) => {
+  it('receives the whole response, even with ten-second rounds', async (t) => {
     const ids = Array.from({ length: 9 }, () => `0x${'a'.repeat(64)}`)
     const day = JSON.stringify(Array.from({ length: 8_640 }, (_, round) => ({ round, ids })))
     const server = createHttpServer((_, response) => response.end(day))
@@ -59,8 +59,8 @@ describe('a command that reads a signed day', () => {
   })
 })
 
-describe('a command whose node does not answer', () => {
-  it('says to start the node only where nothing runs', async () => {
+describe('a command whose node does not respond', () => {
+  it('suggests starting the node only if nothing is listening', async () => {
     const server = createServer((socket) => socket.once('data', () => socket.destroy()))
     await once(server.listen(0, '127.0.0.1'), 'listening')
     const node = await findNode({ url: `http://127.0.0.1:${(server.address() as AddressInfo).port}` })
@@ -71,7 +71,7 @@ describe('a command whose node does not answer', () => {
 })
 
 describe('a command with https:// for a node without TLS', () => {
-  it('says so', async (t) => {
+  it('suggests using http://', async (t) => {
     const server = createHttpServer()
     defer(t, () => server.close())
     await once(server.listen(0, '127.0.0.1'), 'listening')
@@ -81,7 +81,7 @@ describe('a command with https:// for a node without TLS', () => {
 })
 
 describe('a command whose request is rejected', () => {
-  it('prints the fault of each parameter once', async (t) => {
+  it('prints the error for each parameter once', async (t) => {
     const detail = 'The request has parameters that are wrong: round.'
     const errors = [{ parameter: 'round', detail: 'it must be <= 9999999999' }]
     assert.equal(await errorMessageOf(t, { detail, errors }), `${detail} round: it must be <= 9999999999.`)

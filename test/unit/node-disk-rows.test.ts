@@ -77,7 +77,7 @@ describe('pending rows on disk', () => {
     assert.deepEqual(reopen().pendingRows.waiting(), [second])
   })
 
-  it('keeps rejected rows with the reason, separate from waiting rows, after a restart', () => {
+  it('keeps rejected rows and their reasons separate from waiting rows across a restart', () => {
     write({ keep: [first, second] })
     write({ park: new Map([[first.attestation.id, 'price_range']]) })
     assert.deepEqual(disk.pendingRows.waiting(), [second])
@@ -126,10 +126,10 @@ describe('pending rows on disk', () => {
 
 const ids = (rows: readonly PriceRow[]): StatementId[] => rows.map(({ attestation }) => attestation.id)
 
-describe('rows that the database has', () => {
+describe('rows that were written to the database', () => {
   const all = { network: 'test-network', fromMs: 0, untilMs: Number.MAX_SAFE_INTEGER }
 
-  it('are kept after a restart, in case that it loses them', () => {
+  it('are kept across a restart, in case the database loses them', () => {
     write({ keep: [second, first, third] })
     write({ release: [first, second, third] })
     const { pendingRows } = reopen()
@@ -141,14 +141,14 @@ describe('rows that the database has', () => {
     assert.deepEqual(pendingRows.lost({ ...all, network: 'other' }, new Set(), 10), [])
   })
 
-  it('are deleted two weeks after a newer one was observed', () => {
+  it('are deleted once a row that was observed two weeks later is stored', () => {
     const later14 = later((14 * 86_400_000) / INTERVAL_MS + 1)
     write({ keep: [first, second], release: [first, second] })
     write({ keep: [later14], release: [later14] })
     assert.deepEqual(disk.pendingRows.lost(all, new Set(), 10), [second, later14])
   })
 
-  it('are left out when the disk has damaged them', () => {
+  it('are skipped if they are corrupt on disk', () => {
     write({ keep: [first, second], release: [first, second] })
     disk.close()
     const database = new Sqlite(join(directory, 'node.sqlite'))
@@ -181,7 +181,7 @@ const VERSION_1 = `
   CREATE TABLE peers (peer_id TEXT PRIMARY KEY, addresses TEXT NOT NULL) STRICT, WITHOUT ROWID;
   PRAGMA application_id = 0x47506e64; PRAGMA user_version = 1; PRAGMA journal_mode = WAL;`
 
-describe('a database file from the version before pending rows', () => {
+describe('a database file from a release without pending rows', () => {
   it('is migrated with all its data', () => {
     disk.close()
     rmSync(directory, { recursive: true })

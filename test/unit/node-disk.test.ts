@@ -231,14 +231,14 @@ describe('deleting old rounds from the signing history', () => {
 })
 
 describe('a new signing history', () => {
-  it('for a new key is complete from the beginning, also after a restart', () => {
+  it('for a new key is complete from the beginning, even after a restart', () => {
     const { disk, history } = openHistory()
     assert.equal(history.completeFromMs, 0)
     disk.close()
     assert.equal(openDisk().signingHistory(bob.address, { isNew: false }).completeFromMs, 0)
   })
 
-  it('for an existing key is complete from 10 s after the start in which it begins, also after later ones', () => {
+  it('for an existing key is complete from 10 s after the startup that created it, even after later restarts', () => {
     const clock = new ManualClock()
     const start = (): { readonly disk: NodeDisk; readonly history: SigningHistory } => {
       clock.jumpWall(INTERVAL_MS)
@@ -255,7 +255,7 @@ describe('a new signing history', () => {
     assert.equal(start().history.completeFromMs, completeFromMs)
   })
 
-  it('begins in a copy of the file, unless the key has signed nothing yet', () => {
+  it('is started when the file was copied, unless the key has signed nothing yet', () => {
     openHistory()
     const unused = openCopy()
     assert.equal(unused.completeFromMs, 0)
@@ -315,7 +315,7 @@ describe('node database', () => {
     assert.deepEqual(mode, { journal_mode: 'wal' })
   })
 
-  it('of a newer version is rejected and not modified', () => {
+  it('is rejected and left unchanged if a newer release wrote it', () => {
     openDisk().close()
     runSql('PRAGMA journal_mode = DELETE; PRAGMA user_version = 4')
     const before = readFileSync(file())
@@ -323,7 +323,7 @@ describe('node database', () => {
     assert.deepEqual(readFileSync(file()), before)
   })
 
-  it('names the file of a lock that cannot be created', () => {
+  it('reports the path of a lock file that cannot be created', () => {
     assert.throws(() => lockFile(join(directory, 'cluster.lock')), { code: 'unusable', message: /cluster\.lock/ })
   })
 

@@ -32,7 +32,7 @@ function createAgreement(): DayAgreement {
   })
 }
 
-it('the record of a day is computed once the rows of its last round have had a quiet period and a minute', async () => {
+it('the record of a day is computed one quiet period and one minute after its last round', async () => {
   const { intervalMs, quietPeriodMs } = CONSTANTS
   const today = (Date.UTC(2025, 0, 2) / DAY_MS) as DayNumber
   const completeMs = today * DAY_MS + intervalMs + quietPeriodMs + 60_000
@@ -46,7 +46,7 @@ it('the record of a day is computed once the rows of its last round have had a q
   assert.equal(open.days.at(-1)?.record.day, today - 1)
 })
 
-it('the record of a day on which pairs change is the one that released versions sign', async () => {
+it('the record of a day on which the pairs change matches the one that earlier releases sign', async () => {
   const day = (Date.UTC(2025, 0, 2) / DAY_MS) as DayNumber
   const [added, removed] = [day * 144 + 50, day * 144 + 100]
   const pairsAt = (round: number): readonly string[] => {

@@ -43,7 +43,7 @@ async function open(env: Environment, options: { readonly ownKeystore?: string; 
   }
 }
 
-test('a node takes its constants from the versions of its network, and names variables that contradict them', async (t) => {
+test('a node takes its constants from the network versions, and reports variables that contradict them', async (t) => {
   const dataDir = await temporaryDirectory(t)
   await writeNetwork(dataDir, { ...acceptInvitation(INVITATION, ''), chain: TEST_CHAIN })
   const { config, warnings } = await open({ GP_DATADIR: dataDir, GP_MINIMUMSIGNERCOUNT: '2', GP_PAIRS: 'ETH-USD' })
@@ -53,7 +53,7 @@ test('a node takes its constants from the versions of its network, and names var
   assert.match(warnings.join('\n'), /^GP_MINIMUMSIGNERCOUNT .*: .* gossip-price network change\. .*$/)
 })
 
-test('a new invitation adds its addresses, and one to another network of the same name is refused', async (t) => {
+test('a new invitation adds its addresses, and an invitation to a different network with the same name is rejected', async (t) => {
   const dataDir = await temporaryDirectory(t)
   const founder = alice.address
   const saved = acceptInvitation({ ...INVITATION, pin: { kind: 'founder', founder } }, '')
@@ -85,7 +85,7 @@ test('a key that was restored without its network does not sign for the open net
   await assert.rejects(open({ GP_DATADIR: dataDir }, { ownKeystore }), /GP_JOIN is unset: .* test-network/)
 })
 
-test('a restored key neither joins nor founds another network of the same name', async (t) => {
+test('a restored key neither joins nor creates a different network with the same name', async (t) => {
   const dataDir = await temporaryDirectory(t)
   const source = { kind: 'data-dir', directory: dataDir } as const
   const { file: ownKeystore = assert.fail() } = await loadSigningKey(source, new RecordingLogger())

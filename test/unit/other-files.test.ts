@@ -19,7 +19,7 @@ async function answerTo(content: Uint8Array | string): Promise<string> {
 }
 
 describe('a file without a price', () => {
-  it('is named, with what to do', async () => {
+  it('is identified, with advice on what to do', async () => {
     const office = Buffer.concat([Buffer.from('PK\x03\x04'), Buffer.alloc(26), Buffer.from('[Content_Types].xml')])
     const files: readonly (readonly [Uint8Array | string, RegExp])[] = [
       ['', /empty: download/],
@@ -41,7 +41,7 @@ describe('a file without a price', () => {
     for (const [content, expected] of files) assert.match(await answerTo(content), expected)
   })
 
-  it('is not called changed if its end is missing', async () => {
+  it('is not reported as changed if it is truncated', async () => {
     for (const end of [3_000, receipt.indexOf('id="proposer"'), receipt.length - 200]) {
       assert.match(await getVerdict(receipt.slice(0, end)), /incomplete: download/)
     }

@@ -57,7 +57,7 @@ describe('gossip-price status', () => {
     assert.ok(lines.includes('  1 request to join: see gossip-price members.'))
   })
 
-  it('shows the names of signers as text, in lines of the same width', () => {
+  it('escapes the names of signers, and keeps the lines aligned', () => {
     const node = new FakeNode()
     const nodes = [alice, bob, carol, dave].map(({ address }) => seenNode({ signer: address }))
     node.described = { nodes, names: HOSTILE_NAMES }
@@ -93,7 +93,7 @@ describe('gossip-price status', () => {
     assert.match(text(node), /● Ready: 3 of 4 signers online/)
   })
 
-  it('counts a signer that was replaced only until its last round', () => {
+  it('counts a replaced signer only until its last round', () => {
     const node = new FakeNode()
     const now = roundAt(NOW_MS, INTERVAL_MS)
     const replacement = testSigner(5).address
@@ -105,11 +105,11 @@ describe('gossip-price status', () => {
     assert.match(text(node), /● Ready: 4 of 4 signers online/)
   })
 
-  it('shows which exchanges are left out', () => {
+  it('shows which exchanges are not being used', () => {
     assert.match(text(new FakeNode()), /\n {2}No usable price of ETH-USD from coinbase: it is unreachable\n/)
   })
 
-  it('shows an overdue price in red, and after the reasons of a node that is not ready', () => {
+  it('shows an overdue price in red, after the reasons why the node is not ready', () => {
     const node = new FakeNode()
     node.problems = [{ code: 'overdue', pairs: ['ETH-USD'], sentence: 'ETH-USD is overdue.' }]
     assert.match(text(node), /\n● Unhealthy: 1 of 4 signers online\.\n {2}- ETH-USD is overdue\.\n/)
@@ -134,7 +134,7 @@ describe('gossip-price status', () => {
     assert.ok(lines.join('\n').includes('\u001b[32m● Ready: 1 of 4 signers online'))
   })
 
-  it('does not show a lost node as ready', () => {
+  it('does not show an unresponsive node as ready', () => {
     const [green, shown] = ['\u001b[32m● Ready', text(new FakeNode(), { paint: pc.createColors(true) })]
     assert.ok(shown.includes(green))
     assert.ok(!text(new FakeNode(), { paint: pc.createColors(true), problem: 'It cannot be reached' }).includes(green))
@@ -238,7 +238,7 @@ describe('gossip-price status', () => {
     assert.ok(lines.includes('  This node has no table.'))
   })
 
-  it('fits the terminal width and names the omitted columns', () => {
+  it('fits the terminal width and lists the omitted columns', () => {
     for (const width of [20, 40, 60, 80, 100, 120, 160]) {
       for (const line of text(new FakeNode(), { width, keys: 'q ends' }).split('\n')) {
         // A URL cannot be wrapped.
@@ -249,7 +249,7 @@ describe('gossip-price status', () => {
     assert.doesNotMatch(text(new FakeNode(), { width: 160 }), /wider terminal/)
   })
 
-  it('uses colours only if enabled, and removes escape sequences received from peers', () => {
+  it('uses colors only if enabled, and removes escape sequences received from peers', () => {
     const node = new FakeNode()
     node.described = { nodes: [seenNode({ agent: '\u001b[31mred\u001b[2J', state: 'gone' })] }
     const plain = text(node)

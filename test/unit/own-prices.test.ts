@@ -20,7 +20,7 @@ const reasonOf = (result: Result): string => ('reason' in result ? result.reason
 
 const CONSTANTS = { intervalMs: 600_000, at: () => ({ pairs: ['ETH-USD', 'ETH-EUR', 'BTC-USD'], source: 'coinbase' }) }
 
-describe('OwnPrices', () => {
+describe('LocalPrices', () => {
   let clock: ManualClock
   let feed: ScriptedFeed
   let logger: RecordingLogger
@@ -117,7 +117,7 @@ describe('OwnPrices', () => {
       )
     })
 
-    it('shares a request with the start of a round, before and during a back-off', async () => {
+    it('shares a request with the start of a round, before and during a backoff', async () => {
       const slow = held(failing())
       feed.next(slow.step)
       const [round, waiting] = [askForRound(), near()]
@@ -131,7 +131,7 @@ describe('OwnPrices', () => {
       assert.deepEqual(askedAt(), [0, 500])
     })
 
-    it('is not repeated when one of several callers has no time left', async () => {
+    it('does not repeat a request when one of several callers times out', async () => {
       const slow = held(priced())
       feed.next(slow.step)
       const [leaving, other] = [near('ETH-USD', NOW_MS - MINUTE_MS + 1_000), near()]
@@ -164,7 +164,7 @@ describe('OwnPrices', () => {
   })
 
   describe('when the price feed fails', () => {
-    it('retries with back-off until the feed answers', async () => {
+    it('retries with backoff until the feed responds', async () => {
       feed.next(failing(), failing())
       const waiting = near()
       await clock.advance(10_000)
@@ -225,7 +225,7 @@ describe('OwnPrices', () => {
       await prices.stop()
     })
 
-    it('does not apply the back-off of earlier callers to a new caller', async () => {
+    it('does not apply the backoff of earlier callers to a new caller', async () => {
       feed.always = failing()
       void near('ETH-USD', NOW_MS - 31_000)
       await clock.advance(29_500)
@@ -235,7 +235,7 @@ describe('OwnPrices', () => {
       assert.equal(askedAt().at(-1), 29_500)
     })
 
-    it('logs an unexpected exception of the feed as an error and retries', async () => {
+    it('logs an unexpected exception from the feed as an error and retries', async () => {
       feed.next(() => Promise.reject(new TypeError('a bug')))
       const waiting = near()
       await clock.advance(2_000)
@@ -294,7 +294,7 @@ describe('OwnPrices', () => {
       assert.equal(clock.pending, 0)
     })
 
-    it('cancels a back-off', async () => {
+    it('cancels a backoff', async () => {
       feed.always = failing()
       const waiting = near()
       await clock.settle()
@@ -309,7 +309,7 @@ describe('OwnPrices', () => {
       assert.deepEqual(feed.calls, [])
     })
 
-    it('ends a need whose last request failed, as its end does', async () => {
+    it('resolves a caller whose last request failed, just as its deadline would', async () => {
       for (const stops of [false, true]) {
         const over = new AbortController()
         const need = { pairs: () => ['ETH-USD'], retry: { firstMs: 0, capMs: 0 }, spacingMs: 0, signal: over.signal }

@@ -41,7 +41,7 @@ async function askedOf(contents: readonly (string | Uint8Array)[]): Promise<read
 
 const BOTH = 'A 0.85, B -0.3'
 
-describe('a table that says all', () => {
+describe('an unambiguous table', () => {
   const cases: Readonly<Record<string, readonly [text: string, lines: string]>> = {
     'a flag for errors': ['Time,ETH,isError\n@A,0.85,false\n@B,2,true', 'A 0.85, no-payment'],
     'a flag for payments': ['Time,ETH,Paid?\n@A,0.85,yes\n@B,2,', 'A 0.85, no-payment'],
@@ -79,7 +79,7 @@ describe('a table that says all', () => {
   }
 })
 
-describe('a line that can mean two things', () => {
+describe('an ambiguous row', () => {
   const lines: Readonly<Record<string, string>> = {
     'a mistyped asset': '@B,Ben,2,EHT',
     'a forgotten amount': '@B,Ben,,ETH',
@@ -99,7 +99,7 @@ describe('a line that can mean two things', () => {
   }
 })
 
-describe('a table that leaves something open', () => {
+describe('an ambiguous table', () => {
   const cases: Readonly<Record<string, readonly [text: string, answers: Answers, lines: string]>> = {
     'a pending payment': ['Time,ETH,Status\n@A,0.85,Paid\n@B,2,Pending', { types: 'paid' }, 'A 0.85, no-payment'],
     'an empty state': ['Time,ETH,Status\n@A,0.85,Paid\n@B,2,', { types: 'paid' }, 'A 0.85, no-payment'],
@@ -136,18 +136,18 @@ describe('a table that leaves something open', () => {
     'two dates': ['Date,Arrived,ETH\n@B,@A,0.85', { time: 'Arrived' }, 'A 0.85'],
   }
   for (const [name, [text, answers, lines]] of Object.entries(cases)) {
-    it(`is asked about with ${name}`, async () => {
+    it(`causes a question with ${name}`, async () => {
       assert.deepEqual(await askedOf([text]), Object.keys(answers))
       assert.equal(linesOf(await open([text], answers)), lines)
     })
   }
 
-  it('is asked about with noon in each line', async () => {
+  it("causes a question if every row's time is noon", async () => {
     const lines = ['05', '06', '07'].map((day) => `2026-11-${day} 12:00,0.85`)
     assert.deepEqual(await askedOf([['Date (UTC),ETH', ...lines].join('\n')]), ['rule'])
   })
 
-  it('is refused with an answer that no line has', async () => {
+  it('is rejected if an answer lists a value that no row has', async () => {
     const text = 'Time,ETH,Status\n@A,0.85,Paid\n@B,2,Pending'
     await assert.rejects(open([text], { types: 'paid,pendng' }), { message: /"pendng"/ })
   })
@@ -157,12 +157,12 @@ describe('several tables', () => {
   const heading = ['Time', 'Amount']
   const november = { name: 'November', rows: [heading, [TIMES['A'] ?? '', 0.85]] }
 
-  it('take an answer only where it was asked for', async () => {
+  it('apply an answer only to the tables that raised the question', async () => {
     const files = ['Time,Value\n@A,850000000000000000', 'Time,Amount\n@B,-0.3']
     assert.equal(linesOf(await open(files, { unit: 'wei' })), BOTH)
   })
 
-  it('leave the types of a known export to it', async () => {
+  it('keep the built-in types of a known export', async () => {
     const kraken =
       'txid,refid,time,type,subtype,aclass,asset,amount,fee,balance\nL,R,@A,deposit,,,ETH,0.85,0,1\nL,R,@B,trade,,,ETH,-0.3,0,1'
     const own = 'Time,Type,ETH\n@A,deposit,2\n@B,promise,3'
@@ -179,15 +179,15 @@ describe('several tables', () => {
     assert.equal(files.flatMap(describeFile).at(-1), 'file 0: not read: sheet "Summary"')
   })
 
-  it('are refused if a sheet with amounts cannot be read', async () => {
+  it('are rejected if a sheet with amounts cannot be read', async () => {
     const bytes = await writeXlsx({ sheets: [november, { name: 'December', rows: [heading, ['first Monday', 2]] }] })
     await assert.rejects(open([bytes]), { message: /"December".*--sheet "November"/ })
     assert.equal(linesOf(await open([bytes], { sheet: 'November' })), 'A 0.85')
   })
 })
 
-describe('cells of a workbook', () => {
-  it('keep their day and month if the order of the rows agrees', async () => {
+describe('workbook cells', () => {
+  it('keep their day and month if the order of the rows confirms them', async () => {
     const rows = [
       ['Date (UTC)', 'ETH'],
       [new Date(TIMES['A'] ?? ''), 0.85],
@@ -196,7 +196,7 @@ describe('cells of a workbook', () => {
     assert.equal(linesOf(await open([await writeXlsx({ sheets: [{ name: 'Sales', rows }] })])), BOTH)
   })
 
-  it('are no payments if their amount is struck out', async () => {
+  it('are not payments if their amount is struck out', async () => {
     const style = { font: { strikethrough: true } }
     const cells = new Map([
       ['1,1', { value: 'Ada', type: 'string', style }],
@@ -211,7 +211,7 @@ describe('cells of a workbook', () => {
     assert.equal(linesOf(await open([bytes])), 'A 0.85, no-payment')
   })
 
-  it('have no time at midnight, and no unit in the format for accounts', async () => {
+  it('have no time of day at midnight, and no unit in the accounting format', async () => {
     const [at, midnight] = [new Date(TIMES['A'] ?? ''), new Date('2026-11-16')]
     const cells = new Map([
       ['1,1', { value: 0.85, type: 'number', style: { numFmt: '_(* #,##0.00_);_(* (#,##0.00);_(* "-"??_)' } }],
@@ -229,8 +229,8 @@ describe('cells of a workbook', () => {
   })
 })
 
-describe('the currency of the books', () => {
-  it('chooses a pair that the network signs, and needs rates otherwise', async () => {
+describe('the accounting currency', () => {
+  it('selects a pair that the network signs, and otherwise requires official rates', async () => {
     const named = [{ name: 'a.csv', bytes: Buffer.from(`Time,ETH\n${TIMES['A']},1`) }]
     const request = { pairs: ['ETH-USD', 'ETH-EUR'], client: {} as PriceOptions, nowMs: NOW }
     assert.equal((await openPayments(named, { ...request, answers: { currency: 'eur' } })).pair, 'ETH-EUR')

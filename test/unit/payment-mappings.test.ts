@@ -15,7 +15,7 @@ import { readOutcomes, readQuestions, readTable, saveMapping } from '../helpers/
 
 const PLAIN = 'Time,Amount\n@1,0.85\n@2,0.3'
 
-describe('a proposal without doubts', () => {
+describe('a proposed mapping without open questions', () => {
   const cases: Readonly<Record<string, readonly [table: string, outcomes: string]>> = {
     'an occasional note that mentions another asset': [
       'Time,Amount,Note\n@1,0.85,\n@2,0.3,BTC conference',
@@ -161,7 +161,7 @@ describe('a saved mapping', () => {
     assert.equal(await readOutcomes(table, { mapping: mappingFile.replaceAll('null', '"in"') }), '1, 2')
   })
 
-  it('is refused if it is malformed or made for other columns', async () => {
+  it('is rejected if it is malformed or was made for other columns', async () => {
     const mapping = await saveMapping(PLAIN)
     const errors = [
       ['{', /not JSON/],
@@ -274,12 +274,12 @@ describe('the review', () => {
 })
 
 describe('limits', () => {
-  it('count payments, not empty rows or other assets', async () => {
+  it('apply to payments, not to empty rows or other assets', async () => {
     const table = `Time,Amount,Coin\n@1,0.85,ETH\n${'@2,5,USDC\n'.repeat(10_001)}${',,\n'.repeat(300_000)}`
     assert.equal((await readTable(table))[0]?.tables[0]?.payments.length, 1)
   })
 
-  it('are stated for rows and bytes', async () => {
+  it('are reported for rows and bytes', async () => {
     await assert.rejects(readTable(`Time,ETH\n${'a,1\n'.repeat(200_000)}`), { message: /more than 200,000 rows/ })
     await assert.rejects(readTable(new Uint8Array(50_000_001)), { message: /more than 50 MB/ })
   })

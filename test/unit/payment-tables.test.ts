@@ -124,7 +124,7 @@ describe('a table of payments', () => {
     assert.deepEqual([payments, others], [PAID, ['5: BTC, not ETH']])
   })
 
-  it('says why a line has no price, and reads the others', async () => {
+  it('explains why a row has no price, and reads the other rows', async () => {
     const text =
       'time,amount,asset\n2026-11-03 13:05,1.5,ETH\n2026-02-30 13:05,1,ETH\n2026-11-04 13:05,many,ETH\n2026-11-04 13:05,5,USDC\n2026-10-25 02:30,1,ETH\n2027-01-01 00:01,1,ETH\n'
     const { payments, others } = await read(text, berlin)
@@ -135,7 +135,7 @@ describe('a table of payments', () => {
     )
   })
 
-  it('refuses times whose time zone is another one, and takes no notice of a missing summer time', async () => {
+  it('refuses times in a conflicting time zone, but tolerates a standard-time abbreviation in summer', async () => {
     const text = 'time,amount\n2026-07-03 14:05 CET,1\n2026-07-03 14:05 EST,2\n2026-07-03 14:05 CEST,3\n'
     const inBerlin = await read(text, berlin)
     assert.deepEqual(inBerlin.payments, ['2026-07-03T12:05:00 1', '2026-07-03T12:05:00 3'])
@@ -146,7 +146,7 @@ describe('a table of payments', () => {
     assert.deepEqual(inWinter.payments, ['2026-11-03T13:05:00 1'])
   })
 
-  it('needs an option where it is ambiguous', async () => {
+  it('requires an option if it is ambiguous', async () => {
     const asked: readonly (readonly [string, RegExp, Answers])[] = [
       ['time,amount\n01/02/2026 10:00,1.5\n', /"01\/02\/2026 10:00" in row 2.*--dates/, { dates: 'day-first' }],
       ['time;amount\n2026-02-01 10:00;1,234\n', /"1,234" in row 2.*--decimal/, { decimal: 'comma' }],
@@ -170,7 +170,7 @@ describe('a table of payments', () => {
     await assert.rejects(read('time,amount\n2026-02-01 10:00,"1.5\n', berlin), { message: /row 2.*"/ })
   })
 
-  it('needs a rule where it has dates only', async () => {
+  it('requires a rule if it has only dates', async () => {
     for (const text of ['Datum;Menge\n03.11.2026;1\n', 'Datum;Menge\n03.11.2026 00:00;1\n']) {
       await assert.rejects(read(text), { message: /--rule close/ })
       assert.deepEqual((await read(text, { rule: 'close' })).payments, ['2026-11-03 1'])
@@ -182,7 +182,7 @@ describe('a table of payments', () => {
     assert.equal((await read(rows.join('\n'), berlin)).payments.length, 10_100)
   })
 
-  it('is refused at once when it is too large', async () => {
+  it('is rejected immediately if it is too large', async () => {
     const rows = Array.from({ length: 10_101 }, () => '2026-11-03 13:05,1.5')
     await assert.rejects(read(`time,amount\n${rows.join('\n')}`, berlin), { message: /10,000 payments/ })
   })
@@ -200,7 +200,7 @@ async function linesOf(content: string | Uint8Array, answers: Answers = {}): Pro
 
 const EXCEL_DAY = new Date('2026-11-03T00:00:00Z')
 
-describe('each line of a table', () => {
+describe('each row of a table', () => {
   const cases: Readonly<Record<string, readonly [text: string, expected: readonly string[], answers?: Answers]>> = {
     'a date for several payments': [
       'Date,Name,ETH\n2026-11-03,a,1.5\n,b,2\n,c,4\n2026-11-04,d,3\n,,10.5\n',
@@ -247,7 +247,7 @@ describe('each line of a table', () => {
     })
   }
 
-  it('is accounted for in a workbook: merged, hidden and computed cells, and formats', async () => {
+  it('is accounted for in a workbook with merged, hidden, computed and formatted cells', async () => {
     const at = new Date('2026-11-03T14:05:00Z')
     const cells = new Map([
       ['1,0', { value: at, type: 'date', style: { numFmt: 'yyyy-mm-dd hh:mm' } }],
@@ -282,7 +282,7 @@ describe('each line of a table', () => {
     ])
   })
 
-  it('has the day and month that were typed where Excel has exchanged them', async () => {
+  it('gets its original day and month back if Excel has swapped them', async () => {
     const rows = [
       ['Date', 'ETH'],
       [new Date('2026-12-11T14:05:00Z'), 1],
@@ -292,7 +292,7 @@ describe('each line of a table', () => {
     assert.deepEqual(await linesOf(bytes, { timezone: 'UTC' }), ['2: 1 11-12T14:05', '3: 2 11-16T09:30'])
   })
 
-  it('is counted once in several sheets and files', async () => {
+  it('is counted once across several sheets and files', async () => {
     const line = [new Date('2026-11-03T14:05:00Z'), 'Ada', 1]
     const heading = ['Time (UTC)', 'Name', 'ETH']
     const sheets = [
@@ -308,7 +308,7 @@ describe('each line of a table', () => {
 })
 
 describe('questions about a table', () => {
-  it('are asked at once, and name what the file has', async () => {
+  it("are asked together, and quote the file's content", async () => {
     const text = 'Date,Amount,Type\n01/02/2026 10:00,1.5,Gift\n03/02/2026 10:00,2,Gift\n03/02/2026 10:00,2,Cashback\n'
     const error = (await open(text).catch((thrown: unknown) => thrown)) as { questions: readonly Question[] }
     assert.deepEqual(
@@ -324,7 +324,7 @@ describe('questions about a table', () => {
     assert.deepEqual(await linesOf(text, answers), ['2: 1.5 02-01T10:00', '3: 2 02-03T10:00', '4 no-payment'])
   })
 
-  it('are asked where amounts can be money, or are too large', async () => {
+  it('are asked if amounts look like money or are too large', async () => {
     for (const [number, unit] of [
       ['2240.00', 'ETH'],
       ['1500000000000000000', 'wei'],
@@ -336,7 +336,7 @@ describe('questions about a table', () => {
   })
 })
 
-describe('an export of a known program', () => {
+describe('an export from a known program', () => {
   const head = 'txid,refid,time,type,subtype,aclass,asset,amount,fee,balance'
   const lines = [
     'L1,R1,2026-11-03 14:05:00,deposit,,currency,XETH,1.5,0,1.5',
@@ -344,7 +344,7 @@ describe('an export of a known program', () => {
     'L3,R3,2026-11-03 14:07:00,transfer,spottostaking,currency,XETH,-1,0,0',
   ]
 
-  it('needs no answers, if all its headings are there', async () => {
+  it('needs no answers if all of its headers are present', async () => {
     assert.deepEqual(await linesOf([head, ...lines].join('\n')), ['2: 1.5 11-03T14:05', '3 no-payment', '4 no-payment'])
     await assert.rejects(open([`${head},note`, ...lines].join('\n')), { name: 'QuestionError' })
   })
@@ -356,7 +356,7 @@ describe('a valued table', () => {
     [2, [{ decimal: '3021.455' }, { text: '=1' }]],
   ])
 
-  it('has each byte that it had, and new columns at the end', async () => {
+  it('keeps every original byte, and has the new columns at the end', async () => {
     const head = Buffer.from('Börse\r\nDatum;Menge;\r\n', 'latin1')
     const bytes = Buffer.concat([head, Buffer.from('03.11.2026 14:05;"1,5"\r\n\r\n;-0,5;x')])
     const { file } = await open(bytes, berlin)
@@ -365,7 +365,7 @@ describe('a valued table', () => {
     assert.equal(text, `Börse\r\nDatum;Menge;;Price;Id\r\n03.11.2026 14:05;"1,5";;3021,455;'=1\r\n\r\n;-0,5;x`)
   })
 
-  it('has no formulas that others wrote', async () => {
+  it('neutralizes formulas that other people wrote', async () => {
     const text =
       'note,time,amount\n"=HYPERLINK(""x"")",2026-11-03 14:05,-1\n@a,2026-11-03 14:05,+2\n-,2026-11-03 14:05,-3 ETH\n'
     const { file } = await open(text, berlin)

@@ -131,7 +131,7 @@ function startManager(
 }
 
 describe('PeerManager: bootstrap addresses', () => {
-  it('dials a bootstrap address until it answers and logs once that the node joined the network', async (t) => {
+  it('dials a bootstrap address until it responds, and logs once that the node joined the network', async (t) => {
     const { host, clock, logger } = startManager(t)
     await clock.advance(1_000)
     host.online.set(BOOTSTRAP, BOOT)

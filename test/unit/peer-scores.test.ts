@@ -13,7 +13,7 @@ const times = (count: number, act: (index: number) => void): void => {
 }
 
 describe('PeerScores: flooding peers', () => {
-  it('bans a peer that exceeds the message limit and no other peer', () => {
+  it('bans only the peer that exceeds the message limit', () => {
     const { scores, hungUp, signerPeers, counters, logger } = createTestScores({}, { messages: SCARCE })
     for (const peer of ['honest', 'flooder']) signerPeers.add(peer)
     times(10, () => assert.equal(scores.admitsMessage('flooder', SMALL), true))
@@ -46,7 +46,7 @@ describe('PeerScores: flooding peers', () => {
 })
 
 describe('PeerScores: invalid messages', () => {
-  it('bans a peer for the fifth grave or the eleventh mild fault within a few minutes', async () => {
+  it('bans a peer on the fifth grave or eleventh mild violation within a few minutes', async () => {
     const { scores, hungUp, clock } = createTestScores()
     times(4, () => scores.penalize('faulty', GRAVE))
     times(10, () => scores.penalize('outdated', MILD))
@@ -96,7 +96,7 @@ describe('PeerScores: unknown peers', () => {
     assert.equal(scores.admitsMessage('newcomer', { ...SMALL, isShared: false }), true)
   })
 
-  it('share 20 % of a CPU core for signature verification, while signer peers have no limit', async () => {
+  it("share 20% of a CPU core for signature verification, while signers' peers have no limit", async () => {
     const { scores, signerPeers, clock } = createTestScores()
     signerPeers.add('honest')
     const start = clock.now().monoMs

@@ -98,7 +98,7 @@ describe('PeerSync', () => {
     await syncer.stop()
   })
 
-  it('asks a peer again as soon as the round that had just ended when it connected is in its history', async () => {
+  it('syncs with a peer again once the round that had just ended when it connected is part of history', async () => {
     const here = createTestSync()
     const there = createTestSync()
     await there.table.write([{ attestation: committed(2), lastSignedAtMs: 0 }])

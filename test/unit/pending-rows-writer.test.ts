@@ -57,7 +57,7 @@ describe('pending rows', () => {
     assert.equal(store.writes.length, 1)
   })
 
-  it('writes further signatures of a stored row later, and at once together with a new row', async () => {
+  it('delays writing additional signatures of a stored row, unless a new row is written first', async () => {
     const { keeper, store, clock } = createKeeper()
     keeper.keep(first)
     await clock.advance(0)
@@ -86,7 +86,7 @@ describe('a row with a write outcome', () => {
     })
   }
 
-  it('shares a write with others that the table has', async () => {
+  it('shares a disk write with other rows that are in the table', async () => {
     const { keeper, store, clock } = createKeeper()
     keeper.settle(first, { kind: 'present' })
     await clock.advance(RELEASE_DELAY_MS - 1)
@@ -104,7 +104,7 @@ describe('a row with a write outcome', () => {
     assert.deepEqual([store.waiting(), [...store.written.values()]], [[], [first]])
   })
 
-  it('is stored again, at once, when it is added again', async () => {
+  it('is stored again immediately when it is added again', async () => {
     const { keeper, store, clock } = createKeeper()
     keeper.settle(first, { kind: 'present' })
     keeper.keep(first)
@@ -117,7 +117,7 @@ describe('a row with a write outcome', () => {
     assert.deepEqual(store.waiting(), [first])
   })
 
-  it('is not written again when the disk has damaged it', () => {
+  it('is not rewritten if it is corrupt on disk', () => {
     const { keeper, store } = createKeeper()
     const { id, ...others } = second.attestation
     const damaged = { ...first, attestation: { ...first.attestation, ...others } }

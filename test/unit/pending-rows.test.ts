@@ -13,7 +13,7 @@ function pendingRow(attestation: Attestation, changed: Partial<NetworkConstants>
   return revalidatePending({ attestation, lastSignedAtMs: 7 }, fixedConstants(today))
 }
 
-describe('revalidatePending', () => {
+describe('revalidatePendingRow', () => {
   it('keeps a pending row unchanged if the configuration has not changed', () => {
     assert.deepEqual(pendingRow(quorum), { attestation: quorum, lastSignedAtMs: 7 })
   })
@@ -26,7 +26,7 @@ describe('revalidatePending', () => {
     assert.deepEqual(row.attestation, attest(statement(), alice, bob, dave))
   })
 
-  it('puts the signature of the proposer first so that a lower maximum cannot remove it', () => {
+  it("puts the proposer's signature first, so that a lower maximum cannot remove it", () => {
     const row = pendingRow(quorum)
     assert.ok(typeof row === 'object')
     assert.equal([...row.attestation.signatures.keys()][0], alice.address)

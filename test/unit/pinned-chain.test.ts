@@ -35,7 +35,7 @@ function numbersOf(chain: ReturnType<typeof pinnedChain>): readonly number[] {
   return isErr(chain) ? [] : chain.map(({ version }) => version.number)
 }
 
-describe('versions that follow from a pinned one, as clients in other languages find them', () => {
+describe('test vectors for chains that follow from a pinned version', () => {
   for (const { name, pin, versions, known = [], numbers = [], contradiction } of vectors.cases) {
     test(name, () => {
       const before = pinnedChain(testCurve, versionsOf(known), idOf(pin))
@@ -47,14 +47,14 @@ describe('versions that follow from a pinned one, as clients in other languages 
   }
 })
 
-test('a contradiction names who signed what, and what to do', () => {
+test('a contradiction reports who signed each version, and what to do', () => {
   const chain = pinnedChain(testCurve, versionsOf(['first', 'second', 'another second one']), idOf('first'))
   const signers = '0x1d44[0-9a-f]{36} "lagos", 0x5f56[0-9a-f]{36}, 0xf834[0-9a-f]{36}'
   const words = `${idOf('second')}, signed by ${signers}; and ${idOf('another second one')}, signed by ${signers}: .*Pin`
   assert.match(isErr(chain) ? chain.error : '', new RegExp(words))
 })
 
-test('what is no version is ignored', () => {
+test('items that are not versions are ignored', () => {
   const { first, second } = vectors.versions
   const items = [null, 7, {}, { version: null }, { ...(second as object), signatures: 7 }, first]
   assert.deepEqual(numbersOf(pinnedChain(testCurve, items, idOf('first'))), [1])

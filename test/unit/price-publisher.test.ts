@@ -107,7 +107,7 @@ function sized(number: number, size: { readonly signatures: number; readonly lon
 }
 
 describe('PricePublisher: statements', () => {
-  it('publishes a statement immediately with all known signatures, the signature of the proposer first', async () => {
+  it("publishes a statement immediately with all known signatures, starting with the proposer's", async () => {
     const node = createPublisher()
     const attestation = attest(statement({ proposer: carol.address }), alice, bob, carol)
     node.publish(attestation)
@@ -119,7 +119,7 @@ describe('PricePublisher: statements', () => {
     assert.deepEqual(first, attestation.signatures.get(carol.address))
   })
 
-  it('stores pending rows first, so that a quorum that others know is on the disk', async () => {
+  it('stores pending rows first, so that any quorum that others learn of is on disk', async () => {
     const node = createPublisher()
     node.publish(ofPair('ETH-USD'))
     await node.clock.advance(0)

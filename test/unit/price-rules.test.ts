@@ -29,13 +29,13 @@ function codesOf(changes: Partial<typeof valid>, signers = [alice, bob], used = 
   return priceFaults({ ...valid, ...changes }, addresses, used).map(({ code }) => code)
 }
 
-describe('priceFaults', () => {
-  it('returns no fault of a valid price, and checks only rules that are given', () => {
+describe('findPriceProblems', () => {
+  it('returns no problems for a valid price, and checks only the given rules', () => {
     assert.deepEqual(codesOf({}), [])
     assert.deepEqual(codesOf({ round: round(1), source: 'kraken' }, [alice], {}), [])
   })
 
-  it('returns a fault for each rule', () => {
+  it('returns a problem for each broken rule', () => {
     const next = round(valid.round + 1)
     assert.deepEqual(codesOf({ pair: 'ETH-EUR' }), ['other-feed'])
     assert.deepEqual(codesOf({ source: 'kraken' }), ['other-feed'])
@@ -47,7 +47,7 @@ describe('priceFaults', () => {
     assert.deepEqual(isLeft, ['signer-not-allowed', 'signer-not-allowed', 'below-threshold'])
   })
 
-  it('takes the rules of a round from the version that was valid in it', () => {
+  it('applies the rules of the network version that was in effect in the round', () => {
     const first = firstVersion(
       [alice, bob, carol].map((signer) => [signer, '']),
       { firstRound: valid.round },
@@ -67,7 +67,7 @@ describe('priceFaults', () => {
   })
 })
 
-describe('a round and its time, with the same vectors as clients and contracts', () => {
+describe('matching a round to its time, with the same vectors as the clients and contracts', () => {
   for (const { name, observedAt, round: number, interval, isValid, fitsWholeSeconds } of ROUND_CASES) {
     it(name, () => {
       const changes = { observedAt, round: round(number) }
@@ -77,13 +77,13 @@ describe('a round and its time, with the same vectors as clients and contracts',
   }
 })
 
-it('a price is old after one and a half rounds, or after two long quiet periods', () => {
+it('a price is stale after one and a half rounds, or after two long quiet periods', () => {
   assert.equal(greatestAgeMs(), 15 * 60_000)
   assert.equal(greatestAgeMs({ intervalMs: 60_000, quietPeriodMs: 10_000 }), 90_000)
   assert.equal(greatestAgeMs({ intervalMs: 60_000, quietPeriodMs: 20_000 }), 100_000)
 })
 
-it('invalidMembers names what no statement can have', () => {
+it('findInvalidFields lists the fields that no statement can have', () => {
   assert.deepEqual(invalidMembers(valid), [])
   const changes: readonly Partial<Record<keyof typeof valid, unknown>>[] = [
     { price: 0n },

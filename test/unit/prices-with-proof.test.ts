@@ -39,7 +39,7 @@ const namesOf = (days: readonly PricesOfDay[]): readonly string[] =>
   days.map(({ start }) => start.toISOString().slice(0, 10))
 
 describe('pricesWithProof', () => {
-  it('returns each day once that a time needs, also for the price before midnight', async (t) => {
+  it('returns each required day once, including the day of the price before midnight', async (t) => {
     const days = await read(t, ['2025-04-03T12:00Z', new Date('2025-04-01T00:10Z'), '2025-04-03T13:00Z'])
     assert.deepEqual(namesOf(days), ['2025-03-31', '2025-04-01', '2025-04-03'])
     assert.deepEqual(
@@ -48,7 +48,7 @@ describe('pricesWithProof', () => {
     )
   })
 
-  it('returns the days in UTC that have the rounds of a day elsewhere', async (t) => {
+  it('returns the UTC days that contain the rounds of a day in another time zone', async (t) => {
     const days = await read(t, ['2025-04-03'], { timeZone: 'Asia/Tokyo' })
     assert.deepEqual(namesOf(days), ['2025-04-02', '2025-04-03'])
   })
@@ -74,7 +74,7 @@ describe('pricesWithProof', () => {
     )
   })
 
-  it('names a day that cannot be read, beside the others', async (t) => {
+  it('reports a day that cannot be read, and still returns the others', async (t) => {
     const damaged = new Map(files)
     damaged.delete('v1/days/ETH-USD/2025-04-03.json')
     const days = await read(t, ['2025-04-02', '2025-04-03', '2025-04-04'], { node: { files: damaged } })
@@ -89,7 +89,7 @@ describe('pricesWithProof', () => {
     assert.match(days[1]?.error?.message ?? '', /2025-04-03/)
   })
 
-  it('says until when there are prices if nodes are behind, or an archive ends', async (t) => {
+  it('reports up to when prices exist if the nodes are behind or an archive ends', async (t) => {
     const [, today] = await read(t, [new Date(END + 1)], { now: END + DAY_MS / 2 })
     assert.deepEqual(
       [today?.prices.length, today?.until, today?.error?.code],
@@ -101,7 +101,7 @@ describe('pricesWithProof', () => {
     assert.deepEqual([last?.error, missing?.until, missing?.error?.code], [undefined, new Date(END), 'too-old'])
   })
 
-  it('refuses options and moments that are invalid', async (t) => {
+  it('rejects invalid options and times', async (t) => {
     await assert.rejects(read(t, ['2025-02-30']), { code: 'options' })
   })
 })

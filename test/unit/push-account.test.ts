@@ -22,7 +22,7 @@ const GWEI = 10n ** 9n
 const PATIENCE_MS = 30_000
 
 describe('Account', () => {
-  it('replaces a transaction with too low fees on a chain without tips, as often as the fees rise', async () => {
+  it('replaces an underpriced transaction on a chain without tips, each time the fees rise', async () => {
     const { clock, chain, account } = start()
     const push = pushOf(1)
     for (const [step, baseFee] of [1n, 10n, 100n, 1_000n].entries()) {
@@ -32,7 +32,7 @@ describe('Account', () => {
     assertReplaceable(chain.sent)
   })
 
-  it('replaces a transaction with too low fees when the tips have fallen', async () => {
+  it('replaces an underpriced transaction after the tips have fallen', async () => {
     const { clock, chain, account } = start()
     const push = pushOf(1)
     chain.tip = 30n * GWEI
@@ -43,7 +43,7 @@ describe('Account', () => {
     assertReplaceable(chain.sent)
   })
 
-  it('reports the fee limit only while the pending transaction is below the fees of the chain', async () => {
+  it("reports the fee limit only while the pending transaction is below the chain's fees", async () => {
     const { clock, account } = start()
     // Pays for 100,000 units of gas at 2 gwei.
     const push = { ...pushOf(1), maxFee: 200_000n * GWEI }
@@ -53,7 +53,7 @@ describe('Account', () => {
     assert.equal(await account.send(push, stateWith(3n * GWEI)), 'fee-limit')
   })
 
-  it('raises the tip at once when a server refuses it, and reports other refusals', async () => {
+  it('raises the tip immediately if an RPC endpoint rejects it, and reports other rejections', async () => {
     const { chain, account } = start()
     const push = pushOf(1)
     const results: string[] = []
@@ -71,7 +71,7 @@ describe('Account', () => {
     assert.equal(await other.account.send(push, stateWith(GWEI)), 'sent')
   })
 
-  it('leaves what the heartbeat needs when the fees of a day are near their limit', async () => {
+  it('reserves fees for the heartbeat when the daily fees approach their limit', async () => {
     const { account } = start()
     // A transaction can cost 200,000 gwei.
     const maxFeePerDay = 2_100_000n * GWEI
@@ -84,7 +84,7 @@ describe('Account', () => {
     assert.deepEqual(results.slice(8), ['sent', 'sent', 'sent', 'day-limit'])
   })
 
-  it('signs each price with one nonce, whatever servers answer', async () => {
+  it('signs each price with only one nonce, whatever the RPC endpoints respond', async () => {
     const step = fc.record({
       round: fc.integer({ min: 1, max: 4 }),
       nonce: fc.integer({ min: 0, max: 4 }),
@@ -110,7 +110,7 @@ describe('Account', () => {
   })
 })
 
-describe('SignedPushes', () => {
+describe('SignedTransactions', () => {
   it('counts the largest fee of each nonce for 24 hours', () => {
     const signed = new SignedPushes()
     signed.add(1, { nonce: 1n, atMs: 0, fee: 10n })

@@ -48,7 +48,7 @@ function faultOf(
 }
 
 describe('createReachCheck', () => {
-  it('reports no fault if enough signers are connected directly or through other nodes', () => {
+  it('reports no problem if enough signers are connected directly or through other nodes', () => {
     const both = [{ signer: bob }, { signer: carol }]
     assert.equal(faultOf(both, { connected: [bob.address, carol.address] }), undefined)
     const byBob = [{ signer: bob, peers: [carol.address] }, { signer: carol }]
@@ -69,7 +69,7 @@ describe('createReachCheck', () => {
     )
   })
 
-  it('names the peers that are missing from GP_ALLOWPEERS', () => {
+  it('lists the peers that are missing from GP_ALLOWPEERS', () => {
     const received = [bob, carol].map((signer) => ({ signer, peers: [BOOTSTRAP] }))
     const look = (allowedPeers: readonly string[]) =>
       faultOf(received, { connected: [BOOTSTRAP], topicPeers: 0, allowedPeers })
@@ -77,17 +77,17 @@ describe('createReachCheck', () => {
     assert.match(look([BOOTSTRAP, bob.address, carol.address]) ?? '', /; open the port/)
   })
 
-  it('reports no fault for a single node with a quorum of one', () => {
+  it('reports no problem for a single node with a quorum of one', () => {
     assert.equal(faultOf([], { connected: [], topicPeers: 0, rules: { ...RULES, minimumSigners: 1 } }), undefined)
   })
 
-  it('names both the signers that are not connected and those that are not online', () => {
+  it('lists both the signers that are not connected and those that are offline', () => {
     const received = [{ signer: bob, peers: [BOOTSTRAP] }]
     const expected = `: ${brief(bob)} is known but not connected, and ${brief(carol)} and ${brief(dave)} are not online; open`
     assert.ok(faultOf(received, { connected: [BOOTSTRAP], topicPeers: 0 })?.includes(expected))
   })
 
-  it('names the unreachable signers if too few signers are reachable', () => {
+  it('lists the unreachable signers if too few signers are reachable', () => {
     const received = [{ signer: bob }, { signer: carol, peers: [BOOTSTRAP] }]
     assert.match(
       faultOf(received, { connected: [BOOTSTRAP, bob.address], topicPeers: 1 }) ?? '',
@@ -99,7 +99,7 @@ describe('createReachCheck', () => {
     )
   })
 
-  it('reports a fault if no status has been received', () => {
+  it('reports a problem if no status has been received', () => {
     const many = Array.from({ length: 9 }, (_, at) => testSigner(at + 10))
     const fault = faultOf([], { connected: [BOOTSTRAP], topicPeers: 0, rules: constants([alice, ...many]) })
     assert.match(fault ?? '', / any other signer: 0x\w{8}, 0x\w{8}, 0x\w{8} and 6 more .* online; .*; if /)
@@ -107,7 +107,7 @@ describe('createReachCheck', () => {
     assert.match(open ?? '', / any other signer: check /)
   })
 
-  it('reports a fault without connections, or if no peer is subscribed to the topic', () => {
+  it('reports a problem if there are no connections, or if no peer is subscribed to the topic', () => {
     assert.match(faultOf([], { connected: [] }) ?? '', / not connected to any other node: .*GP_BOOTSTRAPADDR/)
     const both = [{ signer: bob }, { signer: carol }]
     assert.match(

@@ -56,13 +56,13 @@ describe('the readiness check', () => {
     assert.deepEqual(readiness(), [], 'the other nodes are reachable through this peer')
   })
 
-  it('reports a fault while the gossipsub mesh is empty', () => {
+  it('reports a problem while the gossipsub mesh is empty', () => {
     const { found, readiness } = createReadyNode()
     found.mesh = 0
     assert.deepEqual(readiness(), ['mesh'])
   })
 
-  it('reports why a quorum is out of reach, from one minute after the start', async () => {
+  it('reports why a quorum is unreachable, starting one minute after startup', async () => {
     const { clock, found, faults, readiness } = createReadyNode()
     await clock.advance(60_001)
     found.priceAtMs = clock.now().monoMs
@@ -72,7 +72,7 @@ describe('the readiness check', () => {
     assert.match(faults()[0]?.reason ?? '', / 3 .* this node is connected to no other$/)
   })
 
-  it('reports a fault if no price came in the first minute of a round', async () => {
+  it('reports a problem if no price arrives in the first minute of a round', async () => {
     const { clock, found, faults, readiness } = createReadyNode()
     await clock.advance(60_000)
     assert.deepEqual(readiness(), [])
@@ -93,7 +93,7 @@ describe('the readiness check', () => {
     assert.equal(readiness().length, 1, 'the next round has none either')
   })
 
-  it('lets the chain confirm a price of uniswap-v3 first, but names a missing setting at once', async () => {
+  it('allows time for the chain to confirm a uniswap-v3 price, but reports a missing setting immediately', async () => {
     const { clock, found, faults, readiness } = createReadyNode(INTERVAL_MS, 'uniswap-v3')
     found.source = 'it needs GP_RPC'
     assert.deepEqual(faults(), [{ code: 'price', reason: 'it needs GP_RPC' }])
@@ -115,7 +115,7 @@ describe('the readiness check', () => {
     assert.deepEqual(readiness(), ['price'])
   })
 
-  it('reports each of clock, disk, signer, table and delayed row faults with its reason', () => {
+  it('reports clock, disk, signer, table and delayed-row problems, each with its reason', () => {
     const { clock, found, faults, readiness } = createReadyNode()
     found.clock = 'the clock is off'
     found.disk = 'the disk is full'

@@ -59,7 +59,7 @@ describe('a new proof file', () => {
     }
   })
 
-  it('has the elements that releases 0.2 to 0.5 read, so that they do not call it invalid', () => {
+  it('contains the elements that releases 0.2 to 0.5 read, so that they do not report it as invalid', () => {
     for (const name of SAMPLE_FILE_NAMES) {
       const html = getSampleFile(name)
       const file = readLegacyFile(html) ?? assert.fail(name)

@@ -22,7 +22,7 @@ function warningsAtStartup(env: Record<string, string>) {
   return logger.at('warn').filter((message) => message.includes('record of a day'))
 }
 
-describe('the size of the record of a day', () => {
+describe("the size of a day's record", () => {
   it('is estimated to within a percent', () => {
     const ids = Array.from({ length: 4 }, () => `0x${'ab'.repeat(32)}`)
     const rounds = Array.from({ length: 144 }, (_, index) => ({ pair: 'ETH-USD', round: 2_990_000 + index, ids }))
@@ -30,7 +30,7 @@ describe('the size of the record of a day', () => {
     assert.ok(ratio >= 1 && ratio < 1.01, `${ratio}`)
   })
 
-  it('is reported with a length of rounds that is sufficient', () => {
+  it('is reported together with a round length that would be sufficient', () => {
     for (const signerCount of [4, 9, 64]) {
       const warning = getRecordSizeWarning({ ...SHAPE, signerCount }) ?? assert.fail()
       const seconds = Number(/at least (\d+) seconds/.exec(warning)?.[1])
@@ -44,7 +44,7 @@ describe('the size of the record of a day', () => {
     assert.deepEqual(warningsAtStartup({ GP_FETCHPRICEINTERVAL: '2' }), [])
   })
 
-  it('is no problem in simulated networks, whose days have 60 rounds', () => {
+  it('is never too large in simulated networks, whose days have 60 rounds', () => {
     assert.equal(getRecordSizeWarning({ ...SHAPE, network: 'acme-simulated' }), undefined)
   })
 })

@@ -29,7 +29,7 @@ function forWallets({ network, statement, reason, ownPrice, signedInstead, refus
 }
 
 describe('the types of REFUSAL', () => {
-  it('contains the members defined by the protocol, in order', () => {
+  it('contains the fields defined by the protocol, in order', () => {
     assert.equal(
       REFUSAL.types.Refusal.map(({ type, name }) => `${type} ${name}`).join(','),
       'bytes32 statement,string reason,uint256 ownPrice,bytes32 signedInstead,uint64 refusedAt',

@@ -33,7 +33,7 @@ function wireOf(overrides: Parameters<typeof refusal>[0]): WireRefusal {
   return RefusalMessage.decode(message).refusals[0] ?? assert.fail('the message contains no refusal')
 }
 
-describe('shapeRefusal: valid refusals', () => {
+describe('parseRefusal: valid refusals', () => {
   it('decodes the encoded refusals and signatures in order', () => {
     fc.assert(
       fc.property(fc.array(anyRefusal, { maxLength: 4 }), (refusals) => {
@@ -107,14 +107,14 @@ const faults: Readonly<Record<string, readonly [WireRefusal, RejectCode]>> = {
   'a signed statement for another reason': [{ ...feedDown, signedInstead: fromHex(another) }, 'bad-reference'],
 }
 
-describe('shapeRefusal: invalid refusals', () => {
+describe('parseRefusal: invalid refusals', () => {
   for (const [name, [wire, fault]] of Object.entries(faults)) {
     it(`returns ${fault} for ${name}`, () => {
       assert.deepEqual(shapeRefusal(wire, { network }), { error: fault })
     })
   }
 
-  it('returns the code of the first fault', () => {
+  it('returns the code of the first error', () => {
     const order = ['statement', 'reason', 'refusedAt', 'signature', 'ownPrice', 'signedInstead'] as const
     const allInvalid: WireRefusal = {
       statement: new Uint8Array(),
@@ -140,13 +140,13 @@ describe('shapeRefusal: invalid refusals', () => {
   })
 })
 
-describe('shapeRefusal: unknown reasons', () => {
-  it('returns unknown instead of a fault, without validating price and reference', () => {
+describe('parseRefusal: unknown reasons', () => {
+  it('returns unknown instead of an error, without validating price and reference', () => {
     const later = { ...valid, reason: 'a-reason-of-later', ownPrice: Uint8Array.of(0), signedInstead: Uint8Array.of(1) }
     assert.deepEqual(shapeRefusal(later, { network }), { unknown: 'reason' })
   })
 
-  it('returns a fault if the statement, time or signature is invalid', () => {
+  it('returns an error if the statement, time or signature is invalid', () => {
     const later = { ...valid, reason: 'later' }
     assert.deepEqual(shapeRefusal({ ...later, statement: new Uint8Array() }, { network }), { error: 'bad-statement' })
     assert.deepEqual(shapeRefusal({ ...later, refusedAt: 2n ** 53n }, { network }), { error: 'bad-time' })

@@ -58,7 +58,7 @@ const many = (count: number): SignedRefusal[] =>
 const shape = ({ sent }: TestPublisher): { attempt: number; refusals: number }[] =>
   sent.map(({ attempt, refusals }) => ({ attempt, refusals: refusals.length }))
 
-describe('Refuser: publishing', () => {
+describe('RefusalPublisher', () => {
   it('waits only a quarter of a short round, so that refusals arrive while they still count', async () => {
     const node = createPublisher(1_000)
     for (const refusal of many(1)) node.publisher.publish(refusal)

@@ -4,7 +4,7 @@ import { rememberSigners } from '../../src/protocol/remember-signers.ts'
 import { createKeyedHashCurve } from '../helpers/keyed-hash-curve.ts'
 import { alice, bob } from '../helpers/statements.ts'
 
-it('the last signatures are recovered once, each for its digest', () => {
+it('createCachingCurve recovers each recent signature only once per digest', () => {
   const curve = createKeyedHashCurve()
   const { recover } = rememberSigners(curve, 2)
   const [one, other] = [new Uint8Array(32).fill(1), new Uint8Array(32).fill(2)]

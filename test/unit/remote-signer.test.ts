@@ -77,7 +77,7 @@ describe('a remote signer', () => {
     )
   })
 
-  it('requires GP_REMOTESIGNERADDRESS if there are several keys, and does not ask for addresses then', async (t) => {
+  it('requires GP_REMOTESIGNERADDRESS if there are several keys, and does not list accounts when it is set', async (t) => {
     const mock = await startWeb3signerMock(t, [bob, alice])
     const message = new RegExp(`GP_REMOTESIGNERADDRESS .*${bob.address}, ${alice.address}`)
     await assert.rejects(open(mock), { code: 'no-remote-key', message })
@@ -99,7 +99,7 @@ describe('a remote signer', () => {
       withHighS(signature).subarray(0, 64),
   }
   for (const [form, change] of Object.entries(forms)) {
-    it(`normalises signatures ${form}`, async (t) => {
+    it(`normalizes signatures ${form}`, async (t) => {
       const mock = await startWeb3signerMock(t, [alice])
       mock.change = change
       const { signer } = await open(mock)
@@ -149,7 +149,7 @@ describe('a remote signer', () => {
     })
   }
 
-  it('repeats failed requests with growing delays as long as the signature is useful', async (t) => {
+  it('retries failed requests with growing delays for as long as the signature is useful', async (t) => {
     const mock = await startWeb3signerMock(t, [alice])
     const { signer, clock } = await open(mock)
     mock.answers.push(...Array.from({ length: 10 }, () => unavailable))
@@ -169,7 +169,7 @@ describe('a remote signer', () => {
     assert.equal(clock.timeouts.length, 0)
   })
 
-  it('ends requests when it is stopped', async (t) => {
+  it('aborts requests when it is stopped', async (t) => {
     const mock = await startWeb3signerMock(t, [alice])
     const { signer, clock, logger } = await open(mock)
     mock.answers.push(() => signer.stop())
@@ -178,7 +178,7 @@ describe('a remote signer', () => {
     assert.deepEqual(logger.at('warn'), [])
   })
 
-  it('sends the user and password of the URL, and shows them nowhere', async (t) => {
+  it('sends the user and password from the URL, and never reveals them', async (t) => {
     const mock = await startWeb3signerMock(t, [alice])
     const url = new URL(mock.url.replace('//', '//node:hunter%402@'))
     const { signer, logger } = await open(mock, { url })
@@ -237,7 +237,7 @@ describe('a remote signer', () => {
     await assertSignsWith(renewed)
   })
 
-  it('says what is wrong with the file of the client certificate', async (t) => {
+  it('explains what is wrong with the client certificate file', async (t) => {
     const [client, other] = [selfSigned(), selfSigned()]
     const encrypted = createPrivateKey(client.key).export({
       type: 'pkcs8',

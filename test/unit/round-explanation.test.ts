@@ -55,7 +55,7 @@ function createRounds(
   return { clock, rounds, remembered, receive, now, explain, why, isKnown }
 }
 
-describe('RoundExplanations', () => {
+describe('RoundExplainer', () => {
   it('reports that no price was proposed and why this node did not propose one', () => {
     const { rounds, now, why } = createRounds()
     rounds.noteConnections(now(), 0, undefined)
@@ -65,7 +65,7 @@ describe('RoundExplanations', () => {
     assert.match(why(), /This node was connected to no other node during the round\.$/)
   })
 
-  it('says that a price of the chain is not confirmed yet, which is no failure', async () => {
+  it('reports that an on-chain price is not confirmed yet, which is not a failure', async () => {
     const { clock, rounds, now, why } = createRounds(alice, new ManualClock(), [], 'uniswap-v3')
     rounds.noteConnections(now(), 1, undefined)
     assert.match(why(), /Z\. The chain has not confirmed its price yet\. This node was connected/)
@@ -87,7 +87,7 @@ describe('RoundExplanations', () => {
     assert.doesNotMatch(improved.why(), /exchange messages|connected to no other\./)
   })
 
-  it('has the reason for each pair without a price once the round has ended', async () => {
+  it('gives the reason for each pair without a price once the round has ended', async () => {
     const { clock, rounds, receive, now, explain } = createRounds()
     const first = now()
     const failures = (): unknown => explain(first).failures
@@ -103,7 +103,7 @@ describe('RoundExplanations', () => {
     assert.equal(before?.reason, 'the reason is unknown, because this node was started later')
   })
 
-  it('gives no reason when it has forgotten what became of the statements', async () => {
+  it('gives no reason when it has forgotten the outcome of the statements', async () => {
     const { clock, remembered, receive, now, explain, why } = createRounds()
     const first = now()
     receive(first)
@@ -114,7 +114,7 @@ describe('RoundExplanations', () => {
     assert.match(why(first), /1 statement arrived for this round: 1 no longer in memory\./)
   })
 
-  it('says that the table lacks signed prices, also of rounds that this node knows nothing else of', () => {
+  it('reports that the table is missing signed prices, even for rounds that this node knows nothing else about', () => {
     const { now } = createRounds()
     const before = (now() - 1) as Round
     const { why, isKnown, explain } = createRounds(alice, new ManualClock(), [{ pair: 'ETH-USD', round: before }])
@@ -168,7 +168,7 @@ describe('RoundExplanations', () => {
     assert.ok(!isKnown(first))
   })
 
-  it('lists the statements that arrived, and those that only the table has, once', () => {
+  it('lists each statement once, whether it arrived at this node or is only in the table', () => {
     const { rounds, receive, now, explain } = createRounds()
     receive(now())
     const other = committed(0, { attestation: attest(statement({ proposer: bob.address }), alice, bob) })

@@ -66,7 +66,7 @@ describe('RoundObserver', () => {
   const rounds = (): number[] => proposed.map(({ round }) => round - ROUND)
 
   describe('with a working price feed', () => {
-    it('requests and proposes one price at start-up and one at the start of each round', async () => {
+    it('requests and proposes one price at startup and one at the start of each round', async () => {
       const observer = await started()
       assert.deepEqual(askedAt(), [0])
       await clock.advance(499_999)
@@ -108,7 +108,7 @@ describe('RoundObserver', () => {
   })
 
   describe('when the price feed fails', () => {
-    it('retries in the same round with exponential back-off up to 30 s', async () => {
+    it('retries in the same round with exponential backoff up to 30 s', async () => {
       feed.next(...Array.from({ length: 8 }, () => failing()))
       const observer = await started({ random: 0 })
       await clock.advance(120_000)
@@ -121,7 +121,7 @@ describe('RoundObserver', () => {
       await observer.stop()
     })
 
-    it('randomizes the back-off', async () => {
+    it('randomizes the backoff', async () => {
       feed.next(failing(), failing(), failing())
       const observer = await started({ random: 1 })
       await clock.advance(10_000)
@@ -179,7 +179,7 @@ describe('RoundObserver', () => {
       await observer.stop()
     })
 
-    it('proposes a price that was requested for a comparison', async () => {
+    it("proposes a price that was fetched to check another signer's proposal", async () => {
       feed.next(failing(), failing(), failing(), failing())
       const observer = await started()
       await clock.advance(10_000)
@@ -193,7 +193,7 @@ describe('RoundObserver', () => {
       await observer.stop()
     })
 
-    it('does not report a pair that a request under way does not include', async () => {
+    it('does not report a failure for a pair that the in-flight request does not include', async () => {
       const observer = createObserver({ pairs: ['ETH-USD', 'ETH-EUR'] })
       const earlier = held(priced())
       feed.next(earlier.step, failing())
@@ -232,7 +232,7 @@ describe('RoundObserver', () => {
       await observer.stop()
     })
 
-    it('logs when it asks again, which the source may have said', async () => {
+    it('logs the retry delay, which the source may have specified', async () => {
       feed.next(failing('rate-limited', 45_000))
       const observer = await started()
       assert.equal(logger.lines.find(({ level }) => level === 'warn')?.facts?.['retryInMs'], 45_000)
@@ -258,7 +258,7 @@ describe('RoundObserver', () => {
       await observer.stop()
     })
 
-    it('logs an unexpected exception of the feed as an error and retries', async () => {
+    it('logs an unexpected exception from the feed as an error and retries', async () => {
       feed.next(() => Promise.reject(new TypeError('a bug')))
       const observer = await started()
       assert.equal(logger.at('error').length, 1)
@@ -268,7 +268,7 @@ describe('RoundObserver', () => {
     })
   })
 
-  it('logs an exception of the observation handler as an error and continues with the next round', async () => {
+  it('logs an exception from the observation handler as an error and continues with the next round', async () => {
     fault = () => assert.fail('the disk is full')
     const observer = await started()
     assert.equal(logger.at('error').length, 1)
@@ -290,7 +290,7 @@ describe('RoundObserver', () => {
       await observer.stop()
     })
 
-    it('uses the back-off if it is longer than the wait given by the feed', async () => {
+    it('uses the backoff if it is longer than the delay requested by the feed', async () => {
       feed.next(failing('rate-limited', 0), failing('rate-limited', 0))
       const observer = await started({ random: 0.5 })
       await clock.advance(3_000)
@@ -360,7 +360,7 @@ describe('RoundObserver', () => {
       await observer.stop()
     })
 
-    it('does not retry for an expired round after a jump forward during a back-off', async () => {
+    it('does not retry for an expired round after a jump forward during a backoff', async () => {
       feed.next(failing())
       const observer = await started()
       clock.jumpWall(5 * INTERVAL_MS)
@@ -371,7 +371,7 @@ describe('RoundObserver', () => {
       await observer.stop()
     })
 
-    it('asks again after a jump within a round, and starts the next one on time', async () => {
+    it('requests the price again after a jump within a round, and starts the next round on time', async () => {
       const observer = await started()
       clock.jumpWall(100_000)
       await clock.advance(400_000)
@@ -381,7 +381,7 @@ describe('RoundObserver', () => {
       await observer.stop()
     })
 
-    it('does not ask again when the clock is corrected by a few seconds', async () => {
+    it('does not request the price again when the clock is corrected by a few seconds', async () => {
       const observer = await started()
       clock.jumpWall(9_000)
       await clock.advance(490_999)
@@ -444,14 +444,14 @@ describe('RoundObserver', () => {
       assert.deepEqual(proposed, [])
     })
 
-    it('cancels a back-off on stop', async () => {
+    it('cancels a backoff on stop', async () => {
       feed.always = failing()
       const observer = await started()
       await observer.stop()
       assert.equal(clock.pending, 0)
     })
 
-    it('can be restarted, and asks again in the same round', async () => {
+    it('can be restarted, and requests the price again in the same round', async () => {
       const observer = await started()
       await observer.stop()
       observer.start()

@@ -18,12 +18,12 @@ function createPrices({ pairs = ['ETH-USD'], source = 'kraken' } = {}) {
   return { clock, feed, prices, search, lookInVain }
 }
 
-describe('second looks', () => {
+describe('price rechecks', () => {
   for (const [name, toPair] of [
     ['different base currencies', (index: number) => `B${index}-USD`],
     ['one base currency', (index: number) => `ETH-Q${index}`],
   ] as const) {
-    it(`at 64 pairs of ${name} stay within the limits of Kraken and Gemini, and reach every pair`, async () => {
+    it(`stay within the rate limits of Kraken and Gemini, and cover every pair, with 64 pairs of ${name}`, async () => {
       const pairs = Array.from({ length: 64 }, (_, index) => toPair(index))
       const { clock, feed, lookInVain } = createPrices({ pairs })
       for (const pair of [...pairs, ...pairs]) void lookInVain(pair)
@@ -40,7 +40,7 @@ describe('second looks', () => {
     })
   }
 
-  it('are shared by all statements of a pair, and end with the last one', async () => {
+  it('are shared by all statements for a pair, and end with the last of them', async () => {
     const { clock, feed, search, lookInVain } = createPrices()
     const results = Promise.all([lookInVain(), lookInVain()])
     await clock.advance(2 * PAIR_INTERVAL_MS)
@@ -60,7 +60,7 @@ describe('second looks', () => {
     )
   })
 
-  it('are not taken at a source with one price per round', async () => {
+  it('are not made for a source with one price per round', async () => {
     const { feed, lookInVain } = createPrices({ source: 'uniswap-v3' })
     assert.equal(await lookInVain(), undefined)
     assert.deepEqual(feed.calls, [])

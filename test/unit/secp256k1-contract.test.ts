@@ -8,4 +8,4 @@ describeSecp256k1(nobleSecp256k1)
 const { curve, fault } = loadSecp256k1()
 if (fault === undefined) describeSecp256k1(curve)
 // secp256k1-loading.test.ts tests that the library loads on supported platforms.
-else describe('the curve by libsecp256k1', { skip: fault.reason })
+else describe('the libsecp256k1 curve', { skip: fault.reason })

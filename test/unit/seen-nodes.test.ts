@@ -88,7 +88,7 @@ describe('SeenNodes', () => {
     assert.equal(lostTime(), null)
   })
 
-  it('marks a node as offline when its connection ended and its next status has not come', async () => {
+  it('marks a node as offline when its connection has ended and its next status is overdue', async () => {
     const { clock, nodes, receive, stateOf } = createSeen()
     receive()
     await clock.advance(1_000)
@@ -175,7 +175,7 @@ describe('SeenNodes: state of a node', () => {
     assert.deepEqual([shownAnew(carol)?.connection, shownAnew(dave)?.connection], ['indirect', 'indirect'])
   })
 
-  it('is behind if its newest row is more than one round older than that of half of the other nodes', () => {
+  it('is behind if its newest row is more than one round older than the newest row that half of the other nodes have', () => {
     const { receive, shown, stateOf } = createSeen()
     receive(carol, reached(0))
     receive(dave, reached(0))
@@ -190,7 +190,7 @@ describe('SeenNodes: state of a node', () => {
     assert.deepEqual([stateOf(carol), shown(carol)?.behindBecause], ['here', null])
   })
 
-  it('is not behind while the status interval explains the missing rows of short rounds', () => {
+  it('is not behind when rounds are so short that the status interval explains the missing rows', () => {
     // A round, three quiet periods and one and a half intervals of statuses: 29 s.
     const states = [5, 6].map((rounds) => {
       const { receive } = createSeen({ ...CONSTANTS, intervalMs: 5_000, quietPeriodMs: 500 })
@@ -220,7 +220,7 @@ describe('SeenNodes: state of a node', () => {
     assert.deepEqual([bob, carol].map(withoutRows.stateOf), ['here', 'here'], 'only one node reports a row')
   })
 
-  it('is compared using the round interval of this node, not the reported one', () => {
+  it("is evaluated with this node's round length, not the reported one", () => {
     const { clock, directory, receive, shown } = createSeen()
     receive(carol, reached(0))
     receive(dave, reached(0))
@@ -230,7 +230,7 @@ describe('SeenNodes: state of a node', () => {
     assert.equal(shown(bob)?.state, 'here')
   })
 
-  it('is behind without any row only if other nodes have committed rows long after its start', () => {
+  it('is behind without any rows only if other nodes have committed rows long after it started', () => {
     assert.equal(behindReasonAfter(60_000), null)
     assert.match(behindReasonAfter(2 * INTERVAL_MS + 1) ?? '', / 3 /)
   })

@@ -89,7 +89,7 @@ async function runningOriginal() {
 }
 
 describe('a key on two machines', () => {
-  it('signs on the first one only, and the other one says how to go on', async () => {
+  it('signs only on the first machine, and the second logs how to proceed', async () => {
     const { machines, original } = await runningOriginal()
     const copy = machines.start('copy')
     for (let round = 0; round < 4; round++) assert.deepEqual(await machines.nextRound(), ['original'])
@@ -98,7 +98,7 @@ describe('a key on two machines', () => {
     assert.equal(original.signer.fault(), undefined)
   })
 
-  it('is found by a status, too, before the next round', async () => {
+  it('is also detected from a status, before the next round', async () => {
     const { machines, original } = await runningOriginal()
     const copy = machines.start('copy')
     await machines.clock.advance(9_000)
@@ -111,7 +111,7 @@ describe('a key on two machines', () => {
     assert.equal(original.signer.fault(), undefined)
   })
 
-  it('signs on the second one after a full round without the first, which then signs nothing when it returns', async () => {
+  it('signs on the second machine after a full round without the first, which signs nothing when it returns', async () => {
     const { machines, history } = await runningOriginal()
     machines.stop('original')
     const copy = machines.start('copy')
@@ -124,7 +124,7 @@ describe('a key on two machines', () => {
     assert.deepEqual(machines.signedTwice(), [])
   })
 
-  it('stops on both when both have a complete history, and continues on the one that is restarted alone', async () => {
+  it('stops signing on both machines if both have a complete history, and resumes on the one that is restarted alone', async () => {
     const { machines, history } = await runningOriginal()
     const copied = new SigningHistoryInMemory()
     copied.writes.push(...history.writes)
@@ -147,7 +147,7 @@ describe('a key on one machine', () => {
     assert.deepEqual(again.logger.lines, [])
   })
 
-  it('signs again after its data directory was lost or replaced by an old copy, whatever peers repeat', async () => {
+  it('signs again after its data directory was lost or replaced with an old copy, whatever peers resend', async () => {
     for (const isLost of [true, false]) {
       const { machines } = await runningOriginal()
       const { signer } = machines.start('original', isLost ? machines.newHistory() : new SigningHistoryInMemory())
@@ -158,7 +158,7 @@ describe('a key on one machine', () => {
     }
   })
 
-  it('signs nothing without a history until a peer has answered', async () => {
+  it('signs nothing without a signing history until a peer has responded', async () => {
     const machines = new Machines()
     const { clock } = machines
     const history = machines.newHistory()

@@ -36,7 +36,7 @@ function createNumbered(): (number: number) => { id: Hex; signature: Signature }
 }
 
 describe('SignatureVerifier.recover', () => {
-  it('spends the given time budget and returns a fault when it is used up', async () => {
+  it('spends the given time budget and returns an error when it is used up', async () => {
     const clock = new ManualClock()
     const { verifier, curve } = createVerifier()
     const recover = curve.recover.bind(curve)

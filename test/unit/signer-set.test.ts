@@ -76,7 +76,7 @@ describe('SignerSet', () => {
     )
   })
 
-  it('largestSize returns the highest number of signers allowed in the same round', () => {
+  it('getMaxSignerCount returns the highest number of signers allowed in the same round', () => {
     assert.equal(largestSize(createSignerSet([entry(A, 0, 3), entry(B, 4, 6), entry(C, 6, 9)])), 2)
     assert.equal(largestSize(createSignerSet([entry(A, 0, 3), entry(B, 4, 5), entry(C, 6, 9)])), 1)
     assert.equal(largestSize(createSignerSet([entry(A, 0, 3), entry(B, 0, 9), entry(C, 6, 9)]), 4), 2)
@@ -84,7 +84,7 @@ describe('SignerSet', () => {
   })
 })
 
-describe('parseSigner', () => {
+describe('parseSignerEntry', () => {
   for (const text of [A, `${A}@5-7`, `${A}@5-`, `${A}@-7`, `${A}@0-0`]) {
     it(`parses ${text} and formats it identically`, () => {
       const parsed = parseSigner(text)
@@ -108,7 +108,7 @@ describe('parseSigner', () => {
   }
 })
 
-describe('disputable', () => {
+describe('isDisputePossible', () => {
   for (const [minimum, size, expected] of [
     [3, 4, false],
     [3, 5, true],

@@ -41,7 +41,7 @@ const id = digest(proposed)
 const conflicting = statement({ price: price('3021.46') })
 
 describe('Signer', () => {
-  it('signs the digest of the statement with the key of this node', async () => {
+  it("signs the statement's digest with the node's key", async () => {
     const { clock, sign } = createSigner()
     const answer = sign(proposed)
     await clock.advance(0)
@@ -126,7 +126,7 @@ describe('Signer: concurrent requests', () => {
     assert.equal(clock.pending, 0)
   })
 
-  it('for different statements in one slot: signs the first and refuses the second', async () => {
+  it('for different statements in one slot result in one signature and one refusal', async () => {
     const { clock, history, sign } = createSigner()
     const answers = [sign(proposed), sign(conflicting)]
     await clock.advance(0)
@@ -146,7 +146,7 @@ describe('Signer: concurrent requests', () => {
     assert.deepEqual(second, first)
   })
 
-  it('later requests are written in a separate batch', async () => {
+  it('are written in a separate batch if they arrive later', async () => {
     const { clock, history, sign } = createSigner()
     const first = sign(proposed)
     await clock.advance(0)
@@ -224,14 +224,14 @@ describe('Signer: incomplete signing history', () => {
     assert.equal(signer.completeFromMs, 70_000)
   })
 
-  it('signs when the clock was behind the beginning of the history at the start, and is set', () => {
+  it('signs once the clock is corrected, if it started out earlier than the beginning of the history', () => {
     const clock = new ManualClock({ wallMs: 60_000 })
     const { signer } = createSigner({ clock, completeFromMs: OBSERVED_AT - 30 * 86_400_000 })
     clock.jumpWall(OBSERVED_AT)
     assert.equal(signer.refuse(id, proposed), undefined)
   })
 
-  it('does not sign a statement of such a round', async () => {
+  it('does not sign a statement from a round that began before the history was complete', async () => {
     const { history, sign } = createSigner()
     history.completeFromMs = proposed.round * INTERVAL_MS + 1
     const answer = await sign(proposed)
@@ -245,8 +245,8 @@ function inRound(index: number): Pick<Attestation, 'id' | 'statement'> {
   return { id: digest(one), statement: one }
 }
 
-describe('Signer: a signature of its key that is not in its history', () => {
-  it('is reported once, and nothing is signed until a full round has passed without any', () => {
+describe('Signer: a signature from its key that is missing from its history', () => {
+  it('is reported once, and nothing is signed until a full round passes without another such signature', () => {
     const { history, logger, signer } = createSigner()
     signer.noteSignature(inRound(-2))
     history.mark = round(proposed.round - 1)
@@ -262,7 +262,7 @@ describe('Signer: a signature of its key that is not in its history', () => {
     assert.equal(signer.refuse(later.id, later.statement), undefined)
   })
 
-  it('does not prove another process when its round began up to 10 s after the start, by another clock', () => {
+  it('does not prove that another process is running if its round began within 10 s of startup, which clock skew can explain', () => {
     for (const [aheadMs, isProved] of [
       [9_999, false],
       [10_000, true],
@@ -298,7 +298,7 @@ function createRemoteKey() {
 }
 
 describe('Signer: a remote key', () => {
-  it('is asked once the statement is on disk, and its signature is used once that is on disk, too', async () => {
+  it('is called only after the statement is on disk, and its signature is used only after that is on disk too', async () => {
     const { key, requests } = createRemoteKey()
     const { clock, history, sign } = createSigner({ key })
     const answers = [sign(proposed, attest(proposed, alice).signatures), sign(proposed)]
@@ -316,7 +316,7 @@ describe('Signer: a remote key', () => {
     assert.equal(requests.length, 1)
   })
 
-  it('is asked nothing while the disk fails', async () => {
+  it('is not called while the disk is failing', async () => {
     const { key, requests } = createRemoteKey()
     const { clock, history, sign } = createSigner({ key })
     history.refuses = new Error('disk full')
@@ -327,7 +327,7 @@ describe('Signer: a remote key', () => {
     assert.equal(requests.length, 0)
   })
 
-  it('that does not answer may have signed: only the same statement is signed later', async () => {
+  it('may have signed even if it does not respond, so only the same statement is signed later', async () => {
     const { key, requests } = createRemoteKey()
     const { clock, sign } = createSigner({ key })
     const answer = sign(proposed)
@@ -343,7 +343,7 @@ describe('Signer: a remote key', () => {
     assert.ok('signature' in (await again))
   })
 
-  it('is asked for a proposal while others co-sign it, and for other statements while they are collected', async () => {
+  it('is retried for a proposal while others can co-sign it, and for other statements until their collect window ends', async () => {
     const { key, requests } = createRemoteKey()
     const { clock, sign } = createSigner({ key })
     await clock.advance(1_000)

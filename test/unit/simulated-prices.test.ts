@@ -17,7 +17,7 @@ const PAIRS = [
   ['DOGE', 'GBP'],
 ] as const
 
-describe('simulatedRates', () => {
+describe('computeSimulatedRates', () => {
   it('returns the same rates for the same seed, base currency and second', () => {
     // Fixed values: the prices must not depend on the machine or the version.
     const { USD, EUR, BTC } = simulatedRates('ETH', { seed: 'walk', timeMs: START_MS })

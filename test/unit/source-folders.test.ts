@@ -15,7 +15,7 @@ function importsOf(path: string): readonly string[] {
 
 const files = globSync('**/*.ts', { cwd: join(ROOT, 'src') })
 
-it('imports only from the same folder and from those above it in docs/architecture.md', () => {
+it('source folders import only from themselves and from the folders above them in docs/architecture.md', () => {
   const [, table = ''] = textOf('docs/architecture.md').split('<!-- folders -->')
   const folders = Array.from(table.split('\n\n')[0]?.matchAll(/^\| `([\w/-]+)` \|/gm) ?? [], ([, name = '']) => name)
   /** The place in the table of the innermost folder that it lists. */
@@ -35,7 +35,7 @@ it('imports only from the same folder and from those above it in docs/architectu
   assert.ok(files.length > folders.length && folders.length > 10)
 })
 
-it('imports from the client only what its package exports', () => {
+it('source folders import from the client only what its package exports', () => {
   const found = files
     .filter((path) => !path.startsWith('client/'))
     .flatMap((path) =>

@@ -55,7 +55,7 @@ describe('the prices of several exchanges', () => {
     })
   }
 
-  it('warn when an exchange is left out and when it counts again, but not in every round', async () => {
+  it('log when an exchange is excluded and when it is used again, but not in every round', async () => {
     const network = sourcesOf('3000', '3000', undefined)
     await priceOf(network)
     await priceOf(network)
@@ -87,7 +87,7 @@ describe('the prices of several exchanges', () => {
 })
 
 describe('the price of a single exchange', () => {
-  it('passes on its error with the waiting time, and shows it', async () => {
+  it('passes on its error with the retry delay, and shows it', async () => {
     const clock = new ManualClock()
     const feed = new ScriptedFeed(clock)
     const logger = new RecordingLogger()

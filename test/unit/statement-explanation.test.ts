@@ -82,8 +82,8 @@ function createExplained(rules = RULES, explained = statement(), byRound = fixed
 
 const { id } = attest(statement(), alice)
 
-describe('StatementExplanations and statement metrics', () => {
-  it('shows what the network calls signers, in quotes after their addresses', async () => {
+describe('StatementExplainer and statement metrics', () => {
+  it("shows the signers' member names in quotes after their addresses", async () => {
     const byRound = constantsByRound({ chain: () => TEST_CHAIN })
     const { engine, clock, metrics, receive, why } = createExplained(RULES, statement(), byRound)
     const names = Object.entries(HOSTILE_NAMES)
@@ -314,7 +314,7 @@ describe('StatementExplanations and statement metrics', () => {
     assert.doesNotMatch(signed.why().sentences.join(' '), /connected to no other/)
   })
 
-  it('reports incompatible peers instead of a missing signer as not connected', () => {
+  it('reports incompatible peers instead of calling a missing signer disconnected', () => {
     const { receive, why, set, network } = createExplained()
     const sentence = 'Peer 12D3KooWOther speaks wire version 9, and this node version 1: update the older one.'
     network.incompatible = [sentence]
@@ -362,7 +362,7 @@ describe('StatementExplanations and statement metrics', () => {
     assert.equal(why().wouldPass, '2 more signatures, but only 1 signer can still sign, so the statement will expire.')
   })
 
-  it('says so if the only missing signer has refused', () => {
+  it('reports when the only missing signer has refused', () => {
     const { handle, receive, why } = createExplained(constants([alice, bob, carol]))
     receive(alice, bob)
     handle({ kind: 'refused', refusal: refusalOf(id, { signer: carol, reason: 'deviation' }) })
@@ -384,7 +384,7 @@ describe('StatementExplanations and statement metrics', () => {
     assert.match(why().sentences.join(' '), / row is due, .*: nobody answers there\.$/)
   })
 
-  it('has the pair, price, proposer and signers of a statement that is not in the table', async () => {
+  it('includes the pair, price, proposer and signers of a statement that is not in the table', async () => {
     const { clock, handle, receive, why } = createExplained()
     assert.deepEqual([why().phase, why().statement], ['unknown', undefined])
     receive(alice, bob)
@@ -397,7 +397,7 @@ describe('StatementExplanations and statement metrics', () => {
     assert.deepEqual([why().phase, why().statement], ['expired', expected])
   })
 
-  it('says what the table has of a statement, whatever this node knows', async () => {
+  it("prefers the table's row to what this node knows about a statement", async () => {
     const { clock, handle, receive, why } = createExplained()
     const row = committed()
     const { signatures } = row.attestation
@@ -413,7 +413,7 @@ describe('StatementExplanations and statement metrics', () => {
     assert.equal(why({ ...row, excluded: true }).phase, 'disputed')
   })
 
-  it('says that a committed row was deleted, or that the database does not answer', () => {
+  it('reports that a committed row was deleted, or that the database is not responding', () => {
     const { handle, receive, why } = createExplained()
     assert.match(why('no row').sentences.join(' '), /The table has no row for it\.$/)
     assert.match(why('unavailable').sentences.join(' '), /cannot tell whether it was committed\.$/)
@@ -471,7 +471,7 @@ describe('a proposal without a quorum in a round that has a price', () => {
     assert.deepEqual([why().phase, why().leftOut, await countMissing()], ['expired', undefined, 4])
   })
 
-  it('does not count against a signer that left it out while released nodes signed it', async () => {
+  it('does not count against a signer that left it out while nodes of earlier releases signed it', async () => {
     const { handle, receive, why, countMissing } = await createLeftOut({ price: price('3000') })
     const { id: edge } = why()
     const refusal = refusalOf(edge as typeof id, { signer: dave, reason: 'deviation', ownPrice: price('3021.455') })

@@ -62,7 +62,7 @@ function forWallets(nodeStatus: NodeStatus) {
 }
 
 describe('the types of STATUS', () => {
-  it('contains the members defined by the protocol, in order', () => {
+  it('contains the fields defined by the protocol, in order', () => {
     const written = Object.entries(STATUS.types).map(
       ([name, members]) => `${name}(${members.map((member) => `${member.type} ${member.name}`).join(',')})`,
     )

@@ -86,7 +86,7 @@ describe('StatusPublisher', () => {
     )
   })
 
-  it('randomizes the interval by up to 10 %', async () => {
+  it('randomizes the interval by up to 10%', async () => {
     const early = createPublisher({ random: 0 })
     early.publisher.start()
     await early.clock.advance(14_000)

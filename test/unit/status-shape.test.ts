@@ -37,7 +37,7 @@ function withByte(bytes: Uint8Array, index: number, value: number): Uint8Array {
   return Uint8Array.from(bytes).fill(value, index, index + 1)
 }
 
-describe('shapeStatus: valid statuses', () => {
+describe('parseStatus: valid statuses', () => {
   it('decodes the encoded status and its signature', () => {
     fc.assert(
       fc.property(anyStatus, (nodeStatus) => {
@@ -170,7 +170,7 @@ const faultyReports: Readonly<Record<string, readonly [Partial<WireReport>, Reje
   ],
 }
 
-describe('shapeStatus: valid reports', () => {
+describe('parseStatus: valid reports', () => {
   it('accepts a report without any known values', () => {
     const nothing: WireReport = {
       uptimeMs: 0,
@@ -193,7 +193,7 @@ describe('shapeStatus: valid reports', () => {
   })
 })
 
-describe('shapeStatus: invalid statuses', () => {
+describe('parseStatus: invalid statuses', () => {
   for (const [name, [changes, fault]] of Object.entries(faults)) {
     it(`returns ${fault} for ${name}`, () => {
       assert.deepEqual(shapeOf(changes), { error: fault })
@@ -212,7 +212,7 @@ describe('shapeStatus: invalid statuses', () => {
     })
   }
 
-  it('reads the largest 64-bit numbers as too large, also after it has encoded them again', () => {
+  it('treats the largest 64-bit numbers as too large, even after re-encoding them', () => {
     const other = otherTypeOf('StatusMessage')
     const fields = other.toObject(other.decode(encodeStatusMessage(signed)), { longs: String })
     for (const [changes, fault] of [
@@ -226,7 +226,7 @@ describe('shapeStatus: invalid statuses', () => {
     }
   })
 
-  it('returns the code of the first fault', () => {
+  it('returns the code of the first error', () => {
     const order = ['peerId', 'instance', 'sequence', 'sentAt', 'agent', 'constants', 'report', 'signature'] as const
     const allInvalid: Pick<WireStatus, (typeof order)[number]> = {
       peerId: '',

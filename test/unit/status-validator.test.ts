@@ -25,7 +25,7 @@ describe('StatusReceiver', () => {
     assert.equal(node.directory.signerOf('newcomer'), alice.address)
   })
 
-  it('verifies the first own status of an unknown peer even if the shared time budget is used up', async () => {
+  it('verifies the first status that an unknown peer sends about itself even if the shared time budget is used up', async () => {
     const node = createTestNotices()
     useUpTimeBudget(node)
     const own = encodeStatusMessage(signStatus(alice, { peerId: 'newcomer', sentAt: OBSERVED_AT + 60_000 }))
@@ -46,7 +46,7 @@ describe('StatusReceiver', () => {
     assert.deepEqual(codes, ['signer-not-allowed', 'too-soon', 'budget', 'budget'])
   })
 
-  it('compares the constants of statuses also when it does not take them, but only of allowed signers and connected peers', async () => {
+  it('compares the constants of a status even if it is not stored, but only for allowed signers and connected peers', async () => {
     const node = createTestNotices()
     await node.receiveStatus(withQuietPeriod(1, alice))
     await node.receiveStatus(withQuietPeriod(2, alice, { sequence: OBSERVED_AT + 1 }))

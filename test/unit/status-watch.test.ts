@@ -57,7 +57,7 @@ describe('warnings about statuses signed with the key of this node', () => {
   })
 })
 
-describe('warnings about statuses with other constants', () => {
+describe('warnings about statuses with different constants', () => {
   it('logs one warning that names the differences', () => {
     const { warn, logger, counters } = createWatch()
     const constants = { ...CONSTANTS, quietPeriodMs: 20_000, minimumSigners: 4 }

@@ -37,7 +37,7 @@ function twoNodes(): { readonly here: TestSync; readonly there: TestSync; readon
   return { here, there, sync: () => advanceUntilSettled(syncPending(here.pending, here.peer('there')), here) }
 }
 
-describe('pendingDigest', () => {
+describe('computePendingDigest', () => {
   it('does not depend on the order in which statements and signatures were received', () => {
     const [a, b] = [createTestSync(), createTestSync()]
     hold(a, by(one, two, three), by(two))

@@ -170,7 +170,7 @@ describe('SyncServer: rate limits', () => {
     assert.equal(await codeOf(ask(node, PENDING, { peerId: 'known' })), 'answered')
   })
 
-  it('does not let a peer wait for a history that takes long to read', async () => {
+  it('does not keep a peer waiting when the history is slow to read', async () => {
     const days = Promise.withResolvers<readonly []>()
     const history = Object.assign(createTestSync().table, { days: () => days.promise })
     const node = createTestSync({ serving: { history } })

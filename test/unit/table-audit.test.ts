@@ -81,7 +81,7 @@ describe('TableAudit', () => {
     assert.equal(audit.validated, 200)
   })
 
-  it('reports each false row once, the newest first', async (t) => {
+  it('reports each invalid row once, newest first', async (t) => {
     const source = new RowsInMemory()
     const [oldest] = source.add(falseRow(), trueRow())
     for (let block = 0; block < 40; block++) source.add(trueRow())
@@ -107,7 +107,7 @@ describe('TableAudit', () => {
     assert.equal(audit.validated, 80)
   })
 
-  it('validates only changed rows in later passes, and all rows of another server or table', async (t) => {
+  it('validates only changed rows in later passes, but all rows if the server or table has changed', async (t) => {
     const source = rowsInBlocks(3, 10)
     const [row] = source.add(trueRow())
     const { audit, clock, found } = auditOf(t, source, { passEveryMs: HOUR_MS })
@@ -175,7 +175,7 @@ describe('TableAudit', () => {
     )
   })
 
-  it('finds false equivocations and conflicting rows in each pass', async (t) => {
+  it('finds invalid equivocations and conflicting rows in each pass', async (t) => {
     const source = new RowsInMemory()
     source.add(trueRow())
     const { audit, clock, codes } = auditOf(t, source, { passEveryMs: HOUR_MS })
@@ -242,7 +242,7 @@ describe('TableAudit', () => {
     assert.equal(found.length, 1)
   })
 
-  it('logs at most 100 false rows individually, then one summary', async (t) => {
+  it('logs at most 100 invalid rows individually, then one summary', async (t) => {
     const source = new RowsInMemory()
     for (let block = 0; block < 15; block++) source.add(...Array.from({ length: 10 }, () => falseRow()))
     const { audit, clock, found, logger } = auditOf(t, source)

@@ -51,7 +51,7 @@ describe('text width', () => {
 })
 
 describe('layOutTable', () => {
-  it('fits columns to their content, ignores colours in the width and adds no trailing spaces', () => {
+  it('fits columns to their content, ignores colors in the width and adds no trailing spaces', () => {
     const { lines, leftOut } = layOutTable(COLUMNS, {
       rows: ROWS,
       width: Infinity,
@@ -83,7 +83,7 @@ function barOf({ columns = 120, isTTY = true } = {}) {
 }
 
 describe('a progress bar', () => {
-  it('is updated at most ten times per second, with the time that is left', () => {
+  it('is updated at most ten times per second, and shows the remaining time', () => {
     const { written, clock, bar } = barOf()
     for (let elapsedMs = 0; elapsedMs < 500; elapsedMs += 10) {
       bar.at(elapsedMs / 1_000, () => 'rows')
@@ -119,7 +119,7 @@ describe('a progress bar', () => {
   })
 })
 
-describe('colours', () => {
+describe('colors', () => {
   const terminal = { isTTY: true }
 
   for (const [title, stream, env, expected] of [

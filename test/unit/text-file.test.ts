@@ -45,7 +45,7 @@ describe('text decoding', () => {
     ['binary data', Buffer.from([1, 0, 0, 0, 200]), undefined],
     ['UTF-16 with an incomplete character', utf16(`\uFEFF${TEXT}`).subarray(0, -1), 'UTF-16LE'],
   ] as const) {
-    it(`rejects ${title}, and names the encoding`, () => {
+    it(`rejects ${title}, and reports the encoding`, () => {
       assert.equal(/ (UTF-16(?:LE)?|Windows-\d+)\b/.exec(reasonOf(bytes))?.[1], encoding)
     })
   }

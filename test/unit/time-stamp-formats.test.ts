@@ -57,7 +57,7 @@ async function assertUnsupported(result: Promise<unknown>, algorithm: string): P
   })
 }
 
-describe('the formats of a timestamp', { skip: WITHOUT_OPENSSL }, () => {
+describe('the supported timestamp formats', { skip: WITHOUT_OPENSSL }, () => {
   it('include RSA-PSS signatures with each hash and any salt length', async (t) => {
     const { stamp, verify } = await createAuthority(t, RSA)
     for (const hash of ['sha256', 'sha384', 'sha512']) {
@@ -109,7 +109,7 @@ describe('the formats of a timestamp', { skip: WITHOUT_OPENSSL }, () => {
 })
 
 describe('an unsupported algorithm', { skip: WITHOUT_OPENSSL }, () => {
-  it('is named when the timestamp uses it', async (t) => {
+  it('is identified when the timestamp uses it', async (t) => {
     const { stamp, verify } = await createAuthority(t, RSA)
     await assertUnsupported(verify(stamp({ imprintHash: 'sha1' })), 'SHA-1')
     await assertUnsupported(verify(stamp({ signingOptions: ['-md', 'sha1'] })), 'SHA-1')
@@ -118,7 +118,7 @@ describe('an unsupported algorithm', { skip: WITHOUT_OPENSSL }, () => {
     await assertUnsupported(verify(stamp({ signingOptions: mixedHashes })), 'RSA-PSS with SHA-256 and a SHA-512 mask')
   })
 
-  it('is named when a certificate uses it', async (t) => {
+  it('is identified when a certificate uses it', async (t) => {
     const cases = [
       ['RSA with SHA-1', { signingOptions: ['-md', 'sha1'] }, RSA],
       ['Ed25519', {}, { key: generateKeyPairSync('ed25519').privateKey }],

@@ -13,7 +13,7 @@ const NONCE = '0x0123456789abcdef'
 
 describe('a timestamp', { skip: WITHOUT_OPENSSL }, () => {
   for (const curve of [undefined, 'P-256', 'P-384', 'P-521']) {
-    it(`counts that an authority has signed with ${curve ?? 'RSA'}`, async (t) => {
+    it(`is accepted if an authority signed it with ${curve ?? 'RSA'}`, async (t) => {
       const authority = await createAuthority(t, { ...(curve && { curve }) })
       const beforeMs = Date.now() - 1_000
       const options = { subtle, roots: [authority.root], nonce: NONCE } as const
@@ -23,14 +23,14 @@ describe('a timestamp', { skip: WITHOUT_OPENSSL }, () => {
     })
   }
 
-  it('counts for nothing else, and for no other request', async (t) => {
+  it('is rejected for other data, and for another request', async (t) => {
     const authority = await createAuthority(t, { curve: 'P-256' })
     const [answer, options] = [stamp(authority), { subtle, roots: [authority.root] }]
     await assert.rejects(readTimeStamp(answer, encodeUtf8('another record'), options), /different data/)
     await assert.rejects(readTimeStamp(answer, DATA, { ...options, nonce: '0x0123456789abcdee' }), /another request/)
   })
 
-  it('counts only with a known authority, also if it has the same name', async (t) => {
+  it('is rejected if its authority is unknown, even if it has the name of a known one', async (t) => {
     const [authority, other] = [
       await createAuthority(t, { curve: 'P-256' }),
       await createAuthority(t, { curve: 'P-256' }),
@@ -40,18 +40,18 @@ describe('a timestamp', { skip: WITHOUT_OPENSSL }, () => {
     }
   })
 
-  it('does not count if its certificate had expired', async (t) => {
+  it('is rejected if its certificate had expired', async (t) => {
     const authority = await createAuthority(t, { curve: 'P-256', days: -1 })
     await assert.rejects(readTimeStamp(stamp(authority), DATA, { subtle, roots: [authority.root] }), /expired/)
   })
 
-  it('does not count if its authority may only certify websites', async (t) => {
+  it('is rejected if its authority may only certify websites', async (t) => {
     const authority = await createAuthority(t, { curve: 'P-256', isForWebsites: true })
     const options = { subtle, roots: [authority.root] }
     await assert.rejects(readTimeStamp(stamp(authority), DATA, options), /may not certify timestamp authorities/)
   })
 
-  it('does not count after any change of its bytes that matter', async (t) => {
+  it('is rejected after any significant byte is changed', async (t) => {
     const authority = await createAuthority(t, { curve: 'P-256' })
     const [answer, roots] = [stamp(authority), [authority.root]]
     const expected = await readTimeStamp(answer, DATA, { subtle, roots })

@@ -3,7 +3,7 @@ import { describe, it } from 'node:test'
 import { trafficLimits } from '../../src/core/gossip/traffic-limits.ts'
 import { networkOf } from '../helpers/traffic.ts'
 
-describe('trafficLimits', () => {
+describe('getTrafficLimits', () => {
   it('allows the traffic of two rounds at once and twice the traffic of each round', () => {
     const { messages, wastedSignatures } = trafficLimits(networkOf({ signers: 4 }))
     // Prices, statuses and refusals of a round of ten minutes.

@@ -9,7 +9,7 @@ import { createTransports } from '../../src/p2p/transports.ts'
 
 const log = Object.assign(() => undefined, { error: () => undefined, trace: () => undefined, newScope: () => log })
 
-it('TCP connections send what is written in one turn of the event loop together', async (t) => {
+it('TCP connections batch the writes of one event loop turn', async (t) => {
   const server = createServer((socket) => socket.on('error', () => undefined).resume()).listen(0, '127.0.0.1')
   await once(server, 'listening')
   const upgraded = Promise.withResolvers<MultiaddrConnection & { readonly socket: Socket }>()

@@ -14,7 +14,7 @@ import { alice } from '../helpers/statements.ts'
 const GP_RPC = 'https://secret-host.example/v3/secret-key'
 const UNISWAP = { GP_SOURCE: 'uniswap-v3', GP_PAIRS: 'ETH-USDC', GP_RPC }
 
-describe('the variables of uniswap-v3', () => {
+describe('the variables for uniswap-v3', () => {
   const CONTRADICTIONS: readonly (readonly [Environment, RegExp])[] = [
     [{ GP_RPC: '' }, /^GP_RPC is unset: expected the URL of an Ethereum server/],
     [{ GP_PAIRS: '' }, /^GP_PAIRS="ETH-USD": expected only the pair ETH-USDC/],
@@ -27,7 +27,7 @@ describe('the variables of uniswap-v3', () => {
     ),
   ]
   for (const [env, advice] of CONTRADICTIONS) {
-    it(`say what to do about ${JSON.stringify(env)}`, () => {
+    it(`explain how to fix ${JSON.stringify(env)}`, () => {
       assert.throws(
         () => requireConfig({ ...UNISWAP, ...env }),
         (error) => error instanceof ConfigError && advice.test(error.message) && !inspect(error).includes('secret-'),
@@ -35,14 +35,14 @@ describe('the variables of uniswap-v3', () => {
     })
   }
 
-  it('keep the default deviation, and show no part of GP_RPC', () => {
+  it('keep the default deviation, and reveal no part of GP_RPC', () => {
     const config = requireConfig(UNISWAP)
     assert.equal(config.rpc?.reveal(), GP_RPC)
     assert.equal(config.constants.maxDeviation, requireConfig({}).constants.maxDeviation)
     assert.doesNotMatch(inspect(config, { depth: 9 }) + configLines(UNISWAP).join('\n'), /secret-/)
   })
 
-  it('need no GP_RPC on a bootstrap node, or with GP_PRICEURL as in released versions', () => {
+  it('do not require GP_RPC on a bootstrap node, or with GP_PRICEURL as in earlier releases', () => {
     for (const env of [{ GP_BOOTSTRAP: 'true' }, { GP_PRICEURL: 'http://127.0.0.1:1', GP_FETCHPRICEINTERVAL: '5' }]) {
       assert.equal(requireConfig({ GP_SOURCE: 'uniswap-v3', ...env }).constants.source, 'uniswap-v3')
     }
@@ -58,7 +58,7 @@ describe('network change', () => {
   const exchange = { pairs: ['ETH-USD'], source: 'kraken', quietPeriod: 30_000, minimum: 1, deviation: 1e7, members }
   const PAIRS = { addPair: ['ETH-USDC'], removePair: ['ETH-USD'] }
 
-  it('takes a deviation of 0 with uniswap-v3, and of 1 % with an exchange after it, unless one is named', () => {
+  it('defaults to a deviation of 0 for uniswap-v3, and back to 1% for an exchange, unless one is specified', () => {
     const chain = change(exchange, { source: 'uniswap-v3', ...PAIRS })
     assert.equal(chain.deviation, 0)
     assert.match(warningsOf(chain, exchange).join(), /update its node and set GP_RPC first/)
@@ -68,7 +68,7 @@ describe('network change', () => {
     assert.match(warningsOf(named).join(), /with a deviation of 0, no signer can shift it/)
   })
 
-  it('refuses other pairs and short rounds', () => {
+  it('rejects other pairs and short rounds', () => {
     const source = 'uniswap-v3'
     const name = 'ConfigError'
     assert.throws(() => change(exchange, { source }), { name, message: /--add-pair ETH-USDC --remove-pair ETH-USD$/ })

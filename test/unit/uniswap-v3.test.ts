@@ -7,7 +7,7 @@ import { priceAtTick } from '../../src/protocol/uniswap-v3.ts'
 import { DAY_MS } from '../../src/lib/moment.ts'
 import { exactPrice } from '../helpers/uniswap-chain.ts'
 
-it('computes the price at a tick as exact fractions do', () => {
+it('computes the same price at a tick as exact rational arithmetic', () => {
   for (const tick of [-138_000, -12_345, -8, -7, -1, 0, 1, 2, 99, 60_001, 196_256, 230_270]) {
     assert.equal(priceAtTick(tick), exactPrice(tick), `${tick}`)
   }
@@ -52,20 +52,20 @@ describe('requests for past prices', () => {
     return requests
   }
 
-  it('are at most 8 for a time in the last year, two of which check that the server has an archive', async (t) => {
+  it('number at most 8 for a time in the last year, including two that check that the endpoint is an archive node', async (t) => {
     const counts: number[] = []
     for (let day = 0; day < 365; day++) counts.push(await requestsFor([FIRST + day * (DAY_MS + 60_000)]))
     t.diagnostic(`${counts.reduce((sum, count) => sum + count) / counts.length} on average`)
     assert.ok(Math.max(...counts) <= 8, counts.join())
   })
 
-  it('are at most 1,301 for the daily closes of a year', async (t) => {
+  it('number at most 1,301 for the daily closes of a year', async (t) => {
     const count = await requestsFor(Array.from({ length: 365 }, (_, day) => FIRST + (day + 1) * DAY_MS - 600_000))
     t.diagnostic(`${count}`)
     assert.ok(count <= 1_301, `${count}`)
   })
 
-  it('are at most 8,764 for all rounds of a year', async (t) => {
+  it('number at most 8,764 for all rounds of a year', async (t) => {
     const count = await requestsFor(Array.from({ length: 52_560 }, (_, round) => FIRST + round * 600_000))
     t.diagnostic(`${count}`)
     assert.ok(count <= 8_764, `${count}`)

@@ -47,8 +47,8 @@ function messagesOf(row: RawRow): string[] {
   return validateRow(row, { curve: nobleSecp256k1 }).map(({ message }) => message)
 }
 
-describe('validateRow: valid rows', () => {
-  it('returns no fault with either secp256k1 implementation, in agreement with viem', async () => {
+describe('findRowProblems: valid rows', () => {
+  it('finds no problem with either secp256k1 implementation, in agreement with viem', async () => {
     for (const attestation of [
       attestFast(statement(), alice, bob, carol),
       attestFast(statement({ price: price('0.000000000000000001') }), alice),
@@ -80,7 +80,7 @@ describe('validateRow: valid rows', () => {
     }
   })
 
-  it('attestationOfRow returns the attestation that was written', () => {
+  it('rowToAttestation returns the attestation that was written', () => {
     const attestation = attestFast(statement(), alice, bob, carol)
     const again = attestationOfRow(rawRow(attestation))
     assert.deepEqual([again.id, again.statement], [attestation.id, attestation.statement])
@@ -89,7 +89,7 @@ describe('validateRow: valid rows', () => {
   })
 })
 
-describe('validateRow returns a fault if', () => {
+describe('findRowProblems reports a problem if', () => {
   const next = statement({ observedAt: OBSERVED_AT + INTERVAL_MS })
   const ofMallory = attestFast(statement({ proposer: testSigner(9).address }), testSigner(9), testSigner(10))
   const [a, b, c] = entries
@@ -208,7 +208,7 @@ describe('validateRow returns a fault if', () => {
     assert.deepEqual(others, [])
   })
 
-  it('a signed column or the id was changed, and says which of them', () => {
+  it('a signed column or the id was changed, and reports which one', () => {
     const [columns, ...others] = messagesOf({ ...sound, price: '1.000000000000000000' })
     assert.match(columns ?? '', /: a signed column was changed$/)
     assert.deepEqual(others, [])
@@ -235,12 +235,12 @@ describe('validateRow returns a fault if', () => {
     assert.deepEqual(codesOf(twice, expectedOf({ minimumSigners: 4 })), ['signer-order', 'below-threshold'])
   })
 
-  it('the table has another interval than the version of the network', () => {
+  it("the table's interval differs from that of the network version", () => {
     const versions = [firstVersion([alice, bob, carol].map((signer) => [signer, '']))]
     assert.deepEqual(codesOf({ ...sound, intervalMs: '600001' }, expectedOf({ versions })), ['unknown-network'])
   })
 
-  it('pair or source are not those of the version of the network, unless the row is older than all versions', () => {
+  it('the pair or source differs from that of the network version, unless the row is older than all versions', () => {
     const { round: ofRow } = statement()
     const members = [alice, bob, carol].map((signer) => [signer, ''] as const)
     for (const [firstRound, codes] of [

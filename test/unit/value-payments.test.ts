@@ -73,9 +73,9 @@ const trust = (...signers: readonly TestSigner[]) => {
   return () => ({ signers: set, minimumSigners: 3 })
 }
 
-describe('the value of payments', () => {
+describe('valuing payments', () => {
   for (const archive of [undefined, files]) {
-    it(`is computed only where ${archive ? 'an archive' : 'a node'} has no price, and then in no proof`, async (t) => {
+    it(`computes a price only where ${archive ? 'an archive' : 'a node'} has none, and leaves it out of the proof`, async (t) => {
       const asked: number[] = []
       const compute: ChainPrices['compute'] = async (starts) => {
         asked.push(...starts)
@@ -93,7 +93,7 @@ describe('the value of payments', () => {
     })
   }
 
-  it('is that of the last price before each, rounded in each line, and their sum', async (t) => {
+  it('uses the last price before each payment, rounds each row, and sums the rounded values', async (t) => {
     const valued = await value(t, ['2025-04-01 10:05,1000', '2025-04-02 10:00:00.001,-1.5', '2025-04-02 10:00,1.5'])
     // The price of the round at 10:00 is of one millisecond later.
     assert.deepEqual(rowOf(valued, 1).slice(0, 3), [
@@ -108,7 +108,7 @@ describe('the value of payments', () => {
     assert.deepEqual([valued.count, valued.amount, valued.proven, valued.others.length], [3, '1000', 3, 0])
   })
 
-  it('is asked for in whole days', async (t) => {
+  it('requests prices for whole days', async (t) => {
     await value(t, ['2025-04-01 10:05,1', '2025-04-04 23:59,1'])
     const { mock } = globalThis.fetch as unknown as { mock: { calls: { arguments: [string] }[] } }
     const texts = mock.calls.map((call) => decodeURIComponent(call.arguments[0]))
@@ -119,7 +119,7 @@ describe('the value of payments', () => {
     )
   })
 
-  it('is proven later for a payment of today', async (t) => {
+  it('reports that a payment made today can be proven later', async (t) => {
     const valued = await value(t, ['2025-04-10 00:15,2', '2025-04-01 10:05,1'])
     assert.deepEqual([valued.count, valued.proven, rowOf(valued, 1)[1]], [2, 1, '14.00'])
     const { results, fault, notes } = judgeList(
@@ -129,7 +129,7 @@ describe('the value of payments', () => {
     assert.deepEqual([results, fault, notes.length], [['proven', 'signed'], undefined, 1])
   })
 
-  it('can follow from the last price or the mean of a day in a time zone', async (t) => {
+  it("can use a day's close or mean in a given time zone", async (t) => {
     const close = await value(t, ['2025-04-02,1000'], { rule: 'close', timeZone: 'Asia/Tokyo', archive: files })
     assert.deepEqual(rowOf(close, 1)[2], '2025-04-02 23:50:00')
     t.mock.reset()
@@ -143,7 +143,7 @@ describe('the value of payments', () => {
     }
   })
 
-  it('is missing with the reason where there is no price', async (t) => {
+  it('gives the reason when a payment has no price', async (t) => {
     const lines = ['2025-01-01 10:05,1', '2025-04-01 10:05,1', '2025-04-10 00:15,2']
     const valued = await value(t, lines, { archive: files })
     assert.deepEqual(
@@ -156,7 +156,7 @@ describe('the value of payments', () => {
   })
 })
 
-describe('payments while the network had the pair for a part of the day', () => {
+describe('payments on a day when the network signed the pair for only part of the day', () => {
   const noon = (FIRST + 5.5) * DAY_MS
   const changing = archiveFiles(
     sampleDays({
@@ -173,7 +173,7 @@ describe('payments while the network had the pair for a part of the day', () => 
     ['close', ['2025-04-02,1', '2025-04-03,1'], 2],
     ['mean', ['2025-04-02,1', '2025-04-03,1'], 2],
   ] as const) {
-    it(`are proven by the other pairs for the rule ${rule}`, async (t) => {
+    it(`are proven with the help of the other pairs for the rule ${rule}`, async (t) => {
       const valued = await value(t, lines, { rule, archive: changing })
       assert.deepEqual([valued.count, valued.proven], [count, count])
       const text = JSON.stringify(valued.proof)
@@ -183,8 +183,8 @@ describe('payments while the network had the pair for a part of the day', () => 
   }
 })
 
-describe('payments of many days without a record', () => {
-  it('get the reason for each day that has prices of former signers only, without reading all of it for each', async (t) => {
+describe('payments on many days without a record', () => {
+  it('get a reason for each day that has only prices from former signers, without rereading everything for each day', async (t) => {
     // Eight rounds on each of 32 days.
     const former = Array.from({ length: 256 }, (_, index) => {
       const observedAt = NOW - Math.floor(index / 8) * DAY_MS - (index % 8) * INTERVAL_MS
@@ -206,7 +206,7 @@ describe('payments of many days without a record', () => {
   })
 })
 
-describe('a payment in a round that is not signed as part of a day yet', () => {
+describe('a payment in a round that is not yet part of a signed day', () => {
   const windowEndMs = END + 4 * INTERVAL_MS
   const paidAt = END + 2.5 * INTERVAL_MS
 
@@ -237,8 +237,8 @@ describe('a payment in a round that is not signed as part of a day yet', () => {
   })
 })
 
-describe('the proof of values', () => {
-  it('has only times, prices and ids, and is invalid after any change', async (t) => {
+describe('the proof of payments', () => {
+  it('contains only times, prices and ids, and is invalid after any change', async (t) => {
     const { proof } = await value(t, ['2025-04-02 10:00,1.2345', '2025-04-01 10:05,99'])
     const text = JSON.stringify(proof)
     assert.doesNotMatch(text, /1\.2345|"99"|amount/)
@@ -264,7 +264,7 @@ describe('the proof of values', () => {
     for (const changed of changes) assert.throws(() => readMoments(changed), InvalidDataError)
   })
 
-  it('counts only for those who trust its signers', async (t) => {
+  it('is valid only for those who trust its signers', async (t) => {
     const { proof } = await value(t, ['2025-04-02 10:00,1'])
     const prices = readMoments(proof)
     assert.deepEqual(judgeList(prices, trust(...SIGNERS)).results, ['proven'])
@@ -273,8 +273,8 @@ describe('the proof of values', () => {
   })
 })
 
-describe('the prices of a ledger', () => {
-  it('are compared with those of each rule, and a month that another one explains is found', async (t) => {
+describe('the prices in a ledger', () => {
+  it("are compared with each rule's prices, which reveals a month that follows another rule", async (t) => {
     const run = simulateNodes(t, { node: { files } }, NOW)
     // In this archive, each price is the number of its round.
     const lines = [1, 2, 3, 4, 5, 6].map((day) => {

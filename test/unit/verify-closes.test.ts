@@ -122,13 +122,13 @@ function resultOf(json: ClosesProof, index: number) {
   return judge(json, [alice], 1).results[index]
 }
 
-describe('the closes of a month', () => {
+describe('the daily closes of a month', () => {
   const { proof: whole, noon } = month()
   const edit = (index: number, change: object): ClosesProof => {
     return { ...whole, days: whole.days.map((day, place) => (place === index ? { ...day, ...change } : day)) }
   }
 
-  it('show which days had no price, and which no record', () => {
+  it('show which days had no price, and which had no record', () => {
     const { results, fault, notes } = judge(whole, [alice], 1)
     assert.deepEqual([fault, results[8], results[9], notes.length], [undefined, 'no-record', 'no-price', 2])
     assert.equal(results.filter((each) => each === 'proven').length, 28)
@@ -136,7 +136,7 @@ describe('the closes of a month', () => {
     assert.equal(judge(whole, [bob], 1).results[9], 'unproven')
   })
 
-  it('are refused when a signed day is shown without its price, or with another one', () => {
+  it('are rejected if a signed day is shown without its price, or with a different price', () => {
     for (const index of [5, 9]) {
       const {
         statement: { round, observedAt, source, proposer },
@@ -159,7 +159,7 @@ describe('the closes of a month', () => {
     }
   })
 
-  it('are no proof of the days whose records the file lacks, which are named', () => {
+  it('do not prove the days whose records are missing from the file, and list those days', () => {
     const {
       statement: { round, observedAt, source, proposer },
       signatures,
@@ -185,14 +185,14 @@ describe('the closes of a month', () => {
   })
 })
 
-describe('the closes of a file', () => {
-  it('count by a record of present signers that contains those of their days', () => {
+describe('the daily closes in a file', () => {
+  it('are proven by a record from current signers that contains the records of their days', () => {
     const { fault, notes, results } = judge(proof, PRESENT)
     assert.deepEqual([fault, notes, results.length], [undefined, [], 3])
     assert.match(judge(proof, FORMER).fault ?? '', /^prices that are not proven: 2025-01-01, 2025-01-02, 2025-01-03 /)
   })
 
-  it('count by their own signatures on days without a record, which are named', () => {
+  it('are accepted on their own signatures on days without a record, and those days are listed', () => {
     const unsigned = changed({ proof: undefined, signatures: listSignatures(prices[1]?.signatures ?? new Map()) })
     assert.match(judge(unsigned, PRESENT).fault ?? '', /^prices that are not proven: 2025-01-02 /)
     const { fault, unproven } = judge(unsigned, [...PRESENT, ...FORMER].slice(0, 6))
@@ -203,13 +203,13 @@ describe('the closes of a file', () => {
     assert.deepEqual(results({ close: null, isUnproven: true }), ['proven', 'unproven', 'proven'])
   })
 
-  it('are refused when a day has the price of another one, with its own signatures', () => {
+  it('are rejected if a day has the validly signed price of another day', () => {
     const [{ close } = assert.fail('there is a day')] = proof.days
     const signatures = listSignatures(prices[0]?.signatures ?? new Map())
     assert.throws(() => readCloses(changed({ close, proof: undefined, signatures })), /2025-01-02 is of another day$/)
   })
 
-  it('are refused when anything was changed, left out or malformed', () => {
+  it('are rejected if anything was changed, left out or malformed', () => {
     const [first, second] = proof.days as [ClosesProof['days'][0], ClosesProof['days'][0]]
     const changes: readonly unknown[] = [
       changed({ close: { ...second.close, price: '3121.455' } }),
@@ -249,7 +249,7 @@ describe('the closes of a file', () => {
       assert.throws(() => readFile(JSON.stringify(proof), texts), InvalidDataError)
     }
   })
-  it('names days of simulated prices by their beginning, and reads files that name them by their rounds', () => {
+  it('labels simulated days with their start time, and accepts files that label them with their rounds', () => {
     const { statement: signed, signatures } = attest(statement({ network: 'test-simulated' }), ...FORMER)
     const { network, pair, round, observedAt, source, proposer } = signed
     const close = { price: '3021.455', round, observedAt, source, proposer }

@@ -10,7 +10,7 @@ import { alice, bob } from '../helpers/statements.ts'
 const DAY = 20_000 as DayNumber
 const PAIR = 'ETH-USD'
 
-it('finds each changed bit in the rounds of a day', async () => {
+it('detects any flipped bit in the rounds of a day', async () => {
   const files = archiveFiles(sampleDays({ first: DAY, count: 1, proposers: [alice, bob] }))
   const { record, pairPath, rounds } = JSON.parse(files.get(dayFile(PAIR, DAY, 'test-network')) ?? '') as DayFile
   const verify = async (text: string): Promise<number> => {
@@ -27,7 +27,7 @@ it('finds each changed bit in the rounds of a day', async () => {
   }
 })
 
-it('refuses ids that are no texts', async () => {
+it('rejects ids that are not strings', async () => {
   const record = { network: 'test-network', prices: '0x00' } as const
   for (const id of [null, 1, {}, ['0x00']]) {
     const rounds = [{ round: 1, ids: [id], price: null }] as unknown as DayFile['rounds']

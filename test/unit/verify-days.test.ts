@@ -4,7 +4,7 @@ import type { DayNumber } from '../../src/protocol/days/day-record.ts'
 import type { SignedRecords } from '../../src/verify/signed-records.ts'
 import { verifyDays } from '../../src/verify/verify-days.ts'
 
-it('days without a round are not missing among signed ones', async () => {
+it('days on which no round starts are not reported as unsigned', async () => {
   const records: Partial<SignedRecords> = {
     network: 'test-network',
     days: [4, 8] as DayNumber[],

@@ -28,7 +28,7 @@ function judge(signedDay: unknown, list: readonly string[], minimumSigners = 3):
 }
 
 describe('a price', () => {
-  it('counts by its own signatures, without the record of its day', () => {
+  it('is accepted on its own signatures, without the record of its day', () => {
     for (const signedDay of [undefined, null]) {
       const { fault, role, note, signers } = judge(signedDay, listOf([...FORMER, dave]))
       assert.deepEqual([fault, role, note, signers.length], [undefined, undefined, undefined, 3])
@@ -36,7 +36,7 @@ describe('a price', () => {
     assert.equal(judge(undefined, listOf(PRESENT)).fault?.code, 'below-threshold')
   })
 
-  it('counts by the record of its day when all its signers have left, and shows what it was', () => {
+  it('is proven by the record of its day after all its signers have left, which also shows its role', () => {
     for (const [others, shown] of [
       [[], 'price'],
       [OTHERS, 'proposal'],
@@ -47,13 +47,13 @@ describe('a price', () => {
     }
   })
 
-  it('counts with a note if its record does not count for the reader', () => {
+  it('is accepted with a note if the reader cannot accept its record', () => {
     const { fault, role, note } = judge(proveByDay(price, { signers: PRESENT }), listOf(FORMER))
     assert.deepEqual([fault, role], [undefined, undefined])
     assert.match(note ?? '', /does not count: 0 of /)
   })
 
-  it('counts with a note if only former signers have signed it, with or without a record of theirs', () => {
+  it('is accepted with a note if only former signers signed it, with or without a record from them', () => {
     const list = [...listOf(FORMER, `@-${round + 1_000}`), ...listOf(PRESENT, `@${round + 1_001}-`)]
     for (const signedDay of [undefined, proveByDay(price)]) {
       const { fault, role, note } = judge(signedDay, list)
@@ -63,7 +63,7 @@ describe('a price', () => {
     assert.equal(judge(proveByDay(price, { laterSigners: PRESENT }), list).role, 'price')
   })
 
-  it('is judged by the signers of its round, and by the newest ones, in a network that changes', () => {
+  it('is checked against the signers of its round and the newest signers when the membership changes', () => {
     const [former, present] = [FORMER, PRESENT].map((signers) => {
       return createSignerSet(signers.map(({ address }) => ({ address, fromRound: undefined, toRound: undefined })))
     })
@@ -74,7 +74,7 @@ describe('a price', () => {
     assert.match(judgeByVersions().note ?? '', /signed it today/)
   })
 
-  it('is refused when its record was changed, also if its own signatures are valid', () => {
+  it('is rejected if its record was changed, even if its own signatures are valid', () => {
     const proof = proveByDay(price, { laterSigners: PRESENT })
     const other = attest(statement({ proposer: bob.address }), ...FORMER)
     const { signed } = proof
@@ -91,7 +91,7 @@ describe('a price', () => {
     assert.throws(() => read(proof, other), /does not contain it/)
   })
 
-  it('has to comply with the other rules of its round, also if a record contains it', () => {
+  it('must follow the other rules of its round, even if a record contains it', () => {
     const signed = read(proveByDay(price, { laterSigners: PRESENT }))
     const verdict = judgePrice(signed, () => ({ intervalMs: 60_000 }))
     assert.equal(verdict.fault?.code, 'wrong-round')

@@ -13,8 +13,8 @@ function rulesOf(...trusted: readonly TestSigner[]): DayRules {
   return { network: 'test-network', intervalMs: INTERVAL_MS, at: () => ({ signers, minimumSigners: 3 }) }
 }
 
-describe('a reader of time-stamps', { skip: WITHOUT_OPENSSL }, () => {
-  it('recovers their signers once, judges them by the rules of each call, and lets a page respond', async (t) => {
+describe('verifying timestamps', { skip: WITHOUT_OPENSSL }, () => {
+  it('recovers their signers only once, applies the rules of each call, and yields to the event loop', async (t) => {
     const authority = await createAuthority(t, { curve: 'P-256' })
     const records = ([20_000, 20_001] as DayNumber[]).map((day) => {
       const { id, record, signatures } = signDay(day, [{ pair: 'ETH-USD', round: 1 as Round, ids: [] }])

@@ -6,7 +6,7 @@ import type { VersionChain } from '../../src/protocol/members/version-chain.ts'
 import { RecordingLogger } from '../helpers/recorders.ts'
 import { TEST_CHAIN } from '../helpers/version-chains.ts'
 
-test('versions are stored once, and again after a failure, with one warning', async () => {
+test('network versions are stored once, and again after a failure, which logs one warning', async () => {
   const saved: VersionChain[] = []
   let isDown = true
   let chain: VersionChain = []

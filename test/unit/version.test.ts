@@ -38,7 +38,7 @@ describe('the version', () => {
 })
 
 describe('readCommit', () => {
-  it('asks git in a checkout, but not in a package below one', async (t) => {
+  it('runs git in a checkout, but not in a package inside a checkout', async (t) => {
     const checkout = await temporaryDirectory(t)
     const git = (...args: string[]): string =>
       execFileSync('git', ['-c', 'user.name=Test', '-c', 'user.email=test@example.com', ...args], {

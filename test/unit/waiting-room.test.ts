@@ -12,7 +12,7 @@ const founder = {
   current: asking.current && { ...asking.current, members: [{ signer: own, name: 'lagos' }] },
 }
 
-it('the waiting room shows the founder the command that adds who is connected, once they are enough', () => {
+it('the waiting room shows the founder the command that adds the connected nodes, once there are enough', () => {
   const requests = [other, third].map((signer, at) => ({ signer, name: `node ${at}`, requestedAt: 0 }))
   const page = waitingRoomPage({ ...founder, requests })
   assert.ok(page.includes(`gossip-price members add ${other.slice(0, 10)} ${third.slice(0, 10)}</pre>`))
@@ -24,7 +24,7 @@ it('the waiting room shows the founder the command that adds who is connected, o
   )
 })
 
-it('the waiting room shows no key of a private network, and names as text', () => {
+it('the waiting room hides the key of a private network, and escapes names', () => {
   const invitation = (networkKey?: Uint8Array): string =>
     formatInvitation({
       network: 'acme-eth',

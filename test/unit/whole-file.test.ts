@@ -8,8 +8,8 @@ import { temporaryDirectory } from '../helpers/temporary-directory.ts'
 
 const OWNER_ONLY = 0o600
 
-describe('writeWhole and unlessMissing', () => {
-  it('writeWhole replaces the file and leaves no temporary file', async (t) => {
+describe('writeFileAtomically and ignoreMissingFile', () => {
+  it('writeFileAtomically replaces the file and leaves no temporary file', async (t) => {
     const directory = await temporaryDirectory(t)
     const file = join(directory, 'note')
     await writeWhole(file, 'a longer one')
@@ -18,7 +18,7 @@ describe('writeWhole and unlessMissing', () => {
     assert.deepEqual(await readdir(directory), ['note'])
   })
 
-  it('writeWhole sets the file mode even if a temporary file with another mode exists', async (t) => {
+  it('writeFileAtomically sets the file mode even if a temporary file with another mode exists', async (t) => {
     const file = join(await temporaryDirectory(t), 'secret')
     await writeFile(`${file}.new`, 'half')
     await chmod(`${file}.new`, 0o666)
@@ -27,7 +27,7 @@ describe('writeWhole and unlessMissing', () => {
     assert.equal((await stat(file)).mode & 0o777, OWNER_ONLY)
   })
 
-  it('writeWhole keeps the previous file if writing fails', async (t) => {
+  it('writeFileAtomically keeps the previous file if writing fails', async (t) => {
     const file = join(await temporaryDirectory(t), 'note')
     await writeWhole(file, 'before')
     await mkdir(`${file}.new`)
@@ -35,7 +35,7 @@ describe('writeWhole and unlessMissing', () => {
     assert.equal(await readFile(file, 'utf8'), 'before')
   })
 
-  it('unlessMissing returns undefined for a missing file and throws any other error', async (t) => {
+  it('ignoreMissingFile returns undefined for a missing file and rethrows any other error', async (t) => {
     const directory = await temporaryDirectory(t)
     assert.equal(await readFile(join(directory, 'none')).catch(unlessMissing), undefined)
     await writeWhole(join(directory, 'file'), '')

@@ -21,7 +21,7 @@ function orderKey({ statement: { round: number } }: Attestation, signer: Address
   return createHash('sha256').update(bytes).digest('hex')
 }
 
-describe('writeTurn', () => {
+describe('computeWriteTurn', () => {
   it('orders the signers of a row by sha256(round ‖ signer)', () => {
     const ordered = signers
       .map(({ address }) => address)
