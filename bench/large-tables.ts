@@ -5,8 +5,8 @@ import { Client } from 'pg'
 import type * as PriceReader from '../src/db/read/postgres-price-reader.ts'
 import type * as PriceHistory from '../src/db/read/price-history.ts'
 import { systemClock } from '../src/lib/clock.ts'
-import { unmeasured } from '../src/lib/measurements.ts'
-import { DAY_MS, dayAt } from '../src/lib/moment.ts'
+import { noopMetrics } from '../src/lib/measurements.ts'
+import { DAY_MS, findDayStartingAt } from '../src/lib/moment.ts'
 import type { UtcDay } from '../src/protocol/history.ts'
 import type * as RowReader from '../src/verify/row-reader.ts'
 import { textOf } from '../test/helpers/documents.ts'
@@ -60,7 +60,7 @@ async function queriesOf(version: Version, url: string, connections: AsyncDispos
   const { createRowReader } = await load<typeof RowReader>(version, 'verify/row-reader.ts')
   const { createPostgresPriceReader } = await load<typeof PriceReader>(version, 'db/read/postgres-price-reader.ts')
   const { PostgresPriceHistory } = await load<typeof PriceHistory>(version, 'db/read/price-history.ts')
-  const components = { logger, counters: unmeasured.counters, clock: systemClock }
+  const components = { logger, counters: noopMetrics.counters, clock: systemClock }
   const audit = connections.adopt(createRowReader(components, { url }), (opened) => opened.close())
   const reader = connections.adopt(createPostgresPriceReader(components, { url, network: NETWORK }), (opened) =>
     opened.close(),
@@ -69,18 +69,30 @@ async function queriesOf(version: Version, url: string, connections: AsyncDispos
   await client.connect()
   const readHistory = async (): Promise<void> => {
     const history = new PostgresPriceHistory(components, { url, network: NETWORK, intervalMs: INTERVAL_MS })
-    await history.days({ fromDay: 0 as UtcDay, untilMs: Date.now() })
+    await history.readDays({ fromDay: 0 as UtcDay, untilMs: Date.now() })
     await history.close()
   }
   return [
-    ['node: first check of the audit', () => audit.changes({ from: { prices: 0, equivocations: 0 }, limit: 500 }), 50],
+    [
+      'node: first check of the audit',
+      () => audit.findChanges({ from: { prices: 0, equivocations: 0 }, limit: 500 }),
+      50,
+    ],
     ['node: history root after the start', readHistory],
-    ['API: latest prices', () => reader.latest({}), 50],
-    ['API: 100 prices', () => reader.prices({ limit: 100 }), 50],
-    ['API: prices of an unknown proposer', () => reader.prices({ proposer: testSigner(1).address, limit: 100 }), 50],
-    ['API: price at a moment', () => reader.priceAt({ pair: 'ETH-USD', timeMs: Date.now() - 30 * DAY_MS }), 50],
-    ['API: a year of daily prices', () => reader.days({ timezone: 'Asia/Tokyo', from: dayBefore(365) }), 500],
-    ['API: 100 rounds', () => reader.rounds({ limit: 100 }), 50],
+    ['API: latest prices', () => reader.getLatestRounds({}), 50],
+    ['API: 100 prices', () => reader.listPrices({ limit: 100 }), 50],
+    [
+      'API: prices of an unknown proposer',
+      () => reader.listPrices({ proposer: testSigner(1).address, limit: 100 }),
+      50,
+    ],
+    ['API: price at a moment', () => reader.getPriceAt({ pair: 'ETH-USD', timeMs: Date.now() - 30 * DAY_MS }), 50],
+    [
+      'API: a year of daily prices',
+      () => reader.listDailyPrices({ timezone: 'Asia/Tokyo', from: dayBefore(365) }),
+      500,
+    ],
+    ['API: 100 rounds', () => reader.listRounds({ limit: 100 }), 50],
     ...documentedQueries().map(({ name, sql }): Query => [`docs: ${name}`, () => client.query(sql)]),
   ]
 }
@@ -93,7 +105,7 @@ async function load<Module>({ directory }: Version, file: string): Promise<Modul
 }
 
 function dayBefore(days: number): string | undefined {
-  return dayAt((Math.floor(Date.now() / DAY_MS) - days) * DAY_MS)
+  return findDayStartingAt((Math.floor(Date.now() / DAY_MS) - days) * DAY_MS)
 }
 
 /** The queries in sql/queries.sql, by the beginning of the comment before each. */

@@ -3,7 +3,7 @@ import { DEVIATION_SCALE } from '../src/protocol/network.ts'
 import type { Price } from '../src/protocol/price.ts'
 import type { Round } from '../src/protocol/statement.ts'
 import type { FeedPrice } from '../src/push/feed-contract.ts'
-import { whyDue } from '../src/push/feed-pusher.ts'
+import { getDueReason } from '../src/push/feed-pusher.ts'
 import type { FeedOptions } from '../src/push/feed-state.ts'
 import { seededRandom } from '../test/helpers/seeded-random.ts'
 
@@ -41,7 +41,7 @@ function pushesWith(rules: Pick<FeedOptions, 'heartbeatMs' | 'deviation'>): numb
     const next = { price: value as Price, round: index as Round }
     // The heartbeat can end at any moment until the next price.
     const nowMs = timeMs + INTERVAL_MS + WRITTEN_AFTER_MS - 1
-    if (whyDue(stored, next, { ...rules, nowMs }) === undefined) continue
+    if (getDueReason(stored, next, { ...rules, nowMs }) === undefined) continue
     stored = { price: next.price, round: next.round, timeMs }
     pushes++
   }

@@ -1,7 +1,7 @@
 import os from 'node:os'
 import process from 'node:process'
 import { createColors } from 'picocolors'
-import { hasColours } from '../src/cli/terminal.ts'
+import { supportsColor } from '../src/cli/terminal.ts'
 
 /** One line of the result. */
 export interface Measurement {
@@ -35,7 +35,7 @@ export function describeMachine(): string {
   return `${cpus[0]?.model.trim() ?? 'unknown CPU'}, ${cpus.length} cores, Node ${process.version}, load average ${load}`
 }
 
-const colours = createColors(hasColours(process.stdout))
+const colours = createColors(supportsColor(process.stdout))
 const WIDTHS = { name: 46, value: 13, target: 15 }
 
 export function formatHeader(hasOther: boolean): string {

@@ -1,7 +1,7 @@
 import type { PriceRow } from '../src/core/consensus/price-rows.ts'
 import { PostgresPriceTable } from '../src/db/write/price-table.ts'
 import { loadSecp256k1 } from '../src/keys/native-secp256k1.ts'
-import { unmeasured } from '../src/lib/measurements.ts'
+import { noopMetrics } from '../src/lib/measurements.ts'
 import { INTERVAL_MS, type TestSigner, attestBy, statement } from '../test/helpers/statements.ts'
 import { logger } from './workbench.ts'
 
@@ -24,7 +24,7 @@ export async function insertSignedRows(
       return { attestation: attest(statement({ proposer, observedAt }), ...signers), lastSignedAtMs: observedAt + 100 }
     })
   const options = { url, network: statement().network, intervalMs: INTERVAL_MS }
-  const table = new PostgresPriceTable({ logger, counters: unmeasured.counters }, options)
+  const table = new PostgresPriceTable({ logger, counters: noopMetrics.counters }, options)
   for (let count = 0; count < rounds; count += ROUNDS_AT_ONCE) {
     const length = Math.min(ROUNDS_AT_ONCE, rounds - count)
     await table.write(Array.from({ length }, (_, index) => rowsOf(lastRound - count - index)).flat())

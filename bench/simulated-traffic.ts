@@ -1,5 +1,5 @@
 import { simulate } from '../simulation/simulation.ts'
-import { topicNames } from '../src/core/gossip/topics.ts'
+import { getTopicNames } from '../src/core/gossip/topics.ts'
 import type { Measurement } from './report.ts'
 
 const SEED = 1
@@ -23,7 +23,7 @@ export async function measureSimulatedTraffic(signers: number): Promise<Measurem
   if (violation !== undefined) throw violation
 
   const { network, intervalMs } = long.scenario.constants
-  const { prices, status } = topicNames(network)
+  const { prices, status } = getTopicNames(network)
   const countPerRound = (topic: string, key: 'messages' | 'bytes'): number =>
     ((long.traffic.get(topic)?.[key] ?? 0) - (short.traffic.get(topic)?.[key] ?? 0)) / MEASURED_ROUNDS
   const roundsPerMinute = 60_000 / intervalMs

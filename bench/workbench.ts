@@ -8,7 +8,7 @@ import { Client } from 'pg'
 import { startEmbeddedPostgres } from '../src/db/embedded/embedded-postgres.ts'
 import { systemClock } from '../src/lib/clock.ts'
 import type { Logger } from '../src/lib/logger.ts'
-import { findPorts } from '../src/lib/free-port.ts'
+import { findFreePortRange } from '../src/lib/free-port.ts'
 import { type Version, runCommand } from './node-process.ts'
 
 /** What all sections share: the versions to measure, one Postgres, and a temporary directory. */
@@ -39,7 +39,7 @@ export class Workbench {
 
   /** The first of `count` free ports in a row, which nobody else gets. */
   async findPorts(count: number): Promise<number> {
-    const first = await findPorts(count, this.#nextPort)
+    const first = await findFreePortRange(count, this.#nextPort)
     this.#nextPort = first + count
     return first
   }

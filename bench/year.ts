@@ -7,13 +7,13 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { pathToFileURL } from 'node:url'
 import { promisify } from 'node:util'
-import { provedPriceJson } from '../src/api/price-json.ts'
+import { toProvedPriceJson } from '../src/api/price-json.ts'
 import { PostgresPriceTable } from '../src/db/write/price-table.ts'
 import { loadSecp256k1 } from '../src/keys/native-secp256k1.ts'
-import { unmeasured } from '../src/lib/measurements.ts'
+import { noopMetrics } from '../src/lib/measurements.ts'
 import { DAY_MS } from '../src/lib/moment.ts'
-import { DAY_INDEX, type DayIndex, dayFile, historyOf } from '../src/protocol/days/day-files.ts'
-import { type DayNumber, firstRoundOf, recordsPath } from '../src/protocol/days/day-record.ts'
+import { DAY_INDEX_PATH, type DayIndex, getDayFilePath, getHistoryRecordIds } from '../src/protocol/days/day-files.ts'
+import { type DayNumber, getFirstRoundOfDay, computeRecordsPath } from '../src/protocol/days/day-record.ts'
 import { toHex } from '../src/protocol/hex.ts'
 import { archiveFiles, sampleDays } from '../test/helpers/sample-archive.ts'
 import { INTERVAL_MS, attestBy, statement, testSigners } from '../test/helpers/statements.ts'
@@ -133,7 +133,7 @@ async function readYear({ directory }: Version, url: string): Promise<number> {
   const program = `
 import { prices } from ${JSON.stringify(client)}
 const end = Math.floor(Date.now() / ${DAY_MS}) * ${DAY_MS}
-const { days } = await (await fetch('${url}/${DAY_INDEX}')).json()
+const { days } = await (await fetch('${url}/${DAY_INDEX_PATH}')).json()
 const start = Number(Object.keys(days)[0]) * ${DAY_MS}
 const found = await prices('${PAIR}', new Date(start), new Date(end), ${JSON.stringify(options)})
 if (found.length !== (end - start) / ${INTERVAL_MS}) throw new Error(found.length + ' prices')
@@ -152,8 +152,8 @@ interface DaysServer {
 /** A node with signed days until today, for clients of all versions. */
 export async function serveDays(count: number): Promise<DaysServer> {
   const files = archiveFiles(sampleUntilToday(count))
-  const index = JSON.parse(files.get(DAY_INDEX) ?? '') as DayIndex
-  const history = historyOf(index)
+  const index = JSON.parse(files.get(DAY_INDEX_PATH) ?? '') as DayIndex
+  const history = getHistoryRecordIds(index)
   const numbers = (Object.keys(index.days).map(Number) as DayNumber[]).toReversed()
   const list = (query: URLSearchParams): string => {
     const [from, to] = ['from', 'to'].map((name) => Date.parse(query.get(name) ?? '') / DAY_MS) as [number, number]
@@ -161,15 +161,16 @@ export async function serveDays(count: number): Promise<DaysServer> {
     const page = found.slice(0, Math.min(34, Number(query.get('limit'))))
     const days = page.map((day) => {
       const place = index.signed.findIndex(({ record }) => record.day === day)
-      const path = place === -1 ? recordsPath(history, index.days[day] as (typeof history)[number]).map(toHex) : []
+      const path =
+        place === -1 ? computeRecordsPath(history, index.days[day] as (typeof history)[number]).map(toHex) : []
       const proof = `"historyPath":${JSON.stringify(path)},"signedBy":${Math.max(0, place)},`
-      return `{${proof}${files.get(dayFile(PAIR, day, CONSTANTS.network))?.slice(1)}`
+      return `{${proof}${files.get(getDayFilePath(PAIR, day, CONSTANTS.network))?.slice(1)}`
     })
     const next = page.length < found.length ? `"${page.at(-1)}"` : null
     return `{"days":[${days.join()}],"signed":${JSON.stringify(index.signed)},"next":${next}}`
   }
   const newest = statement({ observedAt: Math.floor(Date.now() / INTERVAL_MS) * INTERVAL_MS })
-  const price = provedPriceJson({
+  const price = toProvedPriceJson({
     attestation: attest(newest, ...SIGNERS),
     excluded: false,
     lastSignedAtMs: newest.observedAt,
@@ -208,13 +209,13 @@ interface DaysNode {
 /** Starts a node whose database has signed days. */
 async function startNode(workbench: Workbench, version: Version, { days, statements }: Sample): Promise<DaysNode> {
   const url = await workbench.createDatabase(version)
-  const table = new PostgresPriceTable({ logger, counters: unmeasured.counters }, { url, ...CONSTANTS })
+  const table = new PostgresPriceTable({ logger, counters: noopMetrics.counters }, { url, ...CONSTANTS })
   const rows = Array.from(statements.values(), (each) => {
     return { attestation: attest(each, ...SIGNERS), lastSignedAtMs: each.observedAt + 100 }
   })
   for (let first = 0; first < rows.length; first += 2_000) await table.write(rows.slice(first, first + 2_000))
   for (const day of days) {
-    const [from, before] = [day.record.day, day.record.day + 1].map((each) => firstRoundOf(each, CONSTANTS))
+    const [from, before] = [day.record.day, day.record.day + 1].map((each) => getFirstRoundOfDay(each, CONSTANTS))
     await table.saveDay(day, { from, before } as Parameters<typeof table.saveDay>[1])
   }
   await table.close()

@@ -2,7 +2,7 @@ import { isIP } from 'node:net'
 import { isDeepStrictEqual } from 'node:util'
 import { parseDialAddresses, parseListenAddresses, parsePeerIds } from '../src/config/parse-multiaddr.ts'
 import { parseHttpAddress } from '../src/config/parse-url.ts'
-import type { Parse } from '../src/config/parse.ts'
+import type { Parser } from '../src/config/parse.ts'
 import { type Target, bytesOf, rule, textOf } from './target.ts'
 
 export const PEER_ID = '12D3KooWGzxzKZYveHXtpG6AsrUJBcWxHBFS2HsEoGTxrMLvKXtf'
@@ -69,7 +69,7 @@ export const addresses: Target = {
 }
 
 /** Whether a list is valid; if so, parsing its values again must return the same ones. */
-function readTwice(parse: Parse<readonly string[]>, text: string): boolean {
+function readTwice(parse: Parser<readonly string[]>, text: string): boolean {
   const parsed = parse(text)
   if ('faults' in parsed) {
     rule(

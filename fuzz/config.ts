@@ -1,5 +1,5 @@
 import { formatProblem } from '../src/config/problem.ts'
-import { configLines } from '../src/cli/config.ts'
+import { formatConfig } from '../src/cli/config.ts'
 import { type Environment, VARIABLE_NAMES } from '../src/config/variables.ts'
 import { REDACTED } from '../src/lib/secret-value.ts'
 import { filesOf, loadConfig } from '../test/helpers/config-files.ts'
@@ -68,7 +68,7 @@ export const config: Target = {
   open: () => (input) => {
     const { env, files } = readEnvironment(input)
     const loaded = loadConfig(env, filesOf(files))
-    const printed = configLines(env).join('\n')
+    const printed = formatConfig(env).join('\n')
     const secrets = secretsOf([...Object.values(env), ...Object.values(files)], Object.keys(env))
     for (const secret of secrets) rule(!printed.includes(secret), 'no key is printed')
     if ('config' in loaded) return 'a configuration'

@@ -10,7 +10,7 @@ export function withGroup(message: Uint8Array): Uint8Array {
 /** Checks the rules for all messages. @returns the decoded message; undefined if it is malformed */
 export function decodeBothWays<T>(input: Uint8Array, type: MessageType<T>): T | undefined {
   const decoded = readOrRefuse(() => type.decode(input))
-  const lenient = readOrRefuse(() => type.decodeAny(input))
+  const lenient = readOrRefuse(() => type.decodeLeniently(input))
   if (decoded === undefined) return undefined
   rule(isDeepStrictEqual(type.decode(type.encode(decoded)), decoded), 'decoding the encoded message returns the same')
   if (lenient === undefined || lenient.differences.size > 0) return decoded

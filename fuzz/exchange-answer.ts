@@ -1,10 +1,14 @@
-import { readAnswer, readErrorMessage } from '../src/exchanges/exchange-answer.ts'
+import { parseExchangeResponse, findErrorMessage } from '../src/exchanges/exchange-answer.ts'
 import { SourceError } from '../src/core/price-source.ts'
 import { EXCHANGES, type Exchange } from '../src/exchanges/exchanges.ts'
 import { formatPrice, parsePrice } from '../src/protocol/price.ts'
 import { type Target, bytesOf, rule, textOf } from './target.ts'
 
-const ASKED = { of: 'the source', pairs: ['ETH-USD', 'ETH-EUR', 'ETH-__proto__', 'ETH-constructor'], observedAtMs: 1 }
+const ASKED = {
+  serverName: 'the source',
+  pairs: ['ETH-USD', 'ETH-EUR', 'ETH-__proto__', 'ETH-constructor'],
+  observedAtMs: 1,
+}
 const LONGEST_REASON = 600
 
 /** Responses of exchanges. Each input is read as the response of every one. */
@@ -51,10 +55,10 @@ export const exchangeAnswer: Target = {
 }
 
 function read(body: string, exchange: Exchange): string {
-  const message = readErrorMessage(body)
+  const message = findErrorMessage(body)
   if (message !== undefined) isOneLine(message)
   try {
-    const { observations, faults } = readAnswer(body, { ...ASKED, exchange })
+    const { observations, failures: faults } = parseExchangeResponse(body, { ...ASKED, exchange })
     rule(observations.length + faults.length === ASKED.pairs.length, 'every pair has a price or a fault')
     for (const { price } of observations) rule(parsePrice(formatPrice(price)) === price, 'every price is valid')
     for (const { reason } of faults) isOneLine(reason)

@@ -1,5 +1,5 @@
 import { KeyError } from '../src/keys/key-error.ts'
-import { openKeystore } from '../src/keys/keystore.ts'
+import { decryptKeystore } from '../src/keys/keystore.ts'
 import { SecretValue } from '../src/lib/secret-value.ts'
 import { nobleSecp256k1 } from '../src/protocol/noble-secp256k1.ts'
 import { type Target, bytesOf, rule, textOf } from './target.ts'
@@ -86,8 +86,8 @@ export const keystore: Target = {
     const text = textOf(input)
     if (isSlow(text)) return 'skipped: slow'
     try {
-      const { address, privateKey } = await openKeystore(text, new SecretValue(PASSWORD), 'key.json')
-      rule(nobleSecp256k1.addressOf(privateKey.reveal()) === address, 'the address belongs to the key')
+      const { address, privateKey } = await decryptKeystore(text, new SecretValue(PASSWORD), 'key.json')
+      rule(nobleSecp256k1.getAddress(privateKey.reveal()) === address, 'the address belongs to the key')
       return 'a key'
     } catch (error) {
       if (!(error instanceof KeyError)) throw error

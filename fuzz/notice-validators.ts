@@ -35,7 +35,7 @@ export const noticeValidators: Target = {
       const refusals = await node.receiveRefusals(input, `peer ${inputs}`)
       node.taken.length = 0
       rule(node.logger.at('error').length === faults, 'no internal error is logged')
-      rule(node.directory.nodes().length <= NODES_AT_MOST, 'the number of known nodes is limited')
+      rule(node.directory.getNodes().length <= NODES_AT_MOST, 'the number of known nodes is limited')
       for (const { signer, signature, refusal } of node.refused.splice(0)) {
         rule(
           refusal.statement === REFUSED.id && signature.length === 65,

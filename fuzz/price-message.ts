@@ -1,22 +1,22 @@
 import { isDeepStrictEqual } from 'node:util'
 import { Engine } from '../src/core/consensus/engine.ts'
-import { STATEMENTS_PER_SLOT } from '../src/core/consensus/statement-pool.ts'
+import { MAX_STATEMENTS_PER_SLOT } from '../src/core/consensus/statement-pool.ts'
 import { Inbox } from '../src/core/gossip/inbox.ts'
 import type { PeerScores } from '../src/core/gossip/peer-scores.ts'
 import { type MessageRules, createPriceValidator } from '../src/core/gossip/price-validator.ts'
 import { SignatureVerifier } from '../src/core/gossip/signature-verifier.ts'
-import { WIRE_VERSION, versionOfMessage } from '../src/core/gossip/header.ts'
+import { WIRE_VERSION, readMessageVersion } from '../src/core/gossip/header.ts'
 import {
   PriceMessage,
   type WireAttestation,
   type WireMessage,
   priceToBytes,
-  shapeAttestation,
-  wireAttestation,
+  parseWireAttestation,
+  toWireAttestation,
 } from '../src/core/gossip/price-message.ts'
 import { isErr } from '../src/lib/result.ts'
 import { createSignerSet } from '../src/protocol/signer-set.ts'
-import { type Attestation, roundAt } from '../src/protocol/statement.ts'
+import { type Attestation, getRoundAt } from '../src/protocol/statement.ts'
 import { RULES, engineRulesOf } from '../test/helpers/test-engine.ts'
 import { UNRECOVERABLE, createKeyedHashCurve } from '../test/helpers/keyed-hash-curve.ts'
 import { ManualClock } from '../test/helpers/manual-clock.ts'
@@ -55,7 +55,7 @@ const signed: readonly Attestation[] = SIGNERS.flatMap((proposer, index) => {
     make({ pair: 'BTC-USD', price: price('98000.01') }, 2),
     make({ observedAt: OBSERVED_AT + 5_000 + index }, 3),
     make({ observedAt: OBSERVED_AT + 6_000 + index, price: price('999999999999999999') }, 1),
-    make({ observedAt: before, round: roundAt(before, INTERVAL_MS) }, index),
+    make({ observedAt: before, round: getRoundAt(before, INTERVAL_MS) }, index),
     make({ pair: 'LTC-USD' }, 0),
     make({ source: 'kraken', price: price('0.000000000000000001') }, 0),
   ]
@@ -63,11 +63,11 @@ const signed: readonly Attestation[] = SIGNERS.flatMap((proposer, index) => {
 
 /** Statements with a single fault that random changes are unlikely to produce. */
 const nearlySigned: readonly WireAttestation[] = signed.slice(2, 3).flatMap((one) => {
-  const wire = wireAttestation(one)
+  const wire = toWireAttestation(one)
   const [first = new Uint8Array(), second = new Uint8Array(), ...rest] = wire.signatures
   const observedAt = 2 ** 53
   return [
-    { ...wire, observedAt: BigInt(observedAt) + 1n, round: BigInt(roundAt(observedAt, INTERVAL_MS)) },
+    { ...wire, observedAt: BigInt(observedAt) + 1n, round: BigInt(getRoundAt(observedAt, INTERVAL_MS)) },
     { ...wire, signatures: [second, first, ...rest] },
     { ...wire, signatures: [second, ...rest] },
     { ...wire, signatures: [first, UNRECOVERABLE, ...rest] },
@@ -97,7 +97,7 @@ export const priceMessage: Target = {
     const receive = openInbox()
     return (input) => {
       const decoded = decodeBothWays(input, PriceMessage)
-      const version = readOrRefuse(() => versionOfMessage(input))
+      const version = readOrRefuse(() => readMessageVersion(input))
       if (decoded !== undefined) {
         rule(version === decoded.version, 'the version is the same when it is decoded separately')
         decoded.attestations.forEach(shapeIsKept)
@@ -109,7 +109,7 @@ export const priceMessage: Target = {
 
 /** Checks that a well-formed attestation has the same content as the wire message. */
 function shapeIsKept(wire: WireAttestation): void {
-  const shaped = shapeAttestation(wire, PRICE_RULES)
+  const shaped = parseWireAttestation(wire, PRICE_RULES)
   if (isErr(shaped)) return
   const { price: units, round, observedAt, pair, source } = shaped.statement
   rule(isDeepStrictEqual(priceToBytes(units), wire.price), 'a price has one encoding')
@@ -137,7 +137,7 @@ function openInbox(): (input: Uint8Array) => Promise<string> {
       pool: engine.pool,
       verifier: new SignatureVerifier({ curve, yieldToEventLoop: () => Promise.resolve() }),
       clock,
-      signersOf: () => [],
+      getPeerSigners: () => [],
       deliver(attestations, { reemit }) {
         for (const attestation of attestations) {
           const { id, statement: what, signatures } = attestation
@@ -154,14 +154,14 @@ function openInbox(): (input: Uint8Array) => Promise<string> {
     PRICE_RULES,
   )
   const inbox = new Inbox(
-    { scores: withoutLimits(), incompatiblePeers: { validated() {} }, clock, counters: { add() {} }, logger },
+    { scores: withoutLimits(), incompatiblePeers: { recordValidation() {} }, clock, counters: { add() {} }, logger },
     { topic: silentTopic, label: 'prices', validator },
   )
   return async (input) => {
     const result = await inbox.receive(input, 'peer')
     if (fault !== undefined) throw fault
-    const held = Object.values(engine.pool.census()).reduce((sum, count) => sum + count, 0)
-    const places = ALLOWED.length * PAIRS.length * STATEMENTS_PER_SLOT * ROUNDS
+    const held = Object.values(engine.pool.countByPhase()).reduce((sum, count) => sum + count, 0)
+    const places = ALLOWED.length * PAIRS.length * MAX_STATEMENTS_PER_SLOT * ROUNDS
     rule(held <= places, 'the number of held statements is limited')
     return result.kind === 'accept' ? 'accept' : `${result.kind} ${result.code}`
   }
@@ -169,11 +169,11 @@ function openInbox(): (input: Uint8Array) => Promise<string> {
 
 /** Never bans a peer, so that every message is validated. */
 function withoutLimits(): PeerScores {
-  const scores: Pick<PeerScores, 'admitsMessage' | 'penalize' | 'queueOf' | 'senderOf' | 'isBanned'> = {
+  const scores: Pick<PeerScores, 'admitsMessage' | 'penalize' | 'getQueueKey' | 'createSender' | 'isBanned'> = {
     admitsMessage: () => true,
     penalize() {},
-    queueOf: (peerId) => peerId,
-    senderOf: (peerId) => ({ peerId, budget: undefined, wasted() {} }),
+    getQueueKey: (peerId) => peerId,
+    createSender: (peerId) => ({ peerId, budget: undefined, recordWastedSignature() {} }),
     isBanned: () => false,
   }
   return scores as PeerScores
@@ -187,7 +187,7 @@ function message(
     version: WIRE_VERSION,
     network: NETWORK,
     attempt: 0,
-    attestations: attestations.map((one) => ('id' in one ? wireAttestation(one) : one)),
+    attestations: attestations.map((one) => ('id' in one ? toWireAttestation(one) : one)),
     ...overrides,
   })
 }

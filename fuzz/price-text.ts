@@ -1,4 +1,4 @@
-import { PRICE_LIMIT, formatPrice, isPriceTextFault, parsePrice } from '../src/protocol/price.ts'
+import { PRICE_LIMIT, formatPrice, isPriceParseError, parsePrice } from '../src/protocol/price.ts'
 import { type Target, bytesOf, rule, textOf } from './target.ts'
 
 /** Decimal prices as sources return them. */
@@ -13,7 +13,7 @@ export const priceText: Target = {
     ),
   open: () => (input) => {
     const price = parsePrice(textOf(input))
-    if (isPriceTextFault(price)) return price
+    if (isPriceParseError(price)) return price
     rule(price > 0n && price < PRICE_LIMIT, 'a price is above 0 and below the limit')
     rule(parsePrice(formatPrice(price)) === price, 'parsing the formatted price returns the same')
     return 'a price'

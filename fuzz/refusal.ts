@@ -2,9 +2,9 @@ import { isDeepStrictEqual } from 'node:util'
 import { isErr } from '../src/lib/result.ts'
 import {
   RefusalMessage,
-  type ShapedRefusal,
+  type ParsedRefusal,
   encodeRefusalMessage,
-  shapeRefusal,
+  parseRefusal,
 } from '../src/p2p/notices/refusal-message.ts'
 import { REFUSAL_REASONS, type Refusal, type SignedRefusal } from '../src/protocol/refusal.ts'
 import { alice, attest, bob, price, statement } from '../test/helpers/statements.ts'
@@ -29,9 +29,9 @@ export const refusal: Target = {
   open: () => (input) => {
     const wire = decodeBothWays(input, RefusalMessage)
     if (wire === undefined) return 'malformed'
-    const inShape: ShapedRefusal[] = []
+    const inShape: ParsedRefusal[] = []
     for (const one of wire.refusals) {
-      const shaped = shapeRefusal(one, { network })
+      const shaped = parseRefusal(one, { network })
       if (isErr(shaped)) return shaped.error
       if ('refusal' in shaped) inShape.push(shaped)
     }
@@ -44,7 +44,7 @@ export const refusal: Target = {
       inShape.map((shaped) => ({ ...shaped, signer: alice.address })),
       { network },
     )
-    const again = RefusalMessage.decode(written).refusals.map((one) => shapeRefusal(one, { network }))
+    const again = RefusalMessage.decode(written).refusals.map((one) => parseRefusal(one, { network }))
     rule(isDeepStrictEqual(again, inShape), 'decoding the encoded refusals returns the same')
     return 'in shape'
   },

@@ -10,7 +10,7 @@ const DIGEST_BYTES = 32
 /** The portable curve is slow: a recovery takes 2 ms. */
 const PORTABLE_ONCE_IN = 64
 
-const { curve, fault } = loadSecp256k1()
+const { curve, fallback: fault } = loadSecp256k1()
 
 /** A digest of 32 bytes, followed by a possible signature. */
 export const signature: Target = {

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import { parseSigners } from '../src/config/parse-keys.ts'
-import { formatSigner, largestSize, parseSigner } from '../src/protocol/signer-set.ts'
+import { formatSignerEntry, getMaxSignerCount, parseSignerEntry } from '../src/protocol/signer-set.ts'
 import { filesOf } from '../test/helpers/config-files.ts'
 import { type Target, bytesOf, rule, textOf } from './target.ts'
 
@@ -35,9 +35,12 @@ export const signers: Target = {
     [A, `${A}, ${B}`, `${A}@10-20`, `${A}@-9,${A}@10-,${B}@5-5`, `# ours\n${A}\n${B}@7- # new\n`].map(bytesOf),
   open: () => (input) => {
     const text = textOf(input)
-    const one = parseSigner(text.trim())
+    const one = parseSignerEntry(text.trim())
     if ('address' in one)
-      rule(isDeepStrictEqual(parseSigner(formatSigner(one)), one), 'parsing the formatted entry returns the same')
+      rule(
+        isDeepStrictEqual(parseSignerEntry(formatSignerEntry(one)), one),
+        'parsing the formatted entry returns the same',
+      )
     else rule(one.expected !== '', 'a fault says what is expected')
 
     const inVariable = parseSigners(text.trim() || '-', filesOf({}))
@@ -45,7 +48,7 @@ export const signers: Target = {
     for (const parsed of [inVariable, inFile]) {
       if (!('value' in parsed)) continue
       rule(!parsed.value.open && parsed.value.entries.length > 0, 'no text results in an open network')
-      rule(largestSize(parsed.value) >= 1, 'at least one signer is allowed at some time')
+      rule(getMaxSignerCount(parsed.value) >= 1, 'at least one signer is allowed at some time')
       for (const { address, fromRound, toRound } of parsed.value.entries) {
         rule(parsed.value.allows(address, fromRound ?? toRound ?? (0 as never)), 'every listed signer is allowed')
       }

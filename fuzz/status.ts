@@ -1,11 +1,11 @@
 import { isDeepStrictEqual } from 'node:util'
 import { isErr } from '../src/lib/result.ts'
-import { StatusMessage, encodeStatusMessage, shapeStatus } from '../src/p2p/notices/status-message.ts'
+import { StatusMessage, encodeStatusMessage, parseStatus } from '../src/p2p/notices/status-message.ts'
 import type { Hex } from '../src/protocol/hex.ts'
-import { type NetworkConstants, agreedConstants } from '../src/protocol/network.ts'
+import { type NetworkConstants, toAgreedConstants } from '../src/protocol/network.ts'
 import { createSignerSet } from '../src/protocol/signer-set.ts'
 import type { NodeStatus, SignedStatus } from '../src/protocol/status.ts'
-import { statusData } from '../src/protocol/typed-data.ts'
+import { getStatusDataToSign } from '../src/protocol/typed-data.ts'
 import { report } from '../test/helpers/signed-notices.ts'
 import { attest, statement, testSigners } from '../test/helpers/statements.ts'
 import { PEER_ID } from './addresses.ts'
@@ -51,12 +51,12 @@ export const status: Target = {
   open: () => (input) => {
     const wire = decodeBothWays(input, StatusMessage)
     if (wire === undefined) return 'malformed'
-    const shaped = shapeStatus(wire)
+    const shaped = parseStatus(wire)
     if (isErr(shaped)) return shaped.error
     const [signer] = testSigners(1)
     rule(signer !== undefined, 'there is a signer')
     const again = StatusMessage.decode(encodeStatusMessage({ ...shaped, signer: signer.address }))
-    rule(isDeepStrictEqual(shapeStatus(again), shaped), 'decoding the encoded status returns the same')
+    rule(isDeepStrictEqual(parseStatus(again), shaped), 'decoding the encoded status returns the same')
     const { agent, peerId, constants, sequence, sentAt, report: reported } = shaped.status
     const counts = reported.received.flatMap(({ statements, signatures }) => [statements, signatures])
     const numbers = [
@@ -75,7 +75,7 @@ export const status: Target = {
       ),
       'its lists are sorted and have no duplicates',
     )
-    statusData(shaped.status)
+    getStatusDataToSign(shaped.status)
     rule(
       !/[^ -~]/.test([agent, peerId, constants.source, ...constants.pairs, ...reported.peers].join('')),
       'its texts are safe to print',
@@ -93,7 +93,7 @@ function signed(overrides: Partial<NodeStatus>, constants: NetworkConstants): Si
     sequence: 7,
     sentAt: Date.UTC(2025, 0, 1),
     agent: 'gossip-price/0.1.0',
-    constants: agreedConstants(constants),
+    constants: toAgreedConstants(constants),
     report: report(),
     ...overrides,
   }

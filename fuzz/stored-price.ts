@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
-import { type RowColumns, type StoredRow, rowParameters, storedRow } from '../src/db/write/stored-row.ts'
+import { type RowColumns, type StoredRow, toRowParameters, parseStoredRow } from '../src/db/write/stored-row.ts'
 import { attest, statement, testSigners } from '../test/helpers/statements.ts'
 import { type Target, bytesOf, rule, textOf } from './target.ts'
 
@@ -18,17 +18,17 @@ export const storedRows: Target = {
         ...others.slice(0, count),
       )
       return bytesOf(
-        JSON.stringify(recordOf(rowParameters([{ attestation: one, lastSignedAtMs: 1_735_689_600_123.5 }]))),
+        JSON.stringify(recordOf(toRowParameters([{ attestation: one, lastSignedAtMs: 1_735_689_600_123.5 }]))),
       )
     })
   },
   open: () => (input) => {
     const record = readRecord(textOf(input))
     if (record === undefined) return 'no row'
-    const stored = storedRow(record)
+    const stored = parseStoredRow(record)
     if (stored === undefined) return 'refused'
-    const again = storedRow({
-      ...recordOf(rowParameters([stored])),
+    const again = parseStoredRow({
+      ...recordOf(toRowParameters([stored])),
       created_ms: record.created_ms,
       network: record.network,
     })

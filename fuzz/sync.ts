@@ -1,12 +1,12 @@
 import { isDeepStrictEqual } from 'node:util'
 import { encodeAttestations } from '../src/core/gossip/price-message.ts'
 import {
-  type SyncAnswer,
-  type SyncQuestion,
-  decodeAnswer,
-  decodeQuestion,
-  encodeAnswer,
-  encodeQuestion,
+  type SyncResponse,
+  type SyncRequest,
+  decodeSyncResponse,
+  decodeSyncRequest,
+  encodeSyncResponse,
+  encodeSyncRequest,
 } from '../src/p2p/sync/sync-messages.ts'
 import type { UtcDay, HistoryRange } from '../src/protocol/history.ts'
 import type { StatementId } from '../src/protocol/statement.ts'
@@ -32,12 +32,12 @@ export const syncQuestion: Target = {
         { kind: 'days', range: RANGE },
         { kind: 'leaves', range: RANGE, day: RANGE.fromDay, after: FIRST },
         { kind: 'attestations', ids: IDS },
-      ] satisfies readonly SyncQuestion[]
-    ).map((question) => encodeQuestion(question, NETWORK)),
+      ] satisfies readonly SyncRequest[]
+    ).map((question) => encodeSyncRequest(question, NETWORK)),
   open: () => (input) => {
-    const question = decodeQuestion(input, NETWORK)
+    const question = decodeSyncRequest(input, NETWORK)
     if (typeof question === 'string') return question
-    const again = decodeQuestion(encodeQuestion(question, NETWORK), NETWORK)
+    const again = decodeSyncRequest(encodeSyncRequest(question, NETWORK), NETWORK)
     rule(isDeepStrictEqual(again, question), 'decoding the encoded request returns the same')
     return question.kind
   },
@@ -73,13 +73,13 @@ export const syncAnswer: Target = {
         { kind: 'statements', messages },
         { kind: 'days', days: IDS.map((hash, place) => ({ day: place as UtcDay, hash, leaves: 144 })), more: true },
         { kind: 'leaves', leaves: IDS.map((id, place) => ({ id, disputed: place === 0 })), more: false },
-      ] satisfies readonly SyncAnswer[]
-    ).map((answer) => encodeAnswer(answer, NETWORK))
+      ] satisfies readonly SyncResponse[]
+    ).map((answer) => encodeSyncResponse(answer, NETWORK))
   },
   open: () => (input) => {
-    const answer = decodeAnswer(input, NETWORK)
+    const answer = decodeSyncResponse(input, NETWORK)
     if (typeof answer === 'string') return answer
-    const again = decodeAnswer(encodeAnswer(answer, NETWORK), NETWORK)
+    const again = decodeSyncResponse(encodeSyncResponse(answer, NETWORK), NETWORK)
     rule(isDeepStrictEqual(again, answer), 'decoding the encoded response returns the same')
     return answer.kind
   },

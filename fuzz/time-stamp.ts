@@ -1,5 +1,5 @@
 import { isInvalidData } from '../src/lib/errors.ts'
-import { readTimeStamp } from '../src/protocol/stamps/time-stamp.ts'
+import { verifyTimestampResponse } from '../src/protocol/stamps/time-stamp.ts'
 import { type Target, bytesOf, rule } from './target.ts'
 
 const DATA = bytesOf('the record of a day')
@@ -31,7 +31,7 @@ hvcNAQkQAQQwHAYJKoZIhvcNAQkFMQ8XDTI2MTIyMjA1NDEyOVowLwYJKoZIhvcNAQkEMSIEICoqSmPI
 MDcGCyqGSIb3DQEJEAIvMSgwJjAkMCIEIFMFkhe2+xcSAqEauE0vdH/M99ysKqEoI8jkc/MQuQfTMAoGCCqGSM49BAMCBEYwRAIgNv2ag/33SFRbaLO0
 rlj3AVN/DO4lq3gXOpa35TJNBnYCIBnbQQfKtm6HL2RvNff8IvRzA95R97ElWxf+jK/CX2M6`,
 )
-const TIME = readTimeStamp(ANSWER, DATA, { subtle: crypto.subtle, roots: [ROOT] })
+const TIME = verifyTimestampResponse(ANSWER, DATA, { subtle: crypto.subtle, roots: [ROOT] })
 
 export const timeStamp: Target = {
   name: 'time-stamp',
@@ -40,7 +40,7 @@ export const timeStamp: Target = {
   seeds: () => [ANSWER],
   open: () => async (input) => {
     try {
-      const found = await readTimeStamp(input, DATA, { subtle: crypto.subtle, roots: [ROOT] })
+      const found = await verifyTimestampResponse(input, DATA, { subtle: crypto.subtle, roots: [ROOT] })
       rule(found.timeMs === (await TIME).timeMs, 'an authority has signed the time')
       return 'a time'
     } catch (error) {

@@ -1,7 +1,7 @@
 import { writeFile } from 'node:fs/promises'
 import process from 'node:process'
 import type { Registry } from 'prom-client'
-import { createRegistry } from '../src/push/health-server.ts'
+import { createPushRegistry } from '../src/push/health-server.ts'
 import { METRICS } from '../src/monitoring/metric-table.ts'
 import { startMeasuredHost } from '../test/helpers/all-metrics.ts'
 
@@ -22,7 +22,7 @@ export async function renderMetricsPage(): Promise<string> {
       table(own),
       '## gossip-price push\n',
       '`gossip-price push`, which [keeps a price feed up to date](contracts.md#keep-a-feed-up-to-date), serves these metrics\nat its own `/metrics` endpoint.\n',
-      table(rowsOf(createRegistry([]))),
+      table(rowsOf(createPushRegistry([]))),
       '## gossipsub\n',
       'These metrics and their descriptions come from the gossipsub library.\n',
       table(gossipsub),

@@ -4,7 +4,7 @@ import type { ScenarioOptions } from './scenario.ts'
 export interface CampaignOptions {
   readonly seeds: number
   /** Runs at a time. */
-  readonly atOnce: number
+  readonly concurrency: number
   /** Called before each run; no more are started once it returns true. */
   readonly isTimeUp: () => boolean
   readonly onRun?: (summary: RunSummary) => void
@@ -18,7 +18,7 @@ export interface CampaignOptions {
  */
 export async function runCampaign(
   run: (index: number) => Promise<RunSummary>,
-  { seeds, atOnce, isTimeUp, onRun }: CampaignOptions,
+  { seeds, concurrency: atOnce, isTimeUp, onRun }: CampaignOptions,
 ): Promise<RunSummary | undefined> {
   let next = 0
   const failed = new Map<number, RunSummary>()
@@ -41,7 +41,7 @@ export interface ShrinkOptions {
 }
 
 /** The smallest scenario found that violates the same invariant: fewer days, faults, rounds and nodes. */
-export async function shrink(failed: RunSummary, { run, isTimeUp }: ShrinkOptions): Promise<RunSummary> {
+export async function shrinkScenario(failed: RunSummary, { run, isTimeUp }: ShrinkOptions): Promise<RunSummary> {
   const invariant = failed.violation?.invariant
   let best = failed
   const attempt = async (change: Partial<ScenarioOptions>): Promise<boolean> => {
@@ -58,13 +58,13 @@ export async function shrink(failed: RunSummary, { run, isTimeUp }: ShrinkOption
     if (best.options.faults.length <= 1) break
     await attempt({ faults: best.options.faults.filter((other) => other !== fault) })
   }
-  for (const rounds of below(best.options.rounds, FEWEST_ROUNDS)) if (await attempt({ rounds })) break
-  for (const nodes of below(best.options.nodes, FEWEST_NODES)) if (await attempt({ nodes })) break
+  for (const rounds of below(best.options.rounds, MIN_ROUNDS)) if (await attempt({ rounds })) break
+  for (const nodes of below(best.options.nodes, MIN_NODES)) if (await attempt({ nodes })) break
   return best
 }
 
-const FEWEST_ROUNDS = 3
-const FEWEST_NODES = 2
+const MIN_ROUNDS = 3
+const MIN_NODES = 2
 const STEPS = 10
 
 /** About ten numbers from `from` up to `limit`, exclusive. */

@@ -1,54 +1,54 @@
 import type { EngineEffect, EngineEvent } from '../src/core/consensus/engine.ts'
 import type { PriceRow } from '../src/core/consensus/price-rows.ts'
-import { LATER_TURNS, TURN_STAGGER_MS } from '../src/core/consensus/timing.ts'
+import { NON_SIGNER_TURNS, TURN_STAGGER_MS } from '../src/core/consensus/timing.ts'
 import type { Instant } from '../src/lib/clock.ts'
-import { topicNames } from '../src/core/gossip/topics.ts'
-import { PriceMessage, shapeAttestation } from '../src/core/gossip/price-message.ts'
+import { getTopicNames } from '../src/core/gossip/topics.ts'
+import { PriceMessage, parseWireAttestation } from '../src/core/gossip/price-message.ts'
 import { isErr } from '../src/lib/result.ts'
 import { recoverSigner } from '../src/protocol/signature.ts'
-import { type SignatureSet, type StatementId, slotOf } from '../src/protocol/statement.ts'
+import { type SignatureSet, type StatementId, getSlotKey } from '../src/protocol/statement.ts'
 import type { SignedStatus } from '../src/protocol/status.ts'
-import { statementId } from '../src/protocol/typed-data.ts'
-import type { Database } from './database.ts'
+import { computeStatementId } from '../src/protocol/typed-data.ts'
+import type { SimulatedDatabase } from './database.ts'
 import { HonestRangeCheck } from './honest-range-check.ts'
-import { ProcessRecord, ReceivedStatuses } from './process-record.ts'
+import { ProcessTimeline, ReceivedStatuses } from './process-record.ts'
 import type { NodeProcess, ProcessObserver } from './node-process.ts'
-import { EPOCH_MS } from './process-clock.ts'
+import { SIMULATION_START_MS } from './process-clock.ts'
 import { Violation } from './violation.ts'
 import type { World } from './world.ts'
 
 /** Totals of a run, for the report. */
-export interface Tally {
+export interface RunCounters {
   quorums: number
   rows: number
   disputes: number
   refusals: number
   equivocations: number
-  honestExpelled: number
+  honestDisconnects: number
   /** Pairs and rounds with a price, and how many of them the guarantee of the honest range covers. */
   pricedRounds: number
   coveredRounds: number
 }
 
 /** Observes all nodes and reports violations of the invariants. */
-export class Checks implements ProcessObserver {
-  readonly tally: Tally = {
+export class InvariantChecker implements ProcessObserver {
+  readonly tally: RunCounters = {
     quorums: 0,
     rows: 0,
     disputes: 0,
     refusals: 0,
     equivocations: 0,
-    honestExpelled: 0,
+    honestDisconnects: 0,
     pricedRounds: 0,
     coveredRounds: 0,
   }
   /** Rows that an honest node stored at quorum: in the end they must be in the table. */
-  readonly kept = new Map<StatementId, PriceRow>()
+  readonly storedRows = new Map<StatementId, PriceRow>()
   /** Statements of nodes whose clock was ahead: others accept them later. */
   readonly futureStatements = new Set<StatementId>()
   readonly #honestRange: HonestRangeCheck
   readonly #world: World
-  readonly #records = new WeakMap<NodeProcess, ProcessRecord>()
+  readonly #records = new WeakMap<NodeProcess, ProcessTimeline>()
   readonly #received = new WeakMap<NodeProcess, ReceivedStatuses>()
   /** The statement that a signer signed, by signer and slot. */
   readonly #signed = new Map<string, StatementId>()
@@ -78,13 +78,13 @@ export class Checks implements ProcessObserver {
   }
 
   get #trueMs(): number {
-    return EPOCH_MS + this.#world.scheduler.nowUs / 1_000
+    return SIMULATION_START_MS + this.#world.scheduler.nowUs / 1_000
   }
 
-  recordOf(process: NodeProcess): ProcessRecord {
+  getTimeline(process: NodeProcess): ProcessTimeline {
     let record = this.#records.get(process)
     if (record === undefined) {
-      record = new ProcessRecord(this.#world.scenario.constants)
+      record = new ProcessTimeline(this.#world.scenario.constants)
       this.#records.set(process, record)
     }
     return record
@@ -95,14 +95,14 @@ export class Checks implements ProcessObserver {
     event: EngineEvent,
     { now, effects }: { readonly now: Instant; readonly effects: readonly EngineEffect[] },
   ): void {
-    const record = this.recordOf(process)
+    const record = this.getTimeline(process)
     const { name } = process.machine
     if (event.kind === 'signed') {
-      this.#sign(process.machine.key.address, { id: event.id, slot: slotOf(event.statement) })
+      this.#sign(process.machine.key.address, { id: event.id, slot: getSlotKey(event.statement) })
       if (event.statement.observedAt > this.#trueMs + AHEAD_MS) this.futureStatements.add(event.id)
     }
     this.#honestRange.record(process, effects, now)
-    const created = record.take(event, { now, setOf: (id) => openSetOf(process, id) })
+    const created = record.recordEvent(event, { now, setOf: (id) => openSetOf(process, id) })
     for (const effect of effects) {
       if (effect.kind === 'refused') this.tally.refusals += 1
       if (effect.kind === 'equivocation') {
@@ -118,12 +118,12 @@ export class Checks implements ProcessObserver {
       }
       if (effect.kind === 'moved') {
         if (effect.to === 'quorum') {
-          record.noteQuorum(effect.id, now.monoMs)
+          record.recordQuorum(effect.id, now.monoMs)
           if (!this.#atQuorum.has(effect.id)) this.tally.quorums += 1
           this.#atQuorum.add(effect.id)
         }
         if (['committed', 'disputed', 'parked', 'expired'].includes(effect.to)) record.forget(effect.id)
-        if (effect.to === 'committed' || effect.to === 'disputed') record.noteSettled(effect.held)
+        if (effect.to === 'committed' || effect.to === 'disputed') record.recordSettled(effect.held)
         if (effect.to === 'parked')
           this.#fail(new Violation('no-internal-error', `${name}: the table refused ${effect.id}`))
       }
@@ -143,10 +143,10 @@ export class Checks implements ProcessObserver {
 
   onPublish(process: NodeProcess, topic: string, data: Uint8Array): void {
     const { scenario, trace, curve } = this.#world
-    trace.note(process.machine.name, `sends ${data.length} bytes on ${topic}`)
-    if (topic !== topicNames(scenario.constants.network).prices) return
+    trace.record(process.machine.name, `sends ${data.length} bytes on ${topic}`)
+    if (topic !== getTopicNames(scenario.constants.network).prices) return
     for (const wire of PriceMessage.decode(data).attestations) {
-      const shaped = shapeAttestation(wire, scenario.constants)
+      const shaped = parseWireAttestation(wire, scenario.constants)
       if (isErr(shaped)) {
         this.#fail(
           new Violation(
@@ -156,23 +156,23 @@ export class Checks implements ProcessObserver {
         )
         return
       }
-      const id = statementId(shaped.statement)
+      const id = computeStatementId(shaped.statement)
       const { address } = process.machine.key
       for (const signature of shaped.signatures) {
         const recovered = recoverSigner(curve, { id, signature })
         if ('signer' in recovered && recovered.signer === address) {
-          this.#sign(address, { id, slot: slotOf(shaped.statement) })
+          this.#sign(address, { id, slot: getSlotKey(shaped.statement) })
         }
       }
     }
   }
 
   onStored(_life: NodeProcess, row: PriceRow): void {
-    this.kept.set(row.attestation.id, row)
+    this.storedRows.set(row.attestation.id, row)
   }
 
   onWrite(process: NodeProcess, rows: readonly PriceRow[]): void {
-    const record = this.recordOf(process)
+    const record = this.getTimeline(process)
     for (const row of rows) {
       // Rows from the history of a peer had their quiet period there.
       if (!this.#readyRows.has(row) && this.#committed.has(row.attestation.id)) continue
@@ -190,8 +190,8 @@ export class Checks implements ProcessObserver {
   }
 
   onDisconnect(process: NodeProcess, peerId: string): void {
-    this.#world.trace.note(process.machine.name, `disconnects ${peerId}`)
-    if (this.#honestPeers.has(peerId)) this.tally.honestExpelled += 1
+    this.#world.trace.record(process.machine.name, `disconnects ${peerId}`)
+    if (this.#honestPeers.has(peerId)) this.tally.honestDisconnects += 1
   }
 
   onExit(process: NodeProcess): void {
@@ -205,12 +205,12 @@ export class Checks implements ProcessObserver {
   /** Called for each row or equivocation that a database stores. */
   onRow(row: PriceRow, where: 'prices' | 'equivocations', writer: number): void {
     const { id, statement } = row.attestation
-    this.#world.trace.note('table', `${where} ${id} of n${writer}`)
+    this.#world.trace.record('table', `${where} ${id} of n${writer}`)
     const fault = this.#rowFault(row)
     if (fault !== undefined) this.#fail(new Violation('valid-row', `n${writer}, ${describeRow(row)}: ${fault}`))
     if (!this.#committed.has(id)) this.tally[where === 'prices' ? 'rows' : 'disputes'] += 1
     this.#committed.add(id)
-    const slot = slotOf(statement)
+    const slot = getSlotKey(statement)
     const other = this.#rowOfSlot.get(slot)
     if (other === undefined) this.#rowOfSlot.set(slot, id)
     else if (other !== id && !this.#mayDispute(statement.proposer)) {
@@ -247,7 +247,7 @@ export class Checks implements ProcessObserver {
   #rowFault({ attestation: { id, statement, signatures } }: PriceRow): string | undefined {
     const { curve, scenario } = this.#world
     const { signers, minimumSigners } = scenario.constants
-    if (statementId(statement) !== id) return 'the id is not that of its content'
+    if (computeStatementId(statement) !== id) return 'the id is not that of its content'
     for (const [signer, signature] of signatures) {
       const recovered = recoverSigner(curve, { id, signature })
       if (!('signer' in recovered) || recovered.signer !== signer) return `${signer} did not sign it`
@@ -264,9 +264,9 @@ export class Checks implements ProcessObserver {
     const { id, signatures } = row.attestation
     const { faultChanges } = database
     const recoveryMs = Math.max(0, (database.faultChangedAtUs - scheduler.nowUs) / 1_000 + RECOVERY_MS)
-    const graceMs = (signatures.size + LATER_TURNS) * TURN_STAGGER_MS + ROW_SLACK_MS + recoveryMs
+    const graceMs = (signatures.size + NON_SIGNER_TURNS) * TURN_STAGGER_MS + ROW_SLACK_MS + recoveryMs
     scheduler.after(graceMs * 1_000, () => {
-      if (!process.isAlive || database.holds(id) || database.faultChanges !== faultChanges || !isHealthy(database))
+      if (!process.isAlive || database.contains(id) || database.faultChanges !== faultChanges || !isHealthy(database))
         return
       this.#fail(
         new Violation(
@@ -281,7 +281,7 @@ export class Checks implements ProcessObserver {
     const { engine } = process
     if (engine === undefined) return
     const { nodes, constants } = this.#world.scenario
-    const { quorum, closed, ...others } = engine.pool.census()
+    const { quorum, closed, ...others } = engine.pool.countByPhase()
     const held = Object.values(others).reduce((sum, count) => sum + count, 0)
     const bound = nodes * constants.pairs.length * ROUNDS_IN_WINDOW * STATEMENTS_A_SLOT
     const waiting = process.machine.disk.image.outbox.size + bound
@@ -309,7 +309,7 @@ const RECOVERY_MS = 60_000
 const ROUNDS_IN_WINDOW = 3
 const STATEMENTS_A_SLOT = 2
 
-function isHealthy({ isUp, extraLatencyMs, responseLoss }: Database): boolean {
+function isHealthy({ isUp, extraLatencyMs, responseLoss }: SimulatedDatabase): boolean {
   return isUp && extraLatencyMs === 0 && responseLoss === 0
 }
 
@@ -326,5 +326,5 @@ export function describeRow({ attestation: { id, statement, signatures } }: Pric
 }
 
 function slotOfEquivocation({ equivocation }: Extract<EngineEffect, { kind: 'equivocation' }>): string {
-  return slotOf(equivocation.statements[0].statement)
+  return getSlotKey(equivocation.statements[0].statement)
 }

@@ -1,6 +1,6 @@
 import { type PriceRow, type PriceTable, TableUnavailableError } from '../src/core/consensus/price-rows.ts'
 import type { Random } from '../src/lib/clock.ts'
-import type { Database, Outcomes } from './database.ts'
+import type { SimulatedDatabase, WriteOutcomes } from './database.ts'
 import type { Scheduler } from './scheduler.ts'
 
 /** One way to the database and back, milliseconds. */
@@ -11,7 +11,7 @@ const UNNOTICED_MS = 40_000
 export interface ConnectionComponents {
   readonly scheduler: Scheduler
   readonly random: Random
-  readonly database: Database
+  readonly database: SimulatedDatabase
   readonly isAlive: () => boolean
   /** Index of the node. */
   readonly writer: number
@@ -55,13 +55,13 @@ export function createSimulatedTable(components: ConnectionComponents): PriceTab
   }
 
   /** As `PriceTable` does: another server can take over between two statements. */
-  async function insertOrExplain(rows: readonly PriceRow[], outcomes: Outcomes): Promise<readonly PriceRow[]> {
+  async function insertOrExplain(rows: readonly PriceRow[], outcomes: WriteOutcomes): Promise<readonly PriceRow[]> {
     if (rows.length === 0) return []
     const inserted = new Set(await ask(() => database.insert(rows, writer)))
     for (const id of inserted) outcomes.set(id, { kind: 'written' })
     const rest = rows.filter(({ attestation }) => !inserted.has(attestation.id))
     if (rest.length === 0) return []
-    const holders = await ask(() => database.holders(rest))
+    const holders = await ask(() => database.findSlotHolders(rest))
     for (const [id, holder] of holders) outcomes.set(id, { kind: holder === id ? 'present' : 'slot-taken' })
     const losing = rest.filter(({ attestation: { id } }) => outcomes.get(id)?.kind === 'slot-taken')
     if (losing.length > 0) await ask(() => database.insertEquivocations(losing, writer))
@@ -70,7 +70,7 @@ export function createSimulatedTable(components: ConnectionComponents): PriceTab
 
   return {
     async write(rows) {
-      const outcomes: Outcomes = new Map()
+      const outcomes: WriteOutcomes = new Map()
       onWrite(rows)
       const lost = await insertOrExplain(rows, outcomes)
       for (const { attestation } of await insertOrExplain(lost, outcomes)) {
@@ -78,6 +78,6 @@ export function createSimulatedTable(components: ConnectionComponents): PriceTab
       }
       return outcomes
     },
-    contents: (rounds) => ask(() => database.contents(rounds)),
+    readContents: (rounds) => ask(() => database.readContents(rounds)),
   }
 }

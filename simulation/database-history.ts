@@ -5,17 +5,17 @@ import {
   type HistoryLeaf,
   type HistoryRange,
   type PriceHistory,
-  covers,
+  rangeIncludesDay,
 } from '../src/protocol/history.ts'
-import { type StatementId, slotOf } from '../src/protocol/statement.ts'
-import { DayLeaves, type Entry } from './day-leaves.ts'
+import { type StatementId, getSlotKey } from '../src/protocol/statement.ts'
+import { DayLeaves, type HistoryEntry } from './day-leaves.ts'
 
 const DAY_MS = 86_400_000
 
 /** The history of a database, as described in docs/protocol.md. */
 export class DatabaseHistory implements PriceHistory {
   readonly #days = new Map<UtcDay, DayLeaves>()
-  readonly #entries = new Map<StatementId, Entry>()
+  readonly #entries = new Map<StatementId, HistoryEntry>()
   readonly #disputed = new Set<string>()
   /** Cached results for ranges that have not changed. */
   #answers = new Map<string, { readonly days: readonly UtcDayHash[]; readonly untilMs: number }>()
@@ -24,10 +24,10 @@ export class DatabaseHistory implements PriceHistory {
   add(row: PriceRow, { isEquivocation }: { readonly isEquivocation: boolean }): void {
     const { id, statement } = row.attestation
     const { observedAt } = statement
-    const slot = slotOf(statement)
+    const slot = getSlotKey(statement)
     if (isEquivocation) {
       this.#disputed.add(slot)
-      for (const leaves of this.#days.values()) leaves.dispute(slot)
+      for (const leaves of this.#days.values()) leaves.markDisputed(slot)
       this.#answers.clear()
     }
     const entry = { id, observedAt, slot, row }
@@ -39,36 +39,36 @@ export class DatabaseHistory implements PriceHistory {
     for (const [key, { untilMs }] of this.#answers) if (untilMs > observedAt) this.#answers.delete(key)
   }
 
-  async days(range: HistoryRange): Promise<readonly UtcDayHash[]> {
-    return this.knownDays(range)
+  async readDays(range: HistoryRange): Promise<readonly UtcDayHash[]> {
+    return this.getCachedDays(range)
   }
 
-  async leaves(
+  async readLeaves(
     day: UtcDay,
     range: HistoryRange,
     { after, limit }: { readonly after?: StatementId | undefined; readonly limit: number },
   ): Promise<readonly HistoryLeaf[]> {
-    if (!covers(range, day)) return []
-    const entries = this.#days.get(day)?.until(range.untilMs) ?? []
+    if (!rangeIncludesDay(range, day)) return []
+    const entries = this.#days.get(day)?.getEntriesBefore(range.untilMs) ?? []
     return entries
       .filter(({ id }) => after === undefined || id > after)
       .slice(0, limit)
       .map(({ id, slot }) => ({ id, disputed: this.#disputed.has(slot) }))
   }
 
-  async attestations(ids: readonly StatementId[]): ReturnType<PriceHistory['attestations']> {
+  async readAttestations(ids: readonly StatementId[]): ReturnType<PriceHistory['readAttestations']> {
     return ids.flatMap((id) => this.#entries.get(id)?.row.attestation ?? [])
   }
 
-  knownDays(range: HistoryRange): readonly UtcDayHash[] {
+  getCachedDays(range: HistoryRange): readonly UtcDayHash[] {
     const key = `${range.fromDay} ${range.untilMs}`
     const known = this.#answers.get(key)
     if (known !== undefined) return known.days
     const days = [...this.#days.keys()]
       .toSorted((a, b) => a - b)
       .flatMap((day) => {
-        if (!covers(range, day)) return []
-        const found = this.#days.get(day)?.hashUntil(range.untilMs)
+        if (!rangeIncludesDay(range, day)) return []
+        const found = this.#days.get(day)?.hashLeavesBefore(range.untilMs)
         return found === undefined || found.leaves === 0 ? [] : [{ day, ...found }]
       })
     if (this.#answers.size >= ANSWERS_LIMIT) this.#answers = new Map()

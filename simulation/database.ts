@@ -1,18 +1,18 @@
 import type { PriceRow, RoundRange, TableContents, WriteOutcome } from '../src/core/consensus/price-rows.ts'
 import type { Hex } from '../src/protocol/hex.ts'
-import { type Round, type StatementId, slotOf } from '../src/protocol/statement.ts'
+import { type Round, type StatementId, getSlotKey } from '../src/protocol/statement.ts'
 import { DatabaseHistory } from './database-history.ts'
 
-export type StatementName = 'insert' | 'find-holders' | 'insert-equivocations' | 'find-statements'
+export type QueryName = 'insert' | 'find-holders' | 'insert-equivocations' | 'find-statements'
 
 /** Called for each new row. */
-export type OnRow = (row: PriceRow, where: 'prices' | 'equivocations', writer: number) => void
+export type RowListener = (row: PriceRow, where: 'prices' | 'equivocations', writer: number) => void
 
 /** A simulated Postgres. Each SQL statement is atomic and durable. */
-export class Database {
+export class SimulatedDatabase {
   readonly rows = new Map<StatementId, PriceRow>()
   readonly equivocations = new Map<StatementId, PriceRow>()
-  readonly statements: Record<StatementName, number> = {
+  readonly queryCounts: Record<QueryName, number> = {
     insert: 0,
     'find-holders': 0,
     'insert-equivocations': 0,
@@ -34,22 +34,22 @@ export class Database {
   /** Everything that was written, in its order. */
   #log: { readonly row: PriceRow; readonly isEquivocation: boolean }[] = []
   #server = 0
-  readonly #onRow: OnRow
+  readonly #onRow: RowListener
   readonly #index: number
 
   /** @param index - tells databases apart */
-  constructor(onRow: OnRow, index = 0) {
+  constructor(onRow: RowListener, index = 0) {
     this.#onRow = onRow
     this.#index = index
   }
 
   /** @returns ids of the new rows */
   insert(rows: readonly PriceRow[], writer: number): StatementId[] {
-    this.statements.insert += 1
+    this.queryCounts.insert += 1
     const inserted: StatementId[] = []
     for (const row of rows) {
       const { id, statement } = row.attestation
-      const slot = slotOf(statement)
+      const slot = getSlotKey(statement)
       if (this.rows.has(id) || this.#slots.has(slot)) continue
       this.#add(row, { isEquivocation: false })
       inserted.push(id)
@@ -59,18 +59,18 @@ export class Database {
   }
 
   /** The committed statement of each row's slot. */
-  holders(rows: readonly PriceRow[]): ReadonlyMap<StatementId, StatementId> {
-    this.statements['find-holders'] += 1
+  findSlotHolders(rows: readonly PriceRow[]): ReadonlyMap<StatementId, StatementId> {
+    this.queryCounts['find-holders'] += 1
     return new Map(
       rows.flatMap(({ attestation: { id, statement } }) => {
-        const holder = this.#slots.get(slotOf(statement))
+        const holder = this.#slots.get(getSlotKey(statement))
         return holder === undefined ? [] : [[id, holder]]
       }),
     )
   }
 
   insertEquivocations(rows: readonly PriceRow[], writer: number): void {
-    this.statements['insert-equivocations'] += 1
+    this.queryCounts['insert-equivocations'] += 1
     for (const row of rows) {
       if (this.equivocations.has(row.attestation.id)) continue
       this.#add(row, { isEquivocation: true })
@@ -78,8 +78,8 @@ export class Database {
     }
   }
 
-  contents({ from, before }: RoundRange): TableContents {
-    this.statements['find-statements'] += 1
+  readContents({ from, before }: RoundRange): TableContents {
+    this.queryCounts['find-statements'] += 1
     const committed = new Set<StatementId>()
     const disputed = new Set<StatementId>()
     for (const [round, ids] of this.#rounds) {
@@ -111,7 +111,7 @@ export class Database {
     if (isEquivocation) this.equivocations.set(id, row)
     else {
       this.rows.set(id, row)
-      this.#slots.set(slotOf(statement), id)
+      this.#slots.set(getSlotKey(statement), id)
     }
     this.#rounds.set(statement.round, {
       committed: isEquivocation ? committed : new Set([...committed, id]),
@@ -121,14 +121,15 @@ export class Database {
     this.history.add(row, { isEquivocation })
   }
 
-  holds(id: StatementId): boolean {
+  contains(id: StatementId): boolean {
     return this.rows.has(id) || this.equivocations.has(id)
   }
 
   isDisputed(slot: string): boolean {
-    for (const { attestation } of this.equivocations.values()) if (slotOf(attestation.statement) === slot) return true
+    for (const { attestation } of this.equivocations.values())
+      if (getSlotKey(attestation.statement) === slot) return true
     return false
   }
 }
 
-export type Outcomes = Map<StatementId, WriteOutcome>
+export type WriteOutcomes = Map<StatementId, WriteOutcome>

@@ -8,7 +8,7 @@ const LEAF_BYTES = 33
 const FIRST_ROOM = 64
 
 /** A statement in the database. */
-export interface Entry {
+export interface HistoryEntry {
   readonly id: StatementId
   readonly observedAt: number
   readonly slot: string
@@ -17,10 +17,10 @@ export interface Entry {
 
 /** The entries of one day in ascending order of id, and the bytes of their leaves as they are hashed. */
 export class DayLeaves {
-  readonly #entries: Entry[] = []
+  readonly #entries: HistoryEntry[] = []
   #leaves = Buffer.alloc(FIRST_ROOM * LEAF_BYTES)
 
-  add(entry: Entry, { isDisputed }: { readonly isDisputed: boolean }): void {
+  add(entry: HistoryEntry, { isDisputed }: { readonly isDisputed: boolean }): void {
     const count = this.#entries.length
     if (this.#leaves.length < (count + 1) * LEAF_BYTES) {
       this.#leaves = Buffer.concat([this.#leaves, Buffer.alloc(this.#leaves.length)])
@@ -33,19 +33,19 @@ export class DayLeaves {
     this.#leaves[from + LEAF_BYTES - 1] = isDisputed ? 1 : 0
   }
 
-  dispute(slot: string): void {
+  markDisputed(slot: string): void {
     for (const [place, entry] of this.#entries.entries()) {
       if (entry.slot === slot) this.#leaves[(place + 1) * LEAF_BYTES - 1] = 1
     }
   }
 
   /** Entries observed before `untilMs`. */
-  until(untilMs: number): readonly Entry[] {
+  getEntriesBefore(untilMs: number): readonly HistoryEntry[] {
     return this.#entries.filter(({ observedAt }) => observedAt < untilMs)
   }
 
   /** Hash and number of the leaves observed before `untilMs`. */
-  hashUntil(untilMs: number): { readonly hash: Hex; readonly leaves: number } {
+  hashLeavesBefore(untilMs: number): { readonly hash: Hex; readonly leaves: number } {
     const digest = createHash('sha256')
     let leaves = 0
     let from = 0

@@ -1,4 +1,4 @@
-import { DayLedger, type SignedDaysMemory } from '../src/days/day-ledger.ts'
+import { DayLedger, type DaySigningHistory } from '../src/days/day-ledger.ts'
 import type { PrivateKey } from '../src/keys/keystore.ts'
 import type { Random } from '../src/lib/clock.ts'
 import type { Logger } from '../src/lib/logger.ts'
@@ -29,13 +29,13 @@ export interface DayNodeOptions {
   readonly key: PrivateKey
   readonly constants: ConstantsByRound
   readonly table: SimulatedDayTable
-  readonly others: () => readonly DayNode[]
+  readonly getNodes: () => readonly DayNode[]
   /** Whether a message gets lost now. */
-  readonly loses: () => boolean
+  readonly shouldDropMessage: () => boolean
   /** Called with each message that it receives. */
   readonly onMessage: (message: Uint8Array, node: DayNode) => void
   /** Whether the process is killed between its disk and its signature. */
-  readonly crashes: () => boolean
+  readonly shouldCrash: () => boolean
 }
 
 /** A machine with a disk, and a process that signs days while it runs. */
@@ -43,7 +43,7 @@ export class DayNode {
   readonly key: PrivateKey
   readonly table: SimulatedDayTable
   /** Nodes reach only those with the same number. */
-  part = 0
+  partition = 0
   readonly #options: DayNodeOptions
   readonly #machine: MachineClock
   /** What the key has signed: on the disk. */
@@ -71,10 +71,10 @@ export class DayNode {
   /** Ends the process at once, if there is one, and starts another one. */
   restart(): void {
     this.kill()
-    const { scheduler, random, curve, constants, crashes } = this.#options
+    const { scheduler, random, curve, constants, shouldCrash: crashes } = this.#options
     const clock = new ProcessClock(scheduler, this.#machine)
     const isRunning = (): boolean => this.#running?.clock === clock
-    const memory: SignedDaysMemory = {
+    const memory: DaySigningHistory = {
       load: () => new Map(this.#signed),
       save: (day) => {
         if (!isRunning()) throw new Error('the process has ended')
@@ -95,17 +95,17 @@ export class DayNode {
           await clock.sleep(1)
           return curve.sign(fromHex(digest), this.key.privateKey.reveal())
         },
-        fault: () => undefined,
+        getFailureReason: () => undefined,
         stop: () => undefined,
       },
       table: this.table,
-      memory,
+      signingHistory: memory,
       signsFromMs: () => 0,
       constants,
     })
     this.#running = { ledger, clock }
     ledger.start(this.#streams(clock))
-    this.meet()
+    this.connectToPeers()
   }
 
   kill(): void {
@@ -116,7 +116,7 @@ export class DayNode {
   }
 
   /** Connects to all nodes in reach. */
-  meet(): void {
+  connectToPeers(): void {
     for (const other of this.#peers()) {
       this.#onPeer?.(other.key.address)
       other.#onPeer?.(this.key.address)
@@ -124,11 +124,11 @@ export class DayNode {
   }
 
   #peers(): readonly DayNode[] {
-    return this.#options.others().filter((node) => node !== this && node.handler && node.part === this.part)
+    return this.#options.getNodes().filter((node) => node !== this && node.handler && node.partition === this.partition)
   }
 
   #streams(clock: ProcessClock): RequestStreams {
-    const { random, loses } = this.#options
+    const { random, shouldDropMessage: loses } = this.#options
     const travel = async (peerId: string): Promise<DayNode> => {
       await clock.sleep(LATENCY_MS.least + random() * (LATENCY_MS.most - LATENCY_MS.least))
       const peer = this.#peers().find(({ key }) => key.address === peerId)

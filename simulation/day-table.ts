@@ -1,6 +1,6 @@
 import type { DayTable } from '../src/days/day-ledger.ts'
-import type { StatementsOfRound } from '../src/days/open-days.ts'
-import { type StoredDay, signedDayJson, storedDayJson } from '../src/protocol/days/day-json.ts'
+import type { RoundStatements } from '../src/days/open-days.ts'
+import { type StoredDay, toSignedDayJson, toStoredDayJson } from '../src/protocol/days/day-json.ts'
 import type { DayNumber } from '../src/protocol/days/day-record.ts'
 import type { Round, StatementId } from '../src/protocol/statement.ts'
 
@@ -10,10 +10,10 @@ type Json = Readonly<Record<string, unknown>>
 export class SimulatedDayTable implements DayTable {
   readonly #statements = new Map<Round, Set<StatementId>>()
   readonly #records = new Map<DayNumber, StoredDay>()
-  readonly #content: Pick<StatementsOfRound, 'pair' | 'source'>
-  isAway = false
+  readonly #content: Pick<RoundStatements, 'pair' | 'source'>
+  isDown = false
 
-  constructor(content: Pick<StatementsOfRound, 'pair' | 'source'>) {
+  constructor(content: Pick<RoundStatements, 'pair' | 'source'>) {
     this.#content = content
   }
 
@@ -33,18 +33,18 @@ export class SimulatedDayTable implements DayTable {
     this.#records.delete(day)
   }
 
-  days(): readonly DayNumber[] {
+  getRecordedDays(): readonly DayNumber[] {
     return [...this.#records.keys()]
   }
 
-  async signedDays(): Promise<readonly Json[]> {
+  async readSignedDays(): Promise<readonly Json[]> {
     this.#answer()
-    return Array.from(this.#records.values(), signedDayJson)
+    return Array.from(this.#records.values(), toSignedDayJson)
   }
 
-  async storedDays(days: readonly DayNumber[]): Promise<readonly Json[]> {
+  async readStoredDays(days: readonly DayNumber[]): Promise<readonly Json[]> {
     this.#answer()
-    return days.flatMap((day) => this.#records.get(day) ?? []).map(storedDayJson)
+    return days.flatMap((day) => this.#records.get(day) ?? []).map(toStoredDayJson)
   }
 
   async saveDay(day: StoredDay): Promise<void> {
@@ -52,7 +52,7 @@ export class SimulatedDayTable implements DayTable {
     if (!this.#records.has(day.record.day)) this.#records.set(day.record.day, day)
   }
 
-  async statementsBetween(from: Round, before: Round): Promise<readonly StatementsOfRound[]> {
+  async readStatementsBetween(from: Round, before: Round): Promise<readonly RoundStatements[]> {
     this.#answer()
     const rounds = Array.from({ length: before - from }, (_, index) => (from + index) as Round)
     return rounds.flatMap((round) => {
@@ -62,6 +62,6 @@ export class SimulatedDayTable implements DayTable {
   }
 
   #answer(): void {
-    if (this.isAway) throw new Error('the database does not answer')
+    if (this.isDown) throw new Error('the database does not answer')
   }
 }

@@ -1,25 +1,30 @@
 import type { Random } from '../src/lib/clock.ts'
 import { DAY_MS } from '../src/lib/moment.ts'
 import { RETRY_MS } from '../src/members/leader-turns.ts'
-import { type NetworkChange, changeId, changeIdOf, changeOf } from '../src/protocol/members/network-version.ts'
+import {
+  type NetworkChange,
+  getChangeId,
+  getVersionChangeId,
+  getVersionChange,
+} from '../src/protocol/members/network-version.ts'
 import {
   type AgreementMessage,
   type AgreementNode,
-  type OpenAgreement,
-  DRAFT,
-  approve,
+  type AgreementFactory,
+  DRAFT_VERSION,
+  approveChange,
   createAddresses,
   createRootVersion,
-  deliver,
+  deliverMessage,
   findLockedChange,
-  messageOf,
-  openNode,
-  restart,
-  work,
+  createMessage,
+  createAgreementNode,
+  restartNode,
+  signDueTasks,
 } from './agreement-node.ts'
 import { DishonestMembers } from './dishonest-members.ts'
-import { OverheardAgreement } from './overheard-agreement.ts'
-import { drawOne, drawSome, drawWhole } from './random-streams.ts'
+import { AttackerKnowledge } from './overheard-agreement.ts'
+import { drawOne, drawSome, drawInteger } from './random-streams.ts'
 
 export interface RemovalScenario {
   readonly members: number
@@ -28,7 +33,7 @@ export interface RemovalScenario {
   /** Honest members that take part at first, and then go offline permanently. */
   readonly offline: number
   /** The agreement of a release, and how many honest members run it. */
-  readonly released?: { readonly open: OpenAgreement; readonly count: number } | undefined
+  readonly released?: { readonly open: AgreementFactory; readonly count: number } | undefined
 }
 
 export type RemovalOutcome =
@@ -41,16 +46,16 @@ export type RemovalOutcome =
   /** The removal was signed, but does not take effect in time. */
   | { readonly kind: 'postponed' }
 
-const CHAOS_STEPS = 800
+const MAX_CHAOS_STEPS = 800
 /** How long a message takes once the network works. */
 const HOP_MS = 100
 /** How often operators look at their nodes, and dishonest members act without a reason. */
 const STEP_MS = 1_000
 /** Operators make a signed change first. This ends a run in which they have to do so again and again. */
-const TOTAL_ROUNDS_LIMIT = 100
+const MAX_TOTAL_ROUNDS = 100
 
 /** The bound in docs/protocol.md for rounds of 10 seconds: each member that doesn't help can waste one turn. */
-export function getRoundsLimit({ dishonest, offline }: RemovalScenario): number {
+export function getMaxRemovalRounds({ dishonest, offline }: RemovalScenario): number {
   return 17 + 3 * (dishonest + offline)
 }
 
@@ -68,7 +73,7 @@ export function simulateRemoval(random: Random, scenario: RemovalScenario): Remo
 class RemovalSimulation {
   readonly #random: Random
   readonly #scenario: RemovalScenario
-  readonly #heard: OverheardAgreement
+  readonly #heard: AttackerKnowledge
   readonly #attacker: DishonestMembers
   readonly #honestNodes: readonly AgreementNode[]
   readonly #remainingNodes: readonly AgreementNode[]
@@ -83,19 +88,22 @@ class RemovalSimulation {
     const shuffled = drawSome(random, addresses, members)
     this.#random = random
     this.#scenario = scenario
-    this.#nowMs = drawWhole(random, 1_000, 2_000) * STEP_MS
-    this.#heard = new OverheardAgreement(root.version, shuffled.slice(0, dishonest))
+    this.#nowMs = drawInteger(random, 1_000, 2_000) * STEP_MS
+    this.#heard = new AttackerKnowledge(root.version, shuffled.slice(0, dishonest))
     this.#attacker = new DishonestMembers(random, shuffled.slice(0, dishonest), this.#heard)
     this.#honestNodes = shuffled
       .slice(dishonest)
       .map((own, index) =>
-        openNode({ root, own }, { open: index < (released?.count ?? 0) ? released?.open : undefined }),
+        createAgreementNode(
+          { root, localSigner: own },
+          { open: index < (released?.count ?? 0) ? released?.open : undefined },
+        ),
       )
     this.#remainingNodes = drawSome(random, this.#honestNodes, this.#honestNodes.length - offline)
 
-    const initial = changeOf(root.version)
+    const initial = getVersionChange(root.version)
     const remaining = initial.members.filter(({ signer }) =>
-      this.#remainingNodes.some((node) => node.identity.own === signer),
+      this.#remainingNodes.some((node) => node.identity.localSigner === signer),
     )
     this.#removal = { ...initial, minimum: Math.min(quorum, remaining.length), members: remaining }
     this.#otherChanges = Array.from([1, 2, 3], (step) => ({ ...initial, deviation: initial.deviation + step }))
@@ -106,14 +114,14 @@ class RemovalSimulation {
     const nodes = this.#honestNodes
     const crashes = (): boolean => random() < 0.02
     let plan = this.#drawPlan()
-    for (let steps = drawWhole(random, 0, CHAOS_STEPS); steps > 0; steps--) {
+    for (let steps = drawInteger(random, 0, MAX_CHAOS_STEPS); steps > 0; steps--) {
       const node = drawOne(random, nodes)
       const chance = random()
       if (chance < 0.4) this.#attack(node)
-      else if (chance < 0.72) deliver(node, messageOf(drawOne(random, nodes)), this.#nowMs)
-      else if (chance < 0.73) restart(node)
+      else if (chance < 0.72) deliverMessage(node, createMessage(drawOne(random, nodes)), this.#nowMs)
+      else if (chance < 0.73) restartNode(node)
       else if (chance < 0.81) node.agreement.retry(this.#nowMs)
-      else if (chance < 0.87) this.#nowMs += random() < 0.04 ? 8 * DAY_MS : DRAFT.interval
+      else if (chance < 0.87) this.#nowMs += random() < 0.04 ? 8 * DAY_MS : DRAFT_VERSION.interval
       else if (chance < 0.89) plan = this.#drawPlan()
       else if (plan.supporters.includes(node)) this.#approveIfNew(node, plan.change)
       this.#work(node, crashes)
@@ -123,20 +131,20 @@ class RemovalSimulation {
   runRemoval(): RemovalOutcome {
     const nodes = this.#remainingNodes
     const retryAtMs = new Map(nodes.map((node) => [node, this.#nowMs + this.#random() * RETRY_MS.to]))
-    const endMs = this.#nowMs + TOTAL_ROUNDS_LIMIT * DRAFT.interval
+    const endMs = this.#nowMs + MAX_TOTAL_ROUNDS * DRAFT_VERSION.interval
     let lastApprovalMs = this.#nowMs
     this.#spreadNews(nodes)
     for (; ; this.#nowMs += STEP_MS) {
       if (this.#heard.hasContradiction) return { kind: 'split' }
-      const rounds = Math.ceil((this.#nowMs - lastApprovalMs) / DRAFT.interval)
-      if (rounds > getRoundsLimit(this.#scenario) || this.#nowMs > endMs) return this.#describeFailure()
+      const rounds = Math.ceil((this.#nowMs - lastApprovalMs) / DRAFT_VERSION.interval)
+      if (rounds > getMaxRemovalRounds(this.#scenario) || this.#nowMs > endMs) return this.#describeFailure()
       if (this.#isRemovalInEffect()) return { kind: 'removed', rounds }
 
       if (this.#adviseOperators()) lastApprovalMs = this.#nowMs
       for (const [node, dueMs] of retryAtMs) {
         if (dueMs > this.#nowMs) continue
         node.agreement.retry(this.#nowMs)
-        retryAtMs.set(node, this.#nowMs + drawWhole(this.#random, RETRY_MS.from, RETRY_MS.to))
+        retryAtMs.set(node, this.#nowMs + drawInteger(this.#random, RETRY_MS.from, RETRY_MS.to))
       }
       this.#spreadNews(nodes.filter((node) => this.#workUnderAttack(node, [])))
     }
@@ -165,8 +173,8 @@ class RemovalSimulation {
 
   #approveIfNew(node: AgreementNode, change: NetworkChange): boolean {
     const approved = node.agreement.decisions.change
-    const isNew = approved === undefined || changeId(approved) !== changeId(change)
-    if (isNew) approve(node, change)
+    const isNew = approved === undefined || getChangeId(approved) !== getChangeId(change)
+    if (isNew) approveChange(node, change)
     return isNew
   }
 
@@ -175,8 +183,8 @@ class RemovalSimulation {
     const nodes = this.#remainingNodes
     let senders = firstSenders
     for (let hop = 0; hop < STEP_MS / HOP_MS && senders.length > 0; hop++) {
-      const requests = senders.map(messageOf)
-      const responses = nodes.map(messageOf)
+      const requests = senders.map(createMessage)
+      const responses = nodes.map(createMessage)
       const current = senders
       senders = nodes.filter((node) => this.#workUnderAttack(node, current.includes(node) ? responses : requests))
     }
@@ -189,25 +197,25 @@ class RemovalSimulation {
    */
   #workUnderAttack(node: AgreementNode, messages: readonly AgreementMessage[]): boolean {
     const results = [this.#attack(node), this.#work(node)]
-    for (const message of messages) results.push(deliver(node, message, this.#nowMs).isNew)
+    for (const message of messages) results.push(deliverMessage(node, message, this.#nowMs).isNew)
     results.push(this.#work(node), this.#attack(node), this.#work(node))
     return results.includes(true)
   }
 
   #attack(node: AgreementNode): boolean {
-    const message = this.#attacker.messageFor(node.agreement, this.#nowMs)
-    return message !== undefined && deliver(node, message, this.#nowMs).isNew
+    const message = this.#attacker.drawMessage(node.agreement, this.#nowMs)
+    return message !== undefined && deliverMessage(node, message, this.#nowMs).isNew
   }
 
   #work(node: AgreementNode, crashes?: () => boolean): boolean {
-    const hasSigned = work(node, this.#nowMs, crashes)
-    if (hasSigned) this.#heard.hear(messageOf(node))
+    const hasSigned = signDueTasks(node, this.#nowMs, crashes)
+    if (hasSigned) this.#heard.recordMessage(createMessage(node))
     return hasSigned
   }
 
   #hasRemoval({ agreement }: AgreementNode): boolean {
     const newest = agreement.chain.at(-1)?.version
-    return newest !== undefined && changeIdOf(newest) === changeId(this.#removal)
+    return newest !== undefined && getVersionChangeId(newest) === getChangeId(this.#removal)
   }
 
   #haveSameChain(): boolean {
@@ -216,13 +224,15 @@ class RemovalSimulation {
 
   #isRemovalInEffect(): boolean {
     const hasBegun = ({ agreement }: AgreementNode): boolean =>
-      (agreement.next.parent?.firstRound ?? Infinity) * DRAFT.interval <= this.#nowMs
+      (agreement.next.parent?.firstRound ?? Infinity) * DRAFT_VERSION.interval <= this.#nowMs
     return this.#haveSameChain() && this.#remainingNodes.every((node) => this.#hasRemoval(node) && hasBegun(node))
   }
 
   #describeFailure(): RemovalOutcome {
     const nodes = this.#remainingNodes
-    const faults = nodes.flatMap((from) => nodes.map((to) => deliver(to, messageOf(from), this.#nowMs).fault))
+    const faults = nodes.flatMap((from) =>
+      nodes.map((to) => deliverMessage(to, createMessage(from), this.#nowMs).fault),
+    )
     if (faults.some((fault) => fault !== undefined)) return { kind: 'split' }
     return { kind: nodes.every((node) => this.#hasRemoval(node)) ? 'postponed' : 'blocked' }
   }

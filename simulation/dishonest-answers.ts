@@ -1,17 +1,17 @@
 import type { Random } from '../src/lib/clock.ts'
 import { encodeAttestations } from '../src/core/gossip/price-message.ts'
 import {
-  IDS_LIMIT,
-  type SyncAnswer,
-  type SyncQuestion,
-  decodeQuestion,
-  encodeAnswer,
+  MAX_IDS_PER_REQUEST,
+  type SyncResponse,
+  type SyncRequest,
+  decodeSyncRequest,
+  encodeSyncResponse,
 } from '../src/p2p/sync/sync-messages.ts'
 import type { Hex } from '../src/protocol/hex.ts'
-import { utcDayAt } from '../src/protocol/history.ts'
+import { getUtcDay } from '../src/protocol/history.ts'
 import type { Attestation } from '../src/protocol/statement.ts'
 
-export interface DishonestAnswersComponents {
+export interface DishonestSyncComponents {
   readonly network: string
   readonly random: Random
   /** Its own statements that nobody else signed. */
@@ -19,15 +19,15 @@ export interface DishonestAnswersComponents {
 }
 
 /** Answers sync requests with statements that only the dishonest signer signed, as if they were committed history. */
-export function answerDishonestly(
-  components: DishonestAnswersComponents,
+export function createDishonestSyncHandler(
+  components: DishonestSyncComponents,
 ): (question: Uint8Array) => Promise<Uint8Array> {
   const { network, random, unshared } = components
   const anyHash = (): Hex => `0x${Array.from({ length: 64 }, () => Math.floor(random() * 16).toString(16)).join('')}`
   const before = (untilMs: number): readonly Attestation[] =>
     unshared().filter(({ statement }) => statement.observedAt < untilMs)
 
-  const answer = (question: SyncQuestion): SyncAnswer => {
+  const answer = (question: SyncRequest): SyncResponse => {
     switch (question.kind) {
       case 'summary': {
         const { range } = question
@@ -39,17 +39,17 @@ export function answerDishonestly(
       case 'content':
         return { kind: 'statements', messages: [] }
       case 'days': {
-        const days = new Set(before(question.range.untilMs).map(({ statement }) => utcDayAt(statement.observedAt)))
+        const days = new Set(before(question.range.untilMs).map(({ statement }) => getUtcDay(statement.observedAt)))
         const fromDay = [...days].filter((day) => day >= question.range.fromDay).toSorted((a, b) => a - b)
         return { kind: 'days', days: fromDay.map((day) => ({ day, hash: anyHash(), leaves: 1 })), more: false }
       }
       case 'leaves': {
         const { day, range, after = '' } = question
         const leaves = before(range.untilMs)
-          .filter(({ id, statement }) => utcDayAt(statement.observedAt) === day && id > after)
+          .filter(({ id, statement }) => getUtcDay(statement.observedAt) === day && id > after)
           .map(({ id }) => ({ id, disputed: false }))
           .toSorted((a, b) => (a.id < b.id ? -1 : 1))
-        return { kind: 'leaves', leaves: leaves.slice(0, IDS_LIMIT), more: false }
+        return { kind: 'leaves', leaves: leaves.slice(0, MAX_IDS_PER_REQUEST), more: false }
       }
       case 'attestations': {
         const asked = new Set(question.ids)
@@ -63,8 +63,8 @@ export function answerDishonestly(
   }
 
   return async (bytes) => {
-    const question = decodeQuestion(bytes, { network })
-    return encodeAnswer(
+    const question = decodeSyncRequest(bytes, { network })
+    return encodeSyncResponse(
       typeof question === 'string' ? { kind: 'refused', code: 'unknown-question' } : answer(question),
       {
         network,

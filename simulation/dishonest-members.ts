@@ -1,14 +1,14 @@
 import type { Random } from '../src/lib/clock.ts'
 import type { PendingVersion } from '../src/members/attempt-pool.ts'
-import { getNumberLimitOf } from '../src/members/leader-turns.ts'
+import { getLeaderNumberLimit } from '../src/members/leader-turns.ts'
 import type { ProposedVersion } from '../src/members/next-version.ts'
 import type { Address } from '../src/protocol/address.ts'
 import type { Approval, SignedApproval } from '../src/protocol/members/approval.ts'
-import { NO_VERSION, applyChange, changeId, versionId } from '../src/protocol/members/network-version.ts'
-import { type Round, roundAt } from '../src/protocol/statement.ts'
-import { type Agreement, type AgreementMessage, DRAFT, SIGNATURE } from './agreement-node.ts'
-import type { OverheardAgreement } from './overheard-agreement.ts'
-import { drawOne, drawSome, drawWhole } from './random-streams.ts'
+import { NO_VERSION, applyChange, getChangeId, getVersionId } from '../src/protocol/members/network-version.ts'
+import { type Round, getRoundAt } from '../src/protocol/statement.ts'
+import { type Agreement, type AgreementMessage, DRAFT_VERSION, PLACEHOLDER_SIGNATURE } from './agreement-node.ts'
+import type { AttackerKnowledge } from './overheard-agreement.ts'
+import { drawOne, drawSome, drawInteger } from './random-streams.ts'
 
 /** Moves that are listed twice are more likely. */
 const MOVES = [
@@ -38,23 +38,23 @@ type Attempt = Pick<Approval, 'parent' | 'number' | 'leader' | 'change'>
 export class DishonestMembers {
   readonly #random: Random
   readonly #signers: readonly Address[]
-  readonly #heard: OverheardAgreement
+  readonly #heard: AttackerKnowledge
   /** Each seed uses only some of the moves, since an attack can need the same move a hundred times in a row. */
   readonly #moves: readonly (typeof MOVES)[number][]
   readonly #numberJumps: readonly (typeof NUMBER_JUMPS)[number][]
   readonly #startDelays: readonly number[]
 
-  constructor(random: Random, signers: readonly Address[], heard: OverheardAgreement) {
+  constructor(random: Random, signers: readonly Address[], heard: AttackerKnowledge) {
     this.#random = random
     this.#signers = signers
     this.#heard = heard
-    this.#moves = drawSome(random, MOVES, drawWhole(random, 1, MOVES.length))
-    this.#numberJumps = drawSome(random, NUMBER_JUMPS, drawWhole(random, 1, 3))
-    this.#startDelays = drawSome(random, START_DELAYS, drawWhole(random, 1, 3))
+    this.#moves = drawSome(random, MOVES, drawInteger(random, 1, MOVES.length))
+    this.#numberJumps = drawSome(random, NUMBER_JUMPS, drawInteger(random, 1, 3))
+    this.#startDelays = drawSome(random, START_DELAYS, drawInteger(random, 1, 3))
   }
 
   /** @returns undefined when they send nothing this time */
-  messageFor(victim: Agreement, nowMs: number): AgreementMessage | undefined {
+  drawMessage(victim: Agreement, nowMs: number): AgreementMessage | undefined {
     if (this.#signers.length === 0) return undefined
     switch (drawOne(this.#random, this.#moves)) {
       case 'wait':
@@ -84,8 +84,8 @@ export class DishonestMembers {
     const rivals = this.#random() < 0.5 ? [] : this.#attemptsFor(victim).flat()
     const highest = Math.max(decisions.approval?.number ?? 0, ...rivals.map(({ approval }) => approval.number))
     const jump = drawOne(this.#random, this.#numberJumps)
-    const number = jump === 'limit' ? getNumberLimitOf(leader, next, nowMs) : highest + jump
-    const attempt = { parent: next.parentId, number, leader, change: changeId(decisions.change) }
+    const number = jump === 'limit' ? getLeaderNumberLimit(leader, next, nowMs) : highest + jump
+    const attempt = { parent: next.parentId, number, leader, change: getChangeId(decisions.change) }
     return this.#toMessage({ approvals: [this.#approve(leader, attempt)] })
   }
 
@@ -100,7 +100,7 @@ export class DishonestMembers {
   #create(victim: Agreement, nowMs: number): AgreementMessage | undefined {
     const candidates = this.#attemptsFor(victim).filter(
       (approvals) =>
-        approvals.length + this.#signers.length >= victim.next.needed &&
+        approvals.length + this.#signers.length >= victim.next.approvalsNeeded &&
         approvals.some(({ approval }) => this.#signers.includes(approval.leader)),
     )
     const proposed = this.#createVersion(this.#drawRecent(candidates) ?? [], nowMs)
@@ -112,7 +112,7 @@ export class DishonestMembers {
     const versions = [...this.#heard.versions.values()].filter(({ version }) => version.parent === next.parentId)
     const known = this.#drawRecent(versions)
     if (known === undefined) return undefined
-    const onlyOwn = new Map([[drawOne(this.#random, this.#signers), SIGNATURE]])
+    const onlyOwn = new Map([[drawOne(this.#random, this.#signers), PLACEHOLDER_SIGNATURE]])
     const signatures = this.#random() < 0.5 ? this.#heard.coSign(known).signatures : onlyOwn
     return this.#toMessage({
       proposed: [{ ...known, signatures, approvals: this.#random() < 0.5 ? known.approvals : [] }],
@@ -149,13 +149,13 @@ export class DishonestMembers {
     const change = attempt && this.#heard.changes.get(attempt.change)
     if (attempt === undefined || change === undefined) return undefined
     const parent = this.#heard.getParent(attempt.parent)
-    const earliest = Math.max(roundAt(nowMs, DRAFT.interval) + 3, parent.firstRound + 1)
+    const earliest = Math.max(getRoundAt(nowMs, DRAFT_VERSION.interval) + 3, parent.firstRound + 1)
     const firstRound = (earliest + drawOne(this.#random, this.#startDelays)) as Round
     const version = applyChange(parent, change, { number: attempt.number, firstRound })
     const approvals = [...honestApprovals, ...this.#signers.map((signer) => this.#approve(signer, attempt))]
     const signers = this.#signers.filter((signer) => signer === attempt.leader || this.#random() < 0.5)
-    const signatures = new Map(signers.map((signer) => [signer, SIGNATURE]))
-    return { id: versionId(version), version, approvals, signatures }
+    const signatures = new Map(signers.map((signer) => [signer, PLACEHOLDER_SIGNATURE]))
+    return { id: getVersionId(version), version, approvals, signatures }
   }
 
   /** An approval that reports having signed nothing, this change or another one, at any time. */
@@ -164,8 +164,8 @@ export class DishonestMembers {
     const signedChange = drawOne(this.#random, [NO_VERSION, change, change, anyChange])
     const signedNumbers = signedChange === NO_VERSION ? [0] : [1, Math.max(1, number - 1), number + 5]
     const signedNumber = drawOne(this.#random, signedNumbers)
-    const approval = { network: DRAFT.network, parent, number, leader, change, signedNumber, signedChange }
-    return { approval, signer, signature: SIGNATURE }
+    const approval = { network: DRAFT_VERSION.network, parent, number, leader, change, signedNumber, signedChange }
+    return { approval, signer, signature: PLACEHOLDER_SIGNATURE }
   }
 
   /** The approvals of honest members for each attempt that follows the victim's chain, oldest attempt first. */

@@ -1,6 +1,6 @@
 // The ways in which a dishonest signer tries to choose the price of a round.
 
-import { CO_SIGN_AHEAD_MS, CO_SIGN_PAST_MS } from '../src/core/consensus/timing.ts'
+import { MAX_CO_SIGN_AHEAD_MS, MAX_CO_SIGN_AGE_MS } from '../src/core/consensus/timing.ts'
 import type { Random } from '../src/lib/clock.ts'
 import type { Round } from '../src/protocol/statement.ts'
 import { drawOne } from './random-streams.ts'
@@ -29,13 +29,13 @@ export function planProposal(
   const timing = drawOne(random, TIMINGS)
   const startMs = round * intervalMs
   const offsetsMs = {
-    early: -CO_SIGN_AHEAD_MS * random(),
+    early: -MAX_CO_SIGN_AHEAD_MS * random(),
     'on-time': 500 * random(),
-    late: (intervalMs + CO_SIGN_PAST_MS / 2) * random(),
+    late: (intervalMs + MAX_CO_SIGN_AGE_MS / 2) * random(),
   }
   const sendAtMs = startMs + offsetsMs[timing]
   // Mostly near the latest time that is accepted, and sometimes backdated as far as possible.
-  const claimedMs = sendAtMs + CO_SIGN_AHEAD_MS - (CO_SIGN_AHEAD_MS + CO_SIGN_PAST_MS) * random() ** 2
+  const claimedMs = sendAtMs + MAX_CO_SIGN_AHEAD_MS - (MAX_CO_SIGN_AHEAD_MS + MAX_CO_SIGN_AGE_MS) * random() ** 2
   const observedAt = Math.floor(Math.min(Math.max(claimedMs, startMs), startMs + intervalMs - 1))
   return {
     round,

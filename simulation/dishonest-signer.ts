@@ -2,19 +2,19 @@ import type { PrivateKey } from '../src/keys/keystore.ts'
 import type { Random } from '../src/lib/clock.ts'
 import { isErr } from '../src/lib/result.ts'
 import { getSignerPeerGoal } from '../src/p2p/peer-selection.ts'
-import { topicNames } from '../src/core/gossip/topics.ts'
+import { getTopicNames } from '../src/core/gossip/topics.ts'
 import { accept } from '../src/core/gossip/validation-result.ts'
 import { WIRE_VERSION } from '../src/core/gossip/header.ts'
 import {
   PriceMessage,
   type WireAttestation,
-  shapeAttestation,
-  wireAttestation,
+  parseWireAttestation,
+  toWireAttestation,
 } from '../src/core/gossip/price-message.ts'
 import { encodeStatusMessage } from '../src/p2p/notices/status-message.ts'
 import { type Hex, fromHex } from '../src/protocol/hex.ts'
-import { agreedConstants } from '../src/protocol/network.ts'
-import { formatPrice, isPriceTextFault, parsePrice } from '../src/protocol/price.ts'
+import { toAgreedConstants } from '../src/protocol/network.ts'
+import { formatPrice, isPriceParseError, parsePrice } from '../src/protocol/price.ts'
 import { recoverSigner } from '../src/protocol/signature.ts'
 import {
   type Attestation,
@@ -22,24 +22,24 @@ import {
   type Round,
   type Signature,
   type StatementId,
-  roundAt,
+  getRoundAt,
 } from '../src/protocol/statement.ts'
 import type { NodeReport } from '../src/protocol/status.ts'
-import { statementId, statusData } from '../src/protocol/typed-data.ts'
-import { answerDishonestly } from './dishonest-answers.ts'
+import { computeStatementId, getStatusDataToSign } from '../src/protocol/typed-data.ts'
+import { createDishonestSyncHandler } from './dishonest-answers.ts'
 import { type ProposalPlan, choosePrice, planProposal } from './dishonest-proposals.ts'
-import type { GossipMember } from './gossip-member.ts'
-import { peerIdOf } from './machine.ts'
-import { EPOCH_MS } from './process-clock.ts'
+import type { GossipPeer } from './gossip-member.ts'
+import { getSimulatedPeerId } from './machine.ts'
+import { SIMULATION_START_MS } from './process-clock.ts'
 import { drawOne, drawSome } from './random-streams.ts'
 import type { World } from './world.ts'
 
 const STATUS_US = 15_000_000
 const ATTACK_US = 10_000_000
 /** Unshared statements that it offers as history. */
-const UNSHARED_LIMIT = 20
+const MAX_UNPUBLISHED = 20
 /** Messages kept for replays. */
-const REPLAY_LIMIT = 200
+const MAX_REMEMBERED = 200
 
 /**
  * A signer that violates the protocol: it proposes early, late and at the edge of the range, equivocates, co-signs
@@ -49,7 +49,7 @@ export class DishonestSigner {
   readonly #world: World
   readonly #key: PrivateKey
   readonly #random: Random
-  readonly #member: GossipMember
+  readonly #member: GossipPeer
   readonly #prices: string
   readonly #received: Uint8Array[] = []
   readonly #known = new Map<StatementId, Attestation>()
@@ -61,10 +61,10 @@ export class DishonestSigner {
     this.#world = world
     this.#key = key
     this.#random = world.streams(`dishonest ${index}`)
-    this.#prices = topicNames(world.scenario.constants.network).prices
+    this.#prices = getTopicNames(world.scenario.constants.network).prices
     this.#member = world.network.join({
-      peerId: peerIdOf(index),
-      place: index,
+      peerId: getSimulatedPeerId(index),
+      index: index,
       access: { isBanned: () => false },
       receivesFrom: () => false,
       getPeerGoal: () => getSignerPeerGoal(world.scenario.nodes, []),
@@ -74,13 +74,13 @@ export class DishonestSigner {
   /** Attacks until `untilUs`, and then stops. */
   start({ untilUs }: { readonly untilUs: number }): void {
     const { scheduler, scenario } = this.#world
-    const { status, refusals } = topicNames(scenario.constants.network)
+    const { status, refusals } = getTopicNames(scenario.constants.network)
     this.#member.start()
     this.#world.router.serve(
       this.#member,
-      answerDishonestly({
+      createDishonestSyncHandler({
         network: scenario.constants.network,
-        random: this.#world.streams(`dishonest answers ${this.#member.place}`),
+        random: this.#world.streams(`dishonest answers ${this.#member.index}`),
         unshared: () => (scheduler.nowUs < untilUs ? this.#unshared : []),
       }),
     )
@@ -101,7 +101,7 @@ export class DishonestSigner {
     const { intervalMs, pairs } = scenario.constants
     const eachRound = (): void => {
       if (scheduler.nowUs >= untilUs) return
-      const round = (roundAt(this.#nowMs, intervalMs) + 1) as Round
+      const round = (getRoundAt(this.#nowMs, intervalMs) + 1) as Round
       for (const pair of pairs) {
         const plan = planProposal(this.#random, { round, intervalMs })
         scheduler.after(Math.max(0, plan.sendAtMs - this.#nowMs) * 1_000, () => {
@@ -114,23 +114,23 @@ export class DishonestSigner {
   }
 
   get #nowMs(): number {
-    return Math.floor(EPOCH_MS + this.#world.scheduler.nowUs / 1_000)
+    return Math.floor(SIMULATION_START_MS + this.#world.scheduler.nowUs / 1_000)
   }
 
   #propose(pair: string, plan: ProposalPlan): void {
     const { round, observedAt, delivery } = plan
     const propose = (price: number): Attestation => this.#sign(this.#statement({ pair, round, observedAt }, price))
-    const marketPrice = this.#world.prices.centsOf(pair) / 100
+    const marketPrice = this.#world.prices.getCents(pair) / 100
     const seenPrices = [...this.#known.values()]
       .filter(({ statement }) => statement.pair === pair && statement.round === round)
       .map(({ statement }) => Number(formatPrice(statement.price)))
     const drawPrice = (): number => choosePrice(this.#random, plan, { marketPrice, seenPrices })
 
-    if (this.#unshared.length < UNSHARED_LIMIT) this.#unshared.push(propose(0.9 * marketPrice))
+    if (this.#unshared.length < MAX_UNPUBLISHED) this.#unshared.push(propose(0.9 * marketPrice))
     const peers = this.#member.connectedPeers()
     const first = propose(drawPrice())
-    this.#world.trace.note(
-      `n${this.#member.place}`,
+    this.#world.trace.record(
+      `n${this.#member.index}`,
       `proposes dishonestly: ${plan.timing}, ${plan.pricing}, ${delivery}`,
     )
     if (delivery === 'equivocate') {
@@ -147,15 +147,15 @@ export class DishonestSigner {
 
   /** Co-signs every statement, immediately or late. */
   #learn(data: Uint8Array): void {
-    if (this.#received.length < REPLAY_LIMIT) this.#received.push(data)
-    else this.#received[Math.floor(this.#random() * REPLAY_LIMIT)] = data
+    if (this.#received.length < MAX_REMEMBERED) this.#received.push(data)
+    else this.#received[Math.floor(this.#random() * MAX_REMEMBERED)] = data
     for (const wire of PriceMessage.decode(data).attestations) {
       const attestation = this.#read(wire)
       if (attestation === undefined) continue
       const before = this.#known.get(attestation.id)
       const signatures = new Map([...(before?.signatures ?? []), ...attestation.signatures])
       this.#known.set(attestation.id, { ...attestation, signatures })
-      if (this.#known.size > REPLAY_LIMIT) this.#known.delete([...this.#known.keys()][0] ?? attestation.id)
+      if (this.#known.size > MAX_REMEMBERED) this.#known.delete([...this.#known.keys()][0] ?? attestation.id)
       if (before !== undefined) continue
       const { quietPeriodMs } = this.#world.scenario.constants
       const lateUs = this.#random() < 0.5 ? 0 : this.#random() * 3 * quietPeriodMs * 1_000
@@ -210,12 +210,12 @@ export class DishonestSigner {
       sequence: sentAt,
       sentAt: sentAt + Math.floor((2 * this.#random() - 1) * 600_000),
       agent: 'gossip-price/0.0.0',
-      constants: agreedConstants(constants),
+      constants: toAgreedConstants(constants),
       report: this.#falseReport(),
     }
-    const signature = this.#signDigest(statusData(status).digest)
+    const signature = this.#signDigest(getStatusDataToSign(status).digest)
     const message = encodeStatusMessage({ status, signer: this.#key.address, signature })
-    this.#member.publish(topicNames(constants.network).status, message)
+    this.#member.publish(getTopicNames(constants.network).status, message)
   }
 
   /** A well-formed report with random values. */
@@ -223,7 +223,7 @@ export class DishonestSigner {
     const any = (): number => Math.floor(this.#random() * Number.MAX_SAFE_INTEGER)
     return {
       uptimeMs: any(),
-      peers: [peerIdOf(99_999)],
+      peers: [getSimulatedPeerId(99_999)],
       clockOffsetMs: any(),
       received: [{ signer: this.#key.address, statements: any(), signatures: any() }],
       outbox: any(),
@@ -234,9 +234,9 @@ export class DishonestSigner {
 
   #read(wire: WireAttestation): Attestation | undefined {
     const { curve, scenario } = this.#world
-    const shaped = shapeAttestation(wire, scenario.constants)
+    const shaped = parseWireAttestation(wire, scenario.constants)
     if (isErr(shaped)) return undefined
-    const id = statementId(shaped.statement)
+    const id = computeStatementId(shaped.statement)
     const signatures = shaped.signatures.flatMap((signature) => {
       const recovered = recoverSigner(curve, { id, signature })
       return 'signer' in recovered ? [[recovered.signer, signature] as const] : []
@@ -247,12 +247,12 @@ export class DishonestSigner {
   #statement(fields: Pick<PriceStatement, 'pair' | 'round' | 'observedAt'>, amount: number): PriceStatement {
     const { network, source } = this.#world.scenario.constants
     const price = parsePrice(amount.toFixed(2))
-    if (isPriceTextFault(price)) throw new RangeError(`${amount} is not a valid price for ${fields.pair}`)
+    if (isPriceParseError(price)) throw new RangeError(`${amount} is not a valid price for ${fields.pair}`)
     return { ...fields, network, source, price, proposer: this.#key.address }
   }
 
   #sign(statement: PriceStatement): Attestation {
-    const id = statementId(statement)
+    const id = computeStatementId(statement)
     return { id, statement, signatures: new Map([[this.#key.address, this.#signDigest(id)]]) }
   }
 
@@ -269,7 +269,7 @@ export class DishonestSigner {
       version: WIRE_VERSION,
       network: this.#world.scenario.constants.network,
       attempt: this.#attempt++ % 1_000,
-      attestations: attestations.map((one) => ('id' in one ? wireAttestation(one) : one)),
+      attestations: attestations.map((one) => ('id' in one ? toWireAttestation(one) : one)),
     })
   }
 }

@@ -1,7 +1,7 @@
 import type { PendingRowStore } from '../src/core/consensus/pending-rows.ts'
 import type { PriceRow } from '../src/core/consensus/price-rows.ts'
 import type { SigningHistory } from '../src/core/consensus/signer.ts'
-import { type Slot, type Attestation, type Round, type StatementId, slotOf } from '../src/protocol/statement.ts'
+import { type Slot, type Attestation, type Round, type StatementId, getSlotKey } from '../src/protocol/statement.ts'
 
 /** A fault during a write. */
 export type WriteFault = 'crash-before' | 'crash-within' | 'crash-after' | 'full'
@@ -26,7 +26,7 @@ export interface DiskOptions {
   readonly isSynced: boolean
 }
 
-interface Image {
+interface DiskImage {
   readonly signed: Map<string, Attestation>
   readonly lowWater: Map<string, Round>
   readonly outbox: Map<StatementId, PriceRow>
@@ -35,7 +35,7 @@ interface Image {
   readonly written: Map<StatementId, PriceRow>
 }
 
-type Change = (image: Image) => void
+type Change = (image: DiskImage) => void
 
 /**
  * The disk of a machine, as a database with a journal uses it. Writes are atomic, and durable after a sync; a power failure
@@ -43,9 +43,9 @@ type Change = (image: Image) => void
  */
 export class Disk {
   readonly #options: DiskOptions
-  readonly #durable: Image = emptyImage()
+  readonly #durable: DiskImage = emptyImage()
   /** The content that processes read. */
-  #cached: Image = emptyImage()
+  #cached: DiskImage = emptyImage()
   #unsynced: Change[] = []
   #writes = 0
 
@@ -57,12 +57,12 @@ export class Disk {
     return this.#writes
   }
 
-  get image(): Readonly<Image> {
+  get image(): Readonly<DiskImage> {
     return this.#cached
   }
 
   /** The content after a power failure. */
-  get durable(): Readonly<Image> {
+  get durable(): Readonly<DiskImage> {
     return this.#durable
   }
 
@@ -89,7 +89,7 @@ export class Disk {
     this.#cached = copyOf(this.#durable)
   }
 
-  forgetSigned(): void {
+  eraseSigningHistory(): void {
     for (const { signed, lowWater } of [this.#cached, this.#durable]) {
       signed.clear()
       lowWater.clear()
@@ -108,27 +108,27 @@ export interface DiskHandle {
   readonly isAlive: () => boolean
 }
 
-export function signOnceOn({ disk, isAlive }: DiskHandle): SigningHistory {
+export function createSigningHistory({ disk, isAlive }: DiskHandle): SigningHistory {
   const write = (change: Change): void => {
     if (!isAlive()) throw new KilledError('the process is gone')
     disk.write(change)
   }
   return {
     completeFromMs: 0,
-    signedIn: (slot) => disk.image.signed.get(keyOf(slot))?.id,
-    lowWaterMark: (slot) => disk.image.lowWater.get(lineOf(slot)) ?? (-1 as Round),
+    findSignedInSlot: (slot) => disk.image.signed.get(keyOf(slot))?.id,
+    getLowWaterMark: (slot) => disk.image.lowWater.get(lineOf(slot)) ?? (-1 as Round),
     record(attestations) {
       for (const { id, statement } of attestations) {
-        const before = disk.image.signed.get(slotOf(statement))
+        const before = disk.image.signed.get(getSlotKey(statement))
         if (before !== undefined && before.id !== id)
           throw new Error(`another statement of the slot of ${id} is signed already`)
       }
       const kept = attestations.map((attestation) => ({ ...attestation, signatures: new Map(attestation.signatures) }))
       write(({ signed }) => {
-        for (const attestation of kept) signed.set(slotOf(attestation.statement), attestation)
+        for (const attestation of kept) signed.set(getSlotKey(attestation.statement), attestation)
       })
     },
-    since: (network, round) =>
+    loadSince: (network, round) =>
       [...disk.image.signed.values()].filter(
         ({ statement }) => statement.network === network && statement.round >= round,
       ),
@@ -145,19 +145,22 @@ export function signOnceOn({ disk, isAlive }: DiskHandle): SigningHistory {
   }
 }
 
-export function pendingRowsOn({ disk, isAlive }: DiskHandle, onStored: (row: PriceRow) => void): PendingRowStore {
+export function createPendingRowStore(
+  { disk, isAlive }: DiskHandle,
+  onStored: (row: PriceRow) => void,
+): PendingRowStore {
   return {
-    waiting: () =>
+    loadWaiting: () =>
       [...disk.image.outbox.values()]
         .filter(({ attestation: { id } }) => !disk.image.parked.has(id))
         .toSorted((a, b) => a.attestation.statement.observedAt - b.attestation.statement.observedAt),
-    lost: ({ fromMs, untilMs }, present, limit) =>
+    findLost: ({ fromMs, untilMs }, present, limit) =>
       [...disk.image.written.values()]
         .filter(({ attestation: { id, statement } }) => {
           return statement.observedAt >= fromMs && statement.observedAt < untilMs && !present.has(id)
         })
         .slice(0, limit),
-    parked: () => disk.image.parked.size,
+    countParked: () => disk.image.parked.size,
     write({ keep, release, park }) {
       if (!isAlive()) throw new KilledError('the process is gone')
       const kept = [...keep]
@@ -178,7 +181,7 @@ export function pendingRowsOn({ disk, isAlive }: DiskHandle, onStored: (row: Pri
   }
 }
 
-/** The same key as `slotOf`. */
+/** The same key as `getSlotKey`. */
 function keyOf({ network, pair, round, proposer }: Slot): string {
   return `${network}/${pair}/${round}/${proposer}`
 }
@@ -187,11 +190,11 @@ function lineOf({ network, pair, proposer }: Omit<Slot, 'round'>): string {
   return `${network}/${pair}/${proposer}`
 }
 
-function emptyImage(): Image {
+function emptyImage(): DiskImage {
   return { signed: new Map(), lowWater: new Map(), outbox: new Map(), parked: new Map(), written: new Map() }
 }
 
-function copyOf({ signed, lowWater, outbox, parked, written }: Image): Image {
+function copyOf({ signed, lowWater, outbox, parked, written }: DiskImage): DiskImage {
   return {
     signed: new Map(signed),
     lowWater: new Map(lowWater),

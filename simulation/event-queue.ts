@@ -41,7 +41,7 @@ export class EventQueue {
   }
 
   /** Removes and returns the earliest event, if it is due by `untilUs`. */
-  take(untilUs: number): SimulatedEvent | undefined {
+  popDue(untilUs: number): SimulatedEvent | undefined {
     for (;;) {
       const [first] = this.#heap
       if (first === undefined) return undefined

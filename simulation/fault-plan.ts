@@ -1,16 +1,16 @@
 import type { Random } from '../src/lib/clock.ts'
-import type { Database } from './database.ts'
+import type { SimulatedDatabase } from './database.ts'
 import type { WriteFault } from './disk.ts'
 import type { Machine } from './machine.ts'
-import { USUAL_LATENCY_MS } from './price-source.ts'
-import { drawOne, drawSome, drawWhole } from './random-streams.ts'
+import { DEFAULT_LATENCY_MS } from './price-source.ts'
+import { drawOne, drawSome, drawInteger } from './random-streams.ts'
 import type { Fault } from './scenario.ts'
 import type { World } from './world.ts'
 
 export interface Cluster {
   readonly world: World
   readonly machines: readonly Machine[]
-  readonly databases: readonly Database[]
+  readonly databases: readonly SimulatedDatabase[]
 }
 
 /** Starts a fault, and returns a function that ends it. */
@@ -42,7 +42,7 @@ const SCHEDULES: Partial<Record<Fault, FaultSchedule>> = {
 }
 
 /** Schedules faults from `fromUs` until `untilUs`. Then all faults end, and every machine is started. */
-export function planFaults(
+export function scheduleFaults(
   cluster: Cluster,
   { fromUs, untilUs }: { readonly fromUs: number; readonly untilUs: number },
 ): void {
@@ -54,11 +54,11 @@ export function planFaults(
     const random = streams(`fault ${fault}`)
     const next = (): void => {
       if (scheduler.nowUs >= untilUs) return
-      trace.note('faults', `${fault} begins`)
+      trace.record('faults', `${fault} begins`)
       const undo = schedule.start(cluster, random)
       const durationUs = Math.min(drawExponential(random, schedule.durationRounds * roundUs), untilUs - scheduler.nowUs)
       scheduler.after(durationUs, () => {
-        trace.note('faults', `${fault} ends`)
+        trace.record('faults', `${fault} ends`)
         undo()
         scheduler.after(drawExponential(random, schedule.gapRounds * roundUs), next)
       })
@@ -66,7 +66,7 @@ export function planFaults(
     scheduler.after(fromUs + drawExponential(random, schedule.gapRounds * roundUs) - scheduler.nowUs, next)
   }
   scheduler.after(untilUs - scheduler.nowUs + 1, () => {
-    trace.note('faults', 'are over')
+    trace.record('faults', 'are over')
     for (const machine of cluster.machines) {
       machine.nextWriteFault = undefined
       machine.start()
@@ -90,7 +90,7 @@ function degradeNetwork(what: 'loss' | 'duplication' | 'reordering' | 'delay', m
 /** Separates some nodes from the others, in one direction or both; their connections break or hang. */
 function partition({ world: { network, scenario } }: Cluster, random: Random): () => void {
   const places = Array.from({ length: scenario.nodes }, (_, index) => index)
-  const some = new Set(drawSome(random, places, drawWhole(random, 1, Math.max(1, Math.floor(scenario.nodes / 2)))))
+  const some = new Set(drawSome(random, places, drawInteger(random, 1, Math.max(1, Math.floor(scenario.nodes / 2)))))
   const how = drawOne(random, ['both', 'both', 'outgoing', 'incoming'])
   const isPartitioned = (from: number, to: number): boolean => {
     if (some.has(from) === some.has(to)) return false
@@ -98,10 +98,10 @@ function partition({ world: { network, scenario } }: Cluster, random: Random): (
   }
   network.faults.isPartitioned = isPartitioned
   if (random() < 0.5) {
-    for (const member of network.members()) {
+    for (const member of network.getPeers()) {
       for (const peerId of member.connectedPeers()) {
-        const peer = network.member(peerId)
-        if (peer !== undefined && isPartitioned(member.place, peer.place)) network.disconnect(member, peerId)
+        const peer = network.findPeer(peerId)
+        if (peer !== undefined && isPartitioned(member.index, peer.index)) network.disconnect(member, peerId)
       }
     }
   }
@@ -169,14 +169,14 @@ function failOver({ databases, world: { scheduler, trace } }: Cluster, random: R
   database.failOver(random() < 0.2 ? random() : 1 - 0.1 * random())
   database.faultChanges += 1
   database.faultChangedAtUs = scheduler.nowUs
-  trace.note('table', `fails over to a server with ${database.rows.size} rows`)
+  trace.record('table', `fails over to a server with ${database.rows.size} rows`)
   return () => undefined
 }
 
 /** Some or all feeds fail, or return false prices. */
 function disturbFeeds({ machines }: Cluster, random: Random): () => void {
   const isFalsePrice = random() < 0.5
-  const some = random() < 0.2 ? machines : drawSome(random, machines, drawWhole(random, 1, 2))
+  const some = random() < 0.2 ? machines : drawSome(random, machines, drawInteger(random, 1, 2))
   for (const { sourceState } of some) {
     if (isFalsePrice) sourceState.factor = 0.5 + random()
     else sourceState.isDown = random() < 0.7
@@ -186,7 +186,7 @@ function disturbFeeds({ machines }: Cluster, random: Random): () => void {
     for (const { sourceState } of some) {
       sourceState.factor = 1
       sourceState.isDown = false
-      sourceState.latencyMs = USUAL_LATENCY_MS
+      sourceState.latencyMs = DEFAULT_LATENCY_MS
     }
   }
 }

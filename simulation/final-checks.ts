@@ -1,7 +1,7 @@
 import type { PriceRow } from '../src/core/consensus/price-rows.ts'
-import { type UtcDay, rootOf } from '../src/protocol/history.ts'
+import { type UtcDay, computeHistoryRoot } from '../src/protocol/history.ts'
 import type { StatementId } from '../src/protocol/statement.ts'
-import type { Checks } from './checks.ts'
+import type { InvariantChecker } from './checks.ts'
 import type { Cluster } from './fault-plan.ts'
 import type { NodeProcess } from './node-process.ts'
 import { Violation } from './violation.ts'
@@ -9,9 +9,9 @@ import { Violation } from './violation.ts'
 type Fail = (violation: Violation) => void
 
 /** All honest nodes have the same pending statements with the same signatures. */
-export function checkPending(
+export function checkSamePending(
   { machines }: Cluster,
-  { checks, fail }: { readonly checks: Pick<Checks, 'futureStatements'>; readonly fail: Fail },
+  { checks, fail }: { readonly checks: Pick<InvariantChecker, 'futureStatements'>; readonly fail: Fail },
 ): void {
   const [first, ...others] = machines.flatMap(({ process }) => process ?? [])
   if (first === undefined) return
@@ -33,7 +33,7 @@ export function checkPending(
 
 function pendingOf({ engine, clock }: NodeProcess): ReadonlyMap<StatementId, string> {
   const pending = new Map<StatementId, string>()
-  for (const { id, phase, signatures } of engine?.pool.pending(clock.now()) ?? []) {
+  for (const { id, phase, signatures } of engine?.pool.getPending(clock.now()) ?? []) {
     const isOpen = phase === 'collecting' || phase === 'quorum'
     pending.set(id, isOpen ? [...signatures.keys()].toSorted().join(' ') : 'a closed set')
   }
@@ -41,17 +41,17 @@ function pendingOf({ engine, clock }: NodeProcess): ReadonlyMap<StatementId, str
 }
 
 /** No row is pending, and all rows that were stored at quorum are in every table. */
-export function checkFinalRows(
+export function checkNoLostRows(
   { machines, databases }: Cluster,
   {
     checks,
     fail,
     describeRow,
-  }: { readonly checks: Checks; readonly fail: Fail; readonly describeRow: (row: PriceRow) => string },
+  }: { readonly checks: InvariantChecker; readonly fail: Fail; readonly describeRow: (row: PriceRow) => string },
 ): void {
-  for (const row of checks.kept.values()) {
+  for (const row of checks.storedRows.values()) {
     const { id } = row.attestation
-    const missing = databases.findIndex((database) => !database.holds(id))
+    const missing = databases.findIndex((database) => !database.contains(id))
     if (missing === -1) continue
     const where = databases.length === 1 ? 'the table' : `the table of n${missing}`
     fail(new Violation('no-lost-row', `${describeRow(row)} was stored at quorum and is not in ${where}`))
@@ -60,16 +60,16 @@ export function checkFinalRows(
     for (const row of disk.image.outbox.values()) {
       fail(new Violation('no-lost-row', `in the end ${name} has not written ${describeRow(row)}`))
     }
-    const { quorum = 0, closed = 0 } = process?.engine?.pool.census() ?? {}
+    const { quorum = 0, closed = 0 } = process?.engine?.pool.countByPhase() ?? {}
     if (quorum + closed > 0)
       fail(new Violation('no-lost-row', `${name} holds ${quorum + closed} pending statements at quorum in the end`))
   }
 }
 
 /** All tables have the same history. */
-export function checkHistory({ databases }: Cluster, { fail }: { readonly fail: Fail }): void {
+export function checkSameHistory({ databases }: Cluster, { fail }: { readonly fail: Fail }): void {
   const range = { fromDay: 0 as UtcDay, untilMs: Number.MAX_SAFE_INTEGER }
-  const roots = databases.map(({ history }) => rootOf(history.knownDays(range)))
+  const roots = databases.map(({ history }) => computeHistoryRoot(history.getCachedDays(range)))
   const other = roots.findIndex((root) => root !== roots[0])
   if (other === -1) return
   const [first, second] = [databases[0]?.rows, databases[other]?.rows]

@@ -1,23 +1,23 @@
 import type { Random } from '../src/lib/clock.ts'
 import type { Address } from '../src/protocol/address.ts'
-import { changeId, changeIdOf, changeOf } from '../src/protocol/members/network-version.ts'
-import { electorsOf } from '../src/protocol/members/version-chain.ts'
+import { getChangeId, getVersionChangeId, getVersionChange } from '../src/protocol/members/network-version.ts'
+import { getElectors } from '../src/protocol/members/version-chain.ts'
 import {
   type AgreementMessage,
   type AgreementNode,
-  DRAFT,
-  approve,
+  DRAFT_VERSION,
+  approveChange,
   createAddresses,
-  exchangeAll,
-  messageOf,
-  openNode,
-  receive,
-  restart,
-  work,
+  exchangeAllMessages,
+  createMessage,
+  createAgreementNode,
+  deliverOrThrow,
+  restartNode,
+  signDueTasks,
 } from './agreement-node.ts'
-import { drawOne, drawSome, drawWhole } from './random-streams.ts'
+import { drawOne, drawSome, drawInteger } from './random-streams.ts'
 
-export interface FoundingRun {
+export interface CreationSimulationResult {
   /** Versions that all of their members have signed, although the founder has named others since. */
   readonly late: number
 }
@@ -28,46 +28,50 @@ export interface FoundingRun {
  *
  * @throws when there are two first versions, or none although everything works again
  */
-export function simulateFounding(random: Random, { steps = 300 } = {}): FoundingRun {
+export function simulateCreation(random: Random, { steps = 300 } = {}): CreationSimulationResult {
   const addresses = createAddresses(6)
   const founder = addresses[0] as Address
   const nodes = addresses.map((own) =>
-    openNode({ root: { kind: 'founder', founder }, own, draft: own === founder ? DRAFT : undefined }),
+    createAgreementNode({
+      root: { kind: 'founder', founder },
+      localSigner: own,
+      draft: own === founder ? DRAFT_VERSION : undefined,
+    }),
   )
   const founding = nodes[0] as AgreementNode
   const underWay: { readonly to: AgreementNode; readonly message: AgreementMessage }[] = []
   const first = new Set<string>()
   const late = new Set<string>()
-  let nowMs = 100 * DRAFT.interval
+  let nowMs = 100 * DRAFT_VERSION.interval
 
   const name = (others: readonly Address[]): void => {
     const members = [founder, ...others].map((signer) => ({ signer, name: '' }))
-    if (founding.disk.chain.length === 0) approve(founding, { ...changeOf(DRAFT), members })
+    if (founding.disk.chain.length === 0) approveChange(founding, { ...getVersionChange(DRAFT_VERSION), members })
   }
   const check = ({ disk, agreement }: AgreementNode): void => {
     for (const { id } of disk.chain.slice(0, 1)) first.add(id)
     if (first.size > 1) throw new Error('there are two first versions')
     const named = founding.disk.decisions.change
     for (const { id, version, signatures } of agreement.pending.proposed) {
-      const isSigned = electorsOf(version).every((signer) => signatures.has(signer))
-      if (isSigned && named !== undefined && changeIdOf(version) !== changeId(named)) late.add(id)
+      const isSigned = getElectors(version).every((signer) => signatures.has(signer))
+      if (isSigned && named !== undefined && getVersionChangeId(version) !== getChangeId(named)) late.add(id)
     }
   }
 
   for (let step = 0; step < steps; step++) {
     const node = drawOne(random, nodes)
     const chance = random()
-    if (chance < 0.4) underWay.push({ to: drawOne(random, nodes), message: messageOf(node) })
+    if (chance < 0.4) underWay.push({ to: drawOne(random, nodes), message: createMessage(node) })
     else if (chance < 0.85) {
       // In any order, and some of them never.
-      const [delivered] = underWay.splice(drawWhole(random, 0, underWay.length), 1)
-      if (delivered !== undefined) receive(delivered.to, delivered.message, nowMs)
-      if (delivered !== undefined) work(delivered.to, nowMs)
-    } else if (chance < 0.88) restart(node)
-    else if (chance < 0.92) nowMs += DRAFT.interval
+      const [delivered] = underWay.splice(drawInteger(random, 0, underWay.length), 1)
+      if (delivered !== undefined) deliverOrThrow(delivered.to, delivered.message, nowMs)
+      if (delivered !== undefined) signDueTasks(delivered.to, nowMs)
+    } else if (chance < 0.88) restartNode(node)
+    else if (chance < 0.92) nowMs += DRAFT_VERSION.interval
     else if (chance < 0.95) founding.agreement.retry(nowMs)
-    else name(drawSome(random, addresses.slice(1), drawWhole(random, 1, 5)))
-    work(node, nowMs, () => random() < 0.02)
+    else name(drawSome(random, addresses.slice(1), drawInteger(random, 1, 5)))
+    signDueTasks(node, nowMs, () => random() < 0.02)
     for (const each of nodes) check(each)
   }
 
@@ -75,10 +79,10 @@ export function simulateFounding(random: Random, { steps = 300 } = {}): Founding
   for (let turn = 0; nodes.some(({ disk }) => disk.chain.length === 0); turn++) {
     if (turn > 10) throw new Error('there is no first version although everything works')
     founding.agreement.retry(nowMs)
-    work(founding, nowMs)
-    exchangeAll(nodes, nowMs)
+    signDueTasks(founding, nowMs)
+    exchangeAllMessages(nodes, nowMs)
     for (const node of nodes) check(node)
-    nowMs += DRAFT.interval
+    nowMs += DRAFT_VERSION.interval
   }
   return { late: late.size }
 }

@@ -1,11 +1,11 @@
 import { hash } from 'node:crypto'
 import type { ConnectOptions } from '../src/node/peers.ts'
 import type { ValidateMessage } from '../src/core/gossip/topics.ts'
-import { ignore, isFromAuthor, isNotValidated } from '../src/core/gossip/validation-result.ts'
+import { ignore, isFromAuthor, wasDroppedUnvalidated } from '../src/core/gossip/validation-result.ts'
 import type { PeerGoal } from '../src/p2p/peer-selection.ts'
 import type { GossipNetwork } from './gossip-network.ts'
 import { type Link, drawArrivalUs } from './link.ts'
-import { SeenWindow } from './seen-window.ts'
+import { SeenCache } from './seen-window.ts'
 
 /** Gossipsub's D and Dhigh. */
 const MESH_PEERS = 6
@@ -15,10 +15,10 @@ const PUBLISH_THRESHOLD = -50
 const GRAYLIST_THRESHOLD = -80
 const DUPLICATE_US = 3_000_000
 
-export interface MemberOptions extends ConnectOptions {
+export interface GossipPeerOptions extends ConnectOptions {
   readonly peerId: string
   /** A unique number, for latencies and partitions. */
-  readonly place: number
+  readonly index: number
   /** Called for each published message. */
   readonly onPublish?: (topic: string, data: Uint8Array) => void
 }
@@ -48,25 +48,25 @@ interface Subscription {
  * A node of the gossip network. It publishes to all peers of a topic, and forwards accepted messages to its mesh. The same
  * bytes are validated once in two minutes, unless the validator had no capacity.
  */
-export class GossipMember {
+export class GossipPeer {
   readonly peerId: string
-  readonly place: number
+  readonly index: number
   readonly #network: GossipNetwork
-  readonly #options: MemberOptions
+  readonly #options: GossipPeerOptions
   readonly #links = new Map<string, Link>()
   readonly #topics = new Map<string, Subscription>()
-  readonly #seen = new SeenWindow()
+  readonly #seen = new SeenCache()
   /** Copies in transit of messages that were not received yet. */
   readonly #expected = new Map<string, Copy[]>()
   readonly #connectListeners = new Set<(peerId: string) => void>()
   readonly #changes = new Set<() => void>()
   #state: 'new' | 'started' | 'ended' = 'new'
 
-  constructor(network: GossipNetwork, options: MemberOptions) {
+  constructor(network: GossipNetwork, options: GossipPeerOptions) {
     this.#network = network
     this.#options = options
     this.peerId = options.peerId
-    this.place = options.place
+    this.index = options.index
   }
 
   get hasStarted(): boolean {
@@ -146,7 +146,7 @@ export class GossipMember {
     subscription.validate = validate
     subscription.isOpen = true
     this.#fillMesh(topic)
-    for (const { to } of this.#links.values()) to.peerSubscribed(topic)
+    for (const { to } of this.#links.values()) to.notifyPeerSubscribed(topic)
   }
 
   unsubscribe(topic: string): void {
@@ -154,7 +154,7 @@ export class GossipMember {
     if (subscription !== undefined) subscription.isOpen = false
   }
 
-  peerSubscribed(topic: string): void {
+  notifyPeerSubscribed(topic: string): void {
     const subscription = this.#topics.get(topic)
     if (subscription?.isOpen !== true) return
     this.#fillMesh(topic)
@@ -166,7 +166,7 @@ export class GossipMember {
     return this.hasStarted && this.#topics.get(topic)?.isOpen === true
   }
 
-  audienceOf(topic: string): number {
+  countSubscribers(topic: string): number {
     let peers = 0
     for (const { to } of this.#links.values()) if (to.isSubscribed(topic)) peers += 1
     return peers
@@ -183,7 +183,7 @@ export class GossipMember {
     return this.#options.getPeerGoal()
   }
 
-  meshOf(topic: string): number {
+  countMeshPeers(topic: string): number {
     return this.#topics.get(topic)?.mesh.size ?? 0
   }
 
@@ -201,7 +201,7 @@ export class GossipMember {
     this.#options.onPublish?.(topic, data)
     let recipients = 0
     for (const link of this.#links.values()) {
-      if (!link.to.isSubscribed(topic) || (this.#options.access.scoreOf?.(link.to.peerId) ?? 0) < PUBLISH_THRESHOLD)
+      if (!link.to.isSubscribed(topic) || (this.#options.access.getScore?.(link.to.peerId) ?? 0) < PUBLISH_THRESHOLD)
         continue
       this.#send(link, message)
       recipients += 1
@@ -216,10 +216,10 @@ export class GossipMember {
   }
 
   /** Sends bytes to a peer and calls `arrive` on arrival, unless they are lost. */
-  deliver(peerId: string, { bytes, arrive }: { readonly bytes: number; readonly arrive: () => void }): void {
+  sendDirect(peerId: string, { bytes, arrive }: { readonly bytes: number; readonly arrive: () => void }): void {
     const link = this.#links.get(peerId)
     if (link === undefined || this.hasEnded) return
-    this.#network.countSent('sync', bytes)
+    this.#network.recordSent('sync', bytes)
     const atUs = this.#arrivalUs(link)
     if (atUs === undefined) return
     this.#network.scheduler.after(atUs - this.#network.scheduler.nowUs, () => {
@@ -229,7 +229,7 @@ export class GossipMember {
 
   #send(link: Link, message: Message): void {
     const { faults, random } = this.#network
-    this.#network.countSent(message.topic, message.data.length)
+    this.#network.recordSent(message.topic, message.data.length)
     // The peer would drop it as a duplicate.
     if (link.to.#hasSeen(message.id)) return
     const atUs = this.#arrivalUs(link)
@@ -241,7 +241,7 @@ export class GossipMember {
 
   #arrivalUs(link: Link): number | undefined {
     const { faults, random, scheduler } = this.#network
-    return drawArrivalUs(link, { from: this.place, nowUs: scheduler.nowUs, random, faults })
+    return drawArrivalUs(link, { from: this.index, nowUs: scheduler.nowUs, random, faults })
   }
 
   /** Schedules only the earliest copy; later ones matter only if that one is not validated. */
@@ -256,14 +256,14 @@ export class GossipMember {
   #arriveLater(message: Message, copy: Copy, link?: Link): void {
     const { scheduler } = this.#network
     scheduler.after(copy.atUs - scheduler.nowUs, () => {
-      const sender = this.#network.member(copy.from)
+      const sender = this.#network.findPeer(copy.from)
       if (link === undefined || (sender !== undefined && sender.#isReachable(link))) void this.#take(message, copy.from)
       else this.#takeNext(message, copy)
     })
   }
 
   #isReachable({ to }: Link): boolean {
-    return this.#links.has(to.peerId) && !to.hasEnded && !this.#network.faults.isPartitioned(this.place, to.place)
+    return this.#links.has(to.peerId) && !to.hasEnded && !this.#network.faults.isPartitioned(this.index, to.index)
   }
 
   /** Schedules the next copy, since the first did not arrive. */
@@ -283,7 +283,7 @@ export class GossipMember {
       this.#expected.delete(id)
       return
     }
-    if ((this.#options.access.scoreOf?.(from) ?? 0) < GRAYLIST_THRESHOLD) {
+    if ((this.#options.access.getScore?.(from) ?? 0) < GRAYLIST_THRESHOLD) {
       this.#takeNext(message, { from, atUs: this.#network.scheduler.nowUs })
       return
     }
@@ -298,7 +298,7 @@ export class GossipMember {
       const recipients = [...subscription.mesh].filter((peerId) => !hasReceived(peerId))
       this.#forward(message, recipients)
     }
-    if (!isNotValidated(result)) return
+    if (!wasDroppedUnvalidated(result)) return
     this.#seen.delete(id)
     const { nowUs } = this.#network.scheduler
     const [next, ...rest] = copies.filter(({ atUs }) => atUs > nowUs).toSorted((a, b) => a.atUs - b.atUs)

@@ -1,9 +1,9 @@
 import type { Random } from '../src/lib/clock.ts'
 import { selectPeersToDial } from '../src/p2p/peer-selection.ts'
-import { GossipMember, type MemberOptions } from './gossip-member.ts'
+import { GossipPeer, type GossipPeerOptions } from './gossip-member.ts'
 import type { RandomStreams } from './random-streams.ts'
 import type { Scheduler } from './scheduler.ts'
-import { type NetworkFaults, drawDistance, noFaults } from './link.ts'
+import { type NetworkFaults, drawBaseLatencyUs, createNetworkFaults } from './link.ts'
 
 /** How often a node checks its number of connections, microseconds. */
 const CONNECT_CHECK_US = 5_000_000
@@ -16,14 +16,14 @@ export interface Traffic {
 
 /** The members of the network and their connections. */
 export class GossipNetwork {
-  readonly faults: NetworkFaults = noFaults()
+  readonly faults: NetworkFaults = createNetworkFaults()
   readonly scheduler: Scheduler
   /** What all members have sent since the start, by topic name. Sync requests and responses count as `sync`. */
   readonly traffic = new Map<string, Traffic>()
   /** For the faults of messages. */
   readonly random: Random
   readonly #topology: Random
-  readonly #members = new Map<string, GossipMember>()
+  readonly #members = new Map<string, GossipPeer>()
 
   constructor(scheduler: Scheduler, streams: RandomStreams) {
     this.scheduler = scheduler
@@ -31,15 +31,15 @@ export class GossipNetwork {
     this.#topology = streams('topology')
   }
 
-  members(): Iterable<GossipMember> {
+  getPeers(): Iterable<GossipPeer> {
     return this.#members.values()
   }
 
-  member(peerId: string): GossipMember | undefined {
+  findPeer(peerId: string): GossipPeer | undefined {
     return this.#members.get(peerId)
   }
 
-  countSent(channel: string, bytes: number): void {
+  recordSent(channel: string, bytes: number): void {
     const traffic = this.traffic.get(channel) ?? { messages: 0, bytes: 0 }
     traffic.messages += 1
     traffic.bytes += bytes
@@ -47,21 +47,21 @@ export class GossipNetwork {
   }
 
   /** Adds a member, which connects to peers once it is started. */
-  join(options: MemberOptions): GossipMember {
-    const member = new GossipMember(this, options)
+  join(options: GossipPeerOptions): GossipPeer {
+    const member = new GossipPeer(this, options)
     this.#members.set(options.peerId, member)
     return member
   }
 
   /** Closes all connections of a member and removes it. */
-  leave(member: GossipMember): void {
+  leave(member: GossipPeer): void {
     if (this.#members.get(member.peerId) === member) this.#members.delete(member.peerId)
     for (const peerId of member.connectedPeers()) this.disconnect(member, peerId)
     member.end()
   }
 
   /** Regularly opens missing connections of a member. */
-  keepConnected(member: GossipMember): void {
+  keepConnected(member: GossipPeer): void {
     const look = (): void => {
       if (member.hasEnded) return
       this.#dial(member)
@@ -70,13 +70,13 @@ export class GossipNetwork {
     this.scheduler.after(FIRST_DIAL_US * (1 + this.#topology()), look)
   }
 
-  disconnect(member: GossipMember, peerId: string): void {
+  disconnect(member: GossipPeer, peerId: string): void {
     member.removeLink(peerId)
-    this.member(peerId)?.removeLink(member.peerId)
+    this.findPeer(peerId)?.removeLink(member.peerId)
   }
 
   /** Selects peers by the same rule as a real node. Every member is assumed to have been discovered already. */
-  #dial(member: GossipMember): void {
+  #dial(member: GossipPeer): void {
     const { targetPeers, requiredPeers } = member.getPeerGoal()
     const missingPeers = targetPeers - member.connectedPeers().length
     if (missingPeers <= 0 && requiredPeers.every((peerId) => member.isConnected(peerId))) return
@@ -88,13 +88,13 @@ export class GossipNetwork {
     }
   }
 
-  #connect(from: GossipMember, to: GossipMember): void {
+  #connect(from: GossipPeer, to: GossipPeer): void {
     if (!from.hasStarted || !to.hasStarted) return
-    if (this.faults.isPartitioned(from.place, to.place) || this.faults.isPartitioned(to.place, from.place)) return
+    if (this.faults.isPartitioned(from.index, to.index) || this.faults.isPartitioned(to.index, from.index)) return
     if (from.isBanned(to.peerId) || to.isBanned(from.peerId) || !to.admits(from.peerId)) return
-    const distanceUs = drawDistance(this.#topology)
-    from.addLink({ to, distanceUs, freeAtUs: 0 })
-    to.addLink({ to: from, distanceUs, freeAtUs: 0 })
+    const distanceUs = drawBaseLatencyUs(this.#topology)
+    from.addLink({ to, baseLatencyUs: distanceUs, lastArrivalUs: 0 })
+    to.addLink({ to: from, baseLatencyUs: distanceUs, lastArrivalUs: 0 })
     from.notifyConnected(to.peerId)
     to.notifyConnected(from.peerId)
   }

@@ -10,7 +10,7 @@ import { Violation } from './violation.ts'
 
 // These restate docs/security.md on purpose. Importing them from the node would let a mistake there pass the check.
 const TOLERANCE_DIVISOR = 1_000n
-const LONGEST_DELAY_MS = 20_000
+const MAX_DELAY_MS = 20_000
 
 /** What one honest signer received of a pair and round. Times are on the monotonic clock of its process. */
 interface SignerView {
@@ -90,7 +90,7 @@ export class HonestRangeCheck {
 
   /** Honest signers that observed their prices together, received each other's proposals in time and kept running. */
   #findPunctualSigners({ honestProposals, views }: RoundRecord): readonly Address[] {
-    const allowedDelayMs = Math.min(LONGEST_DELAY_MS, this.#scenario.constants.intervalMs / 2)
+    const allowedDelayMs = Math.min(MAX_DELAY_MS, this.#scenario.constants.intervalMs / 2)
     const firstObservedAt = Math.min(...Array.from(honestProposals.values(), ({ statement }) => statement.observedAt))
     const hasReceivedInTime = (receiver: Address, proposer: Address): boolean => {
       const view = views.get(receiver)

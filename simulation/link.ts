@@ -1,15 +1,15 @@
 import type { Random } from '../src/lib/clock.ts'
-import type { GossipMember } from './gossip-member.ts'
+import type { GossipPeer } from './gossip-member.ts'
 
 /** A reordered message is delayed by at most this, microseconds. */
 const REORDER_US = 2_000_000
 
 /** One direction of a connection. */
 export interface Link {
-  readonly to: GossipMember
-  readonly distanceUs: number
+  readonly to: GossipPeer
+  readonly baseLatencyUs: number
   /** Arrival of the last message, virtual microseconds: messages stay in order. */
-  freeAtUs: number
+  lastArrivalUs: number
 }
 
 /** The arrival time of a message that is sent now; undefined if it is lost. */
@@ -22,11 +22,11 @@ export function drawArrivalUs(
     faults,
   }: { readonly from: number; readonly nowUs: number; readonly random: Random; readonly faults: NetworkFaults },
 ): number | undefined {
-  if (faults.isPartitioned(from, link.to.place) || (faults.loss > 0 && random() < faults.loss)) return undefined
-  const atUs = nowUs + Math.ceil(drawLatency(random, { distanceUs: link.distanceUs, faults }))
+  if (faults.isPartitioned(from, link.to.index) || (faults.loss > 0 && random() < faults.loss)) return undefined
+  const atUs = nowUs + Math.ceil(drawLatency(random, { distanceUs: link.baseLatencyUs, faults }))
   if (faults.reordering > 0 && random() < faults.reordering) return atUs + Math.ceil(random() * REORDER_US)
-  link.freeAtUs = Math.max(link.freeAtUs, atUs)
-  return link.freeAtUs
+  link.lastArrivalUs = Math.max(link.lastArrivalUs, atUs)
+  return link.lastArrivalUs
 }
 
 /** Current faults of the network: probabilities from 0 to 1. */
@@ -41,7 +41,7 @@ export interface NetworkFaults {
   isPartitioned: (from: number, to: number) => boolean
 }
 
-export function noFaults(): NetworkFaults {
+export function createNetworkFaults(): NetworkFaults {
   return { loss: 0, duplication: 0, reordering: 0, delay: 0, isPartitioned: () => false }
 }
 
@@ -55,7 +55,7 @@ const TAIL_FROM_US = 400_000
 const TAIL_LIMIT_US = 120_000_000
 
 /** The latency between two places, microseconds. */
-export function drawDistance(random: Random): number {
+export function drawBaseLatencyUs(random: Random): number {
   return NEAREST_US + random() ** 2 * (FURTHEST_US - NEAREST_US)
 }
 

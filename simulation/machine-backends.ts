@@ -5,9 +5,9 @@ import type { NodeBackends } from '../src/node/gossip-node.ts'
 import type { ConnectOptions, PeerNetwork } from '../src/node/peers.ts'
 import type { Topic } from '../src/core/gossip/topics.ts'
 import { type ConnectionComponents, createSimulatedTable } from './database-connection.ts'
-import type { Database } from './database.ts'
-import { pendingRowsOn, signOnceOn } from './disk.ts'
-import type { GossipMember } from './gossip-member.ts'
+import type { SimulatedDatabase } from './database.ts'
+import { createPendingRowStore, createSigningHistory } from './disk.ts'
+import type { GossipPeer } from './gossip-member.ts'
 import type { NodeProcess, ProcessObserver } from './node-process.ts'
 import { createSimulatedSource } from './price-source.ts'
 import { createSimulatedStreams } from './request-streams.ts'
@@ -24,7 +24,7 @@ interface Backends extends Omit<NodeBackends, 'network'> {
 }
 
 /** The simulated environment of a process. */
-export function openBackends(process: NodeProcess, { world, observer, random }: BackendComponents): Backends {
+export function createBackends(process: NodeProcess, { world, observer, random }: BackendComponents): Backends {
   const { scheduler, prices, curve, network, router, scenario } = world
   const { clock, machine } = process
   const isAlive = (): boolean => process.isAlive
@@ -40,9 +40,9 @@ export function openBackends(process: NodeProcess, { world, observer, random }: 
   }
   return {
     key: createLocalSigner(curve, machine.key),
-    signingHistory: signOnceOn(handle),
-    pendingRows: pendingRowsOn(handle, (row) => observer.onStored(process, row)),
-    evidence: { keep: () => undefined },
+    signingHistory: createSigningHistory(handle),
+    pendingRows: createPendingRowStore(handle, (row) => observer.onStored(process, row)),
+    evidence: { save: () => undefined },
     priceSource: createSimulatedSource({ clock, random, world: prices }, machine.sourceState, cachePhase),
     table: {
       table: createSimulatedTable(connection),
@@ -55,15 +55,15 @@ export function openBackends(process: NodeProcess, { world, observer, random }: 
       const member = network.join({
         ...options,
         peerId: machine.peerId,
-        place: machine.index,
+        index: machine.index,
         onPublish: (topic, data) => observer.onPublish(process, topic, data),
       })
-      process.member = member
+      process.peer = member
       return {
         peerId: machine.peerId,
         openTopic: (name) => createSimulatedTopic(member, name),
-        ...(machine.asksPeers && {
-          syncStreams: createSimulatedStreams({ member, router, find: (peerId) => network.member(peerId) }),
+        ...(machine.syncsWithPeers && {
+          syncStreams: createSimulatedStreams({ member, router, find: (peerId) => network.findPeer(peerId) }),
         }),
         connectedPeers: () => member.connectedPeers(),
         hangUp: (peerId) => {
@@ -77,23 +77,23 @@ export function openBackends(process: NodeProcess, { world, observer, random }: 
 }
 
 /** The history of the server that answers. */
-function historyOf(database: Database): PriceHistory {
+function historyOf(database: SimulatedDatabase): PriceHistory {
   return {
-    days: (range) => database.history.days(range),
-    knownDays: (range) => database.history.knownDays(range),
-    leaves: (...query) => database.history.leaves(...query),
-    attestations: (ids) => database.history.attestations(ids),
+    readDays: (range) => database.history.readDays(range),
+    getCachedDays: (range) => database.history.getCachedDays(range),
+    readLeaves: (...query) => database.history.readLeaves(...query),
+    readAttestations: (ids) => database.history.readAttestations(ids),
   }
 }
 
 /** A topic of the simulated gossip network. */
-function createSimulatedTopic(member: GossipMember, name: string): Topic {
+function createSimulatedTopic(member: GossipPeer, name: string): Topic {
   return {
     start: (validate) => member.subscribe(name, validate),
     stop: () => member.unsubscribe(name),
     publish: async (data) => member.publish(name, data),
-    peers: () => member.audienceOf(name),
-    meshPeers: () => member.meshOf(name),
+    countPeers: () => member.countSubscribers(name),
+    countMeshPeers: () => member.countMeshPeers(name),
     reachesAllPeers: (author) => member.reachesAllPeers(name, author),
     onPeer: (listener) => member.onPeer(name, listener),
   }

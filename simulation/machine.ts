@@ -2,16 +2,16 @@ import { SignatureVerifier } from '../src/core/gossip/signature-verifier.ts'
 import type { PrivateKey } from '../src/keys/keystore.ts'
 import { createTimeSlice } from '../src/lib/async.ts'
 import type { Random } from '../src/lib/clock.ts'
-import { unmeasured } from '../src/lib/measurements.ts'
+import { noopMetrics } from '../src/lib/measurements.ts'
 import { createGossipNode } from '../src/node/gossip-node.ts'
 import type { NodeComponents } from '../src/node/components.ts'
 import { joinPeers } from '../src/node/peers.ts'
 import { Shutdown } from '../src/node/shutdown.ts'
-import type { Database } from './database.ts'
+import type { SimulatedDatabase } from './database.ts'
 import { Disk, KilledError, type WriteFault } from './disk.ts'
 import type { NodeProcess, ProcessObserver } from './node-process.ts'
-import { openBackends } from './machine-backends.ts'
-import { type SourceState, workingSource } from './price-source.ts'
+import { createBackends } from './machine-backends.ts'
+import { type SourceState, createSourceState } from './price-source.ts'
 import { MachineClock, ProcessClock } from './process-clock.ts'
 import type { World } from './world.ts'
 
@@ -23,7 +23,7 @@ export const SYNC_INTERVAL_MS = 20_000
 export interface MachineOptions {
   readonly index: number
   readonly key: PrivateKey
-  readonly database: Database
+  readonly database: SimulatedDatabase
   readonly aheadMs: number
   readonly rate: number
   readonly isSynced: boolean
@@ -39,10 +39,10 @@ export class Machine {
   readonly key: PrivateKey
   readonly clock: MachineClock
   readonly disk: Disk
-  readonly sourceState: SourceState = workingSource()
-  readonly database: Database
+  readonly sourceState: SourceState = createSourceState()
+  readonly database: SimulatedDatabase
   process: NodeProcess | undefined
-  starts = 0
+  startCount = 0
   /** Fault of the next write. */
   nextWriteFault: WriteFault | undefined
   isDiskFull = false
@@ -53,7 +53,7 @@ export class Machine {
   readonly #random: Random
   readonly #forgetsSigned: boolean
   /** Whether peers tell a process what its key has signed. Otherwise only its disk does. */
-  readonly asksPeers: boolean
+  readonly syncsWithPeers: boolean
   #startsAgain = false
 
   constructor(
@@ -66,11 +66,11 @@ export class Machine {
     this.#random = world.streams(`node ${index}`)
     this.index = index
     this.name = `n${index}`
-    this.peerId = peerIdOf(index)
+    this.peerId = getSimulatedPeerId(index)
     this.key = key
     this.database = database
     this.#forgetsSigned = options.forgetsSigned
-    this.asksPeers = options.isSynced && !options.forgetsSigned
+    this.syncsWithPeers = options.isSynced && !options.forgetsSigned
     this.clock = new MachineClock(world.scheduler, options)
     this.disk = new Disk({
       writeFault: () => this.#takeWriteFault(),
@@ -84,11 +84,11 @@ export class Machine {
   start(): void {
     this.#startsAgain = this.process?.isStopping ?? false
     if (this.process !== undefined) return
-    this.starts += 1
-    if (this.#forgetsSigned) this.disk.forgetSigned()
+    this.startCount += 1
+    if (this.#forgetsSigned) this.disk.eraseSigningHistory()
     const process = this.#createProcess()
     this.process = process
-    this.#world.trace.note(this.name, `starts, process ${this.starts}`)
+    this.#world.trace.record(this.name, `starts, process ${this.startCount}`)
     this.#startNode(process).catch((error: unknown) => {
       if (!(error instanceof KilledError)) this.#observer.onInternalError(process, 'a node does not start', error)
     })
@@ -98,7 +98,7 @@ export class Machine {
   kill(): void {
     const { process } = this
     if (process === undefined) return
-    this.#world.trace.note(this.name, this.losesPower ? 'power failure' : 'killed')
+    this.#world.trace.record(this.name, this.losesPower ? 'power failure' : 'killed')
     this.#end(process)
     if (this.losesPower) this.disk.losePower()
     this.losesPower = false
@@ -109,7 +109,7 @@ export class Machine {
     const { process } = this
     if (process === undefined || process.isStopping) return
     process.isStopping = true
-    this.#world.trace.note(this.name, 'stopping')
+    this.#world.trace.record(this.name, 'stopping')
     process.clock.after(STOP_MS, () => {
       if (this.process !== process) return
       this.kill()
@@ -123,7 +123,7 @@ export class Machine {
   async #shutDown(process: NodeProcess): Promise<void> {
     await process.shutdown.run(process.components)
     if (this.process !== process) return
-    this.#world.trace.note(this.name, 'stopped')
+    this.#world.trace.record(this.name, 'stopped')
     this.#end(process)
     if (this.#startsAgain) this.start()
   }
@@ -132,9 +132,9 @@ export class Machine {
     process.isAlive = false
     this.process = undefined
     process.clock.end()
-    if (process.member !== undefined) {
-      this.#world.network.leave(process.member)
-      this.#world.router.leave(process.member)
+    if (process.peer !== undefined) {
+      this.#world.network.leave(process.peer)
+      this.#world.router.leave(process.peer)
     }
     this.#observer.onExit(process)
   }
@@ -149,7 +149,7 @@ export class Machine {
   #createProcess(): NodeProcess {
     const clock = new ProcessClock(this.#world.scheduler, this.clock)
     const components: NodeComponents = {
-      ...unmeasured,
+      ...noopMetrics,
       clock,
       random: this.#random,
       counters: {
@@ -163,7 +163,7 @@ export class Machine {
     }
     const process: NodeProcess = {
       machine: this,
-      number: this.starts,
+      number: this.startCount,
       clock,
       components,
       shutdown: new Shutdown({ clock, allMs: 9_000, stepMs: 2_000 }),
@@ -177,7 +177,7 @@ export class Machine {
     const say = (level: string, message: string, facts?: Readonly<Record<string, unknown>>): void => {
       const process = processOf()
       if (!process.isAlive) return
-      this.#world.trace.note(this.name, `${level} ${part}: ${message}`)
+      this.#world.trace.record(this.name, `${level} ${part}: ${message}`)
       const isInternalError = level === 'error' && message.includes('report this')
       if (isInternalError && !(facts?.['error'] instanceof KilledError))
         this.#observer.onInternalError(process, message, facts?.['error'])
@@ -196,7 +196,7 @@ export class Machine {
     const { components, clock, shutdown } = process
     const verifier = new SignatureVerifier({ curve, yieldToEventLoop: createTimeSlice(clock, () => Promise.resolve()) })
     const context = { ...components, curve, verifier, constants, shutdown }
-    const backends = openBackends(process, { world: this.#world, observer: this.#observer, random: this.#random })
+    const backends = createBackends(process, { world: this.#world, observer: this.#observer, random: this.#random })
     const network = await joinPeers(context, backends.connect, { isBootstrap: false })
     const config = { allowedPeers: [], syncIntervalMs: SYNC_INTERVAL_MS, historyMs: Number.POSITIVE_INFINITY }
     const node = createGossipNode(context, { ...backends, network }, config)
@@ -216,6 +216,6 @@ export class Machine {
 }
 
 /** The peer id of a node, in the format of libp2p. */
-export function peerIdOf(index: number): string {
+export function getSimulatedPeerId(index: number): string {
   return `12D3KooWSimulated${String(index).padStart(5, '0')}`
 }

@@ -1,9 +1,14 @@
 import { parseArgs } from 'node:util'
-import { messageOf } from '../src/lib/errors.ts'
+import { getErrorMessage } from '../src/lib/errors.ts'
 import type { CommandComponents } from './command.ts'
-import { type RemovalOutcome, type RemovalScenario, getRoundsLimit, simulateRemoval } from './dishonest-agreement.ts'
-import { SEED_LIMIT, UsageError, readNumber } from './options.ts'
-import { randomStreams } from './random-streams.ts'
+import {
+  type RemovalOutcome,
+  type RemovalScenario,
+  getMaxRemovalRounds,
+  simulateRemoval,
+} from './dishonest-agreement.ts'
+import { MAX_SEED, UsageError, parseIntegerOption } from './options.ts'
+import { createRandomStreams } from './random-streams.ts'
 import { loadReleasedAgreement } from './released-agreement.ts'
 
 const HELP = `Usage: npm run simulate -- members [options]
@@ -13,7 +18,7 @@ that the network never splits, and that the removal takes effect within the boun
 fail, and then exits with 1.
 
 Options:
-  --seed S            first seed, 0 to ${SEED_LIMIT} (default: random)
+  --seed S            first seed, 0 to ${MAX_SEED} (default: random)
   --seeds COUNT       number of seeds (default: 100)
   --members N         number of members (default: 4)
   --quorum Q          approvals that a change needs (default: more than two thirds)
@@ -36,9 +41,9 @@ const OPTIONS = {
   help: { type: 'boolean', short: 'h' },
 } as const
 
-const MEMBERS_LIMIT = 16
+const MAX_MEMBERS = 16
 /** How many failed seeds of each kind are printed. */
-const LISTED_SEEDS = 10
+const MAX_LISTED_SEEDS = 10
 
 type Values = ReturnType<typeof parseValues>
 
@@ -48,27 +53,27 @@ type Values = ReturnType<typeof parseValues>
  * @returns the exit code
  */
 export async function runMembersCommand(
-  components: Pick<CommandComponents, 'write' | 'writeError' | 'openBar' | 'randomSeed'>,
+  components: Pick<CommandComponents, 'write' | 'writeError' | 'createProgressBar' | 'generateSeed'>,
   args: readonly string[],
 ): Promise<number> {
-  const { write, writeError, openBar, randomSeed } = components
+  const { write, writeError, createProgressBar: openBar, generateSeed: randomSeed } = components
   try {
     const values = parseValues(args)
     if (values.help === true) {
       write(HELP)
       return 0
     }
-    const firstSeed = readNumber('seed', values.seed, { from: 0, to: SEED_LIMIT }) ?? randomSeed()
-    const seedCount = readNumber('seeds', values.seeds, { from: 1, to: SEED_LIMIT }) ?? 100
+    const firstSeed = parseIntegerOption('seed', values.seed, { from: 0, to: MAX_SEED }) ?? randomSeed()
+    const seedCount = parseIntegerOption('seeds', values.seeds, { from: 1, to: MAX_SEED }) ?? 100
     const scenario = await readScenario(values)
 
     write(`seeds from ${firstSeed}\n`)
     const bar = openBar()
     const outcomes = new Map<number, RemovalOutcome>()
     for (let index = 0; index < seedCount; index++) {
-      const seed = (firstSeed + index) % (SEED_LIMIT + 1)
-      outcomes.set(seed, simulateRemoval(randomStreams(seed)('removal'), scenario))
-      bar.at(outcomes.size / seedCount, () => `${outcomes.size} seeds`)
+      const seed = (firstSeed + index) % (MAX_SEED + 1)
+      outcomes.set(seed, simulateRemoval(createRandomStreams(seed)('removal'), scenario))
+      bar.update(outcomes.size / seedCount, () => `${outcomes.size} seeds`)
     }
     bar.clear()
     write(formatOutcomes(outcomes, scenario))
@@ -84,19 +89,19 @@ function parseValues(args: readonly string[]) {
   try {
     return parseArgs({ args: [...args], options: OPTIONS }).values
   } catch (error) {
-    throw new UsageError(messageOf(error), { cause: error })
+    throw new UsageError(getErrorMessage(error), { cause: error })
   }
 }
 
 async function readScenario(values: Values): Promise<RemovalScenario> {
-  const members = readNumber('members', values.members, { from: 3, to: MEMBERS_LIMIT }) ?? 4
+  const members = parseIntegerOption('members', values.members, { from: 3, to: MAX_MEMBERS }) ?? 4
   const majority = Math.floor(members / 2) + 1
   const quorum =
-    readNumber('quorum', values.quorum, { from: majority, to: members }) ?? Math.floor((2 * members) / 3) + 1
-  const dishonest = readNumber('dishonest', values.dishonest, { from: 0, to: members - 1 }) ?? 1
+    parseIntegerOption('quorum', values.quorum, { from: majority, to: members }) ?? Math.floor((2 * members) / 3) + 1
+  const dishonest = parseIntegerOption('dishonest', values.dishonest, { from: 0, to: members - 1 }) ?? 1
   const honest = members - dishonest
-  const offline = readNumber('offline', values.offline, { from: 0, to: honest - 1 }) ?? 0
-  const count = readNumber('release-nodes', values['release-nodes'], { from: 1, to: honest })
+  const offline = parseIntegerOption('offline', values.offline, { from: 0, to: honest - 1 }) ?? 0
+  const count = parseIntegerOption('release-nodes', values['release-nodes'], { from: 1, to: honest })
   const scenario = { members, quorum, dishonest, offline }
   const directory = values.release
   if (directory === undefined) {
@@ -104,7 +109,7 @@ async function readScenario(values: Values): Promise<RemovalScenario> {
     return scenario
   }
   const open = await loadReleasedAgreement(directory).catch((error: unknown) => {
-    throw new UsageError(`--release ${directory}: ${messageOf(error)}`, { cause: error })
+    throw new UsageError(`--release ${directory}: ${getErrorMessage(error)}`, { cause: error })
   })
   return { ...scenario, released: { open, count: count ?? honest } }
 }
@@ -117,11 +122,11 @@ function formatOutcomes(outcomes: ReadonlyMap<number, RemovalOutcome>, scenario:
   const timing =
     median === undefined
       ? ''
-      : `, after ${median} rounds (median), at most ${rounds.at(-1)}; the limit is ${getRoundsLimit(scenario)}`
+      : `, after ${median} rounds (median), at most ${rounds.at(-1)}; the limit is ${getMaxRemovalRounds(scenario)}`
   const lines = [`removed: ${rounds.length} of ${outcomes.size} seeds${timing}`]
   for (const kind of ['split', 'blocked', 'postponed'] as const) {
     const seeds = [...outcomes].filter(([, outcome]) => outcome.kind === kind).map(([seed]) => seed)
-    const examples = seeds.length === 0 ? '' : ` (seeds ${seeds.slice(0, LISTED_SEEDS).join(', ')})`
+    const examples = seeds.length === 0 ? '' : ` (seeds ${seeds.slice(0, MAX_LISTED_SEEDS).join(', ')})`
     lines.push(`${kind}: ${seeds.length}${examples}`)
   }
   return `${lines.join('\n')}\n`

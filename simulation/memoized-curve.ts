@@ -13,7 +13,7 @@ interface Recovered {
 }
 
 /** Recovers each signature once for all nodes. */
-export function memoizedCurve(curve: Secp256k1): Secp256k1 {
+export function createMemoizedCurve(curve: Secp256k1): Secp256k1 {
   const recovered = new Map<number, Recovered>()
   const addresses = new Map<string, Address | undefined>()
   return {
@@ -31,9 +31,9 @@ export function memoizedCurve(curve: Secp256k1): Secp256k1 {
       recovered.set(key, { digest, signature, signer })
       return signer
     },
-    addressOf(privateKey) {
+    getAddress(privateKey) {
       const key = toHex(privateKey)
-      if (!addresses.has(key)) addresses.set(key, nobleSecp256k1.addressOf(privateKey))
+      if (!addresses.has(key)) addresses.set(key, nobleSecp256k1.getAddress(privateKey))
       return addresses.get(key)
     },
   }

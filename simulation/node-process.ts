@@ -4,7 +4,7 @@ import type { Instant } from '../src/lib/clock.ts'
 import type { NodeComponents } from '../src/node/components.ts'
 import type { Shutdown } from '../src/node/shutdown.ts'
 import type { SignedStatus } from '../src/protocol/status.ts'
-import type { GossipMember } from './gossip-member.ts'
+import type { GossipPeer } from './gossip-member.ts'
 import type { Machine } from './machine.ts'
 import type { ProcessClock } from './process-clock.ts'
 
@@ -18,7 +18,7 @@ export interface NodeProcess {
   isAlive: boolean
   isStopping: boolean
   engine?: Engine
-  member?: GossipMember
+  peer?: GossipPeer
 }
 
 /** Observes the processes of all machines. */

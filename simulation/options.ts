@@ -1,8 +1,8 @@
 import { parseArgs } from 'node:util'
-import { SIGNATURES_LIMIT } from '../src/protocol/network.ts'
-import { drawWhole, randomStreams } from './random-streams.ts'
+import { MAX_SIGNATURES } from '../src/protocol/network.ts'
+import { drawInteger, createRandomStreams } from './random-streams.ts'
 import { ALL_FAULTS, FAULTS, type Fault, type ScenarioOptions } from './scenario.ts'
-import { DAY_SIGNERS_LIMIT } from './signed-days.ts'
+import { MAX_DAY_SIGNERS } from './signed-days.ts'
 import { INVARIANTS } from './violation.ts'
 
 /** An invalid command line. */
@@ -10,7 +10,7 @@ export class UsageError extends Error {
   override readonly name = 'UsageError'
 }
 
-export interface Options {
+export interface CommandOptions {
   readonly help: boolean
   /** 32 bits; undefined: any. */
   readonly seed: number | undefined
@@ -29,12 +29,12 @@ export interface Options {
   readonly workers: number | undefined
 }
 
-export const SEED_LIMIT = 2 ** 32 - 1
-const MOST_NODES = 1_600
+export const MAX_SEED = 2 ** 32 - 1
+const MAX_NODES = 1_600
 const SMALL_NODES = { from: 3, to: 9 }
 const SMALL_ROUNDS = { from: 10, to: 20 }
 const SMALL_DAYS = { from: 2, to: 6 }
-const MOST_DAYS = 10_000
+const MAX_DAYS = 10_000
 const UNITS_MS: Readonly<Record<string, number>> = { s: 1_000, m: 60_000, h: 3_600_000 }
 
 export const HELP = `Usage: npm run simulate -- [options]
@@ -45,11 +45,11 @@ that fail, and checks that no row is lost or written twice. All random values de
 prints the shortest command that reproduces it, and exits with 1.
 
 Options:
-  --seed S        seed of all random values, 0 to ${SEED_LIMIT} (default: random)
-  --nodes N       number of signers, including dishonest ones, at most ${MOST_NODES} (default: ${SMALL_NODES.from} to ${SMALL_NODES.to}, by seed)
+  --seed S        seed of all random values, 0 to ${MAX_SEED} (default: random)
+  --nodes N       number of signers, including dishonest ones, at most ${MAX_NODES} (default: ${SMALL_NODES.from} to ${SMALL_NODES.to}, by seed)
   --quorum Q      signatures that make a quorum (default: 2 to a majority, by seed)
   --rounds R      number of rounds (default: ${SMALL_ROUNDS.from} to ${SMALL_ROUNDS.to}, by seed); faults end two rounds before the last
-  --days D        number of signed days, in a network of their own with at most ${DAY_SIGNERS_LIMIT} signers (default: ${SMALL_DAYS.from} to ${SMALL_DAYS.to}, by seed)
+  --days D        number of signed days, in a network of their own with at most ${MAX_DAY_SIGNERS} signers (default: ${SMALL_DAYS.from} to ${SMALL_DAYS.to}, by seed)
   --faults F,…    faults to inject, or all, or none (default: all)
   --tables T      shared: one database for all nodes; own: one for each (default: by seed)
   --real-keys     real secp256k1 signatures instead of hashes
@@ -67,10 +67,10 @@ ${listed(INVARIANTS)}
 `
 
 /** @throws {UsageError} */
-export function readOptions(args: readonly string[]): Options {
+export function parseOptions(args: readonly string[]): CommandOptions {
   const values = parse(args)
-  const forMs = readTime(values.for)
-  const seeds = readNumber('seeds', values.seeds, { from: 1, to: SEED_LIMIT })
+  const forMs = parseDuration(values.for)
+  const seeds = parseIntegerOption('seeds', values.seeds, { from: 1, to: MAX_SEED })
   const trace = values.trace ?? false
   if (trace && (seeds !== undefined || forMs !== undefined))
     throw new UsageError('--trace shows one seed: leave out --seeds and --for')
@@ -80,23 +80,23 @@ export function readOptions(args: readonly string[]): Options {
   }
   return {
     help: values.help ?? false,
-    seed: readNumber('seed', values.seed, { from: 0, to: SEED_LIMIT }),
+    seed: parseIntegerOption('seed', values.seed, { from: 0, to: MAX_SEED }),
     seeds: seeds ?? (forMs === undefined ? 1 : Number.POSITIVE_INFINITY),
     forMs: forMs ?? Number.POSITIVE_INFINITY,
-    nodes: readNumber('nodes', values.nodes, { from: 1, to: MOST_NODES }),
-    quorum: readNumber('quorum', values.quorum, { from: 1, to: SIGNATURES_LIMIT }),
-    rounds: readNumber('rounds', values.rounds, { from: 1, to: 1_000_000 }),
-    days: readNumber('days', values.days, { from: 0, to: MOST_DAYS }),
-    faults: readFaults(values.faults),
+    nodes: parseIntegerOption('nodes', values.nodes, { from: 1, to: MAX_NODES }),
+    quorum: parseIntegerOption('quorum', values.quorum, { from: 1, to: MAX_SIGNATURES }),
+    rounds: parseIntegerOption('rounds', values.rounds, { from: 1, to: 1_000_000 }),
+    days: parseIntegerOption('days', values.days, { from: 0, to: MAX_DAYS }),
+    faults: parseFaults(values.faults),
     tables,
     realKeys: values['real-keys'] ?? false,
     trace,
-    workers: readNumber('workers', values.workers, { from: 1, to: 256 }),
+    workers: parseIntegerOption('workers', values.workers, { from: 1, to: 256 }),
   }
 }
 
 /** The scenario of a seed; values that are not given are random. */
-export function scenarioOf(
+export function getScenarioOptions(
   seed: number,
   {
     nodes,
@@ -106,11 +106,11 @@ export function scenarioOf(
     faults,
     realKeys,
     tables,
-  }: Omit<Options, 'help' | 'seed' | 'seeds' | 'forMs' | 'trace' | 'workers'>,
+  }: Omit<CommandOptions, 'help' | 'seed' | 'seeds' | 'forMs' | 'trace' | 'workers'>,
 ): ScenarioOptions {
-  const random = randomStreams(seed)('size')
+  const random = createRandomStreams(seed)('size')
   const [drawnNodes, drawnRounds, drawnDays] = [SMALL_NODES, SMALL_ROUNDS, SMALL_DAYS].map(({ from, to }) =>
-    drawWhole(random, from, to),
+    drawInteger(random, from, to),
   ) as [number, number, number]
   return {
     seed,
@@ -125,7 +125,7 @@ export function scenarioOf(
 }
 
 /** The command that runs a scenario. */
-export function commandOf(options: ScenarioOptions): string {
+export function formatCommand(options: ScenarioOptions): string {
   const { seed, nodes, quorum, rounds, days = 0, faults, realKeys, tables } = options
   const size = `--nodes ${nodes}${quorum === undefined ? '' : ` --quorum ${quorum}`}`
   const named = faults.length === 0 ? 'none' : faults.length === ALL_FAULTS.length ? 'all' : faults.join(',')
@@ -160,7 +160,7 @@ function parse(args: readonly string[]) {
 }
 
 /** @throws {UsageError} */
-export function readNumber(
+export function parseIntegerOption(
   name: string,
   text: string | undefined,
   range: { readonly from: number; readonly to: number },
@@ -171,7 +171,7 @@ export function readNumber(
   throw new UsageError(`--${name} ${text}: expected a whole number from ${range.from} to ${range.to}`)
 }
 
-function readTime(text: string | undefined): number | undefined {
+function parseDuration(text: string | undefined): number | undefined {
   if (text === undefined) return undefined
   const [, number = '', unit = ''] = /^(\d{1,6})([smh])$/.exec(text) ?? []
   const ms = Number(number) * (UNITS_MS[unit] ?? Number.NaN)
@@ -179,7 +179,7 @@ function readTime(text: string | undefined): number | undefined {
   throw new UsageError(`--for ${text}: expected a time, as 90s, 10m or 2h`)
 }
 
-function readFaults(text = 'all'): readonly Fault[] {
+function parseFaults(text = 'all'): readonly Fault[] {
   if (text === 'all') return ALL_FAULTS
   if (text === 'none' || text === '') return []
   const names = text.split(',').map((name) => name.trim())

@@ -7,14 +7,14 @@ import {
   type NetworkVersion,
   type VersionId,
   NO_VERSION,
-  changeId,
-  changeIdOf,
+  getChangeId,
+  getVersionChangeId,
 } from '../src/protocol/members/network-version.ts'
-import { type VersionChain, electorsOf, validateSuccessor } from '../src/protocol/members/version-chain.ts'
-import { type AgreementMessage, SIGNATURE } from './agreement-node.ts'
+import { type VersionChain, getElectors, validateSuccessor } from '../src/protocol/members/version-chain.ts'
+import { type AgreementMessage, PLACEHOLDER_SIGNATURE } from './agreement-node.ts'
 
 /** Everything that honest members have ever signed, and the chains that the dishonest members could complete with it. */
-export class OverheardAgreement {
+export class AttackerKnowledge {
   readonly changes = new Map<Hex, NetworkChange>()
   /** The approvals of honest members, by attempt. */
   readonly attempts = new Map<string, Map<Address, SignedApproval>>()
@@ -31,8 +31,8 @@ export class OverheardAgreement {
     this.#dishonest = dishonest
   }
 
-  hear({ chain, pending }: AgreementMessage): void {
-    for (const change of pending.changes) this.changes.set(changeId(change), change)
+  recordMessage({ chain, pending }: AgreementMessage): void {
+    for (const change of pending.changes) this.changes.set(getChangeId(change), change)
     for (const signed of pending.approvals) {
       if (this.#dishonest.includes(signed.signer)) continue
       const { parent, number, leader, change } = signed.approval
@@ -52,11 +52,11 @@ export class OverheardAgreement {
 
   /** Adds the signatures of the dishonest electors. */
   coSign(proposed: ProposedVersion): ProposedVersion {
-    const signers = electorsOf(this.getParent(proposed.version.parent)).filter((elector) =>
+    const signers = getElectors(this.getParent(proposed.version.parent)).filter((elector) =>
       this.#dishonest.includes(elector),
     )
     const signatures = new Map(proposed.signatures)
-    for (const signer of signers) signatures.set(signer, SIGNATURE)
+    for (const signer of signers) signatures.set(signer, PLACEHOLDER_SIGNATURE)
     return { ...proposed, signatures }
   }
 
@@ -72,7 +72,8 @@ export class OverheardAgreement {
     if (validateSuccessor(this.getParent(version.parent), signed) !== undefined) return
     for (const other of this.chains.values()) {
       const rival = other[before.length]
-      if (rival !== undefined && changeIdOf(rival.version) !== changeIdOf(version)) this.hasContradiction = true
+      if (rival !== undefined && getVersionChangeId(rival.version) !== getVersionChangeId(version))
+        this.hasContradiction = true
     }
     this.chains.set(id, [...before, signed])
   }

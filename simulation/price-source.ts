@@ -1,8 +1,8 @@
 import type { Random } from '../src/lib/clock.ts'
 import { SourceError, type PriceSource } from '../src/core/price-source.ts'
-import { isPriceTextFault, parsePrice } from '../src/protocol/price.ts'
-import { EPOCH_MS, type ProcessClock } from './process-clock.ts'
-import { randomStreams } from './random-streams.ts'
+import { isPriceParseError, parsePrice } from '../src/protocol/price.ts'
+import { SIMULATION_START_MS, type ProcessClock } from './process-clock.ts'
+import { createRandomStreams } from './random-streams.ts'
 import type { Scheduler } from './scheduler.ts'
 
 /** The price changes at this interval, milliseconds. */
@@ -17,8 +17,8 @@ const FASTEST_MOVE = 0.014
 const CACHE_MS = 30_000
 
 /** Latency of a response, milliseconds: the minimum, and the normal random part. */
-const LEAST_LATENCY_MS = 20
-export const USUAL_LATENCY_MS = 60
+const MIN_LATENCY_MS = 20
+export const DEFAULT_LATENCY_MS = 60
 
 /** Current faults of the price source of a node. */
 export interface SourceState {
@@ -29,8 +29,8 @@ export interface SourceState {
   latencyMs: number
 }
 
-export function workingSource(): SourceState {
-  return { isDown: false, factor: 1, latencyMs: USUAL_LATENCY_MS }
+export function createSourceState(): SourceState {
+  return { isDown: false, factor: 1, latencyMs: DEFAULT_LATENCY_MS }
 }
 
 /** The correct price of every pair. */
@@ -51,10 +51,10 @@ export class MarketPrices {
    *
    * @param cachePhase - from 0 to 1: when the cache through which a moving market is seen is renewed. Undefined: no cache
    */
-  centsOf(pair: string, cachePhase?: number): number {
+  getCents(pair: string, cachePhase?: number): number {
     let path = this.#paths.get(pair)
     if (path === undefined) {
-      path = { random: randomStreams(this.#seed)(`price of ${pair}`), cents: [START_CENTS] }
+      path = { random: createRandomStreams(this.#seed)(`price of ${pair}`), cents: [START_CENTS] }
       this.#paths.set(pair, path)
     }
     const { cents, random } = path
@@ -78,16 +78,17 @@ export function createSimulatedSource(
 ): PriceSource {
   return {
     async fetch(pairs, signal) {
-      await clock.sleep(LEAST_LATENCY_MS + random() * state.latencyMs, signal)
+      await clock.sleep(MIN_LATENCY_MS + random() * state.latencyMs, signal)
       if (state.isDown) throw new SourceError('unreachable', 'the simulated source is down')
       const observedAtMs = clock.now().wallMs
       const observations = pairs.map((pair) => {
-        const seen = world.centsOf(pair, cachePhase) * state.factor * (1 + DISAGREEMENT * (2 * random() - 1))
+        const seen = world.getCents(pair, cachePhase) * state.factor * (1 + DISAGREEMENT * (2 * random() - 1))
         const price = parsePrice((Math.round(seen) / 100).toFixed(2))
-        if (isPriceTextFault(price)) throw new RangeError(`no price of ${pair} at ${observedAtMs - EPOCH_MS} ms`)
+        if (isPriceParseError(price))
+          throw new RangeError(`no price of ${pair} at ${observedAtMs - SIMULATION_START_MS} ms`)
         return { pair, price, observedAtMs }
       })
-      return { observations, faults: [] }
+      return { observations, failures: [] }
     },
   }
 }

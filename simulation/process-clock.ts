@@ -1,12 +1,12 @@
 import type { Clock, Instant } from '../src/lib/clock.ts'
 import type { Scheduler } from './scheduler.ts'
-import { timerSleep } from './timer-sleep.ts'
+import { sleepOnClock } from './timer-sleep.ts'
 
 /**
  * Start of the simulation, milliseconds since the Unix epoch. Rounds of all simulated lengths begin then, and a new day
  * twelve minutes later.
  */
-export const EPOCH_MS = Date.UTC(2025, 0, 1, 23, 48)
+export const SIMULATION_START_MS = Date.UTC(2025, 0, 1, 23, 48)
 
 /** The wall clock of a machine; it continues while no process runs. */
 export class MachineClock {
@@ -22,7 +22,7 @@ export class MachineClock {
   }
 
   get wallMs(): number {
-    return Math.floor(EPOCH_MS + (this.#scheduler.nowUs / 1_000) * this.rate + this.#aheadMs)
+    return Math.floor(SIMULATION_START_MS + (this.#scheduler.nowUs / 1_000) * this.rate + this.#aheadMs)
   }
 
   get aheadMs(): number {
@@ -62,7 +62,7 @@ export class ProcessClock implements Clock {
   }
 
   sleep(delayMs: number, signal?: AbortSignal): Promise<void> {
-    return timerSleep(this, { delayMs, signal })
+    return sleepOnClock(this, { delayMs, signal })
   }
 
   /** Cancels all timers. */

@@ -1,6 +1,6 @@
 import type { EngineEvent } from '../src/core/consensus/engine.ts'
 import type { PriceRow } from '../src/core/consensus/price-rows.ts'
-import { collectWindowEnd } from '../src/core/consensus/timing.ts'
+import { getCollectWindowEndMs } from '../src/core/consensus/timing.ts'
 import type { Instant } from '../src/lib/clock.ts'
 import type { Address } from '../src/protocol/address.ts'
 import type { NetworkConstants } from '../src/protocol/network.ts'
@@ -21,7 +21,7 @@ interface StatementRecord {
 }
 
 /** When a process received each statement and signature, recorded independently of the engine to check its timing. */
-export class ProcessRecord {
+export class ProcessTimeline {
   readonly #constants: NetworkConstants
   readonly #statements = new Map<StatementId, StatementRecord>()
   /** Committed statements, with the end of their collect window. */
@@ -38,7 +38,7 @@ export class ProcessRecord {
    * @param after - `setOf`: the signatures of a statement after the engine has handled the event
    * @returns the statement if it is new
    */
-  take(
+  recordEvent(
     event: EngineEvent,
     after: { readonly now: Instant; readonly setOf: (id: StatementId) => SignatureSet | undefined },
   ): StatementId | undefined {
@@ -49,7 +49,7 @@ export class ProcessRecord {
     return this.#see({ id, signatures }, after.now.monoMs) ? id : undefined
   }
 
-  noteQuorum(id: StatementId, nowMs: number): void {
+  recordQuorum(id: StatementId, nowMs: number): void {
     const record = this.#statements.get(id)
     if (record !== undefined) record.quorumAtMs ??= nowMs
   }
@@ -58,9 +58,9 @@ export class ProcessRecord {
     this.#statements.delete(id)
   }
 
-  noteSettled({ id, statement }: Pick<Attestation, 'id' | 'statement'>): void {
+  recordSettled({ id, statement }: Pick<Attestation, 'id' | 'statement'>): void {
     for (const [old, endsAtMs] of this.#settled) if (endsAtMs <= this.#latestWallMs) this.#settled.delete(old)
-    this.#settled.set(id, collectWindowEnd(statement.round, this.#constants.intervalMs))
+    this.#settled.set(id, getCollectWindowEndMs(statement.round, this.#constants.intervalMs))
   }
 
   /** Whether a statement was committed and its collect window is still open. */

@@ -4,7 +4,7 @@ import type { Random } from '../src/lib/clock.ts'
 /** A stream of random numbers for each purpose, so that a change in one does not affect the others. */
 export type RandomStreams = (purpose: string) => Random
 
-export function randomStreams(seed: number): RandomStreams {
+export function createRandomStreams(seed: number): RandomStreams {
   return (purpose) => {
     const words = hash('sha256', `${seed} ${purpose}`, 'buffer')
     return smallFastCounter([0, 4, 8, 12].map((at) => words.readUInt32LE(at)))
@@ -24,7 +24,7 @@ function smallFastCounter([a = 0, b = 0, c = 0, d = 0]: readonly number[]): Rand
 }
 
 /** A whole number from `from` to `to`, both included. */
-export function drawWhole(random: Random, from: number, to: number): number {
+export function drawInteger(random: Random, from: number, to: number): number {
   return from + Math.floor(random() * (to - from + 1))
 }
 

@@ -1,5 +1,5 @@
 import { createColors } from 'picocolors'
-import { commandOf } from './options.ts'
+import { formatCommand } from './options.ts'
 import type { RunSummary } from './run-summary.ts'
 import { INVARIANTS } from './violation.ts'
 
@@ -26,7 +26,7 @@ export function formatReport(runs: Totals, { colour }: ReportOptions): string {
     ['SQL', `${each(writes)} write and ${each(statements['find-statements'])} read statements a row`],
     [
       'faults',
-      `${count(runs.crashes)} restarts, ${count(runs.refusals)} refusals, ${count(runs.equivocations)} equivocations detected, ${count(runs.honestExpelled)} honest peers disconnected`,
+      `${count(runs.crashes)} restarts, ${count(runs.refusals)} refusals, ${count(runs.equivocations)} equivocations detected, ${count(runs.honestDisconnects)} honest peers disconnected`,
     ],
     ['days', `${count(runs.days)}, ${count(runs.unsigned)} of them without a signed record`],
     ['time', `${(elapsedMs / 1_000).toFixed(1)} s for ${count(runs.steps)} events`],
@@ -55,7 +55,7 @@ export function formatViolation(run: RunSummary, { colour }: ReportOptions): str
     formatScenario(run),
     violation.message,
     ...(violation.cause === undefined ? [] : [violation.cause]),
-    `reproduce ${paint.bold(commandOf(run.options))}`,
+    `reproduce ${paint.bold(formatCommand(run.options))}`,
     `          (--trace prints all events)`,
   ].join('\n')}\n`
 }
@@ -68,7 +68,7 @@ export type Totals = Pick<
   RunSummary['tally'] &
   RunSummary['signedDays']
 
-export function addUp(runs: readonly RunSummary[]): Totals {
+export function sumRuns(runs: readonly RunSummary[]): Totals {
   const sum = (amountOf: (run: RunSummary) => number): number => runs.reduce((total, run) => total + amountOf(run), 0)
   const ofStatement = (name: keyof RunSummary['statements']): number => sum(({ statements }) => statements[name])
   const ofTally = (name: keyof RunSummary['tally']): number => sum(({ tally }) => tally[name])
@@ -92,7 +92,7 @@ export function addUp(runs: readonly RunSummary[]): Totals {
     disputes: ofTally('disputes'),
     refusals: ofTally('refusals'),
     equivocations: ofTally('equivocations'),
-    honestExpelled: ofTally('honestExpelled'),
+    honestDisconnects: ofTally('honestDisconnects'),
     pricedRounds: ofTally('pricedRounds'),
     coveredRounds: ofTally('coveredRounds'),
   }

@@ -1,23 +1,23 @@
-import { unlessAborted } from '../src/lib/async.ts'
+import { raceSignal } from '../src/lib/async.ts'
 import type { RequestHandler, RequestStreams } from '../src/p2p/sync/request-streams.ts'
 import { SyncError } from '../src/p2p/sync/sync-error.ts'
-import type { GossipMember } from './gossip-member.ts'
+import type { GossipPeer } from './gossip-member.ts'
 
 /** Routes sync requests to the handlers of the nodes. */
 export class RequestRouter {
-  readonly #handlers = new Map<GossipMember, RequestHandler>()
+  readonly #handlers = new Map<GossipPeer, RequestHandler>()
   /** Number of requests, and bytes of requests and responses. */
   readonly traffic = { requests: 0, bytes: 0 }
 
-  handlerOf(member: GossipMember): RequestHandler | undefined {
+  findHandler(member: GossipPeer): RequestHandler | undefined {
     return this.#handlers.get(member)
   }
 
-  serve(member: GossipMember, handler: RequestHandler): void {
+  serve(member: GossipPeer, handler: RequestHandler): void {
     this.#handlers.set(member, handler)
   }
 
-  leave(member: GossipMember): void {
+  leave(member: GossipPeer): void {
     this.#handlers.delete(member)
   }
 }
@@ -26,7 +26,7 @@ export class RequestRouter {
 export function createSimulatedStreams({ member, router, find }: StreamsComponents): RequestStreams {
   const serves = (peerId: string): boolean => {
     const peer = find(peerId)
-    return peer !== undefined && router.handlerOf(peer) !== undefined
+    return peer !== undefined && router.findHandler(peer) !== undefined
   }
   return {
     peers: () => member.connectedPeers().filter(serves),
@@ -41,21 +41,21 @@ export function createSimulatedStreams({ member, router, find }: StreamsComponen
       const { promise, resolve, reject } = Promise.withResolvers<Uint8Array>()
       const reply = async (): Promise<void> => {
         const peer = find(peerId)
-        const handler = peer && router.handlerOf(peer)
+        const handler = peer && router.findHandler(peer)
         if (peer === undefined || handler === undefined) return
         const response = await handler(request, member.peerId)
         const bytes = response?.length ?? 0
         router.traffic.bytes += bytes
         const arrive = (): void => (response === undefined ? reject(new SyncError('refused')) : resolve(response))
-        peer.deliver(member.peerId, { bytes, arrive })
+        peer.sendDirect(member.peerId, { bytes, arrive })
       }
       const unwatch = member.onChange(() => {
         if (!member.isConnected(peerId)) reject(new SyncError('broken'))
       })
       router.traffic.bytes += request.length
-      member.deliver(peerId, { bytes: request.length, arrive: () => void reply() })
+      member.sendDirect(peerId, { bytes: request.length, arrive: () => void reply() })
       try {
-        return await unlessAborted(promise, signal)
+        return await raceSignal(promise, signal)
       } finally {
         unwatch()
       }
@@ -64,7 +64,7 @@ export function createSimulatedStreams({ member, router, find }: StreamsComponen
 }
 
 export interface StreamsComponents {
-  readonly member: GossipMember
+  readonly member: GossipPeer
   readonly router: RequestRouter
-  readonly find: (peerId: string) => GossipMember | undefined
+  readonly find: (peerId: string) => GossipPeer | undefined
 }

@@ -1,6 +1,6 @@
-import { randomStreams } from './random-streams.ts'
+import { createRandomStreams } from './random-streams.ts'
 import type { ScenarioOptions } from './scenario.ts'
-import { DAY_SIGNERS_LIMIT, type DaysRun, simulateDays } from './signed-days.ts'
+import { MAX_DAY_SIGNERS, type DaySimulationResult, simulateDays } from './signed-days.ts'
 import { simulate, type SimulationOptions, type SimulationResult } from './simulation.ts'
 import { type Invariant, Violation } from './violation.ts'
 
@@ -19,11 +19,11 @@ export interface RunSummary extends Omit<SimulationResult, 'scenario' | 'violati
   readonly intervalMs: number
   readonly quietPeriodMs: number
   readonly pairs: number
-  readonly signedDays: DaysRun
+  readonly signedDays: DaySimulationResult
 }
 
 /** Runs one scenario. */
-export async function summarize(options: ScenarioOptions, how: SimulationOptions = {}): Promise<RunSummary> {
+export async function runScenario(options: ScenarioOptions, how: SimulationOptions = {}): Promise<RunSummary> {
   const { scenario, violation: found, ...rest } = await simulate(options, how)
   const signedDays = found === undefined ? await signDays(options) : NO_DAYS
   const violation = signedDays instanceof Violation ? signedDays : found
@@ -49,13 +49,15 @@ export async function summarize(options: ScenarioOptions, how: SimulationOptions
   }
 }
 
-const NO_DAYS: DaysRun = { days: 0, unsigned: 0 }
+const NO_DAYS: DaySimulationResult = { days: 0, unsigned: 0 }
 
-async function signDays({ seed, nodes, days = 0, faults }: ScenarioOptions): Promise<DaysRun | Violation> {
-  const signers = Math.min(nodes, DAY_SIGNERS_LIMIT)
+async function signDays({ seed, nodes, days = 0, faults }: ScenarioOptions): Promise<DaySimulationResult | Violation> {
+  const signers = Math.min(nodes, MAX_DAY_SIGNERS)
   const dishonest = faults.includes('dishonest') ? Math.ceil(signers / 3) - 1 : 0
   try {
-    return days === 0 ? NO_DAYS : await simulateDays(randomStreams(seed)('days'), { days, signers, dishonest, faults })
+    return days === 0
+      ? NO_DAYS
+      : await simulateDays(createRandomStreams(seed)('days'), { days, signers, dishonest, faults })
   } catch (error) {
     if (error instanceof Violation) return error
     throw error

@@ -6,7 +6,7 @@ import { EventQueue } from './event-queue.ts'
  * Runs all pending microtasks. It is faster than a turn of the event loop after every event. Must not be called from a
  * microtask.
  */
-export const followPromises: () => void = (() => {
+export const runMicrotasks: () => void = (() => {
   // It stays enabled: V8 discards the code of a function that has not run for some time, and then compiles it again.
   setFlagsFromString('--allow-natives-syntax')
   return runInThisContext('(() => { %PerformMicrotaskCheckpoint() })') as () => void
@@ -69,7 +69,7 @@ export class Scheduler {
   ): boolean {
     for (let step = 0; step < steps; step++) {
       if (!shouldContinue()) return false
-      const event = this.#queue.take(untilUs)
+      const event = this.#queue.popDue(untilUs)
       if (event === undefined) {
         this.#nowUs = Math.max(this.#nowUs, untilUs)
         return false
@@ -79,7 +79,7 @@ export class Scheduler {
       const { task } = event
       event.task = undefined
       task?.()
-      followPromises()
+      runMicrotasks()
     }
     return true
   }

@@ -2,7 +2,7 @@
 const SEEN_US = 120_000_000
 
 /** Ids of messages received in the last two minutes. */
-export class SeenWindow {
+export class SeenCache {
   /** Oldest first. */
   readonly #until = new Map<string, number>()
 

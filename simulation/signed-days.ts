@@ -2,26 +2,26 @@ import type { Announcement } from '../src/days/day-agreement.ts'
 import type { Random } from '../src/lib/clock.ts'
 import {
   type DayNumber,
-  HISTORY_DELAY,
+  HISTORY_DELAY_DAYS,
   type UnsignedDay,
-  announcementData,
-  areOfPresent,
-  confirmationData,
-  dayOf,
-  firstRoundOf,
-  recordId,
+  getAnnouncementDataToSign,
+  hasEnoughCurrentSigners,
+  getConfirmationDataToSign,
+  getDayOfRound,
+  getFirstRoundOfDay,
+  computeRecordId,
 } from '../src/protocol/days/day-record.ts'
 import { type Hex, fromHex, toHex } from '../src/protocol/hex.ts'
-import { type ConstantsByRound, fixedConstants } from '../src/protocol/network.ts'
+import { type ConstantsByRound, createFixedConstants } from '../src/protocol/network.ts'
 import { type SignerEntry, createSignerSet } from '../src/protocol/signer-set.ts'
-import { type Round, type StatementId, roundAt } from '../src/protocol/statement.ts'
+import { type Round, type StatementId, getRoundAt } from '../src/protocol/statement.ts'
 import { createKeyedHashCurve } from '../test/helpers/keyed-hash-curve.ts'
 import { DayNode } from './day-node.ts'
 import { SimulatedDayTable } from './day-table.ts'
-import { memoizedCurve } from './memoized-curve.ts'
-import { EPOCH_MS } from './process-clock.ts'
-import { drawOne, drawSome, drawWhole } from './random-streams.ts'
-import { type Fault, simulatedKeys } from './scenario.ts'
+import { createMemoizedCurve } from './memoized-curve.ts'
+import { SIMULATION_START_MS } from './process-clock.ts'
+import { drawOne, drawSome, drawInteger } from './random-streams.ts'
+import { type Fault, getSimulatedKeys } from './scenario.ts'
 import { Scheduler } from './scheduler.ts'
 import { Violation } from './violation.ts'
 
@@ -37,9 +37,9 @@ const SEEN_LIMIT = 64
 const QUIET_DAYS = 2
 
 /** Each node exchanges messages with each other one. */
-export const DAY_SIGNERS_LIMIT = 9
+export const MAX_DAY_SIGNERS = 9
 
-export interface DaysOptions {
+export interface DaySimulationOptions {
   readonly days: number
   /** How many signers the network has at a time. */
   readonly signers: number
@@ -49,7 +49,7 @@ export interface DaysOptions {
   readonly faults: readonly Fault[]
 }
 
-export interface DaysRun {
+export interface DaySimulationResult {
   readonly days: number
   /** Days that never got a record. */
   readonly unsigned: number
@@ -66,7 +66,7 @@ interface Seen {
  *
  * @throws {Violation} when a day gets two records, or a record counts for some nodes only
  */
-export async function simulateDays(random: Random, options: DaysOptions): Promise<DaysRun> {
+export async function simulateDays(random: Random, options: DaySimulationOptions): Promise<DaySimulationResult> {
   const network = new DaysNetwork(random, options)
   await network.run()
   return { days: options.days, unsigned: network.unsigned() }
@@ -74,9 +74,9 @@ export async function simulateDays(random: Random, options: DaysOptions): Promis
 
 class DaysNetwork {
   readonly #random: Random
-  readonly #options: DaysOptions
+  readonly #options: DaySimulationOptions
   readonly #scheduler = new Scheduler()
-  readonly #curve = memoizedCurve(createKeyedHashCurve())
+  readonly #curve = createMemoizedCurve(createKeyedHashCurve())
   readonly #constants: ConstantsByRound
   readonly #nodes: readonly DayNode[]
   readonly #tables: readonly SimulatedDayTable[]
@@ -92,14 +92,14 @@ class DaysNetwork {
   #seen: Seen = { announcements: [], incomplete: [] }
   #faults: ReadonlySet<Fault>
 
-  constructor(random: Random, options: DaysOptions) {
+  constructor(random: Random, options: DaySimulationOptions) {
     const { days, signers, dishonest, faults } = options
     this.#random = random
     this.#options = options
     this.#faults = new Set(faults)
-    const firstRound = roundAt(EPOCH_MS, INTERVAL_MS)
+    const firstRound = getRoundAt(SIMULATION_START_MS, INTERVAL_MS)
     const entries = drawSigners(random, { signers, firstRound, rounds: faults.length > 0 ? days * 60 : 0 })
-    this.#constants = fixedConstants({
+    this.#constants = createFixedConstants({
       network: 'days-simulated',
       pairs: [CONTENT.pair],
       source: CONTENT.source,
@@ -110,15 +110,15 @@ class DaysNetwork {
       maxDeviation: 10_000_000n,
       signers: createSignerSet(entries),
     })
-    this.#firstDay = dayOf(firstRound, this.#constants)
+    this.#firstDay = getDayOfRound(firstRound, this.#constants)
     const lastRounds = new Set(entries.slice(0, signers).map(({ toRound }) => toRound))
     const [lastRound] = lastRounds
     if (lastRound !== undefined && lastRounds.size === 1) {
-      this.#renewedAt = (lastRound + drawWhole(random, 1, 3 * 60)) as Round
+      this.#renewedAt = (lastRound + drawInteger(random, 1, 3 * 60)) as Round
     }
     const shared = new SimulatedDayTable(CONTENT)
     const isShared = random() < 0.3
-    this.#nodes = simulatedKeys(entries.length).map(
+    this.#nodes = getSimulatedKeys(entries.length).map(
       (key) =>
         new DayNode({
           scheduler: this.#scheduler,
@@ -127,12 +127,12 @@ class DaysNetwork {
           key,
           constants: this.#constants,
           table: isShared ? shared : new SimulatedDayTable(CONTENT),
-          others: () => this.#nodes,
+          getNodes: () => this.#nodes,
           onMessage: (message, node) => {
             if (this.#nodes.indexOf(node) < dishonest) this.#remember(message, node)
           },
-          loses: () => this.#faults.has('loss') && random() < 0.05,
-          crashes: () => this.#faults.has('crash') && random() < 0.02,
+          shouldDropMessage: () => this.#faults.has('loss') && random() < 0.05,
+          shouldCrash: () => this.#faults.has('crash') && random() < 0.02,
         }),
     )
     this.#tables = [...new Set(this.#nodes.map(({ table }) => table))]
@@ -165,25 +165,29 @@ class DaysNetwork {
   }
 
   get #round(): Round {
-    return roundAt(EPOCH_MS + this.#scheduler.nowUs / 1_000, INTERVAL_MS)
+    return getRoundAt(SIMULATION_START_MS + this.#scheduler.nowUs / 1_000, INTERVAL_MS)
   }
 
   get #today(): DayNumber {
-    return dayOf(this.#round, this.#constants)
+    return getDayOfRound(this.#round, this.#constants)
   }
 
   #addStatement(round: Round): StatementId {
     const known = this.#statements.get(round) ?? []
     const id = `0x${round.toString(16).padStart(32, '0')}${known.length.toString(16).padStart(32, '0')}` as StatementId
     this.#statements.set(round, [...known, id])
-    for (const { table, part } of this.#nodes) if (part === 0 && !table.isAway) table.add(round, id)
+    for (const { table, partition: part } of this.#nodes) if (part === 0 && !table.isDown) table.add(round, id)
     return id
   }
 
   /** What all nodes do with rows that a table lacks, also after it has lost them. */
   #copyStatements(table: SimulatedDayTable): void {
-    if (table.isAway || this.#nodes.every((node) => node.table !== table || node.part !== 0)) return
-    for (let round = firstRoundOf(this.#today - 2 * HISTORY_DELAY, this.#constants); round <= this.#round; round++) {
+    if (table.isDown || this.#nodes.every((node) => node.table !== table || node.partition !== 0)) return
+    for (
+      let round = getFirstRoundOfDay(this.#today - 2 * HISTORY_DELAY_DAYS, this.#constants);
+      round <= this.#round;
+      round++
+    ) {
       for (const id of this.#statements.get(round) ?? []) table.add(round, id)
     }
   }
@@ -205,15 +209,15 @@ class DaysNetwork {
     if (this.#away.has(node) || 3 * (this.#away.size + 1) >= this.#options.signers) return
     const fault = drawOne(this.#random, ['partition', 'restart', 'table'] as const)
     if (!this.#faults.has(fault)) return
-    if (fault === 'partition') node.part = 1 + this.#nodes.indexOf(node)
+    if (fault === 'partition') node.partition = 1 + this.#nodes.indexOf(node)
     else if (fault === 'restart') node.kill()
-    else node.table.isAway = !isShared
+    else node.table.isDown = !isShared
     const comeBack = (): void => {
       this.#away.delete(node)
-      node.part = 0
-      node.table.isAway = false
+      node.partition = 0
+      node.table.isDown = false
       if (fault === 'restart') node.restart()
-      node.meet()
+      node.connectToPeers()
     }
     this.#away.set(node, comeBack)
     this.#scheduler.after(this.#random() * AWAY_MS * 1_000, () => this.#away.get(node) === comeBack && comeBack())
@@ -222,32 +226,32 @@ class DaysNetwork {
   /** Then the processes that use the table begin again, or they would not notice. */
   #loseRows(table: SimulatedDayTable): void {
     const random = this.#random
-    const days = table.days()
+    const days = table.getRecordedDays()
     if (days.length > 0 && random() < 0.7) table.loseRecord(drawOne(random, days))
-    else table.loseSince((this.#round - drawWhole(random, 1, 60)) as Round, (this.#today - 1) as DayNumber)
+    else table.loseSince((this.#round - drawInteger(random, 1, 60)) as Round, (this.#today - 1) as DayNumber)
     for (const node of this.#nodes) if (node.table === table && node.ledger !== undefined) node.restart()
   }
 
   /** Several new signers start with a table that has none. */
   #loseFormerRecords(): void {
     const { signers } = this.#options
-    const count = drawWhole(this.#random, 1, signers)
+    const count = drawInteger(this.#random, 1, signers)
     for (const node of drawSome(this.#random, this.#nodes.slice(signers), count)) {
-      for (const day of node.table.days()) node.table.loseRecord(day)
+      for (const day of node.table.getRecordedDays()) node.table.loseRecord(day)
       if (node.ledger !== undefined) node.restart()
     }
   }
 
   /** Announces and signs to one node what others have announced and signed, whatever it has signed before. */
-  async #cheat({ key, part }: DayNode): Promise<void> {
+  async #cheat({ key, partition: part }: DayNode): Promise<void> {
     const random = this.#random
     const target = drawOne(random, this.#nodes)
     if (random() < 0.1) {
       // A statement of an earlier day, which only one table has at first.
-      const round = (this.#round - drawWhole(random, 1, 3 * 60)) as Round
+      const round = (this.#round - drawInteger(random, 1, 3 * 60)) as Round
       if (this.#statements.has(round)) target.table.add(round, this.#addStatement(round))
     }
-    if (target.part !== part || target.handler === undefined) return
+    if (target.partition !== part || target.handler === undefined) return
     const { network } = this.#constants
     const signer = key.address
     const sign = (digest: string): Hex => toHex(this.#curve.sign(fromHex(digest), key.privateKey.reveal()))
@@ -258,13 +262,13 @@ class DaysNetwork {
       needs: [],
       complete: [],
       announcements: drawSome(random, announcements, 4).map(({ day, id }) => {
-        return { day, id, signer, signature: sign(announcementData(network, day, id).digest) }
+        return { day, id, signer, signature: sign(getAnnouncementDataToSign(network, day, id).digest) }
       }),
       confirmations: drawSome(random, announcements, 4).map(({ day, id }) => {
-        return { day, id, signer, signature: sign(confirmationData(network, day, id).digest) }
+        return { day, id, signer, signature: sign(getConfirmationDataToSign(network, day, id).digest) }
       }),
       incomplete: drawSome(random, incomplete, 2).map(({ record, historyDays }) => {
-        return { record, historyDays, signatures: [{ signer, signature: sign(recordId(record)) }] }
+        return { record, historyDays, signatures: [{ signer, signature: sign(computeRecordId(record)) }] }
       }),
     }
     await target.handler(new TextEncoder().encode(JSON.stringify(message)), key.address)
@@ -285,7 +289,7 @@ class DaysNetwork {
 
   #check(): void {
     for (const { key, ledger } of this.#nodes) {
-      for (const { id, record } of ledger?.signedDays() ?? []) {
+      for (const { id, record } of ledger?.getSignedDays() ?? []) {
         const known = this.#records.get(record.day) ?? id
         if (known !== id)
           throw new Violation(
@@ -302,12 +306,13 @@ class DaysNetwork {
    * take it again if too few of its signers are still present.
    */
   #compare(): void {
-    const known = this.#nodes.map(({ ledger }) => ledger?.signedDays() ?? [])
+    const known = this.#nodes.map(({ ledger }) => ledger?.getSignedDays() ?? [])
     const all = known.flat()
-    const settled = Math.max(...all.map(({ record }) => record.day)) - HISTORY_DELAY
-    const present = firstRoundOf(this.#today, this.#constants)
+    const settled = Math.max(...all.map(({ record }) => record.day)) - HISTORY_DELAY_DAYS
+    const present = getFirstRoundOfDay(this.#today, this.#constants)
     const lasting = all.filter(
-      ({ record, signatures }) => record.day <= settled || areOfPresent(signatures.keys(), this.#constants, present),
+      ({ record, signatures }) =>
+        record.day <= settled || hasEnoughCurrentSigners(signatures.keys(), this.#constants, present),
     )
     const expected = new Set(lasting.map(({ record }) => record.day))
     const [first = '', ...others] = known.map((days) =>
@@ -327,13 +332,13 @@ function drawSigners(
   random: Random,
   { signers, firstRound, rounds }: { readonly signers: number; readonly firstRound: Round; readonly rounds: number },
 ): readonly SignerEntry[] {
-  const addresses = simulatedKeys(2 * signers).map(({ address }) => address)
+  const addresses = getSimulatedKeys(2 * signers).map(({ address }) => address)
   const first = addresses.slice(0, signers)
   const always = { fromRound: undefined, toRound: undefined }
   if (rounds === 0 || random() < 0.5) return first.map((address) => ({ address, ...always }))
-  const replaced = random() < 0.2 ? signers : drawWhole(random, 1, signers)
+  const replaced = random() < 0.2 ? signers : drawInteger(random, 1, signers)
   const isAtOnce = random() < 0.3
-  const draw = (): Round => (firstRound + drawWhole(random, 60, rounds)) as Round
+  const draw = (): Round => (firstRound + drawInteger(random, 60, rounds)) as Round
   const allAt = draw()
   const changes = Array.from({ length: replaced }, () => (isAtOnce ? allAt : draw()))
   const added = addresses.slice(signers, signers + replaced)

@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto'
 import { availableParallelism } from 'node:os'
 import process from 'node:process'
 import { createProgressBar } from '../src/cli/progress-bar.ts'
-import { hasColours } from '../src/cli/terminal.ts'
+import { supportsColor } from '../src/cli/terminal.ts'
 import { runCommand } from './command.ts'
 import { runMembersCommand } from './members-command.ts'
 import { WorkerPool } from './worker-pool.ts'
@@ -14,12 +14,12 @@ process.exitCode = await (isMembers ? runMembersCommand : runCommand)(
   {
     write: (text) => process.stdout.write(text),
     writeError: (text) => process.stderr.write(text),
-    openBar: () => createProgressBar(process.stderr, { lines: true }),
-    colour: hasColours(process.stdout),
+    createProgressBar: () => createProgressBar(process.stderr, { lines: true }),
+    colour: supportsColor(process.stdout),
     nowMs: () => performance.now(),
-    randomSeed: () => randomBytes(4).readUInt32BE(),
+    generateSeed: () => randomBytes(4).readUInt32BE(),
     cores: availableParallelism(),
-    openWorkers: (count) => new WorkerPool(count),
+    startWorkers: (count) => new WorkerPool(count),
   },
   isMembers ? args.slice(1) : args,
 )

@@ -1,13 +1,13 @@
 import process from 'node:process'
-import { fixedConstants } from '../src/protocol/network.ts'
-import { Checks, type Tally, describeRow } from './checks.ts'
-import { Database } from './database.ts'
+import { createFixedConstants } from '../src/protocol/network.ts'
+import { InvariantChecker, type RunCounters, describeRow } from './checks.ts'
+import { SimulatedDatabase } from './database.ts'
 import { DishonestSigner } from './dishonest-signer.ts'
-import { type Cluster, planFaults } from './fault-plan.ts'
+import { type Cluster, scheduleFaults } from './fault-plan.ts'
 import type { Traffic } from './gossip-network.ts'
-import { Machine, SYNC_INTERVAL_MS, peerIdOf } from './machine.ts'
+import { Machine, SYNC_INTERVAL_MS, getSimulatedPeerId } from './machine.ts'
 import { type Scenario, type ScenarioOptions, createScenario } from './scenario.ts'
-import { checkHistory, checkPending, checkFinalRows } from './final-checks.ts'
+import { checkSameHistory, checkSamePending, checkNoLostRows } from './final-checks.ts'
 import { Violation } from './violation.ts'
 import { type World, createWorld } from './world.ts'
 
@@ -21,7 +21,7 @@ export type Guard = 'sync' | 'sign-once' | 'honest-range'
 
 export interface SimulationOptions {
   /** @default none */
-  readonly without?: readonly Guard[] | undefined
+  readonly disabledGuards?: readonly Guard[] | undefined
   /** Receives a line for every event. */
   readonly trace?: ((line: string) => void) | undefined
   /** Receives the completed part, 0 to 1. */
@@ -32,7 +32,7 @@ export interface SimulationOptions {
 export interface SimulationResult {
   readonly scenario: Scenario
   readonly violation: Violation | undefined
-  readonly tally: Tally
+  readonly tally: RunCounters
   readonly crashes: number
   /** Total of all nodes. */
   readonly messages: number
@@ -40,7 +40,7 @@ export interface SimulationResult {
   /** The same totals by topic name. */
   readonly traffic: ReadonlyMap<string, Readonly<Traffic>>
   readonly questions: number
-  readonly statements: Database['statements']
+  readonly statements: SimulatedDatabase['queryCounts']
   readonly steps: number
   readonly elapsedMs: number
   /** Hash of all events. */
@@ -50,7 +50,7 @@ export interface SimulationResult {
 /** Runs a network for all rounds and some time afterwards, and checks the invariants. */
 export async function simulate(
   options: ScenarioOptions,
-  { trace, onProgress, without = [] }: SimulationOptions = {},
+  { trace, onProgress, disabledGuards: without = [] }: SimulationOptions = {},
 ): Promise<SimulationResult> {
   const startMs = performance.now()
   const scenario = createScenario(options)
@@ -58,12 +58,12 @@ export async function simulate(
   const { scheduler, streams } = world
   let violation: Violation | undefined
   const fail = (found: Violation): void => {
-    if (violation === undefined) world.trace.note('checks', `${found.invariant}: ${found.message}`)
+    if (violation === undefined) world.trace.record('checks', `${found.invariant}: ${found.message}`)
     violation ??= found
   }
   const honest = scenario.keys.slice(0, scenario.nodes - scenario.dishonest)
-  const checks = new Checks(world, {
-    honestPeers: new Set(honest.map((_, index) => peerIdOf(index))),
+  const checks = new InvariantChecker(world, {
+    honestPeers: new Set(honest.map((_, index) => getSimulatedPeerId(index))),
     honestSigners: new Set(honest.map(({ address }) => address)),
     fail,
   })
@@ -86,11 +86,11 @@ export async function simulate(
       const key = scenario.keys[index]
       if (key !== undefined) new DishonestSigner(world, { index, key }).start({ untilUs: faultsOverUs })
     }
-    planFaults(cluster, { fromUs: FIRST_FAULT_MS * 1_000, untilUs: faultsOverUs })
+    scheduleFaults(cluster, { fromUs: FIRST_FAULT_MS * 1_000, untilUs: faultsOverUs })
     const recoveredUs = faultsOverUs + RECOVERY_MS * 1_000
     // In shorter rounds no statement from the time of the faults would be pending.
     if (scenario.constants.intervalMs > RECOVERY_MS) {
-      scheduler.after(recoveredUs - scheduler.nowUs, () => checkPending(cluster, { checks, fail }))
+      scheduler.after(recoveredUs - scheduler.nowUs, () => checkSamePending(cluster, { checks, fail }))
     }
     const shouldContinue = (): boolean => violation === undefined
     for (let round = 1; round <= scenario.rounds && shouldContinue(); round++) {
@@ -115,17 +115,17 @@ export async function simulate(
   /** Stops the price feeds, and waits until all statements are committed or expired. */
   async function settle(
     { machines }: Cluster,
-    { shouldContinue }: { readonly checks: Checks; readonly shouldContinue: () => boolean },
+    { shouldContinue }: { readonly checks: InvariantChecker; readonly shouldContinue: () => boolean },
   ): Promise<void> {
     const { intervalMs, quietPeriodMs } = scenario.constants
     for (const { sourceState } of machines) sourceState.isDown = true
     // Before the last collect window ends, and after all nodes have synchronised.
     await scheduler.run(scheduler.nowUs + Math.min(intervalMs * PART_OF_WINDOW, RECOVERY_MS) * 1_000, shouldContinue)
     if (!shouldContinue()) return
-    checkPending(cluster, { checks, fail })
+    checkSamePending(cluster, { checks, fail })
     await scheduler.run(scheduler.nowUs + (2 * intervalMs + 4 * quietPeriodMs + RECOVERY_MS) * 1_000, shouldContinue)
-    if (shouldContinue()) checkFinalRows(cluster, { checks, fail, describeRow })
-    if (shouldContinue()) checkHistory(cluster, { fail })
+    if (shouldContinue()) checkNoLostRows(cluster, { checks, fail, describeRow })
+    if (shouldContinue()) checkSameHistory(cluster, { fail })
     if (shouldContinue()) checks.checkHonestRange()
   }
 }
@@ -142,13 +142,13 @@ function createCluster({
   without,
 }: {
   readonly world: Cluster['world']
-  readonly checks: Checks
+  readonly checks: InvariantChecker
   readonly honest: Scenario['keys']
   readonly without: readonly Guard[]
 }): Cluster {
   const { scenario, streams } = world
-  const open = (index: number): Database =>
-    new Database((row, where, writer) => checks.onRow(row, where, writer), index)
+  const open = (index: number): SimulatedDatabase =>
+    new SimulatedDatabase((row, where, writer) => checks.onRow(row, where, writer), index)
   const shared = open(0)
   const databases = scenario.tables === 'shared' ? [shared] : honest.map((_, index) => open(index))
   const isSkewed = scenario.faults.includes('skew')
@@ -175,23 +175,23 @@ function createCluster({
 function withoutRangeCheck(world: World): World {
   const { constants } = world.scenario
   const signers = { ...constants.signers, sizeAt: () => constants.minimumSigners }
-  return { ...world, constants: fixedConstants({ ...constants, signers }) }
+  return { ...world, constants: createFixedConstants({ ...constants, signers }) }
 }
 
 function totalsOf({ world, machines, databases }: Cluster) {
   const { network, router, scheduler } = world
-  const statements: Database['statements'] = {
+  const statements: SimulatedDatabase['queryCounts'] = {
     insert: 0,
     'find-holders': 0,
     'insert-equivocations': 0,
     'find-statements': 0,
   }
   for (const database of databases) {
-    for (const [name, count] of Object.entries(database.statements))
+    for (const [name, count] of Object.entries(database.queryCounts))
       statements[name as keyof typeof statements] += count
   }
   return {
-    crashes: machines.reduce((sum, { starts }) => sum + starts - 1, 0),
+    crashes: machines.reduce((sum, { startCount: starts }) => sum + starts - 1, 0),
     messages: [...network.traffic.values()].reduce((sum, { messages }) => sum + messages, 0),
     bytes: [...network.traffic.values()].reduce((sum, { bytes }) => sum + bytes, 0),
     traffic: network.traffic,

@@ -1,7 +1,7 @@
 import type { Clock } from '../src/lib/clock.ts'
 
 /** Implements `sleep` with the timers of a virtual clock. */
-export function timerSleep(
+export function sleepOnClock(
   clock: Pick<Clock, 'after'>,
   { delayMs, signal }: { readonly delayMs: number; readonly signal: AbortSignal | undefined },
 ): Promise<void> {

@@ -1,8 +1,8 @@
-import { EPOCH_MS } from './process-clock.ts'
+import { SIMULATION_START_MS } from './process-clock.ts'
 
 /** Records the events of a run; the same seed has the same events. */
 export interface Trace {
-  note(who: string, what: string): void
+  record(who: string, what: string): void
   /** Hash of all events so far. */
   readonly digest: string
 }
@@ -25,7 +25,7 @@ export function createTrace({ nowUs, write }: TraceOptions): Trace {
     }
   }
   return {
-    note(who, what) {
+    record(who, what) {
       const atUs = nowUs()
       mix(`${atUs} ${who} ${what}`)
       write?.(`${formatTime(atUs)} ${who.padEnd(8)} ${what}`)
@@ -38,5 +38,5 @@ export function createTrace({ nowUs, write }: TraceOptions): Trace {
 
 /** As 01:02:03.456 since the beginning, which is 2025-01-01 00:00 UTC. */
 function formatTime(atUs: number): string {
-  return new Date(EPOCH_MS + atUs / 1_000).toISOString().slice(5, 23).replace('T', ' ')
+  return new Date(SIMULATION_START_MS + atUs / 1_000).toISOString().slice(5, 23).replace('T', ' ')
 }

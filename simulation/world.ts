@@ -1,13 +1,13 @@
 import { loadSecp256k1 } from '../src/keys/native-secp256k1.ts'
-import { type ConstantsByRound, fixedConstants } from '../src/protocol/network.ts'
+import { type ConstantsByRound, createFixedConstants } from '../src/protocol/network.ts'
 import type { Secp256k1 } from '../src/protocol/signature.ts'
 import { createKeyedHashCurve } from '../test/helpers/keyed-hash-curve.ts'
 import { GossipNetwork } from './gossip-network.ts'
 import { MarketPrices } from './price-source.ts'
-import { type RandomStreams, randomStreams } from './random-streams.ts'
+import { type RandomStreams, createRandomStreams } from './random-streams.ts'
 import type { Scenario } from './scenario.ts'
 import { Scheduler } from './scheduler.ts'
-import { memoizedCurve } from './memoized-curve.ts'
+import { createMemoizedCurve } from './memoized-curve.ts'
 import { RequestRouter } from './request-streams.ts'
 import { type Trace, createTrace } from './trace.ts'
 
@@ -29,16 +29,16 @@ export function createWorld(
   { write }: { readonly write?: ((line: string) => void) | undefined } = {},
 ): World {
   const scheduler = new Scheduler()
-  const streams = randomStreams(scenario.seed)
+  const streams = createRandomStreams(scenario.seed)
   return {
     scenario,
-    constants: fixedConstants(scenario.constants),
+    constants: createFixedConstants(scenario.constants),
     scheduler,
     streams,
     network: new GossipNetwork(scheduler, streams),
     router: new RequestRouter(),
     prices: new MarketPrices(scheduler, { seed: scenario.seed, isMoving: scenario.faults.includes('market') }),
-    curve: memoizedCurve(scenario.realKeys ? loadSecp256k1().curve : createKeyedHashCurve()),
+    curve: createMemoizedCurve(scenario.realKeys ? loadSecp256k1().curve : createKeyedHashCurve()),
     trace: createTrace({ nowUs: () => scheduler.nowUs, write }),
   }
 }

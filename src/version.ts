@@ -17,7 +17,7 @@ export const BOOTSTRAP_AGENT = `${AGENT_VERSION} bootstrap`
 export const BROWSER_AGENT = `${AGENT_VERSION} browser`
 
 /** Whether an agent version is that of this software, of whatever version. */
-export function isOwnAgent(agent: string | undefined): boolean {
+export function isGossipPriceAgent(agent: string | undefined): boolean {
   return agent?.startsWith('gossip-price/') === true
 }
 

@@ -2,7 +2,7 @@ import { BlockList, isIP, isIPv4, isIPv6 } from 'node:net'
 import type { FastifyReply, FastifyRequest } from 'fastify'
 import type { Clock } from '../lib/clock.ts'
 import { TokenBuckets } from '../lib/token-bucket.ts'
-import { Problem } from './problem.ts'
+import { HttpProblem } from './problem.ts'
 
 /** Limits of one server; docs/api.md lists them with what happens beyond each. */
 export const API_LIMITS = {
@@ -42,11 +42,11 @@ export const API_LIMITS = {
 export type ApiLimits = Readonly<typeof API_LIMITS>
 
 /** Cost of a request that queries the database, or collects all metrics. */
-export const EXPENSIVE = 5
+export const EXPENSIVE_REQUEST_COST = 5
 
 const ALLOWED_METHODS = 'GET, HEAD, OPTIONS'
 
-function contentSecurityPolicy({ scripts = "'self'", connections = "'self'", images = "'self'" } = {}): string {
+function createContentSecurityPolicy({ scripts = "'self'", connections = "'self'", images = "'self'" } = {}): string {
   return [
     "default-src 'none'",
     `script-src ${scripts}`,
@@ -62,22 +62,22 @@ function contentSecurityPolicy({ scripts = "'self'", connections = "'self'", ima
 }
 
 /** A browser peer also connects to other nodes, and the cipher of private networks is WebAssembly. */
-export const PEER_HEADERS = {
-  'content-security-policy': contentSecurityPolicy({
+export const BROWSER_PEER_HEADERS = {
+  'content-security-policy': createContentSecurityPolicy({
     scripts: "'self' 'wasm-unsafe-eval'",
     connections: "'self' ws: wss:",
   }),
 }
 
 /** Swagger UI's stylesheet embeds its icons as data URLs. */
-export const DOCS_HEADERS = { 'content-security-policy': contentSecurityPolicy({ images: "'self' data:" }) }
+export const DOCS_HEADERS = { 'content-security-policy': createContentSecurityPolicy({ images: "'self' data:" }) }
 
 /** Clients use no connection that some gateway may have forgotten: they do so after 240 s or more. Load balancers ignore it. */
 const CONNECTION_HEADERS = { 'keep-alive': 'timeout=60' }
 
 /** The dashboard needs nothing but files of this server; all other responses need nothing at all. */
 const SECURITY_HEADERS = {
-  'content-security-policy': contentSecurityPolicy(),
+  'content-security-policy': createContentSecurityPolicy(),
   'x-content-type-options': 'nosniff',
   'x-frame-options': 'DENY',
   'referrer-policy': 'no-referrer',
@@ -133,7 +133,7 @@ export function isAllowedHost(header: string | undefined, allowed: readonly stri
  *
  * @param remoteAddress - of the connection, or as a proxy forwards it, which may add a port
  */
-export function clientOf(remoteAddress: string | undefined): string {
+export function getClientKey(remoteAddress: string | undefined): string {
   const [, bracketed, plain = remoteAddress ?? ''] = /^(?:\[(.+)\]|([\d.]+))(?::\d+)?$/.exec(remoteAddress ?? '') ?? []
   const address = (bracketed ?? plain).replace(/^::ffff:(?=\d+\.)/i, '')
   if (isIPv4(address)) return address
@@ -159,31 +159,31 @@ export function createAccessControl(clock: Clock, limits: ApiLimits, acceptsHost
     const hostCount = raw.headersDistinct['host']?.length ?? 0
     // RFC 9112, 3.2; HTTP/1.0 has no Host header.
     if (hostCount !== 1 && !(hostCount === 0 && raw.httpVersion === '1.0')) {
-      throw new Problem(400, 'A request must have one Host header.', { headers: { connection: 'close' } })
+      throw new HttpProblem(400, 'A request must have one Host header.', { headers: { connection: 'close' } })
     }
     if (!acceptsHost(headers.host)) {
       const detail =
         'This node accepts requests to localhost and 127.0.0.1 only. Set GP_HTTPADDR to accept others, and GP_HTTPHOSTS to allow the names of a reverse proxy.'
-      throw new Problem(421, detail)
+      throw new HttpProblem(421, detail)
     }
     if (route?.allowsOtherOrigins === true) reply.headers(CORS_HEADERS)
     if ((headers['content-length'] ?? '0') !== '0' || headers['transfer-encoding'] !== undefined) {
       // The body is not read, so the connection cannot be used again.
-      throw new Problem(400, 'A request must not have a body.', { headers: { connection: 'close' } })
+      throw new HttpProblem(400, 'A request must not have a body.', { headers: { connection: 'close' } })
     }
-    const client = clientOf(request.ip)
+    const client = getClientKey(request.ip)
     const cost = route?.cost ?? 1
     const nowMs = clock.now().monoMs
     if (!budgets.take(client, cost, nowMs)) {
       const seconds = Math.ceil((cost - budgets.available(client, nowMs)) / refillPerSecond)
       const detail = `Too many requests: try again in ${seconds} s.`
-      throw new Problem(429, detail, { headers: { 'retry-after': String(seconds) } })
+      throw new HttpProblem(429, detail, { headers: { 'retry-after': String(seconds) } })
     }
     if ((raw.url ?? '').length > limits.urlLength) {
-      throw new Problem(414, `The URL has more than ${limits.urlLength} characters.`)
+      throw new HttpProblem(414, `The URL has more than ${limits.urlLength} characters.`)
     }
     if (method === 'OPTIONS') return reply.code(204).headers(PREFLIGHT_HEADERS).send()
     if (method === 'GET' || method === 'HEAD') return undefined
-    throw new Problem(405, 'Only GET is supported.', { headers: { allow: ALLOWED_METHODS } })
+    throw new HttpProblem(405, 'Only GET is supported.', { headers: { allow: ALLOWED_METHODS } })
   }
 }

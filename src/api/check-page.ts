@@ -3,12 +3,12 @@ import { join } from 'node:path'
 import { sha256 } from '@noble/hashes/sha2.js'
 import { isErr } from '../lib/result.ts'
 import { encodeUtf8 } from '../lib/text.ts'
-import { LAST_ROUND } from '../protocol/days/day-record.ts'
+import { MAX_ROUND } from '../protocol/days/day-record.ts'
 import { toBase64 } from '../protocol/hex.ts'
-import { type SignedVersionJson, readVersion, signedVersionJson } from '../protocol/members/version-json.ts'
+import { type SignedVersionJson, parseNetworkVersion, toSignedVersionJson } from '../protocol/members/version-json.ts'
 import { isSimulatedNetwork } from '../protocol/network.ts'
-import { readableSigners } from '../protocol/proofs/readable-text.ts'
-import { reportedSignerSet } from '../protocol/signer-set.ts'
+import { formatSignerNames } from '../protocol/proofs/readable-text.ts'
+import { parseReportedSigners } from '../protocol/signer-set.ts'
 import { PACKAGE_DIRECTORY } from '../version.ts'
 import { Html, html } from './html.ts'
 import type { NodeView } from './node-view.ts'
@@ -17,7 +17,7 @@ import type { ApiJson } from './schemas.ts'
 import { type SiteHeaderOptions, renderSiteHeader } from './site-header.ts'
 
 /** What is built into the page: some fields of `/v1/network`, and the response of `/v1/network/versions`. */
-export type CheckedNetwork = Pick<ApiJson<'Network'>, 'network' | 'client'> & {
+export type CheckPageNetwork = Pick<ApiJson<'Network'>, 'network' | 'client'> & {
   /** Missing in responses from release 0.4. */
   readonly stampRoots?: readonly string[]
   readonly versions: readonly unknown[]
@@ -31,7 +31,7 @@ export type CheckedNetwork = Pick<ApiJson<'Network'>, 'network' | 'client'> & {
  * @returns the HTML, and a Content-Security-Policy that prevents the page from sending anything
  */
 export async function createCheckPage(
-  network: CheckedNetwork,
+  network: CheckPageNetwork,
   navigation: Pick<SiteHeaderOptions, 'page' | 'isBootstrap'> = {},
 ): Promise<{ readonly text: string; readonly policy: string }> {
   const script = await readBuildOutput('check/check.js')
@@ -94,9 +94,9 @@ export async function createCheckPage(
 }
 
 /** The page that checks files, as a node serves it. */
-export async function checkPageResponse(view: NodeView): Promise<ApiResponse> {
+export async function createCheckPageResponse(view: NodeView): Promise<ApiResponse> {
   const { network, client, stampRoots, role } = view.describe()
-  const versions = view.versions().map(signedVersionJson)
+  const versions = view.getVersions().map(toSignedVersionJson)
   const { text, policy } = await createCheckPage(
     { network, client, stampRoots, versions },
     { page: 'check', isBootstrap: role === 'bootstrap' },
@@ -104,13 +104,13 @@ export async function checkPageResponse(view: NodeView): Promise<ApiResponse> {
   return { type: HTML_TYPE, body: text, headers: { 'content-security-policy': `${policy}; frame-ancestors 'none'` } }
 }
 
-function describeSigners({ network, client, versions }: CheckedNetwork): string {
+function describeSigners({ network, client, versions }: CheckPageNetwork): string {
   if (client === null) return `This page doesn't know who signs the prices of ${network}.`
-  const newest = readVersion((versions.at(-1) as Partial<SignedVersionJson> | undefined)?.version)
+  const newest = parseNetworkVersion((versions.at(-1) as Partial<SignedVersionJson> | undefined)?.version)
   const members = isErr(newest) ? [] : newest.members.filter(({ toRound }) => toRound === 0)
-  const listed = reportedSignerSet(client.signers ?? null).signersAt(LAST_ROUND)
+  const listed = parseReportedSigners(client.signers ?? null).getSignersAt(MAX_ROUND)
   const signers = client.pin === undefined ? listed : members.map(({ signer }) => signer)
-  return `This page checks proof files from the network ${network}, whose prices are signed by ${readableSigners(signers, members)}.`
+  return `This page checks proof files from the network ${network}, whose prices are signed by ${formatSignerNames(signers, members)}.`
 }
 
 function readBuildOutput(name: string): Promise<string> {

@@ -41,7 +41,7 @@ export function limitConnections(server: Server, limit: number): void {
  * @param receiver - who takes them now. Without one they are refused: Node.js before 24.9 ignores `shouldUpgradeCallback`
  * @returns closes them: the HTTP server waits for all connections that it has accepted
  */
-export function passWebSockets(
+export function forwardWebSockets(
   server: Server,
   receiver: () => AcceptWebSocket | undefined,
   acceptsHost: HostCheck,
@@ -51,7 +51,7 @@ export function passWebSockets(
     // The server does not listen for errors any more, and one without a listener ends the process.
     socket.on('error', () => socket.destroy())
     const accept = receiver()
-    if (accept === undefined || !isAllowed(request, acceptsHost)) {
+    if (accept === undefined || !isUpgradeAllowed(request, acceptsHost)) {
       socket.end('HTTP/1.1 403 Forbidden\r\nConnection: close\r\nContent-Length: 0\r\n\r\n', () => socket.destroy())
       return
     }
@@ -66,7 +66,7 @@ export function passWebSockets(
  * Browsers let pages of any site open WebSockets. Under a local name of this machine, pages of other sites get none; a
  * name of a proxy is public.
  */
-function isAllowed({ headers: { host, origin } }: IncomingMessage, acceptsHost: HostCheck): boolean {
+function isUpgradeAllowed({ headers: { host, origin } }: IncomingMessage, acceptsHost: HostCheck): boolean {
   if (!acceptsHost(host)) return false
   const name = URL.parse(`http://${host ?? ''}`)?.hostname.replace(/^\[(.*)\]$/, '$1') ?? ''
   return origin === undefined || !isLoopbackHost(name) || acceptsHost(URL.parse(origin)?.host ?? 'none')

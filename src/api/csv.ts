@@ -1,4 +1,4 @@
-import type { Json } from '../lib/json.ts'
+import type { JsonObject } from '../lib/json.ts'
 import { dayFields } from './price-schemas.ts'
 
 /** Columns of prices and of rounds; each is a member of their JSON. */
@@ -20,19 +20,19 @@ export const ROUND_COLUMNS = ['time', 'pair', 'price', 'round', 'id', 'final', '
 export const DAY_COLUMNS: readonly string[] = Object.keys(dayFields)
 
 /** Comma-separated values. @see https://www.rfc-editor.org/rfc/rfc4180 */
-export function csvText(
+export function formatCsv(
   columns: readonly string[],
-  rows: readonly Json[],
+  rows: readonly JsonObject[],
   { hasHeader = true }: { readonly hasHeader?: boolean } = {},
 ): string {
   // Of null, `join` makes an empty field.
   const lines = rows.map((row) => columns.map((column) => [row[column]].join('')))
   const all = hasHeader ? [columns, ...lines] : lines
-  return all.map((fields) => `${fields.map(csvField).join(',')}\r\n`).join('')
+  return all.map((fields) => `${fields.map(escapeCsvField).join(',')}\r\n`).join('')
 }
 
 /** Spreadsheets evaluate text that begins like a formula, which only a forged row can have: a quote prevents that. */
-function csvField(text: string): string {
+function escapeCsvField(text: string): string {
   const safe = /^[=+\-@\t\r\n]/.test(text) ? `'${text}` : text
   return /[",\r\n]/.test(safe) ? `"${safe.replaceAll('"', '""')}"` : safe
 }

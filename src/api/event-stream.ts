@@ -1,10 +1,10 @@
 import type { ServerResponse } from 'node:http'
 import type { FastifyReply } from 'fastify'
 import type { Components } from '../lib/components.ts'
-import type { Json } from '../lib/json.ts'
+import type { JsonObject } from '../lib/json.ts'
 import { ScheduledTask } from '../lib/scheduled-task.ts'
 import type { ApiLimits } from './access-control.ts'
-import { Problem } from './problem.ts'
+import { HttpProblem } from './problem.ts'
 
 export interface StreamEvent {
   readonly name: string
@@ -28,13 +28,13 @@ export class EventHistory {
   }
 
   /** The number of the newest event; 0 before the first. */
-  get last(): number {
+  get lastNumber(): number {
     return this.#last
   }
 
-  add(name: string, data: Json): void {
+  add(name: string, data: JsonObject): void {
     this.#last += 1
-    const text = `${this.idLine()}event: ${name}\ndata: ${JSON.stringify(data)}\n\n`
+    const text = `${this.formatIdLine()}event: ${name}\ndata: ${JSON.stringify(data)}\n\n`
     this.#events.push({ name, pair: data['pair'] as string | undefined, text })
     if (this.#events.length > this.#limit) this.#events.shift()
   }
@@ -45,12 +45,12 @@ export class EventHistory {
   }
 
   /** The id of the newest event, as a line of a stream. */
-  idLine(): string {
+  formatIdLine(): string {
     return `id: ${this.#boot}-${this.#last}\n`
   }
 
   /** The number of the event after the one with this id; undefined when events in between are lost. */
-  after(id: string): number | undefined {
+  findNumberAfter(id: string): number | undefined {
     const [, boot, digits] = /^([0-9A-Za-z]{1,64})-(\d{1,15})$/.exec(id) ?? []
     const next = Number(digits) + 1
     return boot === this.#boot && next >= this.#oldest && next <= this.#last + 1 ? next : undefined
@@ -64,7 +64,7 @@ export class EventHistory {
 /** How soon a browser reconnects, milliseconds. */
 const RETRY_MS = 2_000
 /** A client that was disconnected, or reloads its page, is back by then, milliseconds. */
-const RETURN_MS = 60_000
+const RESUME_WINDOW_MS = 60_000
 
 const RESET = { detail: 'Events were missed: load what you show again.' }
 
@@ -103,10 +103,10 @@ export class EventPublisher {
 
   /** Whether a client is connected, or left so recently that it may resume. */
   get hasReaders(): boolean {
-    return this.#clients.size > 0 || this.#components.clock.now().monoMs - this.#lastLeftAtMs < RETURN_MS
+    return this.#clients.size > 0 || this.#components.clock.now().monoMs - this.#lastLeftAtMs < RESUME_WINDOW_MS
   }
 
-  publish(name: string, data: Json): void {
+  publish(name: string, data: JsonObject): void {
     this.#history.add(name, data)
     for (const client of this.#clients) this.#send(client)
   }
@@ -120,7 +120,7 @@ export class EventPublisher {
    * Turns a reply into an event stream: from the next event on, or from the one after `lastEventId`.
    *
    * @param lastEventId - of the last event that the client received
-   * @throws {Problem} when there are too many
+   * @throws {HttpProblem} when there are too many
    */
   open(reply: FastifyReply, lastEventId: string | undefined, reader: Pick<Client, 'address' | 'accepts'>): void {
     this.#requireRoom(reader.address)
@@ -129,17 +129,17 @@ export class EventPublisher {
     for (const [name, value] of Object.entries(reply.getHeaders())) response.setHeader(name, value ?? '')
     response.writeHead(200)
 
-    const resumed = lastEventId === undefined ? undefined : this.#history.after(lastEventId)
-    const client: Client = { ...reader, response, next: resumed ?? this.#history.last + 1 }
+    const resumed = lastEventId === undefined ? undefined : this.#history.findNumberAfter(lastEventId)
+    const client: Client = { ...reader, response, next: resumed ?? this.#history.lastNumber + 1 }
     this.#clients.add(client)
     response.on('error', () => response.destroy())
-    response.on('close', () => this.#remove(client, client.next <= this.#history.last ? 'slow' : 'left'))
+    response.on('close', () => this.#remove(client, client.next <= this.#history.lastNumber ? 'slow' : 'left'))
     response.on('drain', () => this.#send(client))
     response.write(`retry: ${RETRY_MS}\n`)
     if (resumed !== undefined) response.write('\n')
     // An id without data: the client can resume even if no event has come.
-    else if (lastEventId === undefined) response.write(`${this.#history.idLine()}\n`)
-    else response.write(`${this.#history.idLine()}event: reset\ndata: ${JSON.stringify(RESET)}\n\n`)
+    else if (lastEventId === undefined) response.write(`${this.#history.formatIdLine()}\n`)
+    else response.write(`${this.#history.formatIdLine()}event: reset\ndata: ${JSON.stringify(RESET)}\n\n`)
     this.#heartbeat.runWithin(this.#limits.heartbeatMs)
     this.#send(client)
   }
@@ -159,12 +159,12 @@ export class EventPublisher {
     if (this.#clients.size < streams && own < streamsPerClient) return
     const detail =
       own < streamsPerClient ? 'There are too many event streams: try again later.' : 'You have too many event streams.'
-    throw new Problem(503, detail, { headers: { 'retry-after': '10' } })
+    throw new HttpProblem(503, detail, { headers: { 'retry-after': '10' } })
   }
 
   #send(client: Client): void {
     const { response, accepts } = client
-    while (client.next <= this.#history.last) {
+    while (client.next <= this.#history.lastNumber) {
       const event = this.#history.get(client.next)
       if (event === undefined) response.destroy()
       // It must read first what it was sent before.
@@ -180,7 +180,7 @@ export class EventPublisher {
    */
   #sendComments(): void {
     for (const { response } of this.#clients)
-      if (!response.writableNeedDrain) response.write(`: keep-alive\n${this.#history.idLine()}\n`)
+      if (!response.writableNeedDrain) response.write(`: keep-alive\n${this.#history.formatIdLine()}\n`)
     if (this.#clients.size > 0) this.#heartbeat.runWithin(this.#limits.heartbeatMs)
   }
 

@@ -12,12 +12,12 @@ export type HtmlValue = string | Html | false | undefined | readonly HtmlValue[]
 
 /** HTML from a template; all text that is put into it is escaped. */
 export function html(template: TemplateStringsArray, ...values: readonly HtmlValue[]): Html {
-  return new Html(String.raw({ raw: template }, ...values.map(textOf)))
+  return new Html(String.raw({ raw: template }, ...values.map(renderValue)))
 }
 
-function textOf(value: HtmlValue): string {
+function renderValue(value: HtmlValue): string {
   if (value === false || value === undefined) return ''
   if (value instanceof Html) return value.text
-  if (typeof value !== 'string') return value.map(textOf).join('')
+  if (typeof value !== 'string') return value.map(renderValue).join('')
   return value.replaceAll(/[&<>"]/g, (character) => `&#${character.charCodeAt(0)};`)
 }

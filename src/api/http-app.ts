@@ -7,9 +7,9 @@ import { type FastifyInstance, type FastifyReply, type FastifyRequest, fastify }
 import type { Components } from '../lib/components.ts'
 import type { AcceptWebSocket } from '../p2p/http-listener.ts'
 import { API_LIMITS, type ApiLimits, createAccessControl, isAllowedHost, isLoopbackHost } from './access-control.ts'
-import { limitConnections, passWebSockets } from './connections.ts'
-import { pathParameters, readParameters } from './parameters.ts'
-import { PROBLEM_TYPE, type Problem, asProblem, onClientError } from './problem.ts'
+import { limitConnections, forwardWebSockets } from './connections.ts'
+import { getPathParameters, parseParameters } from './parameters.ts'
+import { PROBLEM_TYPE, type HttpProblem, toProblem, handleClientError } from './problem.ts'
 import { type ApiRequest, type Endpoint, type Routes, STREAM_PATH } from './route.ts'
 import { GZIP_HEADERS } from './static-files.ts'
 
@@ -27,7 +27,7 @@ export interface ApiServer {
   /** `http://HOST:PORT` */
   readonly url: string
   /** Passes the WebSockets that clients open on to `accept`. */
-  passWebSockets(accept: AcceptWebSocket): void
+  forwardWebSockets(accept: AcceptWebSocket): void
   /** Ends event streams and requests, within a second; idempotent. */
   close(): Promise<void>
 }
@@ -49,7 +49,7 @@ export async function startServer(
   { logger, clock, counters, histograms }: ServerComponents,
   { address, hosts, limits = API_LIMITS }: ServerOptions,
   routes: Routes<Endpoint>,
-  notFound: Problem,
+  notFound: HttpProblem,
 ): Promise<ApiServer> {
   const isLocal = isLoopbackHost(address.host)
   const acceptsHost = (header: string | undefined): boolean => !isLocal || isAllowedHost(header, hosts)
@@ -60,7 +60,7 @@ export async function startServer(
 
   /** Answers requests that failed. The cause of an internal error is logged, and not sent. */
   function onError(error: unknown, request: FastifyRequest, reply: FastifyReply): void {
-    const problem = asProblem(error)
+    const problem = toProblem(error)
     const path = request.routeOptions.url
     if (problem.status === 500) logger.error('a request failed: please report this', { path, error })
     else if (problem.cause !== undefined) logger.debug('a request failed', { path, error: problem.cause })
@@ -83,7 +83,7 @@ export async function startServer(
     bodyLimit: 1,
     // With names of a proxy, it may run in another container.
     trustProxy: ['loopback', ...(hosts.length === 0 ? [] : ['uniquelocal', 'linklocal'])],
-    rewriteUrl: ({ url = '/' }) => withoutPrefix(url, firstParts),
+    rewriteUrl: ({ url = '/' }) => stripProxyPrefix(url, firstParts),
     routerOptions: { maxParamLength: limits.urlLength },
     connectionTimeout: limits.silenceMs,
     keepAliveTimeout: limits.keepAliveMs,
@@ -100,11 +100,11 @@ export async function startServer(
         acceptWebSocket !== undefined && /^websocket$/i.test(headers.upgrade ?? ''),
     },
     schemaController: { compilersFactory: { buildValidator: compileNoSchema, buildSerializer: compileNoSchema } },
-    clientErrorHandler: onClientError,
+    clientErrorHandler: handleClientError,
     frameworkErrors: (error, request, reply) => void onFrameworkError(error, request, reply),
   })
   limitConnections(app.server, limits.connections)
-  const closeWebSockets = passWebSockets(app.server, () => acceptWebSocket, acceptsHost)
+  const closeWebSockets = forwardWebSockets(app.server, () => acceptWebSocket, acceptsHost)
   app.addHook('onRequest', accessControl)
   app.setErrorHandler(onError)
   app.setNotFoundHandler(() => {
@@ -120,7 +120,7 @@ export async function startServer(
   app.server.on('error', (error) => logger.error('the HTTP server failed', { error }))
   return {
     url,
-    passWebSockets: (accept) => void (acceptWebSocket = accept),
+    forwardWebSockets: (accept) => void (acceptWebSocket = accept),
     async close() {
       closeWebSockets()
       const cancel = clock.after(limits.closeMs, () => app.server.closeAllConnections())
@@ -132,12 +132,12 @@ export async function startServer(
 
 const compress = promisify(gzip)
 /** Texts of so many characters are compressed. */
-const LONG_TEXT = 16_384
+const MIN_COMPRESSED_LENGTH = 16_384
 /** Answers repeat themselves within a few lines: a window of 8 kB takes less time, for about the same size. */
 const COMPRESSION = { level: constants.Z_BEST_SPEED, windowBits: 13, memLevel: 6, chunkSize: 65_536 }
 
 function addRoute(app: FastifyInstance, path: string, route: Endpoint): void {
-  const inPath = pathParameters(path)
+  const inPath = getPathParameters(path)
   app.route<{ Params: ApiRequest['query']; Querystring: ApiRequest['query'] }>({
     method: 'GET',
     url: path.replaceAll(/\{(\w+)\}/g, ':$1'),
@@ -146,18 +146,18 @@ function addRoute(app: FastifyInstance, path: string, route: Endpoint): void {
       // Monitoring tools and shared links add parameters of their own; in the API they would be mistakes.
       const inQuery = path.startsWith('/v1/') ? query : {}
       const parameters = {
-        ...readParameters(params, inPath),
-        ...readParameters(inQuery, route.query ?? [], route.required),
+        ...parseParameters(params, inPath),
+        ...parseParameters(inQuery, route.query ?? [], route.required),
       }
       const response = await route.handle({ parameters, query, headers, ip })
       const { status = 200, type, body, headers: own = {} } = response
       reply.code(status).headers(own).type(type)
-      if (isKnown(own['etag'], headers['if-none-match'])) return reply.code(304).send('')
+      if (matchesEtag(own['etag'], headers['if-none-match'])) return reply.code(304).send('')
       const acceptsGzip = headers['accept-encoding']?.includes('gzip') === true
       if (!acceptsGzip && own['content-encoding'] !== undefined) {
         return reply.removeHeader('content-encoding').send(gunzipSync(body as Buffer))
       }
-      if (acceptsGzip && typeof body === 'string' && body.length >= LONG_TEXT) {
+      if (acceptsGzip && typeof body === 'string' && body.length >= MIN_COMPRESSED_LENGTH) {
         return reply.headers(GZIP_HEADERS).send(await compress(body, COMPRESSION))
       }
       if (typeof body === 'function') return method === 'HEAD' ? reply.send('') : body(reply).then(() => reply)
@@ -170,7 +170,7 @@ function addRoute(app: FastifyInstance, path: string, route: Endpoint): void {
 }
 
 /** Whether the client has a response. */
-function isKnown(etag: string | undefined, ifNoneMatch = ''): boolean {
+function matchesEtag(etag: string | undefined, ifNoneMatch = ''): boolean {
   return etag !== undefined && ifNoneMatch.split(',').some((tag) => [etag, `W/${etag}`, '*'].includes(tag.trim()))
 }
 
@@ -187,7 +187,7 @@ const SERVICE_WITH_SLASH = /^(\/(?:livez|readyz|healthz|metrics))\/(?=\?|$)/
  *
  * @param firstParts - the first part of every route; empty for the dashboard's `/`
  */
-function withoutPrefix(url: string, firstParts: ReadonlySet<string>): string {
+function stripProxyPrefix(url: string, firstParts: ReadonlySet<string>): string {
   const [path = ''] = url.split('?', 1)
   const parts = path.split('/')
   const first = parts.findIndex(
@@ -214,7 +214,7 @@ export class HttpAddressError extends Error {
  *
  * @throws {HttpAddressError} when it will not
  */
-export async function requireAddress({ host, port }: Pick<ListenAddress, 'host' | 'port'>): Promise<void> {
+export async function assertAddressAvailable({ host, port }: Pick<ListenAddress, 'host' | 'port'>): Promise<void> {
   const probe = createServer()
   await listen(probe, { host, port, tries: 1 })
   probe.close()

@@ -1,7 +1,7 @@
-import type { Json } from '../lib/json.ts'
+import type { JsonObject } from '../lib/json.ts'
 
 /** JSON Schema 2020-12, with the keywords that this program reads itself. */
-export interface JsonSchema extends Json {
+export interface JsonSchema extends JsonObject {
   readonly $ref?: string
   readonly description?: string
   readonly properties?: Readonly<Record<string, JsonSchema>>

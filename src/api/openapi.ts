@@ -1,11 +1,11 @@
 import { STATUS_CODES } from 'node:http'
 import { VERSION } from '../version.ts'
 import { type JsonSchema, ref, string } from './json-schema.ts'
-import { PARAMETERS, type ParameterName, pathParameters } from './parameters.ts'
+import { PARAMETERS, type ParameterName, getPathParameters } from './parameters.ts'
 import { PROBLEM_TYPE } from './problem.ts'
 import { type ApiResponse, JSON_TYPE, type Route, type Routes, STREAM_PATH, XLSX_TYPE } from './route.ts'
 import { EVENT_SCHEMAS, SCHEMAS } from './schemas.ts'
-import { staticFile } from './static-files.ts'
+import { createStaticFile } from './static-files.ts'
 
 /** Error statuses of every route. */
 const COMMON_PROBLEMS = [400, 405, 408, 414, 421, 429, 431, 500] as const
@@ -45,14 +45,14 @@ export function withOpenApiDocument(routes: Routes): Routes {
       content: { type: 'application/json' },
       allowsOtherOrigins: true,
       hasEtag: true,
-      handle: () => (file ??= staticFile(JSON_TYPE, JSON.stringify(openApiDocument(allRoutes)))),
+      handle: () => (file ??= createStaticFile(JSON_TYPE, JSON.stringify(createOpenApiDocument(allRoutes)))),
     },
   }
   return allRoutes
 }
 
 /** The OpenAPI 3.1 document. */
-export function openApiDocument(routes: Routes) {
+export function createOpenApiDocument(routes: Routes) {
   return {
     openapi: '3.1.0',
     info: {
@@ -71,7 +71,9 @@ export function openApiDocument(routes: Routes) {
     // Relative to this document: a reverse proxy may serve both below a path.
     servers: [{ url: '.' }],
     tags: TAGS.map(({ name, description }) => ({ name, description })),
-    paths: Object.fromEntries(Object.entries(routes).map(([path, route]) => [path, { get: operation(path, route) }])),
+    paths: Object.fromEntries(
+      Object.entries(routes).map(([path, route]) => [path, { get: describeOperation(path, route) }]),
+    ),
     components: { schemas: Object.fromEntries(Object.entries(SCHEMAS).map(([name, { json }]) => [name, json])) },
   }
 }
@@ -83,7 +85,7 @@ interface Response {
 }
 
 /** Describes one route. Fields that are undefined are dropped when the document is serialized. */
-function operation(path: string, route: Route) {
+function describeOperation(path: string, route: Route) {
   const { summary, description, query = [], required = [], content, hasEtag = false, problems = [] } = route
   const described = {
     ...('schema' in content ? { 'application/json': { schema: ref(content.schema).json } } : { [content.type]: TEXT }),
@@ -95,24 +97,24 @@ function operation(path: string, route: Route) {
     ...(['/readyz', '/healthz'].includes(path) && {
       503: { description: 'The check failed. The body has one reason per line', content: described },
     }),
-    ...Object.fromEntries([...COMMON_PROBLEMS, ...problems].map((status) => [status, problemResponse(status)])),
+    ...Object.fromEntries([...COMMON_PROBLEMS, ...problems].map((status) => [status, describeProblemResponse(status)])),
   }
   const parameters = [
     ...(path === STREAM_PATH ? [LAST_EVENT_ID] : []),
-    ...pathParameters(path).map((name) => parameter(name, 'path', true)),
-    ...query.map((name) => parameter(name, 'query', required.includes(name))),
+    ...getPathParameters(path).map((name) => describeParameter(name, 'path', true)),
+    ...query.map((name) => describeParameter(name, 'query', required.includes(name))),
   ]
   const events = path === STREAM_PATH ? EVENTS : undefined
   const tags = [TAGS.findLast(({ paths }) => paths.test(path))?.name ?? 'Other']
-  return { operationId: operationId(path), tags, summary, description, parameters, responses, 'x-events': events }
+  return { operationId: getOperationId(path), tags, summary, description, parameters, responses, 'x-events': events }
 }
 
-function parameter(name: ParameterName, place: 'path' | 'query', required: boolean): typeof LAST_EVENT_ID {
+function describeParameter(name: ParameterName, place: 'path' | 'query', required: boolean): typeof LAST_EVENT_ID {
   const { description, schema } = PARAMETERS[name]
   return { name, in: place, required, description, schema }
 }
 
-function problemResponse(status: number): Response {
+function describeProblemResponse(status: number): Response {
   const content = { [PROBLEM_TYPE]: { schema: ref('Problem').json } }
   return { description: STATUS_CODES[status] ?? 'Error', headers: PROBLEM_HEADERS[status], content }
 }
@@ -141,7 +143,7 @@ const PROBLEM_HEADERS: Readonly<Record<number, object>> = {
 }
 
 /** `/v1/statements/{id}/why` is `statementsIdWhy`. */
-function operationId(path: string): string {
+function getOperationId(path: string): string {
   const words = path.replace(/^\/v1/, '').match(/[a-z]+/g) ?? []
   return words.map((word, index) => (index === 0 ? word : word.charAt(0).toUpperCase() + word.slice(1))).join('')
 }

@@ -1,9 +1,16 @@
-import { HOURS_TEXT, MOMENT_TEXT, TIME_ZONE_TEXT, isTimeZone, readHours, readMoment } from '../lib/moment.ts'
-import { withoutInvisible } from '../lib/text.ts'
+import {
+  DAILY_HOURS_HINT,
+  TIME_FORMAT_HINT,
+  TIME_ZONE_HINT,
+  isTimeZone,
+  parseDailyHours,
+  parseTime,
+} from '../lib/moment.ts'
+import { stripInvisible } from '../lib/text.ts'
 import { parseAddress } from '../protocol/address.ts'
 import type { JsonSchema } from './json-schema.ts'
 import { PAIR } from './price-schemas.ts'
-import { Problem, badParameter } from './problem.ts'
+import { HttpProblem, createParameterProblem } from './problem.ts'
 
 /** How a parameter of requests is described and read. */
 interface Parameter<Value> {
@@ -17,7 +24,7 @@ interface Parameter<Value> {
   readonly hint?: (text: string) => string | undefined
 }
 
-function wholeNumber(
+function defineIntegerParameter(
   description: string,
   schema: { readonly minimum: number; readonly maximum: number; readonly default?: number },
 ): Parameter<number> {
@@ -34,7 +41,7 @@ function wholeNumber(
 }
 
 /** A text of some length, which matches the pattern if there is one. */
-function textOf(
+function defineStringParameter(
   description: string,
   { expected, ...schema }: JsonSchema & { readonly expected: string },
 ): Parameter<string> {
@@ -48,7 +55,7 @@ function textOf(
   }
 }
 
-function moment(description: string): Parameter<number> {
+function defineTimeParameter(description: string): Parameter<number> {
   const maxLength = 40
   return {
     description,
@@ -58,61 +65,70 @@ function moment(description: string): Parameter<number> {
       anyOf: [{ format: 'date' }, { format: 'date-time' }],
       examples: ['2026-01-31', '2026-01-31T12:00:00Z'],
     },
-    expected: MOMENT_TEXT,
-    read: (text) => (text.length <= maxLength ? readMoment(text) : undefined),
+    expected: TIME_FORMAT_HINT,
+    read: (text) => (text.length <= maxLength ? parseTime(text) : undefined),
     // An unencoded plus sign is decoded as a space.
     hint: (text) => (/:[\d.]+ \d\d(?::?\d\d)?$/.test(text) ? 'write the + of an offset as %2B' : undefined),
   }
 }
 
 const FORMATS = ['json', 'csv', 'xlsx'] as const
-export const NOT_A_CURSOR = 'the "next" of an earlier page of the same list'
-export const DEFAULT_LIMIT = 100
-export const LARGEST_PAGE = 500
+export const EXPECTED_CURSOR = 'the "next" of an earlier page of the same list'
+export const DEFAULT_PAGE_SIZE = 100
+export const MAX_PAGE_SIZE = 500
 
 /** All parameters of requests, by name. */
 export const PARAMETERS = {
-  id: textOf('The id of a statement, or a prefix of it: 0x followed by 6 to 64 hexadecimal digits, in either case', {
-    expected: '0x and 64 hexadecimal digits, or the first 6 or more of them',
-    pattern: '^0x[0-9a-fA-F]{6,64}$',
-  }),
+  id: defineStringParameter(
+    'The id of a statement, or a prefix of it: 0x followed by 6 to 64 hexadecimal digits, in either case',
+    {
+      expected: '0x and 64 hexadecimal digits, or the first 6 or more of them',
+      pattern: '^0x[0-9a-fA-F]{6,64}$',
+    },
+  ),
   // Lasts until the year 2286 with rounds of one second.
-  round: wholeNumber('The round number', { minimum: 0, maximum: 9_999_999_999 }),
-  pair: textOf(PAIR.description, { expected: 'BASE-QUOTE in capitals, as ETH-USD', pattern: PAIR.pattern }),
-  day: textOf(
+  round: defineIntegerParameter('The round number', { minimum: 0, maximum: 9_999_999_999 }),
+  pair: defineStringParameter(PAIR.description, {
+    expected: 'BASE-QUOTE in capitals, as ETH-USD',
+    pattern: PAIR.pattern,
+  }),
+  day: defineStringParameter(
     "A UTC day followed by .json, for example 2026-01-31.json. In a simulated network, use the day's number",
     {
       expected: 'a day and .json, as 2026-01-31.json',
       pattern: String.raw`^(?:\d{4}-\d\d-\d\d|\d{1,9})\.json$`,
     },
   ),
-  stamp: textOf('A UTC day followed by .tsr or .json, for example 2026-01-31.tsr', {
+  stamp: defineStringParameter('A UTC day followed by .tsr or .json, for example 2026-01-31.tsr', {
     expected: 'a day and .json or .tsr, as 2026-01-31.tsr',
     pattern: String.raw`^(?:\d{4}-\d\d-\d\d|\d{1,9})\.(?:json|tsr)$`,
   }),
-  from: moment(
+  from: defineTimeParameter(
     'The start of the range (inclusive): a UTC day, or a time with Z or an offset. Prices are selected by when they were observed, and rounds by when they start',
   ),
-  to: moment(
+  to: defineTimeParameter(
     'The end of the range (exclusive): a UTC day, or a time with Z or an offset. It must not be earlier than `from`',
   ),
-  time: moment('The time to look up. The result is the last price observed at or before it'),
-  maxAgeMs: wholeNumber('How old the price may be at the requested time, in milliseconds. The default is two rounds', {
-    minimum: 0,
-    maximum: 1e12,
-  }),
+  time: defineTimeParameter('The time to look up. The result is the last price observed at or before it'),
+  maxAgeMs: defineIntegerParameter(
+    'How old the price may be at the requested time, in milliseconds. The default is two rounds',
+    {
+      minimum: 0,
+      maximum: 1e12,
+    },
+  ),
   timezone: {
     description:
       'The time zone in which days start and end: UTC or an IANA name. `from` and `to` are days in this time zone',
     schema: { type: 'string', default: 'UTC', examples: ['Asia/Tokyo'] },
-    expected: TIME_ZONE_TEXT,
+    expected: TIME_ZONE_HINT,
     read: (text) => (isTimeZone(text) ? text : undefined),
   },
   hours: {
     description: 'Include only the rounds that start within these hours of each day, in `timezone`',
     schema: { type: 'string', pattern: String.raw`^\d\d:\d\d-\d\d:\d\d$`, examples: ['15:00-16:00'] },
-    expected: HOURS_TEXT,
-    read: readHours,
+    expected: DAILY_HOURS_HINT,
+    read: parseDailyHours,
   },
   proposer: {
     description:
@@ -122,13 +138,13 @@ export const PARAMETERS = {
     read: parseAddress,
     hint: (text) => (parseAddress(text.toLowerCase()) === undefined ? undefined : 'its checksum (EIP-55) is wrong'),
   },
-  limit: wholeNumber('The maximum number of items per page', {
+  limit: defineIntegerParameter('The maximum number of items per page', {
     minimum: 1,
-    maximum: LARGEST_PAGE,
-    default: DEFAULT_LIMIT,
+    maximum: MAX_PAGE_SIZE,
+    default: DEFAULT_PAGE_SIZE,
   }),
-  cursor: textOf('The `next` value from the previous page', {
-    expected: NOT_A_CURSOR,
+  cursor: defineStringParameter('The `next` value from the previous page', {
+    expected: EXPECTED_CURSOR,
     minLength: 1,
     maxLength: 200,
     pattern: '^[A-Za-z0-9_-]+$',
@@ -146,7 +162,7 @@ export const PARAMETERS = {
     expected: FORMATS.join(' or '),
     read: (text) => FORMATS.find((format) => format === text),
   },
-  lastEventId: textOf(
+  lastEventId: defineStringParameter(
     'An alternative to the Last-Event-ID header, for clients that cannot set headers. The header takes precedence',
     { expected: 'at most 80 characters', maxLength: 80 },
   ),
@@ -155,30 +171,30 @@ export const PARAMETERS = {
 export type ParameterName = keyof typeof PARAMETERS
 
 /** The names in the braces of a path. */
-export function pathParameters(path: string): readonly ParameterName[] {
+export function getPathParameters(path: string): readonly ParameterName[] {
   return [...path.matchAll(/\{(\w+)\}/g)].map(([, name]) => name as ParameterName)
 }
 
 /** The values of the parameters that a request has. */
-export type Parameters = {
+export type ParameterValues = {
   readonly [Name in ParameterName]?: NonNullable<ReturnType<(typeof PARAMETERS)[Name]['read']>>
 }
 
 /** How many faults of one request are listed. */
-const FAULTS_LIMIT = 8
+const MAX_REPORTED_ERRORS = 8
 
 /**
  * Reads the parameters in the query or the path of a request.
  *
  * @param known - the names that the route has
  * @param required - those that the request must have
- * @throws {Problem} when some are wrong or unknown
+ * @throws {HttpProblem} when some are wrong or unknown
  */
-export function readParameters(
+export function parseParameters(
   given: object,
   known: readonly ParameterName[],
   required: readonly ParameterName[] = [],
-): Parameters {
+): ParameterValues {
   const faults: { readonly parameter: string; readonly detail: string }[] = []
   const parameters: Partial<Record<ParameterName, unknown>> = {}
   for (const [parameter, text] of Object.entries(given)) {
@@ -189,22 +205,23 @@ export function readParameters(
         detail: `it is unknown; there are ${known.join(', ') || 'none'}`,
       })
     } else if (typeof text === 'string') {
-      parameters[name] = PARAMETERS[name].read(withoutInvisible(text))
-      if (parameters[name] === undefined) faults.push({ parameter, detail: describeFault(PARAMETERS[name], text) })
+      parameters[name] = PARAMETERS[name].read(stripInvisible(text))
+      if (parameters[name] === undefined)
+        faults.push({ parameter, detail: describeExpectedValue(PARAMETERS[name], text) })
     } else faults.push({ parameter, detail: 'it is given more than once' })
   }
   for (const parameter of required.filter((name) => !Object.hasOwn(given, name))) {
     faults.push({ parameter, detail: `it is missing: it must be ${PARAMETERS[parameter].expected}` })
   }
   const [first] = faults
-  if (first === undefined) return parameters as Parameters
-  if (faults.length === 1) throw badParameter(first.parameter, first.detail)
-  const errors = faults.slice(0, FAULTS_LIMIT)
+  if (first === undefined) return parameters as ParameterValues
+  if (faults.length === 1) throw createParameterProblem(first.parameter, first.detail)
+  const errors = faults.slice(0, MAX_REPORTED_ERRORS)
   const names = errors.map(({ parameter }) => parameter).join(', ')
-  throw new Problem(400, `The request has parameters that are wrong: ${names}.`, { members: { errors } })
+  throw new HttpProblem(400, `The request has parameters that are wrong: ${names}.`, { members: { errors } })
 }
 
-function describeFault({ expected, hint }: Parameter<unknown>, text: string): string {
+function describeExpectedValue({ expected, hint }: Parameter<unknown>, text: string): string {
   const more = hint?.(text)
   return `it must be ${expected}${more === undefined ? '' : `; ${more}`}`
 }

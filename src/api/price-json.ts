@@ -1,113 +1,121 @@
-import type { CommittedRow, CommittedRound, LatestRound, PriceAtMoment, RoundPrice } from '../db/read/price-reader.ts'
+import type { CommittedRow, CommittedRound, LatestRound, PriceAtTime, RoundPrice } from '../db/read/price-reader.ts'
 import type { PriceDayProof } from '../protocol/days/day-proof.ts'
 import { formatPrice } from '../protocol/price.ts'
 import { type Attestation, type PriceStatement, listSignatures } from '../protocol/statement.ts'
-import { priceTypedData } from '../protocol/typed-data.ts'
-import type { proposal } from './price-schemas.ts'
+import { toPriceTypedData } from '../protocol/typed-data.ts'
+import type { proposalFields } from './price-schemas.ts'
 import type { ApiJson } from './schemas.ts'
 
 const EARLIEST_MS = 0
 const LATEST_MS = Date.UTC(9999, 11, 31, 23, 59, 59, 999)
 
 /** A time in RFC 3339. A forged row may hold any number: it becomes the nearest time with a year of four digits. */
-export function timeText(ms: number): string {
+export function formatApiTime(ms: number): string {
   return new Date(Math.min(LATEST_MS, Math.max(EARLIEST_MS, ms))).toISOString()
 }
 
-export function roundedOrNull(ms: number | undefined): number | null {
+export function roundOrNull(ms: number | undefined): number | null {
   return ms === undefined ? null : Math.round(ms)
 }
 
 /** What a proposer says. */
-export function statementFields(statement: PriceStatement): Pick<ApiJson<'Price'>, keyof typeof proposal> {
+export function toStatementFields(statement: PriceStatement): Pick<ApiJson<'Price'>, keyof typeof proposalFields> {
   const { pair, price, round, observedAt, source, proposer } = statement
-  return { pair, price: formatPrice(price), round, observedTime: timeText(observedAt), source, proposer }
+  return { pair, price: formatPrice(price), round, observedTime: formatApiTime(observedAt), source, proposer }
 }
 
-export function priceJson({ attestation, lastSignedAtMs, createdAtMs, excluded }: CommittedRow): ApiJson<'Price'> {
+export function toPriceJson({ attestation, lastSignedAtMs, createdAtMs, excluded }: CommittedRow): ApiJson<'Price'> {
   const { id, statement, signatures } = attestation
   return {
     id,
     network: statement.network,
-    ...statementFields(statement),
+    ...toStatementFields(statement),
     signers: [...signatures.keys()].toSorted(),
     signerCount: signatures.size,
-    lastSignedTime: timeText(lastSignedAtMs),
-    createdTime: timeText(createdAtMs),
+    lastSignedTime: formatApiTime(lastSignedAtMs),
+    createdTime: formatApiTime(createdAtMs),
     disputed: excluded,
   }
 }
 
 /** Typed data and signatures, which any Ethereum library can check, and all that `gossip-price verify FILE` needs. */
-function proofJson({ id, statement, signatures }: Attestation, signedDay?: PriceDayProof): ApiJson<'Proof'> {
+function toProofJson({ id, statement, signatures }: Attestation, signedDay?: PriceDayProof): ApiJson<'Proof'> {
   const { network } = statement
-  const proof = { id, network, typedData: priceTypedData(statement), signatures: listSignatures(signatures) }
+  const proof = { id, network, typedData: toPriceTypedData(statement), signatures: listSignatures(signatures) }
   return signedDay === undefined ? proof : { ...proof, signedDay }
 }
 
-export function provedPriceJson(price: CommittedRow, signedDay?: PriceDayProof): ApiJson<'ProvedPrice'> {
-  return { ...priceJson(price), proof: proofJson(price.attestation, signedDay) }
+export function toProvedPriceJson(price: CommittedRow, signedDay?: PriceDayProof): ApiJson<'ProvedPrice'> {
+  return { ...toPriceJson(price), proof: toProofJson(price.attestation, signedDay) }
 }
 
 /** The proof of a statement with a quorum whose row is not written yet: its slot can still be disputed. */
-export function provisionalProof(quorum: Attestation | undefined): Pick<ApiJson<'Statement'>, 'provisional' | 'proof'> {
-  return quorum === undefined ? {} : { provisional: true, proof: proofJson(quorum) }
+export function toProvisionalFields(
+  quorum: Attestation | undefined,
+): Pick<ApiJson<'Statement'>, 'provisional' | 'proof'> {
+  return quorum === undefined ? {} : { provisional: true, proof: toProofJson(quorum) }
 }
 
 /** @param options - `proof`: whether to add the proof of the round's price */
-export function roundJson(
+export function toRoundJson(
   committed: CommittedRound,
   { proof, intervalMs }: { readonly proof: boolean; readonly intervalMs: number },
 ): ApiJson<'Round'> {
   const { round, proposals } = committed
   return {
-    ...roundPriceJson(committed),
-    startTime: timeText(round * intervalMs),
-    endTime: timeText((round + 1) * intervalMs),
+    ...toRoundPriceJson(committed),
+    startTime: formatApiTime(round * intervalMs),
+    endTime: formatApiTime((round + 1) * intervalMs),
     prices: proposals.map(({ price }) => price),
     proposers: proposals.map(({ proposer }) => proposer),
     signers: [...committed.price.attestation.signatures.keys()].toSorted(),
-    ...(proof && { proof: proofJson(committed.price.attestation) }),
+    ...(proof && { proof: toProofJson(committed.price.attestation) }),
   }
 }
 
-export function latestJson(
+export function toLatestJson(
   latest: LatestRound,
   { proof }: { readonly proof: boolean },
 ): ApiJson<'Latest'>['latest'][number] {
   const { prices } = latest
   const observed = prices.map(({ attestation }) => attestation.statement.observedAt)
   return {
-    ...roundPriceJson(latest),
-    observedTime: timeText(Math.max(...observed)),
-    prices: prices.map(priceJson),
-    ...(proof && { proof: proofJson(latest.price.attestation) }),
+    ...toRoundPriceJson(latest),
+    observedTime: formatApiTime(Math.max(...observed)),
+    prices: prices.map(toPriceJson),
+    ...(proof && { proof: toProofJson(latest.price.attestation) }),
   }
 }
 
-/** The price at a moment with its proof; undefined if there is none, for which {@link missingPriceText} says why. */
-export function priceAtJson(
-  { price, isFinal }: Pick<PriceAtMoment, 'price' | 'isFinal'>,
+/** The price at a moment with its proof; undefined if there is none, for which {@link describeMissingPrice} says why. */
+export function toPriceAtJson(
+  { price, isFinal }: Pick<PriceAtTime, 'price' | 'isFinal'>,
   signedDay?: PriceDayProof,
 ): ApiJson<'PriceAt'> | undefined {
-  return price && { ...roundPriceJson({ ...price, isFinal }), proof: proofJson(price.price.attestation, signedDay) }
+  return price && { ...toRoundPriceJson({ ...price, isFinal }), proof: toProofJson(price.price.attestation, signedDay) }
 }
 
 /** Why there is no price at a moment: names the gap. */
-export function missingPriceText({ pair, timeMs, maxAgeMs, isFuture, beforeMs, afterMs }: PriceAtMoment): string {
-  const time = timeText(timeMs)
+export function describeMissingPrice({ pair, timeMs, maxAgeMs, isFuture, beforeMs, afterMs }: PriceAtTime): string {
+  const time = formatApiTime(timeMs)
   if (isFuture) return `There is no price at ${time} yet: this time is in the future.`
   const before =
     beforeMs === undefined
       ? 'none was observed before'
-      : `the last one before was observed at ${timeText(beforeMs)}, more than ${maxAgeMs / 1_000} s earlier`
-  const after = afterMs === undefined ? 'there is none after it' : `the first one after it at ${timeText(afterMs)}`
+      : `the last one before was observed at ${formatApiTime(beforeMs)}, more than ${maxAgeMs / 1_000} s earlier`
+  const after = afterMs === undefined ? 'there is none after it' : `the first one after it at ${formatApiTime(afterMs)}`
   return `${pair} has no price at ${time}: ${before}, and ${after}.`
 }
 
 /** What all lists have of a round. */
-export function roundPriceJson({ pair, round, price, isFinal, median }: RoundPrice): Omit<ApiJson<'PriceAt'>, 'proof'> {
+export function toRoundPriceJson({
+  pair,
+  round,
+  price,
+  isFinal,
+  median,
+}: RoundPrice): Omit<ApiJson<'PriceAt'>, 'proof'> {
   const { id, statement } = price.attestation
-  const time = timeText(statement.observedAt)
+  const time = formatApiTime(statement.observedAt)
   return { pair, round, price: formatPrice(statement.price), id, time, final: isFinal, median }
 }

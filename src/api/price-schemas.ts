@@ -26,7 +26,7 @@ const signature = matching('^0x[0-9a-f]{128}1[bc]$').describe('A canonical (low 
 export const signatures = object({ signer: address, signature }).list()
 const uint = matching('^[0-9]{1,78}$').describe('An unsigned integer, as a decimal string')
 const next = string.orNull('Pass this as `cursor` to get the next page. Null on the last page')
-const typeMembers = object({ name: string, type: string }).list()
+const typeFields = object({ name: string, type: string }).list()
 const path = hash('A 32-byte hash').list()
 const ids = id.list("The ids of the round's undisputed statements, sorted by price and then by id")
 const dayNumber = count('The number of UTC days since 1970. In a simulated network, a day lasts 60 rounds')
@@ -88,7 +88,7 @@ const Proof = object({
       version: constant('1'),
       salt: hash('The keccak256 hash of the network name'),
     }),
-    types: object({ EIP712Domain: typeMembers, Price: typeMembers }),
+    types: object({ EIP712Domain: typeFields, Price: typeFields }),
     primaryType: constant('Price'),
     message: object({
       pair,
@@ -110,10 +110,10 @@ const provisional = constant(true).describe(
   'Present if the price has a quorum but has not been written yet. It can still become disputed',
 )
 /** What an object has in addition from the quorum of a statement until its row is written. */
-export const whileProvisional = { provisional: provisional.optional(), proof: proof.optional() }
+export const provisionalFields = { provisional: provisional.optional(), proof: proof.optional() }
 
 /** What a proposer says. */
-export const proposal = {
+export const proposalFields = {
   pair,
   price: decimal,
   round,
@@ -121,7 +121,7 @@ export const proposal = {
   source: text('Where the price came from, for example coinbase'),
   proposer: address,
 }
-const statementFields = { id, network: text('The name of the network'), ...proposal }
+const statementFields = { id, network: text('The name of the network'), ...proposalFields }
 
 const priceFields = {
   ...statementFields,

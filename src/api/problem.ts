@@ -1,7 +1,7 @@
 import { STATUS_CODES } from 'node:http'
 import type { Duplex } from 'node:stream'
 import { TableUnavailableError } from '../core/consensus/price-rows.ts'
-import { codeOf } from '../lib/errors.ts'
+import { getErrorCode } from '../lib/errors.ts'
 
 export const PROBLEM_TYPE = 'application/problem+json'
 
@@ -13,7 +13,7 @@ interface ProblemOptions extends ErrorOptions {
 }
 
 /** A request that is answered with a problem document; the message is its detail. */
-export class Problem extends Error {
+export class HttpProblem extends Error {
   override readonly name = 'Problem'
   readonly status: number
   readonly members: ProblemOptions['members']
@@ -35,30 +35,30 @@ export class Problem extends Error {
 }
 
 /** A 400 about one parameter. */
-export function badParameter(parameter: string, detail: string): Problem {
+export function createParameterProblem(parameter: string, detail: string): HttpProblem {
   const members = { errors: [{ parameter, detail }] }
-  return new Problem(400, `The parameter ${parameter} is wrong: ${detail}.`, { members })
+  return new HttpProblem(400, `The parameter ${parameter} is wrong: ${detail}.`, { members })
 }
 
 /** The answer to a request that failed. Causes are for the log only. */
-export function asProblem(cause: unknown): Problem {
-  if (cause instanceof Problem) return cause
+export function toProblem(cause: unknown): HttpProblem {
+  if (cause instanceof HttpProblem) return cause
   if (cause instanceof TableUnavailableError) {
     const detail = 'The database does not answer: try again later. The log of the node has the reason.'
-    return new Problem(503, detail, { headers: { 'retry-after': '5' }, cause })
+    return new HttpProblem(503, detail, { headers: { 'retry-after': '5' }, cause })
   }
-  if (codeOf(cause) === 'FST_ERR_BAD_URL') return new Problem(400, 'The URL is not valid.')
-  return new Problem(500, 'Internal error: see the log of the node.')
+  if (getErrorCode(cause) === 'FST_ERR_BAD_URL') return new HttpProblem(400, 'The URL is not valid.')
+  return new HttpProblem(500, 'Internal error: see the log of the node.')
 }
 
-const CONNECTION_PROBLEMS: Readonly<Record<string, Problem>> = {
-  HPE_HEADER_OVERFLOW: new Problem(431, 'The headers are too large.'),
-  ERR_HTTP_REQUEST_TIMEOUT: new Problem(408, 'The request took too long to arrive.'),
+const CONNECTION_PROBLEMS: Readonly<Record<string, HttpProblem>> = {
+  HPE_HEADER_OVERFLOW: new HttpProblem(431, 'The headers are too large.'),
+  ERR_HTTP_REQUEST_TIMEOUT: new HttpProblem(408, 'The request took too long to arrive.'),
 }
-const MALFORMED = new Problem(400, 'The request is malformed.')
+const MALFORMED = new HttpProblem(400, 'The request is malformed.')
 
 /** Answers what cannot be parsed as a request, and closes the connection. */
-export function onClientError(error: NodeJS.ErrnoException, socket: Duplex): void {
+export function handleClientError(error: NodeJS.ErrnoException, socket: Duplex): void {
   if (error.code === 'ECONNRESET' || !socket.writable) {
     socket.destroy()
     return

@@ -1,7 +1,7 @@
 import type { IncomingHttpHeaders } from 'node:http'
 import type { Readable } from 'node:stream'
 import type { FastifyReply } from 'fastify'
-import type { ParameterName, Parameters } from './parameters.ts'
+import type { ParameterName, ParameterValues } from './parameters.ts'
 import type { SchemaName } from './schemas.ts'
 
 /** By path, with parameters in braces, as in the OpenAPI document. */
@@ -35,7 +35,7 @@ export interface Route extends Endpoint {
 /** A request whose parameters are valid. */
 export interface ApiRequest {
   /** Of path and query. */
-  readonly parameters: Parameters
+  readonly parameters: ParameterValues
   /** The query as it was sent. */
   readonly query: Readonly<Record<string, string>>
   readonly headers: IncomingHttpHeaders
@@ -62,10 +62,10 @@ export function withDefaults(defaults: Partial<Route>, routes: Routes): Routes {
   return Object.fromEntries(Object.entries(routes).map(([path, route]) => [path, { ...defaults, ...route }]))
 }
 
-export function json(value: unknown): ApiResponse {
+export function createJsonResponse(value: unknown): ApiResponse {
   return { type: JSON_TYPE, body: JSON.stringify(value) }
 }
 
-export function plainText(lines: readonly string[], status = 200): ApiResponse {
+export function createTextResponse(lines: readonly string[], status = 200): ApiResponse {
   return { status, type: 'text/plain; charset=utf-8', body: `${lines.join('\n')}\n` }
 }

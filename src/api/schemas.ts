@@ -9,11 +9,11 @@ import {
   milliseconds,
   pair,
   price,
-  proposal,
+  proposalFields,
   round,
   signatures,
   time,
-  whileProvisional,
+  provisionalFields,
 } from './price-schemas.ts'
 
 const peerId = text('A libp2p peer id')
@@ -57,7 +57,7 @@ const SignedVersion = object({ version: ref('NetworkVersion', NetworkVersion), s
 const Refusal = object({ signer: address, reason, sentence })
 const Statement = object('A statement that has not been written to the database yet', {
   id,
-  ...proposal,
+  ...proposalFields,
   phase: oneOf(...PHASES),
   signers: object({
     signer: address,
@@ -70,7 +70,7 @@ const Statement = object('A statement that has not been written to the database 
   quietEndsInMs: milliseconds('The time until the row is written, if no more signatures arrive').orNull(),
   closesInMs: milliseconds('The time until signatures are no longer accepted').orNull(),
   leftOut,
-  ...whileProvisional,
+  ...provisionalFields,
 })
 const Story = object('An explanation of why a statement was or was not committed', {
   id,
@@ -80,7 +80,7 @@ const Story = object('An explanation of why a statement was or was not committed
   wouldPass: string.orNull('What the statement would need to reach a quorum'),
   leftOut,
   statement: object({
-    ...proposal,
+    ...proposalFields,
     signers: address.list(),
     minimum: minimum.optional(
       'The number of signatures needed for a quorum. Absent if this node did not see the statement itself',
@@ -262,7 +262,7 @@ export const SCHEMAS = {
       problem: string.orNull('Why the exchange is currently being ignored. Null if it is in use'),
     }).list('The latest price that this node received from each exchange'),
   }),
-  SignatureEvent: object({ id, pair, round, signer: address, time, ...whileProvisional }),
+  SignatureEvent: object({ id, pair, round, signer: address, time, ...provisionalFields }),
   RefusalEvent: object({ id, signer: address, reason, sentence }),
   PeerEvent: object({ peerId, up: boolean }),
   ResetEvent: object({ detail: sentence }),

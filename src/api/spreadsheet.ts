@@ -1,7 +1,7 @@
 import { Readable } from 'node:stream'
 import type { ReadableStream } from 'node:stream/web'
 import { type CellValue, writeXlsxStream } from 'hucre/xlsx'
-import type { Json } from '../lib/json.ts'
+import type { JsonObject } from '../lib/json.ts'
 
 /** How the columns of csv.ts that are text in JSON become cells; the others are what they are in JSON. */
 const TIME = { width: 20, numFmt: 'yyyy-mm-dd hh:mm:ss', read: (text: string) => new Date(text) }
@@ -15,7 +15,7 @@ const KINDS: Readonly<Record<string, typeof TIME | typeof PRICE>> = {
 
 interface Spreadsheet {
   readonly columns: readonly string[]
-  readonly rows: AsyncIterable<Json> | Iterable<Json>
+  readonly rows: AsyncIterable<JsonObject> | Iterable<JsonObject>
   /** Of days. Excel knows no time zones, so the headings name them. @default 'UTC' */
   readonly timezone?: string | undefined
 }

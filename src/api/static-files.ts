@@ -20,19 +20,23 @@ export const GZIP_HEADERS = { 'content-encoding': 'gzip', vary: 'accept-encoding
 const TEXT = /^text\/|json|svg/
 
 /** Compresses text, unless the headers say that it is. */
-export function staticFile(type: string, content: Buffer | string, given: StaticFile['headers'] = {}): StaticFile {
+export function createStaticFile(
+  type: string,
+  content: Buffer | string,
+  given: StaticFile['headers'] = {},
+): StaticFile {
   const isPlain = TEXT.test(type) && given['content-encoding'] === undefined
   const body = isPlain ? gzipSync(content) : Buffer.from(content)
   const headers = isPlain ? { ...given, ...GZIP_HEADERS } : given
   // A new version of the node has other files at the same URLs.
-  return { type, body, headers: { ...headers, etag: etagOf(body), 'cache-control': 'no-cache' } }
+  return { type, body, headers: { ...headers, etag: computeEtag(body), 'cache-control': 'no-cache' } }
 }
 
-function etagOf(content: Buffer | string): string {
+function computeEtag(content: Buffer | string): string {
   return `"${createHash('sha256').update(content).digest('base64url').slice(0, 27)}"`
 }
 
-export function staticRoutes(files: StaticFiles): Routes<Endpoint> {
+export function createStaticRoutes(files: StaticFiles): Routes<Endpoint> {
   const routes = Array.from(files, ([path, file]) => [path, { handle: typeof file === 'function' ? file : () => file }])
   return Object.fromEntries(routes)
 }
@@ -42,9 +46,9 @@ export function staticRoutes(files: StaticFiles): Routes<Endpoint> {
  *
  * @param seconds - for how long; Infinity if it never changes
  */
-export function cached(body: string | Buffer, seconds: number, type = JSON_TYPE): ApiResponse {
+export function createCacheableResponse(body: string | Buffer, seconds: number, type = JSON_TYPE): ApiResponse {
   const kept = seconds === Infinity ? `${YEAR_SECONDS}, immutable` : Math.floor(seconds)
-  return { type, body, headers: { etag: etagOf(body), 'cache-control': `public, max-age=${kept}` } }
+  return { type, body, headers: { etag: computeEtag(body), 'cache-control': `public, max-age=${kept}` } }
 }
 
 const YEAR_SECONDS = 31_536_000

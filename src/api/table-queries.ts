@@ -1,21 +1,25 @@
 import { TableUnavailableError } from '../core/consensus/price-rows.ts'
 import type { PriceReader } from '../db/read/price-reader.ts'
 import { type StatementId, isStatementId } from '../protocol/statement.ts'
-import { EXPENSIVE } from './access-control.ts'
+import { EXPENSIVE_REQUEST_COST } from './access-control.ts'
 import type { ApiRequest } from './route.ts'
-import { Problem, badParameter } from './problem.ts'
+import { HttpProblem, createParameterProblem } from './problem.ts'
 
 /** What all routes have in common that query the table for prices. */
-export const TABLE_ROUTE = { problems: [404, 503], cost: EXPENSIVE, allowsOtherOrigins: true } as const
+export const TABLE_ROUTE_DEFAULTS = {
+  problems: [404, 503],
+  cost: EXPENSIVE_REQUEST_COST,
+  allowsOtherOrigins: true,
+} as const
 
-/** @throws {Problem} 404 where there is no table */
+/** @throws {HttpProblem} 404 where there is no table */
 export function requireTable(prices: PriceReader | undefined): PriceReader {
   if (prices !== undefined) return prices
-  throw new Problem(404, 'A bootstrap node has no prices: send the request to a gossip node.')
+  throw new HttpProblem(404, 'A bootstrap node has no prices: send the request to a gossip node.')
 }
 
 /** For `catch`, where an answer is possible without the database: the result is the error when that does not answer. */
-export function asUnavailable(error: unknown): TableUnavailableError {
+export function catchUnavailable(error: unknown): TableUnavailableError {
   if (error instanceof TableUnavailableError) return error
   throw error
 }
@@ -24,9 +28,9 @@ export function asUnavailable(error: unknown): TableUnavailableError {
  * The id that a request names, which may be its first digits.
  *
  * @param pending - ids of statements that are not in the table
- * @throws {Problem} when no id begins with them, or several do
+ * @throws {HttpProblem} when no id begins with them, or several do
  */
-export async function findId(
+export async function resolveStatementId(
   prices: PriceReader | undefined,
   { id = '' }: ApiRequest['parameters'],
   pending: readonly string[] = [],
@@ -35,13 +39,13 @@ export async function findId(
   const digits = id.toLowerCase()
   if (isStatementId(digits)) return digits
   const uncommitted = pending.filter(isStatementId).filter((each) => each.startsWith(digits))
-  const committed = await requireTable(prices).idsFrom(digits).catch(asUnavailable)
+  const committed = await requireTable(prices).findIdsByPrefix(digits).catch(catchUnavailable)
   // Pending statements are found without the database, too.
   if (committed instanceof Error && uncommitted.length === 0) throw committed
   const [found, ...others] = new Set([...uncommitted, ...(committed instanceof Error ? [] : committed)])
-  if (found === undefined) throw new Problem(404, `No id begins with ${digits}.`)
+  if (found === undefined) throw new HttpProblem(404, `No id begins with ${digits}.`)
   if (others.length > 0) {
-    throw badParameter('id', `several ids begin with it, give more digits: ${[found, ...others].join(', ')}`)
+    throw createParameterProblem('id', `several ids begin with it, give more digits: ${[found, ...others].join(', ')}`)
   }
   return found
 }

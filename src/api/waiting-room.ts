@@ -1,8 +1,8 @@
 import { isErr } from '../lib/result.ts'
-import { asSentence, counted } from '../lib/text.ts'
+import { toSentence, formatCount } from '../lib/text.ts'
 import type { Membership } from '../members/membership.ts'
-import { type Named, addCommand, reachText } from '../members/network-text.ts'
-import { type Address, checksumAddress } from '../protocol/address.ts'
+import { type NamedSigner, formatAddCommand, getInvitationReachWarning } from '../members/network-text.ts'
+import { type Address, toChecksumAddress } from '../protocol/address.ts'
 import { parseInvitation } from '../protocol/members/invitation.ts'
 import { isSimulatedNetwork } from '../protocol/network.ts'
 import { type Html, type HtmlValue, html } from './html.ts'
@@ -12,7 +12,7 @@ import { renderSiteHeader } from './site-header.ts'
  * The page of a node whose network has no members yet: how others join, who asks to, and how the founder adds them. Its
  * script, `src/web/dashboard/waiting-room.ts`, keeps it up to date until it becomes the dashboard.
  */
-export function waitingRoomPage(membership: Membership): string {
+export function renderWaitingRoomPage(membership: Membership): string {
   const { network, own, requests, pending, invitation } = membership
   const [founding] = pending
   const named = founding?.change.members ?? []
@@ -39,21 +39,21 @@ export function waitingRoomPage(membership: Membership): string {
         ${renderSiteHeader({ isSimulated: isSimulatedNetwork(network) })}
         <main id="waiting-room">
           <h1>${network} waits for its first members</h1>
-          <p>${nextStep(membership)} This page then becomes the dashboard by itself.</p>
+          <p>${describeNextStep(membership)} This page then becomes the dashboard by itself.</p>
           <h2>Invitation</h2>
-          ${invitationParts(invitation)}
-          ${named.length > 0 && [html`<h2>First members</h2>`, nodeTable(named, signature)]}
+          ${renderInvitation(invitation)}
+          ${named.length > 0 && [html`<h2>First members</h2>`, renderNodeTable(named, signature)]}
           <h2>Who asks to join</h2>
-          ${asking.length === 0 ? html`<p>Nobody ${named.length === 0 ? 'yet' : 'else'}.</p>` : nodeTable(asking, presence)}
-          ${commandParts(membership, asking)}
-          <p class="soft">This node: <span class="address">${checksumAddress(own)}</span></p>
+          ${asking.length === 0 ? html`<p>Nobody ${named.length === 0 ? 'yet' : 'else'}.</p>` : renderNodeTable(asking, presence)}
+          ${renderAddCommand(membership, asking)}
+          <p class="soft">This node: <span class="address">${toChecksumAddress(own)}</span></p>
         </main>
       </body>
     </html> `.text
 }
 
 /** What has to happen next, a sentence. */
-function nextStep({ current, pending, online }: Membership): string {
+function describeNextStep({ current, pending, online }: Membership): string {
   if (pending.length > 0) return 'It begins when the nodes of all its first members have signed that.'
   if (current !== undefined) return 'Invite them, and add them once they ask to join.'
   return online.length === 0
@@ -61,21 +61,24 @@ function nextStep({ current, pending, online }: Membership): string {
     : 'This node asks to join. The founder sees that, and has to add it.'
 }
 
-function invitationParts(text: string): HtmlValue {
+function renderInvitation(text: string): HtmlValue {
   const invitation = parseInvitation(text)
   if (isErr(invitation) || invitation.networkKey !== undefined) {
     const secret = 'The invitation contains the key of the network, so no page shows it. This command prints it:'
-    return command(secret, 'gossip-price network invite')
+    return renderCommand(secret, 'gossip-price network invite')
   }
-  const limit = reachText(invitation)
+  const limit = getInvitationReachWarning(invitation)
   return [
-    command('Others join with this command, and can add --name with what to call them.', `gossip-price join ${text}`),
-    limit && html`<p class="notice">${asSentence(limit)}</p>`,
+    renderCommand(
+      'Others join with this command, and can add --name with what to call them.',
+      `gossip-price join ${text}`,
+    ),
+    limit && html`<p class="notice">${toSentence(limit)}</p>`,
   ]
 }
 
 /** The script adds a button that copies it. */
-function command(explanation: string, text: string): Html {
+function renderCommand(explanation: string, text: string): Html {
   return html`<section class="copy-block">
     <p>${explanation}</p>
     <pre tabindex="0" aria-label="Command">${text}</pre>
@@ -83,24 +86,25 @@ function command(explanation: string, text: string): Html {
 }
 
 /** The command by which the founder adds those who are connected, once they are enough. */
-function commandParts({ current, online }: Membership, asking: readonly Named[]): HtmlValue {
+function renderAddCommand({ current, online }: Membership, asking: readonly NamedSigner[]): HtmlValue {
   if (current === undefined || asking.length === 0) return []
   const connected = asking.filter(({ signer }) => online.includes(signer))
   const missing = current.minimum - current.members.length - connected.length
   return missing > 0
     ? html`<p>
-        A price needs ${counted(current.minimum, 'signature')}: ${counted(missing, 'more member')} must ask first.
+        A price needs ${formatCount(current.minimum, 'signature')}: ${formatCount(missing, 'more member')} must ask
+        first.
       </p>`
     : html`<h2>Add them</h2>
-        ${command('When all first members are in the list, run this on the machine of this node:', addCommand(current, connected))}`
+        ${renderCommand('When all first members are in the list, run this on the machine of this node:', formatAddCommand(current, connected))}`
 }
 
-function nodeTable(nodes: readonly Named[], stateOf: (signer: Address) => string): Html {
+function renderNodeTable(nodes: readonly NamedSigner[], stateOf: (signer: Address) => string): Html {
   const rows = nodes.map(
     ({ signer, name }) =>
       html`<tr>
         <th scope="row">
-          <bdi>${name || 'without a name'}</bdi> <span class="address">${checksumAddress(signer)}</span>
+          <bdi>${name || 'without a name'}</bdi> <span class="address">${toChecksumAddress(signer)}</span>
         </th>
         <td>${stateOf(signer)}</td>
       </tr>`,

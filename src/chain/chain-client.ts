@@ -1,7 +1,7 @@
 import type { Clock } from '../lib/clock.ts'
 import type { Logger } from '../lib/logger.ts'
 import { REDACTED, type SecretValue } from '../lib/secret-value.ts'
-import { parseJson, printable } from '../lib/text.ts'
+import { tryParseJson, escapeUnprintable } from '../lib/text.ts'
 import { TokenBucket } from '../lib/token-bucket.ts'
 import type { Hex } from '../protocol/hex.ts'
 import { type RpcErrorKind, classifyRpcError } from './rpc-errors.ts'
@@ -10,23 +10,23 @@ import { isFromFile } from './rpc-url-file.ts'
 /** For a whole request, milliseconds. */
 const TIMEOUT_MS = 10_000
 /** Characters of an error message that are shown. */
-const MESSAGE_LIMIT = 200
+const MAX_MESSAGE_LENGTH = 200
 /** How often a request is sent that fails for a moment only, and the time between. */
-const ATTEMPTS = 3
-const RETRY_MS = 1_000
+const MAX_ATTEMPTS = 3
+const RETRY_DELAY_MS = 1_000
 
 /** What requests cost where a second has a limit, as with Infura, whose free plan has 500 credits a second. */
-const CREDITS = 80
-const CREDITS_OF_ESTIMATE = 300
-const PACE = { capacity: 100, refillPerSecond: 400 }
+const REQUEST_CREDITS = 80
+const ESTIMATE_GAS_CREDITS = 300
+const CREDIT_BUDGET = { capacity: 100, refillPerSecond: 400 }
 /** Requests are sent half as often after each refusal for their number, down to this part, and more often after a quiet time. */
-const SLOWEST = 16
-const QUIET_MS = 600_000
+const MAX_SLOWDOWN = 16
+const SLOWDOWN_RECOVERY_MS = 600_000
 /** The longest time without a request that a server can ask for, milliseconds. */
-const LONGEST_WAIT_MS = 3_600_000
+const MAX_PAUSE_MS = 3_600_000
 
 /** Parts of a URL that are at least as long can be secrets, unlike `v3`. */
-const SECRET_LENGTH = 4
+const MIN_SECRET_LENGTH = 4
 
 /** What a client needs of `fetch`. */
 export type Fetch = (
@@ -89,31 +89,31 @@ export class ChainClient {
     this.#isHostSecret = name !== undefined
     this.#getUrl = isFromFile(url) && logger !== undefined ? url.follow(logger) : () => url.reveal()
     this.#clock = clock
-    this.#credits = new TokenBucket(PACE, clock.now().monoMs)
+    this.#credits = new TokenBucket(CREDIT_BUDGET, clock.now().monoMs)
   }
 
   /** @throws {ChainError} */
   async call(method: string, ...params: readonly unknown[]): Promise<unknown> {
     for (let attempt = 1; ; attempt++) {
-      await this.#takeTurn(method)
+      await this.#waitForRateLimit(method)
       try {
         return await this.#request(method, params)
       } catch (error) {
-        if (attempt === ATTEMPTS || !(error as ChainError).isTemporary) throw error
-        await this.#clock.sleep(RETRY_MS)
+        if (attempt === MAX_ATTEMPTS || !(error as ChainError).isTemporary) throw error
+        await this.#clock.sleep(RETRY_DELAY_MS)
       }
     }
   }
 
   /** Calls a method whose result is a number. @throws {ChainError} */
-  async number(method: string, ...params: readonly unknown[]): Promise<bigint> {
+  async callForNumber(method: string, ...params: readonly unknown[]): Promise<bigint> {
     const result = await this.call(method, ...params)
     if (isQuantity(result)) return BigInt(result)
     throw this.#error(`answers ${method} without a number`)
   }
 
   /** Waits until the server takes another request. @throws {ChainError} if it has asked for a long pause */
-  async #takeTurn(method: string): Promise<void> {
+  async #waitForRateLimit(method: string): Promise<void> {
     const nowMs = this.#clock.now().monoMs
     const pauseMs = this.#resumeMs - nowMs
     if (pauseMs > TIMEOUT_MS) {
@@ -122,12 +122,15 @@ export class ChainClient {
         { kind: 'rate-limited' },
       )
     }
-    if (this.#slowness > 1 && nowMs >= this.#refusedMs + QUIET_MS) {
+    if (this.#slowness > 1 && nowMs >= this.#refusedMs + SLOWDOWN_RECOVERY_MS) {
       this.#slowness /= 2
       this.#refusedMs = nowMs
     }
-    this.#credits.charge((method === 'eth_estimateGas' ? CREDITS_OF_ESTIMATE : CREDITS) * this.#slowness, nowMs)
-    const waitMs = Math.max(pauseMs, this.#credits.debtMs(nowMs))
+    this.#credits.charge(
+      (method === 'eth_estimateGas' ? ESTIMATE_GAS_CREDITS : REQUEST_CREDITS) * this.#slowness,
+      nowMs,
+    )
+    const waitMs = Math.max(pauseMs, this.#credits.getDebtMs(nowMs))
     if (waitMs > 0) await this.#clock.sleep(waitMs)
   }
 
@@ -135,10 +138,10 @@ export class ChainClient {
   #slowDown(retryAfter: string | null): void {
     const { monoMs, wallMs } = this.#clock.now()
     // Those that were under way at the same time are refused for the same reason.
-    if (monoMs >= this.#resumeMs) this.#slowness = Math.min(2 * this.#slowness, SLOWEST)
+    if (monoMs >= this.#resumeMs) this.#slowness = Math.min(2 * this.#slowness, MAX_SLOWDOWN)
     const seconds = Number(retryAfter ?? 0)
     const askedMs = Number.isNaN(seconds) ? Date.parse(retryAfter ?? '') - wallMs : seconds * 1_000
-    const pauseMs = Math.min(Math.max(askedMs || 0, RETRY_MS * this.#slowness), LONGEST_WAIT_MS)
+    const pauseMs = Math.min(Math.max(askedMs || 0, RETRY_DELAY_MS * this.#slowness), MAX_PAUSE_MS)
     this.#refusedMs = monoMs
     this.#resumeMs = Math.max(this.#resumeMs, monoMs + pauseMs)
   }
@@ -162,10 +165,10 @@ export class ChainClient {
     const endpoint = parseEndpoint(this.#getUrl(), this.#isHostSecret)
     const { response, text } = await this.#post(endpoint, body).catch((error: unknown) => {
       const isTemporary = (error as Error).name !== 'TimeoutError'
-      throw this.#error(`cannot be reached: ${redact(causeOf(error), endpoint)}`, { isTemporary })
+      throw this.#error(`cannot be reached: ${redact(describeFetchError(error), endpoint)}`, { isTemporary })
     })
     const { status, headers } = response
-    const answer = parseJson(text) as Answer | undefined
+    const answer = tryParseJson(text) as RpcResponse | undefined
     const hasError = answer?.error !== undefined && answer.error !== null
     if (hasError || status >= 300) {
       const { kind, isTemporary, message, data, advice } = classifyRpcError(status, answer?.error)
@@ -196,10 +199,12 @@ interface Endpoint {
 
 function parseEndpoint(url: string, isHostSecret: boolean): Endpoint {
   const { host, hostname, username, password, pathname, search, href } = new URL(url)
-  const credentials = Buffer.from(`${decodePart(username)}:${decodePart(password)}`).toString('base64')
+  const credentials = Buffer.from(`${decodeUrlComponent(username)}:${decodeUrlComponent(password)}`).toString('base64')
   const parts = [href, pathname, search, username, password, credentials, ...`${pathname}${search}`.split(/[/?&=]/)]
   if (isHostSecret) parts.push(host, hostname)
-  const secrets = parts.flatMap((part) => [part, decodePart(part)]).filter(({ length }) => length >= SECRET_LENGTH)
+  const secrets = parts
+    .flatMap((part) => [part, decodeUrlComponent(part)])
+    .filter(({ length }) => length >= MIN_SECRET_LENGTH)
   return {
     // `fetch` refuses URLs with a user.
     url: href.replace(/\/\/[^/]*@/, '//'),
@@ -217,10 +222,10 @@ function redact(text: string, { secrets }: Endpoint): string {
 }
 
 function quoteMessage(message: string, endpoint: Endpoint): string {
-  return `"${printable(redact(message, endpoint)).slice(0, MESSAGE_LIMIT)}"`
+  return `"${escapeUnprintable(redact(message, endpoint)).slice(0, MAX_MESSAGE_LENGTH)}"`
 }
 
-interface Answer {
+interface RpcResponse {
   readonly id?: unknown
   readonly result?: unknown
   readonly error?: unknown
@@ -232,13 +237,13 @@ export function isQuantity(value: unknown): value is Hex {
 }
 
 /** In Node.js, the message of the error itself is only "fetch failed". */
-function causeOf(error: unknown): string {
+function describeFetchError(error: unknown): string {
   const { name, message, cause } = error as Error & { readonly cause?: { readonly code?: string } }
   return name === 'TimeoutError' ? `no answer in ${TIMEOUT_MS / 1_000} s` : (cause?.code ?? message)
 }
 
 /** A part of a URL as it was before it was encoded. */
-function decodePart(part: string): string {
+function decodeUrlComponent(part: string): string {
   try {
     return decodeURIComponent(part)
   } catch {

@@ -1,6 +1,6 @@
-import { utcText } from '../lib/text.ts'
-import { type Price, priceFromInteger } from '../protocol/price.ts'
-import { UNISWAP, priceAtTick } from '../protocol/uniswap-v3.ts'
+import { formatUtcTime } from '../lib/text.ts'
+import { type Price, integerToPrice } from '../protocol/price.ts'
+import { UNISWAP, computePriceAtTick } from '../protocol/uniswap-v3.ts'
 import { type ChainClient, ChainError } from './chain-client.ts'
 import {
   SLOT0_CALL,
@@ -12,9 +12,9 @@ import {
 } from './pool-abi.ts'
 
 /** Ethereum has at most one block in this time. */
-export const SLOT_MS = 12_000
+export const ETHEREUM_SLOT_MS = 12_000
 /** How far back a block has prices: the pool keeps an observation of each of the last 723 blocks with a swap. */
-const REACH_MS = 8_100_000
+const MAX_LOOKBACK_MS = 8_100_000
 /** No pool's tick can be greater than this, or less than its negative. */
 const MAX_TICK = 887_272
 
@@ -44,17 +44,17 @@ export class OtherChainError extends ChainError {}
 
 /** Computes prices of the source `uniswap-v3` from what an Ethereum server answers. All methods throw {@link ChainError}. */
 export class PoolReader {
-  readonly #client: Pick<ChainClient, 'host' | 'call' | 'number'>
+  readonly #client: Pick<ChainClient, 'host' | 'call' | 'callForNumber'>
   #isEthereum = false
   #hasCheckedPastState = false
 
-  constructor(client: Pick<ChainClient, 'host' | 'call' | 'number'>) {
+  constructor(client: Pick<ChainClient, 'host' | 'call' | 'callForNumber'>) {
     this.#client = client
   }
 
   /** The first call also checks the chain. @throws {OtherChainError} */
-  async newestBlock(): Promise<Block> {
-    const chainId = this.#isEthereum ? UNISWAP.chainId : await this.#client.number('eth_chainId')
+  async getNewestBlock(): Promise<Block> {
+    const chainId = this.#isEthereum ? UNISWAP.chainId : await this.#client.callForNumber('eth_chainId')
     this.#isEthereum = chainId === UNISWAP.chainId
     if (this.#isEthereum) return this.#block('latest')
     const { host } = this.#client
@@ -66,9 +66,9 @@ export class PoolReader {
    *
    * @param starts - of the rounds, in descending order: whole seconds in milliseconds, none after `newest`
    */
-  async *prices(starts: readonly number[], newest: Block): AsyncGenerator<readonly ComputedPrice[], undefined> {
+  async *computePrices(starts: readonly number[], newest: Block): AsyncGenerator<readonly ComputedPrice[], undefined> {
     let block = newest
-    let reachMs = REACH_MS
+    let reachMs = MAX_LOOKBACK_MS
     for (let next = 0; next < starts.length;) {
       const newestMs = starts[next] as number
       block = await this.#blockAfter(newestMs, { from: block, withinMs: reachMs })
@@ -79,7 +79,7 @@ export class PoolReader {
       const observed = await this.#readPrices(starts.slice(next, end), block, block.number === newest.number)
       if (observed === 'overwritten' && reachMs > 0) {
         // The pool kept fewer observations in its first months.
-        reachMs = reachMs > 4 * SLOT_MS ? reachMs / 2 : 0
+        reachMs = reachMs > 4 * ETHEREUM_SLOT_MS ? reachMs / 2 : 0
         continue
       }
       if (observed === 'no-pool') end = starts.length
@@ -100,7 +100,8 @@ export class PoolReader {
     let before: Block | undefined
     for (let first = 0; after.timeMs > timeMs + withinMs && after.number > first;) {
       // Slots without a block make the first guess too early.
-      const blockMs = before === undefined ? SLOT_MS : (after.timeMs - before.timeMs) / (after.number - before.number)
+      const blockMs =
+        before === undefined ? ETHEREUM_SLOT_MS : (after.timeMs - before.timeMs) / (after.number - before.number)
       const guess = Math.max(first, after.number - Math.ceil((after.timeMs - aimMs) / blockMs))
       const block = await this.#block(`0x${guess.toString(16)}`)
       if (block.timeMs >= timeMs) after = block
@@ -175,13 +176,13 @@ export class PoolReader {
   }
 
   #createStateError(behavior: string, { number, timeMs }: Block): ChainError {
-    const message = `${this.#client.host} ${behavior} for the pool at block ${number} (${utcText(timeMs)})`
+    const message = `${this.#client.host} ${behavior} for the pool at block ${number} (${formatUtcTime(timeMs)})`
     return new ChainError(message, { kind: 'missing-state' })
   }
 
   #failMalformed({ number, timeMs }: Block): never {
     throw new ChainError(
-      `${this.#client.host} returns a malformed result for the pool at block ${number} (${utcText(timeMs)})`,
+      `${this.#client.host} returns a malformed result for the pool at block ${number} (${formatUtcTime(timeMs)})`,
     )
   }
 }
@@ -204,7 +205,7 @@ function isPossibleCumulative(tickCumulative: bigint, block: Block): boolean {
 function computePrice(startCumulative: bigint, endCumulative: bigint): Price | undefined {
   const tick = Math.floor(Number(endCumulative - startCumulative) / (UNISWAP.windowMs / 1_000))
   if (Math.abs(tick) > MAX_TICK) return undefined
-  const price = priceFromInteger(priceAtTick(tick))
+  const price = integerToPrice(computePriceAtTick(tick))
   return typeof price === 'bigint' ? price : undefined
 }
 

@@ -1,37 +1,37 @@
 import { createInterface } from 'node:readline/promises'
 import type { Command } from 'commander'
-import { controlOf } from '../members/control-socket.ts'
+import { createControlClient } from '../members/control-socket.ts'
 import { formatFaultTolerance, formatPlannedFaultTolerance, getFaultTolerance } from '../members/fault-tolerance.ts'
 import type { Membership, MembershipControl } from '../members/membership.ts'
-import { counted, shortId } from '../lib/text.ts'
+import { formatCount, shortenId } from '../lib/text.ts'
 import type { Address } from '../protocol/address.ts'
 import type { Hex } from '../protocol/hex.ts'
-import { type NetworkChange, changeId } from '../protocol/members/network-version.ts'
+import { type NetworkChange, getChangeId } from '../protocol/members/network-version.ts'
 import { CommandError } from './failure.ts'
-import { type DirectoryFlags, withDirectoryFlag } from './flags.ts'
-import type { Proposal } from './network-change.ts'
+import { type DataDirFlags, addDataDirFlag } from './flags.ts'
+import type { ChangeProposal } from './network-change.ts'
 import {
-  changeLines,
+  describeChange,
   changesFaultTolerance,
-  nodeText,
-  recordSizeWarnings,
-  valueLines,
-  warningsOf,
+  formatMemberWithStatus,
+  getRecordSizeWarnings,
+  describeSettingChanges,
+  getChangeWarnings,
 } from '../members/network-text.ts'
 import { readSettings } from './run.ts'
 import { type JsonFlag, printResult } from './terminal.ts'
-import { describeWaiting } from './waiting-changes.ts'
+import { describeBlockingChange } from './waiting-changes.ts'
 
-export type ApprovalFlags = DirectoryFlags & JsonFlag
+export type ApprovalFlags = DataDirFlags & JsonFlag
 
-export function withApprovalFlags(command: Command): Command {
+export function addApprovalFlags(command: Command): Command {
   const help = 'print the change and its approvals as JSON'
-  return withDirectoryFlag(command).option('--json', help)
+  return addDataDirFlag(command).option('--json', help)
 }
 
 /** The running node of a data directory, which must be on this machine. */
-export function findControl({ dataDir }: DirectoryFlags): MembershipControl {
-  return controlOf(dataDir ?? readSettings('dataDir').dataDir)
+export function getLocalControl({ dataDir }: DataDirFlags): MembershipControl {
+  return createControlClient(dataDir ?? readSettings('dataDir').dataDir)
 }
 
 /**
@@ -43,37 +43,37 @@ export function findControl({ dataDir }: DirectoryFlags): MembershipControl {
  */
 export async function approveChange(
   flags: ApprovalFlags,
-  propose: (membership: Membership) => Proposal,
+  propose: (membership: Membership) => ChangeProposal,
   { confirm = false }: { readonly confirm?: boolean } = {},
 ): Promise<void> {
-  const node = findControl(flags)
-  const before = await node.membership()
+  const node = getLocalControl(flags)
+  const before = await node.getMembership()
   const { change, notes } = propose(before)
-  const id = changeId(change)
+  const id = getChangeId(change)
   const lines = linesOf(before, change)
   const isFounding = before.state === 'founding' && change.members.length >= change.minimum
   const ended = before.pending
     .filter((other) => before.state !== 'founding' && other.id !== id && other.approvedBy.includes(before.own))
-    .map((other) => `This replaces your approval of ${shortId(other.id)}: a member approves one change at a time.`)
+    .map((other) => `This replaces your approval of ${shortenId(other.id)}: a member approves one change at a time.`)
   // With --json, only the result is printed.
   const print = (text: string): void => printResult(flags, [], [text])
   const warnings = [
-    ...warningsOf(change, before.state === 'founding' ? undefined : before.current),
-    ...recordSizeWarnings(before, change),
+    ...getChangeWarnings(change, before.state === 'founding' ? undefined : before.current),
+    ...getRecordSizeWarnings(before, change),
   ]
   print([...lines, '', ...notes, ...describeFaultTolerance(before, change), ...warnings, ...ended].join('\n').trim())
   if (confirm && !process.stdin.isTTY) {
-    throw new CommandError(`to approve this, run gossip-price members approve ${shortId(id)}`)
+    throw new CommandError(`to approve this, run gossip-price members approve ${shortenId(id)}`)
   }
   const question = isFounding ? `Found ${before.network} with these members?` : 'Approve this?'
   if ((confirm || (isFounding && process.stdin.isTTY && flags.json !== true)) && !(await isConfirmed(question))) {
     return print('Nothing was approved.')
   }
   await node.approve(change)
-  const after = await node.membership()
+  const after = await node.getMembership()
   const approvedBy = approversOf(after, id)
   const missing = after.needed - approvedBy.length
-  const waiting = after.pending.some((pending) => pending.id === id) ? describeWaiting(after, id) : []
+  const waiting = after.pending.some((pending) => pending.id === id) ? describeBlockingChange(after, id) : []
   const next = waiting.length > 0 && missing <= 0 ? 'Approved.' : outcome(after, { id, change, missing })
   const faultTolerance = getFaultTolerance(change.members.length, change.minimum)
   printResult(flags, { id, change, approvedBy, needed: after.needed, faultTolerance, warnings }, [next, ...waiting])
@@ -97,11 +97,11 @@ function linesOf(membership: Membership, change: NetworkChange): readonly string
     if (!change.members.some(({ signer }) => signer === own)) {
       throw new CommandError('this node founds the network, so it has to be one of the first members')
     }
-    const members = change.members.map((member) => nodeText(member, membership))
-    return [`First members of ${network}:`, ...members, '', ...valueLines(undefined, change)]
+    const members = change.members.map((member) => formatMemberWithStatus(member, membership))
+    return [`First members of ${network}:`, ...members, '', ...describeSettingChanges(undefined, change)]
   }
-  const isAdopted = state === 'configured' && current !== undefined && changeId(current) === changeId(change)
-  const lines = changeLines(isAdopted ? undefined : current, change)
+  const isAdopted = state === 'configured' && current !== undefined && getChangeId(current) === getChangeId(change)
+  const lines = describeChange(isAdopted ? undefined : current, change)
   if (lines.length === 0) throw new CommandError('this changes nothing')
   // When members come or go, the quorum is shown even if it does not change.
   const isSame = current?.minimum === change.minimum && current.members.length !== change.members.length
@@ -118,7 +118,7 @@ async function isConfirmed(question: string): Promise<boolean> {
 function approversOf({ pending, electors, current }: Membership, id: Hex): readonly Address[] {
   const proposed = pending.find((each) => each.id === id)
   if (proposed !== undefined) return proposed.approvedBy
-  if (current !== undefined && changeId(current) === id) return electors
+  if (current !== undefined && getChangeId(current) === id) return electors
   throw new CommandError('another change was made in the meantime: run the command again')
 }
 
@@ -132,8 +132,8 @@ function outcome(
     return `Approved. A member that this removes has to approve it, too, since a change needs ${needed} of ${electors.length} approvals. If its key is lost or stolen, found a new network without it, with four members or more: see "A partner was hacked" in docs/security.md.`
   }
   if (missing > 0) {
-    const others = `gossip-price members approve ${shortId(id)}`
-    return `Approved. ${counted(missing, 'more approval')} needed: other members run the same command, or ${others}`
+    const others = `gossip-price members approve ${shortenId(id)}`
+    return `Approved. ${formatCount(missing, 'more approval')} needed: other members run the same command, or ${others}`
   }
   if (state !== 'founding') {
     return 'Approved. The nodes of the members sign it now, and it begins a few rounds later. See gossip-price members.'

@@ -1,11 +1,11 @@
 import type { Command } from 'commander'
 import type { ApiJson } from '../api/schemas.ts'
 import { createCheckPage } from '../api/check-page.ts'
-import { VERSIONS } from '../protocol/days/day-files.ts'
+import { VERSIONS_PATH } from '../protocol/days/day-files.ts'
 import { CommandError } from './failure.ts'
-import { type NodeFlags, withNodeFlags } from './flags.ts'
+import { type NodeFlags, addNodeFlags } from './flags.ts'
 import { findNode } from './node-api.ts'
-import { writeHere } from './write-files.ts'
+import { writeOutputFile } from './write-files.ts'
 
 export const HELP = `
 Writes a single HTML file that checks receipts and other proof files in the browser, without a connection. Put it on your
@@ -20,14 +20,14 @@ Examples:
 
 /** `gossip-price check-page`: the page `/check` of a node as a file. */
 export function register(command: Command): void {
-  withNodeFlags(command.argument('[file]', 'the file to write', 'check.html')).action(
+  addNodeFlags(command.argument('[file]', 'the file to write', 'check.html')).action(
     async (file: string, flags: NodeFlags) => {
       const node = await findNode(flags)
       const { network, client, stampRoots } = await node.get<ApiJson<'Network'>>('/v1/network')
       if (client === undefined) throw new CommandError(`${node.url} does not say who signs its prices: update it`)
-      const versions = await node.get<readonly unknown[]>(`/${VERSIONS}`)
+      const versions = await node.get<readonly unknown[]>(`/${VERSIONS_PATH}`)
       const { text } = await createCheckPage({ network, client, stampRoots, versions })
-      process.stdout.write(`${await writeHere(file, text)}\n`)
+      process.stdout.write(`${await writeOutputFile(file, text)}\n`)
     },
   )
 }

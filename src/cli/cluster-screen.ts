@@ -5,16 +5,16 @@ import type { Environment } from '../config/variables.ts'
 import { systemClock as clock } from '../lib/clock.ts'
 import { quoteForShell } from '../lib/files.ts'
 import type { LogLevel } from '../lib/logger.ts'
-import { printable } from '../lib/text.ts'
-import { type FormatOptions, PREFIX_COLOURS, formatLine, parseRecord } from '../monitoring/log-format.ts'
+import { escapeUnprintable } from '../lib/text.ts'
+import { type FormatOptions, PREFIX_COLORS, formatLine, parseRecord } from '../monitoring/log-format.ts'
 import { createLogger } from '../monitoring/logger.ts'
 import type { StopRequest } from '../node/process.ts'
 import { PACKAGE_DIRECTORY } from '../version.ts'
-import { type ClusterOptions, DEFAULT_DATA_DIR, nodeNames } from './cluster/cluster-plan.ts'
-import { type Cluster, STOP_TIMEOUT_MS, startCluster } from './cluster/cluster.ts'
-import { openScreen } from './live-screen.ts'
+import { type ClusterOptions, DEFAULT_CLUSTER_DIR, getNodeNames } from './cluster/cluster-plan.ts'
+import { type Cluster, CLUSTER_STOP_TIMEOUT_MS, startCluster } from './cluster/cluster.ts'
+import { openLiveScreen } from './live-screen.ts'
 import { NodeApi } from './node-api.ts'
-import { LiveOverview, REFRESH_MS } from './status.ts'
+import { LiveOverview, OVERVIEW_REFRESH_MS } from './status.ts'
 import { runUntilStopped } from './run.ts'
 import { type Layout, type Paint, wrapToWidth } from './terminal.ts'
 
@@ -40,18 +40,18 @@ export interface ClusterState {
 }
 
 /** Runs a cluster until it is stopped: a terminal shows its state, and a file gets its log. */
-export async function runOnScreen(options: ClusterOptions, env: Environment, level: LogLevel): Promise<void> {
+export async function runClusterOnScreen(options: ClusterOptions, env: Environment, level: LogLevel): Promise<void> {
   const logFile = join(options.dataDir, 'cluster.log')
   const write = openLogFile(logFile)
   let lastLines: readonly string[] = []
   let state: ClusterState = {}
   let overview: LiveOverview | undefined
   const linesOf = (layout: Layout): readonly string[] => [
-    ...clusterLines(state, { ...layout, options, logFile }),
+    ...formatClusterScreen(state, { ...layout, options, logFile }),
     '',
-    ...(overview?.lines(layout, { silence: 'The first node does not answer: the log says why' }) ?? []),
+    ...(overview?.render(layout, { silence: 'The first node does not answer: the log says why' }) ?? []),
   ]
-  const screen = openScreen({ clock, output: process.stdout, process, linesOf })
+  const screen = openLiveScreen({ clock, output: process.stdout, process, render: linesOf })
   screen.signal.addEventListener('abort', () => update({ isStopping: true }))
 
   function update(change: ClusterState): void {
@@ -62,7 +62,7 @@ export async function runOnScreen(options: ClusterOptions, env: Environment, lev
   const usualWarnings = new Set<string>()
   let warnedAtMs = 0
   function onLine(name: string, line: string): void {
-    const text = formatLine(line, { colour: false, prefix: prefixOf(name, options) })
+    const text = formatLine(line, { colour: false, prefix: getLogPrefix(name, options) })
     write(`${text}\n`)
     lastLines = [...lastLines, text].slice(-SHOWN_LINES)
     const record = parseRecord(line)
@@ -87,7 +87,7 @@ export async function runOnScreen(options: ClusterOptions, env: Environment, lev
     }
     await refresh()
     screen.draw()
-    await screen.refresh(REFRESH_MS, refresh)
+    await screen.refreshEvery(OVERVIEW_REFRESH_MS, refresh)
   }
 
   function explain(): void {
@@ -124,7 +124,7 @@ export async function runOnScreen(options: ClusterOptions, env: Environment, lev
       },
     }
   }
-  await runUntilStopped(logger, start, STOP_TIMEOUT_MS)
+  await runUntilStopped(logger, start, CLUSTER_STOP_TIMEOUT_MS)
 }
 
 /** Opens a log file for appending, and returns a function that writes to it. Lines that cannot be written are lost. */
@@ -142,17 +142,17 @@ function openLogFile(path: string): (text: string) => void {
 }
 
 /** The name of a process before its lines, with a colour for each node. */
-export function prefixOf(name: string, { nodes }: ClusterOptions): FormatOptions['prefix'] {
-  const colour = PREFIX_COLOURS[nodeNames(nodes).indexOf(name) % PREFIX_COLOURS.length] ?? 'white'
+export function getLogPrefix(name: string, { nodes }: ClusterOptions): FormatOptions['prefix'] {
+  const colour = PREFIX_COLORS[getNodeNames(nodes).indexOf(name) % PREFIX_COLORS.length] ?? 'white'
   return { text: name.padEnd('bootstrap'.length), colour }
 }
 
 /** The screen of `npm start`: its progress, and then addresses and commands, above the overview of the network. */
-export function clusterLines(
+export function formatClusterScreen(
   { startedNodes, cluster, warning, isStopping = false }: ClusterState,
   { options, logFile, paint, width }: Layout & { readonly options: ClusterOptions; readonly logFile: string },
 ): readonly string[] {
-  const notices = [cluster?.unreachable, isStopping ? 'Stopping the nodes, and then Postgres' : warning]
+  const notices = [cluster?.sourceWarning, isStopping ? 'Stopping the nodes, and then Postgres' : warning]
   const step = (name: string, isDone: boolean, text: string): string =>
     `   ${isDone ? paint.green('✓') : ' '} ${name.padEnd(13)}${text}`.trimEnd()
   const steps = [
@@ -176,7 +176,7 @@ export function clusterLines(
     ...(isSlow ? [paint.dim(`   For a price every 10 seconds: ${START}${flags} --interval 10`)] : []),
     ...notices
       .filter((text) => text !== undefined)
-      .flatMap((text) => wrapToWidth(` ${printable(text)}`, { width, indent: ' ' }).slice(0, NOTICE_LINES))
+      .flatMap((text) => wrapToWidth(` ${escapeUnprintable(text)}`, { width, indent: ' ' }).slice(0, NOTICE_LINES))
       .map(paint.yellow),
   ]
 }
@@ -188,8 +188,8 @@ const [PROGRAM, START] =
     : ['npm run gossip-price --', 'npm start --']
 
 /** The addresses of a cluster and the commands for it, for an output that scrolls. */
-export function clusterBanner(cluster: Cluster, options: ClusterOptions, paint: Paint): string {
-  const { constants, dashboardUrl, isSimulated, unreachable } = cluster
+export function formatClusterBanner(cluster: Cluster, options: ClusterOptions, paint: Paint): string {
+  const { constants, dashboardUrl, isSimulated, sourceWarning: unreachable } = cluster
   const warnings = [
     ...(unreachable === undefined ? [] : [unreachable]),
     ...(isSimulated
@@ -218,5 +218,5 @@ function formatTiming({ constants: { intervalMs, quietPeriodMs } }: Cluster): st
 
 /** A command with the option that it needs to find the cluster. */
 function commandOf(name: string, { dataDir }: ClusterOptions): string {
-  return `${PROGRAM} ${name}${dataDir === DEFAULT_DATA_DIR ? '' : ` --data-dir ${quoteForShell(dataDir)}`}`
+  return `${PROGRAM} ${name}${dataDir === DEFAULT_CLUSTER_DIR ? '' : ` --data-dir ${quoteForShell(dataDir)}`}`
 }

@@ -3,15 +3,15 @@ import { readEnvironment } from '../config/environment.ts'
 import { requireVariables } from '../config/config.ts'
 import { systemClock } from '../lib/clock.ts'
 import { getOrInsert } from '../lib/memoize.ts'
-import { enumerated } from '../lib/text.ts'
+import { formatList } from '../lib/text.ts'
 import { formatLine, parseRecord } from '../monitoring/log-format.ts'
 import type { StopRequest } from '../node/process.ts'
-import { clusterBanner, prefixOf, runOnScreen } from './cluster-screen.ts'
-import { type ClusterOptions, DEFAULT_DATA_DIR, unusedVariables } from './cluster/cluster-plan.ts'
-import { type Cluster, STOP_TIMEOUT_MS, startCluster } from './cluster/cluster.ts'
-import { parser, wholeNumber } from './flags.ts'
+import { formatClusterBanner, getLogPrefix, runClusterOnScreen } from './cluster-screen.ts'
+import { type ClusterOptions, DEFAULT_CLUSTER_DIR, listUnusedVariables } from './cluster/cluster-plan.ts'
+import { type Cluster, CLUSTER_STOP_TIMEOUT_MS, startCluster } from './cluster/cluster.ts'
+import { createParser, createIntegerParser } from './flags.ts'
 import { createProcessLogger, runUntilStopped } from './run.ts'
-import { hasColours, hasEscapeSequences, layoutOf } from './terminal.ts'
+import { supportsColor, supportsEscapeSequences, getLayout } from './terminal.ts'
 
 export const HELP = `
 Starts Postgres, a bootstrap node and several signing nodes, and runs them until you press Ctrl-C. Keys and prices are kept in the
@@ -37,22 +37,27 @@ Exit codes:
 /** `gossip-price cluster`: a whole network on this machine. */
 export function register(command: Command): void {
   command
-    .option('--nodes <number>', 'number of signing nodes, not counting the bootstrap node', wholeNumber(1, 64), 4)
-    .option('--interval <seconds>', 'length of a round (default: 600)', wholeNumber(1, 604_800))
+    .option(
+      '--nodes <number>',
+      'number of signing nodes, not counting the bootstrap node',
+      createIntegerParser(1, 64),
+      4,
+    )
+    .option('--interval <seconds>', 'length of a round (default: 600)', createIntegerParser(1, 604_800))
     .option(
       '--quiet-period <seconds>',
       'how long to wait after the last signature before writing a price (default: a fifth of a round, at most 30)',
-      parser('a number of seconds above 0', (text) =>
+      createParser('a number of seconds above 0', (text) =>
         /^\d+(\.\d+)?$/.test(text) && Number(text) > 0 ? Number(text) : undefined,
       ),
     )
     .option('--simulate', 'use simulated prices instead of an exchange')
     .option('--verbose', 'print the log instead of writing it to cluster.log in the data directory')
-    .option('--data-dir <directory>', 'where to keep keys, node data and the database', DEFAULT_DATA_DIR)
+    .option('--data-dir <directory>', 'where to keep keys, node data and the database', DEFAULT_CLUSTER_DIR)
     .option(
       '--port-base <port>',
       'first port for the nodes and Postgres (default: free ports from 8000)',
-      wholeNumber(1, 65_000),
+      createIntegerParser(1, 65_000),
     )
     .action(runCluster)
 }
@@ -60,7 +65,7 @@ export function register(command: Command): void {
 async function runCluster({ verbose, ...options }: ClusterOptions & { readonly verbose?: boolean }): Promise<void> {
   const env = readEnvironment()
   const { logLevel: level, logFormat, httpAddress } = requireVariables(env, ['logLevel', 'logFormat', 'httpAddress'])
-  const unused = enumerated(unusedVariables(env), Infinity)
+  const unused = formatList(listUnusedVariables(env), Infinity)
   if (unused !== '') {
     process.stderr.write(
       `gossip-price: a cluster does not use ${unused}: its data is in ${options.dataDir} (--data-dir), and its signers are its own nodes. To run one node, use gossip-price node\n`,
@@ -68,28 +73,28 @@ async function runCluster({ verbose, ...options }: ClusterOptions & { readonly v
   }
   // The screen shows the overview of the node that serves HTTP.
   const hasOverview = httpAddress.kind !== 'off'
-  if (hasEscapeSequences(process.stdout) && verbose !== true && logFormat !== 'json' && hasOverview) {
-    return runOnScreen(options, env, level)
+  if (supportsEscapeSequences(process.stdout) && verbose !== true && logFormat !== 'json' && hasOverview) {
+    return runClusterOnScreen(options, env, level)
   }
 
   // Otherwise the lines of all processes are printed.
   const format = logFormat === 'json' ? 'json' : 'text'
-  const colour = hasColours(process.stdout)
-  const logger = createProcessLogger({ level, format, prefix: prefixOf('cluster', options) })
+  const colour = supportsColor(process.stdout)
+  const logger = createProcessLogger({ level, format, prefix: getLogPrefix('cluster', options) })
   const isRepeated = createRepeatFilter()
   let isStarting = true
   const onLine = (name: string, line: string): void => {
     if (format === 'text' && isStarting && isRepeated(name, line)) return
-    const text = format === 'json' ? line : formatLine(line, { colour, prefix: prefixOf(name, options) })
+    const text = format === 'json' ? line : formatLine(line, { colour, prefix: getLogPrefix(name, options) })
     logger.print(`${text}\n`)
   }
   const start = async ({ fail: onFatal }: StopRequest): Promise<Cluster> => {
     const cluster = await startCluster({ clock: systemClock, logger, onLine, onFatal }, options, env)
     isStarting = false
-    if (format === 'text') logger.print(clusterBanner(cluster, options, layoutOf(process.stdout).paint))
+    if (format === 'text') logger.print(formatClusterBanner(cluster, options, getLayout(process.stdout).paint))
     return cluster
   }
-  await runUntilStopped(logger, start, STOP_TIMEOUT_MS)
+  await runUntilStopped(logger, start, CLUSTER_STOP_TIMEOUT_MS)
 }
 
 /**

@@ -1,7 +1,7 @@
 import type { Command } from 'commander'
 
 interface CommandModule {
-  /** The text below the options, with examples: see `helpText`. */
+  /** The text below the options, with examples: see `createHelpFormatter`. */
   readonly HELP: string
   readonly register: (command: Command) => void
 }

@@ -9,9 +9,9 @@ import { UNISWAP } from '../protocol/uniswap-v3.ts'
 import { parseOption } from '../config/config.ts'
 import { VARIABLES } from '../config/variables.ts'
 import { systemClock } from '../lib/clock.ts'
-import { codeOf } from '../lib/errors.ts'
+import { getErrorCode } from '../lib/errors.ts'
 import type { SecretValue } from '../lib/secret-value.ts'
-import { utcText } from '../lib/text.ts'
+import { formatUtcTime } from '../lib/text.ts'
 import type { Price } from '../protocol/price.ts'
 import { CommandError } from './failure.ts'
 import { createProgressBar } from './progress-bar.ts'
@@ -23,9 +23,9 @@ export interface RpcFlags {
 }
 
 /** Every server has the price of a round so long after its start, even if blocks are missed. */
-export const SETTLED_MS = 90_000
+export const CHAIN_SETTLE_TIME_MS = 90_000
 
-export function rpcOption(purpose: string): Option {
+export function createRpcOption(purpose: string): Option {
   return new Option(
     '--rpc <url>',
     `${purpose}, using this Ethereum RPC endpoint (a URL, or @FILE with the URL)`,
@@ -60,7 +60,7 @@ export function chooseIntervalMs(intervalSeconds: number | undefined, networkInt
  * @param starts - of the rounds, milliseconds since the Unix epoch; those that are not confirmed yet are left out
  * @returns `prices` by the start of their round; `fault`: why it has not got to the end, and how far
  */
-export async function computePrices(
+export async function computeChainPrices(
   rpc: SecretValue<string>,
   starts: Iterable<number>,
 ): Promise<{ readonly prices: ReadonlyMap<number, ComputedPrice>; readonly fault?: string }> {
@@ -76,25 +76,25 @@ export async function computePrices(
   const pool = new PoolReader(new ChainClient(rpc, systemClock, { name: 'the server of --rpc' }))
   let unsaved: string | undefined
   try {
-    const newest = await pool.newestBlock()
-    const isConfirmed = (startMs: number): boolean => startMs + UNISWAP.confirmedMs <= newest.timeMs
-    if (wanted.some((startMs) => !isConfirmed(startMs) && startMs + SETTLED_MS <= systemClock.now().wallMs)) {
-      throw new ChainError(`the server of --rpc is behind: its newest block is of ${utcText(newest.timeMs)}`)
+    const newest = await pool.getNewestBlock()
+    const isConfirmed = (startMs: number): boolean => startMs + UNISWAP.confirmationMs <= newest.timeMs
+    if (wanted.some((startMs) => !isConfirmed(startMs) && startMs + CHAIN_SETTLE_TIME_MS <= systemClock.now().wallMs)) {
+      throw new ChainError(`the server of --rpc is behind: its newest block is of ${formatUtcTime(newest.timeMs)}`)
     }
     const left = wanted.filter((startMs) => isConfirmed(startMs) && !prices.has(startMs))
     let done = 0
-    for await (const some of pool.prices(left, newest)) {
+    for await (const some of pool.computePrices(left, newest)) {
       for (const each of some) prices.set(each.startMs, each)
       unsaved ??= await saveProgress(file, some)
       done += some.length
-      bar.at(done / left.length, () => `${done.toLocaleString('en')} prices computed from the chain`)
+      bar.update(done / left.length, () => `${done.toLocaleString('en')} prices computed from the chain`)
     }
   } catch (error) {
     if (!(error instanceof ChainError)) throw error
     const oldest = wanted.findLast((startMs) => prices.has(startMs))
     const count = `${wanted.filter((startMs) => prices.has(startMs)).length} of ${wanted.length} prices were computed`
     const next = unsaved === undefined ? 'The same command continues there' : `They cannot be saved (${unsaved})`
-    const reach = oldest === undefined ? 'No price was computed' : `${count}, back to ${utcText(oldest)}. ${next}`
+    const reach = oldest === undefined ? 'No price was computed' : `${count}, back to ${formatUtcTime(oldest)}. ${next}`
     return { prices, fault: `${error.message}. ${reach}` }
   } finally {
     bar.clear()
@@ -121,6 +121,6 @@ async function saveProgress(file: string, prices: readonly ComputedPrice[]): Pro
     await appendFile(file, prices.map(({ startMs, block, price }) => `\n${startMs} ${block} ${price ?? ''};`).join(''))
     return undefined
   } catch (error) {
-    return codeOf(error)
+    return getErrorCode(error)
   }
 }

@@ -46,7 +46,7 @@ export function register(config: Command): void {
       const env = readEnvironment()
       requireConfig(env)
       const values = Object.fromEntries(ALL.map((variable) => [variable.name, effectiveValue(env, variable)]))
-      printResult(flags, values, configLines(env))
+      printResult(flags, values, formatConfig(env))
     })
 
   config
@@ -89,7 +89,7 @@ function effectiveValue(env: Environment, variable: Variable<unknown>): Effectiv
 }
 
 /** The effective configuration in the form of a `.env` file, without secrets; defaults are marked. */
-export function configLines(env: Environment): readonly string[] {
+export function formatConfig(env: Environment): readonly string[] {
   const lines = ALL.map((variable) => {
     const { value, isDefault } = effectiveValue(env, variable)
     if (value === null) return { text: `# ${variable.name}=`, note: `# default: ${describeDefault(variable)}` }

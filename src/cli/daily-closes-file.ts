@@ -1,23 +1,28 @@
-import type { NetworkPrices } from '../db/read/network-prices.ts'
+import type { MultiNetworkReader } from '../db/read/network-prices.ts'
 import type { PriceReader } from '../db/read/price-reader.ts'
 import { systemClock } from '../lib/clock.ts'
-import { DAY_MS, dayAt } from '../lib/moment.ts'
+import { DAY_MS, findDayStartingAt } from '../lib/moment.ts'
 import type { Range } from '../lib/ranges.ts'
-import { enumerated } from '../lib/text.ts'
+import { formatList } from '../lib/text.ts'
 import type { DayProof, ListedDayProof } from '../protocol/days/day-proof.ts'
-import { type DayNumber, HISTORY_DELAY } from '../protocol/days/day-record.ts'
+import { type DayNumber, HISTORY_DELAY_DAYS } from '../protocol/days/day-record.ts'
 import { isSimulatedNetwork } from '../protocol/network.ts'
 import { formatPrice } from '../protocol/price.ts'
-import type { ListedPrice, PriceText } from '../protocol/proofs/price-list.ts'
-import { type CloseProof, type ClosesProof, readCloses, recordsAround } from '../protocol/proofs/verify-daily-closes.ts'
-import { findStamps, listStamps } from '../protocol/stamps/day-stamps.ts'
+import type { ListedPrice, PriceFields } from '../protocol/proofs/price-list.ts'
+import {
+  type CloseProof,
+  type ClosesProof,
+  verifyClosesProof,
+  findSurroundingRecords,
+} from '../protocol/proofs/verify-daily-closes.ts'
+import { findTimestamps, toTimestampsField } from '../protocol/stamps/day-stamps.ts'
 import { type Attestation, type StatementId, listSignatures } from '../protocol/statement.ts'
 import { createClosesPage } from '../receipts/write-file.ts'
 import { CommandError } from './failure.ts'
-import type { FeedFlags, TimeFlags } from './flags.ts'
-import { daysOf } from './past-prices.ts'
-import { latestPrice } from './database.ts'
-import { writeHere } from './write-files.ts'
+import type { PriceFilterFlags, TimeRangeFlags } from './flags.ts'
+import { getRangeDays } from './past-prices.ts'
+import { readLatestPrice } from './database.ts'
+import { writeOutputFile } from './write-files.ts'
 
 /** As many days as a year can have. */
 const DAYS_LIMIT = 366
@@ -28,19 +33,24 @@ const DAYS_LIMIT = 366
  * @param flags - without a range, the last year
  * @returns the name of the file
  */
-export async function writeCloses(prices: NetworkPrices, flags: FeedFlags & TimeFlags): Promise<string> {
-  const newest = await latestPrice(prices, flags.pair)
+export async function writeDailyClosesFile(
+  prices: MultiNetworkReader,
+  flags: PriceFilterFlags & TimeRangeFlags,
+): Promise<string> {
+  const newest = await readLatestPrice(prices, flags.pair)
   const { network, pair } = newest.statement
   const isSimulated = isSimulatedNetwork(network)
-  const reader = prices.of(network)
+  const reader = prices.getReader(network)
   const listed = await (isSimulated ? listSimulated(reader, network, flags) : listDays(reader, pair, flags))
   const proof = withoutUnsigned(await proveCloses(reader, listed, newest))
-  const versions = await reader.versions()
+  const versions = await reader.listVersions()
   const page = createClosesPage(proof, { nowMs: systemClock.now().wallMs, versions })
-  const [first, last] = [proof.days[0]?.day, proof.days.at(-1)?.day].map((day) => dayAt((day ?? 0) * DAY_MS))
+  const [first, last] = [proof.days[0]?.day, proof.days.at(-1)?.day].map((day) =>
+    findDayStartingAt((day ?? 0) * DAY_MS),
+  )
   const isYear = first?.endsWith('-01-01') === true && last === first.replace('01-01', '12-31')
   const range = isSimulated ? 'simulated' : isYear ? first.slice(0, 4) : `${first}-to-${last}`
-  return writeHere(`${pair.toLowerCase()}-${range}.html`, page)
+  return writeOutputFile(`${pair.toLowerCase()}-${range}.html`, page)
 }
 
 /**
@@ -48,11 +58,11 @@ export async function writeCloses(prices: NetworkPrices, flags: FeedFlags & Time
  * stay, and are named, too: `verify` does not take them for proven.
  */
 function withoutUnsigned(proof: ClosesProof): ClosesProof {
-  const { prices } = readCloses(proof)
+  const { prices } = verifyClosesProof(proof)
   const unproven = prices.filter(isUnproven).map(({ texts: [day] }) => day)
   const end = prices.findLastIndex((price) => !isUnproven(price)) + 1
   if (unproven.length > 0) {
-    const text = `no signed record shows the last price of ${enumerated(unproven)}`
+    const text = `no signed record shows the last price of ${formatList(unproven)}`
     if (end === 0) throw new CommandError(`${text}: prices --daily lists it`)
     process.stderr.write(`${text}${end < prices.length ? `: the file ends with ${prices[end - 1]?.texts[0]}` : ''}\n`)
   }
@@ -70,28 +80,28 @@ interface DayRange extends Range {
 }
 
 /** The days of the range that have ended. */
-async function listDays(reader: PriceReader, pair: string, flags: TimeFlags): Promise<DayRange> {
-  const [from] = daysOf(flags, '--html')
+async function listDays(reader: PriceReader, pair: string, flags: TimeRangeFlags): Promise<DayRange> {
+  const [from] = getRangeDays(flags, '--html')
   const today = Math.floor(systemClock.now().wallMs / DAY_MS)
   const end = Math.min(today, flags.to === undefined ? today : flags.to / DAY_MS)
-  const [earliest, to] = [end - DAYS_LIMIT, end].map((day) => dayAt(day * DAY_MS))
-  const daily = await reader.days({ pair, timezone: 'UTC', from: from ?? earliest, to })
+  const [earliest, to] = [end - DAYS_LIMIT, end].map((day) => findDayStartingAt(day * DAY_MS))
+  const daily = await reader.listDailyPrices({ pair, timezone: 'UTC', from: from ?? earliest, to })
   const start = from ?? daily.findLast(({ close }) => close !== null)?.day
   const first = start === undefined ? end : Date.parse(start) / DAY_MS
   if (first >= end) throw new CommandError('no day of this range has ended yet: days are those of UTC')
   // Later ones prove that a day has none.
-  const last = end - 1 + 2 * HISTORY_DELAY
-  const records = await reader.dayRecords({ first, last, limit: last - first + 1 })
+  const last = end - 1 + 2 * HISTORY_DELAY_DAYS
+  const records = await reader.listDayRecords({ first, last, limit: last - first + 1 })
   const closeIds = new Map(daily.map(({ day, closeId }) => [Date.parse(day) / DAY_MS, closeId]))
   return { first, last: end - 1, records, closeIds }
 }
 
 /** The newest signed days of a network whose days have 60 rounds. */
-async function listSimulated(reader: PriceReader, network: string, { from, to }: TimeFlags): Promise<DayRange> {
+async function listSimulated(reader: PriceReader, network: string, { from, to }: TimeRangeFlags): Promise<DayRange> {
   if (from !== undefined || to !== undefined) {
     throw new CommandError(`${network} is simulated: its days have 60 rounds. Leave out the range`)
   }
-  const records = await reader.dayRecords({ first: 0, last: 2 ** 31 - 1, limit: DAYS_LIMIT })
+  const records = await reader.listDayRecords({ first: 0, last: 2 ** 31 - 1, limit: DAYS_LIMIT })
   const [first, last] = [records.at(-1)?.record.day, records[0]?.record.day]
   if (first === undefined || last === undefined) {
     throw new CommandError(`no day of ${network} is signed yet: a day has 60 rounds there`)
@@ -111,12 +121,12 @@ async function proveCloses(
     // The last price of the pair can be among those of others.
     if (proof !== undefined) return { day, proof, unsigned: [], closes: proof.record.closes }
     // Two later records can prove that the day has none.
-    const { exists, around } = recordsAround(day, records)
+    const { exists, around } = findSurroundingRecords(day, records)
     const unsigned = exists === false && around.length === 2 ? around : []
     return { day, proof, unsigned, closes: [closeIds?.get(day) ?? []].flat() }
   })
   const ids = new Set(days.flatMap(({ closes }) => closes))
-  const found = new Map((await reader.pricesOf([...ids])).map(({ attestation }) => [attestation.id, attestation]))
+  const found = new Map((await reader.getPricesByIds([...ids])).map(({ attestation }) => [attestation.id, attestation]))
   if (found.size < ids.size) {
     throw new CommandError('the database lacks prices of signed days, or they were changed: see gossip-price verify')
   }
@@ -143,10 +153,16 @@ async function proveCloses(
     return { day, unsigned: absence, close: textOf(close), signatures }
   })
   const recorded = proofs.map(({ record }) => record.day)
-  return { network, pair, signed, days: proven, ...listStamps(await findStamps(recorded, reader.stamps)) }
+  return {
+    network,
+    pair,
+    signed,
+    days: proven,
+    ...toTimestampsField(await findTimestamps(recorded, reader.timestamps)),
+  }
 }
 
-function textOf({ statement }: Attestation): PriceText {
+function textOf({ statement }: Attestation): PriceFields {
   const { price, round, observedAt, source, proposer } = statement
   return { price: formatPrice(price), round, observedAt, source, proposer }
 }

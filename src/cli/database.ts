@@ -3,12 +3,12 @@ import { VARIABLES } from '../config/variables.ts'
 import { TableUnavailableError } from '../core/consensus/price-rows.ts'
 import { connectionFile } from '../db/connection/connection-file.ts'
 import { describeDatabase } from '../db/connection/database-target.ts'
-import { NetworkPrices } from '../db/read/network-prices.ts'
+import { MultiNetworkReader } from '../db/read/network-prices.ts'
 import type { Attestation } from '../protocol/statement.ts'
 import { type RowReader, createRowReader } from '../verify/row-reader.ts'
 import { CommandError } from './failure.ts'
-import { type DatabaseFlags, type FeedFlags, onlyLatest } from './flags.ts'
-import { type LocalNode, directoriesOf, findRunningNodes } from './local-nodes.ts'
+import { type DatabaseFlags, type PriceFilterFlags, requireSingleLatest } from './flags.ts'
+import { type LocalNode, getSearchDirectories, findRunningNodes } from './local-nodes.ts'
 import { createCommandLogger, readSettings } from './run.ts'
 
 /** None is named, and no node runs in this directory. */
@@ -19,7 +19,7 @@ export class NoDatabaseError extends CommandError {}
  *
  * @throws {ConfigError}
  */
-export function configuredDatabase({ database }: DatabaseFlags): string | undefined {
+export function getConfiguredDatabaseUrl({ database }: DatabaseFlags): string | undefined {
   if (database === undefined) return readSettings('databaseUrl').databaseUrl?.reveal()
   return parseOption('--database', database, VARIABLES.databaseUrl)?.reveal()
 }
@@ -33,9 +33,10 @@ export function configuredDatabase({ database }: DatabaseFlags): string | undefi
  */
 export async function queryDatabase<T>(flags: DatabaseFlags, query: (url: string) => Promise<T>): Promise<T> {
   // `--data-dir` overrides the variable, but not the option.
-  const configured = flags.database !== undefined || flags.dataDir === undefined ? configuredDatabase(flags) : undefined
+  const configured =
+    flags.database !== undefined || flags.dataDir === undefined ? getConfiguredDatabaseUrl(flags) : undefined
   if (configured !== undefined) return query(configured)
-  const directories = directoriesOf(flags)
+  const directories = getSearchDirectories(flags)
   const found = await connectionFile.find(directories)
   for (const { url } of found) {
     try {
@@ -45,7 +46,7 @@ export async function queryDatabase<T>(flags: DatabaseFlags, query: (url: string
       if (!(error instanceof TableUnavailableError) || error.code !== 'unreachable') throw error
     }
   }
-  const { nodes, denied } = await findRunningNodes(directories)
+  const { nodes, permissionError: denied } = await findRunningNodes(directories)
   const [ofNode] = nodes.flatMap(({ databaseUrl }) => databaseUrl ?? [])
   if (ofNode !== undefined) return query(ofNode)
   if (nodes.length > 0)
@@ -62,26 +63,29 @@ export async function queryDatabase<T>(flags: DatabaseFlags, query: (url: string
 }
 
 /** The network that is meant: the named one, or, without `--database`, that of a node that runs here and writes to `url`. */
-export async function networkOf(flags: DatabaseFlags & FeedFlags, url: string): Promise<string | undefined> {
+export async function findSelectedNetwork(
+  flags: DatabaseFlags & PriceFilterFlags,
+  url: string,
+): Promise<string | undefined> {
   return flags.network ?? (await findLocalWriter(flags, url))?.network
 }
 
 /** A node on this machine that writes to the database at `url`. With `--database`, local nodes are ignored. */
 export async function findLocalWriter(flags: DatabaseFlags, url: string): Promise<LocalNode | undefined> {
   if (flags.database !== undefined) return undefined
-  const { nodes } = await findRunningNodes(directoriesOf(flags))
+  const { nodes } = await findRunningNodes(getSearchDirectories(flags))
   return nodes.find(({ databaseUrl }) => databaseUrl && describeDatabase(databaseUrl) === describeDatabase(url))
 }
 
 /** Reads prices of the database that the flags name, and ends the connection. @throws {CommandError} */
-export async function readPrices<T>(
-  flags: DatabaseFlags & FeedFlags,
-  read: (prices: NetworkPrices, network: string | undefined) => Promise<T>,
+export async function withPriceReader<T>(
+  flags: DatabaseFlags & PriceFilterFlags,
+  read: (prices: MultiNetworkReader, network: string | undefined) => Promise<T>,
 ): Promise<T> {
   const logger = createCommandLogger()
   const [prices, network] = await queryDatabase(flags, async (url) => {
-    const meant = await networkOf(flags, url)
-    return [await NetworkPrices.open({ logger }, { url, network: meant }), meant] as const
+    const meant = await findSelectedNetwork(flags, url)
+    return [await MultiNetworkReader.open({ logger }, { url, network: meant }), meant] as const
   })
   try {
     return await read(prices, network)
@@ -91,7 +95,7 @@ export async function readPrices<T>(
 }
 
 /** Reads rows of a database without trusting it, and ends the connection. */
-export async function readRows<T>(url: string, read: (reader: RowReader) => Promise<T>): Promise<T> {
+export async function withRowReader<T>(url: string, read: (reader: RowReader) => Promise<T>): Promise<T> {
   const reader = createRowReader({ logger: createCommandLogger() }, { url })
   try {
     return await read(reader)
@@ -101,7 +105,7 @@ export async function readRows<T>(url: string, read: (reader: RowReader) => Prom
 }
 
 /** The price of the newest round. @throws {CommandError} when there is none, or several networks or pairs have one */
-export async function latestPrice(prices: NetworkPrices, pair: string | undefined): Promise<Attestation> {
-  const latest = (await prices.latest(pair)).map(({ price }) => price.attestation)
-  return onlyLatest(latest, ({ statement }) => `--network ${statement.network} --pair ${statement.pair}`)
+export async function readLatestPrice(prices: MultiNetworkReader, pair: string | undefined): Promise<Attestation> {
+  const latest = (await prices.getLatestRounds(pair)).map(({ price }) => price.attestation)
+  return requireSingleLatest(latest, ({ statement }) => `--network ${statement.network} --pair ${statement.pair}`)
 }

@@ -1,14 +1,14 @@
 import { type Command, Option } from 'commander'
 import { parseOption } from '../config/config.ts'
-import type { Parse } from '../config/parse.ts'
-import { parseOneAddress } from '../config/parse-keys.ts'
+import type { Parser } from '../config/parse.ts'
+import { parseSignerAddress } from '../config/parse-keys.ts'
 import { VARIABLES } from '../config/variables.ts'
-import { signedSource } from '../exchanges/exchanges.ts'
+import { toSignedSource } from '../exchanges/exchanges.ts'
 import { quoteForShell } from '../lib/files.ts'
 import { redactUrls } from '../lib/secret-value.ts'
 import { CommandError } from './failure.ts'
 import { parsePair } from './flags.ts'
-import { OptionReader, addOptions, loadPush, parseDuration } from './push-options.ts'
+import { FeedOptionReader, addFeedOptions, loadPushBundle, parseDuration } from './push-options.ts'
 import { createCommandLogger } from './run.ts'
 import { type JsonFlag, printNote } from './terminal.ts'
 
@@ -41,7 +41,7 @@ interface Flags extends JsonFlag {
 
 /** `gossip-price deploy`: creates a feed contract. */
 export function register(command: Command): void {
-  addOptions(command, SHARED)
+  addFeedOptions(command, SHARED)
     .addOption(
       new Option(
         '--signers <signers>',
@@ -67,25 +67,25 @@ export function register(command: Command): void {
 }
 
 async function runDeploy(flags: Flags): Promise<void> {
-  const options = new OptionReader(flags)
+  const options = new FeedOptionReader(flags)
   const { pair, source, signers, json = false } = flags
-  const heartbeatMs = options.required('heartbeat')
-  const { deployFeed } = await loadPush()
+  const heartbeatMs = options.getRequired('heartbeat')
+  const { deployFeed } = await loadPushBundle()
   const { feed, chainId, submissionWindowMs, owner, pendingOwner, transferError } = await deployFeed({
-    nodes: options.required('node'),
-    pin: options.optional('pin'),
+    nodes: options.getRequired('node'),
+    pin: options.getOptional('pin'),
     signers: signers === undefined ? undefined : parseOption('--signers', signers, VARIABLES.signers),
     pair,
-    source: source && signedSource(parseOption('--source', source, VARIABLES.source)),
+    source: source && toSignedSource(parseOption('--source', source, VARIABLES.source)),
     heartbeatMs,
-    owner: parseFlag('--owner', flags.owner, parseOneAddress),
+    owner: parseFlag('--owner', flags.owner, parseSignerAddress),
     submissionWindowMs: parseFlag('--submission-window', flags.submissionWindow, parseDuration),
     print: printNote,
-    maxFee: options.optional('max-fee'),
-    ...(await options.payer(createCommandLogger())),
+    maxFee: options.getOptional('max-fee'),
+    ...(await options.readPayer(createCommandLogger())),
   })
   const given = SHARED.flatMap((name) => {
-    const texts = name === 'chain-id' ? [`${chainId}`] : options.texts(name)
+    const texts = name === 'chain-id' ? [`${chainId}`] : options.getRawValues(name)
     // All but the host of a server can be secret.
     const isSecret = (text: string): boolean => name === 'rpc' && !/^(?:@[^,]*|https?:\/\/[^/?@,]*\/?)$/.test(text)
     return texts.map((text) => `--${name} ${isSecret(text) ? 'YOUR_RPC_URL' : quoteForShell(redactUrls(text))}`)
@@ -112,7 +112,7 @@ In your contracts, call latestPrice(${maxAgeSeconds}). That maximum age, in seco
 }
 
 /** An empty value is an error, so that `--owner "$UNSET"` doesn't leave the feed with the paying key. */
-function parseFlag<Value>(flag: string, text: string | undefined, parse: Parse<Value>): Value | undefined {
+function parseFlag<Value>(flag: string, text: string | undefined, parse: Parser<Value>): Value | undefined {
   if (text === undefined) return undefined
   const parsed = parse(text.trim())
   if ('value' in parsed) return parsed.value

@@ -10,21 +10,21 @@ import {
 } from '../core/consensus/equivocation.ts'
 import {
   EvidenceFormatError,
-  evidenceDirectory,
-  evidenceNames,
+  getEvidenceDirectory,
+  listEvidenceFiles,
   parseEvidence,
-  readEvidence,
+  readEvidenceFile,
 } from '../db/disk/evidence.ts'
-import { TextError } from '../lib/decode-text.ts'
-import { EXIT } from '../node/process.ts'
-import { checksumAddress } from '../protocol/address.ts'
+import { TextFileError } from '../lib/decode-text.ts'
+import { EXIT_CODES } from '../node/process.ts'
+import { toChecksumAddress } from '../protocol/address.ts'
 import { nobleSecp256k1 } from '../protocol/noble-secp256k1.ts'
 import { formatPrice } from '../protocol/price.ts'
 import { CommandError } from './failure.ts'
 import { addSubcommandHelp } from './help.ts'
 import { findDataDirectory } from './local-nodes.ts'
 import { type JsonFlag, printResult } from './terminal.ts'
-import { writeNew } from './write-files.ts'
+import { writeNewFile } from './write-files.ts'
 
 interface EvidenceFlags extends JsonFlag {
   readonly dir?: string
@@ -75,10 +75,10 @@ export function register(evidence: Command): void {
       if (statSync(dirname(directory), { throwIfNoEntry: false }) === undefined) {
         throw new CommandError(`no node has run on ${dirname(directory)}: name its evidence with --dir or GP_DATADIR`)
       }
-      const names = await evidenceNames(directory)
+      const names = await listEvidenceFiles(directory)
       if (names.length === 0) process.stderr.write(`no evidence in ${directory}: no equivocation was found\n`)
       for (const name of names) {
-        const { claim, fault } = parse(() => readEvidence(join(directory, name)) ?? '')
+        const { claim, fault } = parse(() => readEvidenceFile(join(directory, name)) ?? '')
         const text = claim === undefined ? `damaged: ${fault}` : describe(claim)
         printResult(flags, { name, ...(claim && factsOf(claim)), fault }, [`${name}  ${text}`])
       }
@@ -91,7 +91,7 @@ export function register(evidence: Command): void {
     .action(async (file: string, flags: EvidenceFlags & { readonly out?: string }) => {
       const text = await readFile(file, flags)
       if (flags.out === undefined) process.stdout.write(text)
-      else await writeNew(flags.out, Readable.from(text), '--out')
+      else await writeNewFile(flags.out, Readable.from(text), '--out')
     })
 
   withDirectory(evidence.command('check').description('Verify the signatures in evidence files'))
@@ -102,7 +102,7 @@ export function register(evidence: Command): void {
         const text = await readFile(file, flags)
         const { claim, fault = claim && findFault(claim) } = parse(() => text)
         const isTrue = claim !== undefined && fault === undefined
-        if (!isTrue) process.exitCode = EXIT.failed
+        if (!isTrue) process.exitCode = EXIT_CODES.failed
         const result = isTrue ? `true: ${describe(claim)}` : `invalid: ${fault}`
         printResult(flags, { file, true: isTrue, ...(claim && factsOf(claim)), fault }, [`${file}: ${result}`])
       }
@@ -116,13 +116,14 @@ function withDirectory(command: Command): Command {
 }
 
 async function directoryOf({ dir }: EvidenceFlags): Promise<string> {
-  return dir ?? evidenceDirectory(await findDataDirectory({}))
+  return dir ?? getEvidenceDirectory(await findDataDirectory({}))
 }
 
-/** @throws {TextError} when its encoding is unknown, which does not mean that it proves nothing */
+/** @throws {TextFileError} when its encoding is unknown, which does not mean that it proves nothing */
 async function readFile(file: string, flags: EvidenceFlags): Promise<string> {
   const directory = await directoryOf(flags)
-  const text = readEvidence(file) ?? readEvidence(join(directory, file.endsWith('.json') ? file : `${file}.json`))
+  const text =
+    readEvidenceFile(file) ?? readEvidenceFile(join(directory, file.endsWith('.json') ? file : `${file}.json`))
   if (text !== undefined) return text
   throw new CommandError(`there is no ${file}, neither here nor in ${directory}: see gossip-price evidence list`)
 }
@@ -132,7 +133,7 @@ function parse(read: () => string): { readonly claim?: Equivocation; readonly fa
   try {
     return { claim: parseEvidence(read()) }
   } catch (error) {
-    if (error instanceof TextError) return { fault: error.reason }
+    if (error instanceof TextFileError) return { fault: error.reason }
     if (error instanceof EvidenceFormatError) return { fault: error.message }
     throw error
   }
@@ -149,8 +150,8 @@ function describe(claim: Equivocation): string {
   const [first, second] = statements.map(({ statement }) => formatPrice(statement.price))
   const did = isByProposer(claim)
     ? 'made and signed two statements'
-    : `signed two statements by ${checksumAddress(slot.proposer)}`
-  return `${checksumAddress(signer)} ${did} of ${slot.pair} in round ${slot.round} of ${slot.network}: ${first} and ${second}`
+    : `signed two statements by ${toChecksumAddress(slot.proposer)}`
+  return `${toChecksumAddress(signer)} ${did} of ${slot.pair} in round ${slot.round} of ${slot.network}: ${first} and ${second}`
 }
 
 function factsOf({ signer, slot, statements }: Equivocation): object {

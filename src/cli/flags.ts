@@ -1,6 +1,13 @@
 import { type Command, InvalidArgumentError } from 'commander'
-import { HOURS_TEXT, MOMENT_TEXT, TIME_ZONE_TEXT, isTimeZone, readHours, readMoment } from '../lib/moment.ts'
-import { printable } from '../lib/text.ts'
+import {
+  DAILY_HOURS_HINT,
+  TIME_FORMAT_HINT,
+  TIME_ZONE_HINT,
+  isTimeZone,
+  parseDailyHours,
+  parseTime,
+} from '../lib/moment.ts'
+import { escapeUnprintable } from '../lib/text.ts'
 import type { VersionId } from '../protocol/members/network-version.ts'
 import { isPair } from '../protocol/statement.ts'
 import { CommandError } from './failure.ts'
@@ -11,7 +18,10 @@ import { CommandError } from './failure.ts'
  * @param expected - follows `It should be`
  * @param read - returns undefined for an invalid text
  */
-export function parser<Value>(expected: string, read: (text: string) => Value | undefined): (text: string) => Value {
+export function createParser<Value>(
+  expected: string,
+  read: (text: string) => Value | undefined,
+): (text: string) => Value {
   return (text) => {
     const value = read(text)
     if (value === undefined) throw new InvalidArgumentError(`It should be ${expected}.`)
@@ -20,36 +30,36 @@ export function parser<Value>(expected: string, read: (text: string) => Value | 
 }
 
 /** Both ends belong to the range. */
-export function wholeNumber(from: number, to: number): (text: string) => number {
-  return parser(`a whole number from ${from} to ${to}`, (text) =>
+export function createIntegerParser(from: number, to: number): (text: string) => number {
+  return createParser(`a whole number from ${from} to ${to}`, (text) =>
     /^\d+$/.test(text) && Number(text) >= from && Number(text) <= to ? Number(text) : undefined,
   )
 }
 
 /** Collects the texts of an option that can be repeated. */
-export function several(text: string, before: readonly string[] = []): readonly string[] {
+export function collectValues(text: string, before: readonly string[] = []): readonly string[] {
   return [...before, text]
 }
 
-const parseMoment = parser(MOMENT_TEXT, readMoment)
-export const parseHours = parser(HOURS_TEXT, readHours)
-export const parseTimeZone = parser(TIME_ZONE_TEXT, (text) => (isTimeZone(text) ? text : undefined))
-export const parsePair = parser('a pair, for example ETH-USD', (text) =>
+const parseMoment = createParser(TIME_FORMAT_HINT, parseTime)
+export const parseHours = createParser(DAILY_HOURS_HINT, parseDailyHours)
+export const parseTimeZone = createParser(TIME_ZONE_HINT, (text) => (isTimeZone(text) ? text : undefined))
+export const parsePair = createParser('a pair, for example ETH-USD', (text) =>
   isPair(text.toUpperCase()) ? text.toUpperCase() : undefined,
 )
-export const parseNodeUrl = parser('a URL, for example http://127.0.0.1:8080', (text) =>
+export const parseNodeUrl = createParser('a URL, for example http://127.0.0.1:8080', (text) =>
   /^https?:$/.test(URL.parse(text)?.protocol ?? '') ? text : undefined,
 )
-export const parseVersionId = parser('0x and 64 hexadecimal digits', (text) =>
+export const parseVersionId = createParser('0x and 64 hexadecimal digits', (text) =>
   /^0x[0-9a-fA-F]{64}$/.test(text) ? (text.toLowerCase() as VersionId) : undefined,
 )
-export const parseStatementName = parser(
+export const parseStatementRef = createParser(
   '0x and 64 hexadecimal digits or the first 6 or more of them, or latest',
   (text) => (/^(?:latest|0x[0-9a-fA-F]{6,64})$/.test(text) ? text.toLowerCase() : undefined),
 )
 
-/** A statement as {@link parseStatementName} takes it. */
-export const STATEMENT_HELP = 'the id of a price (its first 6 digits are enough), or "latest"'
+/** A statement as {@link parseStatementRef} takes it. */
+export const STATEMENT_REF_HELP = 'the id of a price (its first 6 digits are enough), or "latest"'
 
 /**
  * The price that `latest` means.
@@ -57,20 +67,20 @@ export const STATEMENT_HELP = 'the id of a price (its first 6 digits are enough)
  * @param optionsOf - the options that select a price
  * @throws {CommandError} when there is no price, or several
  */
-export function onlyLatest<Price>(latest: readonly Price[], optionsOf: (price: Price) => string): Price {
+export function requireSingleLatest<Price>(latest: readonly Price[], optionsOf: (price: Price) => string): Price {
   const [only, ...others] = latest
   if (only === undefined) throw new CommandError('there is no such price yet: see gossip-price status')
   if (others.length === 0) return only
-  const choices = latest.map((price) => printable(optionsOf(price)))
+  const choices = latest.map((price) => escapeUnprintable(optionsOf(price)))
   throw new CommandError(`there are several latest prices, choose one:\n  ${choices.join('\n  ')}`)
 }
 
 /** The node to which a command sends its requests. */
-export interface NodeFlags extends DirectoryFlags {
+export interface NodeFlags extends DataDirFlags {
   readonly url?: string
 }
 
-export function withNodeFlags(command: Command): Command {
+export function addNodeFlags(command: Command): Command {
   return command
     .option(
       '--url <url>',
@@ -81,20 +91,20 @@ export function withNodeFlags(command: Command): Command {
 }
 
 /** The node that a command controls; it must run on this machine. */
-export interface DirectoryFlags {
+export interface DataDirFlags {
   readonly dataDir?: string
 }
 
-export function withDirectoryFlag(command: Command): Command {
+export function addDataDirFlag(command: Command): Command {
   return command.option('--data-dir <directory>', 'data directory of the node (default: GP_DATADIR)')
 }
 
 /** The database that a command reads. */
-export interface DatabaseFlags extends DirectoryFlags {
+export interface DatabaseFlags extends DataDirFlags {
   readonly database?: string
 }
 
-export function withDatabaseFlags(command: Command): Command {
+export function addDatabaseFlags(command: Command): Command {
   return command
     .option(
       '--database <url>',
@@ -104,24 +114,24 @@ export function withDatabaseFlags(command: Command): Command {
 }
 
 /** Whose prices are meant; by default those of all networks and pairs. */
-export interface FeedFlags {
+export interface PriceFilterFlags {
   readonly network?: string | undefined
   readonly pair?: string
 }
 
-export function withFeedFlags(command: Command): Command {
+export function addPriceFilterFlags(command: Command): Command {
   return command
     .option('--network <name>', 'use only the prices of this network')
     .option('--pair <pair>', 'use only the prices of this pair, for example ETH-USD', parsePair)
 }
 
 /** A range of rows by the time of their observation, milliseconds since the Unix epoch. */
-export interface TimeFlags {
+export interface TimeRangeFlags {
   readonly from?: number
   readonly to?: number
 }
 
-export function withTimeFlags(command: Command): Command {
+export function addTimeRangeFlags(command: Command): Command {
   const from = 'start of the range, inclusive: a day in UTC (2026-01-31) or a time (2026-01-31T12:00:00Z)'
   return command
     .option('--from <time>', from, parseMoment)
@@ -129,7 +139,7 @@ export function withTimeFlags(command: Command): Command {
 }
 
 /** @throws {CommandError} when the range is empty */
-export function requireRange({ from, to }: TimeFlags): void {
+export function assertValidRange({ from, to }: TimeRangeFlags): void {
   if (from !== undefined && to !== undefined && from >= to) {
     throw new CommandError('--from is not before --to: no row can be between them')
   }

@@ -1,9 +1,9 @@
 import type { Command } from 'commander'
 import { redactUrls } from '../lib/secret-value.ts'
-import { printable } from '../lib/text.ts'
-import { EXIT } from '../node/process.ts'
-import { type NodeFlags, withNodeFlags } from './flags.ts'
-import { type NetworkAnswer, type NodeApi, findNode, listWarnings } from './node-api.ts'
+import { escapeUnprintable } from '../lib/text.ts'
+import { EXIT_CODES } from '../node/process.ts'
+import { type NodeFlags, addNodeFlags } from './flags.ts'
+import { type NetworkResponse, type NodeApi, findNode, listWarnings } from './node-api.ts'
 import { type JsonFlag, printLines, printResult } from './terminal.ts'
 
 export const HELP = `
@@ -45,7 +45,7 @@ export function register(command: Command): void {
   command
     .option('--ready', 'check only that this node is ready, even if prices are overdue')
     .option('--json', 'print the result, the reasons and the warnings as one JSON object')
-  withNodeFlags(command).action(checkHealth)
+  addNodeFlags(command).action(checkHealth)
 }
 
 async function checkHealth(flags: HealthFlags): Promise<void> {
@@ -74,13 +74,13 @@ async function checkHealth(flags: HealthFlags): Promise<void> {
   }
 
   const verdicts = { ready, ...(healthReasons !== undefined && { healthy: passed }) }
-  printResult(flags, { ...verdicts, reasons: passed ? [] : lines, requests, url }, lines.map(printable))
-  if (flags.json !== true) printLines(requests.map(printable), process.stderr)
-  if (!passed) process.exitCode = EXIT.failed
+  printResult(flags, { ...verdicts, reasons: passed ? [] : lines, requests, url }, lines.map(escapeUnprintable))
+  if (flags.json !== true) printLines(requests.map(escapeUnprintable), process.stderr)
+  if (!passed) process.exitCode = EXIT_CODES.failed
 }
 
 async function probe(node: NodeApi, path: '/livez' | '/readyz' | '/healthz'): Promise<Probe> {
-  const { status, text } = await node.text(path)
+  const { status, text } = await node.request(path)
   const body = text.trim()
   const lines = body.split('\n').filter((line) => line !== '')
   // Many programs listen on the default port, and some respond to every request with status 200.
@@ -90,12 +90,12 @@ async function probe(node: NodeApi, path: '/livez' | '/readyz' | '/healthz'): Pr
 }
 
 /** Undefined if the request fails: a proxy may forward only the health checks. */
-function fetchNetwork(node: NodeApi): Promise<NetworkAnswer | undefined> {
-  return node.get<NetworkAnswer>('/v1/network', AbortSignal.timeout(DETAILS_TIMEOUT_MS)).catch(() => undefined)
+function fetchNetwork(node: NodeApi): Promise<NetworkResponse | undefined> {
+  return node.get<NetworkResponse>('/v1/network', AbortSignal.timeout(DETAILS_TIMEOUT_MS)).catch(() => undefined)
 }
 
 /** Why the node is unhealthy. Undefined if that is unknown, as with a node of release 0.5 or earlier. */
-function findHealthReasons(health: Probe, network: NetworkAnswer | undefined): readonly string[] | undefined {
+function findHealthReasons(health: Probe, network: NetworkResponse | undefined): readonly string[] | undefined {
   if (health.result !== 'foreign') return health.result === 'passed' ? [] : health.lines
   const { sentences = [], problems } = network?.health ?? {}
   return problems && [...sentences, ...problems.map(({ sentence }) => sentence)]

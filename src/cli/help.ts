@@ -12,7 +12,7 @@ const EXIT_CODE_LINE = /^(?<code> +\d+ +)(?<meaning>.*)$/
  * @param text - Blocks separated by empty lines. A block whose second line is indented, such as "Examples:" or "Exit codes:",
  *   keeps its line breaks. Any other block is a paragraph, and is wrapped to the width of the terminal.
  */
-export function helpText(text: string): () => string {
+export function createHelpFormatter(text: string): () => string {
   const blocks = text.trim().split(/\n{2,}/)
   return () => {
     const { isTTY, columns } = process.stdout
@@ -21,12 +21,12 @@ export function helpText(text: string): () => string {
   }
 }
 
-/** Adds the `help` subcommand, and a {@link helpText} to each other subcommand by its name. */
+/** Adds the `help` subcommand, and a {@link createHelpFormatter} to each other subcommand by its name. */
 export function addSubcommandHelp(parent: Command, texts: Readonly<Record<string, string>>): void {
   parent.helpCommand('help [command]', 'Show help for a command')
   for (const subcommand of parent.commands) {
     const text = texts[subcommand.name()]
-    if (text !== undefined) subcommand.addHelpText('after', helpText(text))
+    if (text !== undefined) subcommand.addHelpText('after', createHelpFormatter(text))
   }
 }
 

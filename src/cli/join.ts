@@ -3,11 +3,11 @@ import { isErr } from '../lib/result.ts'
 import { parseInvitation } from '../protocol/members/invitation.ts'
 import { isMemberName } from '../protocol/members/network-version.ts'
 import { CommandError } from './failure.ts'
-import { type DirectoryFlags, withDirectoryFlag } from './flags.ts'
+import { type DataDirFlags, addDataDirFlag } from './flags.ts'
 import { runNode } from './node.ts'
 
 /** How a node begins to take part in a network. */
-export interface StartFlags extends DirectoryFlags {
+export interface JoinFlags extends DataDirFlags {
   readonly name?: string
 }
 
@@ -28,9 +28,9 @@ Exit codes:
 
 /** `gossip-price join`: a node for a network that exists. */
 export function register(command: Command): void {
-  withStartFlags(command)
+  addJoinFlags(command)
     .argument('<invitation...>', 'the invitation (gp1…) from "gossip-price network invite", or @FILE')
-    .action(async (texts: readonly string[], flags: StartFlags) => {
+    .action(async (texts: readonly string[], flags: JoinFlags) => {
       // Mail programs break long lines.
       const text = texts.join('')
       const invitation = text.startsWith('@') ? undefined : parseInvitation(text)
@@ -38,12 +38,12 @@ export function register(command: Command): void {
         throw new CommandError(`this invitation cannot be used: ${invitation.error}`)
       }
       process.env['GP_JOIN'] = text
-      await startNode(flags, { founds: false })
+      await runJoiningNode(flags, { createsNetwork: false })
     })
 }
 
-export function withStartFlags(command: Command): Command {
-  return withDirectoryFlag(command).option(
+export function addJoinFlags(command: Command): Command {
+  return addDataDirFlag(command).option(
     '--name <name>',
     'the name under which the other members see this node',
     (text) => {
@@ -54,9 +54,9 @@ export function withStartFlags(command: Command): Command {
 }
 
 /** Runs a node that enters a network, with the variables of this process. */
-export async function startNode(
-  { name = '', ...flags }: StartFlags,
-  entry: { readonly founds: boolean; readonly onInvitation?: (invitation: string) => void },
+export async function runJoiningNode(
+  { name = '', ...flags }: JoinFlags,
+  entry: { readonly createsNetwork: boolean; readonly onInvitation?: (invitation: string) => void },
 ): Promise<void> {
   await runNode(flags, { ...entry, name })
 }

@@ -1,17 +1,17 @@
 import { type Command, Option } from 'commander'
-import { type KeySource, KEY_VARIABLES, keySourceOf } from '../config/config.ts'
+import { type KeySource, KEY_VARIABLES, getKeySource } from '../config/config.ts'
 import { parsePrivateKey } from '../config/parse-keys.ts'
-import { type KeyFiles, isExisting, keyFilesIn, readKeyFiles, writeKeyFiles } from '../keys/key-files.ts'
-import { type PrivateKey, generatePrivateKey, privateKeyOf } from '../keys/keystore.ts'
+import { type KeyFiles, isFileExistsError, getKeyFiles, readKeyFiles, writeKeyFiles } from '../keys/key-files.ts'
+import { type PrivateKey, generatePrivateKey, toPrivateKey } from '../keys/keystore.ts'
 import { loadSecp256k1 } from '../keys/native-secp256k1.ts'
 import { openRemoteSigner } from '../keys/remote-signer.ts'
 import { type SigningKey, describeMissingKey, findSigningKey } from '../keys/signing-key.ts'
 import { KeyError } from '../keys/key-error.ts'
 import { systemClock } from '../lib/clock.ts'
-import { readTextStream, writeWhole } from '../lib/files.ts'
-import { withoutInvisible } from '../lib/text.ts'
+import { readTextStream, writeFileAtomically } from '../lib/files.ts'
+import { stripInvisible } from '../lib/text.ts'
 import { provisionSigner } from '../node/data-directory.ts'
-import { type Address, checksumAddress } from '../protocol/address.ts'
+import { type Address, toChecksumAddress } from '../protocol/address.ts'
 import { toHex } from '../protocol/hex.ts'
 import { CommandError } from './failure.ts'
 import { addSubcommandHelp } from './help.ts'
@@ -118,12 +118,12 @@ export function register(keys: Command): void {
       const logger = createCommandLogger()
       const signers: { readonly address: string; readonly directory: string }[] = []
       for (const directory of directories) {
-        const address = checksumAddress(await provisionSigner({ clock: systemClock, logger }, { directory }))
+        const address = toChecksumAddress(await provisionSigner({ clock: systemClock, logger }, { directory }))
         signers.push({ address, directory })
       }
       const lines = signers.map(({ address, directory }) => `${address}  # ${directory}`)
       printResult(flags, signers, lines)
-      if (flags.signers !== undefined) await writeWhole(flags.signers, `${lines.join('\n')}\n`)
+      if (flags.signers !== undefined) await writeFileAtomically(flags.signers, `${lines.join('\n')}\n`)
     })
 
   addSubcommandHelp(keys, SUBCOMMAND_HELP)
@@ -151,12 +151,12 @@ function findSource({ keyFile, keyPasswordFile }: SourceFlags): KeySource {
     return { kind: 'key-file', file: keyFile, passwordFile: keyPasswordFile ?? passwordFileOf(keyFile) }
   }
   if (keyPasswordFile !== undefined) throw new CommandError('--key-password-file requires the keystore that it opens')
-  return keySourceOf(readSettings(...KEY_VARIABLES))
+  return getKeySource(readSettings(...KEY_VARIABLES))
 }
 
 async function showKey(flags: SourceFlags & { readonly addressOnly?: boolean }): Promise<void> {
   const { address, file = 'GP_PRIVATEKEY' } = await findAddress(findSource(flags))
-  if (flags.addressOnly === true) printLines([checksumAddress(address)])
+  if (flags.addressOnly === true) printLines([toChecksumAddress(address)])
   else report(address, { from: file }, flags)
 }
 
@@ -182,8 +182,8 @@ async function readStandardInput(): Promise<PrivateKey> {
   if (process.stdin.isTTY) {
     throw new CommandError('pipe the private key in (gossip-price keys import < FILE), or name a keystore')
   }
-  const parsed = parsePrivateKey(withoutInvisible(await readTextStream(process.stdin, 'standard input')).trim())
-  if ('value' in parsed) return privateKeyOf(parsed.value)
+  const parsed = parsePrivateKey(stripInvisible(await readTextStream(process.stdin, 'standard input')).trim())
+  if ('value' in parsed) return toPrivateKey(parsed.value)
   const expected = parsed.faults.map((each) => each.expected).join(', ')
   throw new KeyError('not-a-key', `standard input contains no private key: expected ${expected}`)
 }
@@ -194,7 +194,7 @@ async function writeKey({ address, privateKey }: PrivateKey, flags: OutputFlags)
   try {
     await writeKeyFiles(files, { privateKey, cost }, createCommandLogger())
   } catch (error) {
-    if (!isExisting(error)) throw error
+    if (!isFileExistsError(error)) throw error
     const message = `${files.file} exists already and is not overwritten: choose another file with --out`
     throw new CommandError(message, { cause: error })
   }
@@ -203,7 +203,7 @@ async function writeKey({ address, privateKey }: PrivateKey, flags: OutputFlags)
 
 function outputFiles({ out, passwordFile }: OutputFlags): KeyFiles {
   if (out !== undefined) return { file: out, passwordFile: passwordFile ?? passwordFileOf(out) }
-  const files = keyFilesIn(readSettings('dataDir').dataDir)
+  const files = getKeyFiles(readSettings('dataDir').dataDir)
   return { ...files, ...(passwordFile !== undefined && { passwordFile }) }
 }
 
@@ -212,7 +212,7 @@ function passwordFileOf(keystore: string): string {
 }
 
 function report(address: Address, places: Readonly<Record<string, string>>, flags: JsonFlag): void {
-  const facts = { address: checksumAddress(address), ...places }
+  const facts = { address: toChecksumAddress(address), ...places }
   const lines = Object.entries(facts).map(([name, value]) => `${name.padEnd(9)} ${value}`)
   printResult(flags, facts, lines)
 }

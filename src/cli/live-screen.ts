@@ -1,7 +1,7 @@
 import type { ReadStream, WriteStream } from 'node:tty'
-import { waited } from '../lib/back-off.ts'
+import { sleepUnlessAborted } from '../lib/back-off.ts'
 import type { Clock } from '../lib/clock.ts'
-import { type Layout, columnsOf, layoutOf } from './terminal.ts'
+import { type Layout, getTerminalColumns, getLayout } from './terminal.ts'
 
 const ENTER = '\u001b[?1049h\u001b[?25l'
 const LEAVE = '\u001b[?25h\u001b[?1049l'
@@ -21,23 +21,23 @@ export interface LiveScreen {
   readonly signal: AbortSignal
   draw(): void
   /** Calls `update` at intervals and redraws after each call, until {@link LiveScreen.signal} is aborted. */
-  refresh(intervalMs: number, update: () => Promise<void>): Promise<void>
+  refreshEvery(intervalMs: number, update: () => Promise<void>): Promise<void>
   /** Restores the terminal. */
   close(): void
 }
 
-export interface ScreenComponents {
+export interface LiveScreenComponents {
   readonly clock: Clock
   /** Without it, the terminal sends signals for keys as usual. */
   readonly input?: ReadStream
   readonly output: WriteStream
   readonly process: Pick<NodeJS.Process, 'on' | 'off'>
   /** The content, in lines of at most `width` columns. Those that do not fit the height are left out, and counted. */
-  readonly linesOf: (layout: Layout) => readonly string[]
+  readonly render: (layout: Layout) => readonly string[]
 }
 
 /** Shows lines on the alternate screen of the terminal until {@link LiveScreen.close}. */
-export function openScreen({ clock, input, output, process, linesOf }: ScreenComponents): LiveScreen {
+export function openLiveScreen({ clock, input, output, process, render: linesOf }: LiveScreenComponents): LiveScreen {
   const quitting = new AbortController()
   const quit = (): void => quitting.abort()
   const onKeys = (keys: Buffer): void => {
@@ -47,7 +47,7 @@ export function openScreen({ clock, input, output, process, linesOf }: ScreenCom
   const draw = (): void => {
     // A terminal that Ctrl-S has stopped gets the newest content when it goes on.
     if (!isOpen || output.writableLength > 0) return
-    const lines = linesOf({ ...layoutOf(output), width: columnsOf(output) })
+    const lines = linesOf({ ...getLayout(output), width: getTerminalColumns(output) })
     const rows = output.rows > 0 ? output.rows : USUAL_ROWS
     const shown = lines.length <= rows ? lines : [...lines.slice(0, rows - 1), `… ${lines.length - rows + 1} more`]
     const text = shown.map((line) => `${line}${CLEAR_TO_END_OF_LINE}`).join('\r\n')
@@ -83,8 +83,8 @@ export function openScreen({ clock, input, output, process, linesOf }: ScreenCom
   return {
     signal,
     draw,
-    async refresh(delayMs, update) {
-      while (await waited(clock, delayMs, signal)) {
+    async refreshEvery(delayMs, update) {
+      while (await sleepUnlessAborted(clock, delayMs, signal)) {
         await update()
         draw()
       }

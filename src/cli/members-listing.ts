@@ -1,47 +1,47 @@
 import { formatFaultTolerance, formatPlannedFaultTolerance } from '../members/fault-tolerance.ts'
 import type { JoinRequest } from '../members/join-requests.ts'
 import type { Membership, PendingChange } from '../members/membership.ts'
-import { counted, shortId, utcText } from '../lib/text.ts'
-import { type Address, checksumAddress } from '../protocol/address.ts'
+import { formatCount, shortenId, formatUtcTime } from '../lib/text.ts'
+import { type Address, toChecksumAddress } from '../protocol/address.ts'
 import type { Member } from '../protocol/members/network-version.ts'
 import {
-  BLOCKED_TEXT,
-  type Named,
-  addCommand,
-  changeLines,
-  faultToleranceLines,
-  recordSizeWarnings,
-  valueLines,
-  warningsOf,
+  BLOCKED_NETWORK_MESSAGE,
+  type NamedSigner,
+  formatAddCommand,
+  describeChange,
+  describeFaultTolerance,
+  getRecordSizeWarnings,
+  describeSettingChanges,
+  getChangeWarnings,
 } from '../members/network-text.ts'
 import {
   type Cell,
   type Layout,
-  type TextColumn,
-  durationText,
+  type TableColumn,
+  formatRoughDuration,
   layOutTable,
-  shortName,
+  abbreviateName,
   wrapToWidth,
 } from './terminal.ts'
-import { describeClaims, describeWaiting, formatMembers } from './waiting-changes.ts'
+import { describeSignatureClaims, describeBlockingChange, formatMemberNames } from './waiting-changes.ts'
 
 type Listed = Omit<Membership, 'invitation'>
 
 /** The members of a network for people, with who asks to join, and what they have to decide; line by line. */
-export function membersLines(membership: Listed, { paint, width }: Layout, nowMs: number): readonly string[] {
+export function formatMembership(membership: Listed, { paint, width }: Layout, nowMs: number): readonly string[] {
   const { state, own, current, members, requests, pending, version } = membership
   // This node has just answered.
   const online = new Set([...membership.online, own])
   const wrap = (text: string): readonly string[] => wrapToWidth(text, { width, indent: '  ' })
-  const table = <Row>(rows: readonly Row[], columns: readonly TextColumn<Row>[]): readonly string[] =>
+  const table = <Row>(rows: readonly Row[], columns: readonly TableColumn<Row>[]): readonly string[] =>
     rows.length === 0 ? [] : ['', ...layOutTable(columns, { rows, width, paint }).lines]
   const mark = (isGood: boolean, text: string): Cell =>
     isGood ? { text: `● ${text}`, paint: paint.green } : { text: `○ ${text}`, paint: paint.red }
-  const connection = ({ signer }: Named): string => (online.has(signer) ? 'connected' : 'not connected')
+  const connection = ({ signer }: NamedSigner): string => (online.has(signer) ? 'connected' : 'not connected')
   const warnings =
     current === undefined || state === 'founding'
       ? []
-      : [...warningsOf(current), ...recordSizeWarnings(membership, current)]
+      : [...getChangeWarnings(current), ...getRecordSizeWarnings(membership, current)]
   const [named] = state === 'founding' ? pending : []
   const firstMembers = named?.change.members ?? []
   const others = requests.filter(({ signer }) => !firstMembers.some((member) => member.signer === signer))
@@ -51,13 +51,13 @@ export function membersLines(membership: Listed, { paint, width }: Layout, nowMs
     const isOnline = online.has(member.signer)
     return period === undefined ? mark(isOnline, isOnline ? 'online' : 'offline') : { text: period, paint: paint.dim }
   }
-  const signatureState = (member: Named): Cell => {
+  const signatureState = (member: NamedSigner): Cell => {
     const hasSigned = named?.signedBy?.includes(member.signer) === true
     return mark(hasSigned, hasSigned ? 'signed' : `signature missing, ${connection(member)}`)
   }
-  const requestColumns: readonly TextColumn<JoinRequest>[] = [
+  const requestColumns: readonly TableColumn<JoinRequest>[] = [
     ...columnsOf('asks to join', (request) => mark(online.has(request.signer), connection(request))),
-    { heading: 'asked', spare: 2, cell: ({ requestedAt }) => `${durationText(nowMs - requestedAt)} ago` },
+    { header: 'asked', dropPriority: 2, cell: ({ requestedAt }) => `${formatRoughDuration(nowMs - requestedAt)} ago` },
   ]
   return [
     ...wrap(headline(membership, online)),
@@ -77,11 +77,15 @@ export function membersLines(membership: Listed, { paint, width }: Layout, nowMs
 }
 
 /** Address, name and state. @param own - the address that gets a mark */
-function columnsOf<Row extends Named>(heading: string, stateOf: (row: Row) => Cell, own?: Address): TextColumn<Row>[] {
+function columnsOf<Row extends NamedSigner>(
+  heading: string,
+  stateOf: (row: Row) => Cell,
+  own?: Address,
+): TableColumn<Row>[] {
   return [
-    { heading, cell: ({ signer }) => `${signer === own ? '▸' : ' '} ${checksumAddress(signer)}` },
-    { heading: 'name', spare: 1, cell: ({ name }) => shortName(name) },
-    { heading: 'state', cell: stateOf },
+    { header: heading, cell: ({ signer }) => `${signer === own ? '▸' : ' '} ${toChecksumAddress(signer)}` },
+    { header: 'name', dropPriority: 1, cell: ({ name }) => abbreviateName(name) },
+    { header: 'state', cell: stateOf },
   ]
 }
 
@@ -97,14 +101,14 @@ function headline(
   if (state === 'founding') {
     const who = current === undefined ? 'its founder has' : 'you have'
     const next = pending.length > 0 ? '' : `: ${who} to name the first members`
-    return `${network} has no members yet${next}. This node is ${checksumAddress(own)}.`
+    return `${network} has no members yet${next}. This node is ${toChecksumAddress(own)}.`
   }
   const present = before?.members ?? members.filter(({ toRound }) => toRound === 0)
   const count = present.filter(({ signer }) => online.has(signer)).length
   const { minimum = 0 } = before ?? current ?? {}
-  const rule = `a price needs ${counted(minimum, 'signature')}, a change ${counted(needed, 'approval')}`
+  const rule = `a price needs ${formatCount(minimum, 'signature')}, a change ${formatCount(needed, 'approval')}`
   const origin = state === 'configured' ? ', configured by variables' : ''
-  return `${network}${origin}: ${count} of ${counted(present.length, 'member')} online; ${rule}.`
+  return `${network}${origin}: ${count} of ${formatCount(present.length, 'member')} online; ${rule}.`
 }
 
 /** What the network tolerates now. A first version that is being signed is described with its members instead. */
@@ -122,7 +126,8 @@ function periodText(
   nowMs: number,
 ): string | undefined {
   // Nodes of earlier versions do not tell how long a round is.
-  const timeOf = (round: number): string => (interval === undefined ? `round ${round}` : utcText(round * interval))
+  const timeOf = (round: number): string =>
+    interval === undefined ? `round ${round}` : formatUtcTime(round * interval)
   // Whatever the newest version changes never begins.
   if (isBlocked === true && toRound !== 0) return undefined
   if (toRound !== 0) return `until ${timeOf(toRound + 1)}`
@@ -132,20 +137,20 @@ function periodText(
 /** Members that a network has from its variables are without names. */
 function nameHint({ state, current, electors, own }: Listed): readonly string[] {
   const nameless = state === 'agreed' && electors.includes(own) ? (current?.members ?? []) : []
-  const pairs = nameless.filter(({ name }) => name === '').map(({ signer }) => `${shortId(signer)} NAME`)
+  const pairs = nameless.filter(({ name }) => name === '').map(({ signer }) => `${shortenId(signer)} NAME`)
   return pairs.length === 0 ? [] : ['', `To name members: gossip-price members rename ${pairs.join(' ')}`]
 }
 
 /** What changes when the newest version begins. */
 function beginningLines(membership: Listed, nowMs: number): readonly string[] {
   const { version, interval, before, current, isBlocked = false } = membership
-  if (isBlocked) return ['', BLOCKED_TEXT]
+  if (isBlocked) return ['', BLOCKED_NETWORK_MESSAGE]
   if (version === undefined || interval === undefined || current === undefined) return []
   const beginsMs = version.firstRound * interval
   if (beginsMs <= nowMs) return []
-  const time = `${utcText(beginsMs)}, in ${durationText(beginsMs - nowMs)}`
+  const time = `${formatUtcTime(beginsMs)}, in ${formatRoughDuration(beginsMs - nowMs)}`
   if (before === undefined) return ['', `Its first round begins at ${time}.`]
-  const lines = [...changeLines(before, current), ...faultToleranceLines(before, current)]
+  const lines = [...describeChange(before, current), ...describeFaultTolerance(before, current)]
   // The first version of a network that had variables.
   if (lines.length === 0) return ['', `The signed version counts from ${time}; the variables are then needed no more.`]
   return ['', `Approved, and begins at ${time}:`, ...lines.map((line) => `  ${line}`)]
@@ -153,7 +158,7 @@ function beginningLines(membership: Listed, nowMs: number): readonly string[] {
 
 /** How to go on while first members have not signed. */
 function foundingLines({ current }: Listed, { change }: PendingChange): readonly string[] {
-  const values = [...valueLines(undefined, change), ...faultToleranceLines(undefined, change)].map(
+  const values = [...describeSettingChanges(undefined, change), ...describeFaultTolerance(undefined, change)].map(
     (line) => `  ${line}`,
   )
   const advice =
@@ -163,15 +168,19 @@ function foundingLines({ current }: Listed, { change }: PendingChange): readonly
 }
 
 /** A command that adds everybody who is connected, and one that dismisses the others. */
-function requestHints(membership: Listed, others: readonly Named[], online: ReadonlySet<Address>): readonly string[] {
+function requestHints(
+  membership: Listed,
+  others: readonly NamedSigner[],
+  online: ReadonlySet<Address>,
+): readonly string[] {
   const { electors, own, current } = membership
   if (others.length === 0) return []
   if (current === undefined || !electors.includes(own)) return ['', 'Only members can add others.']
   const added = others.filter(({ signer }) => online.has(signer))
-  const gone = others.filter(({ signer }) => !online.has(signer)).map(({ signer }) => shortId(signer))
+  const gone = others.filter(({ signer }) => !online.has(signer)).map(({ signer }) => shortenId(signer))
   return [
     '',
-    ...(added.length === 0 ? [] : [`To add who is connected: ${addCommand(current, added)}`]),
+    ...(added.length === 0 ? [] : [`To add who is connected: ${formatAddCommand(current, added)}`]),
     ...(gone.length === 0 ? [] : [`If the others will not return: gossip-price members dismiss ${gone.join(' ')}`]),
   ]
 }
@@ -180,18 +189,20 @@ function pendingLines(membership: Listed, pending: PendingChange): readonly stri
   const { id, change, approvedBy } = pending
   const { current, electors, needed, own } = membership
   const missing = needed - approvedBy.length
-  const waiting = describeWaiting(membership, id)
+  const waiting = describeBlockingChange(membership, id)
   const approved = waiting.length > 0 ? 'approved, but waiting' : 'approved, and about to be signed'
-  const state = missing > 0 ? `${counted(missing, 'approval')} missing` : approved
-  const by = approvedBy.length === 0 ? '' : `; approved by ${formatMembers(membership, approvedBy)}`
+  const state = missing > 0 ? `${formatCount(missing, 'approval')} missing` : approved
+  const by = approvedBy.length === 0 ? '' : `; approved by ${formatMemberNames(membership, approvedBy)}`
   return [
     '',
-    `Proposed change ${shortId(id)}: ${state}${by}`,
-    ...(current === undefined ? [] : changeLines(current, change)).map((line) => `  ${line}`),
-    ...[...faultToleranceLines(current, change), ...recordSizeWarnings(membership, change)].map((line) => `  ${line}`),
-    ...[...describeClaims(membership, pending), ...waiting].map((line) => `  ${line}`),
+    `Proposed change ${shortenId(id)}: ${state}${by}`,
+    ...(current === undefined ? [] : describeChange(current, change)).map((line) => `  ${line}`),
+    ...[...describeFaultTolerance(current, change), ...getRecordSizeWarnings(membership, change)].map(
+      (line) => `  ${line}`,
+    ),
+    ...[...describeSignatureClaims(membership, pending), ...waiting].map((line) => `  ${line}`),
     ...(electors.includes(own) && !approvedBy.includes(own)
-      ? [`  To approve it: gossip-price members approve ${shortId(id)}`]
+      ? [`  To approve it: gossip-price members approve ${shortenId(id)}`]
       : []),
   ]
 }

@@ -1,19 +1,26 @@
 import type { Command } from 'commander'
 import { systemClock } from '../lib/clock.ts'
-import { controlOf } from '../members/control-socket.ts'
+import { createControlClient } from '../members/control-socket.ts'
 import { getFaultTolerance } from '../members/fault-tolerance.ts'
 import type { Membership } from '../members/membership.ts'
-import { signerEntries } from '../protocol/members/network-version.ts'
-import { formatSigner } from '../protocol/signer-set.ts'
-import { type ApprovalFlags, approveChange, findControl, withApprovalFlags } from './approve-change.ts'
+import { toSignerEntries } from '../protocol/members/network-version.ts'
+import { formatSignerEntry } from '../protocol/signer-set.ts'
+import { type ApprovalFlags, approveChange, getLocalControl, addApprovalFlags } from './approve-change.ts'
 import { CommandError } from './failure.ts'
-import { type DirectoryFlags, wholeNumber, withDirectoryFlag } from './flags.ts'
+import { type DataDirFlags, createIntegerParser, addDataDirFlag } from './flags.ts'
 import { addSubcommandHelp } from './help.ts'
 import { findDataDirectory } from './local-nodes.ts'
-import { membersLines } from './members-listing.ts'
-import { addMembers, find, findChange, removeMembers, renameMembers, replaceMember } from './network-change.ts'
-import { memberText } from '../members/network-text.ts'
-import { layoutOf, printLines, printResult } from './terminal.ts'
+import { formatMembership } from './members-listing.ts'
+import {
+  addMembers,
+  selectMember,
+  selectPendingChange,
+  removeMembers,
+  renameMembers,
+  replaceMember,
+} from './network-change.ts'
+import { formatMember } from '../members/network-text.ts'
+import { getLayout, printLines, printResult } from './terminal.ts'
 
 interface QuorumFlags extends ApprovalFlags {
   readonly minimum?: number
@@ -78,7 +85,7 @@ Examples:
 
 /** `gossip-price members`: who signs the prices of a network, and who decides that. */
 export function register(members: Command): void {
-  withDirectoryFlag(members)
+  addDataDirFlag(members)
     .option('--json', 'print the result as JSON')
     // An option of this command is none of `members add`.
     .enablePositionalOptions()
@@ -88,7 +95,7 @@ export function register(members: Command): void {
     })
     .action(listMembers)
 
-  withDirectoryFlag(members.command('list'))
+  addDataDirFlag(members.command('list'))
     .description('List members, join requests and changes (the default)')
     .option('--json', 'print the result as JSON')
     .action(listMembers)
@@ -107,7 +114,7 @@ export function register(members: Command): void {
       approveChange(flags, (membership) => removeMembers(membership, who, flags.minimum)),
     )
 
-  withApprovalFlags(members.command('replace'))
+  addApprovalFlags(members.command('replace'))
     .description("Replace a member's key")
     .argument('<old>', 'the member to replace')
     .argument('<new>', 'the address of the new key, or the name in its join request')
@@ -115,37 +122,37 @@ export function register(members: Command): void {
       approveChange(flags, (membership) => replaceMember(membership, old, successor)),
     )
 
-  withApprovalFlags(members.command('rename'))
+  addApprovalFlags(members.command('rename'))
     .description('Rename members')
     .argument('<who-and-name...>', 'one or more pairs of MEMBER NEW_NAME')
     .action((names: readonly string[], flags: ApprovalFlags) =>
       approveChange(flags, (membership) => renameMembers(membership, names)),
     )
 
-  withDirectoryFlag(members.command('dismiss'))
+  addDataDirFlag(members.command('dismiss'))
     .description('Dismiss join requests on this node')
     .argument('<who...>', 'the names or addresses in the requests')
-    .action(async (who: readonly string[], flags: DirectoryFlags) => {
-      const node = findControl(flags)
-      const { requests } = await node.membership()
-      const dismissed = who.map((each) => find(each, requests))
+    .action(async (who: readonly string[], flags: DataDirFlags) => {
+      const node = getLocalControl(flags)
+      const { requests } = await node.getMembership()
+      const dismissed = who.map((each) => selectMember(each, requests))
       await node.dismiss(dismissed.map(({ signer }) => signer))
-      printLines(dismissed.map((each) => `dismissed: ${memberText(each)}`))
+      printLines(dismissed.map((each) => `dismissed: ${formatMember(each)}`))
     })
 
-  withApprovalFlags(members.command('approve'))
+  addApprovalFlags(members.command('approve'))
     .description('Approve a change that another member has proposed')
     .argument('[id]', "the first digits of the change's id")
     .action((id: string | undefined, flags: ApprovalFlags) =>
-      approveChange(flags, (membership) => findChange(membership, id), { confirm: id === undefined }),
+      approveChange(flags, (membership) => selectPendingChange(membership, id), { confirm: id === undefined }),
     )
 
-  withDirectoryFlag(members.command('signers'))
+  addDataDirFlag(members.command('signers'))
     .description('Print the members in the format of GP_SIGNERS')
-    .action(async (flags: DirectoryFlags) => {
+    .action(async (flags: DataDirFlags) => {
       const membership = await readMembership(flags)
       if (membership.members.length === 0) throw new CommandError(`${membership.network} has no members yet`)
-      process.stdout.write(`${signerEntries(membership).map(formatSigner).join(',')}\n`)
+      process.stdout.write(`${toSignerEntries(membership).map(formatSignerEntry).join(',')}\n`)
     })
 
   addSubcommandHelp(members, SUBCOMMAND_HELP)
@@ -153,11 +160,11 @@ export function register(members: Command): void {
 
 function withQuorum(command: Command): Command {
   const help = 'the new quorum: how many signatures a price needs'
-  return withApprovalFlags(command).option('--minimum <count>', help, wholeNumber(1, 64))
+  return addApprovalFlags(command).option('--minimum <count>', help, createIntegerParser(1, 64))
 }
 
-async function readMembership(flags: DirectoryFlags): Promise<Membership> {
-  return controlOf(await findDataDirectory(flags)).membership()
+async function readMembership(flags: DataDirFlags): Promise<Membership> {
+  return createControlClient(await findDataDirectory(flags)).getMembership()
 }
 
 async function listMembers(flags: ApprovalFlags): Promise<void> {
@@ -165,6 +172,6 @@ async function listMembers(flags: ApprovalFlags): Promise<void> {
   // Until an approved change begins, the previous members and quorum apply.
   const inForce = membership.state === 'founding' ? undefined : (membership.before ?? membership.current)
   const faultTolerance = inForce && getFaultTolerance(inForce.members.length, inForce.minimum)
-  const lines = membersLines(membership, layoutOf(process.stdout), systemClock.now().wallMs)
+  const lines = formatMembership(membership, getLayout(process.stdout), systemClock.now().wallMs)
   printResult(flags, { ...membership, faultTolerance }, lines)
 }

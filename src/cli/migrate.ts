@@ -1,7 +1,7 @@
 import type { Command } from 'commander'
 import { buildIndexes } from '../db/connection/indexes.ts'
 import { migrate } from '../db/connection/migrations.ts'
-import { configuredDatabase } from './database.ts'
+import { getConfiguredDatabaseUrl } from './database.ts'
 import { CommandError } from './failure.ts'
 import { createCommandLogger } from './run.ts'
 import { printResult } from './terminal.ts'
@@ -20,7 +20,7 @@ export function register(command: Command): void {
     .option('--database <url>', 'Postgres URL with a role that can create tables (default: GP_DATABASEURL)')
     .option('--json', 'print the applied migrations as JSON')
     .action(async (flags: { readonly database?: string; readonly json?: boolean }) => {
-      const url = configuredDatabase(flags)
+      const url = getConfiguredDatabaseUrl(flags)
       if (url === undefined) {
         const hint = 'nodes migrate their embedded Postgres themselves'
         throw new CommandError(`name the database with --database URL or GP_DATABASEURL; ${hint}`)

@@ -1,19 +1,19 @@
-import { UNISWAP, uniswapFaults } from '../protocol/uniswap-v3.ts'
+import { UNISWAP, findUniswapProblems } from '../protocol/uniswap-v3.ts'
 import { ConfigError } from '../config/problem.ts'
 import { parseOption } from '../config/config.ts'
 import { VARIABLES, type Variable } from '../config/variables.ts'
-import { signedSource } from '../exchanges/exchanges.ts'
-import { shortId } from '../lib/text.ts'
-import { smallestSafeQuorum } from '../members/fault-tolerance.ts'
+import { toSignedSource } from '../exchanges/exchanges.ts'
+import { shortenId } from '../lib/text.ts'
+import { getMinSafeQuorum } from '../members/fault-tolerance.ts'
 import type { Membership } from '../members/membership.ts'
-import { type Named, memberText, nodeText } from '../members/network-text.ts'
-import { type Address, checksumAddress, parseAddress } from '../protocol/address.ts'
+import { type NamedSigner, formatMember, formatMemberWithStatus } from '../members/network-text.ts'
+import { type Address, toChecksumAddress, parseAddress } from '../protocol/address.ts'
 import { type NetworkChange, isMemberName } from '../protocol/members/network-version.ts'
 import { SIMULATED_SOURCE, isSimulatedNetwork } from '../protocol/network.ts'
 import { CommandError } from './failure.ts'
 
 /** A change that an operator wants, and what to know about it, a sentence each. */
-export interface Proposal {
+export interface ChangeProposal {
   readonly change: NetworkChange
   readonly notes: readonly string[]
 }
@@ -31,13 +31,13 @@ function currentOf({ current, network }: Membership): NetworkChange {
  * @param minimum - @default the present quorum, or a safer one
  * @throws {CommandError}
  */
-export function addMembers(membership: Membership, args: readonly string[], minimum?: number): Proposal {
+export function addMembers(membership: Membership, args: readonly string[], minimum?: number): ChangeProposal {
   const current = currentOf(membership)
   const nameAfter = (index: number): string | undefined => {
     const [who = '', next] = args.slice(index, index + 2)
     return next !== undefined && isAddressPart(who) && !isAddressPart(next) ? next : undefined
   }
-  const added = args.flatMap((who, index): Named | readonly Named[] => {
+  const added = args.flatMap((who, index): NamedSigner | readonly NamedSigner[] => {
     if (index > 0 && nameAfter(index - 1) !== undefined) return []
     const member = newMember(who, membership)
     return withName(member, nameAfter(index) ?? member.name, membership)
@@ -57,13 +57,13 @@ export function addMembers(membership: Membership, args: readonly string[], mini
 }
 
 /** Removes members. @throws {CommandError} */
-export function removeMembers(membership: Membership, names: readonly string[], minimum?: number): Proposal {
+export function removeMembers(membership: Membership, names: readonly string[], minimum?: number): ChangeProposal {
   const current = currentOf(membership)
-  const removed = new Set(names.map((name) => find(name, current.members).signer))
+  const removed = new Set(names.map((name) => selectMember(name, current.members).signer))
   const members = current.members.filter(({ signer }) => !removed.has(signer))
   if (members.length === 0) throw new CommandError('a network needs at least one member')
   const change = { ...current, members }
-  const safest = smallestSafeQuorum(members.length)
+  const safest = getMinSafeQuorum(members.length)
   if (minimum !== undefined || current.minimum !== members.length || safest === current.minimum) {
     return withMinimum({ change, notes: [] }, minimum)
   }
@@ -73,13 +73,13 @@ export function removeMembers(membership: Membership, names: readonly string[], 
 }
 
 /** Gives names to members. @param args - a member and its new name, in turn @throws {CommandError} */
-export function renameMembers(membership: Membership, args: readonly string[]): Proposal {
+export function renameMembers(membership: Membership, args: readonly string[]): ChangeProposal {
   const current = currentOf(membership)
   if (args.length % 2 !== 0) throw new CommandError('write a name after each member')
-  const renamed = new Map<Address, Named>()
+  const renamed = new Map<Address, NamedSigner>()
   for (let index = 0; index < args.length; index += 2) {
     const [who = '', name = ''] = args.slice(index, index + 2)
-    const member = find(who, current.members)
+    const member = selectMember(who, current.members)
     renamed.set(member.signer, withName(member, name, membership))
   }
   const members = current.members.map((member) => renamed.get(member.signer) ?? member)
@@ -88,9 +88,9 @@ export function renameMembers(membership: Membership, args: readonly string[]): 
 }
 
 /** Gives the place and the name of a member to another key. @throws {CommandError} */
-export function replaceMember(membership: Membership, oldMember: string, successor: string): Proposal {
+export function replaceMember(membership: Membership, oldMember: string, successor: string): ChangeProposal {
   const current = currentOf(membership)
-  const { signer, name } = find(oldMember, current.members)
+  const { signer, name } = selectMember(oldMember, current.members)
   const next = newMember(successor, membership)
   const members = current.members.map((member) =>
     member.signer === signer ? { signer: next.signer, name: name === '' ? next.name : name } : member,
@@ -100,7 +100,7 @@ export function replaceMember(membership: Membership, oldMember: string, success
 }
 
 /** The constants and signers that a network has in variables, as its first version. @throws {CommandError} */
-export function adoptConstants(membership: Membership, network: string): Proposal {
+export function adoptConstants(membership: Membership, network: string): ChangeProposal {
   if (membership.network !== network)
     throw new CommandError(`this node belongs to ${membership.network}, not to ${network}`)
   if (membership.state === 'configured') return { change: currentOf(membership), notes: [] }
@@ -108,14 +108,14 @@ export function adoptConstants(membership: Membership, network: string): Proposa
 }
 
 /** A proposed change by the first digits of its id; without them the only one. @throws {CommandError} */
-export function findChange({ pending }: Membership, id: string | undefined): Proposal {
+export function selectPendingChange({ pending }: Membership, id: string | undefined): ChangeProposal {
   const found = pending.filter(
     (change) => id === undefined || (id.length >= 6 && change.id.startsWith(id.toLowerCase())),
   )
   const [only, ...others] = found
   if (only === undefined) throw new CommandError(`no such change is proposed: see gossip-price members`)
   if (others.length === 0) return { change: only.change, notes: [] }
-  throw new CommandError(`name one of the proposed changes: ${found.map((change) => shortId(change.id)).join(', ')}`)
+  throw new CommandError(`name one of the proposed changes: ${found.map((change) => shortenId(change.id)).join(', ')}`)
 }
 
 /** Whether a text is an address, or the beginning of one. */
@@ -123,30 +123,34 @@ function isAddressPart(text: string): boolean {
   return /^0x[0-9a-f]*$/i.test(text)
 }
 
-function newMember(who: string, membership: Membership): Named {
+function newMember(who: string, membership: Membership): NamedSigner {
   const { requests } = membership
   const address = parseAddress(who)
-  if (address === undefined) return find(who, requests, (each) => nodeText(each, membership))
+  if (address === undefined) return selectMember(who, requests, (each) => formatMemberWithStatus(each, membership))
   return { signer: address, name: requests.find(({ signer }) => signer === address)?.name ?? '' }
 }
 
 /** Names a member. @throws {CommandError} when somebody else asks to join by that name, who may be the one that is meant */
-function withName({ signer, name: before }: Named, name: string, { requests }: Membership): Named {
+function withName({ signer, name: before }: NamedSigner, name: string, { requests }: Membership): NamedSigner {
   const key = name.toLowerCase()
   const other = requests.find((request) => request.signer !== signer && request.name.toLowerCase() === key)
   if (other === undefined || name === '' || key === before.toLowerCase()) return { signer, name }
   throw new CommandError(
-    `${memberText({ signer, name: before })} cannot get the name of another node that asks to join: ${memberText(other)}. To add both, write names before addresses`,
+    `${formatMember({ signer, name: before })} cannot get the name of another node that asks to join: ${formatMember(other)}. To add both, write names before addresses`,
   )
 }
 
-function strangerNote({ signer }: Named, { requests }: Membership): readonly string[] {
+function strangerNote({ signer }: NamedSigner, { requests }: Membership): readonly string[] {
   if (requests.some((request) => request.signer === signer)) return []
-  return [`${checksumAddress(signer)} has not asked to join: check that this address is right.`]
+  return [`${toChecksumAddress(signer)} has not asked to join: check that this address is right.`]
 }
 
 /** Finds who has an address that begins with `who`, or that name. @throws {CommandError} when it is not exactly one */
-export function find(who: string, among: readonly Named[], textOf: (member: Named) => string = memberText): Named {
+export function selectMember(
+  who: string,
+  among: readonly NamedSigner[],
+  textOf: (member: NamedSigner) => string = formatMember,
+): NamedSigner {
   const text = who.toLowerCase()
   const found = among.filter(({ signer, name }) =>
     isAddressPart(who) ? text.length >= 6 && signer.startsWith(text) : name.toLowerCase() === text,
@@ -161,20 +165,20 @@ export function find(who: string, among: readonly Named[], textOf: (member: Name
 }
 
 /** @throws {CommandError} when two members have one key or one name, or a name is not valid */
-function requireDistinct(members: readonly Named[]): void {
+function requireDistinct(members: readonly NamedSigner[]): void {
   const signers = new Set<Address>()
   const names = new Set<string>()
   for (const member of members) {
     const { signer, name } = member
     const key = name.toLowerCase()
-    if (signers.has(signer)) throw new CommandError(`${memberText(member)} is a member already`)
+    if (signers.has(signer)) throw new CommandError(`${formatMember(member)} is a member already`)
     if (!isMemberName(name)) {
       throw new CommandError(
-        `${memberText(member)} needs a name of at most 40 visible characters: write it after the address`,
+        `${formatMember(member)} needs a name of at most 40 visible characters: write it after the address`,
       )
     }
     if (name !== '' && names.has(key)) {
-      throw new CommandError(`two members cannot have one name: write another one after ${checksumAddress(signer)}`)
+      throw new CommandError(`two members cannot have one name: write another one after ${toChecksumAddress(signer)}`)
     }
     signers.add(signer)
     names.add(key)
@@ -182,13 +186,13 @@ function requireDistinct(members: readonly Named[]): void {
 }
 
 /** Sets the quorum, or raises it where a dishonest signer could get two prices signed. @throws {CommandError} */
-function withMinimum({ change, notes }: Proposal, minimum: number | undefined): Proposal {
+function withMinimum({ change, notes }: ChangeProposal, minimum: number | undefined): ChangeProposal {
   const size = change.members.length
   if (minimum !== undefined) {
     if (minimum > size) throw new CommandError(`a quorum of ${minimum} is more than the ${size} members`)
     return { change: { ...change, minimum }, notes }
   }
-  const safest = smallestSafeQuorum(size)
+  const safest = getMinSafeQuorum(size)
   if (safest <= change.minimum && change.minimum <= size) return { change, notes }
   const reason =
     change.minimum > size
@@ -208,7 +212,7 @@ export interface ConstantsFlags {
 }
 
 /** Changes constants of a network. @throws {ConfigError | CommandError} */
-export function changeConstants(membership: Membership, flags: ConstantsFlags): Proposal {
+export function changeConstants(membership: Membership, flags: ConstantsFlags): ChangeProposal {
   const current = currentOf(membership)
   const { minimum = current.minimum, addPair, removePair, source, quietPeriod, maxDeviation } = flags
   const removed = read('--remove-pair', removePair?.join(','), VARIABLES.pairs) ?? []
@@ -218,7 +222,7 @@ export function changeConstants(membership: Membership, flags: ConstantsFlags): 
   const pairs = [...current.pairs, ...added].filter((pair) => !removed.includes(pair))
   if (pairs.length === 0) throw new CommandError('a network needs a pair: add another one with --add-pair')
   const sources = read('--source', source, VARIABLES.source)
-  const signed = sources === undefined ? current.source : signedSource(sources)
+  const signed = sources === undefined ? current.source : toSignedSource(sources)
   const [wasExact, isExact] = [current.source, signed].map((each) => each === UNISWAP.source)
   if (isExact && (source ?? addPair) !== undefined) requireUniswap(pairs, membership.interval)
   // Nodes compute the same price from the chain, but never get the same one from an exchange.
@@ -249,7 +253,7 @@ function requireUniswap(pairs: readonly string[], intervalMs: number = Infinity)
     pairs: `Add --add-pair ${UNISWAP.pair} --remove-pair ${others}`,
     intervalMs: 'Create another network',
   }
-  const problems = uniswapFaults({ pairs, intervalMs }).map(({ key, expected }) => {
+  const problems = findUniswapProblems({ pairs, intervalMs }).map(({ key, expected }) => {
     return { variable: key, place: 'this change', expected: `${expected}. ${advice[key]}` }
   })
   if (problems.length > 0) throw new ConfigError(problems)

@@ -2,18 +2,25 @@ import type { Command } from 'commander'
 import { encodeQR } from 'qr'
 import { readEnvironment } from '../config/environment.ts'
 import { isErr } from '../lib/result.ts'
-import { reachText } from '../members/network-text.ts'
+import { getInvitationReachWarning } from '../members/network-text.ts'
 import { parseInvitation } from '../protocol/members/invitation.ts'
 import { UNISWAP } from '../protocol/uniswap-v3.ts'
-import { peerPageLink } from '../web/dashboard/peer-page-link.ts'
-import { type ApprovalFlags, approveChange, findControl, withApprovalFlags } from './approve-change.ts'
+import { buildPeerPageLink } from '../web/dashboard/peer-page-link.ts'
+import { type ApprovalFlags, approveChange, getLocalControl, addApprovalFlags } from './approve-change.ts'
 import { CommandError } from './failure.ts'
-import { type DirectoryFlags, type NodeFlags, several, wholeNumber, withDirectoryFlag, withNodeFlags } from './flags.ts'
+import {
+  type DataDirFlags,
+  type NodeFlags,
+  collectValues,
+  createIntegerParser,
+  addDataDirFlag,
+  addNodeFlags,
+} from './flags.ts'
 import { addSubcommandHelp } from './help.ts'
-import { type StartFlags, startNode, withStartFlags } from './join.ts'
+import { type JoinFlags, runJoiningNode, addJoinFlags } from './join.ts'
 import { type ConstantsFlags, adoptConstants, changeConstants } from './network-change.ts'
 import { findNode } from './node-api.ts'
-import { hasColours, printLines, widthOf } from './terminal.ts'
+import { supportsColor, printLines, getOutputWidth } from './terminal.ts'
 
 export const HELP = `
 One node creates the network and prints an invitation. The others use it with "gossip-price join", and are then added with
@@ -60,23 +67,23 @@ Examples:
 
 /** `gossip-price network`: creates a network, and changes what its nodes have agreed on. */
 export function register(commands: Command): void {
-  withStartFlags(commands.command('create'))
+  addJoinFlags(commands.command('create'))
     .description('Create a network, print an invitation and run its first node')
     .argument('<network>', 'name of the network')
     .option('--adopt', 'convert the running, statically configured network, so that its signers can vote on changes')
-    .action(async (network: string, flags: StartFlags & { readonly adopt?: boolean }) => {
+    .action(async (network: string, flags: JoinFlags & { readonly adopt?: boolean }) => {
       if (flags.adopt === true) return approveChange(flags, (membership) => adoptConstants(membership, network))
       process.env['GP_NETWORK'] = network
       // The node logs the warnings.
       const { GP_SOURCE: source, GP_MAXDEVIATION: deviation } = readEnvironment(() => undefined)
       if (source === UNISWAP.source && !deviation) process.env['GP_MAXDEVIATION'] = '0'
-      await startNode(flags, { founds: true, onInvitation: showInvitation })
+      await runJoiningNode(flags, { createsNetwork: true, onInvitation: showInvitation })
     })
 
-  withDirectoryFlag(commands.command('invite'))
+  addDataDirFlag(commands.command('invite'))
     .description("Print an invitation to this node's network")
-    .action(async (flags: DirectoryFlags) => {
-      const { state, network, invitation } = await findControl(flags).membership()
+    .action(async (flags: DataDirFlags) => {
+      const { state, network, invitation } = await getLocalControl(flags).getMembership()
       if (state === 'configured') {
         const first = `gossip-price network create ${network} --adopt`
         throw new CommandError(
@@ -86,15 +93,15 @@ export function register(commands: Command): void {
       printInvitation(invitation)
     })
 
-  withNodeFlags(commands.command('page'))
+  addNodeFlags(commands.command('page'))
     .description('Print a link to a page that joins the network as a peer')
     .action(printPeerPage)
 
-  withApprovalFlags(commands.command('change'))
+  addApprovalFlags(commands.command('change'))
     .description("Propose or approve a change to the network's settings")
-    .option('--minimum <count>', 'the quorum: how many signatures a price needs', wholeNumber(1, 64))
-    .option('--add-pair <pair>', 'start signing this pair, for example BTC-USD (can be repeated)', several)
-    .option('--remove-pair <pair>', 'stop signing this pair (can be repeated)', several)
+    .option('--minimum <count>', 'the quorum: how many signatures a price needs', createIntegerParser(1, 64))
+    .option('--add-pair <pair>', 'start signing this pair, for example BTC-USD (can be repeated)', collectValues)
+    .option('--remove-pair <pair>', 'stop signing this pair (can be repeated)', collectValues)
     .option(
       '--source <names>',
       `an exchange, several exchanges for their median, or ${UNISWAP.source}; same format as GP_SOURCE`,
@@ -119,7 +126,7 @@ export function register(commands: Command): void {
 function printInvitation(text: string): void {
   const invitation = parseInvitation(text)
   if (isErr(invitation)) return printLines([text])
-  const limit = reachText(invitation)
+  const limit = getInvitationReachWarning(invitation)
   if (limit !== undefined) {
     process.stderr.write(`gossip-price: ${limit}, and print it again with gossip-price network invite\n`)
   }
@@ -150,7 +157,7 @@ async function printPeerPage(flags: NodeFlags): Promise<void> {
   if (typeof pin !== 'string') {
     throw new CommandError('this node does not know who signs the prices: name a signing node with --url URL')
   }
-  const { link, isLocal } = peerPageLink(`${node.url}/`, { addresses, pin })
+  const { link, isLocal } = buildPeerPageLink(`${node.url}/`, { addresses, pin })
   printLines([link])
   if (!process.stdout.isTTY) return
   if (isLocal)
@@ -165,12 +172,12 @@ const RESET = '\u001b[0m'
 
 /** The lines of a QR code; none where the standard output has no room or no colours for it. */
 function qrCodeOnTerminal(text: string): readonly string[] {
-  const { width, lines } = qrCode(text)
-  return width <= widthOf(process.stdout) && hasColours(process.stdout) ? lines : []
+  const { width, lines } = renderQrCode(text)
+  return width <= getOutputWidth(process.stdout) && supportsColor(process.stdout) ? lines : []
 }
 
 /** A QR code that scanners read on dark and light terminals, of half blocks: a line has two of its rows. */
-export function qrCode(text: string): { readonly width: number; readonly lines: readonly string[] } {
+export function renderQrCode(text: string): { readonly width: number; readonly lines: readonly string[] } {
   const rows = encodeQR(text, 'raw', { ecc: 'low', border: 2 })
   const lines = rows.flatMap((upper, index) => {
     if (index % 2 === 1) return []

@@ -1,11 +1,11 @@
 import { existsSync } from 'node:fs'
 import { isIPv6 } from 'node:net'
 import type { ApiJson } from '../api/schemas.ts'
-import { type Json, isObject } from '../lib/json.ts'
-import { parseJson, printable } from '../lib/text.ts'
+import { type JsonObject, isObject } from '../lib/json.ts'
+import { tryParseJson, escapeUnprintable } from '../lib/text.ts'
 import { CommandError } from './failure.ts'
 import type { NodeFlags } from './flags.ts'
-import { directoriesOf, findHttpAddresses } from './local-nodes.ts'
+import { getSearchDirectories, findHttpAddresses } from './local-nodes.ts'
 import { readSettings } from './run.ts'
 
 /** Longer than a node waits for its database, several times. */
@@ -26,7 +26,7 @@ const LARGEST_BYTES = 200_000_000
 
 /** `T` with the fields `Names` made optional, because release 0.1 doesn't send them. */
 export type WithOptionalFields<T, Names extends keyof T> = Omit<T, Names> & Partial<Pick<T, Names>>
-export type NetworkAnswer = WithOptionalFields<
+export type NetworkResponse = WithOptionalFields<
   Omit<ApiJson<'Network'>, 'health'>,
   'names' | 'nextPrice' | 'requests' | 'sources'
 > & {
@@ -34,7 +34,7 @@ export type NetworkAnswer = WithOptionalFields<
 }
 
 /** What the operator should know, although it does not make this node unhealthy. */
-export function listWarnings({ requests = [], health, self }: NetworkAnswer): string[] {
+export function listWarnings({ requests = [], health, self }: NetworkResponse): string[] {
   const otherSigners = (health.notSigning ?? []).filter(({ signer }) => signer !== self)
   return [...requests, ...otherSigners.map(({ sentence }) => sentence)]
 }
@@ -49,15 +49,15 @@ export class NodeApi {
 
   /** @throws {CommandError} when there is no answer, or an error, or `signal` is aborted */
   async get<T>(path: string, signal?: AbortSignal): Promise<T> {
-    const { status, text } = await this.text(path, signal)
-    const answer = parseJson(text)
+    const { status, text } = await this.request(path, signal)
+    const answer = tryParseJson(text)
     if (status === 200 && isObject(answer)) return answer as T
     const unknown = `${this.#urlOf(path)} answers with status ${status}, but not as a node: check that the URL is that of one`
     throw new CommandError(isObject(answer) ? (describeProblem(answer) ?? unknown) : unknown)
   }
 
   /** The answer with any status. @throws {CommandError} when there is none */
-  async text(
+  async request(
     path: string,
     signal?: AbortSignal,
   ): Promise<{ readonly status: number; readonly text: string; readonly bytes: Buffer }> {
@@ -97,7 +97,7 @@ export class NodeApi {
 export async function findNode(flags: NodeFlags): Promise<NodeApi> {
   const { url, dataDir } = flags
   if (url !== undefined) return new NodeApi(url)
-  const directories = directoriesOf(flags)
+  const directories = getSearchDirectories(flags)
   const found = await findHttpAddresses(directories)
   if (dataDir !== undefined) {
     if (found.length > 0) return firstAnswering(found)
@@ -124,7 +124,7 @@ async function firstAnswering(urls: readonly string[]): Promise<NodeApi> {
   const errors: unknown[] = []
   for (const node of urls.map((url) => new NodeApi(url))) {
     try {
-      if (urls.length > 1) await node.text('/livez')
+      if (urls.length > 1) await node.request('/livez')
       return node
     } catch (error) {
       errors.push(error)
@@ -134,7 +134,7 @@ async function firstAnswering(urls: readonly string[]): Promise<NodeApi> {
 }
 
 /** The text of a problem document with its errors for each parameter; undefined when it is something else. */
-function describeProblem({ detail, errors }: Json): string | undefined {
+function describeProblem({ detail, errors }: JsonObject): string | undefined {
   if (typeof detail !== 'string') return undefined
   const faults = (Array.isArray(errors) ? errors : []).flatMap(
     (fault: { parameter?: unknown; detail?: unknown } | null) =>
@@ -142,5 +142,5 @@ function describeProblem({ detail, errors }: Json): string | undefined {
         ? []
         : `${String(fault.parameter)}: ${fault.detail}.`,
   )
-  return printable([detail, ...faults].join(' '))
+  return escapeUnprintable([detail, ...faults].join(' '))
 }

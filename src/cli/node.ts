@@ -2,9 +2,9 @@ import type { Command } from 'commander'
 import { requireConfig } from '../config/config.ts'
 import { readEnvironment } from '../config/environment.ts'
 import { systemClock } from '../lib/clock.ts'
-import type { Entry } from '../members/saved-network.ts'
-import { STAMP_SERVER } from '../protocol/stamps/authorities.ts'
-import { type DirectoryFlags, withDirectoryFlag } from './flags.ts'
+import type { EntryOptions } from '../members/saved-network.ts'
+import { DEFAULT_TIMESTAMP_SERVER } from '../protocol/stamps/authorities.ts'
+import { type DataDirFlags, addDataDirFlag } from './flags.ts'
 import { httpAddressFile } from './local-nodes.ts'
 import { createProcessLogger, runUntilStopped } from './run.ts'
 
@@ -27,7 +27,7 @@ Exit codes:
 
 /** `gossip-price node`: one node, bootstrap or gossip, until it is stopped. */
 export function register(command: Command): void {
-  withDirectoryFlag(command).action((flags: DirectoryFlags) => runNode(flags))
+  addDataDirFlag(command).action((flags: DataDirFlags) => runNode(flags))
 }
 
 /**
@@ -35,7 +35,7 @@ export function register(command: Command): void {
  *
  * @param entry - how the node enters a network that it does not know yet
  */
-export async function runNode({ dataDir }: DirectoryFlags, entry?: Entry): Promise<void> {
+export async function runNode({ dataDir }: DataDirFlags, entry?: EntryOptions): Promise<void> {
   if (dataDir !== undefined) process.env['GP_DATADIR'] = dataDir
   const warnings: string[] = []
   const config = requireConfig(readEnvironment((warning) => warnings.push(warning)))
@@ -43,7 +43,7 @@ export async function runNode({ dataDir }: DirectoryFlags, entry?: Entry): Promi
   for (const warning of warnings) logger.warn(warning)
   if (entry !== undefined && config.stampServers.length === 0) {
     logger.info(
-      `to prove when each day was signed, accept the terms of Sectigo and set GP_TIMESTAMPURL=${STAMP_SERVER}`,
+      `to prove when each day was signed, accept the terms of Sectigo and set GP_TIMESTAMPURL=${DEFAULT_TIMESTAMP_SERVER}`,
     )
   }
   // libp2p also makes errors for what is none, and their stacks, which only debug logs have, take longer than all else.

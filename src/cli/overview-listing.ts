@@ -1,17 +1,17 @@
 import type { ApiJson } from '../api/schemas.ts'
-import { clockError, enumerated, printable } from '../lib/text.ts'
-import { reportedSignerSet } from '../protocol/signer-set.ts'
-import { roundAt } from '../protocol/statement.ts'
-import { type NetworkAnswer, type WithOptionalFields, listWarnings } from './node-api.ts'
-import { pendingLine, statementTable } from './statement-table.ts'
+import { formatClockOffset, formatList, escapeUnprintable } from '../lib/text.ts'
+import { parseReportedSigners } from '../protocol/signer-set.ts'
+import { getRoundAt } from '../protocol/statement.ts'
+import { type NetworkResponse, type WithOptionalFields, listWarnings } from './node-api.ts'
+import { toPendingStatementRow, formatStatementTable } from './statement-table.ts'
 import {
   type Cell,
   type Layout,
-  type TextColumn,
-  durationText,
+  type TableColumn,
+  formatRoughDuration,
   layOutTable,
-  shortAddress,
-  shortName,
+  abbreviateAddress,
+  abbreviateName,
   wrapToWidth,
 } from './terminal.ts'
 
@@ -35,31 +35,31 @@ type Node = ApiJson<'Node'>
 export type LatestPrice = WithOptionalFields<ApiJson<'Latest'>['latest'][number], 'price' | 'time'>
 
 export interface Overview {
-  readonly network: NetworkAnswer
+  readonly network: NetworkResponse
   readonly statements: readonly ApiJson<'Statement'>[]
   /** A message when the node gives no prices. */
   readonly latest: readonly LatestPrice[] | string
   readonly url: string
   /** When the node answered, by the clock of this machine. */
-  readonly atMs: number
+  readonly fetchedAtMs: number
 }
 
 interface OverviewLayout extends Layout {
   readonly nowMs: number
   /** Which keys have an effect. */
-  readonly keys?: string
+  readonly keyHint?: string
   /** Why the answers are old. */
   readonly problem?: string | undefined
 }
 
 /** What `gossip-price status` shows, line by line. */
-export function overviewLines(answers: Overview, layout: OverviewLayout): readonly string[] {
-  const { network, statements, latest, url, atMs } = answers
-  const { paint, width, nowMs, keys, problem } = layout
+export function formatOverview(answers: Overview, layout: OverviewLayout): readonly string[] {
+  const { network, statements, latest, url, fetchedAtMs: atMs } = answers
+  const { paint, width, nowMs, keyHint: keys, problem } = layout
   const wrap = (text: string, by: (line: string) => string = String): readonly string[] =>
-    wrapToWidth(printable(text), { width, indent: text.startsWith('  - ') ? '    ' : '  ' }).map(by)
+    wrapToWidth(escapeUnprintable(text), { width, indent: text.startsWith('  - ') ? '    ' : '  ' }).map(by)
   const role = network.role === 'bootstrap' ? 'bootstrap node' : network.role
-  const who = network.self === null ? role : `${role} ${shortAddress(network.self)}`
+  const who = network.self === null ? role : `${role} ${abbreviateAddress(network.self)}`
   const time = new Date(atMs).toISOString().slice(11, 19)
   const [title = '', ...titleRest] = wrap(`${network.network}, as the ${who} sees it at ${url}, ${time}Z`)
   // The last answer of a node that does not respond may be outdated.
@@ -87,7 +87,7 @@ export function overviewLines(answers: Overview, layout: OverviewLayout): readon
   ]
 }
 
-function pickHealthColour({ health }: NetworkAnswer, paint: Layout['paint']): (text: string) => string {
+function pickHealthColour({ health }: NetworkResponse, paint: Layout['paint']): (text: string) => string {
   if (!(health.healthy ?? health.ready)) return paint.red
   return (health.notSigning ?? []).length === 0 ? paint.green : paint.yellow
 }
@@ -106,12 +106,12 @@ function healthText({ network, latest }: Overview, nowMs: number): readonly stri
   if (problems.length > 0) return [`● Unhealthy: ${signers}.`, ...reasons]
   if (typeof latest === 'string') return [`● Ready: ${signers}.`]
   const newestMs = Math.max(...latest.map(({ observedTime }) => Date.parse(observedTime)))
-  const price = latest.length === 0 ? 'no price yet' : `newest price ${durationText(nowMs - newestMs)} old`
+  const price = latest.length === 0 ? 'no price yet' : `newest price ${formatRoughDuration(nowMs - newestMs)} old`
   return [`● Ready: ${signers}; ${price}${nextText(network, nowMs)}.`]
 }
 
 /** A signer that is online but not signing is left out of the count, because it adds nothing to a quorum. */
-function formatSignerCount(network: NetworkAnswer, nowMs: number): string {
+function formatSignerCount(network: NetworkResponse, nowMs: number): string {
   const expected = roundSigners(network, nowMs)
   const signers = network.nodes.filter(({ listed, signer }) => listed && (expected?.has(signer) ?? true))
   const online = signers.filter((node) => node.state === 'here' && !isUnconnected(node))
@@ -127,21 +127,21 @@ function formatSignerCount(network: NetworkAnswer, nowMs: number): string {
   return unconnected === 0 ? count : `${count}, ${unconnected} not connected`
 }
 
-function isNotSigning(node: Node, { health }: NetworkAnswer): boolean {
+function isNotSigning(node: Node, { health }: NetworkResponse): boolean {
   return health.notSigning?.some(({ signer }) => signer === node.signer) === true
 }
 
 /** When the next price comes. */
-function nextText({ nextPrice }: NetworkAnswer, nowMs: number): string {
+function nextText({ nextPrice }: NetworkResponse, nowMs: number): string {
   if (!nextPrice) return ''
   const leftMs = Date.parse(nextPrice.time) - nowMs
-  return leftMs > 0 ? `, the next one in ${durationText(leftMs)}` : ', the next one is due'
+  return leftMs > 0 ? `, the next one in ${formatRoughDuration(leftMs)}` : ', the next one is due'
 }
 
 /** The signers that may sign in the current round; undefined in an open network. */
-function roundSigners({ signers, constants }: NetworkAnswer, nowMs: number): ReadonlySet<string> | undefined {
+function roundSigners({ signers, constants }: NetworkResponse, nowMs: number): ReadonlySet<string> | undefined {
   if (signers === null || constants === null) return undefined
-  return new Set(reportedSignerSet(signers).signersAt(roundAt(nowMs, constants.intervalMs)))
+  return new Set(parseReportedSigners(signers).getSignersAt(getRoundAt(nowMs, constants.intervalMs)))
 }
 
 function priceText(latest: LatestPrice, nowMs: number): string {
@@ -149,36 +149,36 @@ function priceText(latest: LatestPrice, nowMs: number): string {
   const of = prices.length === 1 ? '1 price' : `median of ${prices.length} prices`
   const signers = prices.find((each) => each.price === price)?.signerCount
   const signed = signers === undefined ? '' : ` signed by ${signers},`
-  return `${pair} ${price},${signed} ${of} in round ${round}, observed ${durationText(nowMs - Date.parse(time))} ago`
+  return `${pair} ${price},${signed} ${of} in round ${round}, observed ${formatRoughDuration(nowMs - Date.parse(time))} ago`
 }
 
 /** The newest pending statements. */
 function pendingTable(statements: readonly ApiJson<'Statement'>[], layout: Layout): readonly string[] {
   if (statements.length === 0) return ['No statement is pending.']
-  const lines = statementTable(statements.slice(0, SHOWN_STATEMENTS).map(pendingLine), layout)
+  const lines = formatStatementTable(statements.slice(0, SHOWN_STATEMENTS).map(toPendingStatementRow), layout)
   const more = statements.length - SHOWN_STATEMENTS
   return [...lines, ...(more > 0 ? [layout.paint.dim(`and ${more} more`)] : [])]
 }
 
 /** A line for each node; `legend` explains the columns, and names those that were left out. */
 function nodeTable(
-  network: NetworkAnswer,
+  network: NetworkResponse,
   layout: OverviewLayout,
 ): { readonly lines: readonly string[]; readonly legend: string } {
   const { width, paint } = layout
   const { nodes } = network
   if (nodes.length === 0) return { lines: ['No status received.'], legend: '' }
-  const { lines, leftOut } = layOutTable(nodeColumns(network, layout), { rows: nodes, width, paint })
+  const { lines, droppedHeaders: leftOut } = layOutTable(nodeColumns(network, layout), { rows: nodes, width, paint })
   const texts = Object.entries(LEGEND).flatMap(([heading, text]) => (leftOut.includes(heading) ? [] : text))
   const hidden = leftOut.length === 0 ? '' : ` A wider terminal also shows ${leftOut.join(', ')}.`
   const notes = nodes.flatMap((node) =>
     typeof node.behindBecause === 'string' ? `${nameOf(node)}: ${node.behindBecause}` : [],
   )
-  const unconnected = enumerated(nodes.filter(isUnconnected).map(nameOf))
+  const unconnected = formatList(nodes.filter(isUnconnected).map(nameOf))
   if (unconnected !== '') {
     notes.unshift(`${unconnected}: known but not connected; their statuses are received, their signatures are not.`)
   }
-  const noteLines = notes.flatMap((note) => wrapToWidth(printable(`  ${note}`), { width, indent: '    ' }))
+  const noteLines = notes.flatMap((note) => wrapToWidth(escapeUnprintable(`  ${note}`), { width, indent: '    ' }))
   return { lines: [...lines, ...noteLines.map(paint.yellow)], legend: `${texts.join('; ')}.${hidden}` }
 }
 
@@ -187,7 +187,7 @@ function isUnconnected({ connection, state }: Node): boolean {
   return connection === 'none' && state !== 'gone'
 }
 
-function nodeColumns(network: NetworkAnswer, { paint, nowMs }: OverviewLayout): readonly TextColumn<Node>[] {
+function nodeColumns(network: NetworkResponse, { paint, nowMs }: OverviewLayout): readonly TableColumn<Node>[] {
   const { self, names = {} } = network
   const states = {
     here: { sign: '●', text: 'online', colour: paint.green },
@@ -198,14 +198,14 @@ function nodeColumns(network: NetworkAnswer, { paint, nowMs }: OverviewLayout): 
   const isSelf = ({ signer }: Node): boolean => signer !== null && signer === self
   return [
     {
-      heading: 'node',
+      header: 'node',
       cell: (node) => ({ text: `${isSelf(node) ? '▸' : ' '} ${nameOf(node)}`, paint: isSelf(node) && paint.bold }),
     },
     ...(Object.keys(names).length === 0
       ? []
-      : [{ heading: 'name', spare: 1, cell: ({ signer }: Node) => shortName(names[signer]) }]),
+      : [{ header: 'name', dropPriority: 1, cell: ({ signer }: Node) => abbreviateName(names[signer]) }]),
     {
-      heading: 'state',
+      header: 'state',
       cell(node) {
         if (node.state === 'here' && isNotSigning(node, network)) return yellow('◐ not signing')
         const { sign, text, colour } = states[node.state]
@@ -213,51 +213,57 @@ function nodeColumns(network: NetworkAnswer, { paint, nowMs }: OverviewLayout): 
       },
     },
     {
-      heading: 'connection',
-      spare: 1,
+      header: 'connection',
+      dropPriority: 1,
       cell(node) {
         if (isSelf(node)) return { text: 'self', paint: paint.dim }
         return isUnconnected(node) ? yellow('none') : node.connection
       },
     },
-    { heading: 'seen', align: 'right', cell: ({ heardAgoMs }) => durationText(heardAgoMs) },
+    { header: 'seen', align: 'right', cell: ({ heardAgoMs }) => formatRoughDuration(heardAgoMs) },
     {
-      heading: 'signs',
-      spare: 5,
+      header: 'signs',
+      dropPriority: 5,
       cell: (node) => (node.listed && !isNotSigning(node, network) ? 'yes' : yellow('no')),
     },
     {
-      heading: 'up',
+      header: 'up',
       align: 'right',
-      spare: 4,
-      cell: ({ uptimeMs }) => (uptimeMs === null ? null : durationText(uptimeMs)),
+      dropPriority: 4,
+      cell: ({ uptimeMs }) => (uptimeMs === null ? null : formatRoughDuration(uptimeMs)),
     },
-    { heading: 'peers', align: 'right', spare: 3, cell: ({ peers }) => peers?.length },
+    { header: 'peers', align: 'right', dropPriority: 3, cell: ({ peers }) => peers?.length },
     {
-      heading: 'clock',
+      header: 'clock',
       align: 'right',
-      spare: 3,
+      dropPriority: 3,
       cell: ({ clockOffsetMs: offsetMs }) =>
         offsetMs === null
           ? null
-          : { text: clockError(offsetMs), paint: Math.abs(offsetMs) >= CLOCK_OFF_MS && paint.yellow },
+          : { text: formatClockOffset(offsetMs), paint: Math.abs(offsetMs) >= CLOCK_OFF_MS && paint.yellow },
     },
-    { heading: 'received', align: 'right', spare: 4, cell: ({ received }) => receivedText(received) },
-    { heading: 'pending', align: 'right', spare: 2, cell: ({ outbox }) => (outbox ? yellow(`${outbox}`) : outbox) },
+    { header: 'received', align: 'right', dropPriority: 4, cell: ({ received }) => receivedText(received) },
     {
-      heading: 'committed',
+      header: 'pending',
       align: 'right',
-      spare: 2,
-      cell: ({ lastCommittedTime: time }) => (time === null ? null : `${durationText(nowMs - Date.parse(time))} ago`),
+      dropPriority: 2,
+      cell: ({ outbox }) => (outbox ? yellow(`${outbox}`) : outbox),
     },
-    { heading: 'root', spare: 6, cell: ({ historyRoot }) => historyRoot?.slice(2, 10) },
-    { heading: 'version', spare: 7, cell: ({ agent }) => agent.replace(/^gossip-price\//, '') },
-    { heading: 'peer', spare: 8, cell: ({ peerId }) => `…${peerId.slice(-8)}` },
+    {
+      header: 'committed',
+      align: 'right',
+      dropPriority: 2,
+      cell: ({ lastCommittedTime: time }) =>
+        time === null ? null : `${formatRoughDuration(nowMs - Date.parse(time))} ago`,
+    },
+    { header: 'root', dropPriority: 6, cell: ({ historyRoot }) => historyRoot?.slice(2, 10) },
+    { header: 'version', dropPriority: 7, cell: ({ agent }) => agent.replace(/^gossip-price\//, '') },
+    { header: 'peer', dropPriority: 8, cell: ({ peerId }) => `…${peerId.slice(-8)}` },
   ]
 }
 
 function nameOf({ signer, peerId }: Node): string {
-  return signer === null ? `peer …${peerId.slice(-6)}` : shortAddress(signer)
+  return signer === null ? `peer …${peerId.slice(-6)}` : abbreviateAddress(signer)
 }
 
 function receivedText(received: Node['received']): string | null {

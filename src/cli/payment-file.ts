@@ -3,24 +3,24 @@ import type { ApiJson } from '../api/schemas.ts'
 import type { NodeProblem, PriceOptions } from '../client/client.d.ts'
 import { isLoopback } from '../lib/loopback.ts'
 import { systemClock } from '../lib/clock.ts'
-import { codeOf } from '../lib/errors.ts'
+import { getErrorCode } from '../lib/errors.ts'
 import type { ChainPrices } from '../payments/day-prices.ts'
 import { formatMappingFile } from '../payments/mapping-file.ts'
 import { QuestionError, formatOption, quoteArgument } from '../payments/questions.ts'
 import { createMappingFile } from '../payments/read-files.ts'
-import { type NamedBytes, requireSize } from '../payments/table-file.ts'
+import { type NamedBytes, requireFileSizeLimit } from '../payments/table-file.ts'
 import { TableError } from '../payments/table.ts'
 import { type OpenedPayments, type ValueRequest, openPayments } from '../payments/value-files.ts'
-import { VERSIONS } from '../protocol/days/day-files.ts'
-import { formatSigner } from '../protocol/signer-set.ts'
+import { VERSIONS_PATH } from '../protocol/days/day-files.ts'
+import { formatSignerEntry } from '../protocol/signer-set.ts'
 import { UNISWAP } from '../protocol/uniswap-v3.ts'
-import { chooseIntervalMs, computePrices } from './computed-prices.ts'
+import { chooseIntervalMs, computeChainPrices } from './computed-prices.ts'
 import { CommandError } from './failure.ts'
 import { findNode } from './node-api.ts'
 import { readMappingFile, writeMappingFile } from './saved-mappings.ts'
 import { printNote } from './terminal.ts'
 import type { ValueFlags } from './value.ts'
-import { type TrustFlags, readTrusted, withThreshold } from './trust-flags.ts'
+import { type TrustFlags, parseTrustFlags, withDefaultThreshold } from './trust-flags.ts'
 
 /** What the network signs, where its prices are, and its signed versions, if it has any. */
 type ValueSource = Pick<ValueRequest, 'pairs' | 'client' | 'chain'> & { readonly versions: readonly unknown[] }
@@ -87,10 +87,12 @@ function describeQuestions({ questions, message }: QuestionError): string {
 
 async function readNamed(name: string): Promise<NamedBytes> {
   try {
-    requireSize(name, (await stat(name)).size)
+    requireFileSizeLimit(name, (await stat(name)).size)
     return { name, bytes: await readFile(name) }
   } catch (cause) {
-    throw cause instanceof TableError ? cause : new CommandError(`${name} cannot be read (${codeOf(cause)})`, { cause })
+    throw cause instanceof TableError
+      ? cause
+      : new CommandError(`${name} cannot be read (${getErrorCode(cause)})`, { cause })
   }
 }
 
@@ -103,7 +105,7 @@ async function withChain({ rpc, ...flags }: ValueFlags): Promise<ValueSource> {
     return { pairs: [UNISWAP.pair], client: { nodes: [], signers: [] }, versions: [] }
   })
   const compute: ChainPrices['compute'] = async (starts) => {
-    const { prices, fault } = await computePrices(rpc, starts)
+    const { prices, fault } = await computeChainPrices(rpc, starts)
     if (fault !== undefined) throw new CommandError(fault)
     return prices
   }
@@ -138,7 +140,7 @@ async function findSource({ url: urls, ...flags }: ValueFlags): Promise<ValueSou
     throw new CommandError(`${node.url} does not say who signs its prices: name them with --signers @FILE`)
   }
   // Archives have the same file.
-  const versions = await node.get<readonly unknown[]>(`/${VERSIONS}`).catch(() => [])
+  const versions = await node.get<readonly unknown[]>(`/${VERSIONS_PATH}`).catch(() => [])
   const client = { nodes, ...trust, onProblem } as PriceOptions
   const pairs = answer?.constants?.pairs ?? []
   return { pairs, client, versions: Array.isArray(versions) ? versions : [] }
@@ -151,6 +153,11 @@ function onProblem({ node, code, message }: NodeProblem): void {
 
 function trustOf({ pin, ...flags }: TrustFlags): Omit<PriceOptions, 'nodes'> {
   if (pin !== undefined) return { pin }
-  const { network, signers = [], minimumSigners: minimum, intervalMs } = withThreshold(readTrusted(flags))
-  return { signers: signers.map(formatSigner), minimum, ...(network && { network }), ...(intervalMs && { intervalMs }) }
+  const { network, signers = [], minimumSigners: minimum, intervalMs } = withDefaultThreshold(parseTrustFlags(flags))
+  return {
+    signers: signers.map(formatSignerEntry),
+    minimum,
+    ...(network && { network }),
+    ...(intervalMs && { intervalMs }),
+  }
 }

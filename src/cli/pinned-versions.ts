@@ -1,16 +1,16 @@
 import { loadSecp256k1 } from '../keys/native-secp256k1.ts'
 import { InvalidDataError } from '../lib/errors.ts'
 import { isErr } from '../lib/result.ts'
-import { parseJson } from '../lib/text.ts'
+import { tryParseJson } from '../lib/text.ts'
 import type { VersionId } from '../protocol/members/network-version.ts'
-import { type ChainFault, pinnedChain } from '../protocol/members/pinned-chain.ts'
+import { type ChainError, buildPinnedChain } from '../protocol/members/pinned-chain.ts'
 import type { SignedVersion } from '../protocol/members/version-chain.ts'
-import type { ValidationData } from '../verify/validation-data.ts'
-import { queryDatabase, readRows } from './database.ts'
+import type { TrustSettings } from '../verify/validation-data.ts'
+import { queryDatabase, withRowReader } from './database.ts'
 import { CommandError } from './failure.ts'
 import type { DatabaseFlags } from './flags.ts'
 import { findNode } from './node-api.ts'
-import { withThreshold } from './trust-flags.ts'
+import { withDefaultThreshold } from './trust-flags.ts'
 
 interface PinFlags extends DatabaseFlags {
   /** The name that the network must have. */
@@ -24,11 +24,11 @@ interface PinFlags extends DatabaseFlags {
  *
  * @throws {CommandError} when the pinned version is not found, or is of another network, or later ones contradict each other
  */
-export async function readPinnedVersions(pin: VersionId, flags: PinFlags): Promise<ValidationData> {
+export async function readPinnedVersions(pin: VersionId, flags: PinFlags): Promise<TrustSettings> {
   const { url, network } = flags
   const items =
     url === undefined
-      ? await queryDatabase(flags, (database) => readRows(database, (reader) => reader.versions(pin)))
+      ? await queryDatabase(flags, (database) => withRowReader(database, (reader) => reader.readVersions(pin)))
       : await (await findNode({ url })).get<unknown>('/v1/network/versions')
   const found = trustOf(items, pin, network)
   if (!isErr(found)) return found
@@ -44,8 +44,8 @@ export async function readPinnedVersions(pin: VersionId, flags: PinFlags): Promi
  * @param json - a list of signed versions: nothing of it is trusted
  * @throws {CommandError} when they are not of the network that was named
  */
-function trustOf(json: unknown, pin: VersionId, network: string | undefined): ValidationData | ChainFault {
-  const versions = pinnedChain(loadSecp256k1().curve, Array.isArray(json) ? json : [], pin)
+function trustOf(json: unknown, pin: VersionId, network: string | undefined): TrustSettings | ChainError {
+  const versions = buildPinnedChain(loadSecp256k1().curve, Array.isArray(json) ? json : [], pin)
   if (isErr(versions)) return versions
   const { network: own, interval: intervalMs } = (versions[0] as SignedVersion).version
   if (network === undefined || network === own) return { network: own, intervalMs, versions }
@@ -57,12 +57,12 @@ function trustOf(json: unknown, pin: VersionId, network: string | undefined): Va
  *
  * @returns what takes the versions that a file has, and throws an {@link InvalidDataError} when the file is of another network
  */
-export function pinnedVersionsOfFiles(
+export function createPinResolver(
   pin: VersionId,
   flags: PinFlags,
-): (items: readonly unknown[]) => Promise<ValidationData> {
+): (items: readonly unknown[]) => Promise<TrustSettings> {
   const isNamed = [flags.url, flags.database, flags.dataDir].some((flag) => flag !== undefined)
-  let elsewhere: Promise<ValidationData> | undefined
+  let elsewhere: Promise<TrustSettings> | undefined
   return async (items) => {
     const found = isNamed ? undefined : trustOf(items, pin, flags.network)
     if (found !== undefined && !isErr(found)) return found
@@ -83,14 +83,18 @@ export function pinnedVersionsOfFiles(
  * @throws {CommandError} when nobody is trusted
  * @throws {InvalidDataError} when the versions do not lead to the pinned one
  */
-export function trustIn(versions: string | undefined, trusted: ValidationData, pin?: VersionId): ValidationData {
+export function resolveArchiveTrust(
+  versions: string | undefined,
+  trusted: TrustSettings,
+  pin?: VersionId,
+): TrustSettings {
   if (pin === undefined) {
-    if (trusted.signers !== undefined) return withThreshold(trusted)
+    if (trusted.signers !== undefined) return withDefaultThreshold(trusted)
     throw new CommandError(
       'name who signs the prices with --signers, as in GP_SIGNERS, or the fingerprint of the network with --pin',
     )
   }
-  const found = trustOf(parseJson(versions ?? ''), pin, trusted.network)
+  const found = trustOf(tryParseJson(versions ?? ''), pin, trusted.network)
   if (isErr(found)) throw new InvalidDataError(`they do not lead to ${pin}: ${found.error}`)
   return found
 }

@@ -1,14 +1,21 @@
 import { pipeline } from 'node:stream/promises'
-import { PRICE_COLUMNS, ROUND_COLUMNS, csvText } from '../api/csv.ts'
-import { priceJson, roundPriceJson } from '../api/price-json.ts'
+import { PRICE_COLUMNS, ROUND_COLUMNS, formatCsv } from '../api/csv.ts'
+import { toPriceJson, toRoundPriceJson } from '../api/price-json.ts'
 import type { CommittedRow, CommittedRound } from '../db/read/price-reader.ts'
 import type { StoredRow } from '../db/write/stored-row.ts'
-import type { Json } from '../lib/json.ts'
-import { shortId } from '../lib/text.ts'
+import type { JsonObject } from '../lib/json.ts'
+import { shortenId } from '../lib/text.ts'
 import { formatPrice } from '../protocol/price.ts'
 import { listSignatures } from '../protocol/statement.ts'
-import { type JsonFlag, type TextColumn, jsonLine, layOutTable, shortAddress, widthOf } from './terminal.ts'
-import { writeNew } from './write-files.ts'
+import {
+  type JsonFlag,
+  type TableColumn,
+  formatJsonLine,
+  layOutTable,
+  abbreviateAddress,
+  getOutputWidth,
+} from './terminal.ts'
+import { writeNewFile } from './write-files.ts'
 
 export interface FormatFlags extends JsonFlag {
   readonly csv?: boolean
@@ -17,30 +24,30 @@ export interface FormatFlags extends JsonFlag {
 }
 
 /** A list of prices, for people and for programs. */
-export interface PriceList<Item> {
+export interface PriceListFormat<Item> {
   /** The columns of files. */
   readonly columns: readonly string[]
-  /** Those on a terminal, in this order, with their {@link TextColumn.spare}. */
-  readonly shown: Readonly<Record<string, number>>
+  /** Those on a terminal, in this order, with their {@link TableColumn.dropPriority}. */
+  readonly terminalColumns: Readonly<Record<string, number>>
   /** The members are the columns. */
-  readonly rowOf: (item: Item) => Json
+  readonly toRow: (item: Item) => JsonObject
   /** What `--json` prints. @default the row */
-  readonly jsonOf?: (item: Item) => object
+  readonly toJson?: (item: Item) => object
 }
 
-export const ROUND_LIST: PriceList<CommittedRound> = {
+export const ROUND_FORMAT: PriceListFormat<CommittedRound> = {
   columns: [...ROUND_COLUMNS, 'signerCount', 'proposals', 'network'],
-  shown: { time: 0, pair: 0, price: 0, round: 2, signerCount: 5, proposals: 4, final: 3, id: 1, network: 6 },
-  rowOf(committed) {
+  terminalColumns: { time: 0, pair: 0, price: 0, round: 2, signerCount: 5, proposals: 4, final: 3, id: 1, network: 6 },
+  toRow(committed) {
     const { statement, signatures } = committed.price.attestation
     const counts = { signerCount: signatures.size, proposals: committed.proposals.length }
-    return { ...roundPriceJson(committed), ...counts, network: statement.network }
+    return { ...toRoundPriceJson(committed), ...counts, network: statement.network }
   },
 }
 
-export const ROW_LIST: PriceList<CommittedRow> = {
+export const ROW_FORMAT: PriceListFormat<CommittedRow> = {
   columns: PRICE_COLUMNS,
-  shown: {
+  terminalColumns: {
     observedTime: 0,
     pair: 0,
     price: 0,
@@ -51,36 +58,36 @@ export const ROW_LIST: PriceList<CommittedRow> = {
     network: 5,
     id: 3,
   },
-  rowOf: priceJson,
-  jsonOf: wholeRow,
+  toRow: toPriceJson,
+  toJson: wholeRow,
 }
 
 /** A list of rows that have these members. */
-export function listOf(columns: readonly string[]): PriceList<Json> {
+export function createRowFormat(columns: readonly string[]): PriceListFormat<JsonObject> {
   // The first columns say what a row is about, and no terminal may hide that a price is not signed.
   const shown = Object.fromEntries(columns.map((name, index) => [name, index < 3 || name === 'origin' ? 0 : index]))
-  return { columns, shown, rowOf: (row) => row }
+  return { columns, terminalColumns: shown, toRow: (row) => row }
 }
 
 /** How many are printed at once. */
 const PART = 500
 
 /** Writes items to the requested file, or prints them, no faster than the output is read. @returns whether there are items */
-export async function printList<Item>(
+export async function printPriceList<Item>(
   items: AsyncIterable<Item> | Iterable<Item>,
-  list: PriceList<Item>,
+  list: PriceListFormat<Item>,
   flags: FormatFlags,
 ): Promise<boolean> {
   const { xlsx: name, csv, timezone } = flags
   let count = 0
-  async function* rows(): AsyncGenerator<Json> {
+  async function* rows(): AsyncGenerator<JsonObject> {
     for await (const item of items) {
       count++
-      yield list.rowOf(item)
+      yield list.toRow(item)
     }
   }
   async function* texts(): AsyncGenerator<string> {
-    const format = createFormat(list, flags)
+    const format = createListFormatter(list, flags)
     const part: Item[] = []
     for await (const item of items) {
       count++
@@ -97,7 +104,7 @@ export async function printList<Item>(
     })
   } else {
     const { createSpreadsheet } = await import('../api/spreadsheet.ts')
-    await writeNew(name, createSpreadsheet({ columns: list.columns, rows: rows(), timezone }), '--xlsx')
+    await writeNewFile(name, createSpreadsheet({ columns: list.columns, rows: rows(), timezone }), '--xlsx')
     process.stdout.write(`${name}\n`)
   }
   return count > 0
@@ -118,24 +125,24 @@ const NUMBERS: ReadonlySet<string> = new Set(['price', 'round', 'signerCount', '
  *
  * @param options - `width`: columns of the terminal, or Infinity. @default those of the standard output
  */
-export function createFormat<Item>(
-  { columns, shown, rowOf, jsonOf = rowOf }: PriceList<Item>,
-  { json, csv, width = widthOf(process.stdout) }: FormatFlags & { readonly width?: number },
+export function createListFormatter<Item>(
+  { columns, terminalColumns: shown, toRow: rowOf, toJson: jsonOf = rowOf }: PriceListFormat<Item>,
+  { json, csv, width = getOutputWidth(process.stdout) }: FormatFlags & { readonly width?: number },
 ): (items: readonly Item[]) => string {
-  if (json === true) return (items) => items.map((item) => jsonLine(jsonOf(item))).join('')
+  if (json === true) return (items) => items.map((item) => formatJsonLine(jsonOf(item))).join('')
   let hasHeader = true
-  let table: readonly TextColumn<Json>[] = Object.entries(shown).map(([name, spare]) => ({
-    heading: HEADINGS[name] ?? name,
+  let table: readonly TableColumn<JsonObject>[] = Object.entries(shown).map(([name, dropPriority]) => ({
+    header: HEADINGS[name] ?? name,
     align: NUMBERS.has(name) ? 'right' : undefined,
-    spare,
+    dropPriority,
     cell: (row) => shortText(row[name]),
   }))
   return (items) => {
     const rows = items.map(rowOf)
     const isFirst = hasHeader
     hasHeader = false
-    if (csv === true) return csvText(columns, rows, { hasHeader: isFirst })
-    const { lines, shown: next } = layOutTable(table, { rows, width })
+    if (csv === true) return formatCsv(columns, rows, { hasHeader: isFirst })
+    const { lines, visibleColumns: next } = layOutTable(table, { rows, width })
     table = next
     return lines
       .slice(isFirst ? 0 : 1)
@@ -147,7 +154,7 @@ export function createFormat<Item>(
 function shortText(value: unknown): string | null {
   if (typeof value === 'boolean') return value ? 'yes' : 'no'
   const text = [value].join('')
-  if (text.startsWith('0x')) return text.length === 42 ? shortAddress(text) : shortId(text)
+  if (text.startsWith('0x')) return text.length === 42 ? abbreviateAddress(text) : shortenId(text)
   return text.replace(/^(\d{4}-\d\d-\d\d)T(.{8})\.\d+Z$/, '$1 $2Z') || null
 }
 

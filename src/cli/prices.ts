@@ -1,38 +1,38 @@
 import { once } from 'node:events'
 import { type Command, Option } from 'commander'
-import type { NetworkPrices } from '../db/read/network-prices.ts'
-import { LOOK_EVERY_MS, PriceFollower } from '../db/read/price-follower.ts'
+import type { MultiNetworkReader } from '../db/read/network-prices.ts'
+import { POLL_INTERVAL_MS, PriceFollower } from '../db/read/price-follower.ts'
 import { systemClock } from '../lib/clock.ts'
-import { printable } from '../lib/text.ts'
+import { escapeUnprintable } from '../lib/text.ts'
 import type { Attestation } from '../protocol/statement.ts'
-import { type RpcFlags, rpcOption } from './computed-prices.ts'
-import { writeCloses } from './daily-closes-file.ts'
+import { type RpcFlags, createRpcOption } from './computed-prices.ts'
+import { writeDailyClosesFile } from './daily-closes-file.ts'
 import { CommandError } from './failure.ts'
-import { type FilledFlags, printFilled } from './filled-prices.ts'
+import { type FilledPricesFlags, printFilledPrices } from './filled-prices.ts'
 import {
   type DatabaseFlags,
   parseHours,
   parseTimeZone,
-  requireRange,
-  wholeNumber,
-  withDatabaseFlags,
-  withFeedFlags,
-  withTimeFlags,
+  assertValidRange,
+  createIntegerParser,
+  addDatabaseFlags,
+  addPriceFilterFlags,
+  addTimeRangeFlags,
 } from './flags.ts'
-import { type PriceList, ROUND_LIST, ROW_LIST, createFormat, printList } from './price-formats.ts'
-import { printDays, printPricesAt } from './past-prices.ts'
-import { NoDatabaseError, readPrices } from './database.ts'
+import { type PriceListFormat, ROUND_FORMAT, ROW_FORMAT, createListFormatter, printPriceList } from './price-formats.ts'
+import { printDailyPrices, printPricesAt } from './past-prices.ts'
+import { NoDatabaseError, withPriceReader } from './database.ts'
 import { createCommandLogger, runUntilStopped } from './run.ts'
 import { printLines } from './terminal.ts'
 
-interface PricesFlags extends DatabaseFlags, FilledFlags, RpcFlags {
+interface PricesFlags extends DatabaseFlags, FilledPricesFlags, RpcFlags {
   readonly all?: boolean
   readonly follow?: boolean
   readonly html?: true
 }
 
 const DEFAULT_LIMIT = 20
-const parseYear = wholeNumber(1970, 9_998)
+const parseYear = createIntegerParser(1970, 9_998)
 
 /** The options that cannot be used with an option. */
 const CONFLICTS: Readonly<Record<string, readonly string[]>> = {
@@ -70,31 +70,31 @@ export function register(command: Command): void {
   const limitHelp = `maximum number of prices (default: ${DEFAULT_LIMIT}, or all with --from or --xlsx)`
   command
     .option('--all', "print every signer's proposal instead of one price per round")
-    .option('--limit <number>', limitHelp, wholeNumber(1, 100_000))
-  withTimeFlags(command).option('--year <year>', 'use a whole year in UTC as the range', parseYear)
-  withFeedFlags(command)
+    .option('--limit <number>', limitHelp, createIntegerParser(1, 100_000))
+  addTimeRangeFlags(command).option('--year <year>', 'use a whole year in UTC as the range', parseYear)
+  addPriceFilterFlags(command)
     .option('--follow', 'print oldest first, and keep printing new prices until Ctrl-C')
     .option('--at <times...>', 'print the price at each of these times')
     .option(
       '--max-age <seconds>',
       'with --at, how old the price may be at that time (default: two rounds)',
-      wholeNumber(0, 1e9),
+      createIntegerParser(0, 1e9),
     )
     .option('--daily', "print each day's open, high, low, close and mean")
     .option('--timezone <name>', 'time zone for --at and --daily, for example Asia/Tokyo (default: UTC)', parseTimeZone)
     .option('--hours <from-to>', 'with --daily, use only these hours of each day, for example 15:00-16:00', parseHours)
     .addOption(new Option('--xlsx [file]', 'write all prices in the range to an Excel file').preset('prices.xlsx'))
     .option('--html', 'write the daily closes to an HTML file that auditors can verify')
-    .addOption(rpcOption('compute prices that the network is missing'))
+    .addOption(createRpcOption('compute prices that the network is missing'))
     .option(
       '--interval <seconds>',
       "with --rpc, the round length (default: the network's, or else GP_FETCHPRICEINTERVAL)",
-      wholeNumber(1, 604_800),
+      createIntegerParser(1, 604_800),
     )
     .option('--csv', 'print CSV')
     .option('--json', 'print one JSON object per price, including its signatures')
   for (const option of command.options) option.conflicts([...(CONFLICTS[option.name()] ?? [])])
-  withDatabaseFlags(command).action(({ year, ...given }: Partial<PricesFlags> & { readonly year?: number }) => {
+  addDatabaseFlags(command).action(({ year, ...given }: Partial<PricesFlags> & { readonly year?: number }) => {
     const flags = year === undefined ? given : { ...given, from: Date.UTC(year), to: Date.UTC(year + 1) }
     const limit = flags.limit ?? (flags.from === undefined && flags.xlsx === undefined ? DEFAULT_LIMIT : Infinity)
     return (flags.follow === true ? followPrices : printPrices)({ ...flags, limit })
@@ -102,7 +102,7 @@ export function register(command: Command): void {
 }
 
 async function printPrices(flags: PricesFlags): Promise<void> {
-  requireRange(flags)
+  assertValidRange(flags)
   const { pair, from, to, limit, at, daily, timezone, hours, maxAge, html, rpc } = flags
   if (html === true && timezone !== undefined && timezone !== 'UTC') {
     throw new CommandError('signers sign days of UTC: leave out --timezone, or use --daily with --csv or --xlsx')
@@ -117,39 +117,42 @@ async function printPrices(flags: PricesFlags): Promise<void> {
   if (flags.interval !== undefined && rpc === undefined) throw new CommandError('--interval needs --rpc')
   if (hours !== undefined && daily !== true) throw new CommandError('--hours needs --daily')
   const filter = { pair, fromMs: from, toMs: to, limit }
-  await readPrices(flags, async (prices, network) => {
-    if ((at ?? daily ?? html ?? rpc) !== undefined && !prices.mayReadAll) {
+  await withPriceReader(flags, async (prices, network) => {
+    if ((at ?? daily ?? html ?? rpc) !== undefined && !prices.canReadAllTables) {
       throw new CommandError(`a right is missing: ${RIGHTS}`)
     }
-    if (rpc !== undefined) return printFilled(rpc, flags, prices)
-    if (html === true) return printLines([await writeCloses(prices, flags)])
+    if (rpc !== undefined) return printFilledPrices(rpc, flags, prices)
+    if (html === true) return printLines([await writeDailyClosesFile(prices, flags)])
     let found: boolean
     if (at !== undefined) found = await printPricesAt(prices, flags)
-    else if (daily === true) found = await printDays(prices, flags)
-    else if (printsRows(flags, prices)) found = await printList(prices.rows(filter), ROW_LIST, flags)
-    else found = await printList(prices.rounds(filter), ROUND_LIST, flags)
+    else if (daily === true) found = await printDailyPrices(prices, flags)
+    else if (printsRows(flags, prices)) found = await printPriceList(prices.streamRows(filter), ROW_FORMAT, flags)
+    else found = await printPriceList(prices.streamRounds(filter), ROUND_FORMAT, flags)
     if (!found) explainNone({ ...flags, network }, prices.networks)
   }).catch((error: unknown) => {
     if (rpc === undefined || !(error instanceof NoDatabaseError)) throw error
     process.stderr.write('no node runs here: all prices are computed, and none is signed\n')
-    return printFilled(rpc, flags)
+    return printFilledPrices(rpc, flags)
   })
 }
 
 const RIGHTS = 'let this role read equivocations, networks and undisputed_prices'
 const ROWS_ONLY = `every row is printed: for the price of each round, ${RIGHTS}`
 
-function printsRows({ all, json }: PricesFlags, { mayReadAll }: Pick<NetworkPrices, 'mayReadAll'>): boolean {
+function printsRows(
+  { all, json }: PricesFlags,
+  { canReadAllTables: mayReadAll }: Pick<MultiNetworkReader, 'canReadAllTables'>,
+): boolean {
   if (all === true || json === true) return true
   if (!mayReadAll) process.stderr.write(`${ROWS_ONLY}\n`)
   return !mayReadAll
 }
 
 function explainNone({ network, pair, from, to }: PricesFlags, networks: readonly string[]): void {
-  const of = `${pair === undefined ? '' : ` of ${pair}`}${network === undefined ? '' : ` of the network ${printable(network)}`}`
+  const of = `${pair === undefined ? '' : ` of ${pair}`}${network === undefined ? '' : ` of the network ${escapeUnprintable(network)}`}`
   let text = `no prices${of} yet: the first row follows a quorum and its quiet period`
   if (network !== undefined && !networks.includes(network) && networks.length > 0) {
-    text = `no prices${of} yet: the database has ${networks.map(printable).join(', ')}`
+    text = `no prices${of} yet: the database has ${networks.map(escapeUnprintable).join(', ')}`
   } else if (from !== undefined || to !== undefined) {
     text = `no prices${of} were observed in that time`
   } else if (pair !== undefined && networks.length > 0) {
@@ -166,28 +169,28 @@ async function followPrices(flags: PricesFlags): Promise<void> {
   let isEmpty = true
   // The reader has closed the output (`| head`), or it cannot be written.
   process.stdout.on('error', () => process.exit())
-  function printWith<Item>(list: PriceList<Item>): (items: readonly Item[]) => Promise<void> {
-    const format = createFormat(list, flags)
+  function printWith<Item>(list: PriceListFormat<Item>): (items: readonly Item[]) => Promise<void> {
+    const format = createListFormatter(list, flags)
     return async (items) => {
       isEmpty = false
       if (!process.stdout.write(format(items))) await once(process.stdout, 'drain')
     }
   }
-  await readPrices(flags, async (prices) => {
+  await withPriceReader(flags, async (prices) => {
     const isOfRows = printsRows(flags, prices)
     const follower = new PriceFollower({
       clock: systemClock,
       logger,
       prices,
-      everyMs: LOOK_EVERY_MS.command,
+      pollIntervalMs: POLL_INTERVAL_MS.command,
       pair,
-      ...(isOfRows ? { onRows: printWith(ROW_LIST) } : { onRounds: printWith(ROUND_LIST) }),
+      ...(isOfRows ? { onRows: printWith(ROW_FORMAT) } : { onRounds: printWith(ROUND_FORMAT) }),
       onReset: (reason) => logger.warn(reason),
     })
     const filter = { pair, fromMs, limit }
     async function* existing(): AsyncGenerator<Attestation> {
-      if (isOfRows) for await (const { attestation } of prices.rows(filter)) yield attestation
-      else for await (const { price } of prices.rounds(filter)) yield price.attestation
+      if (isOfRows) for await (const { attestation } of prices.streamRows(filter)) yield attestation
+      else for await (const { price } of prices.streamRounds(filter)) yield price.attestation
     }
     try {
       await follower.start(existing())

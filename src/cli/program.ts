@@ -1,12 +1,12 @@
 import { join } from 'node:path'
 import { Command } from 'commander'
 import { expandHome } from '../config/home-path.ts'
-import { withoutInvisible } from '../lib/text.ts'
-import { EXIT } from '../node/process.ts'
+import { stripInvisible } from '../lib/text.ts'
+import { EXIT_CODES } from '../node/process.ts'
 import { PACKAGE_DIRECTORY, VERSION } from '../version.ts'
 import { COMMAND_GROUPS } from './commands.ts'
-import { CommandError, describeFailure, exitCodeOf } from './failure.ts'
-import { helpText } from './help.ts'
+import { CommandError, formatError, getExitCode } from './failure.ts'
+import { createHelpFormatter } from './help.ts'
 
 const HELP = `
 Run "gossip-price COMMAND --help" to see the options and examples of a command.
@@ -31,7 +31,7 @@ The manual is in ${join(PACKAGE_DIRECTORY, 'docs')}`
  */
 export async function run(argv: readonly string[]): Promise<void> {
   // A full disk must not look like a false row.
-  watchOutput(argv[2] === 'verify' ? EXIT.notVerified : EXIT.failed)
+  watchOutput(argv[2] === 'verify' ? EXIT_CODES.notVerified : EXIT_CODES.failed)
   process.on('uncaughtException', failAndExit)
   process.on('unhandledRejection', failAndExit)
   try {
@@ -55,14 +55,14 @@ export async function createProgram(words?: readonly string[]): Promise<Command>
     .helpOption('-h, --help', 'show this help')
     .configureHelp({ subcommandTerm: (command) => command.name() })
     .showHelpAfterError('(see --help)')
-    .addHelpText('after', helpText(HELP))
+    .addHelpText('after', createHelpFormatter(HELP))
   for (const [heading, commands] of Object.entries(COMMAND_GROUPS)) {
     program.commandsGroup(heading)
     for (const [name, [summary, load]] of Object.entries(commands)) {
       const command = program.command(name).description(summary)
       if (words?.includes(name) === false) continue
       const module = await load()
-      command.addHelpText('after', helpText(module.HELP))
+      command.addHelpText('after', createHelpFormatter(module.HELP))
       module.register(command)
     }
   }
@@ -72,7 +72,7 @@ export async function createProgram(words?: readonly string[]): Promise<Command>
 /** Shells replace `~` at the beginning of a word only, not in `--data-dir=~/prices`. */
 function expandPaths(argv: readonly string[]): readonly string[] {
   return argv.map((argument) => {
-    const [, before = '', path = ''] = /^((?:--[\w-]+=)?@?)(.*)$/s.exec(withoutInvisible(argument)) ?? []
+    const [, before = '', path = ''] = /^((?:--[\w-]+=)?@?)(.*)$/s.exec(stripInvisible(argument)) ?? []
     return `${before}${expandHome(path)}`
   })
 }
@@ -89,13 +89,13 @@ function watchOutput(exitCode: number): void {
     isReported = true
     process.exitCode ??= exitCode
     const failure = new CommandError(`the output cannot be written: ${error.message}`, { cause: error })
-    process.stderr.write(describeFailure(failure, { stack: false }))
+    process.stderr.write(formatError(failure, { stack: false }))
   })
 }
 
 function fail(error: unknown): void {
-  process.stderr.write(describeFailure(error, { stack: process.env['GP_LOGLEVEL'] === 'debug' }))
-  process.exitCode = exitCodeOf(error)
+  process.stderr.write(formatError(error, { stack: process.env['GP_LOGLEVEL'] === 'debug' }))
+  process.exitCode = getExitCode(error)
 }
 
 function failAndExit(error: unknown): void {

@@ -1,6 +1,6 @@
 import pc from 'picocolors'
 import { systemClock } from '../lib/clock.ts'
-import { columnsOf, durationText, hasColours } from './terminal.ts'
+import { getTerminalColumns, formatRoughDuration, supportsColor } from './terminal.ts'
 
 /** Empties the line of the cursor. */
 const CLEAR_LINE = '\r\u001b[2K'
@@ -13,7 +13,7 @@ export interface ProgressBar {
    * @param part - what is done, 0 to 1
    * @param text - what follows the percentage; called only when it is shown, with the milliseconds since the start
    */
-  at(part: number, text: (elapsedMs: number) => string): void
+  update(part: number, text: (elapsedMs: number) => string): void
   /** Removes the bar from the terminal. */
   clear(): void
 }
@@ -27,21 +27,21 @@ export function createProgressBar(
   stream: { readonly isTTY?: boolean; readonly columns?: number; write(text: string): unknown },
   { lines = false, clock = systemClock } = {},
 ): ProgressBar {
-  const paint = pc.createColors(hasColours(stream))
+  const paint = pc.createColors(supportsColor(stream))
   const { isTTY = false } = stream
   const startMs = clock.now().monoMs
   let shownAtMs = startMs
   return {
-    at(part, text) {
+    update(part, text) {
       const { monoMs } = clock.now()
       const isDue = monoMs - shownAtMs >= PROGRESS_EVERY_MS[isTTY ? 'terminal' : 'lines']
       if (!(isTTY || lines) || !(isDue || (isTTY && part >= 1))) return
       shownAtMs = monoMs
       const done = Math.min(1, Math.max(0, part))
       const elapsedMs = monoMs - startMs
-      const left = done > 0 && done < 1 ? `, ${durationText((elapsedMs * (1 - done)) / done)} left` : ''
+      const left = done > 0 && done < 1 ? `, ${formatRoughDuration((elapsedMs * (1 - done)) / done)} left` : ''
       const line = `${`${Math.floor(100 * done)} %`.padStart(5)} ${text(elapsedMs)}${left}`
-      const columns = columnsOf(stream)
+      const columns = getTerminalColumns(stream)
       const full = Math.floor(BAR_WIDTH * done)
       const bar = `${paint.green('█'.repeat(full))}${paint.dim('░'.repeat(BAR_WIDTH - full))} `
       const hasRoom = BAR_WIDTH + 1 + line.length < columns

@@ -2,26 +2,26 @@ import { readFile } from 'node:fs/promises'
 import { type Command, Option } from 'commander'
 import type { PriceReader } from '../db/read/price-reader.ts'
 import { loadSecp256k1 } from '../keys/native-secp256k1.ts'
-import { codeOf } from '../lib/errors.ts'
+import { getErrorCode } from '../lib/errors.ts'
 import type { PriceDayProof } from '../protocol/days/day-proof.ts'
 import { formatPrice } from '../protocol/price.ts'
-import { pastPriceData, priceCalldata } from '../protocol/proofs/price-calldata.ts'
+import { createPastPriceProof, encodeSubmitCalldata } from '../protocol/proofs/price-calldata.ts'
 import { type Attestation, type StatementId, isStatementId, listSignatures } from '../protocol/statement.ts'
-import { priceTypedData } from '../protocol/typed-data.ts'
+import { toPriceTypedData } from '../protocol/typed-data.ts'
 import { createReceipt, formatReceiptName } from '../receipts/write-file.ts'
 import type { RowTable } from '../verify/rows.ts'
-import { attestationOfRow, validateRow } from '../verify/validate-row.ts'
+import { rowToAttestation, findRowProblems } from '../verify/validate-row.ts'
 import { CommandError } from './failure.ts'
 import {
   type DatabaseFlags,
-  type FeedFlags,
-  STATEMENT_HELP,
-  parseStatementName,
-  withDatabaseFlags,
-  withFeedFlags,
+  type PriceFilterFlags,
+  STATEMENT_REF_HELP,
+  parseStatementRef,
+  addDatabaseFlags,
+  addPriceFilterFlags,
 } from './flags.ts'
-import { latestPrice, networkOf, queryDatabase, readPrices, readRows } from './database.ts'
-import { writeHere } from './write-files.ts'
+import { readLatestPrice, findSelectedNetwork, queryDatabase, withPriceReader, withRowReader } from './database.ts'
+import { writeOutputFile } from './write-files.ts'
 
 export const HELP = `
 By default, the proof is a JSON object with EIP-712 typed data and the signatures over it. The digest of the data is the id of the
@@ -40,7 +40,7 @@ Examples:
   gossip-price prove 0x882c3bf8 > proof.json
   gossip-price prove latest --pair ETH-USD --calldata`
 
-interface ProveFlags extends DatabaseFlags, FeedFlags {
+interface ProveFlags extends DatabaseFlags, PriceFilterFlags {
   readonly calldata?: true
   readonly html?: true
   readonly past?: true
@@ -48,7 +48,7 @@ interface ProveFlags extends DatabaseFlags, FeedFlags {
 
 /** `gossip-price prove`: a row with its signatures, for others to verify. */
 export function register(command: Command): void {
-  withFeedFlags(command.argument('<id>', STATEMENT_HELP, parseStatementName))
+  addPriceFilterFlags(command.argument('<id>', STATEMENT_REF_HELP, parseStatementRef))
     .option('--calldata', 'print the calldata that submits the price to a feed contract')
     .addOption(new Option('--html', 'write an HTML receipt').conflicts('calldata'))
     .addOption(
@@ -58,7 +58,7 @@ export function register(command: Command): void {
       ).conflicts(['calldata', 'html']),
     )
     .option('--json', 'has no effect, because the proof is JSON by default')
-  withDatabaseFlags(command).action(async (name: string, flags: ProveFlags) => {
+  addDatabaseFlags(command).action(async (name: string, flags: ProveFlags) => {
     process.stdout.write(`${await queryDatabase(flags, (url) => prove(url, name, flags))}\n`)
   })
 }
@@ -66,32 +66,32 @@ export function register(command: Command): void {
 /** The proof of a row in the requested form, or the name of the file that has it. */
 async function prove(url: string, name: string, flags: ProveFlags): Promise<string> {
   const id = isStatementId(name) ? name : await findId(url, name, flags)
-  const [row] = await readRows(url, (reader) => reader.byId(id))
+  const [row] = await withRowReader(url, (reader) => reader.findById(id))
   if (row === undefined) throw new CommandError(`no row has the id ${id}: gossip-price prices --json lists ids`)
-  const faults = validateRow(row, loadSecp256k1()).map(({ message }) => message)
+  const faults = findRowProblems(row, loadSecp256k1()).map(({ message }) => message)
   if (faults.length > 0) throw new CommandError(`the row ${id} of ${row.table} is invalid: ${faults.join('; ')}`)
-  const attestation = attestationOfRow(row)
-  if (flags.calldata === true) return priceCalldata(attestation)
+  const attestation = rowToAttestation(row)
+  if (flags.calldata === true) return encodeSubmitCalldata(attestation)
   const proveBy = async (reader?: PriceReader): Promise<string> => {
     if (flags.html === true) return writeReceipt(attestation, reader)
-    const signedDay = await reader?.dayProof(attestation)
+    const signedDay = await reader?.findDayProof(attestation)
     if (flags.past !== true) return JSON.stringify(createPriceProof(attestation, row.table, signedDay), undefined, 2)
-    const data = pastPriceData(attestation, signedDay)
+    const data = createPastPriceProof(attestation, signedDay)
     if (typeof data === 'object') throw new CommandError(data.error)
     return data
   }
   // No record of a day has disputed statements.
   if (row.table !== 'prices') return proveBy()
   const { network } = attestation.statement
-  return readPrices({ database: url, network }, (prices) => proveBy(prices.of(network)))
+  return withPriceReader({ database: url, network }, (prices) => proveBy(prices.getReader(network)))
 }
 
 /** The id that begins with `name`, or that of the latest price. @throws {CommandError} when there is none, or several */
 async function findId(url: string, name: string, flags: ProveFlags): Promise<StatementId> {
-  const network = name === 'latest' ? await networkOf(flags, url) : flags.network
-  return readPrices({ database: url, network }, async (prices) => {
-    if (name === 'latest') return (await latestPrice(prices, flags.pair)).id
-    const ids = await prices.idsFrom(name)
+  const network = name === 'latest' ? await findSelectedNetwork(flags, url) : flags.network
+  return withPriceReader({ database: url, network }, async (prices) => {
+    if (name === 'latest') return (await readLatestPrice(prices, flags.pair)).id
+    const ids = await prices.findIdsByPrefix(name)
     if (ids[0] === undefined)
       throw new CommandError(`no row has an id that begins with ${name}: see gossip-price prices`)
     if (ids.length > 1)
@@ -117,7 +117,7 @@ export function createPriceProof(attestation: Attestation, table: RowTable, sign
     pair: statement.pair,
     price: formatPrice(statement.price),
     observedTime: new Date(statement.observedAt).toISOString(),
-    typedData: priceTypedData(statement),
+    typedData: toPriceTypedData(statement),
     signatures: listSignatures(signatures),
     signedDay,
   }
@@ -132,13 +132,15 @@ export function createPriceProof(attestation: Attestation, table: RowTable, sign
 async function writeReceipt(attestation: Attestation, reader: PriceReader | undefined): Promise<string> {
   const { id, statement } = attestation
   const html = createReceipt(attestation, {
-    disputed: (await reader?.price(id))?.excluded ?? true,
-    signedDay: await reader?.dayProof(attestation),
-    versions: await reader?.versions(),
+    disputed: (await reader?.findPrice(id))?.excluded ?? true,
+    signedDay: await reader?.findDayProof(attestation),
+    versions: await reader?.listVersions(),
   })
   const name = formatReceiptName(statement)
   // Other prices of the same minute have the same name, and the record of the day names all of a round.
-  const existing = await readFile(name, 'utf8').catch((error: unknown) => (codeOf(error) === 'ENOENT' ? undefined : ''))
+  const existing = await readFile(name, 'utf8').catch((error: unknown) =>
+    getErrorCode(error) === 'ENOENT' ? undefined : '',
+  )
   const isFree = existing === undefined || existing.includes(`id="id">${id}<`)
-  return writeHere(isFree ? name : name.replace('.html', `-${id.slice(0, 10)}.html`), html)
+  return writeOutputFile(isFree ? name : name.replace('.html', `-${id.slice(0, 10)}.html`), html)
 }

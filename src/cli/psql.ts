@@ -3,12 +3,12 @@ import { once } from 'node:events'
 import type { Command } from 'commander'
 import { TableUnavailableError } from '../core/consensus/price-rows.ts'
 import { closeClient, connectDatabase } from '../db/connection/connection.ts'
-import { libpqEnvironment } from '../db/connection/database-target.ts'
-import { codeOf } from '../lib/errors.ts'
-import { EXIT } from '../node/process.ts'
+import { createLibpqEnvironment } from '../db/connection/database-target.ts'
+import { getErrorCode } from '../lib/errors.ts'
+import { EXIT_CODES } from '../node/process.ts'
 import { queryDatabase } from './database.ts'
 import { CommandError } from './failure.ts'
-import { type DatabaseFlags, withDatabaseFlags } from './flags.ts'
+import { type DatabaseFlags, addDatabaseFlags } from './flags.ts'
 import { createCommandLogger } from './run.ts'
 
 const IN_COMPOSE = 'docker compose exec postgres psql -U postgres prices'
@@ -39,16 +39,16 @@ With docker compose, use that of the container:
 /** `gossip-price psql`: a database shell. */
 export function register(command: Command): void {
   command.argument('[arguments...]', 'options and arguments for psql').allowUnknownOption()
-  withDatabaseFlags(command).action(async (args: readonly string[], flags: DatabaseFlags) => {
-    const env = libpqEnvironment(await queryDatabase(flags, requireReachable))
+  addDatabaseFlags(command).action(async (args: readonly string[], flags: DatabaseFlags) => {
+    const env = createLibpqEnvironment(await queryDatabase(flags, requireReachable))
     // Ctrl-C is for psql, which cancels a query.
     process.on('SIGINT', () => undefined)
     const psql = spawn('psql', args, { env, stdio: 'inherit' })
     try {
       const [exitCode] = (await once(psql, 'exit')) as [number | null]
-      process.exitCode = exitCode ?? EXIT.failed
+      process.exitCode = exitCode ?? EXIT_CODES.failed
     } catch (cause) {
-      throw codeOf(cause) === 'ENOENT' ? new CommandError(NOT_INSTALLED, { cause }) : cause
+      throw getErrorCode(cause) === 'ENOENT' ? new CommandError(NOT_INSTALLED, { cause }) : cause
     }
   })
 }

@@ -1,7 +1,7 @@
 import { InvalidDataError, toInvalidDataError } from '../lib/errors.ts'
-import { printable } from '../lib/text.ts'
-import { type DayIndex, dayFile } from '../protocol/days/day-files.ts'
-import { type DayNumber, dayText, recordId } from '../protocol/days/day-record.ts'
+import { escapeUnprintable } from '../lib/text.ts'
+import { type DayIndex, getDayFilePath } from '../protocol/days/day-files.ts'
+import { type DayNumber, formatDay, computeRecordId } from '../protocol/days/day-record.ts'
 import { type ArchiveVerifier, type VerifiedFile, hasAllPrices } from '../verify/archive.ts'
 import type { ArchiveDirectory } from './archive-directory.ts'
 
@@ -36,7 +36,7 @@ export async function publishDay(day: DayNumber, index: DayIndex, publication: P
   const localFiles = new Map<string, LocalFile>()
   const bestFiles = new Map<string, VerifiedFile>()
   for (const pair of pairs) {
-    const text = (await archive.read(dayFile(pair, day, network)))?.toString()
+    const text = (await archive.read(getDayFilePath(pair, day, network)))?.toString()
     if (text === undefined) continue
     const result = await verifyFile(text, { pair, day, index }, publication)
     localFiles.set(pair, { text, result })
@@ -54,22 +54,22 @@ export async function publishDay(day: DayNumber, index: DayIndex, publication: P
   }
   const isDayComplete = isComplete()
   if (!isDayComplete) {
-    problems.push(`${sourceUrl} is missing prices of ${dayText(day, network)}: try another node with --url`)
+    problems.push(`${sourceUrl} is missing prices of ${formatDay(day, network)}: try another node with --url`)
   }
 
   let written = 0
   for (const pair of pairs) {
-    const path = dayFile(pair, day, network)
+    const path = getDayFilePath(pair, day, network)
     const local = localFiles.get(pair)
     const best = bestFiles.get(pair)
-    const isUsable = best !== undefined && (isDayComplete || best.isWhole)
+    const isUsable = best !== undefined && (isDayComplete || best.hasAllRounds)
     if (isUsable && best.text === local?.text) continue
     if (isUsable) {
       await archive.write(path, best.text)
       written++
     }
     if (local === undefined) continue
-    const file = printable(archive.pathOf(path))
+    const file = escapeUnprintable(archive.resolvePath(path))
     if (isUsable) repairs.push(`Replaced ${file}: ${describeDefect(local, best)}`)
     else problems.push(`${file} could not be repaired: ${describeDefect(local)}`)
   }
@@ -87,13 +87,13 @@ async function verifyFile(
   { pair, day, index }: FileAddress,
   { verifier }: Publication,
 ): Promise<VerifiedFile | InvalidDataError> {
-  const file = await verifier.file(pair, day, text).catch(toInvalidDataError)
-  if (file instanceof InvalidDataError || recordId(file.record) === index.days[day]) return file
+  const file = await verifier.verifyDayFile(pair, day, text).catch(toInvalidDataError)
+  if (file instanceof InvalidDataError || computeRecordId(file.record) === index.days[day]) return file
   return new InvalidDataError('its record is not the one that was signed')
 }
 
 async function downloadFile(address: FileAddress, publication: Publication): Promise<VerifiedFile | undefined> {
-  const path = dayFile(address.pair, address.day, address.index.network)
+  const path = getDayFilePath(address.pair, address.day, address.index.network)
   const bytes = await publication.download(path)
   if (bytes === undefined) return undefined
   const file = await verifyFile(bytes.toString(), address, publication)

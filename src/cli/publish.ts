@@ -3,14 +3,19 @@ import type { Command } from 'commander'
 import { loadSecp256k1 } from '../keys/native-secp256k1.ts'
 import { systemClock } from '../lib/clock.ts'
 import { isInvalidData, toInvalidDataError } from '../lib/errors.ts'
-import { counted, printable } from '../lib/text.ts'
-import { EXIT } from '../node/process.ts'
-import { type DayIndex, DAY_INDEX, VERSIONS, daysOf } from '../protocol/days/day-files.ts'
-import { type DayNumber, dayText, recordId, startOfDay } from '../protocol/days/day-record.ts'
+import { formatCount, escapeUnprintable } from '../lib/text.ts'
+import { EXIT_CODES } from '../node/process.ts'
+import { type DayIndex, DAY_INDEX_PATH, VERSIONS_PATH, getIndexDays } from '../protocol/days/day-files.ts'
+import { type DayNumber, formatDay, computeRecordId, getDayStartMs } from '../protocol/days/day-record.ts'
 import { fromBase64 } from '../protocol/hex.ts'
-import { contradictionIn } from '../protocol/members/version-chain.ts'
-import { STAMP_LIST, stampFiles, stampListText, stampsInFiles } from '../protocol/stamps/day-stamps.ts'
-import { dateRecord, isDamaged } from '../protocol/stamps/verify-stamps.ts'
+import { findContradiction } from '../protocol/members/version-chain.ts'
+import {
+  TIMESTAMP_LIST_PATH,
+  getTimestampPaths,
+  serializeTimestampList,
+  createFileTimestampSource,
+} from '../protocol/stamps/day-stamps.ts'
+import { verifyRecordTimestamp, isCorruptTimestamp } from '../protocol/stamps/verify-stamps.ts'
 import {
   ArchiveVerifier,
   UNRECOGNIZED_DAYS_ADVICE,
@@ -18,18 +23,18 @@ import {
   type VerifiedIndex,
   describeDays,
   formatDays,
-  readIndex,
+  parseArchiveIndex,
 } from '../verify/archive.ts'
 import { type VerifiedVersions, parseVersions, verifyVersions } from '../verify/archive-versions.ts'
 import { ArchiveDirectory } from './archive-directory.ts'
 import { CommandError } from './failure.ts'
 import { parseNodeUrl } from './flags.ts'
 import { NodeApi } from './node-api.ts'
-import { trustIn } from './pinned-versions.ts'
+import { resolveArchiveTrust } from './pinned-versions.ts'
 import { createProgressBar } from './progress-bar.ts'
 import { type Publication, publishDay } from './publish-day.ts'
 import { printLines, printNote } from './terminal.ts'
-import { type TrustFlags, readTrusted, withTrustFlags } from './trust-flags.ts'
+import { type TrustFlags, parseTrustFlags, addTrustFlags } from './trust-flags.ts'
 
 /** Days after which a newer one should be signed. */
 const LATE_DAYS = 2
@@ -61,7 +66,7 @@ export function register(command: Command): void {
     .argument('<directory>', 'the archive directory to create or update')
     .requiredOption('--url <url>', 'the node or archive to download from', parseNodeUrl)
     .option('--network <name>', 'fail unless the prices belong to this network')
-  withTrustFlags(command).action(async (directory: string, flags: TrustFlags & { readonly url: string }) => {
+  addTrustFlags(command).action(async (directory: string, flags: TrustFlags & { readonly url: string }) => {
     const node = new NodeApi(flags.url)
     const problems = await publish(directory, node, flags).catch((cause: unknown) => {
       const message = `the files of ${node.url} are not what your signers have signed: ${toInvalidDataError(cause).message}`
@@ -70,7 +75,7 @@ export function register(command: Command): void {
       })
     })
     for (const problem of problems) printNote(`gossip-price: ${problem}`)
-    if (problems.length > 0) process.exitCode = EXIT.failed
+    if (problems.length > 0) process.exitCode = EXIT_CODES.failed
   })
 }
 
@@ -81,21 +86,21 @@ export function register(command: Command): void {
  * @returns the problems that make the command fail
  */
 async function publish(directory: string, node: NodeApi, flags: TrustFlags): Promise<readonly string[]> {
-  const named = readTrusted(flags)
-  const versionsText = (await read(node, VERSIONS))?.toString()
-  const trusted = trustIn(versionsText, named, flags.pin)
-  const text = (await read(node, DAY_INDEX))?.toString()
+  const named = parseTrustFlags(flags)
+  const versionsText = (await read(node, VERSIONS_PATH))?.toString()
+  const trusted = resolveArchiveTrust(versionsText, named, flags.pin)
+  const text = (await read(node, DAY_INDEX_PATH))?.toString()
   if (text === undefined) {
     const reason = 'no day is signed yet, or it is a bootstrap node or of an earlier version'
-    throw new CommandError(`${node.url} has no ${DAY_INDEX}: ${reason}`)
+    throw new CommandError(`${node.url} has no ${DAY_INDEX_PATH}: ${reason}`)
   }
-  const listed = readIndex(text, trusted.network)
+  const listed = parseArchiveIndex(text, trusted.network)
   const { network } = listed
   const archive = new ArchiveDirectory(directory)
   const verifier = new ArchiveVerifier(network, trusted)
-  const { unrecognized } = verifier.verifyIndex(listed)
+  const { unrecognizedDays: unrecognized } = verifier.verifyIndex(listed)
   const versions = versionsText === undefined ? undefined : verifyVersions(versionsText, { ...trusted, network })
-  const localIndex = await archive.index()
+  const localIndex = await archive.readIndex()
   if (localIndex !== undefined) requireSameDays(archive, localIndex, listed)
   if (versions?.isConfirmed === false) await requireSameVersions(archive, versions)
   const accepted = omitUnrecognizedDays(listed, unrecognized, localIndex)
@@ -103,16 +108,16 @@ async function publish(directory: string, node: NodeApi, flags: TrustFlags): Pro
   const download = (path: string): Promise<Buffer | undefined> => read(node, path)
   const publication: Publication = { archive, verifier, sourceUrl: node.url, download, problems: [], repairs: [] }
   let written = await publishDays(accepted, publication)
-  if (versions !== undefined) await archive.write(VERSIONS, versions.text)
-  const { days } = await archive.days(network)
+  if (versions !== undefined) await archive.write(VERSIONS_PATH, versions.text)
+  const { days } = await archive.listDayFiles(network)
   const pairs = listed.pairs.filter((pair) => days.some((file) => file.pair === pair))
   const index = verifier.verifyIndex({ ...accepted, pairs })
-  await archive.write(DAY_INDEX, index.text)
+  await archive.write(DAY_INDEX_PATH, index.text)
   written += await writeStamps(index, publication)
 
   const omitted = unrecognized.filter((day) => index.days[day] === undefined)
   const { summary, gaps } = describeDays(index, omitted)
-  const result = `${printable(directory)}: ${summary}; ${counted(written, 'new file')}`
+  const result = `${escapeUnprintable(directory)}: ${summary}; ${formatCount(written, 'new file')}`
   printLines([...publication.repairs, result, `Not in the files: ${gaps.join('; ')}`])
   if (omitted.length > 0) {
     const reason = `left out ${formatDays(omitted, network)}, which too few of your signers have signed`
@@ -120,26 +125,26 @@ async function publish(directory: string, node: NodeApi, flags: TrustFlags): Pro
   }
   if (versions?.isConfirmed === false) {
     printLines([
-      `Copied ${VERSIONS}, although too few of your signers have signed this member list. Use --pin to check it.`,
+      `Copied ${VERSIONS_PATH}, although too few of your signers have signed this member list. Use --pin to check it.`,
     ])
   }
 
   const newest = newestOf(listed)
-  if (systemClock.now().wallMs <= startOfDay(newest + 1 + LATE_DAYS, listed)) return publication.problems
+  if (systemClock.now().wallMs <= getDayStartMs(newest + 1 + LATE_DAYS, listed)) return publication.problems
   return [
     ...publication.problems,
-    `the newest signed day is ${dayText(newest, network)}: gossip-price status --url of a node says why`,
+    `the newest signed day is ${formatDay(newest, network)}: gossip-price status --url of a node says why`,
   ]
 }
 
 /** @returns the number of files written */
 async function publishDays(index: DayIndex, publication: Publication): Promise<number> {
-  const days = daysOf(index)
+  const days = getIndexDays(index)
   const bar = createProgressBar(process.stderr)
   let written = 0
   for (const [done, day] of days.entries()) {
     written += await publishDay(day, index, publication)
-    bar.at((done + 1) / days.length, () => dayText(day, index.network))
+    bar.update((done + 1) / days.length, () => formatDay(day, index.network))
   }
   bar.clear()
   return written
@@ -158,7 +163,7 @@ function omitUnrecognizedDays(
   const signed = listed.signed.flatMap((entry) => {
     const { day } = entry.record
     if (!unrecognized.includes(day)) return entry
-    const localEntry = localIndex?.signed.find(({ record }) => recordId(record) === days[day])
+    const localEntry = localIndex?.signed.find(({ record }) => computeRecordId(record) === days[day])
     if (localEntry === undefined) delete days[day]
     return localEntry ?? []
   })
@@ -171,7 +176,7 @@ function omitUnrecognizedDays(
  * @throws {CommandError}
  */
 async function requireSameVersions(archive: ArchiveDirectory, { chain }: VerifiedVersions): Promise<void> {
-  const localText = (await archive.read(VERSIONS))?.toString() ?? '[]'
+  const localText = (await archive.read(VERSIONS_PATH))?.toString() ?? '[]'
   let localChain: VerifiedVersions['chain']
   try {
     localChain = parseVersions(localText)
@@ -180,33 +185,33 @@ async function requireSameVersions(archive: ArchiveDirectory, { chain }: Verifie
     if (isInvalidData(error)) return
     throw error
   }
-  if (chain.length >= localChain.length && contradictionIn(localChain, chain) === undefined) return
+  if (chain.length >= localChain.length && findContradiction(localChain, chain) === undefined) return
   throw new CommandError(
-    `the node's member list doesn't continue the one in ${archive.pathOf(VERSIONS)}, and too few of your signers have signed it: use --pin, or try another node`,
+    `the node's member list doesn't continue the one in ${archive.resolvePath(VERSIONS_PATH)}, and too few of your signers have signed it: use --pin, or try another node`,
   )
 }
 
 /** @throws {CommandError} when the directory has days of another network, or newer or other ones than the node */
 function requireSameDays(archive: ArchiveDirectory, own: DayIndex, index: DayIndex): void {
   const { network, days } = index
-  const place = archive.pathOf('')
+  const place = archive.resolvePath('')
   const newest = newestOf(index)
   const ownNewest = newestOf(own)
   if (own.network !== network) {
     throw new CommandError(`${place} has days of ${own.network}, not of ${network}: name another directory`)
   }
-  const other = daysOf(own).find((day) => (days[day] ?? own.days[day]) !== own.days[day])
+  const other = getIndexDays(own).find((day) => (days[day] ?? own.days[day]) !== own.days[day])
   if (other !== undefined) {
-    const fault = `the node has another signed record of ${dayText(other, network)} than ${place}`
+    const fault = `the node has another signed record of ${formatDay(other, network)} than ${place}`
     throw new CommandError(`${fault}: run gossip-price verify ${place}`)
   }
   if (newest >= ownNewest) return
-  const [behind, ahead] = [newest, ownNewest].map((day) => dayText(day, network))
+  const [behind, ahead] = [newest, ownNewest].map((day) => formatDay(day, network))
   throw new CommandError(`the newest signed day of the node is ${behind}, and ${place} has ${ahead}: name another node`)
 }
 
 function newestOf(index: DayIndex): DayNumber {
-  return Math.max(...daysOf(index)) as DayNumber
+  return Math.max(...getIndexDays(index)) as DayNumber
 }
 
 /**
@@ -220,20 +225,28 @@ async function writeStamps(
   { archive, sourceUrl, download, problems }: Publication,
 ): Promise<number> {
   const { network, days, rules } = index
-  const own = archive.stamps(network)
-  const source = stampsInFiles(download, index)
+  const own = archive.getTimestampSource(network)
+  const source = createFileTimestampSource(download, index)
   const reader = { subtle: crypto.subtle, roots: [], curve: loadSecp256k1().curve }
   let written = 0
-  for (const day of await source.days()) {
+  for (const day of await source.listDays()) {
     const id = days[day]
     if (id === undefined) continue
-    const kept = await dateRecord({ day, id, stamp: { ...(await own.read(day)), historyPath: [] } }, rules, reader)
+    const kept = await verifyRecordTimestamp(
+      { day, id, stamp: { ...(await own.read(day)), historyPath: [] } },
+      rules,
+      reader,
+    )
     // That of another record stays, too: it is evidence.
-    if (!isDamaged((kept.stamped ?? kept).fault)) continue
-    const [textFile, tokenFile] = stampFiles(day, network)
+    if (!isCorruptTimestamp((kept.stamped ?? kept).problem)) continue
+    const [textFile, tokenFile] = getTimestampPaths(day, network)
     const stamp = await source.read(day)
-    const { fault } = await dateRecord({ day, id, stamp: { ...stamp, historyPath: [] } }, rules, reader)
-    if (stamp === undefined || isDamaged(fault)) {
+    const { problem: fault } = await verifyRecordTimestamp(
+      { day, id, stamp: { ...stamp, historyPath: [] } },
+      rules,
+      reader,
+    )
+    if (stamp === undefined || isCorruptTimestamp(fault)) {
       problems.push(`${sourceUrl}/${tokenFile} is not a valid timestamp for the record: ${fault?.message}`)
       continue
     }
@@ -241,8 +254,8 @@ async function writeStamps(
     await archive.write(tokenFile, fromBase64(stamp.token))
     written += 2
   }
-  const stamped = await own.days()
-  if (stamped.length > 0) await archive.write(STAMP_LIST, stampListText(stamped, network))
+  const stamped = await own.listDays()
+  if (stamped.length > 0) await archive.write(TIMESTAMP_LIST_PATH, serializeTimestampList(stamped, network))
   return written
 }
 
@@ -252,7 +265,7 @@ const FIRST_RETRY_MS = 1_000
 /** A file of a node or an archive; undefined if it has none. @throws {CommandError} */
 async function read(node: NodeApi, path: string): Promise<Buffer | undefined> {
   for (let attempt = 1; ; attempt++) {
-    const { status, bytes } = await node.text(`/${path}`)
+    const { status, bytes } = await node.request(`/${path}`)
     if (status === 200) return bytes
     // Some object stores refuse what does not exist.
     if (status === 404 || status === 403) return undefined

@@ -1,8 +1,8 @@
 import type { Command } from 'commander'
 import { RpcUrlFromFile } from '../chain/rpc-url-file.ts'
 import { expandHome } from '../config/home-path.ts'
-import { type Parse, fault, parsePercent } from '../config/parse.ts'
-import { parseOneAddress } from '../config/parse-keys.ts'
+import { type Parser, rejectValue, parsePercent } from '../config/parse.ts'
+import { parseSignerAddress } from '../config/parse-keys.ts'
 import { parseHttpUrl } from '../config/parse-url.ts'
 import { readKeyFiles } from '../keys/key-files.ts'
 import { readTextFile } from '../lib/files.ts'
@@ -15,33 +15,33 @@ import type * as Bundle from '../push/push.ts'
 import { CommandError } from './failure.ts'
 
 /** The code that sends transactions. Nodes and other commands never load it. */
-export async function loadPush(): Promise<typeof Bundle> {
+export async function loadPushBundle(): Promise<typeof Bundle> {
   return (await import(new URL('push.js', import.meta.url).href)) as typeof Bundle
 }
 
-const parsePin: Parse<VersionId> = (text) =>
+const parsePin: Parser<VersionId> = (text) =>
   /^0x[0-9a-f]{64}$/i.test(text)
     ? { value: text.toLowerCase() as VersionId }
-    : fault('the fingerprint of a network, 0x and 64 hexadecimal digits: gossip-price members prints it')
+    : rejectValue('the fingerprint of a network, 0x and 64 hexadecimal digits: gossip-price members prints it')
 
-const parseChainId: Parse<bigint> = (text) =>
-  /^(?:\d{1,18}|0x[0-9a-f]{1,16})$/i.test(text) ? { value: BigInt(text) } : fault('a number, as 8453 for Base')
+const parseChainId: Parser<bigint> = (text) =>
+  /^(?:\d{1,18}|0x[0-9a-f]{1,16})$/i.test(text) ? { value: BigInt(text) } : rejectValue('a number, as 8453 for Base')
 
-const parseRound: Parse<number> = (text) =>
-  /^\d{1,15}$/.test(text) ? { value: Number(text) } : fault('the number of a round, as /readyz reports it')
+const parseRound: Parser<number> = (text) =>
+  /^\d{1,15}$/.test(text) ? { value: Number(text) } : rejectValue('the number of a round, as /readyz reports it')
 
-const parsePath: Parse<string> = (text) => ({ value: expandHome(text, { warn: () => undefined }) })
-const parseDeviation: Parse<bigint> = (text) => parsePercent(text.replace(/\s*%$/, ''))
-const parseRpc: Parse<readonly SecretValue<string>[]> = (text) => {
+const parsePath: Parser<string> = (text) => ({ value: expandHome(text, { warn: () => undefined }) })
+const parseDeviation: Parser<bigint> = (text) => parsePercent(text.replace(/\s*%$/, ''))
+const parseRpc: Parser<readonly SecretValue<string>[]> = (text) => {
   const urls = urlsOf(text)
   const parsed = parseUrls(urls.map((url) => url.reveal()))
   return 'faults' in parsed ? parsed : { value: urls }
 }
-const parseNodes: Parse<readonly string[]> = (text) => parseUrls(text.split(/[\s,;]+/).filter((each) => each !== ''))
+const parseNodes: Parser<readonly string[]> = (text) => parseUrls(text.split(/[\s,;]+/).filter((each) => each !== ''))
 
-const parseFee: Parse<bigint> = (text) => {
+const parseFee: Parser<bigint> = (text) => {
   const value = parsePrice(text)
-  return typeof value === 'string' ? fault('an amount, as 0.01') : { value }
+  return typeof value === 'string' ? rejectValue('an amount, as 0.01') : { value }
 }
 
 /** From `@FILE`, or separated by lines or commas, which can also be a part of a URL. */
@@ -55,24 +55,24 @@ function readUrlFile(path: string): readonly SecretValue<string>[] {
   return read().map((url, index) => new RpcUrlFromFile(url, path, () => read()[index]))
 }
 
-function parseUrls(urls: readonly string[]): ReturnType<Parse<readonly string[]>> {
+function parseUrls(urls: readonly string[]): ReturnType<Parser<readonly string[]>> {
   return urls.map((url) => parseHttpUrl(url)).find((parsed) => 'faults' in parsed) ?? { value: urls }
 }
 
 const UNITS = { s: 1, m: 60, h: 3_600, d: 86_400 } as const
 
 /** Milliseconds from `90s`, `15m`, `1h30m` or `1d`; a number alone is in seconds. */
-export const parseDuration: Parse<number> = (text) => {
+export const parseDuration: Parser<number> = (text) => {
   const seconds = /^\d+$/.test(text) ? `${text}s` : text.toLowerCase().replaceAll(' ', '')
-  if (!/^(?:\d+[smhd])+$/.test(seconds)) return fault('a time, as 90s, 15m, 1h or 1h30m')
+  if (!/^(?:\d+[smhd])+$/.test(seconds)) return rejectValue('a time, as 90s, 15m, 1h or 1h30m')
   const parts = seconds.matchAll(/(\d+)([smhd])/g)
   const value = Array.from(parts, ([, count, unit]) => Number(count) * UNITS[unit as keyof typeof UNITS])
   return { value: value.reduce((sum, each) => sum + each, 0) * 1_000 }
 }
 
 /** The options of a feed, on the command line and in a file with several feeds: argument, help, parser and default. */
-export const OPTIONS = {
-  feed: ['<address>', 'address of the GossipPriceFeed contract', parseOneAddress],
+export const FEED_OPTIONS = {
+  feed: ['<address>', 'address of the GossipPriceFeed contract', parseSignerAddress],
   rpc: ['<url...>', 'RPC endpoints of the chain; use @FILE for URLs that contain a secret', parseRpc],
   'chain-id': ['<number>', 'refuse to pay on any other chain (default: the chain of the first endpoint)', parseChainId],
   'key-file': ['<file>', 'keystore of the account that pays; create one with "gossip-price keys new"', parsePath],
@@ -100,19 +100,19 @@ export const OPTIONS = {
   acknowledge: ['<round>', 'clear the alerts about unsigned or unverified prices up to this round', parseRound],
 } as const
 
-export type OptionName = keyof typeof OPTIONS
-type ValueOf<Name extends OptionName> = (typeof OPTIONS)[Name][2] extends Parse<infer Value> ? Value : never
+export type FeedOptionName = keyof typeof FEED_OPTIONS
+type ValueOf<Name extends FeedOptionName> = (typeof FEED_OPTIONS)[Name][2] extends Parser<infer Value> ? Value : never
 
-export function addOptions(command: Command, names: readonly OptionName[]): Command {
+export function addFeedOptions(command: Command, names: readonly FeedOptionName[]): Command {
   for (const name of names) {
-    const [argument, help, , fallback] = OPTIONS[name]
+    const [argument, help, , fallback] = FEED_OPTIONS[name]
     command.option(`--${name} ${argument}`, fallback === undefined ? help : `${help} (default: ${fallback})`)
   }
   return command
 }
 
 /** The options of one feed. Its methods throw a {@link CommandError} that names the one which is missing or invalid. */
-export class OptionReader {
+export class FeedOptionReader {
   readonly #values: Readonly<Record<string, unknown>>
   readonly #prefix: string
 
@@ -123,30 +123,30 @@ export class OptionReader {
   }
 
   /** As they were given, or the default. */
-  texts(name: OptionName): readonly string[] {
+  getRawValues(name: FeedOptionName): readonly string[] {
     const flag = name.replace(/-(.)/g, (_, letter: string) => letter.toUpperCase())
-    return [this.#values[name] ?? this.#values[flag] ?? OPTIONS[name].at(3) ?? []].flat().map(String)
+    return [this.#values[name] ?? this.#values[flag] ?? FEED_OPTIONS[name].at(3) ?? []].flat().map(String)
   }
 
-  optional<Name extends OptionName>(name: Name): ValueOf<Name> | undefined {
-    const text = this.texts(name).join('\n').trim()
+  getOptional<Name extends FeedOptionName>(name: Name): ValueOf<Name> | undefined {
+    const text = this.getRawValues(name).join('\n').trim()
     if (text === '') return undefined
-    const parsed = OPTIONS[name][2](text)
+    const parsed = FEED_OPTIONS[name][2](text)
     if ('value' in parsed) return parsed.value as ValueOf<Name>
     const expected = parsed.faults.map((each) => each.expected).join('; ')
     throw new CommandError(`${this.#prefix}${name}: expected ${expected}`)
   }
 
-  required<Name extends OptionName>(name: Name): ValueOf<Name> {
-    const value = this.optional(name)
-    if (value === undefined) throw new CommandError(`${this.#prefix}${name} is missing: ${OPTIONS[name][1]}`)
+  getRequired<Name extends FeedOptionName>(name: Name): ValueOf<Name> {
+    const value = this.getOptional(name)
+    if (value === undefined) throw new CommandError(`${this.#prefix}${name} is missing: ${FEED_OPTIONS[name][1]}`)
     return value
   }
 
   /** @throws {KeyError} */
-  async payer(logger: Logger): Promise<Payer> {
-    const [rpc, chainId] = [this.required('rpc'), this.optional('chain-id')]
-    const [file, passwordFile] = [this.required('key-file'), this.required('password-file')]
+  async readPayer(logger: Logger): Promise<Payer> {
+    const [rpc, chainId] = [this.getRequired('rpc'), this.getOptional('chain-id')]
+    const [file, passwordFile] = [this.getRequired('key-file'), this.getRequired('password-file')]
     const key = await readKeyFiles({ file, passwordFile }, logger)
     if (key !== undefined) return { key, rpc, chainId }
     const advice = `gossip-price keys new --out ${file} --password-file ${passwordFile} creates it`

@@ -2,10 +2,10 @@ import type { Command } from 'commander'
 import { parseHttpAddress } from '../config/parse-url.ts'
 import { readTextFile } from '../lib/files.ts'
 import type { Logger } from '../lib/logger.ts'
-import { nearest } from '../lib/nearest.ts'
+import { findClosestName } from '../lib/nearest.ts'
 import type { PushOptions } from '../push/push.ts'
 import { CommandError } from './failure.ts'
-import { OPTIONS, type OptionName, OptionReader, addOptions, loadPush } from './push-options.ts'
+import { FEED_OPTIONS, type FeedOptionName, FeedOptionReader, addFeedOptions, loadPushBundle } from './push-options.ts'
 import { createProcessLogger, readSettings, runUntilStopped } from './run.ts'
 
 export const HELP = `
@@ -34,11 +34,11 @@ Exit codes:
   1   It could not start, for example because an option is missing.
   78  Restarting won't help, for example because the key's password is wrong.`
 
-const NAMES = Object.keys(OPTIONS) as readonly OptionName[]
+const NAMES = Object.keys(FEED_OPTIONS) as readonly FeedOptionName[]
 
 /** `gossip-price push`: sends prices to feed contracts, until it is stopped. */
 export function register(command: Command): void {
-  addOptions(command, NAMES)
+  addFeedOptions(command, NAMES)
     .option('--feeds <file>', 'a JSON file that lists several feeds')
     .option(
       '--listen <host:port>',
@@ -52,28 +52,28 @@ async function runPush({ feeds: file, listen, ...flags }: { feeds?: string; list
   const address = listen === '' ? undefined : parseListen(listen)
   const { logLevel, logFormat } = readSettings('logLevel', 'logFormat')
   const logger = createProcessLogger({ level: logLevel, format: logFormat })
-  const readers = file === undefined ? [new OptionReader(flags)] : readFeeds(file, flags)
+  const readers = file === undefined ? [new FeedOptionReader(flags)] : readFeeds(file, flags)
   const feeds = await Promise.all(readers.map((options) => readFeed(options, logger)))
   await runUntilStopped(logger, async ({ fail }) => {
-    const { startPush } = await loadPush()
+    const { startPush } = await loadPushBundle()
     const push = await startPush({ logger, onFatal: fail }, { feeds, address })
     if (push.url !== undefined) logger.info(`health at ${push.url}/readyz`)
     return push
   })
 }
 
-async function readFeed(options: OptionReader, logger: Logger): Promise<PushOptions['feeds'][number]> {
+async function readFeed(options: FeedOptionReader, logger: Logger): Promise<PushOptions['feeds'][number]> {
   return {
-    feed: options.required('feed'),
-    nodes: options.required('node'),
-    pin: options.optional('pin'),
-    heartbeatMs: options.required('heartbeat'),
-    deviation: options.required('deviation'),
-    delayMs: options.required('delay'),
-    maxFee: options.optional('max-fee'),
-    maxFeePerDay: options.optional('max-fee-per-day'),
-    acknowledgedRound: options.optional('acknowledge'),
-    ...(await options.payer(logger)),
+    feed: options.getRequired('feed'),
+    nodes: options.getRequired('node'),
+    pin: options.getOptional('pin'),
+    heartbeatMs: options.getRequired('heartbeat'),
+    deviation: options.getRequired('deviation'),
+    delayMs: options.getRequired('delay'),
+    maxFee: options.getOptional('max-fee'),
+    maxFeePerDay: options.getOptional('max-fee-per-day'),
+    acknowledgedRound: options.getOptional('acknowledge'),
+    ...(await options.readPayer(logger)),
   }
 }
 
@@ -84,7 +84,7 @@ function parseListen(text: string): PushOptions['address'] {
 }
 
 /** @throws {CommandError} when the file has something else than feeds */
-function readFeeds(file: string, flags: object): readonly OptionReader[] {
+function readFeeds(file: string, flags: object): readonly FeedOptionReader[] {
   const text = readTextFile(file)
   let list: unknown
   try {
@@ -97,9 +97,9 @@ function readFeeds(file: string, flags: object): readonly OptionReader[] {
   return list.map((entry: unknown, index) => {
     const name = `${file}, feed ${index + 1}, `
     if (typeof entry !== 'object' || entry === null) throw new CommandError(`${name}is not an object: {"feed": "0x…"}`)
-    const unknown = Object.keys(entry).find((key) => !Object.hasOwn(OPTIONS, key))
-    if (unknown === undefined) return new OptionReader({ ...flags, ...entry }, name)
-    const meant = nearest(unknown, NAMES)
+    const unknown = Object.keys(entry).find((key) => !Object.hasOwn(FEED_OPTIONS, key))
+    if (unknown === undefined) return new FeedOptionReader({ ...flags, ...entry }, name)
+    const meant = findClosestName(unknown, NAMES)
     throw new CommandError(`${name}${unknown}: there is no such option${meant ? `, did you mean ${meant}?` : ''}`)
   })
 }

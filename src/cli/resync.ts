@@ -2,17 +2,17 @@ import type { Command } from 'commander'
 import { requireConfig } from '../config/config.ts'
 import { readEnvironment } from '../config/environment.ts'
 import { systemClock } from '../lib/clock.ts'
-import { unmeasured } from '../lib/measurements.ts'
-import { readMoment } from '../lib/moment.ts'
-import { counted } from '../lib/text.ts'
-import { EXIT, watchForStop } from '../node/process.ts'
+import { noopMetrics } from '../lib/measurements.ts'
+import { parseTime } from '../lib/moment.ts'
+import { formatCount } from '../lib/text.ts'
+import { EXIT_CODES, watchForStop } from '../node/process.ts'
 import { type PeerResult, type ResyncReport, resync } from '../node/resync.ts'
 import type { HistoryProgress } from '../p2p/sync/history-sync.ts'
-import { CommandError, describeFailure, exitCodeOf } from './failure.ts'
-import { parser } from './flags.ts'
+import { CommandError, formatError, getExitCode } from './failure.ts'
+import { createParser } from './flags.ts'
 import { createProgressBar } from './progress-bar.ts'
 import { createCommandLogger } from './run.ts'
-import { type JsonFlag, jsonLine, printLines } from './terminal.ts'
+import { type JsonFlag, formatJsonLine, printLines } from './terminal.ts'
 
 /** Connections are closed within this time after Ctrl-C, milliseconds. */
 const STOP_DEADLINE_MS = 10_000
@@ -50,8 +50,8 @@ export function register(command: Command): void {
     .action(resyncHistory)
 }
 
-const parseDay = parser('a day, as 2025-01-31', (text) =>
-  text.length === 10 && text >= '1970' ? readMoment(text) : undefined,
+const parseDay = createParser('a day, as 2025-01-31', (text) =>
+  text.length === 10 && text >= '1970' ? parseTime(text) : undefined,
 )
 
 /** Restores history, prints the result, and ends the process. */
@@ -77,7 +77,7 @@ async function resyncHistory(flags: ResyncFlags): Promise<void> {
   try {
     writeStep('looking for other nodes')
     const report = await resync(
-      { ...unmeasured, clock: systemClock, random: Math.random, logger, onFatal: request.fail },
+      { ...noopMetrics, clock: systemClock, random: Math.random, logger, onFatal: request.fail },
       config,
       {
         historyMs: flags.from === undefined ? config.historyMs : systemClock.now().wallMs - flags.from,
@@ -89,7 +89,7 @@ async function resyncHistory(flags: ResyncFlags): Promise<void> {
         },
         onProgress(progress) {
           rows.ofPeer = progress.rows
-          bar.at(progress.part, (elapsedMs) => progressText(progress, elapsedMs))
+          bar.update(progress.fraction, (elapsedMs) => progressText(progress, elapsedMs))
         },
       },
     )
@@ -100,8 +100,8 @@ async function resyncHistory(flags: ResyncFlags): Promise<void> {
     const count = (rows.before + rows.ofPeer).toLocaleString('en')
     const wasAsked = error === request.signal.reason && (await request.reason).kind === 'asked'
     const failure = wasAsked ? new CommandError(`stopped after ${count} rows; run it again to continue`) : error
-    stderr.write(describeFailure(failure, { stack: config.logLevel === 'debug' }))
-    process.exitCode = exitCodeOf(error)
+    stderr.write(formatError(failure, { stack: config.logLevel === 'debug' }))
+    process.exitCode = getExitCode(error)
   }
   await logger.flush()
   process.exit()
@@ -114,16 +114,16 @@ function progressText({ rows, days, daysDone }: HistoryProgress, elapsedMs: numb
 }
 
 function printReport(report: ResyncReport, { json }: ResyncFlags): void {
-  const problems = problemsOf(report)
-  if (json === true) process.stdout.write(jsonLine(reportJson(report)))
+  const problems = listResyncProblems(report)
+  if (json === true) process.stdout.write(formatJsonLine(toResyncJson(report)))
   for (const problem of problems) process.stderr.write(`gossip-price: ${problem}\n`)
-  if (problems.length > 0) process.exitCode = EXIT.failed
-  const sentence = summaryOf(report)
+  if (problems.length > 0) process.exitCode = EXIT_CODES.failed
+  const sentence = summarizeResync(report)
   if (json !== true) printLines([sentence])
 }
 
 /** What is wrong with the result, a sentence each; the history agrees with that of all peers when there is nothing. */
-export function problemsOf({ peers }: ResyncReport): readonly string[] {
+export function listResyncProblems({ peers }: ResyncReport): readonly string[] {
   const problems = Array.from(peers).flatMap(([peerId, { outcome, reason }]) => {
     if (outcome === 'lied') return [`peer ${peerId} gave a false response (${reason}) and got no further requests`]
     return outcome === 'stopped' ? [`synchronising with peer ${peerId} stopped (${reason}): run it again`] : []
@@ -131,26 +131,26 @@ export function problemsOf({ peers }: ResyncReport): readonly string[] {
   const leftOut = Math.max(0, ...Array.from(peers.values(), (peer) => peer.leftOut))
   if (leftOut > 0) {
     const advice = 'add those of earlier rounds to GP_SIGNERS, as ADDRESS@FROM-TO'
-    problems.push(`${counted(leftOut, 'statement')} had no quorum of the signers that this node knows: ${advice}`)
+    problems.push(`${formatCount(leftOut, 'statement')} had no quorum of the signers that this node knows: ${advice}`)
   }
   const refused = sum(peers, (peer) => peer.refused)
-  if (refused > 0) problems.push(`${counted(refused, 'row')} could not be written: the database rejects them`)
+  if (refused > 0) problems.push(`${formatCount(refused, 'row')} could not be written: the database rejects them`)
   return problems
 }
 
 /** What was done, in a sentence. @throws {CommandError} when no node served its history */
-export function summaryOf({ peers, history }: ResyncReport): string {
+export function summarizeResync({ peers, history }: ResyncReport): string {
   const results = [...peers.values()]
   const agreeing = results.filter(({ outcome }) => outcome === 'same' || outcome === 'complete').length
   if (agreeing === 0) throw new CommandError(whyNoHistory(new Set(results.map(({ outcome }) => outcome))))
-  const has = `the history has ${counted(history.rows, 'row')} in ${counted(history.days, 'day')}, the same as ${counted(agreeing, 'other node')}`
+  const has = `the history has ${formatCount(history.rows, 'row')} in ${formatCount(history.days, 'day')}, the same as ${formatCount(agreeing, 'other node')}`
   const sources = results.filter((peer) => rowsOf(peer) > 0)
   if (sources.length === 0) return `no rows were missing: ${has}`
-  return `restored ${counted(sum(peers, rowsOf), 'row')} from ${counted(sources.length, 'node')}; ${has}`
+  return `restored ${formatCount(sum(peers, rowsOf), 'row')} from ${formatCount(sources.length, 'node')}; ${has}`
 }
 
 /** The same for programs. */
-export function reportJson(report: ResyncReport): Readonly<Record<string, unknown>> {
+export function toResyncJson(report: ResyncReport): Readonly<Record<string, unknown>> {
   const { peers, history } = report
   return {
     rows: sum(peers, rowsOf),
@@ -164,7 +164,7 @@ export function reportJson(report: ResyncReport): Readonly<Record<string, unknow
       leftOut: peer.leftOut,
       refused: peer.refused,
     })),
-    troubles: problemsOf(report),
+    troubles: listResyncProblems(report),
   }
 }
 

@@ -1,8 +1,8 @@
 import { formatGrouped } from '../payments/money.ts'
 import type { PaymentFile } from '../payments/read-files.ts'
 import { type RowGroup, describeTreatment, groupRows } from '../payments/review.ts'
-import { formatRows } from '../payments/table.ts'
-import { type TextColumn, layOutTable } from './terminal.ts'
+import { formatRowNumbers } from '../payments/table.ts'
+import { type TableColumn, layOutTable } from './terminal.ts'
 
 function listGroups(files: readonly PaymentFile[]): readonly RowGroup[] {
   return files.flatMap(({ tables }) => tables.flatMap(groupRows))
@@ -11,13 +11,13 @@ function listGroups(files: readonly PaymentFile[]): readonly RowGroup[] {
 /** Returns a table with one line per group of rows, which shows how the mappings treated it. */
 export function formatRowGroups(files: readonly PaymentFile[]): readonly string[] {
   const groups = listGroups(files)
-  const columns: readonly (TextColumn<RowGroup> | false)[] = [
-    groups.some(({ table }) => table.name !== '') && { heading: 'table', cell: ({ table }) => table.name },
-    { heading: 'asset', cell: ({ asset }) => asset || null },
-    groups.some(({ label }) => label !== '') && { heading: 'type and status', cell: ({ label }) => label || null },
-    { heading: 'rows', align: 'right', cell: ({ rows }) => rows.length.toLocaleString('en') },
-    { heading: 'sum', align: 'right', cell: ({ sum }) => formatGrouped(sum) },
-    { heading: 'treated as', cell: describeGroup },
+  const columns: readonly (TableColumn<RowGroup> | false)[] = [
+    groups.some(({ table }) => table.name !== '') && { header: 'table', cell: ({ table }) => table.name },
+    { header: 'asset', cell: ({ asset }) => asset || null },
+    groups.some(({ label }) => label !== '') && { header: 'type and status', cell: ({ label }) => label || null },
+    { header: 'rows', align: 'right', cell: ({ rows }) => rows.length.toLocaleString('en') },
+    { header: 'sum', align: 'right', cell: ({ sum }) => formatGrouped(sum) },
+    { header: 'treated as', cell: describeGroup },
   ]
   const shown = columns.filter((column) => column !== false)
   return layOutTable(shown, { rows: groups, width: Infinity }).lines.map((line) => `  ${line}`)
@@ -26,7 +26,7 @@ export function formatRowGroups(files: readonly PaymentFile[]): readonly string[
 function describeGroup(group: RowGroup): string {
   return group.reason === undefined
     ? describeTreatment(group)
-    : `${describeTreatment(group)} (${formatRows(group.rows)})`
+    : `${describeTreatment(group)} (${formatRowNumbers(group.rows)})`
 }
 
 /** Returns the groups for `--json`. */

@@ -2,22 +2,22 @@ import { accessSync, constants, openSync } from 'node:fs'
 import { WriteStream } from 'node:tty'
 import { requireVariables } from '../config/config.ts'
 import { readEnvironment } from '../config/environment.ts'
-import type { Values, VariableKey } from '../config/variables.ts'
+import type { VariableValues, VariableKey } from '../config/variables.ts'
 import { systemClock } from '../lib/clock.ts'
-import { codeOf } from '../lib/errors.ts'
-import { EXIT, type StopRequest, watchForStop } from '../node/process.ts'
+import { getErrorCode } from '../lib/errors.ts'
+import { EXIT_CODES, type StopRequest, watchForStop } from '../node/process.ts'
 import { type FlushableLogger, type LoggerOptions, createLogger } from '../monitoring/logger.ts'
-import { hasColours } from './terminal.ts'
+import { supportsColor } from './terminal.ts'
 
 /** Reads some GP_* variables. @throws {ConfigError} */
-export function readSettings<Key extends VariableKey>(...keys: readonly Key[]): Pick<Values, Key> {
+export function readSettings<Key extends VariableKey>(...keys: readonly Key[]): Pick<VariableValues, Key> {
   return requireVariables(readEnvironment(), keys)
 }
 
 /** The log of a process that runs until it is stopped, on standard output. */
 export function createProcessLogger(options: LoggerOptions): FlushableLogger {
   const stream = terminalOfOther() ?? process.stdout
-  return createLogger({ stream, clock: systemClock }, { colour: hasColours(stream), ...options })
+  return createLogger({ stream, clock: systemClock }, { colour: supportsColor(stream), ...options })
 }
 
 /**
@@ -29,7 +29,7 @@ function terminalOfOther(): WriteStream | undefined {
   try {
     accessSync('/proc/self/fd/1', constants.W_OK)
   } catch (error) {
-    if (codeOf(error) !== 'EACCES') return undefined
+    if (getErrorCode(error) !== 'EACCES') return undefined
     const terminal = new WriteStream(openSync('/dev/tty', 'w'))
     neverWaitFor(terminal)
     return terminal
@@ -39,13 +39,13 @@ function terminalOfOther(): WriteStream | undefined {
 
 /** Warnings and errors of a command that ends by itself, on standard error. */
 export function createCommandLogger(level: LoggerOptions['level'] = 'warn'): FlushableLogger {
-  const colour = hasColours(process.stderr)
+  const colour = supportsColor(process.stderr)
   return createLogger({ stream: process.stderr, clock: systemClock }, { level, format: 'text', colour })
 }
 
 /**
  * Starts something, waits for a reason to stop, stops it, and ends the process: with 0 on request, with
- * {@link EXIT.configuration} when it cannot go on.
+ * {@link EXIT_CODES.configuration} when it cannot go on.
  *
  * @param stopTimeoutMs - the process ends after this time, whatever is still running
  * @throws what `start` throws
@@ -71,7 +71,7 @@ export async function runUntilStopped(
   else await running.stop()
   if (reason.kind === 'fatal') logger.error(reason.error.message)
   await logger.flush()
-  process.exit(reason.kind === 'fatal' ? EXIT.configuration : 0)
+  process.exit(reason.kind === 'fatal' ? EXIT_CODES.configuration : 0)
 }
 
 /** Node.js waits until a terminal takes what is written, and one that Ctrl-S has stopped takes nothing. */

@@ -1,5 +1,5 @@
 import { readFile, writeFile } from 'node:fs/promises'
-import { codeOf } from '../lib/errors.ts'
+import { getErrorCode } from '../lib/errors.ts'
 import { type MappingFile, parseMappingFile } from '../payments/mapping-file.ts'
 import { TableError } from '../payments/table.ts'
 import { CommandError } from './failure.ts'
@@ -7,7 +7,7 @@ import { CommandError } from './failure.ts'
 /** @throws {CommandError} if the file can't be read, or {@link TableError} if it is not a mapping file */
 export async function readMappingFile(path: string): Promise<MappingFile> {
   const text = await readFile(path, 'utf8').catch((cause: unknown) => {
-    throw new CommandError(`cannot read the mapping file ${path} (${codeOf(cause)})`, { cause })
+    throw new CommandError(`cannot read the mapping file ${path} (${getErrorCode(cause)})`, { cause })
   })
   return parseMappingFile(path, text)
 }
@@ -23,6 +23,6 @@ export async function writeMappingFile(path: string, content: string): Promise<v
     throw new CommandError(`${path} exists and is not a mapping file. Pass another name to --save-mapping`, { cause })
   })
   await writeFile(path, content).catch((cause: unknown) => {
-    throw new CommandError(`cannot write the mapping file ${path} (${codeOf(cause)})`, { cause })
+    throw new CommandError(`cannot write the mapping file ${path} (${getErrorCode(cause)})`, { cause })
   })
 }

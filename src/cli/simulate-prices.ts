@@ -1,6 +1,10 @@
 import { type Command, InvalidArgumentError } from 'commander'
 import { parseHttpAddress } from '../config/parse-url.ts'
-import { FAILURES, type Failure, startSimulatedPriceServer } from '../exchanges/simulated-price-server.ts'
+import {
+  SIMULATED_FAILURES,
+  type SimulatedFailure,
+  startSimulatedPriceServer,
+} from '../exchanges/simulated-price-server.ts'
 import { systemClock } from '../lib/clock.ts'
 import { EXCHANGE_NAMES, type ExchangeName, isExchange } from '../exchanges/exchanges.ts'
 import { CommandError } from './failure.ts'
@@ -20,7 +24,7 @@ Examples:
 interface Flags {
   readonly listen: string
   readonly seed: string
-  readonly fail?: ReadonlyMap<ExchangeName, Failure>
+  readonly fail?: ReadonlyMap<ExchangeName, SimulatedFailure>
 }
 
 /** `gossip-price simulate-prices`: the server of simulated prices in a process of its own. */
@@ -30,7 +34,7 @@ export function register(command: Command): void {
     .option('--seed <text>', 'servers with the same seed return the same prices at the same time', 'gossip-price')
     .option(
       '--fail <exchange=failure>',
-      `make an exchange fail in one of these ways: ${FAILURES.join(', ')} (can be repeated)`,
+      `make an exchange fail in one of these ways: ${SIMULATED_FAILURES.join(', ')} (can be repeated)`,
       readFailure,
     )
     .action(async ({ listen, seed, fail }: Flags) => {
@@ -54,11 +58,11 @@ export function register(command: Command): void {
 
 function readFailure(
   text: string,
-  earlier: ReadonlyMap<ExchangeName, Failure> = new Map(),
-): ReadonlyMap<ExchangeName, Failure> {
+  earlier: ReadonlyMap<ExchangeName, SimulatedFailure> = new Map(),
+): ReadonlyMap<ExchangeName, SimulatedFailure> {
   const [name = '', kind] = text.split('=')
-  const failure = FAILURES.find((each) => each === kind)
+  const failure = SIMULATED_FAILURES.find((each) => each === kind)
   if (isExchange(name) && failure !== undefined) return new Map([...earlier, [name, failure]])
-  const expected = `one of ${EXCHANGE_NAMES.join(', ')}, then = and one of ${FAILURES.join(', ')}`
+  const expected = `one of ${EXCHANGE_NAMES.join(', ')}, then = and one of ${SIMULATED_FAILURES.join(', ')}`
   throw new InvalidArgumentError(`It should be ${expected}.`)
 }

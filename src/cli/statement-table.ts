@@ -1,6 +1,6 @@
 import type { ApiJson } from '../api/schemas.ts'
-import { shortId } from '../lib/text.ts'
-import { type Cell, type Layout, type Paint, type TextColumn, layOutTable } from './terminal.ts'
+import { shortenId } from '../lib/text.ts'
+import { type Cell, type Layout, type Paint, type TableColumn, layOutTable } from './terminal.ts'
 
 type Story = ApiJson<'Story'>
 type Pending = ApiJson<'Statement'>
@@ -12,23 +12,23 @@ interface Line extends Pick<Story, 'id' | 'phase' | 'statement' | 'leftOut'>, Pa
 }
 
 /** A line for each statement: its price, who has signed, who has not, and what became of it. */
-export function statementTable(rows: readonly Line[], { width, paint }: Layout): readonly string[] {
-  const columns: readonly TextColumn<Line>[] = [
-    { heading: 'statement', cell: ({ id }) => shortId(id) },
-    { heading: 'pair', cell: ({ statement }) => statement?.pair },
-    { heading: 'price', align: 'right', cell: ({ statement }) => statement?.price },
-    { heading: 'round', align: 'right', spare: 2, cell: ({ statement }) => statement?.round },
-    { heading: 'proposer', cell: ({ statement }) => statement && firstDigits(statement.proposer) },
-    { heading: 'signed', cell: (row) => signedCell(row, paint) },
-    { heading: 'state', cell: (row) => ({ text: stateText(row), paint: statePaint(paint, row) }) },
-    { heading: 'by', spare: 1, cell: ({ statement }) => statement?.signers.map(firstDigits).join(' ') },
-    { heading: 'missing', cell: (row) => missingCell(row, paint) },
+export function formatStatementTable(rows: readonly Line[], { width, paint }: Layout): readonly string[] {
+  const columns: readonly TableColumn<Line>[] = [
+    { header: 'statement', cell: ({ id }) => shortenId(id) },
+    { header: 'pair', cell: ({ statement }) => statement?.pair },
+    { header: 'price', align: 'right', cell: ({ statement }) => statement?.price },
+    { header: 'round', align: 'right', dropPriority: 2, cell: ({ statement }) => statement?.round },
+    { header: 'proposer', cell: ({ statement }) => statement && firstDigits(statement.proposer) },
+    { header: 'signed', cell: (row) => signedCell(row, paint) },
+    { header: 'state', cell: (row) => ({ text: formatStatementState(row), paint: getStateColor(paint, row) }) },
+    { header: 'by', dropPriority: 1, cell: ({ statement }) => statement?.signers.map(firstDigits).join(' ') },
+    { header: 'missing', cell: (row) => missingCell(row, paint) },
   ]
   return layOutTable(columns, { rows, width, paint }).lines
 }
 
 /** The line of a pending statement. */
-export function pendingLine({ signers, missing, refusals, ...statement }: Pending): Line {
+export function toPendingStatementRow({ signers, missing, refusals, ...statement }: Pending): Line {
   const reasons = new Map(refusals.map(({ signer, reason }) => [signer, reason]))
   return {
     ...statement,
@@ -52,7 +52,7 @@ const COLOURS: Readonly<Partial<Record<Story['phase'], 'green' | 'yellow' | 'red
 }
 
 /** The colour of a statement's state. Being left out is normal and has none, nor do phases that only later versions know. */
-export function statePaint(
+export function getStateColor(
   paint: Paint,
   { phase, leftOut }: Pick<Line, 'phase' | 'leftOut'>,
 ): (text: string) => string {
@@ -76,7 +76,7 @@ function missingText({ signer, reason }: Line['missing'][number]): string {
   return `${firstDigits(signer)}${reason ? ` (${reason})` : ''}`
 }
 
-export function stateText({
+export function formatStatementState({
   phase,
   leftOut,
   quietEndsInMs = null,

@@ -2,16 +2,16 @@ import type { Command } from 'commander'
 import type { ApiJson } from '../api/schemas.ts'
 import { systemClock } from '../lib/clock.ts'
 import { CommandError } from './failure.ts'
-import { type NodeFlags, withNodeFlags } from './flags.ts'
-import { openScreen } from './live-screen.ts'
-import { type NetworkAnswer, type NodeApi, findNode } from './node-api.ts'
-import { type LatestPrice, type Overview, overviewLines } from './overview-listing.ts'
+import { type NodeFlags, addNodeFlags } from './flags.ts'
+import { openLiveScreen } from './live-screen.ts'
+import { type NetworkResponse, type NodeApi, findNode } from './node-api.ts'
+import { type LatestPrice, type Overview, formatOverview } from './overview-listing.ts'
 import {
   type Layout,
-  durationText,
-  hasEscapeSequences,
-  jsonLine,
-  layoutOf,
+  formatRoughDuration,
+  supportsEscapeSequences,
+  formatJsonLine,
+  getLayout,
   printLines,
   wrapToWidth,
 } from './terminal.ts'
@@ -32,28 +32,28 @@ Exit codes:
   1  The node does not respond.`
 
 /** How often the overview is refreshed on a terminal. */
-export const REFRESH_MS = 2_000
+export const OVERVIEW_REFRESH_MS = 2_000
 
 /** `gossip-price status`: the network as a running node sees it. */
 export function register(command: Command): void {
   command
     .option('--once', 'print the overview once, even on a terminal')
     .option('--json', 'print the response of /v1/network once, as one line of JSON')
-  withNodeFlags(command).action(showStatus)
+  addNodeFlags(command).action(showStatus)
 }
 
 async function showStatus(flags: NodeFlags & { readonly json?: boolean; readonly once?: boolean }): Promise<void> {
   const { stdin: input, stdout: output } = process
   const node = await findNode(flags)
-  if (flags.json === true) return void output.write(jsonLine(await node.get('/v1/network')))
+  if (flags.json === true) return void output.write(formatJsonLine(await node.get('/v1/network')))
   const overview = new LiveOverview(node)
   await overview.update()
-  if (overview.problem !== undefined) throw overview.problem
-  if (flags.once === true || !hasEscapeSequences(output)) return printLines(overview.lines(layoutOf(output), {}))
+  if (overview.error !== undefined) throw overview.error
+  if (flags.once === true || !supportsEscapeSequences(output)) return printLines(overview.render(getLayout(output), {}))
   const keys = 'Updated every 2 s; press q to quit.'
-  const linesOf = (layout: Layout): readonly string[] => overview.lines(layout, { keys })
-  const screen = openScreen({ clock: systemClock, input, output, process, linesOf })
-  await screen.refresh(REFRESH_MS, () => overview.update(screen.signal)).finally(() => screen.close())
+  const linesOf = (layout: Layout): readonly string[] => overview.render(layout, { keys })
+  const screen = openLiveScreen({ clock: systemClock, input, output, process, render: linesOf })
+  await screen.refreshEvery(OVERVIEW_REFRESH_MS, () => overview.update(screen.signal)).finally(() => screen.close())
 }
 
 /** The network as a node describes it, or did when it last answered. */
@@ -61,7 +61,7 @@ export class LiveOverview {
   readonly #node: NodeApi
   #answers: Overview | undefined
   /** Why there is no newer answer; undefined when the node has answered. */
-  problem: CommandError | undefined
+  error: CommandError | undefined
 
   constructor(node: NodeApi) {
     this.#node = node
@@ -70,11 +70,11 @@ export class LiveOverview {
   async update(signal?: AbortSignal): Promise<void> {
     try {
       this.#answers = await readOverview(this.#node, signal)
-      this.problem = undefined
+      this.error = undefined
     } catch (error) {
       // The node may be started again.
       if (!(error instanceof CommandError)) throw error
-      if (signal?.aborted !== true) this.problem = error
+      if (signal?.aborted !== true) this.error = error
     }
   }
 
@@ -82,21 +82,22 @@ export class LiveOverview {
    * @param keys - which ones have an effect
    * @param silence - what to say when the node does not answer. @default {@link problem}
    */
-  lines(
+  render(
     layout: Layout,
     { keys = '', silence }: { readonly keys?: string; readonly silence?: string },
   ): readonly string[] {
     const nowMs = systemClock.now().wallMs
-    const message = this.problem && (silence ?? this.problem.message)
+    const message = this.error && (silence ?? this.error.message)
     if (this.#answers === undefined) return message === undefined ? [] : wrapToWidth(message, layout)
-    const problem = message && `${message}. What follows is ${durationText(nowMs - this.#answers.atMs)} old.`
-    return overviewLines(this.#answers, { ...layout, nowMs, keys, problem })
+    const problem =
+      message && `${message}. What follows is ${formatRoughDuration(nowMs - this.#answers.fetchedAtMs)} old.`
+    return formatOverview(this.#answers, { ...layout, nowMs, keyHint: keys, problem })
   }
 }
 
 async function readOverview(node: NodeApi, signal?: AbortSignal): Promise<Overview> {
   const [network, { statements }, latest] = await Promise.all([
-    node.get<NetworkAnswer>('/v1/network', signal),
+    node.get<NetworkResponse>('/v1/network', signal),
     node.get<ApiJson<'Statements'>>('/v1/statements', signal),
     node
       .get<{ readonly latest: readonly LatestPrice[] }>('/v1/prices/latest', signal)
@@ -104,5 +105,5 @@ async function readOverview(node: NodeApi, signal?: AbortSignal): Promise<Overvi
       // A bootstrap node has no table, and a table may be unavailable.
       .catch((error: unknown) => (error instanceof CommandError ? error.message : Promise.reject(error))),
   ])
-  return { network, statements, latest, url: node.url, atMs: systemClock.now().wallMs }
+  return { network, statements, latest, url: node.url, fetchedAtMs: systemClock.now().wallMs }
 }

@@ -2,8 +2,8 @@ import { type Command, Option } from 'commander'
 import { parseOption } from '../config/config.ts'
 import { VARIABLES } from '../config/variables.ts'
 import type { VersionId } from '../protocol/members/network-version.ts'
-import type { ValidationData } from '../verify/validation-data.ts'
-import { parseVersionId, wholeNumber } from './flags.ts'
+import type { TrustSettings } from '../verify/validation-data.ts'
+import { parseVersionId, createIntegerParser } from './flags.ts'
 
 /** Whose signatures count for a command that verifies prices. */
 export interface TrustFlags {
@@ -14,14 +14,22 @@ export interface TrustFlags {
   readonly pin?: VersionId
 }
 
-export function withTrustFlags(command: Command): Command {
+export function addTrustFlags(command: Command): Command {
   return command
     .option(
       '--signers <signers>',
       'the addresses that you trust, separated by commas, or @FILE; same format as GP_SIGNERS',
     )
-    .option('--threshold <number>', 'how many of those signers must have signed each price', wholeNumber(1, 9_999))
-    .option('--interval <seconds>', "the network's round length (GP_FETCHPRICEINTERVAL)", wholeNumber(1, 604_800))
+    .option(
+      '--threshold <number>',
+      'how many of those signers must have signed each price',
+      createIntegerParser(1, 9_999),
+    )
+    .option(
+      '--interval <seconds>',
+      "the network's round length (GP_FETCHPRICEINTERVAL)",
+      createIntegerParser(1, 604_800),
+    )
     .addOption(
       new Option(
         '--pin <hash>',
@@ -33,7 +41,7 @@ export function withTrustFlags(command: Command): Command {
 }
 
 /** What the flags say, without the versions that follow from `--pin`. @throws {ConfigError} */
-export function readTrusted({ network, signers, threshold, interval }: TrustFlags): ValidationData {
+export function parseTrustFlags({ network, signers, threshold, interval }: TrustFlags): TrustSettings {
   return {
     network,
     signers: signers === undefined ? undefined : parseOption('--signers', signers, VARIABLES.signers).entries,
@@ -43,6 +51,6 @@ export function readTrusted({ network, signers, threshold, interval }: TrustFlag
 }
 
 /** Adds how many signers make a quorum, unless `--threshold` says so. */
-export function withThreshold(trusted: ValidationData): ValidationData & { readonly minimumSigners: number } {
+export function withDefaultThreshold(trusted: TrustSettings): TrustSettings & { readonly minimumSigners: number } {
   return { ...trusted, minimumSigners: trusted.minimumSigners ?? (trusted.signers === undefined ? 1 : 3) }
 }

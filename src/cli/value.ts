@@ -1,22 +1,22 @@
 import { type Command, Option } from 'commander'
-import { printable } from '../lib/text.ts'
-import { EXIT } from '../node/process.ts'
+import { escapeUnprintable } from '../lib/text.ts'
+import { EXIT_CODES } from '../node/process.ts'
 import { DATE_ORDERS } from '../payments/dates.ts'
-import { RULES } from '../payments/mapping.ts'
+import { VALUATION_RULES } from '../payments/mapping.ts'
 import type { Answers } from '../payments/questions.ts'
 import { isMainAmount } from '../payments/read-rows.ts'
 import { groupByReason } from '../payments/summary.ts'
 import { type OpenedPayments, type ValueRequest, type ValuedFiles, valueFiles } from '../payments/value-files.ts'
-import { PAYMENT_TIME_ZONE_TEXT, parsePaymentTimeZone } from '../payments/zones.ts'
+import { PAYMENT_TIME_ZONE_DESCRIPTION, parsePaymentTimeZone } from '../payments/zones.ts'
 import { createMomentsPageParts } from '../receipts/write-file.ts'
-import { checkFile } from './check-file.ts'
-import { type RpcFlags, rpcOption } from './computed-prices.ts'
-import { parseNodeUrl, parsePair, parser, several } from './flags.ts'
+import { checkLedger } from './check-file.ts'
+import { type RpcFlags, createRpcOption } from './computed-prices.ts'
+import { parseNodeUrl, parsePair, createParser, collectValues } from './flags.ts'
 import { withPaymentFiles } from './payment-file.ts'
 import { createGroupsJson, formatRowGroups } from './row-groups.ts'
-import { type JsonFlag, jsonLine, printLines, printNote } from './terminal.ts'
-import { type TrustFlags, withTrustFlags } from './trust-flags.ts'
-import { writeBeside } from './write-files.ts'
+import { type JsonFlag, formatJsonLine, printLines, printNote } from './terminal.ts'
+import { type TrustFlags, addTrustFlags } from './trust-flags.ts'
+import { writeSiblingFiles } from './write-files.ts'
 
 export interface ValueFlags extends TrustFlags, RpcFlags, JsonFlag, Answers {
   readonly pair?: string
@@ -58,17 +58,17 @@ Exit codes:
 
 /** `gossip-price value`: finds the values of payments. */
 export function register(command: Command): void {
-  withTrustFlags(
+  addTrustFlags(
     command
       .argument('<files...>', 'CSV or .xlsx files')
       .option(
         '--timezone <name>',
         'time zone of the times in the file, for example Europe/Berlin or +01:00',
-        parser(PAYMENT_TIME_ZONE_TEXT, parsePaymentTimeZone),
+        createParser(PAYMENT_TIME_ZONE_DESCRIPTION, parsePaymentTimeZone),
       )
       .addOption(
         new Option('--rule <rule>', "use the price at the time of the payment, the day's close, or the day's mean")
-          .choices(RULES)
+          .choices(VALUATION_RULES)
           .conflicts('check'),
       )
       .option('--time <column>', 'header or letter of the column with the times')
@@ -78,10 +78,18 @@ export function register(command: Command): void {
       .option('--unit <unit>', 'unit of the amounts, for example ETH or wei')
       .option('--types <types>', 'types or statuses of the rows that are payments, for example "deposit,sale"')
       .option('--sent <types>', 'types of the rows that are outgoing but have no minus sign, or "all" or "none"')
-      .option('--treat <type=treatment>', 'count a type or status as in, out, signed or skip (repeatable)', several)
-      .option('--alias <name=asset>', 'another name for an asset, for example ETH2=ETH (repeatable)', several)
+      .option(
+        '--treat <type=treatment>',
+        'count a type or status as in, out, signed or skip (repeatable)',
+        collectValues,
+      )
+      .option('--alias <name=asset>', 'another name for an asset, for example ETH2=ETH (repeatable)', collectValues)
       .option('--other-side <column>', 'column or note with the other side of each trade, or "none"')
-      .option('--row <row=value>', 'set one row to skip, count, in, out, an amount or a time (repeatable)', several)
+      .option(
+        '--row <row=value>',
+        'set one row to skip, count, in, out, an amount or a time (repeatable)',
+        collectValues,
+      )
       .option('--mapping <file>', 'read the tables with a saved mapping')
       .addOption(
         new Option('--save-mapping <file>', 'save the mapping, with your answers, for the next file').conflicts(
@@ -98,7 +106,7 @@ export function register(command: Command): void {
       )
       .addOption(new Option('--url <url...>', 'nodes or archives to read prices from').argParser(parseUrls))
       .option('--network <name>', 'fail unless the prices belong to this network')
-      .addOption(rpcOption('compute missing prices in USDC').conflicts('check'))
+      .addOption(createRpcOption('compute missing prices in USDC').conflicts('check'))
       .option(
         '--currency <currency>',
         'your accounting currency; requires --rates unless the network signs prices in it',
@@ -116,13 +124,13 @@ export function register(command: Command): void {
     withPaymentFiles(names, flags, async (opened, request) =>
       flags.check === undefined
         ? writeValues(opened, request, flags)
-        : checkFile(opened, request, { ...flags, column: flags.check }),
+        : checkLedger(opened, request, { ...flags, column: flags.check }),
     ),
   )
 }
 
 function parseUrls(url: string, before: readonly string[] | undefined): readonly string[] {
-  return several(parseNodeUrl(url), before)
+  return collectValues(parseNodeUrl(url), before)
 }
 
 /** Writes the values of the payments in some files, and their proof, to new files beside them. */
@@ -137,13 +145,13 @@ async function writeValues(
   const page = valued.proof && createMomentsPageParts(valued.proof, { nowMs, versions })
   const written: (readonly string[])[] = []
   for (const [index, content] of contents.entries()) {
-    const proofs = index > 0 || page === undefined ? [] : [{ end: '-proof', extension: '.html', content: page }]
-    written.push(await writeBeside(opened.files[index]?.name ?? '', [{ end: '-valued', content }, ...proofs]))
+    const proofs = index > 0 || page === undefined ? [] : [{ suffix: '-proof', extension: '.html', content: page }]
+    written.push(await writeSiblingFiles(opened.files[index]?.name ?? '', [{ suffix: '-valued', content }, ...proofs]))
   }
   const names = { tables: written.map(([table = '']) => table), proof: written[0]?.[1] }
   if (json === true) printJson(result, names)
   else printSummary(result, names)
-  if (summary.refused.length > 0) process.exitCode = EXIT.failed
+  if (summary.refused.length > 0) process.exitCode = EXIT_CODES.failed
 }
 
 /** The names of the files that were written. */
@@ -168,7 +176,7 @@ function printJson({ files, valued, pair, summary }: ValuedFiles, { tables, proo
   const { missing = [], others = [] } = Object.groupBy(reasons, ({ kind }) => (kind ? 'others' : 'missing'))
   const json = { pair, payments, amount, total, converted, proven, computed, rule, timeZone, columns, missing, others }
   process.stdout.write(
-    jsonLine({
+    formatJsonLine({
       ...json,
       groups: createGroupsJson(files),
       notes: summary.source,
@@ -188,7 +196,7 @@ function printSummary({ files, summary }: ValuedFiles, written: Written): void {
   ]
   printLines(
     [...source, ...results, counts, ...formatRowGroups(files), ...withoutAmount.map((line) => `  ${line}`)].map(
-      printable,
+      escapeUnprintable,
     ),
   )
   if (refused.length > 0) printNote('Without a price:')

@@ -1,26 +1,26 @@
 import { UNISWAP } from '../protocol/uniswap-v3.ts'
 import type { SecretValue } from '../lib/secret-value.ts'
-import { utcText } from '../lib/text.ts'
+import { formatUtcTime } from '../lib/text.ts'
 import { type Price, formatPrice, parsePrice } from '../protocol/price.ts'
-import { type Round, possibleSeconds } from '../protocol/statement.ts'
-import type { RawRow, RowName } from '../verify/rows.ts'
-import type { FalseRow } from '../verify/validate-row.ts'
-import { computePrices } from './computed-prices.ts'
+import { type Round, inferIntervalSeconds } from '../protocol/statement.ts'
+import type { RawRow, RowLocation } from '../verify/rows.ts'
+import type { InvalidRow } from '../verify/validate-row.ts'
+import { computeChainPrices } from './computed-prices.ts'
 
 /** A row of the source `uniswap-v3`. */
 export interface ChainRow {
-  readonly row: RowName
+  readonly row: RowLocation
   readonly isOfPair: boolean
   readonly startMs: number
   readonly price: Price
 }
 
 /** Nothing for a row of another source, or a malformed one, which is reported as such. */
-export function chainRowOf({ table, place, id, ...raw }: RawRow): readonly ChainRow[] {
+export function toChainRows({ table, place, id, ...raw }: RawRow): readonly ChainRow[] {
   if (raw.source !== UNISWAP.source) return []
   const [round, price] = [Number(raw.round) as Round, parsePrice(raw.price ?? '')]
   // Nobody signs the table `networks`, which only very long rounds need.
-  const [shortest, longest] = possibleSeconds(round, Number(raw.observedMs))
+  const [shortest, longest] = inferIntervalSeconds(round, Number(raw.observedMs))
   const startMs = round * (shortest === longest ? 1_000 * shortest : Number.parseInt(raw.intervalMs ?? ''))
   if (typeof price !== 'bigint' || !Number.isSafeInteger(startMs) || startMs < 0) return []
   return [{ row: { table, place, id }, isOfPair: raw.pair === UNISWAP.pair, startMs, price }]
@@ -30,17 +30,21 @@ export function chainRowOf({ table, place, id, ...raw }: RawRow): readonly Chain
 export async function compareWithChain(
   rows: readonly ChainRow[],
   rpc: SecretValue<string>,
-): Promise<{ readonly compared: number; readonly differing: readonly FalseRow[]; readonly fault: string | undefined }> {
-  const { prices, fault } = await computePrices(
+): Promise<{
+  readonly compared: number
+  readonly differing: readonly InvalidRow[]
+  readonly fault: string | undefined
+}> {
+  const { prices, fault } = await computeChainPrices(
     rpc,
     rows.map(({ startMs }) => startMs),
   )
   const compared = rows.filter(({ startMs }) => prices.has(startMs))
-  const differing = compared.flatMap(({ row, isOfPair, startMs, price }): readonly FalseRow[] => {
+  const differing = compared.flatMap(({ row, isOfPair, startMs, price }): readonly InvalidRow[] => {
     const { price: computed, block } = prices.get(startMs) ?? {}
     if (isOfPair && computed === price) return []
     const other = isOfPair && computed !== undefined ? formatPrice(computed) : 'no price of its pair'
-    const message = `it has ${formatPrice(price)} for the round at ${utcText(startMs)}, and the chain ${other} (block ${block})`
+    const message = `it has ${formatPrice(price)} for the round at ${formatUtcTime(startMs)}, and the chain ${other} (block ${block})`
     return [{ row, faults: [{ code: 'other-price', message }] }]
   })
   const none = rows.length === 0 ? `--rpc computes rows of the source ${UNISWAP.source}, and there are none` : undefined

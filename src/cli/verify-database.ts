@@ -1,94 +1,111 @@
 import type { ApiJson } from '../api/schemas.ts'
 import { loadSecp256k1 } from '../keys/native-secp256k1.ts'
-import { EXIT } from '../node/process.ts'
-import { type DayNumber, type DayRecordId, startOfDay } from '../protocol/days/day-record.ts'
+import { EXIT_CODES } from '../node/process.ts'
+import { type DayNumber, type DayRecordId, getDayStartMs } from '../protocol/days/day-record.ts'
 import { isHash } from '../protocol/hex.ts'
 import type { DatedRecord } from '../protocol/stamps/verify-stamps.ts'
-import { isCount, isName } from '../protocol/statement.ts'
+import { isNonNegativeInteger, isValidName } from '../protocol/statement.ts'
 import type { RowReader } from '../verify/row-reader.ts'
-import { type SignedRecords, readRecords, withoutProven } from '../verify/signed-records.ts'
-import { type FalseRow, isChanged } from '../verify/validate-row.ts'
-import { ValidationPool, threadsFor } from '../verify/validation-pool.ts'
-import { type DaysOfNetwork, verifyDays } from '../verify/verify-days.ts'
+import { type SignedRecords, loadSignedRecords, excludeProvenRows } from '../verify/signed-records.ts'
+import { type InvalidRow, isTampered } from '../verify/validate-row.ts'
+import { ValidationPool, chooseThreadCount } from '../verify/validation-pool.ts'
+import { type NetworkDaysSummary, verifyDays } from '../verify/verify-days.ts'
 import { verifyTables } from '../verify/verify-tables.ts'
-import { queryDatabase, readPrices, readRows } from './database.ts'
+import { queryDatabase, withPriceReader, withRowReader } from './database.ts'
 import { CommandError } from './failure.ts'
 import { findNode } from './node-api.ts'
 import { readPinnedVersions } from './pinned-versions.ts'
 import { createProgressBar } from './progress-bar.ts'
-import { widthOf } from './terminal.ts'
-import type { Verification } from './verify.ts'
-import { type ChainRow, chainRowOf, compareWithChain } from './verify-chain.ts'
+import { getOutputWidth } from './terminal.ts'
+import type { VerifyContext } from './verify.ts'
+import { type ChainRow, toChainRows, compareWithChain } from './verify-chain.ts'
 import { LocalSignerCheck } from './verify-local-signers.ts'
-import { type DaysOfNode, FindingList, type Verified, summaryJson, summaryText } from './verify-listing.ts'
+import {
+  type NodeSignedDays,
+  FindingFormatter,
+  type DatabaseReport,
+  formatSummaryJson,
+  formatSummary,
+} from './verify-listing.ts'
 
 /** Verifies all rows and signed days, and prints what is false. The exit code is 1 if something is. */
-export async function verifyDatabase(flags: Verification): Promise<void> {
+export async function verifyDatabase(flags: VerifyContext): Promise<void> {
   const trusted = flags.pin === undefined ? flags.trusted : await readPinnedVersions(flags.pin, flags)
   // Before the table is read, which may be that of the node.
   const node = flags.url === undefined ? undefined : await readNodeDays(flags.url)
   if (node?.fault !== undefined && flags.pin === undefined) throw new CommandError(node.fault)
   const verified = await queryDatabase(flags, (url) =>
-    readRows(url, (source) => verifyAt(url, source, { ...flags, trusted }, node)),
+    withRowReader(url, (source) => verifyAt(url, source, { ...flags, trusted }, node)),
   )
-  if (verified.falseRows + verified.dayFaults > 0) process.exitCode = EXIT.failed
+  if (verified.falseRows + verified.dayFaults > 0) process.exitCode = EXIT_CODES.failed
   else if (verified.chain?.fault !== undefined) throw new CommandError(verified.chain.fault)
-  process.stdout.write(flags.json === true ? summaryJson(verified) : summaryText(verified, widthOf(process.stdout)))
+  process.stdout.write(
+    flags.json === true ? formatSummaryJson(verified) : formatSummary(verified, getOutputWidth(process.stdout)),
+  )
 }
 
 /** The signed days that the node at `url` has; or why there are none, if it is of an earlier version. @throws {CommandError} */
-async function readNodeDays(url: string): Promise<DaysOfNode> {
+async function readNodeDays(url: string): Promise<NodeSignedDays> {
   const node = await findNode({ url })
   const path = '/v1/prices/signed-days'
   // Earlier versions take the path for that of a price with a wrong id.
-  if ([400, 404].includes((await node.text(path)).status)) {
+  if ([400, 404].includes((await node.request(path)).status)) {
     return { fault: `${url} has no list of signed days: it is a bootstrap node, or of an earlier version` }
   }
   const { network, days } = await node.get<ApiJson<'SignedDays'>>(path)
-  if (isName(network) && Array.isArray(days) && days.every(({ day, id }) => isCount(day) && isHash(id))) {
+  if (
+    isValidName(network) &&
+    Array.isArray(days) &&
+    days.every(({ day, id }) => isNonNegativeInteger(day) && isHash(id))
+  ) {
     return { network, days: days.map(({ day, id }) => ({ day: day as DayNumber, id: id as DayRecordId })) }
   }
   throw new CommandError(`the answer of ${url}${path} is no list of signed days`)
 }
 
-async function verifyAt(url: string, source: RowReader, flags: Verification, node?: DaysOfNode): Promise<Verified> {
-  const { from, to, rpc, json = false, trusted: expected, past } = flags
+async function verifyAt(
+  url: string,
+  source: RowReader,
+  flags: VerifyContext,
+  node?: NodeSignedDays,
+): Promise<DatabaseReport> {
+  const { from, to, rpc, json = false, trusted: expected, recordComparison: past } = flags
   const range = { fromMs: from, toMs: to, network: expected.network }
   const startMs = performance.now()
   const bar = createProgressBar(process.stderr)
-  const list = new FindingList({ json, width: widthOf(process.stdout) })
+  const list = new FindingFormatter({ json, width: getOutputWidth(process.stdout) })
   const print = (text: string): void => {
     bar.clear()
     process.stdout.write(text)
   }
   const changedRows = new Set<string>()
-  const onFalse = (found: FalseRow): void => {
-    if (found.row.id !== null && isChanged(found)) changedRows.add(found.row.id)
-    print(list.row(found))
+  const onFalse = (found: InvalidRow): void => {
+    if (found.row.id !== null && isTampered(found)) changedRows.add(found.row.id)
+    print(list.formatInvalidRow(found))
   }
-  const threads = threadsFor(await source.blocks())
-  const { curve, fault } = loadSecp256k1()
+  const threads = chooseThreadCount(await source.blocks())
+  const { curve, fallback: fault } = loadSecp256k1()
   if (fault !== undefined) {
     process.stderr.write(`signatures are verified without libsecp256k1, about 30 times slower: ${fault.reason}\n`)
   }
   const pool = new ValidationPool({ threads, expected })
   try {
-    const records = await readRecords({ source: source.days, curve, expected })
+    const records = await loadSignedRecords({ source: source.days, curve, expected })
     const localSigners = await LocalSignerCheck.open(url, flags)
     const chainRows: ChainRow[] = []
     const tables = await verifyTables({
       source,
       async validate(page) {
-        if (rpc !== undefined) chainRows.push(...page.flatMap(chainRowOf))
+        if (rpc !== undefined) chainRows.push(...page.flatMap(toChainRows))
         const invalid = await pool.validate(page)
         localSigners?.checkRows(page, invalid)
-        return withoutProven(invalid, page, records)
+        return excludeProvenRows(invalid, page, records)
       },
       range,
       // Two pages wait for each thread, so that none waits for the database.
-      ahead: 2 * threads,
-      onFalse,
-      onProgress: (rows, part) => bar.at(part, (elapsedMs) => progressText(rows, part, elapsedMs)),
+      concurrency: 2 * threads,
+      onInvalidRow: onFalse,
+      onProgress: (rows, part) => bar.update(part, (elapsedMs) => progressText(rows, part, elapsedMs)),
     })
     const chain = rpc && (await compareWithChain(chainRows, rpc))
     chain?.differing.forEach(onFalse)
@@ -96,17 +113,22 @@ async function verifyAt(url: string, source: RowReader, flags: Verification, nod
     if (node?.network !== undefined && records?.every(({ network }) => network !== node.network) === true) {
       throw new Error(`the node is of ${node.network}, and no such prices were verified: name a node of their network`)
     }
-    const networks: DaysOfNetwork[] = []
+    const networks: NetworkDaysSummary[] = []
     for (const each of records ?? []) {
-      const ofNode = node?.network === each.network ? node.days : []
-      const options = { source: source.days, range, changedRows, ofNode }
-      networks.push(await verifyDays(each, { ...options, onFault: (found) => print(list.day(found)) }))
+      const nodeRecords = node?.network === each.network ? node.days : []
+      const options = { source: source.days, range, changedRows, nodeRecords }
+      networks.push(await verifyDays(each, { ...options, onProblem: (found) => print(list.formatDayProblem(found)) }))
     }
-    print(list.end())
+    print(list.finish())
 
     const stamps = new Map<string, readonly DatedRecord[]>()
     for (const each of records ?? []) stamps.set(each.network, await verifyStamps(url, each, flags))
-    const days = { dayFaults: list.counts.dayFaults + past.report(), networks: records && networks, stamps, node }
+    const days = {
+      dayFaults: list.counts.dayFaults + past.reportConflicts(),
+      networks: records && networks,
+      stamps,
+      node,
+    }
     const local = await localSigners?.finish({ source: source.days, curve, records })
     const seconds = (performance.now() - startMs) / 1_000
     return { ...tables, ...list.counts, ...days, chain, local, expected, range, seconds }
@@ -125,14 +147,16 @@ function progressText(rows: number, part: number, elapsedMs: number): string {
 async function verifyStamps(
   url: string,
   records: SignedRecords,
-  { from = -Infinity, to = Infinity, past }: Verification,
+  { from = -Infinity, to = Infinity, recordComparison: past }: VerifyContext,
 ): Promise<readonly DatedRecord[]> {
   const { network, rules } = records
-  const days = records.days.filter((day) => startOfDay(day, rules) < to && startOfDay(day + 1, rules) > from)
-  const ids = Object.fromEntries(days.map((day) => [day, records.idOf(day) as DayRecordId]))
+  const days = records.days.filter((day) => getDayStartMs(day, rules) < to && getDayStartMs(day + 1, rules) > from)
+  const ids = Object.fromEntries(days.map((day) => [day, records.getRecordId(day) as DayRecordId]))
   const read = () =>
-    readPrices({ database: url, network }, (prices) => past.date(ids, prices.of(network).stamps, rules))
+    withPriceReader({ database: url, network }, (prices) =>
+      past.verifyTimestamps(ids, prices.getReader(network).timestamps, rules),
+    )
   const dated = days.length === 0 ? [] : await read()
-  await past.add(`${network} in the database`, dated, rules)
+  await past.addRecords(`${network} in the database`, dated, rules)
   return dated
 }

@@ -1,14 +1,14 @@
 /** What `gossip-price verify` prints about a file. Scripts match the verdicts and read the JSON fields, so both are frozen. */
-import { counted, printable } from '../lib/text.ts'
-import { EXIT } from '../node/process.ts'
+import { formatCount, escapeUnprintable } from '../lib/text.ts'
+import { EXIT_CODES } from '../node/process.ts'
 import type { ComparedTables } from '../payments/bound-tables.ts'
 import { formatPrice } from '../protocol/price.ts'
 import type { PriceRules } from '../protocol/price-rules.ts'
-import { ROLE_TEXTS } from '../protocol/proofs/verify-price.ts'
+import { ROLE_DESCRIPTIONS } from '../protocol/proofs/verify-price.ts'
 import type { FileResult, InvalidFile, SignedFile } from '../receipts/check-file.ts'
 import { describeDifference, describeNames, describeUnsignedInputs } from '../receipts/describe-findings.ts'
 import { type JsonFlag, printResult } from './terminal.ts'
-import { stampJson, stampNotes } from './verify-stamps.ts'
+import { toTimestampJson, describeRecordTimestamps } from './verify-stamps.ts'
 
 interface OutputOptions {
   readonly flags: JsonFlag
@@ -31,8 +31,8 @@ export function printFileResult(file: string, result: FileResult, options: Outpu
 
 function printInvalidFile(file: string, { code, message }: InvalidFile, { flags }: OutputOptions): void {
   const reason = code === 'other-network' ? `${message}: correct --network, or ask for another file` : message
-  process.exitCode = EXIT.failed
-  printResult(flags, { file, valid: false, fault: reason }, [printable(`${file}: INVALID: ${reason}`)])
+  process.exitCode = EXIT_CODES.failed
+  printResult(flags, { file, valid: false, fault: reason }, [escapeUnprintable(`${file}: INVALID: ${reason}`)])
 }
 
 function printSignedFile(file: string, result: SignedFile, { flags, tables }: OutputOptions): void {
@@ -45,14 +45,14 @@ function printSignedFile(file: string, result: SignedFile, { flags, tables }: Ou
     result.kind === 'price' ? undefined : result.verdict.unproven,
   ].filter((reason) => reason !== undefined)
   const reason = reasons.length === 0 ? undefined : reasons.join('; and ')
-  if (isTableWrong) process.exitCode = EXIT.failed
-  else if (reason !== undefined) process.exitCode ??= EXIT.notVerified
+  if (isTableWrong) process.exitCode = EXIT_CODES.failed
+  else if (reason !== undefined) process.exitCode ??= EXIT_CODES.notVerified
 
   const failure = isTableWrong ? 'INVALID' : 'NOT PROVEN'
   const verdict = reason === undefined ? 'valid' : `${failure}: ${reason}; signed`
   const summary = result.kind === 'price' ? summarizePrice(result) : summarizeList(result)
   const unsigned = describeUnsignedInputs(info, list)
-  const notes = [...stampNotes(records), describeNames(nameStatus) ?? [], ...unsigned].flat()
+  const notes = [...describeRecordTimestamps(records), describeNames(nameStatus) ?? [], ...unsigned].flat()
   const wrongRows = tables?.rows.filter(({ state }) => state !== 'right') ?? []
   // If the page can't be relied on, the reader needs the signed prices to compare it with.
   const signedRows = difference === undefined ? [] : (list?.prices ?? [])
@@ -70,10 +70,10 @@ function printSignedFile(file: string, result: SignedFile, { flags, tables }: Ou
     format: info?.format,
     namesConfirmed: nameStatus === 'none' ? undefined : nameStatus === 'confirmed',
     unsigned: unsigned.length === 0 ? undefined : unsigned,
-    stamps: records.map(stampJson),
+    stamps: records.map(toTimestampJson),
     tables,
   }
-  printResult(flags, json, lines.flat().map(printable))
+  printResult(flags, json, lines.flat().map(escapeUnprintable))
 }
 
 function summarizePrice({ price, verdict, rules }: SignedFile & { readonly kind: 'price' }): PriceSummary {
@@ -84,7 +84,7 @@ function summarizePrice({ price, verdict, rules }: SignedFile & { readonly kind:
   const evidence =
     role === undefined
       ? `, signed by ${describeSigners(signers.length, rules)}`
-      : `; ${ROLE_TEXTS[role]}, by the record of its day, confirmed by ${describeSigners(recordSigners.length, rules)}`
+      : `; ${ROLE_DESCRIPTIONS[role]}, by the record of its day, confirmed by ${describeSigners(recordSigners.length, rules)}`
   const signedDay = role && { role, signers: recordSigners }
   return {
     text: [`${pair} ${amount} at ${observedTime} in ${network}${evidence}`, note ?? []].flat().join('; '),
@@ -94,7 +94,7 @@ function summarizePrice({ price, verdict, rules }: SignedFile & { readonly kind:
 
 function summarizeList({ kind, list, verdict, rules }: Exclude<SignedFile, { readonly kind: 'price' }>): PriceSummary {
   const { network, pair, about, prices, offsets } = list
-  const { fewest, results, notes } = verdict
+  const { minSignerCount: fewest, results, notes } = verdict
   const entries = prices.flatMap(({ at, rule, texts: [, price], prices: [first] }, index) => {
     if (first === undefined) return []
     const single = rule === 'mean' ? null : first
@@ -113,7 +113,7 @@ function summarizeList({ kind, list, verdict, rules }: Exclude<SignedFile, { rea
     const text = [`${count} closes of ${pair} from ${about.join(' to ')} ${evidence}`, ...notes].join('; ')
     return { text, json: { network, pair, notes, closes: entries } }
   }
-  const text = [`${counted(count, 'price')} of ${pair} ${evidence}`, ...notes].join('; ')
+  const text = [`${formatCount(count, 'price')} of ${pair} ${evidence}`, ...notes].join('; ')
   return { text, json: { network, pair, timeZone: about[0], offsets, notes, prices: entries } }
 }
 

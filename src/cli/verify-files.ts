@@ -1,17 +1,17 @@
-import { readErrorReason } from '../config/parse.ts'
-import { readBytes, readStream } from '../lib/files.ts'
-import { printable } from '../lib/text.ts'
-import { EXIT } from '../node/process.ts'
+import { describeReadError } from '../config/parse.ts'
+import { readFileBytes, readStreamBytes } from '../lib/files.ts'
+import { escapeUnprintable } from '../lib/text.ts'
+import { EXIT_CODES } from '../node/process.ts'
 import { type ComparedTables, compareTables } from '../payments/bound-tables.ts'
 import { matchTables } from '../payments/match-tables.ts'
 import type { PriceList } from '../protocol/proofs/price-list.ts'
 import { type CheckOptions, type FileResult, checkFile } from '../receipts/check-file.ts'
-import { LARGEST_PROOF_MB, NoPriceError, readDocuments } from '../receipts/other-files.ts'
-import { expectedOf } from '../verify/validation-data.ts'
-import { CommandError, describeFailure } from './failure.ts'
-import { pinnedVersionsOfFiles } from './pinned-versions.ts'
-import { withThreshold } from './trust-flags.ts'
-import type { Verification } from './verify.ts'
+import { MAX_PROOF_FILE_MB, NoPriceError, readDocuments } from '../receipts/other-files.ts'
+import { createPriceRulesLookup } from '../verify/validation-data.ts'
+import { CommandError, formatError } from './failure.ts'
+import { createPinResolver } from './pinned-versions.ts'
+import { withDefaultThreshold } from './trust-flags.ts'
+import type { VerifyContext } from './verify.ts'
 import { printFileResult } from './verify-file-output.ts'
 
 interface CheckedFile {
@@ -25,7 +25,7 @@ const FORMER_SIGNERS_ADVICE = `Signers may have changed since your list or the f
 as ADDRESS@-ROUND.`
 
 /** Prints a verdict for each file. The exit code is 1 if a file is invalid, or else 2 if one is not proven or unreadable. */
-export async function verifyFiles(names: readonly string[], flags: Verification): Promise<void> {
+export async function verifyFiles(names: readonly string[], flags: VerifyContext): Promise<void> {
   if (flags.url !== undefined && flags.pin === undefined) {
     throw new CommandError('--url names the node that has the versions for --pin: add --pin')
   }
@@ -47,7 +47,7 @@ export async function verifyFiles(names: readonly string[], flags: Verification)
   if (hasUnknownSigners) process.stderr.write(`${FORMER_SIGNERS_ADVICE}\n`)
 }
 
-async function* checkFiles(paths: readonly string[], flags: Verification): AsyncGenerator<CheckedFile> {
+async function* checkFiles(paths: readonly string[], flags: VerifyContext): AsyncGenerator<CheckedFile> {
   const options = createCheckOptions(flags)
   for (const path of paths) {
     const fileName = path === '-' ? 'input' : path
@@ -56,7 +56,8 @@ async function* checkFiles(paths: readonly string[], flags: Verification): Async
       const name = texts.length === 1 ? fileName : `${fileName}:${index + 1}`
       const result = await reportErrors(name, async () => {
         const checked = await checkFile(text, options)
-        if (checked.status !== 'invalid') await flags.past.add(name, checked.records, checked.dayRules)
+        if (checked.status !== 'invalid')
+          await flags.recordComparison.addRecords(name, checked.records, checked.dayRules)
         return checked
       })
       if (result !== undefined) yield { name, result }
@@ -64,14 +65,14 @@ async function* checkFiles(paths: readonly string[], flags: Verification): Async
   }
 }
 
-function createCheckOptions(flags: Verification): CheckOptions {
-  const { pin, trusted, past } = flags
-  const resolvePin = pin && pinnedVersionsOfFiles(pin, flags)
+function createCheckOptions(flags: VerifyContext): CheckOptions {
+  const { pin, trusted, recordComparison: past } = flags
+  const resolvePin = pin && createPinResolver(pin, flags)
   return {
-    stampTrust: past.trust,
+    timestampTrust: past.timestampTrust,
     async resolveTrust(fileVersions) {
-      const rules = (await resolvePin?.(fileVersions)) ?? withThreshold(trusted)
-      return { getRules: expectedOf(rules), network: rules.network, versions: rules.versions }
+      const rules = (await resolvePin?.(fileVersions)) ?? withDefaultThreshold(trusted)
+      return { getRules: createPriceRulesLookup(rules), network: rules.network, versions: rules.versions }
     },
   }
 }
@@ -83,17 +84,19 @@ async function reportErrors<T>(name: string, action: () => Promise<T>): Promise<
   } catch (error) {
     const isOtherFile = error instanceof NoPriceError
     const failure = isOtherFile ? new CommandError(`${name} has no price: ${error.message}`, { cause: error }) : error
-    process.stderr.write(describeFailure(failure, { stack: false }))
-    process.exitCode ??= EXIT.notVerified
+    process.stderr.write(formatError(failure, { stack: false }))
+    process.exitCode ??= EXIT_CODES.notVerified
     return undefined
   }
 }
 
 async function readFile(path: string, name: string): Promise<Uint8Array> {
   try {
-    return path === '-' ? await readStream(process.stdin, name, LARGEST_PROOF_MB) : readBytes(path, LARGEST_PROOF_MB)
+    return path === '-'
+      ? await readStreamBytes(process.stdin, name, MAX_PROOF_FILE_MB)
+      : readFileBytes(path, MAX_PROOF_FILE_MB)
   } catch (cause) {
-    throw new CommandError(`${name} cannot be read: ${readErrorReason(cause)}`, { cause })
+    throw new CommandError(`${name} cannot be read: ${describeReadError(cause)}`, { cause })
   }
 }
 
@@ -109,8 +112,8 @@ async function compareWithTables(
   if (proofs.length === 1) return new Map([[first, await compareTables(tables, first)]])
   const { comparisons, unmatched } = await matchTables(tables, proofs)
   for (const { name } of unmatched) {
-    process.stderr.write(`${printable(name)} does not belong to any of these proofs.\n`)
-    process.exitCode = EXIT.failed
+    process.stderr.write(`${escapeUnprintable(name)} does not belong to any of these proofs.\n`)
+    process.exitCode = EXIT_CODES.failed
   }
   return comparisons
 }

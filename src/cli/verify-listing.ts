@@ -1,41 +1,41 @@
-import { counted, printable, utcText } from '../lib/text.ts'
-import { type DayNumber, dayText } from '../protocol/days/day-record.ts'
-import type { DatedRecord, RecordToDate } from '../protocol/stamps/verify-stamps.ts'
+import { formatCount, escapeUnprintable, formatUtcTime } from '../lib/text.ts'
+import { type DayNumber, formatDay } from '../protocol/days/day-record.ts'
+import type { DatedRecord, UndatedRecord } from '../protocol/stamps/verify-stamps.ts'
 import { isStatementId } from '../protocol/statement.ts'
-import type { RowName, RowRange } from '../verify/rows.ts'
-import type { DayFault } from '../verify/signed-records.ts'
-import type { FalseRow } from '../verify/validate-row.ts'
-import type { ValidationData } from '../verify/validation-data.ts'
-import type { DaysOfNetwork } from '../verify/verify-days.ts'
+import type { RowLocation, RowRange } from '../verify/rows.ts'
+import type { DayProblem } from '../verify/signed-records.ts'
+import type { InvalidRow } from '../verify/validate-row.ts'
+import type { TrustSettings } from '../verify/validation-data.ts'
+import type { NetworkDaysSummary } from '../verify/verify-days.ts'
 import type { VerifiedTables } from '../verify/verify-tables.ts'
-import { jsonLine, wrapToWidth } from './terminal.ts'
+import { formatJsonLine, wrapToWidth } from './terminal.ts'
 import { type LocalComparison, describeLocalComparison } from './verify-local-signers.ts'
-import { stampNotes } from './verify-stamps.ts'
+import { describeRecordTimestamps } from './verify-stamps.ts'
 
 /** The signed days that a node has; or why there are none. */
-export interface DaysOfNode {
+export interface NodeSignedDays {
   readonly network?: string
-  readonly days?: readonly RecordToDate[]
+  readonly days?: readonly UndatedRecord[]
   readonly fault?: string
 }
 
 /** A verification of a database that has come to its end. */
-export interface Verified extends VerifiedTables {
+export interface DatabaseReport extends VerifiedTables {
   readonly falseRows: number
   readonly dayFaults: number
   /** Of all findings, in their order. */
   readonly codes: ReadonlySet<string>
   /** Undefined if the records cannot be read. */
-  readonly networks: readonly DaysOfNetwork[] | undefined
+  readonly networks: readonly NetworkDaysSummary[] | undefined
   /** Since when the records are certain, by network. */
   readonly stamps: ReadonlyMap<string, readonly DatedRecord[]>
   /** With `--url`. */
-  readonly node: DaysOfNode | undefined
+  readonly node: NodeSignedDays | undefined
   /** With `--rpc`: how many rows were computed again, and why not all. */
   readonly chain: { readonly compared: number; readonly fault: string | undefined } | undefined
   /** Without trust flags: the result of comparing with the signers of a node on this machine, if there is one. */
   readonly local: LocalComparison | undefined
-  readonly expected: ValidationData
+  readonly expected: TrustSettings
   readonly range: RowRange
   readonly seconds: number
 }
@@ -49,11 +49,11 @@ const LISTED_FAULTS = 20
 const LISTED_DAYS = 5
 
 /** Counts findings, and turns each into text as soon as it is found. So the widths of columns are fixed. */
-export class FindingList {
+export class FindingFormatter {
   readonly counts = { falseRows: 0, dayFaults: 0, codes: new Set<string>() }
   readonly #layout: { readonly json: boolean; readonly width: number }
   /** The first and the last one. */
-  readonly #unlisted: DayFault[] = []
+  readonly #unlisted: DayProblem[] = []
   /** For each network whose oldest days have no rows: how many such days there are, and when the last one ends. */
   readonly #removed = new Map<string, { readonly days: number; readonly beforeMs: number }>()
 
@@ -63,11 +63,11 @@ export class FindingList {
   }
 
   /** A line for everything that is false about a row; on a terminal, below the name of the row. */
-  row({ row, faults }: FalseRow): string {
+  formatInvalidRow({ row, faults }: InvalidRow): string {
     const { json, width } = this.#layout
     const isFirst = ++this.counts.falseRows === 1
     for (const { code } of faults) this.counts.codes.add(code)
-    if (json) return jsonLine({ kind: 'false-row', ...row, faults })
+    if (json) return formatJsonLine({ kind: 'false-row', ...row, faults })
     const name = `${nameOfRow(row).padEnd(ID_WIDTH)}  ${row.table.padEnd(TABLE_WIDTH)}`
     if (width < Infinity) {
       const heading = isFirst ? 'False rows, with id, table and reasons:\n' : ''
@@ -78,7 +78,7 @@ export class FindingList {
   }
 
   /** A line for each of the first findings of days. */
-  day(fault: DayFault): string {
+  formatDayProblem(fault: DayProblem): string {
     const { json, width } = this.#layout
     if (!json && fault.removedBeforeMs !== undefined) {
       this.#noteRemovedDay(fault.network, fault.removedBeforeMs)
@@ -98,14 +98,14 @@ export class FindingList {
   }
 
   /** Returns the lines that summarize findings of days. Call it once, after the last finding. */
-  end(): string {
+  finish(): string {
     const unlisted = this.#formatUnlisted()
     // All removed days of a network count as one finding.
     this.counts.dayFaults += this.#removed.size
     if (this.#removed.size > 0) this.counts.codes.add('removed-days')
     const removed = Array.from(this.#removed, ([network, { days, beforeMs }]) => {
-      const before = utcText(beforeMs).replace('T00:00:00Z', '')
-      const line = `${printable(network)}: days before ${before} are not in this table (${counted(days, 'signed day')})`
+      const before = formatUtcTime(beforeMs).replace('T00:00:00Z', '')
+      const line = `${escapeUnprintable(network)}: days before ${before} are not in this table (${formatCount(days, 'signed day')})`
       return wrapped(line, this.#layout.width)
     })
     return unlisted + removed.join('')
@@ -114,7 +114,7 @@ export class FindingList {
   #formatUnlisted(): string {
     const [first, last = first] = this.#unlisted.map(placeOf)
     if (first === undefined) return ''
-    const more = counted(this.counts.dayFaults - LISTED_FAULTS, 'more finding')
+    const more = formatCount(this.counts.dayFaults - LISTED_FAULTS, 'more finding')
     return wrapped(`${more}, from ${first} to ${last}: --json lists all`, this.#layout.width)
   }
 }
@@ -124,37 +124,40 @@ function wrapped(text: string, width: number, indent = '  '): string {
 }
 
 /** Its id, cut where it is longer than any can be, and with its place where that is not enough. */
-function nameOfRow({ id, place }: RowName): string {
+function nameOfRow({ id, place }: RowLocation): string {
   if (id !== null && isStatementId(id)) return id
-  return id === null ? `without an id, at ${place}` : `${printable(id.slice(0, LONGEST_ID))} at ${place}`
+  return id === null ? `without an id, at ${place}` : `${escapeUnprintable(id.slice(0, LONGEST_ID))} at ${place}`
 }
 
-function placeOf({ network, day, content }: DayFault): string {
-  return content === undefined ? dayText(day, network) : utcText(content.startMs)
+function placeOf({ network, day, content }: DayProblem): string {
+  return content === undefined ? formatDay(day, network) : formatUtcTime(content.startMs)
 }
 
-function faultText({ network, day, message, content }: DayFault): string {
-  if (content === undefined) return `${printable(network)}, record of ${dayText(day, network)}: ${printable(message)}`
+function faultText({ network, day, message, content }: DayProblem): string {
+  if (content === undefined)
+    return `${escapeUnprintable(network)}, record of ${formatDay(day, network)}: ${escapeUnprintable(message)}`
   const { pair, round, startMs } = content
-  return `${printable(network)}, ${printable(pair)}, round ${round} at ${utcText(startMs)}: ${message}`
+  return `${escapeUnprintable(network)}, ${escapeUnprintable(pair)}, round ${round} at ${formatUtcTime(startMs)}: ${message}`
 }
 
-function faultJson({ code, network, day, message, content }: DayFault): string {
+function faultJson({ code, network, day, message, content }: DayProblem): string {
   const { startMs, ...rows } = content ?? { startMs: undefined }
-  const time = startMs === undefined ? {} : { time: utcText(startMs) }
-  return jsonLine({ kind: 'signed-day', code, network, day: dayText(day, network), message, ...rows, ...time })
+  const time = startMs === undefined ? {} : { time: formatUtcTime(startMs) }
+  return formatJsonLine({ kind: 'signed-day', code, network, day: formatDay(day, network), message, ...rows, ...time })
 }
 
-export function summaryJson(verified: Verified): string {
+export function formatSummaryJson(verified: DatabaseReport): string {
   const { rows, falseRows, dayFaults, networks = [], stamps, chain, range, seconds } = verified
   const { signers, minimumSigners, versions } = verified.expected
   const [from, to] = [range.fromMs, range.toMs].map((ms) => (ms === undefined ? ms : new Date(ms).toISOString()))
   const signedDays = networks.map(({ network, signed, unsigned, lateRows }) => {
-    const [first, newest] = [signed[0], signed.at(-1)].map((day) => (day === undefined ? null : dayText(day, network)))
+    const [first, newest] = [signed[0], signed.at(-1)].map((day) =>
+      day === undefined ? null : formatDay(day, network),
+    )
     const stamped = stamps.get(network)?.filter(({ stamp, isLate }) => stamp !== undefined && !isLate).length ?? 0
     return { network, signed: signed.length, first, newest, unsigned: unsigned.length, lateRows, stamped }
   })
-  return jsonLine({
+  return formatJsonLine({
     kind: 'summary',
     true: falseRows + dayFaults === 0,
     rows,
@@ -185,14 +188,27 @@ const ADVICE: Readonly<Record<string, string>> = {
   'missing-record': 'running nodes write missing records of days again, or copy them from others',
 }
 
-export function summaryText(verified: Verified, width: number): string {
-  const { rows, falseRows, dayFaults, codes, clashesCut, chain, local, expected, seconds } = verified
+export function formatSummary(verified: DatabaseReport, width: number): string {
+  const {
+    rows,
+    falseRows,
+    dayFaults,
+    codes,
+    areConflictsTruncated: clashesCut,
+    chain,
+    local,
+    expected,
+    seconds,
+  } = verified
   const findings = falseRows + dayFaults
   if (rows.prices + rows.equivocations + findings === 0) return 'no rows: nothing was verified\n'
   const disputes = rows.equivocations === 0 ? '' : ` and ${rows.equivocations.toLocaleString('en')} of equivocations`
-  const verdict = findings === 0 ? 'all are valid' : `${counted(findings, 'finding')} above`
-  const lines = [`${counted(rows.prices, 'row')} of prices${disputes} verified in ${seconds.toFixed(1)} s: ${verdict}`]
-  if (chain !== undefined) lines.push(chain.fault ?? `${counted(chain.compared, 'row')} computed again from the chain`)
+  const verdict = findings === 0 ? 'all are valid' : `${formatCount(findings, 'finding')} above`
+  const lines = [
+    `${formatCount(rows.prices, 'row')} of prices${disputes} verified in ${seconds.toFixed(1)} s: ${verdict}`,
+  ]
+  if (chain !== undefined)
+    lines.push(chain.fault ?? `${formatCount(chain.compared, 'row')} computed again from the chain`)
   if (clashesCut) lines.push('more rows contradict each other than are listed')
   const advised = [...codes].filter((code) => code !== 'below-threshold' || expected.signers !== undefined)
   const trustNotes = local === undefined ? unchecked(expected) : describeLocalComparison(local)
@@ -201,7 +217,7 @@ export function summaryText(verified: Verified, width: number): string {
 }
 
 /** What a reader might take for checked, and was not. */
-function unchecked({ signers, minimumSigners, versions }: ValidationData): readonly string[] {
+function unchecked({ signers, minimumSigners, versions }: TrustSettings): readonly string[] {
   const newest = versions?.at(-1)
   if (newest !== undefined) {
     return [`checked by the signed versions of ${newest.version.network}, of which this is the newest: ${newest.id}`]
@@ -213,7 +229,7 @@ function unchecked({ signers, minimumSigners, versions }: ValidationData): reado
 }
 
 /** What signed days show, and what they do not, a sentence each. */
-function* daysNotes({ networks, node, stamps }: Verified): Generator<string> {
+function* daysNotes({ networks, node, stamps }: DatabaseReport): Generator<string> {
   if (networks === undefined) {
     yield 'missing rows are not noticed: this role cannot read the table signed_days, or gossip-price migrate has not run'
     return
@@ -224,20 +240,21 @@ function* daysNotes({ networks, node, stamps }: Verified): Generator<string> {
       yield `${network} has no signed day yet, so missing rows cannot be detected`
       continue
     }
-    const text = (day: DayNumber): string => dayText(day, network)
+    const text = (day: DayNumber): string => formatDay(day, network)
     yield `newest signed day of ${network}: ${text(newest)}; first of ${signed.length}: ${text(first)}`
     yield 'rows that are missing from other days, such as today, are not noticed'
     if (unsigned.length > 0) {
       const days = unsigned.slice(0, LISTED_DAYS).map(text).join(', ')
-      yield `${counted(unsigned.length, 'day')} between them not signed: ${days}${unsigned.length > LISTED_DAYS ? ', …' : ''}`
+      yield `${formatCount(unsigned.length, 'day')} between them not signed: ${days}${unsigned.length > LISTED_DAYS ? ', …' : ''}`
     }
-    if (lateRows > 0) yield `${counted(lateRows, 'row')} of signed days count for no price: disputed, or written later`
+    if (lateRows > 0)
+      yield `${formatCount(lateRows, 'row')} of signed days count for no price: disputed, or written later`
     if (node === undefined) {
       yield 'whoever deletes rows can also delete the newest records: compare them with those of a node by --url'
     } else if (node.network === network && !node.days?.some(({ day }) => day === newest)) {
       yield 'the node does not have the newest one yet'
     }
-    if (dated.length > 0) yield* stampNotes(dated).map(printable)
+    if (dated.length > 0) yield* describeRecordTimestamps(dated).map(escapeUnprintable)
   }
   if (node?.fault !== undefined) yield `signed days were not compared: ${node.fault}`
 }

@@ -1,12 +1,12 @@
-import { messageOf } from '../lib/errors.ts'
-import { counted, printable } from '../lib/text.ts'
-import { controlOf } from '../members/control-socket.ts'
-import { signerEntries } from '../protocol/members/network-version.ts'
-import { type RulesOfRound, priceFaults } from '../protocol/price-rules.ts'
+import { getErrorMessage } from '../lib/errors.ts'
+import { formatCount, escapeUnprintable } from '../lib/text.ts'
+import { createControlClient } from '../members/control-socket.ts'
+import { toSignerEntries } from '../protocol/members/network-version.ts'
+import { type PriceRulesLookup, findPriceProblems } from '../protocol/price-rules.ts'
 import type { RawRow } from '../verify/rows.ts'
-import { type RecordOptions, type SignedRecords, readRecords } from '../verify/signed-records.ts'
-import { type FalseRow, attestationOfRow } from '../verify/validate-row.ts'
-import { type ValidationData, expectedOf } from '../verify/validation-data.ts'
+import { type RecordOptions, type SignedRecords, loadSignedRecords } from '../verify/signed-records.ts'
+import { type InvalidRow, rowToAttestation } from '../verify/validate-row.ts'
+import { type TrustSettings, createPriceRulesLookup } from '../verify/validation-data.ts'
 import { findLocalWriter } from './database.ts'
 import type { DatabaseFlags } from './flags.ts'
 import type { LocalNode } from './local-nodes.ts'
@@ -28,7 +28,7 @@ export interface LocalComparison {
 }
 
 interface LocalSigners extends Pick<LocalComparison, 'dataDir' | 'network' | 'signers' | 'quorum'> {
-  readonly trusted: ValidationData
+  readonly trusted: TrustSettings
 }
 
 /**
@@ -37,12 +37,12 @@ interface LocalSigners extends Pick<LocalComparison, 'dataDir' | 'network' | 'si
  */
 export class LocalSignerCheck {
   readonly #local: LocalSigners
-  readonly #rulesOf: RulesOfRound
+  readonly #rulesOf: PriceRulesLookup
   readonly #counts = { matchingRows: 0, mismatchedRows: 0, skippedRows: 0 }
 
   private constructor(local: LocalSigners) {
     this.#local = local
-    this.#rulesOf = expectedOf(local.trusted)
+    this.#rulesOf = createPriceRulesLookup(local.trusted)
   }
 
   /** Returns undefined if the user has said whom to trust, or if no local node with a signer set writes to `url`. */
@@ -55,20 +55,22 @@ export class LocalSignerCheck {
       const local = await readLocalSigners(node, url)
       return local && new LocalSignerCheck(local)
     } catch (error) {
-      process.stderr.write(`gossip-price: cannot compare with the signers of the local node: ${messageOf(error)}\n`)
+      process.stderr.write(
+        `gossip-price: cannot compare with the signers of the local node: ${getErrorMessage(error)}\n`,
+      )
       return undefined
     }
   }
 
   /** Compares a page of rows, except for the invalid ones, which are reported already. */
-  checkRows(rows: readonly RawRow[], invalid: readonly FalseRow[]): void {
+  checkRows(rows: readonly RawRow[], invalid: readonly InvalidRow[]): void {
     const invalidPlaces = new Set(invalid.map(({ row }) => row.place))
     for (const row of rows) {
       if (invalidPlaces.has(row.place)) continue
-      const { statement, signatures } = attestationOfRow(row)
+      const { statement, signatures } = rowToAttestation(row)
       const rules = this.#rulesOf(statement)
       if (rules === undefined) this.#counts.skippedRows++
-      else if (priceFaults(statement, signatures.keys(), rules).length > 0) this.#counts.mismatchedRows++
+      else if (findPriceProblems(statement, signatures.keys(), rules).length > 0) this.#counts.mismatchedRows++
       else this.#counts.matchingRows++
     }
   }
@@ -86,7 +88,7 @@ export class LocalSignerCheck {
   }): Promise<LocalComparison> {
     const { trusted, ...local } = this.#local
     const validDays = records.find(({ network }) => network === local.network)?.days ?? []
-    const [trustedRecords] = (await readRecords({ ...options, expected: trusted })) ?? []
+    const [trustedRecords] = (await loadSignedRecords({ ...options, expected: trusted })) ?? []
     const trustedDays = new Set(trustedRecords?.days)
     return { ...local, ...this.#counts, mismatchedDays: validDays.filter((day) => !trustedDays.has(day)).length }
   }
@@ -94,12 +96,12 @@ export class LocalSignerCheck {
 
 /** Returns undefined while the network is still being created. */
 async function readLocalSigners({ directory, network }: LocalNode, url: string): Promise<LocalSigners | undefined> {
-  const membership = await controlOf(directory).membership()
+  const membership = await createControlClient(directory).getMembership()
   const { state, version, current, interval } = membership
   if (state === 'founding' || current === undefined) return undefined
   const trusted =
     version === undefined
-      ? { network, signers: signerEntries(membership), minimumSigners: current.minimum, intervalMs: interval }
+      ? { network, signers: toSignerEntries(membership), minimumSigners: current.minimum, intervalMs: interval }
       : await readPinnedVersions(version.id, { database: url })
   return { dataDir: directory, network, signers: current.members.length, quorum: current.minimum, trusted }
 }
@@ -107,19 +109,19 @@ async function readLocalSigners({ directory, network }: LocalNode, url: string):
 /** The lines that the summary of `verify` prints about a comparison. */
 export function describeLocalComparison(comparison: LocalComparison): readonly string[] {
   const { dataDir, network, signers, quorum, matchingRows, mismatchedRows, mismatchedDays, skippedRows } = comparison
-  const heading = `compared with the ${counted(signers, 'signer')} of the local network (quorum ${quorum}, from ${printable(dataDir)})`
+  const heading = `compared with the ${formatCount(signers, 'signer')} of the local network (quorum ${quorum}, from ${escapeUnprintable(dataDir)})`
   const lines: string[] = []
   if (mismatchedRows + mismatchedDays === 0) {
-    lines.push(`${heading}: ${counted(matchingRows, 'row')} signed by them`)
+    lines.push(`${heading}: ${formatCount(matchingRows, 'row')} signed by them`)
   } else {
     lines.push(
-      `WARNING: ${heading}: ${counted(mismatchedRows, 'row')} and ${counted(mismatchedDays, 'signed day')} do not match`,
+      `WARNING: ${heading}: ${formatCount(mismatchedRows, 'row')} and ${formatCount(mismatchedDays, 'signed day')} do not match`,
       'that is expected only if the signers or the quorum have changed; to list the rows and exit with code 1, pass --signers and --threshold, or --pin',
     )
   }
   if (skippedRows > 0) {
     lines.push(
-      `the signers were not checked for ${counted(skippedRows, 'row')} from networks other than ${printable(network)}: use --network with --signers and --threshold`,
+      `the signers were not checked for ${formatCount(skippedRows, 'row')} from networks other than ${escapeUnprintable(network)}: use --network with --signers and --threshold`,
     )
   }
   return lines

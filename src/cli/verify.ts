@@ -1,34 +1,34 @@
 import { statSync } from 'node:fs'
 import type { Command } from 'commander'
 import { ConfigError } from '../config/problem.ts'
-import { EXIT } from '../node/process.ts'
-import type { ValidationData } from '../verify/validation-data.ts'
-import { type RpcFlags, rpcOption } from './computed-prices.ts'
+import { EXIT_CODES } from '../node/process.ts'
+import type { TrustSettings } from '../verify/validation-data.ts'
+import { type RpcFlags, createRpcOption } from './computed-prices.ts'
 import { CommandError, NotVerifiedError } from './failure.ts'
 import {
   type DatabaseFlags,
-  type TimeFlags,
+  type TimeRangeFlags,
   parseNodeUrl,
-  requireRange,
-  several,
-  withDatabaseFlags,
-  withTimeFlags,
+  assertValidRange,
+  collectValues,
+  addDatabaseFlags,
+  addTimeRangeFlags,
 } from './flags.ts'
-import { type TrustFlags, readTrusted, withTrustFlags } from './trust-flags.ts'
+import { type TrustFlags, parseTrustFlags, addTrustFlags } from './trust-flags.ts'
 import { verifyArchive } from './verify-archive.ts'
 import { verifyDatabase } from './verify-database.ts'
 import { verifyFiles } from './verify-files.ts'
-import { PastComparison, type StampFlags } from './verify-stamps.ts'
+import { DayRecordComparison, type TimestampFlags } from './verify-stamps.ts'
 
-interface VerifyFlags extends DatabaseFlags, TimeFlags, TrustFlags, StampFlags, RpcFlags {
+interface VerifyFlags extends DatabaseFlags, TimeRangeFlags, TrustFlags, TimestampFlags, RpcFlags {
   readonly url?: string
   readonly table?: readonly string[]
 }
 
-export interface Verification extends VerifyFlags {
+export interface VerifyContext extends VerifyFlags {
   /** What the flags say, without the versions that follow from `--pin`. */
-  readonly trusted: ValidationData
-  readonly past: PastComparison
+  readonly trusted: TrustSettings
+  readonly recordComparison: DayRecordComparison
 }
 
 export const HELP = `
@@ -70,8 +70,8 @@ Exit codes:
 /** `gossip-price verify`: verifies every row again. */
 export function register(command: Command): void {
   command.argument('[file...]', 'proofs or receipts, or one archive directory (default: verify the database)')
-  withTimeFlags(command).option('--network <name>', 'verify only the prices of this network')
-  withTrustFlags(command)
+  addTimeRangeFlags(command).option('--network <name>', 'verify only the prices of this network')
+  addTrustFlags(command)
     .option(
       '--url <url>',
       'a node to compare signed days with, and to read network versions from for --pin',
@@ -80,18 +80,18 @@ export function register(command: Command): void {
     .option(
       '--table <file>',
       'compare a spreadsheet from "gossip-price value" with its proof (can be repeated)',
-      several,
+      collectValues,
     )
     .option(
       '--stamps <directory>',
       'timestamps or an archive that you saved earlier; reports days whose record has changed since',
     )
     .option('--stamp-roots <file>', 'PEM certificates of timestamp authorities other than Sectigo and DigiCert')
-    .addOption(rpcOption('recompute each uniswap-v3 price'))
+    .addOption(createRpcOption('recompute each uniswap-v3 price'))
     .option('--json', 'print one JSON object per invalid row or day, and then a summary')
-  withDatabaseFlags(command)
+  addDatabaseFlags(command)
     // A mistyped option must not look like a false row.
-    .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : EXIT.notVerified))
+    .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : EXIT_CODES.notVerified))
     .action((files: readonly string[], flags: VerifyFlags) =>
       verify(files, flags).catch((error: unknown) => {
         throw error instanceof ConfigError ? error : new NotVerifiedError(error)
@@ -100,15 +100,15 @@ export function register(command: Command): void {
 }
 
 async function verify(files: readonly string[], flags: VerifyFlags): Promise<void> {
-  requireRange(flags)
+  assertValidRange(flags)
   if (flags.rpc !== undefined && files.length > 0) {
     throw new CommandError('--rpc is for a database: compare the price in a file with prices --at TIME --rpc')
   }
-  const verification = { ...flags, trusted: readTrusted(flags), past: new PastComparison(flags) }
+  const verification = { ...flags, trusted: parseTrustFlags(flags), recordComparison: new DayRecordComparison(flags) }
   if (files.length === 0) return verifyDatabase(verification)
   const directory = files.find((file) => statSync(file, { throwIfNoEntry: false })?.isDirectory() === true)
   if (directory === undefined) await verifyFiles(files, verification)
   else if (files.length === 1) await verifyArchive(directory, verification)
   else throw new CommandError(`${directory} is a directory: name no other files with it`)
-  verification.past.report()
+  verification.recordComparison.reportConflicts()
 }

@@ -1,11 +1,18 @@
 import type { Command } from 'commander'
 import type { ApiJson } from '../api/schemas.ts'
-import { printable } from '../lib/text.ts'
-import { EXIT } from '../node/process.ts'
-import { type NodeFlags, STATEMENT_HELP, onlyLatest, parsePair, parseStatementName, withNodeFlags } from './flags.ts'
+import { escapeUnprintable } from '../lib/text.ts'
+import { EXIT_CODES } from '../node/process.ts'
+import {
+  type NodeFlags,
+  STATEMENT_REF_HELP,
+  requireSingleLatest,
+  parsePair,
+  parseStatementRef,
+  addNodeFlags,
+} from './flags.ts'
 import { type NodeApi, findNode } from './node-api.ts'
-import { statePaint, stateText, statementTable } from './statement-table.ts'
-import { type JsonFlag, type Layout, layoutOf, printResult, wrapToWidth } from './terminal.ts'
+import { getStateColor, formatStatementState, formatStatementTable } from './statement-table.ts'
+import { type JsonFlag, type Layout, getLayout, printResult, wrapToWidth } from './terminal.ts'
 
 export const HELP = `
 Asks a running node what happened to a statement or a round: who signed, who did not and why, and whether the price was written.
@@ -25,10 +32,10 @@ Exit codes:
 /** `gossip-price why`: why a statement is in the table, or is not. */
 export function register(command: Command): void {
   command
-    .argument('<id | round>', `${STATEMENT_HELP}, or a round number`, parseSubject)
+    .argument('<id | round>', `${STATEMENT_REF_HELP}, or a round number`, parseSubject)
     .option('--pair <pair>', 'the pair that "latest" refers to, for example ETH-USD', parsePair)
     .option('--json', 'print one JSON object per statement, as the HTTP API returns it')
-  withNodeFlags(command).action(async (subject: string, flags: NodeFlags & JsonFlag & { readonly pair?: string }) => {
+  addNodeFlags(command).action(async (subject: string, flags: NodeFlags & JsonFlag & { readonly pair?: string }) => {
     const node = await findNode(flags)
     const isRound = /^\d+$/.test(subject)
     const id = subject === 'latest' ? await latestId(node, flags.pair) : subject
@@ -36,37 +43,39 @@ export function register(command: Command): void {
       ? await node.get<ApiJson<'RoundStory'>>(`/v1/rounds/${subject}/why`)
       : { known: false, sentences: [], statements: [await node.get<ApiJson<'Story'>>(`/v1/statements/${id}/why`)] }
     const { known, sentences, statements } = answer
-    if (!known && statements.every(({ phase }) => phase === 'unknown')) process.exitCode = EXIT.failed
+    if (!known && statements.every(({ phase }) => phase === 'unknown')) process.exitCode = EXIT_CODES.failed
     if (flags.json === true) return printResult(flags, statements.length === 0 ? answer : statements, [])
-    const layout = layoutOf(process.stdout)
+    const layout = getLayout(process.stdout)
     const blocks = [
       // Release 0.4 and earlier describe the proposals only in `sentences`.
-      isRound && statements.some(({ statement }) => statement !== undefined) ? statementTable(statements, layout) : [],
-      sentences.flatMap((sentence) => wrapToWidth(printable(sentence), layout)),
-      ...statements.map((statement) => explanationLines(statement, layout)),
+      isRound && statements.some(({ statement }) => statement !== undefined)
+        ? formatStatementTable(statements, layout)
+        : [],
+      sentences.flatMap((sentence) => wrapToWidth(escapeUnprintable(sentence), layout)),
+      ...statements.map((statement) => formatExplanation(statement, layout)),
     ].filter((lines) => lines.length > 0)
     process.stdout.write(blocks.map((lines) => `${lines.join('\n')}\n`).join('\n'))
   })
 }
 
 function parseSubject(text: string): string {
-  return /^\d{1,10}$/.test(text) ? String(Number(text)) : parseStatementName(text)
+  return /^\d{1,10}$/.test(text) ? String(Number(text)) : parseStatementRef(text)
 }
 
 /** @throws {CommandError} when there is no price, or there are several pairs */
 async function latestId(node: NodeApi, pair: string | undefined): Promise<string> {
   const { latest } = await node.get<ApiJson<'Latest'>>(`/v1/prices/latest${pair === undefined ? '' : `?pair=${pair}`}`)
-  return onlyLatest(latest, (price) => `--pair ${price.pair}`).id
+  return requireSingleLatest(latest, (price) => `--pair ${price.pair}`).id
 }
 
-export function explanationLines(story: ApiJson<'Story'>, { paint, width }: Layout): readonly string[] {
+export function formatExplanation(story: ApiJson<'Story'>, { paint, width }: Layout): readonly string[] {
   const { id, sentences, wouldPass, leftOut } = story
   // Nobody is expected to sign a statement that was left out.
   const missing = leftOut === undefined ? story.missing : []
   const wrap = (text: string, indent: string): readonly string[] =>
-    wrapToWidth(`${indent}${printable(text)}`, { width, indent })
+    wrapToWidth(`${indent}${escapeUnprintable(text)}`, { width, indent })
   return [
-    `${paint.bold(printable(id))}: ${statePaint(paint, story)(printable(stateText(story)))}`,
+    `${paint.bold(escapeUnprintable(id))}: ${getStateColor(paint, story)(escapeUnprintable(formatStatementState(story)))}`,
     ...sentences.flatMap((sentence) => wrap(sentence, '  ')),
     ...(missing.length === 0 ? [] : ['  Missing:', ...missing.flatMap(({ sentence }) => wrap(sentence, '    '))]),
     ...(wouldPass === null ? [] : wrap(`What would make it pass: ${wouldPass}`, '  ')),

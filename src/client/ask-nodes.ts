@@ -1,31 +1,38 @@
-import { inParallel, takeTurns } from '../lib/async.ts'
+import { mapInParallel, createBrowserTimeSlice } from '../lib/async.ts'
 import { groupBy } from '../lib/group-by.ts'
 import type { NodeProblem } from './client.d.ts'
 import { openDayFiles } from './day-files.ts'
-import { renewTrust } from './pinned-trust.ts'
-import { DataFault, faultOf, problemOf } from './price-error.ts'
-import { type Query, type Turn, askAll, requestJson, resourceUrl, withRetries } from './request.ts'
-import { statementOfRound } from './round-prices.ts'
+import { refreshTrust } from './pinned-trust.ts'
+import { NodeError, toNodeError, toNodeProblem } from './price-error.ts'
+import {
+  type Query,
+  type NodeRequestContext,
+  requestFromAllNodes,
+  requestJson,
+  getResourceUrl,
+  withRetries,
+} from './request.ts'
+import { findMedianStatement } from './round-prices.ts'
 import type { Settings } from './settings.ts'
-import { type ListedStatement, readListed, signatureFault } from './verify-statement.ts'
+import { type ListedStatement, parseListedStatement, signatureFault } from './verify-statement.ts'
 
 const FIRST_PAGE = 100
 const LARGEST_PAGE = 500
 
 /** What a node has, as far as it is valid. */
-export interface NodeAnswer {
+export interface NodeResult {
   readonly node: string
   /** By id. */
   readonly statements: Map<string, ListedStatement>
   /** Rounds of statements that too few of the trusted signers have signed. */
-  readonly unsigned: Set<number>
+  readonly roundsWithoutQuorum: Set<number>
   problem: NodeProblem | undefined
   /** The round from which on it has delivered everything. */
   completeFrom: number
 }
 
 /** The statements to read. */
-interface AskOptions {
+interface QueryOptions {
   /** The oldest round that is needed. @default the newest of the node */
   readonly firstRound?: number | undefined
   /** Only statements that were observed before it, milliseconds since the Unix epoch. */
@@ -42,20 +49,24 @@ interface AskOptions {
 }
 
 /** Asks all nodes for their statements, and verifies them. Rejects only with errors of frameworks. */
-export async function askNodes(settings: Settings, options: AskOptions = {}): Promise<readonly NodeAnswer[]> {
-  const problems = await renewTrust(settings)
+export async function queryNodes(settings: Settings, options: QueryOptions = {}): Promise<readonly NodeResult[]> {
+  const problems = await refreshTrust(settings)
   if (problems !== undefined) return problems.map((problem) => emptyAnswer(problem.node, problem))
-  const answers = await askAll(settings, (node, turn) => readNode(node, settings, { ...options, ...turn }))
+  const answers = await requestFromAllNodes(settings, (node, turn) => readNode(node, settings, { ...options, ...turn }))
   await verifySignatures(answers, settings, options)
   for (const answer of answers) keepCounted(answer, options)
   return answers
 }
 
-function emptyAnswer(node: string, problem?: NodeProblem): NodeAnswer {
-  return { node, statements: new Map(), unsigned: new Set(), problem, completeFrom: Infinity }
+function emptyAnswer(node: string, problem?: NodeProblem): NodeResult {
+  return { node, statements: new Map(), roundsWithoutQuorum: new Set(), problem, completeFrom: Infinity }
 }
 
-async function readNode(node: string, settings: Settings, options: AskOptions & Turn): Promise<NodeAnswer> {
+async function readNode(
+  node: string,
+  settings: Settings,
+  options: QueryOptions & NodeRequestContext,
+): Promise<NodeResult> {
   const { firstRound = -Infinity, endMs, isRange = false, signal, onDelivered, onRead } = options
   const answer = emptyAnswer(node)
   let oldest = Infinity
@@ -64,11 +75,11 @@ async function readNode(node: string, settings: Settings, options: AskOptions & 
     for await (const page of pagesOf(node, { ...settings, signal }, options)) {
       hasPrices = true
       for (const json of page) {
-        const listed = readListed(json, settings)
-        if (listed instanceof DataFault) noteFault(answer, listed)
+        const listed = parseListedStatement(json, settings)
+        if (listed instanceof NodeError) noteFault(answer, listed)
         // Otherwise a node could keep others waiting with the same pages for ever.
         else if (answer.statements.get(listed.id)?.provisional === listed.provisional) {
-          noteFault(answer, new DataFault('invalid', 'it returned a price twice'))
+          noteFault(answer, new NodeError('invalid', 'it returned a price twice'))
         } else {
           answer.statements.set(listed.id, listed)
           if (!listed.provisional) oldest = Math.min(oldest, listed.round)
@@ -85,9 +96,9 @@ async function readNode(node: string, settings: Settings, options: AskOptions & 
     if (hasPrices) onDelivered()
     else answer.problem = { node, code: 'no-price', message: `it has no price of ${settings.pair}` }
   } catch (error) {
-    const fault = faultOf(error)
+    const fault = toNodeError(error)
     const isArchive = !signal.aborted && (await hasOnlyFiles(fault, node, settings))
-    answer.problem = problemOf(node, fault)
+    answer.problem = toNodeProblem(node, fault)
     if (isArchive) answer.problem = { node, code: 'too-old', message: 'it is an archive, which has signed days only' }
     if (signal.aborted) answer.problem = { node, code: 'unreachable', message: 'it did not respond in time' }
   }
@@ -98,15 +109,15 @@ async function readNode(node: string, settings: Settings, options: AskOptions & 
  * Prices of a node with their proofs: first the provisional ones, if they are wanted, so that none is missed that is written
  * meanwhile. Then the written ones, newest first, until all of `firstRound` have come.
  *
- * @throws {DataFault}
+ * @throws {NodeError}
  */
 async function* pagesOf(
   node: string,
   { pair, trust, provisional, signal, timeoutMs }: Settings,
-  { firstRound, endMs, isRange = false }: AskOptions,
+  { firstRound, endMs, isRange = false }: QueryOptions,
 ): AsyncGenerator<readonly unknown[], void, undefined> {
   const requestPath = (path: string, query: Query = {}): Promise<unknown> =>
-    requestJson(resourceUrl(node, path, query), { signal, timeoutMs })
+    requestJson(getResourceUrl(node, path, query), { signal, timeoutMs })
   const requestPage = (path: string, query: Query): Promise<Page> => requestPath(path, query).then(readPage)
   if (provisional) {
     // Release 0.1 doesn't serve provisional prices.
@@ -120,13 +131,13 @@ async function* pagesOf(
     try {
       return await requestPage('v1/prices', { ...query, proof: 'true' })
     } catch (error) {
-      if ((error as DataFault).status !== 400) throw error
+      if ((error as NodeError).status !== 400) throw error
       // Release 0.1 doesn't include proofs in lists, so fetch each proof separately.
       const { prices, next } = await requestPage('v1/prices', query)
       const needed = oldestNeeded ?? prices.at(0)?.round ?? 0
       const prove = async (price: ListedPrice): Promise<ListedPrice> =>
         price.round < needed ? price : ((await requestPath(`v1/prices/${price.id}`)) as ListedPrice)
-      return { prices: await inParallel(prices, prove), next }
+      return { prices: await mapInParallel(prices, prove), next }
     }
   }
 
@@ -143,7 +154,7 @@ async function* pagesOf(
     const [newest, oldest] = [page.prices.at(0), page.prices.at(-1)]
     if (isRange && page.next !== null && 2 * page.prices.length < limit) {
       // Otherwise a node could keep its clients busy for ever.
-      throw new DataFault('invalid', 'it returned pages that are not full')
+      throw new NodeError('invalid', 'it returned pages that are not full')
     }
     if (newest === undefined || oldest === undefined) return
     const needed = (oldestNeeded ??= newest.round)
@@ -169,18 +180,18 @@ function readPage(json: unknown): Page {
   const { prices, next = null } = (json ?? {}) as Partial<Page>
   const isList = Array.isArray(prices) && !prices.includes(null)
   if (isList && (next === null || typeof next === 'string')) return { prices, next }
-  throw new DataFault('invalid', 'it returned no list of prices: is it a gossip-price node?')
+  throw new NodeError('invalid', 'it returned no list of prices: is it a gossip-price node?')
 }
 
 /** The problem of a node is its first invalid statement, or else the first one with too few signatures. */
-function noteFault(answer: NodeAnswer, fault: DataFault): void {
-  if (fault.round !== undefined) answer.unsigned.add(fault.round)
+function noteFault(answer: NodeResult, fault: NodeError): void {
+  if (fault.round !== undefined) answer.roundsWithoutQuorum.add(fault.round)
   const isWorse = fault.code === 'invalid' && answer.problem?.code !== 'invalid'
-  if (answer.problem === undefined || isWorse) answer.problem = problemOf(answer.node, fault)
+  if (answer.problem === undefined || isWorse) answer.problem = toNodeProblem(answer.node, fault)
 }
 
 /** Whether an address that returns no prices is that of an archive. */
-async function hasOnlyFiles({ status = 500, code }: DataFault, node: string, settings: Settings): Promise<boolean> {
+async function hasOnlyFiles({ status = 500, code }: NodeError, node: string, settings: Settings): Promise<boolean> {
   if (code !== 'invalid' && status >= 500) return false
   return (await openDayFiles(node, settings, settings.signal).catch(() => undefined)) !== undefined
 }
@@ -191,22 +202,22 @@ async function hasOnlyFiles({ status = 500, code }: DataFault, node: string, set
  * leave them out.
  */
 async function verifySignatures(
-  answers: readonly NodeAnswer[],
+  answers: readonly NodeResult[],
   { signal }: Settings,
-  options: AskOptions,
+  options: QueryOptions,
 ): Promise<void> {
   const all = answers.flatMap((answer) => Array.from(answer.statements.values(), (each) => [answer, each] as const))
   const rounds = groupBy(all, ([, { round }]) => round)
   /** Nodes whose newest round is verified: all of its statements count for which round is the newest. */
-  const reached = new Set<NodeAnswer>()
-  const endTurn = takeTurns()
+  const reached = new Set<NodeResult>()
+  const endTurn = createBrowserTimeSlice()
   let done = 0
   for (const [round, listed] of [...rounds].toSorted(([a], [b]) => b - a)) {
     if (signal?.aborted === true) return
-    const listOf = (answer: NodeAnswer): string => describe(listed.flatMap(([of, each]) => (of === answer ? each : [])))
+    const listOf = (answer: NodeResult): string => describe(listed.flatMap(([of, each]) => (of === answer ? each : [])))
     const concerned = answers.filter((answer) => answer.completeFrom <= round || listed.some(([of]) => of === answer))
     const isAgreed = concerned.every((answer) => reached.has(answer)) && new Set(concerned.map(listOf)).size === 1
-    const price = isAgreed ? statementOfRound(listed.map(([, each]) => each)) : undefined
+    const price = isAgreed ? findMedianStatement(listed.map(([, each]) => each)) : undefined
     const owner = listed.find(([, each]) => each === price)
     if (owner === undefined || !isValid(...owner)) {
       for (const [answer, each] of listed) if (isValid(answer, each)) reached.add(answer)
@@ -217,11 +228,11 @@ async function verifySignatures(
 }
 
 /** Whether a statement has valid signatures. Otherwise it is removed. */
-function isValid(answer: NodeAnswer, listed: ListedStatement): boolean {
+function isValid(answer: NodeResult, listed: ListedStatement): boolean {
   const fault = signatureFault(listed)
   if (fault === undefined) return true
   answer.statements.delete(listed.id)
-  answer.problem = problemOf(answer.node, fault)
+  answer.problem = toNodeProblem(answer.node, fault)
   answer.completeFrom = Math.max(answer.completeFrom, listed.round + 1)
   return false
 }
@@ -233,8 +244,8 @@ function describe(statements: readonly ListedStatement[]): string {
 }
 
 /** Removes statements that do not count yet, and finds out whether those with too few signatures leave a gap. */
-function keepCounted(answer: NodeAnswer, { isRange = false }: AskOptions): void {
-  const { statements, unsigned } = answer
+function keepCounted(answer: NodeResult, { isRange = false }: QueryOptions): void {
+  const { statements, roundsWithoutQuorum: unsigned } = answer
   // Provisional statements of a round count once a node has `minimum` statements of it. Otherwise the signer that is first in
   // a round would choose its price.
   for (const ofRound of groupBy([...statements.values()], ({ round }) => round).values()) {
@@ -248,7 +259,7 @@ function keepCounted(answer: NodeAnswer, { isRange = false }: AskOptions): void 
   if (isHarmless) answer.problem = undefined
 }
 
-function roundsOf({ statements }: NodeAnswer): ReadonlySet<number> {
+function roundsOf({ statements }: NodeResult): ReadonlySet<number> {
   return new Set(Array.from(statements.values(), ({ round }) => round))
 }
 
@@ -256,7 +267,7 @@ function roundsOf({ statements }: NodeAnswer): ReadonlySet<number> {
  * The first round from which on nothing is missing: `first` if a node has delivered everything. It does not count if it lacks
  * rounds that others had before they failed.
  */
-export function completeSince(answers: readonly NodeAnswer[], first: number): number {
+export function computeFirstCompleteRound(answers: readonly NodeResult[], first: number): number {
   const complete = answers.filter(({ completeFrom }) => completeFrom <= first).map(roundsOf)
   const since = answers.map((answer) => {
     const own = Array.from(roundsOf(answer))

@@ -1,43 +1,50 @@
-import { inParallel } from '../lib/async.ts'
-import { DAY_MS, HOUR_MS, dayOf, nextDay, startOfDay, timeOnDay } from '../lib/moment.ts'
+import { mapInParallel } from '../lib/async.ts'
+import { DAY_MS, HOUR_MS, formatLocalDay, getNextDay, getStartOfDay, getTimeOnDay } from '../lib/moment.ts'
 import type { Range } from '../lib/ranges.ts'
 import type { DayNumber } from '../protocol/days/day-record.ts'
 import type { VersionChain } from '../protocol/members/version-chain.ts'
-import { formatPrice, meanPrice } from '../protocol/price.ts'
-import { roundsOf } from '../protocol/proofs/verify-moments.ts'
-import { roundAt } from '../protocol/statement.ts'
-import { askNodes } from './ask-nodes.ts'
+import { formatPrice, computeMeanPrice } from '../protocol/price.ts'
+import { getCandidateRounds } from '../protocol/proofs/verify-moments.ts'
+import { getRoundAt } from '../protocol/statement.ts'
+import { queryNodes } from './ask-nodes.ts'
 import type * as Api from './client.d.ts'
-import { askForStamps } from './day-files.ts'
+import { queryTimestamps } from './day-files.ts'
 import { PriceError } from './price-error.ts'
 import type { DaySettings } from './proven-days.ts'
-import { pricesOfRounds } from './round-prices.ts'
-import { type KnownRounds, openRounds, outsideArchive, readRounds, reportStart, requireUntil } from './rounds.ts'
-import { isDay, readPeriod, readSettings, readTime } from './settings.ts'
+import { computeRoundPrices } from './round-prices.ts'
+import {
+  type KnownRounds,
+  loadKnownRounds,
+  findArchiveRangeError,
+  readRounds,
+  reportArchiveStart,
+  requirePeriodEnd,
+} from './rounds.ts'
+import { isCalendarDay, parsePeriod, parseSettings, parseTimeArgument } from './settings.ts'
 
 /** In the message of an error: a table can have thousands. */
 const NAMED_GAPS = 10
 
 export const prices: typeof Api.prices = async (pair, start, end, options) => {
-  const settings = readSettings(pair, options)
-  const { fromMs, toMs } = readPeriod(start, end, settings)
-  const rounds = await openRounds(settings, { fromMs, toMs })
-  await requireUntil(rounds, { fromMs, toMs })
-  reportStart(rounds, fromMs)
-  const range = { first: roundAt(fromMs, rounds.intervalMs), last: roundAt(toMs - 1, rounds.intervalMs) }
+  const settings = parseSettings(pair, options)
+  const { fromMs, toMs } = parsePeriod(start, end, settings)
+  const rounds = await loadKnownRounds(settings, { fromMs, toMs })
+  await requirePeriodEnd(rounds, { fromMs, toMs })
+  reportArchiveStart(rounds, fromMs)
+  const range = { first: getRoundAt(fromMs, rounds.intervalMs), last: getRoundAt(toMs - 1, rounds.intervalMs) }
   const found = await readRounds(rounds, range, settings.onProgress)
   return found.filter(({ time }) => time.getTime() >= fromMs && time.getTime() < toMs)
 }
 
 export const priceAt = (async (pair: string, times: Api.Moment | readonly Api.Moment[], options: Api.PriceOptions) => {
-  const settings = readSettings(pair, options)
+  const settings = parseSettings(pair, options)
   const isList = Array.isArray(times)
   const moments = (isList ? times : [times]).map((time: Api.Moment) =>
-    isList && isEmpty(time) ? undefined : readTime(time, settings),
+    isList && isEmpty(time) ? undefined : parseTimeArgument(time, settings),
   )
   const known = moments.flatMap((timeMs) => timeMs ?? [])
   const newestMs = known.reduce((newest, timeMs) => Math.max(newest, timeMs), 0)
-  const rounds = await openRounds(settings, { fromMs: newestMs - HOUR_MS, toMs: newestMs + 1 })
+  const rounds = await loadKnownRounds(settings, { fromMs: newestMs - HOUR_MS, toMs: newestMs + 1 })
   const { intervalMs, signedDays } = rounds
   const maxAgeMs = options.maxAgeMs ?? 2 * intervalMs
   const { onProgress } = settings
@@ -46,7 +53,7 @@ export const priceAt = (async (pair: string, times: Api.Moment | readonly Api.Mo
   const gaps: PriceError[] = []
   const { onMissing = (gap: PriceError) => gaps.push(gap) } = isList ? options : {}
   let done = 0
-  const found = await inParallel(moments, async (timeMs, index) => {
+  const found = await mapInParallel(moments, async (timeMs, index) => {
     const price =
       timeMs === undefined
         ? new PriceError('no-price', `there is no time at index ${index}`)
@@ -69,7 +76,7 @@ function isEmpty(time: Api.Moment | null | undefined): boolean {
 
 /** The rounds whose price can be the last one before or at a moment. */
 function rangeBefore(timeMs: number, maxAgeMs: number, intervalMs: number): Range {
-  return { first: roundAt(Math.max(0, timeMs - maxAgeMs), intervalMs), last: roundAt(timeMs, intervalMs) }
+  return { first: getRoundAt(Math.max(0, timeMs - maxAgeMs), intervalMs), last: getRoundAt(timeMs, intervalMs) }
 }
 
 /** The last price before or at a moment, or the error that there is none. */
@@ -81,19 +88,19 @@ async function priceBefore(
   const { settings, intervalMs, signedDays } = rounds
   const time = new Date(timeMs).toISOString()
   if (timeMs > Date.now()) return new PriceError('no-price', `${time} is in the future`)
-  const outside = outsideArchive(rounds, timeMs)
+  const outside = findArchiveRangeError(rounds, timeMs)
   if (outside !== undefined) return outside
   const isBefore = (price: Api.VerifiedPrice): boolean => price.time.getTime() <= timeMs
   const range = rangeBefore(timeMs, maxAgeMs, intervalMs)
-  const proven = signedDays.pricesOf(range).findLast(isBefore)
+  const proven = signedDays.getPrices(range).findLast(isBefore)
   // Then earlier rounds make no difference, which can be older than an archive.
-  const isLast = proven !== undefined && signedDays.gapsIn({ first: proven.round, last: range.last }).length === 0
+  const isLast = proven !== undefined && signedDays.getGaps({ first: proven.round, last: range.last }).length === 0
   const price = isLast ? proven : (await readRounds(rounds, range)).findLast(isBefore)
   if (price !== undefined && price.time.getTime() >= timeMs - maxAgeMs) return price
-  const { prices: older, problems } = pricesOfRounds(await askNodes(settings, { endMs: timeMs + 1 }), settings)
+  const { prices: older, problems } = computeRoundPrices(await queryNodes(settings, { endMs: timeMs + 1 }), settings)
   const dayBefore = rangeBefore(timeMs, DAY_MS, intervalMs)
   if (rounds.archive !== undefined) await signedDays.read([dayBefore])
-  const ofDay = signedDays.pricesOf(dayBefore)
+  const ofDay = signedDays.getPrices(dayBefore)
   const before = [...older, ...ofDay].toSorted((a, b) => a.round - b.round).findLast(isBefore)
   const { pair } = settings
   if (before === undefined) return new PriceError('no-price', `there is no price of ${pair} before ${time}`, problems)
@@ -102,30 +109,30 @@ async function priceBefore(
 }
 
 export const dailyPrices: typeof Api.dailyPrices = async (pair, start, end, options) => {
-  const settings = readSettings(pair, options)
+  const settings = parseSettings(pair, options)
   const { timeZone, hours, onProgress } = settings
-  const { fromMs, toMs } = readPeriod(start, end, settings)
+  const { fromMs, toMs } = parsePeriod(start, end, settings)
   const endMs = Math.min(Date.now(), toMs)
-  const rounds = await openRounds(settings, { fromMs, toMs: endMs })
+  const rounds = await loadKnownRounds(settings, { fromMs, toMs: endMs })
   const { intervalMs, signedDays } = rounds
   /** The rounds that begin on each day, or in its hours: the first, and the one after the last. */
   const days: { readonly day: string; readonly first: number; readonly next: number }[] = []
-  for (let day = dayOf(fromMs, timeZone); startOfDay(day, timeZone) < endMs; day = nextDay(day)) {
-    const firstMs = hours ? timeOnDay(day, hours[0], timeZone) : startOfDay(day, timeZone)
-    const nextMs = hours ? timeOnDay(day, hours[1], timeZone) : startOfDay(nextDay(day), timeZone)
+  for (let day = formatLocalDay(fromMs, timeZone); getStartOfDay(day, timeZone) < endMs; day = getNextDay(day)) {
+    const firstMs = hours ? getTimeOnDay(day, hours[0], timeZone) : getStartOfDay(day, timeZone)
+    const nextMs = hours ? getTimeOnDay(day, hours[1], timeZone) : getStartOfDay(getNextDay(day), timeZone)
     days.push({ day, first: Math.ceil(firstMs / intervalMs), next: Math.ceil(nextMs / intervalMs) })
   }
   // All of the last day counts, also if the period ends before it does.
   const all = { first: days.at(0)?.first ?? 0, last: (days.at(-1)?.next ?? 0) - 1 }
   const period = { fromMs: all.first * intervalMs, toMs: Math.min(Date.now(), (all.last + 1) * intervalMs) }
-  const known = await requireUntil(rounds, period)
-  reportStart(rounds, fromMs)
+  const known = await requirePeriodEnd(rounds, period)
+  reportArchiveStart(rounds, fromMs)
   const found = await readRounds(rounds, all, onProgress)
   return days.map(({ day, first, next }) => {
     const last = Math.min(next - 1, known)
     const ofDay = found.filter(({ round }) => round >= first && round <= last)
     const ascending = ofDay.toSorted((a, b) => (a.value < b.value ? -1 : 1))
-    const mean = meanPrice(ofDay.map(({ value }) => value))
+    const mean = computeMeanPrice(ofDay.map(({ value }) => value))
     return {
       day,
       open: ofDay.at(0)?.price,
@@ -136,7 +143,7 @@ export const dailyPrices: typeof Api.dailyPrices = async (pair, start, end, opti
       mean: mean && formatPrice(mean),
       rounds: ofDay.length,
       missing: Math.max(0, last + 1 - first) - ofDay.length,
-      signed: first <= last && signedDays.gapsIn({ first, last }).length === 0,
+      signed: first <= last && signedDays.getGaps({ first, last }).length === 0,
     }
   })
 }
@@ -151,33 +158,36 @@ export const pricesWithProof: typeof Api.pricesWithProof = async (pair, moments,
     ofRounds.forEach((leaf, index) => joined.set(leaf, 32 * index))
     leaves.set(day.record.day, joined)
   }
-  const settings = { ...readSettings(pair, options), onSignedDay }
+  const settings = { ...parseSettings(pair, options), onSignedDay }
   const { timeZone, signal, onProgress } = settings
-  const times = moments.map((moment) => readTime(moment, settings))
+  const times = moments.map((moment) => parseTimeArgument(moment, settings))
   const newestMs = times.reduce((newest, timeMs) => Math.max(newest, timeMs), 0)
   const fromMs = newestMs - (newestMs % DAY_MS)
-  const rounds = await openRounds(settings, { fromMs, toMs: fromMs + DAY_MS })
+  const rounds = await loadKnownRounds(settings, { fromMs, toMs: fromMs + DAY_MS })
   const { intervalMs, newest, signedDays } = rounds
   const needed = moments.map((moment, index) =>
-    roundsOf(isDay(moment) ? { day: moment, rule: 'close' } : { at: times[index] ?? 0 }, { intervalMs, timeZone }),
+    getCandidateRounds(isCalendarDay(moment) ? { day: moment, rule: 'close' } : { at: times[index] ?? 0 }, {
+      intervalMs,
+      timeZone,
+    }),
   )
   await signedDays.read(needed, onProgress)
 
-  const stamps = await askForStamps(settings, [...proofs.keys()] as DayNumber[])
+  const stamps = await queryTimestamps(settings, [...proofs.keys()] as DayNumber[])
   for (const [day, stamp] of stamps) proofs.set(day, JSON.stringify({ ...JSON.parse(proofs.get(day) ?? ''), stamp }))
   let lost: PriceError | undefined
-  return inParallel(signedDays.daysWith(needed), async (day) => {
-    const { first, last } = signedDays.roundsOf({ first: day, last: day })
+  return mapInParallel(signedDays.getDaysCovering(needed), async (day) => {
+    const { first, last } = signedDays.toRoundRange({ first: day, last: day })
     const [start, end] = [new Date(first * intervalMs), new Date((last + 1) * intervalMs)]
     let found: readonly Api.VerifiedPrice[] = []
     let until = start
     let error: PriceError | undefined
     try {
-      const missing = lost ?? outsideArchive(rounds, start.getTime())
+      const missing = lost ?? findArchiveRangeError(rounds, start.getTime())
       if (missing !== undefined) throw missing
       found = await readRounds(rounds, { first, last })
       until = new Date(Math.max(first, newest + 1) * intervalMs)
-      await requireUntil(rounds, { fromMs: start.getTime(), toMs: Math.min(end.getTime(), Date.now()) })
+      await requirePeriodEnd(rounds, { fromMs: start.getTime(), toMs: Math.min(end.getTime(), Date.now()) })
       until = end
     } catch (fault) {
       signal?.throwIfAborted()

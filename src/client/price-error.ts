@@ -16,43 +16,43 @@ export class PriceError extends CodedError<Api.PriceError['code']> implements Ap
 const CODES: readonly Api.ProblemCode[] = ['too-old', 'too-few-signers', 'invalid', 'no-price', 'unreachable']
 
 /** Why a price is invalid that was observed after the present time of this device. */
-export const OF_FUTURE = 'its price is from the future: check the clock of this device'
+export const FUTURE_PRICE_MESSAGE = 'its price is from the future: check the clock of this device'
 
 /** The error of a request to which no node had a price. */
-export function errorOf(problems: readonly Api.NodeProblem[]): PriceError {
-  const ahead = problems.filter(({ message }) => message === OF_FUTURE).length
+export function toPriceError(problems: readonly Api.NodeProblem[]): PriceError {
+  const ahead = problems.filter(({ message }) => message === FUTURE_PRICE_MESSAGE).length
   if (ahead > 1 && 2 * ahead > problems.length) {
     const now = new Date().toISOString()
     const text = `the clock of this device is slow: it shows ${now}, and the newest prices of ${ahead} nodes are later. Set the clock`
     return new PriceError('invalid', text, problems)
   }
-  const message = listProblems(problems) || 'the newest rounds have no undisputed price'
-  return new PriceError(codeOf(problems), message, problems)
+  const message = formatProblems(problems) || 'the newest rounds have no undisputed price'
+  return new PriceError(selectProblemCode(problems), message, problems)
 }
 
-export function codeOf(problems: readonly Api.NodeProblem[]): Api.ProblemCode {
+export function selectProblemCode(problems: readonly Api.NodeProblem[]): Api.ProblemCode {
   return CODES.find((each) => problems.some((problem) => problem.code === each)) ?? 'no-price'
 }
 
-export function listProblems(problems: readonly Api.NodeProblem[]): string {
+export function formatProblems(problems: readonly Api.NodeProblem[]): string {
   return problems.map(({ node, message }) => `${node}: ${message}`).join('; ')
 }
 
 /** Why a response of a node cannot be used. */
-export class DataFault extends CodedError<Api.ProblemCode> {
+export class NodeError extends CodedError<Api.ProblemCode> {
   /** Of an HTTP error. */
   readonly status: number | undefined
   /** Of a statement that too few have signed. */
   readonly round: number | undefined
 
-  constructor(code: Api.ProblemCode, message: string, details: Partial<Pick<DataFault, 'status' | 'round'>> = {}) {
+  constructor(code: Api.ProblemCode, message: string, details: Partial<Pick<NodeError, 'status' | 'round'>> = {}) {
     super(code, message)
     this.status = details.status
     this.round = details.round
   }
 }
 
-export function problemOf(node: string, { code, message }: DataFault): Api.NodeProblem {
+export function toNodeProblem(node: string, { code, message }: NodeError): Api.NodeProblem {
   return { node, code, message }
 }
 
@@ -61,7 +61,7 @@ export function problemOf(node: string, { code, message }: DataFault): Api.NodeP
  *
  * @throws errors with a `digest`: frameworks throw them in `fetch`, and have to get them back
  */
-export function faultOf(error: unknown): DataFault {
+export function toNodeError(error: unknown): NodeError {
   if ('digest' in Object(error)) throw error
-  return error as DataFault
+  return error as NodeError
 }

@@ -1,27 +1,38 @@
-import { inParallel, takeTurns } from '../lib/async.ts'
-import { type Range, rangesOf } from '../lib/ranges.ts'
+import { mapInParallel, createBrowserTimeSlice } from '../lib/async.ts'
+import { type Range, groupIntoRanges } from '../lib/ranges.ts'
 import type { Address } from '../protocol/address.ts'
-import { readRecord } from '../protocol/days/day-json.ts'
-import { type SignedRecord, readSignedRecord, validateDaySigners, verifyRecordIn } from '../protocol/days/day-proof.ts'
+import { parseDayRecord } from '../protocol/days/day-json.ts'
+import {
+  type SignedRecord,
+  parseSignedRecord,
+  validateDaySigners,
+  verifyRecordInclusion,
+} from '../protocol/days/day-proof.ts'
 import {
   type DayNumber,
   type DayRecord,
   type DayRecordId,
   type DayRules,
-  HISTORY_DELAY,
-  dayOf,
-  firstRoundOf,
-  hasRecord,
-  recordId,
-  startOfDay,
+  HISTORY_DELAY_DAYS,
+  getDayOfRound,
+  getFirstRoundOfDay,
+  inferRecordExists,
+  computeRecordId,
+  getDayStartMs,
 } from '../protocol/days/day-record.ts'
-import { type ListedDay, type ListedDays, isCompleteDay, isWholeDay, verifyDay } from '../protocol/days/verify-day.ts'
-import { type Round, roundAt } from '../protocol/statement.ts'
+import {
+  type ListedDay,
+  type ListedDays,
+  matchesPricesRoot,
+  hasAllRoundsOfDay,
+  verifyDay,
+} from '../protocol/days/verify-day.ts'
+import { type Round, getRoundAt } from '../protocol/statement.ts'
 import type { NodeProblem, VerifiedPrice } from './client.d.ts'
-import { type DayFiles, type FirstDays, listDays, openDayFiles } from './day-files.ts'
-import { DataFault, PriceError, problemOf } from './price-error.ts'
-import { isMissing, withRetries } from './request.ts'
-import { verifiedPrice } from './round-prices.ts'
+import { type DayFiles, type NewestDaysResult, fetchSignedDays, openDayFiles } from './day-files.ts'
+import { NodeError, PriceError, toNodeProblem } from './price-error.ts'
+import { isNotFound, withRetries } from './request.ts'
+import { toVerifiedPrice } from './round-prices.ts'
 import type { Period, Settings } from './settings.ts'
 import { curve } from './verify-statement.ts'
 
@@ -52,7 +63,7 @@ export class ProvenDays {
   /** Those that count by their own signatures. */
   readonly #signed = new Map<DayRecordId, SignedRecord>()
   readonly #isUnknown = (day: number): boolean => !this.#prices.has(day)
-  readonly #endTurn = takeTurns()
+  readonly #endTurn = createBrowserTimeSlice()
   #sources: readonly Source[] = []
   /** Nodes that cannot be reached, or did not respond in time. */
   #late: readonly Source[] = []
@@ -65,14 +76,14 @@ export class ProvenDays {
   }
 
   /** Verifies what all nodes returned first. @throws {PriceError} when they have different records of a day */
-  async takeFirst(answers: readonly FirstDays[], { fromMs, toMs }: Period): Promise<void> {
+  async addNewestDays(answers: readonly NewestDaysResult[], { fromMs, toMs }: Period): Promise<void> {
     const { intervalMs } = this.#rules
-    const period = this.#endedDaysOf({ first: roundAt(fromMs, intervalMs), last: roundAt(toMs - 1, intervalMs) })
+    const period = this.#endedDaysOf({ first: getRoundAt(fromMs, intervalMs), last: getRoundAt(toMs - 1, intervalMs) })
     for (const { node, answer } of answers) {
       const source = { node, asked: new Set<number>() }
       this.#sources = [...this.#sources, source]
       await this.#use(source, async () => {
-        if (answer instanceof DataFault) throw answer
+        if (answer instanceof NodeError) throw answer
         const oldest = Math.min(...(await this.#take(answer)))
         for (const day of period) if (answer.next === null || day >= oldest) source.asked.add(day)
       })
@@ -93,7 +104,7 @@ export class ProvenDays {
     for (const source of this.#sources) {
       const missing = unknown().filter((day) => !source.asked.has(day))
       await this.#use(source, () =>
-        inParallel(missing, async (day) => {
+        mapInParallel(missing, async (day) => {
           await this.#take(await this.#request(source, day))
           source.asked.add(day)
           onProgress?.(known())
@@ -103,35 +114,35 @@ export class ProvenDays {
     return known()
   }
 
-  /** Reads again, also from nodes that did not respond in time. @returns what {@link findConcealed} then finds */
-  async readLate(rounds: Range, isSuspect: boolean): Promise<string | undefined> {
+  /** Reads again, also from nodes that did not respond in time. @returns what {@link findWithheldDay} then finds */
+  async retryUnreachableNodes(rounds: Range, isSuspect: boolean): Promise<string | undefined> {
     this.#sources = [...this.#sources, ...this.#late]
     this.#late = []
     await this.read([rounds])
-    return this.findConcealed(rounds, isSuspect)
+    return this.findWithheldDay(rounds, isSuspect)
   }
 
   /** The days that have some of these rounds, in ascending order. */
-  daysWith(ranges: readonly Range[]): readonly number[] {
+  getDaysCovering(ranges: readonly Range[]): readonly number[] {
     return [...new Set(ranges.flatMap((range) => this.#daysOf(range)))].toSorted((a, b) => a - b)
   }
 
   /** Of some days. */
-  roundsOf({ first, last }: Range): Range {
-    return { first: firstRoundOf(first, this.#rules), last: firstRoundOf(last + 1, this.#rules) - 1 }
+  toRoundRange({ first, last }: Range): Range {
+    return { first: getFirstRoundOfDay(first, this.#rules), last: getFirstRoundOfDay(last + 1, this.#rules) - 1 }
   }
 
   /** The prices of some rounds that are known by signed days, in ascending order. */
-  pricesOf(rounds: Range): readonly VerifiedPrice[] {
+  getPrices(rounds: Range): readonly VerifiedPrice[] {
     return this.#daysOf(rounds)
       .flatMap((day) => this.#prices.get(day) ?? [])
       .filter(({ round }) => round >= rounds.first && round <= rounds.last)
   }
 
   /** Those of some rounds that no signed day contains, in ascending order. */
-  gapsIn(rounds: Range): readonly Range[] {
-    return rangesOf(this.#daysOf(rounds).filter(this.#isUnknown))
-      .map((days) => this.roundsOf(days))
+  getGaps(rounds: Range): readonly Range[] {
+    return groupIntoRanges(this.#daysOf(rounds).filter(this.#isUnknown))
+      .map((days) => this.toRoundRange(days))
       .map(({ first, last }) => ({ first: Math.max(rounds.first, first), last: Math.min(rounds.last, last) }))
       .filter(({ first, last }) => first <= last)
   }
@@ -143,10 +154,10 @@ export class ProvenDays {
    * @param isSuspect - whether gaps count also where the pair has no prices before and after them
    * @returns when such a day begins
    */
-  async findConcealed(rounds: Range, isSuspect: boolean): Promise<string | undefined> {
+  async findWithheldDay(rounds: Range, isSuspect: boolean): Promise<string | undefined> {
     const isUnknown = this.#isUnknown
-    for (const { first, last } of rangesOf(this.#endedDaysOf(rounds).filter(isUnknown))) {
-      const around = this.roundsOf({ first: first - 1, last: last + HISTORY_DELAY })
+    for (const { first, last } of groupIntoRanges(this.#endedDaysOf(rounds).filter(isUnknown))) {
+      const around = this.toRoundRange({ first: first - 1, last: last + HISTORY_DELAY_DAYS })
       await this.read([around])
       const [before, ...days] = this.#daysOf(around) as [number, ...number[]]
       const hadPair = !isUnknown(before) && days.some((day) => day > last && !isUnknown(day))
@@ -154,7 +165,7 @@ export class ProvenDays {
       for (const day of hadPair || isSuspect ? days : []) {
         if (day <= last && isUnknown(day) && (await this.#isSigned(day))) signed.push(day)
       }
-      await inParallel(signed, (day) => this.#readPairs(day))
+      await mapInParallel(signed, (day) => this.#readPairs(day))
       const concealed = signed.find(isUnknown)
       if (concealed !== undefined) return this.#startText(concealed)
     }
@@ -162,10 +173,10 @@ export class ProvenDays {
   }
 
   /** Whether signed days prove that some rounds have no price, as after the network has removed the pair. */
-  async haveNoPrice(rounds: Range): Promise<boolean> {
+  async provesNoPrice(rounds: Range): Promise<boolean> {
     if (!this.#endedDaysOf(rounds).includes(this.#dayOf(rounds.last))) return false
-    await this.findConcealed(rounds, true)
-    return this.gapsIn(rounds).length === 0 && this.pricesOf(rounds).length === 0
+    await this.findWithheldDay(rounds, true)
+    return this.getGaps(rounds).length === 0 && this.getPrices(rounds).length === 0
   }
 
   /** Reads all pairs of a day. */
@@ -179,18 +190,18 @@ export class ProvenDays {
   }
 
   /** The rounds from the first to the last day that nodes have as files; undefined if none of these counts. */
-  async archivedRounds(): Promise<Range | undefined> {
+  async findArchivedRounds(): Promise<Range | undefined> {
     const days = (await this.#indexes()).flatMap((files) => {
       const all = Object.keys(files.index.days).map(Number)
       return [...all.slice(0, 1), ...all.slice(-1)].filter((day) => this.#isIn(files, day))
     })
-    return days.length === 0 ? undefined : this.roundsOf({ first: Math.min(...days), last: Math.max(...days) })
+    return days.length === 0 ? undefined : this.toRoundRange({ first: Math.min(...days), last: Math.max(...days) })
   }
 
   async #isSigned(day: number): Promise<boolean> {
-    const [before, after] = [HISTORY_DELAY - 1, HISTORY_DELAY].map((delay) => this.#records.get(day + delay))
+    const [before, after] = [HISTORY_DELAY_DAYS - 1, HISTORY_DELAY_DAYS].map((delay) => this.#records.get(day + delay))
     if (this.#records.has(day)) return true
-    if (before !== undefined && after !== undefined && hasRecord(day, before, after) === true) return true
+    if (before !== undefined && after !== undefined && inferRecordExists(day, before, after) === true) return true
     return (await this.#indexes()).some((files) => this.#isIn(files, day))
   }
 
@@ -200,13 +211,13 @@ export class ProvenDays {
   }
 
   /** Whether an index proves that a day has a record. */
-  #isIn({ index: { signed, days }, isWhole }: DayFiles, day: number): boolean {
+  #isIn({ index: { signed, days }, isIndexComplete: isWhole }: DayFiles, day: number): boolean {
     const proving = signed.find(({ record }) => record.day === day) ?? signed[0]
     return days[day] !== undefined && isWhole && proving !== undefined && this.#countedRecord(proving) !== undefined
   }
 
   #dayOf(round: number): number {
-    return dayOf(round as Round, this.#rules)
+    return getDayOfRound(round as Round, this.#rules)
   }
 
   #daysOf({ first, last }: Range): readonly number[] {
@@ -215,7 +226,7 @@ export class ProvenDays {
   }
 
   #endedDaysOf(rounds: Range): readonly number[] {
-    const today = this.#dayOf(roundAt(Date.now(), this.#rules.intervalMs))
+    const today = this.#dayOf(getRoundAt(Date.now(), this.#rules.intervalMs))
     return this.#daysOf(rounds).filter((day) => day < today)
   }
 
@@ -228,12 +239,12 @@ export class ProvenDays {
       signal?.throwIfAborted()
       if (error instanceof PriceError) throw error
       const invalid = `it returned a signed day that is invalid: ${(error as Error).message}`
-      const fault = error instanceof DataFault ? error : new DataFault('invalid', invalid)
+      const fault = error instanceof NodeError ? error : new NodeError('invalid', invalid)
       this.#sources = this.#sources.filter((each) => each !== source)
       // Nodes of earlier commits have no signed days.
-      if (isMissing(fault)) return
+      if (isNotFound(fault)) return
       if (fault.code === 'unreachable') this.#late = [...this.#late, source]
-      const problem = problemOf(source.node, fault)
+      const problem = toNodeProblem(source.node, fault)
       this.problems.push(problem)
       onProblem?.(problem)
     }
@@ -241,11 +252,11 @@ export class ProvenDays {
 
   /** If there is no other node, this one is asked again after failures. */
   #request({ node, asked }: Source, day: number): Promise<ListedDays> {
-    const period = { fromMs: startOfDay(day, this.#rules), toMs: startOfDay(day + 1, this.#rules) }
+    const period = { fromMs: getDayStartMs(day, this.#rules), toMs: getDayStartMs(day + 1, this.#rules) }
     const isRepeated = (): boolean => this.#sources.length === 1 && asked.size > 0
     return withRetries({ signal: this.#settings.signal, isRepeated }, async () => {
       const files = await openDayFiles(node, this.#settings)
-      return files?.read(day as DayNumber) ?? listDays(node, this.#settings, period, 1)
+      return files?.read(day as DayNumber) ?? fetchSignedDays(node, this.#settings, period, 1)
     })
   }
 
@@ -258,18 +269,18 @@ export class ProvenDays {
       // Prices of a day that present signers have not signed are proven by their own signatures.
       if (by !== undefined) await this.#add(listed, by)
     }
-    return days.map(({ record }) => readRecord(record, this.#rules.network).day)
+    return days.map(({ record }) => parseDayRecord(record, this.#rules.network).day)
   }
 
   /** A record that counts by its own signatures. Others may have signed it, too. */
   #countedRecord(signed: SignedRecord): SignedRecord | undefined {
     const { network } = this.#rules
-    const record = readRecord(signed.record, network)
-    const known = this.#signed.get(recordId(record))
+    const record = parseDayRecord(signed.record, network)
+    const known = this.#signed.get(computeRecordId(record))
     if (known !== undefined) return known
     const areEnough = (signers: Iterable<Address>): boolean =>
       validateDaySigners(record, signers, this.#rules) === undefined
-    if (!areEnough(readSignedRecord(curve, signed, network, areEnough).signers)) return undefined
+    if (!areEnough(parseSignedRecord(curve, signed, network, areEnough).signers)) return undefined
     const counted = { record, signatures: signed.signatures }
     this.#signed.set(this.#compare(record), counted)
     return counted
@@ -277,30 +288,32 @@ export class ProvenDays {
 
   /** Verifies the prices of a day. */
   async #add(listed: ListedDay, signed: SignedRecord): Promise<void> {
-    const record = verifyRecordIn(signed.record, listed)
+    const record = verifyRecordInclusion(signed.record, listed)
     const dayRecord = this.#compare(record)
     if (this.#prices.has(record.day)) return
     const { pair, onSignedDay } = this.#settings
     const { rounds, others = [] } = listed
     const leaves: Uint8Array[] = []
-    const found = rounds.length === 0 ? [] : await verifyDay(record, listed, { pair, endTurn: this.#endTurn, leaves })
+    const found =
+      rounds.length === 0 ? [] : await verifyDay(record, listed, { pair, yieldToEventLoop: this.#endTurn, leaves })
     const { intervalMs } = this.#rules
-    if (found.some(({ statement }) => roundAt(statement.observedAt, intervalMs) !== statement.round)) {
+    if (found.some(({ statement }) => getRoundAt(statement.observedAt, intervalMs) !== statement.round)) {
       throw new RangeError(`its rounds do not last ${intervalMs / 1_000} s`)
     }
     const isComplete =
-      isWholeDay(record.day, rounds, this.#rules) || isCompleteDay(record.prices, [{ pair, rounds }, ...others])
+      hasAllRoundsOfDay(record.day, rounds, this.#rules) ||
+      matchesPricesRoot(record.prices, [{ pair, rounds }, ...others])
     if (!isComplete) return
     const details = { signatures: [], dayRecord, provisional: false, problems: this.problems }
-    const prices = found.map((price) => verifiedPrice(price, details))
+    const prices = found.map((price) => toVerifiedPrice(price, details))
     this.#prices.set(record.day, prices)
     onSignedDay?.(listed, signed, leaves)
   }
 
   #compare(record: DayRecord): DayRecordId {
-    const id = recordId(record)
+    const id = computeRecordId(record)
     const known = this.#records.get(record.day)
-    if (known !== undefined && recordId(known) !== id) {
+    if (known !== undefined && computeRecordId(known) !== id) {
       const message = `there are two signed records of the day from ${this.#startText(record.day)}: more than a third of the signers are dishonest, and no past price is reliable`
       throw new PriceError('invalid', message, this.problems)
     }
@@ -309,6 +322,6 @@ export class ProvenDays {
   }
 
   #startText(day: number): string {
-    return new Date(startOfDay(day, this.#rules)).toISOString()
+    return new Date(getDayStartMs(day, this.#rules)).toISOString()
   }
 }

@@ -1,8 +1,8 @@
-import { unlessAborted, withTimeout } from '../lib/async.ts'
-import { waited } from '../lib/back-off.ts'
+import { raceSignal, withTimeout } from '../lib/async.ts'
+import { sleepUnlessAborted } from '../lib/back-off.ts'
 import { systemClock } from '../lib/clock.ts'
-import { parseJson } from '../lib/text.ts'
-import { DataFault, faultOf } from './price-error.ts'
+import { tryParseJson } from '../lib/text.ts'
+import { NodeError, toNodeError } from './price-error.ts'
 import type { Settings } from './settings.ts'
 
 const UNAUTHORIZED = 401
@@ -10,12 +10,12 @@ const TOO_MANY_REQUESTS = 429
 /** How long others may take after a node has delivered everything, milliseconds. */
 const OTHERS_MS = 1_000
 const REPETITIONS = 5
-export const FIRST_RETRY_MS = 1_000
+export const INITIAL_RETRY_MS = 1_000
 
 export type Query = Readonly<Record<string, string>>
 type Limits = Pick<Settings, 'signal' | 'timeoutMs'>
 
-export interface Turn {
+export interface NodeRequestContext {
   /** Aborted when the answer is no longer waited for. */
   readonly signal: AbortSignal
   /** To be called when a node has delivered so much that others are only waited for a little longer. */
@@ -23,9 +23,9 @@ export interface Turn {
 }
 
 /** Asks all nodes at once. @param ask - must end when its signal is aborted */
-export async function askAll<Answer>(
+export async function requestFromAllNodes<Answer>(
   { nodes, signal }: Settings,
-  ask: (node: string, turn: Turn) => Promise<Answer>,
+  ask: (node: string, turn: NodeRequestContext) => Promise<Answer>,
 ): Promise<readonly Answer[]> {
   const late = new AbortController()
   const stop = (): void => late.abort()
@@ -52,19 +52,19 @@ export async function withRetries<T>(
     try {
       return await ask(failures)
     } catch (error) {
-      if (!isRepeated() || (error as DataFault).code !== 'unreachable' || failures === REPETITIONS) throw error
-      if (!(await waited(systemClock, FIRST_RETRY_MS * 2 ** failures, signal))) throw error
+      if (!isRepeated() || (error as NodeError).code !== 'unreachable' || failures === REPETITIONS) throw error
+      if (!(await sleepUnlessAborted(systemClock, INITIAL_RETRY_MS * 2 ** failures, signal))) throw error
     }
   }
 }
 
 /** Whether a node says that it lacks a resource. Some object stores refuse what does not exist. */
-export function isMissing({ status = 500 }: DataFault): boolean {
+export function isNotFound({ status = 500 }: NodeError): boolean {
   return status < 500 && status !== TOO_MANY_REQUESTS
 }
 
 /** The address of a resource of a node, which may be served below a path. */
-export function resourceUrl(node: string, path: string, query: Query): string {
+export function getResourceUrl(node: string, path: string, query: Query): string {
   return `${node}${path}?${new URLSearchParams(query).toString()}`
 }
 
@@ -72,7 +72,7 @@ export function resourceUrl(node: string, path: string, query: Query): string {
  * Requests a resource.
  *
  * @param untilMs - when a node is no longer waited for that has received too many requests. By default it is not waited for
- * @throws {DataFault} `unreachable`, when there is no response or it is an error
+ * @throws {NodeError} `unreachable`, when there is no response or it is an error
  */
 export async function request(url: string, init: RequestInit, untilMs = 0): Promise<Response> {
   const response = await send(url, init).catch((error: unknown) => failed(error, url))
@@ -80,7 +80,7 @@ export async function request(url: string, init: RequestInit, untilMs = 0): Prom
   // Browsers do not show this header of other sites.
   const waitMs = 1_000 * (Number(response.headers.get('retry-after')) || 1)
   if (response.status === TOO_MANY_REQUESTS && Date.now() + waitMs < untilMs) {
-    await waited(systemClock, waitMs, init.signal ?? undefined)
+    await sleepUnlessAborted(systemClock, waitMs, init.signal ?? undefined)
     return request(url, init, untilMs)
   }
   const problem = (await response.json().catch(() => undefined)) as { readonly detail?: unknown } | undefined
@@ -90,7 +90,7 @@ export async function request(url: string, init: RequestInit, untilMs = 0): Prom
     typeof problem?.detail === 'string'
       ? `it responded with HTTP ${status}: ${problem.detail}`
       : `it, or a proxy before it, responded with HTTP ${status}${hint}`
-  throw new DataFault('unreachable', message, { status })
+  throw new NodeError('unreachable', message, { status })
 }
 
 /** Next.js otherwise stores the first response. The option `cache` is refused by some runtimes, and changes the URL in others. */
@@ -107,12 +107,12 @@ async function send(url: string, init: RequestInit, tries = 3): Promise<Response
   }
 }
 
-/** Requests a resource that is JSON: undefined when it is something else. @throws {DataFault} as {@link request} does */
+/** Requests a resource that is JSON: undefined when it is something else. @throws {NodeError} as {@link request} does */
 export async function requestJson(url: string, limits: Limits): Promise<unknown> {
-  return parseJson(await requestBody(url, limits, (response) => response.text()))
+  return tryParseJson(await requestBody(url, limits, (response) => response.text()))
 }
 
-/** Requests a resource, and reads it. @throws {DataFault} as {@link request} does */
+/** Requests a resource, and reads it. @throws {NodeError} as {@link request} does */
 export async function requestBody<T>(
   url: string,
   { signal, timeoutMs }: Limits,
@@ -124,8 +124,8 @@ export async function requestBody<T>(
       readBody(response).catch((error: unknown) => failed(error)),
     )
     // In Node.js 20 and 22, reading a compressed response may never end after it was aborted.
-    return unlessAborted(read, limit).catch((error: unknown) => {
-      throw limit.aborted ? new DataFault('unreachable', 'it did not respond in time') : error
+    return raceSignal(read, limit).catch((error: unknown) => {
+      throw limit.aborted ? new NodeError('unreachable', 'it did not respond in time') : error
     })
   })
 }
@@ -139,5 +139,5 @@ function reasonOf(error: unknown): string {
 function failed(error: unknown, url = ''): never {
   const isBlocked = /^http:\/\/(?!localhost|127\.|\[::1)/.test(url) && globalThis.origin?.startsWith('https:')
   const hint = isBlocked ? '. In pages with https://, browsers refuse requests to addresses with http://' : ''
-  throw new DataFault('unreachable', `it cannot be reached: ${reasonOf(faultOf(error))}${hint}`)
+  throw new NodeError('unreachable', `it cannot be reached: ${reasonOf(toNodeError(error))}${hint}`)
 }

@@ -1,11 +1,11 @@
 import { groupBy } from '../lib/group-by.ts'
-import { medianStatement } from '../protocol/median-statement.ts'
+import { selectMedianStatement } from '../protocol/median-statement.ts'
 import { formatPrice } from '../protocol/price.ts'
-import { slotOf } from '../protocol/statement.ts'
-import type { NodeAnswer } from './ask-nodes.ts'
+import { getSlotKey } from '../protocol/statement.ts'
+import type { NodeResult } from './ask-nodes.ts'
 import type { NodeProblem, VerifiedPrice } from './client.d.ts'
 import type { Settings } from './settings.ts'
-import { type ListedStatement, signaturesOf } from './verify-statement.ts'
+import { type ListedStatement, getValidSignatures } from './verify-statement.ts'
 
 interface RoundPrices {
   /** Of each round that has one, in ascending order. */
@@ -23,7 +23,7 @@ interface RoundPrices {
  * A node has a statement before others do, so that it could choose the first one of a round. A round therefore counts
  * when half of the nodes have reached it, without those that have no recent prices.
  */
-export function pricesOfRounds(answers: readonly NodeAnswer[], settings: Settings): RoundPrices {
+export function computeRoundPrices(answers: readonly NodeResult[], settings: Settings): RoundPrices {
   const oldestMs = Date.now() - settings.maxAgeMs
   const problems: NodeProblem[] = []
   const reached: number[] = []
@@ -39,13 +39,17 @@ export function pricesOfRounds(answers: readonly NodeAnswer[], settings: Setting
     if (observedAt >= oldestMs) reached.push(round)
   }
   const settled = reached.toSorted((a, b) => b - a)[Math.floor((reached.length - 1) / 2)] ?? Infinity
-  const rounds = byRound(answers)
-  const prices = rounds.flatMap(([round, listed]) => (round > settled ? [] : priceOf(listed, problems, signaturesOf)))
+  const rounds = groupByRound(answers)
+  const prices = rounds.flatMap(([round, listed]) =>
+    round > settled ? [] : computeRoundPrice(listed, problems, getValidSignatures),
+  )
   return { prices, settledRound: settled, unsettledRound: rounds.find(([round]) => round > settled)?.[0], problems }
 }
 
 /** The statements of all nodes, in ascending order of their rounds. */
-export function byRound(answers: readonly NodeAnswer[]): readonly (readonly [number, readonly ListedStatement[]])[] {
+export function groupByRound(
+  answers: readonly NodeResult[],
+): readonly (readonly [number, readonly ListedStatement[]])[] {
   const all = answers.flatMap(({ statements }) => [...statements.values()])
   return [...groupBy(all, ({ round }) => round)].toSorted(([a], [b]) => a - b)
 }
@@ -53,7 +57,7 @@ export function byRound(answers: readonly NodeAnswer[]): readonly (readonly [num
 /** The undisputed statements of a round, each once. */
 function undisputedOf(statements: readonly ListedStatement[]): readonly ListedStatement[] {
   // No single node can exclude a statement: it would have to show another one of its slot.
-  const undisputed = [...groupBy(statements, ({ statement }) => slotOf(statement)).values()]
+  const undisputed = [...groupBy(statements, ({ statement }) => getSlotKey(statement)).values()]
     .filter((ofSlot) => ofSlot.every(({ id }) => id === ofSlot[0]?.id))
     .flat()
     .filter(({ disputed }) => !disputed)
@@ -63,23 +67,23 @@ function undisputedOf(statements: readonly ListedStatement[]): readonly ListedSt
 }
 
 /** The statement whose price is that of its round, of all statements that nodes list of it. */
-export function statementOfRound(statements: readonly ListedStatement[]): ListedStatement | undefined {
-  return medianStatement(undisputedOf(statements))
+export function findMedianStatement(statements: readonly ListedStatement[]): ListedStatement | undefined {
+  return selectMedianStatement(undisputedOf(statements))
 }
 
 /** The price of a round, if it has one. */
-export function priceOf(
+export function computeRoundPrice(
   statements: readonly ListedStatement[],
   problems: readonly NodeProblem[],
   verify: (median: ListedStatement) => VerifiedPrice['signatures'],
 ): VerifiedPrice | readonly [] {
   const undisputed = undisputedOf(statements)
-  const median = medianStatement(undisputed)
+  const median = selectMedianStatement(undisputed)
   const provisional = undisputed.some((each) => each.provisional)
-  return median === undefined ? [] : verifiedPrice(median, { provisional, signatures: verify(median), problems })
+  return median === undefined ? [] : toVerifiedPrice(median, { provisional, signatures: verify(median), problems })
 }
 
-export function verifiedPrice(
+export function toVerifiedPrice(
   { id, statement }: Pick<ListedStatement, 'id' | 'statement'>,
   details: Pick<VerifiedPrice, 'provisional' | 'signatures' | 'dayRecord' | 'problems'>,
 ): VerifiedPrice {

@@ -1,15 +1,15 @@
 import type { Range } from '../lib/ranges.ts'
-import { LAST_ROUND } from '../protocol/days/day-record.ts'
-import { greatestAgeMs } from '../protocol/price-rules.ts'
-import { type Round, possibleSeconds, roundAt } from '../protocol/statement.ts'
-import { askNodes, completeSince } from './ask-nodes.ts'
+import { MAX_ROUND } from '../protocol/days/day-record.ts'
+import { getMaxPriceAgeMs } from '../protocol/price-rules.ts'
+import { type Round, inferIntervalSeconds, getRoundAt } from '../protocol/statement.ts'
+import { queryNodes, computeFirstCompleteRound } from './ask-nodes.ts'
 import type { NodeProblem, VerifiedPrice } from './client.d.ts'
-import { askForDays, openDayFiles } from './day-files.ts'
-import { PriceError, codeOf, errorOf, listProblems } from './price-error.ts'
+import { queryNewestDays, openDayFiles } from './day-files.ts'
+import { PriceError, selectProblemCode, toPriceError, formatProblems } from './price-error.ts'
 import { type DaySettings, ProvenDays } from './proven-days.ts'
-import { byRound, priceOf, pricesOfRounds } from './round-prices.ts'
+import { groupByRound, computeRoundPrice, computeRoundPrices } from './round-prices.ts'
 import type { Period, Settings } from './settings.ts'
-import { quorumOf } from './verify-statement.ts'
+import { getQuorumSignatures } from './verify-statement.ts'
 
 /** The rounds of a network until now. */
 export interface KnownRounds {
@@ -31,14 +31,14 @@ export interface KnownRounds {
  * @param period - the first one that is needed
  * @throws {PriceError}
  */
-export async function openRounds(settings: DaySettings, period: Period): Promise<KnownRounds> {
+export async function loadKnownRounds(settings: DaySettings, period: Period): Promise<KnownRounds> {
   // At once: most periods need nothing else.
-  const [answers, days] = await Promise.all([askNodes(settings), askForDays(settings, period)])
-  const { prices, problems } = pricesOfRounds(answers, settings)
+  const [answers, days] = await Promise.all([queryNodes(settings), queryNewestDays(settings, period)])
+  const { prices, problems } = computeRoundPrices(answers, settings)
   settings.signal?.throwIfAborted()
   const openDays = async (intervalMs: number): Promise<ProvenDays> => {
     const signedDays = new ProvenDays(settings, intervalMs)
-    await signedDays.takeFirst(days, period)
+    await signedDays.addNewestDays(days, period)
     return signedDays
   }
   const newest = prices.at(-1)
@@ -75,9 +75,9 @@ async function openArchive(
       faults = [...faults, { node, code: 'no-price', message: `it has no price of ${pair}` }]
       continue
     }
-    const { intervalMs = index.intervalMs } = trust.at(LAST_ROUND)
+    const { intervalMs = index.intervalMs } = trust.at(MAX_ROUND)
     const signedDays = await openDays(intervalMs)
-    const archived = await signedDays.archivedRounds()
+    const archived = await signedDays.findArchivedRounds()
     if (archived !== undefined) {
       const archive = { node, fromMs: archived.first * intervalMs, toMs: (archived.last + 1) * intervalMs }
       return { settings, intervalMs, newest: archived.last, newestMs: archive.toMs, signedDays, archive }
@@ -85,11 +85,11 @@ async function openArchive(
     const message = 'its signed days are not those of your signers, or some are missing'
     faults = [...faults, ...signedDays.problems, { node, code: 'invalid', message }]
   }
-  throw errorOf(faults)
+  throw toPriceError(faults)
 }
 
 /** The error that archives have nothing of a time; undefined if they can. */
-export function outsideArchive({ settings, archive }: KnownRounds, timeMs: number): PriceError | undefined {
+export function findArchiveRangeError({ settings, archive }: KnownRounds, timeMs: number): PriceError | undefined {
   const { fromMs = -Infinity, toMs = Infinity } = archive ?? {}
   if (timeMs >= fromMs && timeMs < toMs) return undefined
   const [what, limitMs, others] = timeMs < fromMs ? ['begin', fromMs, 'earlier'] : ['end', toMs, 'later']
@@ -98,9 +98,9 @@ export function outsideArchive({ settings, archive }: KnownRounds, timeMs: numbe
 }
 
 /** Says where archives begin: they cannot know whether there were prices before. */
-export function reportStart(rounds: KnownRounds, fromMs: number): void {
+export function reportArchiveStart(rounds: KnownRounds, fromMs: number): void {
   const { settings, archive, signedDays } = rounds
-  const start = outsideArchive(rounds, fromMs)
+  const start = findArchiveRangeError(rounds, fromMs)
   if (start === undefined || archive === undefined) return
   const problem = { node: archive.node, code: 'no-price', message: start.message } as const
   signedDays.problems.push(problem)
@@ -111,14 +111,14 @@ export function reportStart(rounds: KnownRounds, fromMs: number): void {
  * @returns the last round of which it is known whether it has a price
  * @throws {PriceError} when nodes are behind, so that the end of a period would be missing
  */
-export async function requireUntil(rounds: KnownRounds, { fromMs, toMs }: Period): Promise<number> {
+export async function requirePeriodEnd(rounds: KnownRounds, { fromMs, toMs }: Period): Promise<number> {
   const { settings, intervalMs, newest, newestMs, signedDays, archive } = rounds
-  if (toMs > (archive?.toMs ?? Infinity)) throw outsideArchive(rounds, toMs)
+  if (toMs > (archive?.toMs ?? Infinity)) throw findArchiveRangeError(rounds, toMs)
   const endMs = Math.min(toMs, Date.now())
-  const maxAgeMs = Math.max(settings.maxAgeMs, greatestAgeMs({ intervalMs, quietPeriodMs: QUIET_MS }))
+  const maxAgeMs = Math.max(settings.maxAgeMs, getMaxPriceAgeMs({ intervalMs, quietPeriodMs: QUIET_MS }))
   if (newestMs >= endMs - maxAgeMs) return newest
-  const rest = { first: Math.max(newest + 1, roundAt(fromMs, intervalMs)), last: roundAt(endMs - 1, intervalMs) }
-  if (await signedDays.haveNoPrice(rest)) return rest.last
+  const rest = { first: Math.max(newest + 1, getRoundAt(fromMs, intervalMs)), last: getRoundAt(endMs - 1, intervalMs) }
+  if (await signedDays.provesNoPrice(rest)) return rest.last
   const time = new Date(newestMs).toISOString()
   throw new PriceError('too-old', `the newest price of ${settings.pair} is from ${time}, before the end of the period`)
 }
@@ -129,7 +129,7 @@ const QUIET_MS = 30_000
 function intervalOf({ round, time }: VerifiedPrice, { trust }: Settings): number {
   const { intervalMs } = trust.at(round as Round)
   if (intervalMs !== undefined) return intervalMs
-  const [shortest, longest] = possibleSeconds(round as Round, time.getTime())
+  const [shortest, longest] = inferIntervalSeconds(round as Round, time.getTime())
   if (shortest === longest) return 1_000 * longest
   const message = 'intervalMs is missing: it cannot be calculated where rounds last half a day or longer'
   throw new PriceError('options', message)
@@ -157,18 +157,18 @@ export async function readRounds(
   if (range.first > range.last) return []
   const isArchive = archive !== undefined
   const known = await signedDays.read([range], onProgress)
-  let concealed = await signedDays.findConcealed(range, isArchive)
-  if (concealed !== undefined || countRounds(signedDays.gapsIn(range)) > MANY_ROUNDS) {
-    concealed = await signedDays.readLate(range, isArchive)
+  let concealed = await signedDays.findWithheldDay(range, isArchive)
+  if (concealed !== undefined || countRounds(signedDays.getGaps(range)) > MANY_ROUNDS) {
+    concealed = await signedDays.retryUnreachableNodes(range, isArchive)
   }
   if (concealed !== undefined) {
     const message = `no node has all prices of the day from ${concealed}, although it has a signed record: request another node`
     throw new PriceError('invalid', message, signedDays.problems)
   }
-  const gaps = signedDays.gapsIn(range)
+  const gaps = signedDays.getGaps(range)
   const all = countRounds(gaps)
   let done = 0
-  const found = [signedDays.pricesOf(range)]
+  const found = [signedDays.getPrices(range)]
   try {
     for (const gap of gaps) {
       const count = countRounds([gap])
@@ -180,8 +180,8 @@ export async function readRounds(
   } catch (error) {
     settings.signal?.throwIfAborted()
     // Prices of former signers count only by signed days.
-    await signedDays.readLate(range, true)
-    if (countRounds(signedDays.gapsIn(range)) === all) throw error
+    await signedDays.retryUnreachableNodes(range, true)
+    if (countRounds(signedDays.getGaps(range)) === all) throw error
     return readRounds(rounds, range, onProgress)
   }
   return found.flat().toSorted((a, b) => a.round - b.round)
@@ -198,7 +198,7 @@ async function readUnsigned(
 ): Promise<readonly VerifiedPrice[]> {
   const end = last + 1
   let oldest = end
-  const answers = await askNodes(settings, {
+  const answers = await queryNodes(settings, {
     firstRound: first,
     endMs: end * intervalMs,
     isRange: true,
@@ -212,13 +212,15 @@ async function readUnsigned(
   settings.signal?.throwIfAborted()
   const problems = answers.flatMap(({ problem }) => problem ?? [])
   for (const problem of problems) settings.onProblem?.(problem)
-  const completeFrom = Math.min(end, completeSince(answers, first))
+  const completeFrom = Math.min(end, computeFirstCompleteRound(answers, first))
   if (completeFrom > first) {
     const [from, to] = [first, completeFrom].map((round) => new Date(round * intervalMs).toISOString())
     const missing = `the prices of ${settings.pair} from ${from} to ${to} could not be read`
-    const code = codeOf(problems)
+    const code = selectProblemCode(problems)
     const wayOut = code === 'too-few-signers' && settings.pin === undefined ? FORMER_SIGNERS : ''
-    throw new PriceError(code, `${missing}: ${listProblems(problems)}${wayOut}`, problems)
+    throw new PriceError(code, `${missing}: ${formatProblems(problems)}${wayOut}`, problems)
   }
-  return byRound(answers).flatMap(([round, listed]) => (round > last ? [] : priceOf(listed, problems, quorumOf)))
+  return groupByRound(answers).flatMap(([round, listed]) =>
+    round > last ? [] : computeRoundPrice(listed, problems, getQuorumSignatures),
+  )
 }

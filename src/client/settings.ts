@@ -1,13 +1,20 @@
-import { isTextList } from '../lib/json.ts'
-import { LONGEST_TIMER_MS } from '../lib/async.ts'
-import { type Hours, MOMENT_TEXT, isKnownTimeZone, readHours, readMoment, startOfDay } from '../lib/moment.ts'
-import { nearest } from '../lib/nearest.ts'
-import { visibleJson } from '../lib/text.ts'
+import { isStringArray } from '../lib/json.ts'
+import { MAX_TIMER_MS } from '../lib/async.ts'
+import {
+  type DailyHours,
+  TIME_FORMAT_HINT,
+  isKnownTimeZone,
+  parseDailyHours,
+  parseTime,
+  getStartOfDay,
+} from '../lib/moment.ts'
+import { findClosestName } from '../lib/nearest.ts'
+import { escapeInvisibleInJson } from '../lib/text.ts'
 import type { ConstantsByRound, NetworkConstants } from '../protocol/network.ts'
 import type { VersionId } from '../protocol/members/network-version.ts'
-import { type PriceRules, greatestAgeMs } from '../protocol/price-rules.ts'
-import { createSignerSet, parseSigner } from '../protocol/signer-set.ts'
-import { type Round, isCount, isName, isPair } from '../protocol/statement.ts'
+import { type PriceRules, getMaxPriceAgeMs } from '../protocol/price-rules.ts'
+import { createSignerSet, parseSignerEntry } from '../protocol/signer-set.ts'
+import { type Round, isNonNegativeInteger, isValidName, isPair } from '../protocol/statement.ts'
 import type { VersionChain } from '../protocol/members/version-chain.ts'
 import type { Moment, NodeOptions, PriceOptions } from './client.d.ts'
 import { PriceError } from './price-error.ts'
@@ -41,7 +48,7 @@ export interface Settings extends Pick<NodeOptions, 'signal' | 'onProblem' | 'on
   readonly timeoutMs: number
   readonly provisional: boolean
   readonly timeZone: string
-  readonly hours: Hours | undefined
+  readonly hours: DailyHours | undefined
   /** The hash of a version of the network, from which `trust` follows; undefined if the options have it. */
   readonly pin: VersionId | undefined
   trust: Trust
@@ -55,9 +62,9 @@ interface Trust extends Pick<ConstantsByRound, 'network' | 'signers'> {
 }
 
 /** @throws {PriceError} when an option is missing or invalid: nothing is left unverified by mistake */
-export function readSettings(pair: string, options: PriceOptions): Settings {
+export function parseSettings(pair: string, options: PriceOptions): Settings {
   for (const name of Object.keys(options ?? {})) if (!Object.hasOwn(OPTIONS, name)) failUnknown(name)
-  const { maxAgeMs = greatestAgeMs(), timeoutMs = 10_000, provisional = false, timeZone = 'UTC' } = options ?? {}
+  const { maxAgeMs = getMaxPriceAgeMs(), timeoutMs = 10_000, provisional = false, timeZone = 'UTC' } = options ?? {}
   // A file or a variable may end with a line break.
   const pin = typeof options?.pin === 'string' ? options.pin.trim() : options?.pin
   const { afterRound, hours: givenHours, signal, onProblem, onProgress } = options ?? {}
@@ -65,19 +72,20 @@ export function readSettings(pair: string, options: PriceOptions): Settings {
   if (!(maxAgeMs > 0)) fail('maxAgeMs', maxAgeMs, 'a positive number')
   if (!(timeoutMs > 0)) fail('timeoutMs', timeoutMs, 'a positive number')
   if (typeof provisional !== 'boolean') fail('provisional', provisional, 'true or false')
-  if (afterRound !== undefined && !isCount(afterRound)) fail('afterRound', afterRound, 'the number of a round')
+  if (afterRound !== undefined && !isNonNegativeInteger(afterRound))
+    fail('afterRound', afterRound, 'the number of a round')
   if (!isKnownTimeZone(timeZone)) fail('timeZone', timeZone, 'a time zone, such as UTC or Europe/Berlin')
-  const hours = Array.isArray(givenHours) ? readHours(givenHours.join('-')) : undefined
+  const hours = Array.isArray(givenHours) ? parseDailyHours(givenHours.join('-')) : undefined
   if (givenHours !== undefined && hours === undefined)
     fail('hours', givenHours, "two times, such as ['15:00', '16:00']")
   const nodes = [...new Set(listOf('nodes', options?.nodes).map(nodeUrl))]
   const trust = readTrust(options, pin)
-  const limits = { maxAgeMs, timeoutMs: Math.min(timeoutMs, LONGEST_TIMER_MS), provisional, timeZone, hours }
+  const limits = { maxAgeMs, timeoutMs: Math.min(timeoutMs, MAX_TIMER_MS), provisional, timeZone, hours }
   return { pair, nodes, ...limits, pin: pin as VersionId | undefined, trust, signal, onProblem, onProgress }
 }
 
 function failUnknown(name: string): never {
-  const meant = nearest(name, Object.keys(OPTIONS))
+  const meant = findClosestName(name, Object.keys(OPTIONS))
   const hint = meant === undefined ? `there are ${Object.keys(OPTIONS).join(', ')}` : `did you mean ${meant}?`
   throw new PriceError('options', `there is no option ${name}: ${hint}`)
 }
@@ -99,14 +107,14 @@ function readTrust(options: PriceOptions, pin: string | undefined): Trust {
     )
   }
   const entries = listOf('signers', signers).map((text) => {
-    const entry = parseSigner(text.trim())
+    const entry = parseSignerEntry(text.trim())
     return 'expected' in entry ? fail('signers', text, entry.expected) : entry
   })
   const count = new Set(entries.map(({ address }) => address)).size
   if (!Number.isInteger(minimum) || minimum < 1 || minimum > count) {
     fail('minimum', minimum, `a whole number from 1 to the number of signers, ${count}`)
   }
-  if (!isName(network)) fail('network', network, 'the name of a network')
+  if (!isValidName(network)) fail('network', network, 'the name of a network')
   if (intervalMs !== undefined && !(intervalMs > 0 && intervalMs % 1_000 === 0)) {
     fail('intervalMs', intervalMs, 'the length of a round, a whole number of seconds, such as 600_000')
   }
@@ -114,7 +122,7 @@ function readTrust(options: PriceOptions, pin: string | undefined): Trust {
 }
 
 function listOf(name: string, value: unknown): readonly string[] {
-  const isList = isTextList(value) && value.length > 0
+  const isList = isStringArray(value) && value.length > 0
   return isList ? value : fail(name, value, 'a list with at least one text')
 }
 
@@ -130,7 +138,7 @@ function nodeUrl(text: string): string {
 }
 
 function fail(name: string, value: unknown, expected: string): never {
-  const text = visibleJson(JSON.stringify(value) ?? String(value))
+  const text = escapeInvisibleInJson(JSON.stringify(value) ?? String(value))
   throw new PriceError('options', `${name} is ${text}, it must be ${expected}`)
 }
 
@@ -141,9 +149,9 @@ export interface Period {
 }
 
 /** @param end - undefined: now @throws {PriceError} */
-export function readPeriod(start: Moment, end: Moment | undefined, settings: Settings): Period {
-  const fromMs = readTime(start, settings)
-  const toMs = end === undefined ? Date.now() : readTime(end, settings)
+export function parsePeriod(start: Moment, end: Moment | undefined, settings: Settings): Period {
+  const fromMs = parseTimeArgument(start, settings)
+  const toMs = end === undefined ? Date.now() : parseTimeArgument(end, settings)
   const text = new Date(fromMs).toISOString()
   if (end !== undefined && fromMs > toMs)
     throw new PriceError('options', `the start ${text} is after the end ${new Date(toMs).toISOString()}`)
@@ -152,14 +160,14 @@ export function readPeriod(start: Moment, end: Moment | undefined, settings: Set
 }
 
 /** Milliseconds since the Unix epoch. @throws {PriceError} */
-export function readTime(moment: Moment, { timeZone }: Settings): number {
+export function parseTimeArgument(moment: Moment, { timeZone }: Settings): number {
   const text = String(moment)
-  const ms = moment instanceof Date ? moment.getTime() : (readMoment(text) ?? NaN)
-  if (Number.isNaN(ms)) throw new PriceError('options', `the time is ${text}, it must be ${MOMENT_TEXT}`)
-  return isDay(moment) ? startOfDay(moment, timeZone) : ms
+  const ms = moment instanceof Date ? moment.getTime() : (parseTime(text) ?? NaN)
+  if (Number.isNaN(ms)) throw new PriceError('options', `the time is ${text}, it must be ${TIME_FORMAT_HINT}`)
+  return isCalendarDay(moment) ? getStartOfDay(moment, timeZone) : ms
 }
 
 /** Whether it is a day such as `2026-11-20`. */
-export function isDay(moment: Moment): moment is string {
+export function isCalendarDay(moment: Moment): moment is string {
   return /^\d{4}-\d\d-\d\d$/.test(String(moment))
 }

@@ -1,12 +1,12 @@
 import { computeFinalTimeMs } from '../protocol/finality.ts'
-import type { NodeAnswer } from './ask-nodes.ts'
+import type { NodeResult } from './ask-nodes.ts'
 import type { NodeProblem, VerifiedPrice } from './client.d.ts'
-import { errorOf } from './price-error.ts'
+import { toPriceError } from './price-error.ts'
 import type { Settings } from './settings.ts'
 
 /** What `watchPrices` got from one request to all nodes. */
 interface Poll {
-  readonly answers: readonly NodeAnswer[]
+  readonly answers: readonly NodeResult[]
   readonly prices: readonly VerifiedPrice[]
   readonly problems: readonly NodeProblem[]
   /** It is false if missed rounds could not be read. */
@@ -33,7 +33,7 @@ export function warnAboutStall(problems: readonly NodeProblem[], { pair, pin }: 
   const suspects = pin === undefined ? 'pair, nodes, signers and network' : 'pair, nodes and pin'
   // oxlint-disable-next-line no-console -- The console is the only place for warnings that all JavaScript runtimes have.
   console.warn(
-    `gossip-price: watchPrices is not getting prices of ${pair}, and keeps trying. ${errorOf(problems).message}. ` +
+    `gossip-price: watchPrices is not getting prices of ${pair}, and keeps trying. ${toPriceError(problems).message}. ` +
       `Check the ${suspects}. To handle such problems yourself, pass onProblem.`,
   )
 }

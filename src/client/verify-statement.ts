@@ -1,19 +1,19 @@
 import { memoize } from '../lib/memoize.ts'
-import { SIGNATURES_LIMIT } from '../protocol/network.ts'
-import { priceFaults, readStatement } from '../protocol/price-rules.ts'
+import { MAX_SIGNATURES } from '../protocol/network.ts'
+import { findPriceProblems, parseStatement } from '../protocol/price-rules.ts'
 import {
   type ListedSignature,
   type PriceStatement,
   type Round,
   type StatementId,
   listSignatures,
-  possibleSeconds,
+  inferIntervalSeconds,
 } from '../protocol/statement.ts'
 import { recoverAddress } from '../protocol/recover-address.ts'
-import { rememberSigners } from '../protocol/remember-signers.ts'
-import { type PriceTypedData, statementId, typedMembers } from '../protocol/typed-data.ts'
-import { validSignatures } from '../protocol/members/version-json.ts'
-import { DataFault, OF_FUTURE } from './price-error.ts'
+import { createCachingCurve } from '../protocol/remember-signers.ts'
+import { type PriceTypedData, computeStatementId, messageToStatementFields } from '../protocol/typed-data.ts'
+import { collectValidSignatures } from '../protocol/members/version-json.ts'
+import { NodeError, FUTURE_PRICE_MESSAGE } from './price-error.ts'
 import type { Settings } from './settings.ts'
 
 /** A statement as a node lists it: all but its signatures is verified. */
@@ -46,11 +46,11 @@ interface ProvedPrice {
 }
 
 /** Reads a price, and verifies all but its signatures. */
-export function readListed(json: unknown, settings: Settings): ListedStatement | DataFault {
+export function parseListedStatement(json: unknown, settings: Settings): ListedStatement | NodeError {
   try {
     return read(json as ProvedPrice, settings)
   } catch (error) {
-    return error instanceof DataFault ? error : new DataFault('invalid', 'it returned malformed data')
+    return error instanceof NodeError ? error : new NodeError('invalid', 'it returned malformed data')
   }
 }
 
@@ -58,29 +58,29 @@ function read({ network, disputed, provisional, proof }: ProvedPrice, settings: 
   const { trust } = settings
   if (network !== trust.network) {
     const message = `its prices are of the network ${String(network)}, not ${trust.network}: correct the option network (--network)`
-    throw new DataFault('invalid', message)
+    throw new NodeError('invalid', message)
   }
-  const statement = readStatement(typedMembers(network, proof.typedData.message))
-  if (statement.pair !== settings.pair) throw new DataFault('invalid', `it returned a price of ${statement.pair}`)
-  const id = statementId(statement)
-  if (id !== proof.id) throw new DataFault('invalid', `the price with the id ${proof.id} is not what was signed`)
-  if (statement.observedAt > Date.now() + FUTURE_MS) throw new DataFault('invalid', OF_FUTURE)
+  const statement = parseStatement(messageToStatementFields(network, proof.typedData.message))
+  if (statement.pair !== settings.pair) throw new NodeError('invalid', `it returned a price of ${statement.pair}`)
+  const id = computeStatementId(statement)
+  if (id !== proof.id) throw new NodeError('invalid', `the price with the id ${proof.id} is not what was signed`)
+  if (statement.observedAt > Date.now() + FUTURE_MS) throw new NodeError('invalid', FUTURE_PRICE_MESSAGE)
   const { proposer, round } = statement
   // Otherwise a node could keep its clients busy with invalid ones.
-  const listed = proof.signatures.slice(0, SIGNATURES_LIMIT)
+  const listed = proof.signatures.slice(0, MAX_SIGNATURES)
   const trusted = listed.filter((each) => each !== null).filter(({ signer }) => trust.signers.allows(signer, round))
   const rules = trust.at(round)
   const signers = trusted.map(({ signer }) => signer)
-  const [fault] = priceFaults(statement, signers, rules)
+  const [fault] = findPriceProblems(statement, signers, rules)
   if (fault !== undefined) {
-    const [seconds, longest] = possibleSeconds(round, statement.observedAt)
+    const [seconds, longest] = inferIntervalSeconds(round, statement.observedAt)
     if (fault.code === 'wrong-round' && settings.pin === undefined && seconds === longest) {
-      throw new DataFault('invalid', `its rounds last ${1_000 * seconds} ms, but intervalMs is ${rules.intervalMs}`)
+      throw new NodeError('invalid', `its rounds last ${1_000 * seconds} ms, but intervalMs is ${rules.intervalMs}`)
     }
     const isSigned = fault.code !== 'below-threshold' && fault.code !== 'proposer-missing'
     throw isSigned
-      ? new DataFault('invalid', fault.message)
-      : new DataFault('too-few-signers', fault.message, { round })
+      ? new NodeError('invalid', fault.message)
+      : new NodeError('too-few-signers', fault.message, { round })
   }
   const signatures = trusted.toSorted((a, b) => Number(b.signer === proposer) - Number(a.signer === proposer))
   return {
@@ -95,28 +95,28 @@ function read({ network, disputed, provisional, proof }: ProvedPrice, settings: 
 }
 
 /** Why a statement has no quorum; undefined if it has. */
-export function signatureFault(listed: ListedStatement): DataFault | undefined {
+export function signatureFault(listed: ListedStatement): NodeError | undefined {
   const { id, statement, minimumSigners } = listed
-  const quorum = quorumOf(listed)
+  const quorum = getQuorumSignatures(listed)
   if (!quorum.some(({ signer }) => signer === statement.proposer)) {
-    return new DataFault('invalid', `the signature of ${statement.proposer}, who proposed ${id}, is invalid`)
+    return new NodeError('invalid', `the signature of ${statement.proposer}, who proposed ${id}, is invalid`)
   }
   if (quorum.length >= minimumSigners) return undefined
   const message = `${quorum.length} of your signers have valid signatures on ${id}, not ${minimumSigners}`
-  return new DataFault('invalid', message)
+  return new NodeError('invalid', message)
 }
 
 /**
  * The signatures that make the quorum, in ascending order of signer. No others are verified: each takes a millisecond or two.
  */
-export const quorumOf: (listed: ListedStatement) => readonly ListedSignature[] = /* @__PURE__ */ memoize((listed) =>
-  signaturesOf(listed, listed.minimumSigners),
+export const getQuorumSignatures: (listed: ListedStatement) => readonly ListedSignature[] = /* @__PURE__ */ memoize(
+  (listed) => getValidSignatures(listed, listed.minimumSigners),
 )
 
 /** Valid signatures of trusted signers in ascending order of signer, until `limit` signers have one. */
-export function signaturesOf({ id, signatures }: ListedStatement, limit = Infinity): readonly ListedSignature[] {
-  return listSignatures(validSignatures(curve, id, signatures, (signers) => Array.from(signers).length >= limit))
+export function getValidSignatures({ id, signatures }: ListedStatement, limit = Infinity): readonly ListedSignature[] {
+  return listSignatures(collectValidSignatures(curve, id, signatures, (signers) => Array.from(signers).length >= limit))
 }
 
 /** Nodes return the same signatures, again and again. */
-export const curve = /* @__PURE__ */ rememberSigners({ recover: recoverAddress })
+export const curve = /* @__PURE__ */ createCachingCurve({ recover: recoverAddress })

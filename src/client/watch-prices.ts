@@ -1,11 +1,11 @@
-import { waited } from '../lib/back-off.ts'
+import { sleepUnlessAborted } from '../lib/back-off.ts'
 import { systemClock } from '../lib/clock.ts'
 import { RecentMap } from '../lib/recent-map.ts'
-import { askNodes, completeSince } from './ask-nodes.ts'
+import { queryNodes, computeFirstCompleteRound } from './ask-nodes.ts'
 import type * as Api from './client.d.ts'
-import { FIRST_RETRY_MS, request, resourceUrl } from './request.ts'
-import { pricesOfRounds } from './round-prices.ts'
-import { type Settings, readSettings } from './settings.ts'
+import { INITIAL_RETRY_MS, request, getResourceUrl } from './request.ts'
+import { computeRoundPrices } from './round-prices.ts'
+import { type Settings, parseSettings } from './settings.ts'
 import { isStalled, warnAboutStall } from './stall-warning.ts'
 
 /** Rounds that are read again after events were missed, since their prices may have changed. */
@@ -18,7 +18,7 @@ const LONGEST_LINE = 1_000_000
 const LONGEST_RETRY_MS = 30_000
 
 export const watchPrices: typeof Api.watchPrices = async function* watchPrices(pair, options) {
-  const settings = readSettings(pair, options)
+  const settings = parseSettings(pair, options)
   const { afterRound, signal, onProblem } = options
   const end = new AbortController()
   const watched = { ...settings, signal: end.signal }
@@ -60,12 +60,13 @@ export const watchPrices: typeof Api.watchPrices = async function* watchPrices(p
       const wasRange = isRange
       isRange = false
       const onVerified = wasRange ? settings.onProgress : undefined
-      const answers = await askNodes(watched, { firstRound, isRange: wasRange, onVerified })
+      const answers = await queryNodes(watched, { firstRound, isRange: wasRange, onVerified })
       if (end.signal.aborted) return
-      const { prices, unsettledRound = Infinity, problems } = pricesOfRounds(answers, watched)
+      const { prices, unsettledRound = Infinity, problems } = computeRoundPrices(answers, watched)
       for (const problem of problems) onProblem?.(problem)
       changed = Math.min(changed, unsettledRound)
-      const isComplete = !wasRange || firstRound === undefined || completeSince(answers, firstRound) <= firstRound
+      const isComplete =
+        !wasRange || firstRound === undefined || computeFirstCompleteRound(answers, firstRound) <= firstRound
       const hasFailed = answers.every(({ statements, problem }) => statements.size === 0 && problem !== undefined)
       const isInterrupted = isStalled({ answers, prices, problems, isComplete }, settings.maxAgeMs)
       if (isInterrupted && !hasWarned && !onProblem) {
@@ -74,7 +75,7 @@ export const watchPrices: typeof Api.watchPrices = async function* watchPrices(p
       }
       if (!isComplete || hasFailed) {
         changed = Math.min(changed, firstRound ?? Infinity)
-        await waited(systemClock, RETRY_MS, end.signal)
+        await sleepUnlessAborted(systemClock, RETRY_MS, end.signal)
         wake?.()
         isRange ||= wasRange
         if (!isComplete) continue
@@ -110,13 +111,13 @@ interface FollowOptions extends Settings {
 /** Follows the event stream of a node until `signal` is aborted, and reconnects. Rejects never. */
 async function followRounds(node: string, { pair, provisional, signal, onRound, onGap }: FollowOptions): Promise<void> {
   let lastEventId = ''
-  for (let retryMs = FIRST_RETRY_MS; !signal.aborted; retryMs = Math.min(2 * retryMs, LONGEST_RETRY_MS)) {
+  for (let retryMs = INITIAL_RETRY_MS; !signal.aborted; retryMs = Math.min(2 * retryMs, LONGEST_RETRY_MS)) {
     const connection = new AbortController()
     const close = (): void => connection.abort()
     signal.addEventListener('abort', close)
     let timer = setTimeout(close, SILENCE_MS)
     try {
-      const url = resourceUrl(node, 'v1/stream', { pair, ...(lastEventId !== '' && { lastEventId }) })
+      const url = getResourceUrl(node, 'v1/stream', { pair, ...(lastEventId !== '' && { lastEventId }) })
       // Browsers send their own origin. With any, the node leaves out events about itself.
       const headers = { accept: 'text/event-stream', origin: 'null' }
       const response = await request(url, { headers, signal: connection.signal })
@@ -125,7 +126,7 @@ async function followRounds(node: string, { pair, provisional, signal, onRound, 
       for await (const lines of linesOf(response, connection.signal)) {
         clearTimeout(timer)
         timer = setTimeout(close, SILENCE_MS)
-        retryMs = FIRST_RETRY_MS
+        retryMs = INITIAL_RETRY_MS
         for (const line of lines) {
           const [, field, value = ''] = /^(\w*): ?(.*)$/.exec(line) ?? []
           if (field === 'id') lastEventId = value
@@ -144,7 +145,7 @@ async function followRounds(node: string, { pair, provisional, signal, onRound, 
     close()
     clearTimeout(timer)
     signal.removeEventListener('abort', close)
-    await waited(systemClock, retryMs, signal)
+    await sleepUnlessAborted(systemClock, retryMs, signal)
   }
 }
 

@@ -1,19 +1,19 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
-import { EXCHANGE_NAMES, isExchange, signedSource } from '../exchanges/exchanges.ts'
+import { EXCHANGE_NAMES, isExchange, toSignedSource } from '../exchanges/exchanges.ts'
 import type { RemoteSignerSource } from '../keys/remote-signer.ts'
 import type { SigningKeySource } from '../keys/signing-key.ts'
-import { nearest } from '../lib/nearest.ts'
+import { findClosestName } from '../lib/nearest.ts'
 import { type NetworkConstants, SIMULATED_SOURCE, SIMULATED_SUFFIX, isSimulatedNetwork } from '../protocol/network.ts'
-import { largestSize } from '../protocol/signer-set.ts'
-import { UNISWAP, uniswapFaults } from '../protocol/uniswap-v3.ts'
-import type { Files, ParseFault, Parsed } from './parse.ts'
+import { getMaxSignerCount } from '../protocol/signer-set.ts'
+import { UNISWAP, findUniswapProblems } from '../protocol/uniswap-v3.ts'
+import type { FileReader, ParseProblem, ParseResult } from './parse.ts'
 import { ConfigError, type ConfigProblem } from './problem.ts'
 import {
   type Environment,
   VARIABLES,
   VARIABLE_NAMES,
-  type Values,
+  type VariableValues,
   type Variable,
   type VariableKey,
 } from './variables.ts'
@@ -34,7 +34,7 @@ export type KeySource = SigningKeySource | RemoteSignerSource
 
 /** The checked configuration of a node: the values of {@link VARIABLES}. Times are in milliseconds. */
 export interface Config extends Omit<
-  Values,
+  VariableValues,
   keyof NetworkConstants | Exclude<(typeof KEY_VARIABLES)[number], 'dataDir'>
 > {
   readonly constants: NetworkConstants
@@ -49,21 +49,21 @@ export interface Config extends Omit<
  * @param files - those that variables name; @default the files of this machine
  * @throws {ConfigError} with all of its problems
  */
-export function requireConfig(env: Environment, files?: Files): Config {
+export function requireConfig(env: Environment, files?: FileReader): Config {
   const values = requireVariables(env, Object.keys(VARIABLES) as VariableKey[], files)
   const { network, pairs, intervalMs, quietPeriodMs, minimumSigners, maximumSigners, maxDeviation, ...others } = values
   const { signers, source: sources, dataDir, ...rest } = others
   const signing = { minimumSigners, maximumSigners, maxDeviation, signers }
   // A bootstrap node of a simulated network may leave it out.
-  const source = isSimulatedNetwork(network) ? SIMULATED_SOURCE : signedSource(sources)
+  const source = isSimulatedNetwork(network) ? SIMULATED_SOURCE : toSignedSource(sources)
   const constants = { network, pairs, source, intervalMs, quietPeriodMs, ...signing }
   // Only `keySource` says where the key is.
   for (const key of KEY_VARIABLES) Reflect.deleteProperty(rest, key)
-  return { ...rest, dataDir, sources, constants, keySource: keySourceOf(values) }
+  return { ...rest, dataDir, sources, constants, keySource: getKeySource(values) }
 }
 
 /** @param values - without contradictions */
-export function keySourceOf(values: Pick<Values, (typeof KEY_VARIABLES)[number]>): KeySource {
+export function getKeySource(values: Pick<VariableValues, (typeof KEY_VARIABLES)[number]>): KeySource {
   const { privateKey, keyFile, keyPasswordFile, remoteSigner, dataDir } = values
   if (remoteSigner !== undefined) {
     const { remoteSignerAddress: address, remoteSignerCertFile: certificateFile } = values
@@ -84,24 +84,26 @@ export function keySourceOf(values: Pick<Values, (typeof KEY_VARIABLES)[number]>
 export function requireVariables<Key extends VariableKey>(
   env: Environment,
   keys: readonly Key[],
-  files?: Files,
-): Pick<Values, Key> {
+  files?: FileReader,
+): Pick<VariableValues, Key> {
   const values: Partial<Record<VariableKey, unknown>> = {}
   const problems: ConfigProblem[] = []
   const textOf = (key: VariableKey): string | undefined => env[VARIABLES[key].name]?.trim()
   for (const key of keys) {
     const parsed = readVariable<unknown>(VARIABLES[key], textOf(key), files)
     if ('value' in parsed) values[key] = parsed.value
-    else problems.push(...parsed.faults.map((fault) => problemOf(VARIABLES[key], textOf(key), fault, files)))
+    else problems.push(...parsed.faults.map((fault) => toConfigProblem(VARIABLES[key], textOf(key), fault, files)))
   }
-  for (const { key, ...fault } of findContradictions(values as Partial<Values>, (each) => Boolean(textOf(each)))) {
+  for (const { key, ...fault } of findContradictions(values as Partial<VariableValues>, (each) =>
+    Boolean(textOf(each)),
+  )) {
     const { default: byDefault } = VARIABLES[key]
     const text = textOf(key) || (typeof byDefault === 'string' ? byDefault : undefined)
-    if (keys.includes(key as Key)) problems.push(problemOf(VARIABLES[key], text, fault, files))
+    if (keys.includes(key as Key)) problems.push(toConfigProblem(VARIABLES[key], text, fault, files))
   }
-  problems.push(...unknownVariables(env))
+  problems.push(...findUnknownVariables(env))
   if (problems.length > 0) throw new ConfigError(problems)
-  return values as Pick<Values, Key>
+  return values as Pick<VariableValues, Key>
 }
 
 /**
@@ -112,35 +114,42 @@ export function requireVariables<Key extends VariableKey>(
 export function parseOption<T>(name: `--${string}`, text: string, variable: Variable<T>): T {
   const parsed = variable.parse(text.trim())
   if ('value' in parsed) return parsed.value
-  throw new ConfigError(parsed.faults.map((fault) => problemOf({ ...variable, name }, text, fault)))
+  throw new ConfigError(parsed.faults.map((fault) => toConfigProblem({ ...variable, name }, text, fault)))
 }
 
-function readVariable<T>(variable: Variable<T>, text: string | undefined, files: Files | undefined): Parsed<T> {
+function readVariable<T>(
+  variable: Variable<T>,
+  text: string | undefined,
+  files: FileReader | undefined,
+): ParseResult<T> {
   if (text !== undefined && text !== '') return variable.parse(text, files)
   if (text === '' && variable.empty !== undefined) return { value: variable.empty }
   return typeof variable.default === 'string' ? variable.parse(variable.default, files) : variable.default
 }
 
 /** Suggests only what is valid. */
-function problemOf(
+function toConfigProblem(
   { name, secrecy, parse }: Pick<Variable<unknown>, 'secrecy' | 'parse'> & { readonly name: string },
   text: string | undefined,
-  { item, expected, suggestion }: ParseFault,
-  files?: Files,
+  { item, expected, suggestion }: ParseProblem,
+  files?: FileReader,
 ): ConfigProblem {
   const isValid = suggestion !== undefined && 'value' in parse(suggestion, files)
   return { variable: name, value: item ?? text, expected, suggestion: isValid ? suggestion : undefined, secrecy }
 }
 
 /** What a node has saved of a network that it was invited to, or founded. */
-export function networkFileIn(dataDir: string): string {
+export function getNetworkFilePath(dataDir: string): string {
   return join(dataDir, 'network.json')
 }
 
-type Contradiction = ParseFault & { readonly key: VariableKey }
+type Contradiction = ParseProblem & { readonly key: VariableKey }
 
 /** Finds valid values that contradict each other. Variables that were not read contradict nothing. */
-function findContradictions(values: Partial<Values>, isSet: (key: VariableKey) => boolean): readonly Contradiction[] {
+function findContradictions(
+  values: Partial<VariableValues>,
+  isSet: (key: VariableKey) => boolean,
+): readonly Contradiction[] {
   const found: Contradiction[] = []
   const add = (key: VariableKey, expected: string, suggestion?: string) => found.push({ key, expected, suggestion })
   const { bootstrap, network, source: sources, priceUrl, dataDir } = values
@@ -148,8 +157,8 @@ function findContradictions(values: Partial<Values>, isSet: (key: VariableKey) =
   if (minimumSigners > maximumSigners) {
     add('minimumSigners', `at most GP_MAXIMUMSIGNERCOUNT, which is ${maximumSigners}`)
   }
-  if (signers !== undefined && minimumSigners > largestSize(signers)) {
-    const size = largestSize(signers)
+  if (signers !== undefined && minimumSigners > getMaxSignerCount(signers)) {
+    const size = getMaxSignerCount(signers)
     add('minimumSigners', `at most the number of addresses that GP_SIGNERS allows at a time, which is ${size}`)
   }
   if (isSet('privateKey') && isSet('keyFile')) add('privateKey', 'either this or GP_KEYFILE, not both')
@@ -166,10 +175,10 @@ function findContradictions(values: Partial<Values>, isSet: (key: VariableKey) =
     add('keyFile', 'the keystore whose password is in GP_KEYPASSWORDFILE')
   }
   if (sources === undefined) return found
-  const source = signedSource(sources)
+  const source = toSignedSource(sources)
   const isSimulated = network !== undefined && isSimulatedNetwork(network)
   // Then neither variable counts.
-  const isMember = isSet('join') || (dataDir !== undefined && existsSync(networkFileIn(dataDir)))
+  const isMember = isSet('join') || (dataDir !== undefined && existsSync(getNetworkFilePath(dataDir)))
   if (source === SIMULATED_SOURCE && network !== undefined && !isSimulated && !isMember) {
     const expected = `a name that ends in ${SIMULATED_SUFFIX}, since GP_SOURCE is ${SIMULATED_SOURCE}`
     add('network', expected, `${network}${SIMULATED_SUFFIX}`)
@@ -185,12 +194,12 @@ function findContradictions(values: Partial<Values>, isSet: (key: VariableKey) =
   if (source === UNISWAP.source) {
     if (isMember || bootstrap === true || (isSet('priceUrl') && !isSet('rpc'))) return found
     if (!isSet('rpc')) add('rpc', `the URL of an Ethereum server, since GP_SOURCE is ${source}`)
-    for (const { key, expected } of uniswapFaults(values)) add(key, expected)
+    for (const { key, expected } of findUniswapProblems(values)) add(key, expected)
   } else if (!sources.every(isExchange) && !isSet('priceUrl') && bootstrap !== true) {
     // The source of a network, as signed, has points between the names.
     const suggestion = source.includes('.')
       ? source.replaceAll('.', ',')
-      : nearest(source, [...EXCHANGE_NAMES, UNISWAP.source])
+      : findClosestName(source, [...EXCHANGE_NAMES, UNISWAP.source])
     add(
       'source',
       `one or more of ${exchanges}, or ${UNISWAP.source}, or GP_PRICEURL to say where prices come from`,
@@ -201,7 +210,7 @@ function findContradictions(values: Partial<Values>, isSet: (key: VariableKey) =
 }
 
 /** A problem for each variable that begins like ours and is none of them, or is one of them in lower case. */
-function unknownVariables(env: Environment): readonly ConfigProblem[] {
+function findUnknownVariables(env: Environment): readonly ConfigProblem[] {
   return Object.entries(env)
     .filter(([name, value = '']) => {
       if (VARIABLE_NAMES.includes(name)) return false
@@ -210,7 +219,7 @@ function unknownVariables(env: Environment): readonly ConfigProblem[] {
     .map(([name]) => {
       const expected = 'the name of a known variable (.env.example has them all)'
       // Without the value, which may be secret.
-      return { variable: name, place: name, expected, suggestion: nearest(name, VARIABLE_NAMES) }
+      return { variable: name, place: name, expected, suggestion: findClosestName(name, VARIABLE_NAMES) }
     })
     .toSorted((a, b) => (a.variable < b.variable ? -1 : 1))
 }

@@ -1,11 +1,11 @@
 import { parseEnv } from 'node:util'
-import { codeOf } from '../lib/errors.ts'
-import { readPartialText } from '../lib/files.ts'
-import { nearest } from '../lib/nearest.ts'
-import { withoutInvisible } from '../lib/text.ts'
+import { getErrorCode } from '../lib/errors.ts'
+import { readTextFileLeniently } from '../lib/files.ts'
+import { findClosestName } from '../lib/nearest.ts'
+import { stripInvisible } from '../lib/text.ts'
 import { type Warn, expandHome, warnOnce } from './home-path.ts'
 import { parseCertificates } from './parse-keys.ts'
-import { parseFile, parsePath, readErrorReason } from './parse.ts'
+import { parseFilePath, parseDirectoryPath, describeReadError } from './parse.ts'
 import { ConfigError, type ConfigProblem } from './problem.ts'
 import { type Environment, VARIABLES, VARIABLE_NAMES, type Variable } from './variables.ts'
 
@@ -19,17 +19,17 @@ export function readEnvironment(warn: Warn = warnOnce): Environment {
   const file = readEnvFile(warn)
   // Connections to Postgres take it from the process. Other PG* variables of the file may be for another database.
   if (file['PGPASSWORD'] !== undefined) process.env['PGPASSWORD'] ??= file['PGPASSWORD']
-  return cleanValues({ ...file, ...process.env }, warn)
+  return normalizeValues({ ...file, ...process.env }, warn)
 }
 
 function readEnvFile(warn: Warn): Environment {
   let text
   try {
     // What is not UTF-8 matters only in values of ours.
-    text = readPartialText('.env')
+    text = readTextFileLeniently('.env')
   } catch (error) {
-    if (codeOf(error) === 'ENOENT') return {}
-    const expected = `a file that can be read (${readErrorReason(error)})`
+    if (getErrorCode(error) === 'ENOENT') return {}
+    const expected = `a file that can be read (${describeReadError(error)})`
     throw new ConfigError([{ variable: '.env', place: '.env', expected }])
   }
   const { env, problems, warnings } = parseEnvFile(text, (name) => process.env[name] !== undefined)
@@ -49,11 +49,11 @@ export interface EnvFile {
 /** A line that sets a variable of this program, or the password for GP_DATABASEURL. */
 const ASSIGNMENT = /^[ \t]*(?:export +)?(GP_\w*|PGPASSWORD)[ \t]*=(.*)$/
 /** A line that would do so in another shell or program, or with another spelling. */
-const ALMOST =
+const MALFORMED_ASSIGNMENT =
   /^[^\w#;/]*(?:(?:export|setx?|env|declare|typeset|e)\b[^\w#;/]*(?:x\s+)?)?(GP[\w-]*|PGPASSWORD)(?:[^\w=:＝]*[=:＝]|\s+\S)/i
 
 /** Values that Node and docker compose read in the same way, quoted or not. */
-const PORTABLE = [
+const PORTABLE_VALUES = [
   /^(?:[^\s'"`#$][^#$]*(?: #.*)?)?$/,
   /^'(?:[^'\\]|\\[^'])*'\s*(?:#.*)?$/,
   /^"(?:[^"\\$]|\\n)*"\s*(?:#.*)?$/,
@@ -76,8 +76,8 @@ export function parseEnvFile(text: string, isSet: (name: string) => boolean): En
   for (const [index, line] of fixed.split('\n').entries()) {
     const place = `line ${index + 1} of .env`
     const [, assigned, raw = ''] = ASSIGNMENT.exec(line) ?? []
-    const written = assigned ?? ALMOST.exec(line)?.[1]
-    const name = assigned ?? nameOf(written)
+    const written = assigned ?? MALFORMED_ASSIGNMENT.exec(line)?.[1]
+    const name = assigned ?? findIntendedVariable(written)
     if (name === undefined || isSet(name)) continue
     const value = env[name]
     const addProblem = (expected: string): void => void problems.push({ variable: name, place, expected })
@@ -85,7 +85,7 @@ export function parseEnvFile(text: string, isSet: (name: string) => boolean): En
     else if (value === undefined)
       addProblem(`the quotes above it to be closed: they make ${name} a part of the value before`)
     else if (value.includes('\uFFFD')) addProblem(`${name} in UTF-8: save the file as UTF-8`)
-    else if (!value.includes('\n') && !PORTABLE.some((form) => form.test(raw.trim()))) {
+    else if (!value.includes('\n') && !PORTABLE_VALUES.some((form) => form.test(raw.trim()))) {
       warnings.push(
         `${place}: docker compose reads ${name} differently, since $, #, \\ and quotes have other meanings there: ` +
           `put the value in single quotes`,
@@ -96,15 +96,15 @@ export function parseEnvFile(text: string, isSet: (name: string) => boolean): En
 }
 
 /** The variable that a line means which sets none. */
-function nameOf(written: string | undefined): string | undefined {
+function findIntendedVariable(written: string | undefined): string | undefined {
   // In lower case it belongs to another program.
   if (written === undefined || written === 'PGPASSWORD') return written
-  return nearest(written, VARIABLE_NAMES) ?? (written.startsWith('GP_') ? written : undefined)
+  return findClosestName(written, VARIABLE_NAMES) ?? (written.startsWith('GP_') ? written : undefined)
 }
 
-const PATHS = new Set<string>(
+const PATH_VARIABLES = new Set<string>(
   Object.values<Variable<unknown>>(VARIABLES)
-    .filter(({ parse }) => parse === parsePath || parse === parseFile || parse === parseCertificates)
+    .filter(({ parse }) => parse === parseDirectoryPath || parse === parseFilePath || parse === parseCertificates)
     .map(({ name }) => name),
 )
 
@@ -112,14 +112,14 @@ const PATHS = new Set<string>(
  * `env` with GP_* variables as they are meant: without the quotes that `docker run --env-file` leaves around values, and
  * with the home directory in paths, also behind `@`.
  */
-export function cleanValues(env: Environment, warn: Warn): Environment {
+export function normalizeValues(env: Environment, warn: Warn): Environment {
   return Object.fromEntries(
     Object.entries(env).map(([name, text]) => {
       if (text === undefined || !name.startsWith('GP_')) return [name, text]
-      const written = withoutInvisible(text).trim()
+      const written = stripInvisible(text).trim()
       const plain = unquote(written)
       const at = plain.startsWith('@') ? '@' : ''
-      if (at === '' && !PATHS.has(name)) return [name, plain]
+      if (at === '' && !PATH_VARIABLES.has(name)) return [name, plain]
       const path = expandHome(plain.slice(at.length), { written: written.slice(at.length), warn })
       return [name, `${at}${path}`]
     }),

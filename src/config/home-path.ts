@@ -32,7 +32,7 @@ export function expandHome(
 }
 
 /** Files and directories that only this program creates in a data directory. */
-const OWN_DATA = new Set(['node.sqlite', 'signing-key.json', 'peer-key', 'postgres', 'bootstrap', 'node1'])
+const DATA_DIR_ENTRIES = new Set(['node.sqlite', 'signing-key.json', 'peer-key', 'postgres', 'bootstrap', 'node1'])
 
 /**
  * Release 0.1 didn't expand paths, so it could create a directory literally named `~`. If such a directory contains data,
@@ -52,5 +52,5 @@ function findUnexpanded(written: string, expanded: string, warn: Warn): string |
 function isInUse(path: string): boolean {
   const stats = statSync(path, { throwIfNoEntry: false })
   if (stats === undefined) return false
-  return !stats.isDirectory() || readdirSync(path).some((name) => OWN_DATA.has(name))
+  return !stats.isDirectory() || readdirSync(path).some((name) => DATA_DIR_ENTRIES.has(name))
 }

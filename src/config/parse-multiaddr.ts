@@ -1,9 +1,9 @@
 import { isIP } from 'node:net'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { type Component, multiaddr } from '@multiformats/multiaddr'
-import { messageOf } from '../lib/errors.ts'
+import { getErrorMessage } from '../lib/errors.ts'
 import { isHostname } from './parse-url.ts'
-import { type Parse, fault, parseList } from './parse.ts'
+import { type Parser, rejectValue, createListParser } from './parse.ts'
 
 const LISTEN = 'a multiaddr to listen on, as /ip4/0.0.0.0/tcp/8000, or /ip4/127.0.0.1/tcp/8001/ws behind an HTTPS proxy'
 const DIAL =
@@ -15,7 +15,7 @@ const NO_TLS =
 export const parseListenAddresses = parseMultiaddrs(listenFault, ({ host, port, rest }) => {
   // This machine can listen on its own IP addresses only, and without TLS.
   const own = host === 'localhost' || isIP(host) > 0 ? host : '0.0.0.0'
-  return multiaddrOf({ host: own, port, rest: /^\/(?:tls\/)?wss?(?:\/|$)/.test(rest) ? '/ws' : '' })
+  return formatMultiaddr({ host: own, port, rest: /^\/(?:tls\/)?wss?(?:\/|$)/.test(rest) ? '/ws' : '' })
 })
 
 /** Multiaddrs of other nodes: an IP address or a name, a TCP port, optionally WebSocket and a peer id. */
@@ -31,13 +31,13 @@ export const parseAnnounceAddresses = parseMultiaddrs((text) =>
 /** @param faultOf - what is expected in place of an invalid one; undefined for a valid one */
 function parseMultiaddrs(
   faultOf: (text: string) => string | undefined,
-  suggest = multiaddrOf,
-): Parse<readonly string[]> {
-  return parseList((text) => {
+  suggest = formatMultiaddr,
+): Parser<readonly string[]> {
+  return createListParser((text) => {
     const expected = faultOf(text)
     if (expected === undefined) return { value: text }
     const meant = readOtherNotation(text)
-    return fault(expected, meant && suggest(meant))
+    return rejectValue(expected, meant && suggest(meant))
   })
 }
 
@@ -45,7 +45,7 @@ function listenFault(text: string): string | undefined {
   const components = readMultiaddr(text)
   if (typeof components === 'string') return `${LISTEN} (${components})`
   const [host, tcp, ...rest] = components
-  const transport = transportOf(rest)
+  const transport = getTransport(rest)
   if (!/^ip[46]$/.test(host?.name ?? '') || tcp?.name !== 'tcp' || transport === undefined) return LISTEN
   return transport === 'wss' ? `${LISTEN} (${NO_TLS})` : undefined
 }
@@ -56,14 +56,14 @@ function dialFault(text: string): string | undefined {
   const [host, tcp, ...rest] = components
   const peer = rest.at(-1)?.name === 'p2p' ? rest.pop() : undefined
   const isHost = /^(?:ip[46]|dns[46]?)$/.test(host?.name ?? '')
-  if (host === undefined || !isHost || tcp?.name !== 'tcp' || transportOf(rest) === undefined) return DIAL
+  if (host === undefined || !isHost || tcp?.name !== 'tcp' || getTransport(rest) === undefined) return DIAL
   if (host.name.startsWith('dns') && !isHostname(host.value ?? '')) return `${DIAL} (invalid host name)`
   if (tcp.value === '0') return `${DIAL} (port 0 cannot be dialled)`
   return peer !== undefined && readPeerId(peer.value ?? '') === undefined ? `${DIAL} (invalid peer id)` : undefined
 }
 
 /** The transport over TCP, by what follows the port; undefined when it is not supported. */
-function transportOf(components: readonly Component[]): 'plain' | 'ws' | 'wss' | undefined {
+function getTransport(components: readonly Component[]): 'plain' | 'ws' | 'wss' | undefined {
   const names = components.map(({ name }) => name).join('/')
   if (names === '') return 'plain'
   if (names === 'ws') return 'ws'
@@ -71,28 +71,28 @@ function transportOf(components: readonly Component[]): 'plain' | 'ws' | 'wss' |
 }
 
 /** Peer ids, as they stand after /p2p/ in an address. */
-export const parsePeerIds: Parse<readonly string[]> = parseList((text) => {
+export const parsePeerIds: Parser<readonly string[]> = createListParser((text) => {
   const value = readPeerId(text)
   const [, meant] = /\/p2p\/([^/\s]{1,100})\/?$/.exec(text) ?? []
-  return value === undefined ? fault('a peer id, as it stands after /p2p/ in an address', meant) : { value }
+  return value === undefined ? rejectValue('a peer id, as it stands after /p2p/ in an address', meant) : { value }
 })
 
 /** Reading base58 takes time that grows with the square of its length. */
-const LONGEST_ADDRESS = 1_000
+const MAX_ADDRESS_LENGTH = 1_000
 
 /** The components of a multiaddr, or why it is invalid. */
 function readMultiaddr(text: string): readonly Component[] | string {
-  if (text.length > LONGEST_ADDRESS) return `longer than ${LONGEST_ADDRESS} characters`
+  if (text.length > MAX_ADDRESS_LENGTH) return `longer than ${MAX_ADDRESS_LENGTH} characters`
   try {
     return multiaddr(text).getComponents()
   } catch (error) {
-    return messageOf(error)
+    return getErrorMessage(error)
   }
 }
 
 /** A peer id in the spelling that libp2p prints. */
 function readPeerId(text: string): string | undefined {
-  if (text.length > LONGEST_ADDRESS) return undefined
+  if (text.length > MAX_ADDRESS_LENGTH) return undefined
   try {
     return peerIdFromString(text).toString()
   } catch {
@@ -100,7 +100,7 @@ function readPeerId(text: string): string | undefined {
   }
 }
 
-function multiaddrOf({ host, port, rest }: OtherNotation): string {
+function formatMultiaddr({ host, port, rest }: OtherNotation): string {
   const name = host === 'localhost' ? '127.0.0.1' : host
   const kind = isIP(name) === 0 ? 'dns4' : `ip${isIP(name)}`
   return `/${kind}/${name}/tcp/${port}${rest}`

@@ -1,5 +1,5 @@
-import { REDACTED, redactUrls, redactUser } from '../lib/secret-value.ts'
-import { visibleJson } from '../lib/text.ts'
+import { REDACTED, redactUrls, redactUserInfo } from '../lib/secret-value.ts'
+import { escapeInvisibleInJson } from '../lib/text.ts'
 
 /** How much of a value is secret. */
 export type Secrecy = 'whole' | 'url-password'
@@ -22,7 +22,7 @@ function redactWholeUrl(text: string): string {
   const at = text.lastIndexOf('@')
   if (scheme === '' || (at === -1 && !URL.canParse(text))) return text === '' ? '' : `${scheme}${REDACTED}`
   const [user = '', colon = ''] = /^[^@/?#:]*(:?)/.exec(text.slice(scheme.length, at)) ?? []
-  const withoutUser = at === -1 ? text : `${redactUser(scheme, user.replace(':', ''), colon)}${text.slice(at + 1)}`
+  const withoutUser = at === -1 ? text : `${redactUserInfo(scheme, user.replace(':', ''), colon)}${text.slice(at + 1)}`
   return withoutUser.replace(/([?&](?:ssl)?(?:password|key|token|secret)=)[^&]*/gi, `$1${REDACTED}`)
 }
 
@@ -45,27 +45,30 @@ export interface ConfigProblem {
 export function formatProblem({ variable, place, value, expected, suggestion }: ConfigProblem): string {
   const subject = place ?? (value === undefined ? `${variable} is unset` : `${variable}=${quote(value)}`)
   const hint = suggestion === undefined ? '' : `; did you mean ${suggestion}?`
-  return oneLine(`${subject}: expected ${expected}${hint}`)
+  return toSingleLine(`${subject}: expected ${expected}${hint}`)
 }
 
 /** A list in a file can have thousands of problems. */
-const SHOWN_OF_ONE = 10
+const MAX_PROBLEMS_PER_VARIABLE = 10
 
 /** One line for each problem; of a variable with many, only the first ten and their number. */
 export function formatProblems(problems: readonly ConfigProblem[]): readonly string[] {
   return [...Map.groupBy(problems, ({ variable }) => variable)].flatMap(([variable, own]) => {
-    const total = own.length > SHOWN_OF_ONE ? [`${oneLine(variable)} has ${own.length} problems in all`] : []
-    return own.slice(0, SHOWN_OF_ONE).map(formatProblem).concat(total)
+    const total =
+      own.length > MAX_PROBLEMS_PER_VARIABLE ? [`${toSingleLine(variable)} has ${own.length} problems in all`] : []
+    return own.slice(0, MAX_PROBLEMS_PER_VARIABLE).map(formatProblem).concat(total)
   })
 }
 
-const SHOWN_CHARACTERS = 120
+const MAX_VALUE_LENGTH = 120
 
 function quote(value: string): string {
-  return visibleJson(JSON.stringify(value.length > SHOWN_CHARACTERS ? `${value.slice(0, SHOWN_CHARACTERS)}…` : value))
+  return escapeInvisibleInJson(
+    JSON.stringify(value.length > MAX_VALUE_LENGTH ? `${value.slice(0, MAX_VALUE_LENGTH)}…` : value),
+  )
 }
 
-function oneLine(text: string): string {
+function toSingleLine(text: string): string {
   return text.replace(/[\p{Cc}\p{Zl}\p{Zp}]+/gu, ' ')
 }
 

@@ -1,13 +1,13 @@
 import type { LogFormat, LogLevel } from '../lib/logger.ts'
 import { EXCHANGE_NAMES } from '../exchanges/exchanges.ts'
-import { SIGNATURES_LIMIT } from '../protocol/network.ts'
-import { STAMP_SERVER } from '../protocol/stamps/authorities.ts'
+import { MAX_SIGNATURES } from '../protocol/network.ts'
+import { DEFAULT_TIMESTAMP_SERVER } from '../protocol/stamps/authorities.ts'
 import { createSignerSet } from '../protocol/signer-set.ts'
 import {
   parseCertificates,
-  parseJoin,
+  parseInvitationValue,
   parseNetworkKey,
-  parseOneAddress,
+  parseSignerAddress,
   parsePrivateKey,
   parseSigners,
 } from './parse-keys.ts'
@@ -22,16 +22,16 @@ import {
   parseSecretUrl,
 } from './parse-url.ts'
 import {
-  type Parse,
+  type Parser,
   parseBoolean,
-  parseFile,
+  parseFilePath,
   parseHistory,
-  parseInteger,
-  parseList,
+  createIntegerParser,
+  createListParser,
   parseName,
-  parseOneOf,
+  createChoiceParser,
   parsePairs,
-  parsePath,
+  parseDirectoryPath,
   parsePercent,
   parseSeconds,
   parseSources,
@@ -54,7 +54,7 @@ export interface Variable<T> {
   /** What an empty string means. Without this, an empty variable is treated as unset. */
   readonly empty?: T
   readonly description: string
-  readonly parse: Parse<T>
+  readonly parse: Parser<T>
   readonly secrecy?: Secrecy
 }
 
@@ -111,7 +111,7 @@ export const VARIABLES = {
     section: 'connections',
     description:
       'Invitation to a network (gp1…), or @FILE to read it from a file. It replaces GP_BOOTSTRAPADDR, GP_NETWORKKEY and all network settings.',
-    parse: parseJoin,
+    parse: parseInvitationValue,
     secrecy: 'whole',
   }),
   announceAddresses: define({
@@ -127,7 +127,7 @@ export const VARIABLES = {
     section: 'network',
     default: '3',
     description: 'The quorum: how many different signers must sign a price before it is written.',
-    parse: parseInteger({ from: 1, to: SIGNATURES_LIMIT }),
+    parse: createIntegerParser({ from: 1, to: MAX_SIGNATURES }),
   }),
   intervalMs: define({
     name: 'GP_FETCHPRICEINTERVAL',
@@ -186,7 +186,7 @@ export const VARIABLES = {
     section: 'network',
     default: '16',
     description: 'Maximum number of signatures to collect for one price.',
-    parse: parseInteger({ from: 1, to: SIGNATURES_LIMIT }),
+    parse: createIntegerParser({ from: 1, to: MAX_SIGNATURES }),
   }),
   signers: define({
     name: 'GP_SIGNERS',
@@ -208,7 +208,7 @@ export const VARIABLES = {
     section: 'storage',
     default: '.gossip-price/node',
     description: "Directory for the node's keys, signing history, pending rows, known peers and embedded Postgres.",
-    parse: parsePath,
+    parse: parseDirectoryPath,
   }),
   privateKey: optional({
     name: 'GP_PRIVATEKEY',
@@ -223,13 +223,13 @@ export const VARIABLES = {
     section: 'key',
     description:
       'Keystore file that contains the signing key, as written by geth and other wallets (Web3 Secret Storage, version 3).',
-    parse: parseFile,
+    parse: parseFilePath,
   }),
   keyPasswordFile: optional({
     name: 'GP_KEYPASSWORDFILE',
     section: 'key',
     description: 'File whose first line is the password for GP_KEYFILE.',
-    parse: parseFile,
+    parse: parseFilePath,
   }),
   remoteSigner: optional({
     name: 'GP_REMOTESIGNER',
@@ -244,13 +244,13 @@ export const VARIABLES = {
     unset: "the remote signer's only key",
     description:
       'Address of the key to use in GP_REMOTESIGNER. Setting it also lets the node start while the remote signer is unavailable.',
-    parse: parseOneAddress,
+    parse: parseSignerAddress,
   }),
   remoteSignerCertFile: optional({
     name: 'GP_REMOTESIGNERCERTFILE',
     section: 'key',
     description: "PEM file with the TLS client certificate for GP_REMOTESIGNER and the certificate's private key.",
-    parse: parseFile,
+    parse: parseFilePath,
   }),
   networkKey: optional({
     name: 'GP_NETWORKKEY',
@@ -303,8 +303,8 @@ export const VARIABLES = {
     name: 'GP_TIMESTAMPURL',
     section: 'timestamps',
     default: { text: 'none', value: [] },
-    description: `Comma-separated RFC 3161 timestamp servers that confirm when each day was signed, for example ${STAMP_SERVER}. Accept their terms first.`,
-    parse: parseList(parseHttpUrl),
+    description: `Comma-separated RFC 3161 timestamp servers that confirm when each day was signed, for example ${DEFAULT_TIMESTAMP_SERVER}. Accept their terms first.`,
+    parse: createListParser(parseHttpUrl),
   }),
   stampRoots: define({
     name: 'GP_TIMESTAMPROOTS',
@@ -318,21 +318,21 @@ export const VARIABLES = {
     section: 'logging',
     default: 'info',
     description: 'Lowest level to log: debug, info, warn or error.',
-    parse: parseOneOf(LOG_LEVELS),
+    parse: createChoiceParser(LOG_LEVELS),
   }),
   logFormat: define({
     name: 'GP_LOGFORMAT',
     section: 'logging',
     default: 'auto',
     description: 'Log format: text, json, or auto for text on a terminal and JSON otherwise.',
-    parse: parseOneOf(LOG_FORMATS),
+    parse: createChoiceParser(LOG_FORMATS),
   }),
 }
 
 export type VariableKey = keyof typeof VARIABLES
 
 /** The parsed values by key; times in milliseconds. */
-export type Values = {
+export type VariableValues = {
   readonly [Key in VariableKey]: (typeof VARIABLES)[Key] extends Variable<infer T> ? T : never
 }
 

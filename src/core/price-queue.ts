@@ -1,34 +1,34 @@
-import { type RetryPace, retryDelayMs } from '../lib/back-off.ts'
+import { type BackoffOptions, computeRetryDelayMs } from '../lib/back-off.ts'
 import type { Components } from '../lib/components.ts'
 import type { Observation } from '../protocol/price.ts'
 import type { Round } from '../protocol/statement.ts'
-import type { ObservationPeriod, SecondLook } from './consensus/price-check.ts'
-import { type PriceSource, type SourceAnswer, fetchPrices } from './price-source.ts'
+import type { ObservationPeriod, RecheckRequest } from './consensus/price-check.ts'
+import { type PriceSource, type SourceResponse, fetchPrices } from './price-source.ts'
 
 /** Longer than co-signing looks back: 60 s, up to 60 s later, by clocks that differ by some seconds. */
-const KEPT_MS = 3 * 60_000
-const KEPT_PER_PAIR = 128
+const OBSERVATION_RETENTION_MS = 3 * 60_000
+const MAX_OBSERVATIONS_PER_PAIR = 128
 
 export interface PriceQueueComponents extends Pick<Components, 'clock' | 'random' | 'logger'> {
   readonly priceSource: PriceSource
 }
 
 /** What somebody asks for, and how often. */
-interface Need {
+interface PollOptions {
   /** The pairs to ask for, read before each request; none when there is no need any more. */
   readonly pairs: () => readonly string[]
   /** The wait after a failed attempt. */
-  readonly retry: RetryPace
+  readonly retry: BackoffOptions
   /** The least time since the last request, whoever needed that, milliseconds. */
   readonly spacingMs: number
   readonly signal: AbortSignal
 }
 
-interface Waiter extends Pick<Need, 'pairs' | 'spacingMs'> {
+interface Waiter extends Pick<PollOptions, 'pairs' | 'spacingMs'> {
   /** On the monotonic clock. */
   readonly dueMs: number
   /** Without an answer when there will be none. */
-  readonly resolve: (answer?: SourceAnswer) => void
+  readonly resolve: (answer?: SourceResponse) => void
 }
 
 /**
@@ -49,7 +49,7 @@ export class PriceQueue {
   readonly #requests = new Set<Promise<void>>()
   #current: AbortController | undefined
   #cancelTimer: (() => void) | undefined
-  #faults: SourceAnswer['faults'] = []
+  #faults: SourceResponse['failures'] = []
   /** Both on the monotonic clock. */
   #askedAtMs = Number.NEGATIVE_INFINITY
   #notBeforeMs = Number.NEGATIVE_INFINITY
@@ -61,7 +61,7 @@ export class PriceQueue {
   }
 
   /** The stored observation that is nearest to a time and fits. The period doesn't limit a source with one price per round. */
-  nearest(pair: string, at: ObservationPeriod & Partial<Pick<SecondLook, 'fits'>>): Observation | undefined {
+  findNearest(pair: string, at: ObservationPeriod & Partial<Pick<RecheckRequest, 'fits'>>): Observation | undefined {
     const distanceMs = ({ observedAtMs }: Observation): number => Math.abs(observedAtMs - at.observedAtMs)
     const [nearest] = (this.#observations.get(pair) ?? [])
       .filter((observation) => this.round !== undefined || distanceMs(observation) <= at.withinMs)
@@ -71,10 +71,10 @@ export class PriceQueue {
   }
 
   /** Waits until any request brings an observation that fits. The result is undefined after an abort or a stop. */
-  waitForMatch(pair: string, look: SecondLook): Promise<Observation | undefined> {
+  waitForMatch(pair: string, look: RecheckRequest): Promise<Observation | undefined> {
     return new Promise((resolve) => {
       const check = (): void => {
-        const observation = this.nearest(pair, look)
+        const observation = this.findNearest(pair, look)
         if (observation === undefined && !look.signal.aborted && !this.#isStopping) return
         this.#listeners.delete(check)
         look.signal.removeEventListener('abort', check)
@@ -92,7 +92,7 @@ export class PriceQueue {
   }
 
   /** Why the last request gave no price; undefined when it did, or while the next one is under way. */
-  faultOf(pair: string): string | undefined {
+  getFailureReason(pair: string): string | undefined {
     return this.#faults.find((fault) => fault.pair === pair)?.reason
   }
 
@@ -100,12 +100,12 @@ export class PriceQueue {
    * Requests prices until there is no need any more, and yields every answer: it may have more pairs than needed, or fewer.
    * `retryInMs` is the time until the next request if prices are still needed then.
    */
-  async *answers(need: Need): AsyncGenerator<SourceAnswer & { readonly retryInMs: number }, void> {
+  async *poll(need: PollOptions): AsyncGenerator<SourceResponse & { readonly retryInMs: number }, void> {
     let delayMs = 0
     for (let failures = 0; ; failures++) {
       const answer = await this.#nextAnswer(need, delayMs)
       if (answer === undefined) return
-      delayMs = retryDelayMs(this.#components.random, { ...need.retry, failures })
+      delayMs = computeRetryDelayMs(this.#components.random, { ...need.retry, failures })
       yield { ...answer, retryInMs: Math.max(delayMs, answer.retryAfterMs ?? 0) }
     }
   }
@@ -118,7 +118,10 @@ export class PriceQueue {
     await Promise.all(this.#requests)
   }
 
-  #nextAnswer({ pairs, spacingMs, signal }: Omit<Need, 'retry'>, delayMs: number): Promise<SourceAnswer | undefined> {
+  #nextAnswer(
+    { pairs, spacingMs, signal }: Omit<PollOptions, 'retry'>,
+    delayMs: number,
+  ): Promise<SourceResponse | undefined> {
     if (this.#isStopping || signal.aborted || pairs().length === 0) return Promise.resolve(undefined)
     return new Promise((resolvePromise) => {
       const resolve: Waiter['resolve'] = (answer) => {
@@ -168,17 +171,17 @@ export class PriceQueue {
     const answer = await fetchPrices(this.#components, pairs, signal, this.round)
     if (signal.aborted) return
     this.#notBeforeMs = clock.now().monoMs + (answer.retryAfterMs ?? 0)
-    this.#faults = answer.faults
+    this.#faults = answer.failures
     for (const observation of answer.observations) this.#keep(observation)
     for (const { resolve } of this.#waiters) resolve(answer)
     for (const listener of this.#listeners) listener()
   }
 
   #keep(observation: Observation): void {
-    const oldestMs = this.#components.clock.now().wallMs - KEPT_MS
+    const oldestMs = this.#components.clock.now().wallMs - OBSERVATION_RETENTION_MS
     const recent = [...(this.#observations.get(observation.pair) ?? []), observation].filter(
       ({ observedAtMs }) => observedAtMs >= oldestMs,
     )
-    this.#observations.set(observation.pair, recent.slice(-KEPT_PER_PAIR))
+    this.#observations.set(observation.pair, recent.slice(-MAX_OBSERVATIONS_PER_PAIR))
   }
 }

@@ -11,15 +11,15 @@ export interface PriceSource {
    * @returns an observation for every pair with a valid price, and a fault for every other
    * @throws {SourceError} when there is no usable answer, and the reason of the signal when that aborts
    */
-  fetch(pairs: readonly string[], signal: AbortSignal, round?: Round): Promise<SourceAnswer>
+  fetch(pairs: readonly string[], signal: AbortSignal, round?: Round): Promise<SourceResponse>
 }
 
 /** The price of a pair, or why there is none. */
-export type PairAnswer = Observation | SourceAnswer['faults'][number]
+export type PairResult = Observation | SourceResponse['failures'][number]
 
-export interface SourceAnswer {
+export interface SourceResponse {
   readonly observations: readonly Observation[]
-  readonly faults: readonly { readonly pair: string; readonly reason: string }[]
+  readonly failures: readonly { readonly pair: string; readonly reason: string }[]
   /** How long the server asks clients to wait, milliseconds. */
   readonly retryAfterMs?: number | undefined
 }
@@ -40,7 +40,7 @@ export class SourceError extends CodedError<SourceErrorCode> {
   /** How long the server asks clients to wait, milliseconds; undefined when it does not say. */
   readonly retryAfterMs: number | undefined
 
-  constructor(code: SourceErrorCode, message: string, options?: ErrorOptions & Pick<SourceAnswer, 'retryAfterMs'>) {
+  constructor(code: SourceErrorCode, message: string, options?: ErrorOptions & Pick<SourceResponse, 'retryAfterMs'>) {
     super(code, message, options)
     this.retryAfterMs = options?.retryAfterMs
   }
@@ -53,12 +53,12 @@ export interface PairsByRound {
 }
 
 /** `ETH` of `ETH-USD`. */
-export function baseOf(pair: string): string {
+export function getBaseCurrency(pair: string): string {
   return pair.slice(0, pair.indexOf('-'))
 }
 
-export function answerOf(pairs: readonly PairAnswer[]): SourceAnswer {
-  return { observations: pairs.filter((each) => 'price' in each), faults: pairs.filter((each) => 'reason' in each) }
+export function toSourceResponse(pairs: readonly PairResult[]): SourceResponse {
+  return { observations: pairs.filter((each) => 'price' in each), failures: pairs.filter((each) => 'reason' in each) }
 }
 
 /** Asks the source for `pairs`. Never throws: an error is a fault of every pair. */
@@ -67,14 +67,17 @@ export async function fetchPrices(
   pairs: readonly string[],
   signal: AbortSignal,
   round?: Round,
-): Promise<SourceAnswer> {
+): Promise<SourceResponse> {
   try {
     return await priceSource.fetch(pairs, signal, round)
   } catch (error) {
     if (error instanceof SourceError) {
-      return { ...answerOf(pairs.map((pair) => ({ pair, reason: error.message }))), retryAfterMs: error.retryAfterMs }
+      return {
+        ...toSourceResponse(pairs.map((pair) => ({ pair, reason: error.message }))),
+        retryAfterMs: error.retryAfterMs,
+      }
     }
     if (!signal.aborted) logger.error('The price feed failed unexpectedly: please report this', { error })
-    return answerOf(pairs.map((pair) => ({ pair, reason: 'The price feed failed unexpectedly' })))
+    return toSourceResponse(pairs.map((pair) => ({ pair, reason: 'The price feed failed unexpectedly' })))
   }
 }

@@ -1,21 +1,21 @@
-import { CO_SIGN_AHEAD_MS } from './consensus/timing.ts'
+import { MAX_CO_SIGN_AHEAD_MS } from './consensus/timing.ts'
 import type { Components } from '../lib/components.ts'
-import { waited } from '../lib/back-off.ts'
-import { counted } from '../lib/text.ts'
+import { sleepUnlessAborted } from '../lib/back-off.ts'
+import { formatCount } from '../lib/text.ts'
 import type { Observation } from '../protocol/price.ts'
-import { type Round, roundAt } from '../protocol/statement.ts'
-import type { OwnPrices } from './own-prices.ts'
-import { type PairsByRound, baseOf } from './price-source.ts'
+import { type Round, getRoundAt } from '../protocol/statement.ts'
+import type { LocalPrices } from './own-prices.ts'
+import { type PairsByRound, getBaseCurrency } from './price-source.ts'
 
 const FIRST_RETRY_MS = 1_000
-const LONGEST_RETRY_MS = 30_000
+const MAX_RETRY_MS = 30_000
 /** Short rounds need several attempts too: no delay is longer than this part of a round. */
-const LONGEST_RETRY_PART = 4
+const MIN_RETRIES_PER_ROUND = 4
 /** Timers do not notice when the wall clock jumps, so it is checked this often. */
 const CLOCK_CHECK_MS = 30_000
 
 interface RoundObserverComponents extends Pick<Components, 'clock' | 'logger' | 'counters'> {
-  readonly prices: Pick<OwnPrices, 'queueOf'>
+  readonly prices: Pick<LocalPrices, 'getQueue'>
   /** Called with each price to propose: once for each pair and round, and again when the clock was set. */
   readonly onObservation: (observation: Observation, round: Round) => void
   /** Called for each pair that an attempt left without a price. */
@@ -57,7 +57,7 @@ export class RoundObserver {
   }
 
   #currentRound(): Round {
-    return roundAt(this.#components.clock.now().wallMs, this.#constants.intervalMs)
+    return getRoundAt(this.#components.clock.now().wallMs, this.#constants.intervalMs)
   }
 
   async #run(stopping: AbortSignal): Promise<void> {
@@ -74,7 +74,7 @@ export class RoundObserver {
       previous = round
       const over = new AbortController()
       // One request can serve all pairs of a base currency.
-      for (const [base, pairs] of Map.groupBy(this.#constants.at(round).pairs, baseOf)) {
+      for (const [base, pairs] of Map.groupBy(this.#constants.at(round).pairs, getBaseCurrency)) {
         // Not awaited before the next round, which a feed that hangs must not delay.
         const request = this.#observe(base, pairs, round, over.signal)
           .catch((error: unknown) => logger.error(`Observing prices failed in round ${round}`, { error }))
@@ -92,10 +92,10 @@ export class RoundObserver {
     const { clock } = this.#components
     const wallMinusMonoMs = (): number => clock.now().wallMs - clock.now().monoMs
     const startedMs = wallMinusMonoMs()
-    const isSet = (): boolean => Math.abs(wallMinusMonoMs() - startedMs) >= CO_SIGN_AHEAD_MS
+    const isSet = (): boolean => Math.abs(wallMinusMonoMs() - startedMs) >= MAX_CO_SIGN_AHEAD_MS
     while (!signal.aborted && this.#currentRound() === round && !isSet()) {
       const delayMs = Math.min((round + 1) * this.#constants.intervalMs - clock.now().wallMs, CLOCK_CHECK_MS)
-      await waited(clock, delayMs, signal)
+      await sleepUnlessAborted(clock, delayMs, signal)
     }
   }
 
@@ -103,8 +103,8 @@ export class RoundObserver {
   async #observe(base: string, pairs: readonly string[], round: Round, over: AbortSignal): Promise<void> {
     const { counters, logger, prices, onObservation, onFailure } = this.#components
     const missing = new Set(pairs)
-    const capMs = Math.min(LONGEST_RETRY_MS, this.#constants.intervalMs / LONGEST_RETRY_PART)
-    const answers = prices.queueOf(base, round).answers({
+    const capMs = Math.min(MAX_RETRY_MS, this.#constants.intervalMs / MIN_RETRIES_PER_ROUND)
+    const answers = prices.getQueue(base, round).poll({
       pairs: () => (this.#currentRound() === round ? [...missing] : []),
       retry: { firstMs: FIRST_RETRY_MS, capMs },
       spacingMs: 0,
@@ -114,7 +114,7 @@ export class RoundObserver {
     for await (const answer of answers) {
       for (const observation of answer.observations) {
         const { pair, observedAtMs } = observation
-        if (roundAt(observedAtMs, this.#constants.intervalMs) !== round) {
+        if (getRoundAt(observedAtMs, this.#constants.intervalMs) !== round) {
           counters.add('gp_observations_late_total', { pair })
         } else if (missing.delete(pair)) {
           onObservation(observation, round)
@@ -123,7 +123,7 @@ export class RoundObserver {
       if (this.#currentRound() !== round) break
       if (missing.size === 0) this.#logRecovery(base, pairs)
       // None of a pair that a request did not include, because it was sent before this round.
-      const faults = answer.faults.filter(({ pair }) => missing.has(pair))
+      const faults = answer.failures.filter(({ pair }) => missing.has(pair))
       if (faults.length === 0) continue
 
       this.#failures.set(base, (this.#failures.get(base) ?? 0) + 1)
@@ -147,7 +147,7 @@ export class RoundObserver {
     const failures = this.#failures.get(base)
     if (failures === undefined) return
     this.#failures.delete(base)
-    const attempts = counted(failures, 'failed attempt')
+    const attempts = formatCount(failures, 'failed attempt')
     this.#components.logger.info(`The price feed answers again for ${pairs.join(', ')}, after ${attempts}`)
   }
 }

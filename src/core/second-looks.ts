@@ -20,7 +20,7 @@ interface WantedPair {
 }
 
 /** Schedules the extra requests that a node makes in a fast market, one pair at a time and in turn. */
-export class SecondLooks {
+export class RecheckScheduler {
   readonly #clock: Clock
   readonly #wanted = new Map<string, WantedPair>()
   readonly #task: ScheduledTask

@@ -1,7 +1,7 @@
-import { messageOf } from '../lib/errors.ts'
-import { FATAL_CODES, TableUnavailableError } from './consensus/price-rows.ts'
+import { getErrorMessage } from '../lib/errors.ts'
+import { FATAL_TABLE_ERROR_CODES, TableUnavailableError } from './consensus/price-rows.ts'
 import type { Components } from '../lib/components.ts'
-import { retryDelayMs } from '../lib/back-off.ts'
+import { computeRetryDelayMs } from '../lib/back-off.ts'
 
 export interface TableOutageComponents extends Pick<Components, 'clock' | 'random' | 'counters' | 'logger'> {
   /** Called once when this node must not write to the table; the writer has stopped trying then. */
@@ -42,17 +42,17 @@ export class TableOutage {
    * @param waiting - how many rows wait for the table
    * @returns how long to wait before the next attempt, milliseconds; Infinity when there is to be none
    */
-  noteFailure(error: unknown, waiting: number): number {
+  recordFailure(error: unknown, waiting: number): number {
     const { clock, random, counters, logger, onFatal } = this.#components
     const nowMs = clock.now().monoMs
-    if (error instanceof TableUnavailableError && FATAL_CODES.has(error.code)) {
+    if (error instanceof TableUnavailableError && FATAL_TABLE_ERROR_CODES.has(error.code)) {
       this.#failures = { reason: error.message, sinceMs: nowMs, warnedAtMs: nowMs, count: 1 }
       logger.error(error.message)
       onFatal(error)
       return Number.POSITIVE_INFINITY
     }
     counters.add('gp_table_failures_total', { code: error instanceof TableUnavailableError ? error.code : 'other' })
-    const reason = messageOf(error)
+    const reason = getErrorMessage(error)
     const { count = 0, sinceMs = nowMs, warnedAtMs = nowMs } = this.#failures ?? {}
     const mustWarn = reason !== this.reason || nowMs - warnedAtMs >= REMINDER_MS
     this.#failures = { reason, sinceMs, warnedAtMs: mustWarn ? nowMs : warnedAtMs, count: count + 1 }
@@ -61,10 +61,10 @@ export class TableOutage {
     } else if (mustWarn) {
       logger.error('writing to the table fails in an unknown way; please report this', { error, waiting })
     }
-    return retryDelayMs(random, { ...RETRY, failures: count })
+    return computeRetryDelayMs(random, { ...RETRY, failures: count })
   }
 
-  noteSuccess(waiting: number): void {
+  recordSuccess(waiting: number): void {
     if (this.#failures === undefined) return
     const { clock, logger } = this.#components
     const seconds = Math.round((clock.now().monoMs - this.#failures.sinceMs) / 1_000)

@@ -8,12 +8,12 @@ import {
   type WriteOutcome,
   type WriteResult,
 } from './consensus/price-rows.ts'
-import { KEPT_MS, LOST_AT_ONCE, type PendingRows } from './consensus/pending-rows.ts'
+import { ROW_RETENTION_MS, MAX_LOST_ROWS_PER_QUERY, type PendingRows } from './consensus/pending-rows.ts'
 import { DAY_MS } from '../lib/moment.ts'
 import { RecentMap } from '../lib/recent-map.ts'
 import type { Hex } from '../protocol/hex.ts'
 import type { NetworkConstants } from '../protocol/network.ts'
-import { type Attestation, type Round, type StatementId, roundAt } from '../protocol/statement.ts'
+import { type Attestation, type Round, type StatementId, getRoundAt } from '../protocol/statement.ts'
 import { DeferredRows } from './deferred-rows.ts'
 import { TableOutage, type TableOutageComponents } from './table-outage.ts'
 import type { KnownRow, TableEvent } from './events.ts'
@@ -24,9 +24,9 @@ export interface TableWriterOptions extends TableOutageComponents {
   /** How long a row is left to other nodes that write to this table, milliseconds. @default 0, for a table of its own */
   readonly turnDelayMs?: ((attestation: Attestation) => number) | undefined
   /** What this node knows of a row that another one wrote. @default nothing */
-  readonly attestationOf?: ((id: StatementId) => Attestation | undefined) | undefined
+  readonly findAttestation?: ((id: StatementId) => Attestation | undefined) | undefined
   /** The rows that the table had, as this node knows. @default none */
-  readonly writtenRows?: Pick<PendingRows, 'lost'> | undefined
+  readonly writtenRows?: Pick<PendingRows, 'findLost'> | undefined
   /** Called with each row that the table has answered for. */
   readonly onSettled?: ((row: PriceRow, outcome: WriteOutcome) => void) | undefined
   readonly onEvent?: ((event: TableEvent) => void) | undefined
@@ -47,15 +47,15 @@ export const BATCH_SIZE = 200
 /** How long {@link TableWriter.stop} waits for the table, milliseconds: pending rows are on the node's disk. */
 export const STOP_TIMEOUT_MS = 3_000
 /** How often the table is asked when there is nothing to write, milliseconds. */
-export const QUESTION_INTERVAL_MS = 60_000
+export const POLL_INTERVAL_MS = 60_000
 /** By then, the node with the first turn has usually written its rows, and that with the second turn waits, milliseconds. */
-const ASK_DELAY_MS = 400
+const POLL_DELAY_MS = 400
 /** The current round, and those whose rows may still be on their way into the table. */
 export const RECENT_ROUNDS = 3
 /** More than the table has of the last rounds, which it is asked for again and again: about two megabytes. */
-const REPORTED_LIMIT = 16_384
+const MAX_REPORTED_ROWS = 16_384
 /** While this many rows are deferred, no old rows are loaded from the disk or from peers, which limits memory. */
-export const DEFERRED_LIMIT = 2_000
+export const MAX_DEFERRED_ROWS = 2_000
 
 /**
  * Writes rows to the table, each when it is this node's turn, and retries for as long as the table is unavailable. Rows that the
@@ -73,7 +73,7 @@ export class TableWriter {
   readonly #pending = new Map<StatementId, PendingRow>()
   /** A deferred row is also in {@link #pending} while it is being retried. */
   readonly #deferred: DeferredRows<PendingRow>
-  readonly #reported = new RecentMap<StatementId, 'committed' | 'disputed'>({ limit: REPORTED_LIMIT })
+  readonly #reported = new RecentMap<StatementId, 'committed' | 'disputed'>({ limit: MAX_REPORTED_ROWS })
   readonly #outage: TableOutage
   #state: 'new' | 'started' | 'stopping' | 'stopped' = 'new'
   /** What the last answer said of the server; undefined before the first one. */
@@ -96,7 +96,7 @@ export class TableWriter {
     this.#outage = new TableOutage(options)
     this.#deferred = new DeferredRows(options)
     this.#startedAtWallMs = options.clock.now().wallMs
-    options.table.watch?.(() => this.ask())
+    options.table.watch?.(() => this.pollSoon())
   }
 
   /** Idempotent. */
@@ -119,14 +119,14 @@ export class TableWriter {
     const completeAtMs = isOld ? monoMs - Math.max(0, wallMs - lastSignedAtMs) : monoMs
     const turnAtMs = monoMs + turnDelayMs
     this.#pending.set(attestation.id, { row, isLost, turnDelayMs, completeAtMs, turnAtMs })
-    if (turnDelayMs > 0) this.ask()
+    if (turnDelayMs > 0) this.pollSoon()
     else this.#wake()
   }
 
   /** Asks the table soon what it has: others may have written to it, or it may have lost something. */
-  ask(): void {
+  pollSoon(): void {
     // After a failure, the next attempt is planned.
-    if (!this.#mustAsk) this.#askAtMs = Math.min(this.#askAtMs, this.#nowMs + ASK_DELAY_MS)
+    if (!this.#mustAsk) this.#askAtMs = Math.min(this.#askAtMs, this.#nowMs + POLL_DELAY_MS)
     this.#wake()
   }
 
@@ -165,7 +165,7 @@ export class TableWriter {
   #defer(row: PriceRow, reason: string): boolean {
     const { id } = row.attestation
     const waiting = this.#findWaiting(id)
-    const canKeepMore = this.#state === 'started' && this.#deferred.size < DEFERRED_LIMIT
+    const canKeepMore = this.#state === 'started' && this.#deferred.size < MAX_DEFERRED_ROWS
     if (waiting === undefined && !canKeepMore) return false
     const nowMs = this.#nowMs
     this.#pending.delete(id)
@@ -211,24 +211,24 @@ export class TableWriter {
   }
 
   /** How many rows wait for the table, those being written included. */
-  depth(): number {
+  countWaiting(): number {
     return this.#waitingRows().length
   }
 
   /** How long the oldest pending row has waited, before a restart too, milliseconds; undefined when none is pending. */
-  oldestMs(): number | undefined {
+  getOldestWaitMs(): number | undefined {
     const rows = this.#waitingRows()
     if (rows.length === 0) return undefined
     return this.#nowMs - earliest(rows, ({ completeAtMs }) => completeAtMs)
   }
 
   /** Why the table cannot be written, or rejects some rows; undefined if no problem is known. */
-  fault(): string | undefined {
+  getProblem(): string | undefined {
     return this.#outage.reason ?? this.#deferred.reason
   }
 
-  /** For how long {@link fault} has lasted, milliseconds; undefined while there is none. */
-  outageMs(): number | undefined {
+  /** For how long {@link getProblem} has lasted, milliseconds; undefined while there is none. */
+  getOutageMs(): number | undefined {
     return this.#outage.durationMs ?? this.#deferred.durationMs
   }
 
@@ -246,7 +246,7 @@ export class TableWriter {
     this.#sleep.abort()
     await waitAtMost(clock, STOP_TIMEOUT_MS, this.#running)
     this.#state = 'stopped'
-    const rows = this.depth()
+    const rows = this.countWaiting()
     if (rows === 0) return
     logger.info('stopped with rows that are not in the table; they are on the disk, and written after the next start', {
       rows,
@@ -301,7 +301,7 @@ export class TableWriter {
     } catch (error) {
       if (this.#hasStopped) return
       this.#mustAsk = true
-      this.#askAtMs = this.#nowMs + this.#outage.noteFailure(error, this.depth())
+      this.#askAtMs = this.#nowMs + this.#outage.recordFailure(error, this.countWaiting())
     }
   }
 
@@ -314,7 +314,7 @@ export class TableWriter {
 
   /** Days are compared one at a time, because the rows that the table has lost stay in memory until they are written. */
   get #shouldCompare(): boolean {
-    return !this.#isCompared && this.#pending.size === 0 && this.#deferred.size < DEFERRED_LIMIT
+    return !this.#isCompared && this.#pending.size === 0 && this.#deferred.size < MAX_DEFERRED_ROWS
   }
 
   /** The next rows to write, of one day at most. */
@@ -333,7 +333,7 @@ export class TableWriter {
 
   get #nextRound(): number {
     const { clock, constants } = this.#options
-    return roundAt(clock.now().wallMs, constants.intervalMs) + 1
+    return getRoundAt(clock.now().wallMs, constants.intervalMs) + 1
   }
 
   get #roundsOfDay(): number {
@@ -353,7 +353,7 @@ export class TableWriter {
         this.#options.counters.add('gp_commit_conflicts_total', { outcome: kind })
       }
     }
-    if (!this.#hasStopped) this.#outage.noteSuccess(this.#pending.size)
+    if (!this.#hasStopped) this.#outage.recordSuccess(this.#pending.size)
   }
 
   /** Asks what the table has of the last rounds, and reports what other nodes have written. */
@@ -364,12 +364,12 @@ export class TableWriter {
       this.#known = undefined
       this.#askedBefore = before
     }
-    this.#askAtMs = this.#nowMs + QUESTION_INTERVAL_MS
+    this.#askAtMs = this.#nowMs + POLL_INTERVAL_MS
     // Also some rounds of the last question: their rows may have come later.
     const from = Math.max(0, Math.min(before, this.#askedBefore) - RECENT_ROUNDS) as Round
     const { committed, disputed } = await this.#compare({ from, before })
     this.#askedBefore = before
-    const known = (id: StatementId): KnownRow => ({ id, attestation: this.#options.attestationOf?.(id) })
+    const known = (id: StatementId): KnownRow => ({ id, attestation: this.#options.findAttestation?.(id) })
     this.#report('committed', Array.from(committed, known))
     this.#report('disputed', Array.from(disputed, known))
     if (this.#mustAsk && this.#outage.reason !== undefined) {
@@ -389,7 +389,7 @@ export class TableWriter {
     const day = { from: Math.max(from, before - this.#roundsOfDay) as Round, before }
     const { lost } = await this.#compare(day)
     // Another server may answer meanwhile. Of many rows, only some are taken up at once, without those that are damaged.
-    const isDone = lost.length < LOST_AT_ONCE / 2
+    const isDone = lost.length < MAX_LOST_ROWS_PER_QUERY / 2
     if (isDone && uncompared === this.#uncompared) this.#uncompared = { from, before: day.from }
   }
 
@@ -397,7 +397,7 @@ export class TableWriter {
   async #compare(rounds: RoundRange): Promise<TableContents & { readonly lost: readonly PriceRow[] }> {
     const { table, writtenRows, constants } = this.#options
     const { network, intervalMs } = constants
-    const contents = await table.contents(rounds)
+    const contents = await table.readContents(rounds)
     const { committed, disputed } = contents
     if (this.#hasStopped) return { ...contents, lost: [] }
     this.#noteServer(contents)
@@ -407,10 +407,10 @@ export class TableWriter {
     this.#settle(found, (id) => ({ kind: committed.has(id) ? 'present' : 'slot-taken' }))
     const time = { network, fromMs: rounds.from * intervalMs, untilMs: rounds.before * intervalMs }
     const deferred = this.#deferred.rows().map(({ row }) => row.attestation.id)
-    const lost = writtenRows?.lost(time, new Set([...committed, ...disputed, ...deferred])) ?? []
+    const lost = writtenRows?.findLost(time, new Set([...committed, ...disputed, ...deferred])) ?? []
     for (const row of lost) this.enqueue(row, { isLost: true })
     // Otherwise, only a write shows whether the table takes rows.
-    if (this.#pending.size === 0) this.#outage.noteSuccess(0)
+    if (this.#pending.size === 0) this.#outage.recordSuccess(0)
     return { ...contents, lost }
   }
 
@@ -420,7 +420,7 @@ export class TableWriter {
     this.#known = { server, removals, insertions }
     if (server === known?.server && removals === known.removals && insertions >= known.insertions) return
     const before = this.#nextRound as Round
-    const from = Math.max(0, before - (KEPT_MS / DAY_MS) * this.#roundsOfDay) as Round
+    const from = Math.max(0, before - (ROW_RETENTION_MS / DAY_MS) * this.#roundsOfDay) as Round
     this.#uncompared = { from, before }
     this.#reported.clear()
     this.#options.onEvent?.({ kind: 'server' })

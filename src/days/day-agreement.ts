@@ -5,25 +5,25 @@ import {
   type DayRecord,
   type DayRecordId,
   type DaySigners,
-  HISTORY_DELAY,
+  HISTORY_DELAY_DAYS,
   type SignedDay,
   type UnsignedDay,
-  recordId,
-  recordsRoot,
+  computeRecordId,
+  computeRecordsRoot,
 } from '../protocol/days/day-record.ts'
-import type { Signature, Signed } from '../protocol/statement.ts'
-import { Confirmations, type SignersOfToday } from './confirmations.ts'
+import type { Signature, VerifiedSignature } from '../protocol/statement.ts'
+import { Confirmations, type CurrentSigners } from './confirmations.ts'
 
 /** A signer signs a day for so many days after its end. */
-const OPEN_DAYS = HISTORY_DELAY - 1
+const OPEN_DAYS = HISTORY_DELAY_DAYS - 1
 /** Records that are completed again at a time, the newest first: a message has the signatures of all. */
-export const LOST_LIMIT = 32
+export const MAX_LOST_DAYS = 32
 /** Different records that one signer can announce, and sign, for a day. More can only come from a dishonest one. */
-const ANNOUNCEMENTS_LIMIT = 32
-const SIGNATURES_LIMIT = 4
+const MAX_ANNOUNCEMENTS_PER_DAY = 32
+const MAX_SIGNATURES_PER_DAY = 4
 
 /** What one signer says that it has computed for a day. */
-export interface Announcement extends Signed {
+export interface Announcement extends VerifiedSignature {
   readonly day: DayNumber
   readonly id: DayRecordId
 }
@@ -31,9 +31,9 @@ export interface Announcement extends Signed {
 /** What a signer has to sign now. With `sign`, the decision has to be on the disk before the signature is used. */
 type DayTask = { readonly kind: 'announce' | 'sign'; readonly day: UnsignedDay }
 
-export interface DayAgreementOptions extends SignersOfToday {
-  readonly own: Address
-  readonly signersOf: (day: DayNumber) => DaySigners
+export interface DayAgreementOptions extends CurrentSigners {
+  readonly localSigner: Address
+  readonly getSigners: (day: DayNumber) => DaySigners
   /** The record that this key has signed of each day. */
   readonly signed: ReadonlyMap<DayNumber, UnsignedDay>
 }
@@ -90,7 +90,7 @@ export class DayAgreement {
   }
 
   /** The days that have a complete record which counts. */
-  days(): readonly DayNumber[] {
+  getCompleteDays(): readonly DayNumber[] {
     return [...this.#complete.keys()].filter((day) => this.get(day) !== undefined)
   }
 
@@ -100,9 +100,9 @@ export class DayAgreement {
   }
 
   /** The record that the newest one contains of a day. */
-  decided(day: DayNumber): DayRecordId | undefined {
+  getDecidedId(day: DayNumber): DayRecordId | undefined {
     const record = this.#decided.get(day)
-    return record && recordId(record)
+    return record && computeRecordId(record)
   }
 
   /**
@@ -110,7 +110,7 @@ export class DayAgreement {
    * being signed, it may have reached this node alone: then it has to be in that one, unless there is none for a week.
    */
   isFinal(day: DayNumber, today: DayNumber): boolean {
-    return this.#decided.has(day) || day >= today - HISTORY_DELAY || day < today - 2 * HISTORY_DELAY
+    return this.#decided.has(day) || day >= today - HISTORY_DELAY_DAYS || day < today - 2 * HISTORY_DELAY_DAYS
   }
 
   /**
@@ -143,26 +143,26 @@ export class DayAgreement {
    *
    * @returns undefined while this node lacks some of the past
    */
-  recordsBefore(day: DayNumber): readonly DayRecord[] | undefined {
-    const lacksSome = [...this.#refused].some((refused) => refused <= day - HISTORY_DELAY)
+  getHistory(day: DayNumber): readonly DayRecord[] | undefined {
+    const lacksSome = [...this.#refused].some((refused) => refused <= day - HISTORY_DELAY_DAYS)
     return lacksSome ? undefined : this.#historyWith(this.#undecided(), day)
   }
 
   /** The same without those that too few present signers have: they must not stop the signing for good. */
-  confirmedBefore(day: DayNumber): readonly DayRecord[] | undefined {
-    const confirmed = this.#undecided().filter((each) => this.#confirmations.areEnoughFor(each))
+  getConfirmedHistory(day: DayNumber): readonly DayRecord[] | undefined {
+    const confirmed = this.#undecided().filter((each) => this.#confirmations.isConfirmed(each))
     return this.#historyWith(confirmed, day)
   }
 
   #historyWith(undecided: readonly SignedDay[], day: DayNumber): readonly DayRecord[] | undefined {
     if (this.#waiting.size > 0) return undefined
     return [...this.#decided.values(), ...undecided.map(({ record }) => record)]
-      .filter((each) => each.day <= day - HISTORY_DELAY)
+      .filter((each) => each.day <= day - HISTORY_DELAY_DAYS)
       .toSorted((one, other) => one.day - other.day)
   }
 
   /** What proves the `history` of these records to a peer that has others: it knows what is in theirs. */
-  historyFor(days: readonly DayNumber[], has: readonly DayNumber[]): readonly DayRecord[] {
+  getHistoryForPeer(days: readonly DayNumber[], has: readonly DayNumber[]): readonly DayRecord[] {
     const historyDays = (day: DayNumber): readonly DayNumber[] => this.get(day)?.historyDays ?? []
     const known = new Set(historyDays(Math.max(...has.filter((day) => this.get(day) !== undefined)) as DayNumber))
     const unknown = new Set(days.flatMap(historyDays).filter((day) => !known.has(day)))
@@ -170,25 +170,25 @@ export class DayAgreement {
   }
 
   /** Days of which this node needs the record to go on. */
-  unknownDays(): readonly DayNumber[] {
+  getUnknownDays(): readonly DayNumber[] {
     const days = new Set([...this.#waiting.values()].flatMap(({ historyDays }) => historyDays))
     return [...days].filter((day) => this.#recordOf(day) === undefined)
   }
 
   /** The days before `today` that may still get a record, the oldest first. */
-  openDays(today: DayNumber): readonly DayNumber[] {
+  getOpenDays(today: DayNumber): readonly DayNumber[] {
     return this.#undecidedDays(today, OPEN_DAYS)
   }
 
   /** The days before `today` whose signatures this node takes from peers: databases can also lose complete records. */
-  wantedDays(today: DayNumber): readonly DayNumber[] {
-    return [...this.#undecidedDays(today, 2 * HISTORY_DELAY), ...this.#lostDays()]
+  getWantedDays(today: DayNumber): readonly DayNumber[] {
+    return [...this.#undecidedDays(today, 2 * HISTORY_DELAY_DAYS), ...this.#lostDays()]
   }
 
   /** Days whose record the newest one contains, while this node lacks its signatures. Their signers make them again. */
   #lostDays(): readonly DayNumber[] {
     const lost = [...this.#decided.keys()].filter((day) => !this.#complete.has(day))
-    return lost.toSorted((a, b) => b - a).slice(0, LOST_LIMIT)
+    return lost.toSorted((a, b) => b - a).slice(0, MAX_LOST_DAYS)
   }
 
   #undecidedDays(today: DayNumber, count: number): readonly DayNumber[] {
@@ -200,37 +200,37 @@ export class DayAgreement {
    * Complete records that this signer has to confirm, since most of their signers have left: nodes that lack them would not take
    * them any more, and compute another `history`.
    */
-  toConfirm(): readonly UnsignedDay[] {
-    return this.#undecided().filter((day) => this.#confirmations.isMissing(day, this.#options.own))
+  getDaysToConfirm(): readonly UnsignedDay[] {
+    return this.#undecided().filter((day) => this.#confirmations.isNeededFrom(day, this.#options.localSigner))
   }
 
   /** @returns whether it is new */
-  takeConfirmation(confirmation: Announcement): boolean {
-    return !this.#isDecided(confirmation.day) && this.#confirmations.take(confirmation)
+  addConfirmation(confirmation: Announcement): boolean {
+    return !this.#isDecided(confirmation.day) && this.#confirmations.add(confirmation)
   }
 
   /** Days in the `history` of another one whose record too few present signers have, as far as this node knows. */
-  unconfirmedBefore(day: DayNumber): readonly DayNumber[] {
-    const unconfirmed = this.#undecided().filter((each) => !this.#confirmations.areEnoughFor(each))
+  getUnconfirmedDays(day: DayNumber): readonly DayNumber[] {
+    const unconfirmed = this.#undecided().filter((each) => !this.#confirmations.isConfirmed(each))
     return [...new Set([...unconfirmed.map(({ record }) => record.day), ...this.#refused])]
-      .filter((each) => each <= day - HISTORY_DELAY)
+      .filter((each) => each <= day - HISTORY_DELAY_DAYS)
       .toSorted((a, b) => a - b)
   }
 
   /** Announcements, confirmations and incomplete records, for peers. */
-  pending(today: DayNumber): {
+  getPending(today: DayNumber): {
     readonly announcements: readonly Announcement[]
     readonly confirmations: readonly Announcement[]
     readonly days: readonly SignedDay[]
   } {
-    const open = this.wantedDays(today).flatMap((day) =>
+    const open = this.getWantedDays(today).flatMap((day) =>
       [...(this.#attempts.get(day) ?? [])].map(([id, attempt]) => ({ day, id, attempt })),
     )
     return {
       announcements: open.flatMap(({ day, id, attempt }) =>
         Array.from(attempt.announced, ([signer, signature]) => ({ day, id, signer, signature })),
       ),
-      confirmations: this.#confirmations.all(),
+      confirmations: this.#confirmations.getAll(),
       days: open.flatMap(({ attempt: { day, signatures } }) =>
         day === undefined || signatures.size === 0 ? [] : [{ ...day, signatures }],
       ),
@@ -238,7 +238,7 @@ export class DayAgreement {
   }
 
   /** Those of these signers who have neither announced nor signed a record of a day, and those who have another one than most. */
-  missing(
+  getMissingSigners(
     day: DayNumber,
     signers: readonly Address[],
   ): { readonly silent: readonly Address[]; readonly differing: readonly Address[] } {
@@ -259,22 +259,22 @@ export class DayAgreement {
   }
 
   /** What to sign, now that this node computes these records from its table. Only of days whose signing history is complete. */
-  nextTask(computed: readonly UnsignedDay[]): DayTask | undefined {
-    const { own, signersOf } = this.#options
+  getNextTask(computed: readonly UnsignedDay[]): DayTask | undefined {
+    const { localSigner: own, getSigners: signersOf } = this.#options
     for (const number of this.#lostDays()) {
       const signed = this.#signed.get(number)
       const isLost = signed !== undefined && !this.#attempts.get(number)?.get(signed.id)?.signatures.has(own)
-      if (isLost && this.decided(number) === signed.id) return { kind: 'sign', day: signed }
+      if (isLost && this.getDecidedId(number) === signed.id) return { kind: 'sign', day: signed }
     }
     for (const day of computed) {
       const number = day.record.day
-      const { has } = signersOf(number)
+      const { isSigner: has } = signersOf(number)
       if (!has(own) || this.#complete.has(number) || this.#isDecided(number)) continue
       const signed = this.#signed.get(number)
       if (signed !== undefined) {
         // After a crash, the signature may be lost.
         const { signatures } = this.#attempt(number, signed.id)
-        const isLost = !signatures.has(own) && this.#countOf('signatures', own, number) < SIGNATURES_LIMIT
+        const isLost = !signatures.has(own) && this.#countOf('signatures', own, number) < MAX_SIGNATURES_PER_DAY
         // The table can have lost earlier records, too: peers send them again.
         if (isLost && this.#historyOf(signed) !== undefined) return { kind: 'sign', day: signed }
         continue
@@ -282,7 +282,7 @@ export class DayAgreement {
       const computedNow = this.#attempt(number, day.id)
       computedNow.day = withoutRounds(day)
       // Dishonest signers can change the tables again and again, by disputes: then the day may stay without a record.
-      if (!computedNow.announced.has(own) && this.#countOf('announced', own, number) < ANNOUNCEMENTS_LIMIT) {
+      if (!computedNow.announced.has(own) && this.#countOf('announced', own, number) < MAX_ANNOUNCEMENTS_PER_DAY) {
         return { kind: 'announce', day }
       }
       const chosen = this.#chooseRecord(number)
@@ -293,8 +293,8 @@ export class DayAgreement {
 
   /** The permitted record that this signer should sign, if there is one. */
   #chooseRecord(day: DayNumber): UnsignedDay | undefined {
-    const { own, signersOf } = this.#options
-    const { needed } = signersOf(day)
+    const { localSigner: own, getSigners: signersOf } = this.#options
+    const { requiredSignatures: needed } = signersOf(day)
     const permitted = this.#permitted(day)
     // Once more than a third have signed a record, the rest are too few to complete another. Signing it even if the local
     // table differs saves the day from a signer who announced it and then withholds its signature.
@@ -304,7 +304,7 @@ export class DayAgreement {
 
   /** Sorted by id, so that signers who know the same permitted records choose the same one. */
   #permitted(day: DayNumber): readonly Attempt[] {
-    const { needed } = this.#options.signersOf(day)
+    const { requiredSignatures: needed } = this.#options.getSigners(day)
     return [...(this.#attempts.get(day) ?? [])]
       .toSorted(([one], [other]) => (one < other ? -1 : 1))
       .map(([, attempt]) => attempt)
@@ -316,14 +316,14 @@ export class DayAgreement {
   }
 
   /** Notes what this node signs. It has to be on the disk before. */
-  decide(day: UnsignedDay): void {
+  recordSigned(day: UnsignedDay): void {
     this.#signed.set(day.record.day, withoutRounds(day))
   }
 
   /** @returns whether it is new */
-  takeAnnouncement({ day, id, signer, signature }: Announcement): boolean {
-    if (this.#complete.has(day) || this.#isDecided(day) || !this.#options.signersOf(day).has(signer)) return false
-    if (this.#countOf('announced', signer, day) >= ANNOUNCEMENTS_LIMIT) return false
+  addAnnouncement({ day, id, signer, signature }: Announcement): boolean {
+    if (this.#complete.has(day) || this.#isDecided(day) || !this.#options.getSigners(day).isSigner(signer)) return false
+    if (this.#countOf('announced', signer, day) >= MAX_ANNOUNCEMENTS_PER_DAY) return false
     const { announced } = this.#attempt(day, id)
     if (announced.has(signer)) return false
     announced.set(signer, signature)
@@ -336,18 +336,18 @@ export class DayAgreement {
    * @param sent - records that came with it, for its `history`
    * @returns whether anything is new
    */
-  takeSignatures({ signatures, ...received }: SignedDay, sent: EarlierRecords = new Map()): boolean {
+  addSignatures({ signatures, ...received }: SignedDay, sent: EarlierRecords = new Map()): boolean {
     const day = withoutRounds(received)
     const number = day.record.day
     const known = this.get(number)
     if (known === undefined ? !this.#mayCount(day) : known.id !== day.id) return false
-    const { has, needed } = this.#options.signersOf(number)
+    const { isSigner: has, requiredSignatures: needed } = this.#options.getSigners(number)
     const all = known?.signatures ?? this.#attempts.get(number)?.get(day.id)?.signatures ?? new Map()
     const valid = Array.from(signatures).filter(([signer]) => has(signer) && !all.has(signer))
     if (valid.length === 0) return false
     const merged = { ...(known ?? day), signatures: new Map([...all, ...valid]) }
     const signers = merged.signatures
-    const isOfItsTime = known !== undefined || this.#decided.has(number) || this.#confirmations.areEnoughFor(merged)
+    const isOfItsTime = known !== undefined || this.#decided.has(number) || this.#confirmations.isConfirmed(merged)
     const isComplete = signers.size >= needed && isOfItsTime
     if (signers.size >= needed && !isOfItsTime) this.#refused.add(number)
     const history = this.#historyOf(merged, sent)
@@ -355,7 +355,7 @@ export class DayAgreement {
       this.#accept(merged, history)
       return true
     }
-    if (signers.size >= needed && ((isComplete && this.#isNewest(day)) || this.unknownDays().includes(number))) {
+    if (signers.size >= needed && ((isComplete && this.#isNewest(day)) || this.getUnknownDays().includes(number))) {
       // Release 0.3 doesn't send the earlier records, so this node has to request them.
       const isNew = !this.#waiting.has(number)
       this.#waiting.set(number, merged)
@@ -363,7 +363,7 @@ export class DayAgreement {
     }
     // What former signers have signed alone can only become complete while others still sign.
     if (history === undefined || (signers.size >= needed && !this.#attempts.has(number))) return false
-    const added = valid.filter(([signer]) => this.#countOf('signatures', signer, number) < SIGNATURES_LIMIT)
+    const added = valid.filter(([signer]) => this.#countOf('signatures', signer, number) < MAX_SIGNATURES_PER_DAY)
     if (added.length === 0) return false
     const attempt = this.#attempt(number, day.id)
     attempt.day ??= day
@@ -382,7 +382,7 @@ export class DayAgreement {
     this.#decided = new Map(history.map((record) => [record.day, record]))
     if ([...this.#waiting.keys()].every((waiting) => waiting <= number)) this.#waiting.clear()
     for (const refused of this.#refused) if (this.#isDecided(refused)) this.#refused.delete(refused)
-    this.#confirmations.forget((each) => this.#isDecided(each))
+    this.#confirmations.prune((each) => this.#isDecided(each))
   }
 
   /** Complete records that are in no `history` yet. */
@@ -398,7 +398,7 @@ export class DayAgreement {
   #historyOf({ record, historyDays }: UnsignedDay, sent?: EarlierRecords): readonly DayRecord[] | undefined {
     const days = [...new Set(historyDays)].toSorted((a, b) => a - b)
     const records = days.flatMap((day) => sent?.get(day) ?? this.#recordOf(day) ?? [])
-    return recordsRoot(records.map(recordId)) === record.history ? records : undefined
+    return computeRecordsRoot(records.map(computeRecordId)) === record.history ? records : undefined
   }
 
   /** A record of a day, which need not be the one that counts. */
@@ -413,12 +413,12 @@ export class DayAgreement {
 
   /** Whether the newest record says for good which record a day has, or that it has none. */
   #isDecided(day: DayNumber): boolean {
-    return day <= (this.#newest?.record.day ?? -Infinity) - HISTORY_DELAY
+    return day <= (this.#newest?.record.day ?? -Infinity) - HISTORY_DELAY_DAYS
   }
 
   /** Whether the newest record contains a record, or still could: what is completed later does not count. */
   #mayCount({ id, record }: UnsignedDay): boolean {
-    return !this.#isDecided(record.day) || this.decided(record.day) === id
+    return !this.#isDecided(record.day) || this.getDecidedId(record.day) === id
   }
 
   /** How many records of a day a signer has announced or signed. */

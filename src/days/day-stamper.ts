@@ -6,33 +6,33 @@ import { InvalidDataError } from '../lib/errors.ts'
 import { isLoopback } from '../lib/loopback.ts'
 import { DAY_MS, HOUR_MS } from '../lib/moment.ts'
 import { ScheduledTask } from '../lib/scheduled-task.ts'
-import { encodeUtf8, utcText } from '../lib/text.ts'
-import type { DayStamp } from '../protocol/days/day-proof.ts'
-import { type DayNumber, type SignedDay, dayText } from '../protocol/days/day-record.ts'
+import { encodeUtf8, formatUtcTime } from '../lib/text.ts'
+import type { DayTimestamp } from '../protocol/days/day-proof.ts'
+import { type DayNumber, type SignedDay, formatDay } from '../protocol/days/day-record.ts'
 import { toBase64, toHex } from '../protocol/hex.ts'
-import { stampRoots } from '../protocol/stamps/authorities.ts'
+import { getTimestampRoots } from '../protocol/stamps/authorities.ts'
 import { UnknownAuthorityError } from '../protocol/stamps/stamp-errors.ts'
-import { readTimeStamp, timeStampRequest } from '../protocol/stamps/time-stamp.ts'
+import { verifyTimestampResponse, encodeTimestampRequest } from '../protocol/stamps/time-stamp.ts'
 import { listSignatures } from '../protocol/statement.ts'
 
 /** A stamp that this node has verified. */
-export interface NewStamp extends DayStamp {
+export interface VerifiedTimestamp extends DayTimestamp {
   readonly day: DayNumber
   /** Milliseconds since the Unix epoch. */
   readonly timeMs: number
 }
 
 /** Where the stamps of a network are stored. Other nodes can use the same one. */
-export interface StampTable {
-  stampedDays(): Promise<readonly Pick<NewStamp, 'day' | 'timeMs'>[]>
+export interface TimestampTable {
+  readTimestampedDays(): Promise<readonly Pick<VerifiedTimestamp, 'day' | 'timeMs'>[]>
   /** Keeps the first one of a day. */
-  saveStamp(stamp: NewStamp): Promise<void>
+  saveTimestamp(stamp: VerifiedTimestamp): Promise<void>
 }
 
-interface StamperOptions extends Pick<Components, 'clock' | 'random' | 'logger'> {
-  readonly table: StampTable
+interface TimestamperOptions extends Pick<Components, 'clock' | 'random' | 'logger'> {
+  readonly table: TimestampTable
   /** All complete records, as this node has verified them. */
-  readonly signedDays: () => readonly SignedDay[]
+  readonly getSignedDays: () => readonly SignedDay[]
   /** Tried in turn; at least one. */
   readonly servers: readonly URL[]
   /** Certificates of further authorities, in base64. */
@@ -51,8 +51,8 @@ const OLD_MS = 3 * DAY_MS
 const LARGEST_BYTES = 65_536
 
 /** Gets a timestamp for each complete record. Nothing else in a node depends on it. */
-export class DayStamper {
-  readonly #options: StamperOptions
+export class DayTimestamper {
+  readonly #options: TimestamperOptions
   readonly #checking: ScheduledTask
   readonly #stopped = new AbortController()
   /** Of the records that were there at the last attempt, and when all are compared with the table again. */
@@ -63,7 +63,7 @@ export class DayStamper {
   /** Why the last attempt failed. */
   #fault: string | undefined
 
-  constructor(options: StamperOptions) {
+  constructor(options: TimestamperOptions) {
     this.#options = options
     this.#checking = new ScheduledTask(options, () => void this.check())
     this.#checking.runWithin(options.random() * CHECK_MS)
@@ -75,16 +75,16 @@ export class DayStamper {
   }
 
   /** What an operator has to know; undefined while there are stamps. */
-  problem(): string | undefined {
+  getProblem(): string | undefined {
     const [lastMs, fault] = [this.#lastMs, this.#fault]
     if (lastMs === undefined) return fault && `this node has no timestamp yet: ${fault}`
     if (this.#options.clock.now().wallMs - lastMs <= OLD_MS) return undefined
-    return `the last timestamp is from ${utcText(lastMs)}: ${fault ?? 'no day was signed since'}`
+    return `the last timestamp is from ${formatUtcTime(lastMs)}: ${fault ?? 'no day was signed since'}`
   }
 
   /** Stamps what is new, and every hour what has failed, or what the table has lost. It runs by itself, and never rejects. */
   async check(): Promise<void> {
-    const { clock, random, logger, signedDays } = this.#options
+    const { clock, random, logger, getSignedDays: signedDays } = this.#options
     const { signal } = this.#stopped
     const all = signedDays().toSorted((a, b) => a.record.day - b.record.day)
     // The stamp of the newest record covers those in its history.
@@ -110,7 +110,7 @@ export class DayStamper {
     for (let rest = days; rest.length > 0;) {
       await this.#pause()
       // Only now, since another node may be stamping them, too.
-      const stamps = await table.stampedDays()
+      const stamps = await table.readTimestampedDays()
       if (stamps.length > 0) this.#lastMs = Math.max(...stamps.map(({ timeMs }) => timeMs))
       const [next, ...others] = rest.filter(({ record }) => stamps.every(({ day }) => day !== record.day))
       if (next === undefined) return
@@ -118,8 +118,8 @@ export class DayStamper {
       const { record, signatures } = next
       const text = JSON.stringify({ record, signatures: listSignatures(signatures) })
       const { authority, ...stamp } = await this.#askInTurn(encodeUtf8(text))
-      await table.saveStamp({ ...stamp, day: record.day, text })
-      logger.info(`${authority} has stamped the record of ${dayText(record.day, record.network)}`)
+      await table.saveTimestamp({ ...stamp, day: record.day, text })
+      logger.info(`${authority} has stamped the record of ${formatDay(record.day, record.network)}`)
       this.#lastMs = stamp.timeMs
     }
   }
@@ -151,7 +151,7 @@ export class DayStamper {
   async #ask(url: URL, data: Uint8Array): Promise<Answer> {
     const { clock, roots } = this.#options
     const nonce = toHex(Buffer.concat([Buffer.of(1), randomBytes(7)]))
-    const request = timeStampRequest(toHex(createHash('sha256').update(data).digest()), nonce)
+    const request = encodeTimestampRequest(toHex(createHash('sha256').update(data).digest()), nonce)
     // The timeout of axios starts again with every byte.
     const { data: answer } = await withTimeout({ clock, ms: TIMEOUT_MS, signal: this.#stopped.signal }, (signal) =>
       axios.post<Buffer>(url.href, Buffer.from(request), {
@@ -163,15 +163,19 @@ export class DayStamper {
         ...(isLoopback(url) && { proxy: false }),
       }),
     )
-    const stamp = await readTimeStamp(answer, data, { subtle: crypto.subtle, roots: stampRoots(roots), nonce })
+    const stamp = await verifyTimestampResponse(answer, data, {
+      subtle: crypto.subtle,
+      roots: getTimestampRoots(roots),
+      nonce,
+    })
     const { wallMs } = clock.now()
     if (Math.abs(stamp.timeMs - wallMs) <= CLOCK_TOLERANCE_MS) return { ...stamp, token: toBase64(answer) }
-    const times = `it says ${utcText(stamp.timeMs)}, and this machine ${utcText(wallMs)}`
+    const times = `it says ${formatUtcTime(stamp.timeMs)}, and this machine ${formatUtcTime(wallMs)}`
     throw new InvalidDataError(`${times}, so one of the two clocks is wrong`)
   }
 }
 
-type Answer = Pick<NewStamp, 'token' | 'timeMs'> & { readonly authority: string }
+type Answer = Pick<VerifiedTimestamp, 'token' | 'timeMs'> & { readonly authority: string }
 
 /** Follows the name of a server. */
 function describeFault(error: unknown): string {

@@ -1,12 +1,12 @@
 import type { RoundRange } from '../core/consensus/price-rows.ts'
 import type { Components } from '../lib/components.ts'
 import { ScheduledTask } from '../lib/scheduled-task.ts'
-import { counted, enumerated, utcText } from '../lib/text.ts'
-import { type DayNumber, dayText, startOfDay } from '../protocol/days/day-record.ts'
+import { formatCount, formatList, formatUtcTime } from '../lib/text.ts'
+import { type DayNumber, formatDay, getDayStartMs } from '../protocol/days/day-record.ts'
 import type { ConstantsByRound } from '../protocol/network.ts'
 import type { Round } from '../protocol/statement.ts'
 import type { DayLedger } from './day-ledger.ts'
-import { roundsOf } from './open-days.ts'
+import { getDayRounds } from './open-days.ts'
 
 /** A round of which the table lacks prices of a pair that were signed. */
 export interface IncompleteRound {
@@ -16,19 +16,19 @@ export interface IncompleteRound {
 
 export interface RoundsTable {
   /** The rounds of a day of which `prices` lacks statements that the record of the day has; `rounds` are all of it. */
-  incompleteRounds(day: DayNumber, rounds: RoundRange): Promise<readonly IncompleteRound[]>
+  findIncompleteRounds(day: DayNumber, rounds: RoundRange): Promise<readonly IncompleteRound[]>
 }
 
 interface IncompleteRoundsComponents extends Pick<Components, 'clock' | 'logger'> {
   readonly table: RoundsTable
-  readonly days: Pick<DayLedger, 'signedDays' | 'missing'>
+  readonly days: Pick<DayLedger, 'getSignedDays' | 'getMissingDays'>
   readonly constants: ConstantsByRound
   /** How old prices are that this node takes over from peers, milliseconds. */
   readonly historyMs: number
 }
 
 /** Before, nodes write what they have on their disks, milliseconds. */
-export const RESTORING_MS = 90_000
+export const RESTORE_GRACE_MS = 90_000
 /** How often the days that lack prices are compared again, milliseconds. */
 const REPEAT_MS = 60_000
 /** Earlier days are compared when fewer rounds are incomplete. */
@@ -38,7 +38,7 @@ const ROUNDS_LIMIT = 10_000
  * Finds out which prices of signed days the table lacks. Nodes write again what is on their disks; earlier prices can only come
  * from peers with another database, or from a backup, so that operators have to know.
  */
-export class IncompleteRounds {
+export class IncompleteRoundsMonitor {
   readonly #components: IncompleteRoundsComponents
   readonly #comparing: ScheduledTask
   #days: ReadonlyMap<DayNumber, readonly IncompleteRound[]> = new Map()
@@ -56,7 +56,7 @@ export class IncompleteRounds {
   /** Compares all signed days: the table may have lost something, or is another one. */
   compareSoon(): void {
     this.#isCompared = false
-    this.#comparing.runWithin(RESTORING_MS)
+    this.#comparing.runWithin(RESTORE_GRACE_MS)
   }
 
   stop(): void {
@@ -64,7 +64,7 @@ export class IncompleteRounds {
     this.#comparing.cancel()
   }
 
-  rounds(): readonly IncompleteRound[] {
+  getRounds(): readonly IncompleteRound[] {
     return [...this.#days.values()].flat()
   }
 
@@ -72,18 +72,18 @@ export class IncompleteRounds {
   describe(): string | undefined {
     const { constants } = this.#components
     if (this.#withoutRecord.length > 0) {
-      const names = this.#withoutRecord.map((day) => dayText(day, constants.network))
+      const names = this.#withoutRecord.map((day) => formatDay(day, constants.network))
       return (
-        `the table signed_days lacks the records of ${enumerated(names)}, so that prices of these days and of earlier ones ` +
+        `the table signed_days lacks the records of ${formatList(names)}, so that prices of these days and of earlier ones ` +
         'cannot be proven. Other nodes send them, or their signers sign them again: see that these are connected. Otherwise, ' +
         'restore the table from a backup'
       )
     }
-    const rounds = new Set(this.rounds().map(({ round }) => round))
+    const rounds = new Set(this.getRounds().map(({ round }) => round))
     if (rounds.size === 0) return undefined
-    const timeOf = (round: number): string => utcText(round * constants.intervalMs)
+    const timeOf = (round: number): string => formatUtcTime(round * constants.intervalMs)
     return (
-      `the database lacks signed prices of ${counted(rounds.size, 'round')} from ${timeOf(Math.min(...rounds))} to ` +
+      `the database lacks signed prices of ${formatCount(rounds.size, 'round')} from ${timeOf(Math.min(...rounds))} to ` +
       `${timeOf(Math.max(...rounds))}. They come from nodes with another database: see that one is connected, or restore a ` +
       'backup that has them. gossip-price verify lists these rounds'
     )
@@ -93,16 +93,16 @@ export class IncompleteRounds {
     const { clock, table, days, constants, historyMs, logger } = this.#components
     const firstMs = clock.now().wallMs - historyMs
     const incomplete = new Map<DayNumber, readonly IncompleteRound[]>()
-    const all = this.#isCompared ? [...this.#days.keys()] : days.signedDays().map(({ record }) => record.day)
-    const withoutRecord = new Set(days.missing())
+    const all = this.#isCompared ? [...this.#days.keys()] : days.getSignedDays().map(({ record }) => record.day)
+    const withoutRecord = new Set(days.getMissingDays())
     let count = 0
     // Another server may answer meanwhile.
     this.#isCompared = true
     try {
       for (const day of [...new Set([...withoutRecord, ...all])].toSorted((a, b) => b - a)) {
-        if (startOfDay(day, constants) < firstMs) break
-        const range = roundsOf(day, constants)
-        const rounds = withoutRecord.has(day) ? this.#allOf(range) : await table.incompleteRounds(day, range)
+        if (getDayStartMs(day, constants) < firstMs) break
+        const range = getDayRounds(day, constants)
+        const rounds = withoutRecord.has(day) ? this.#allOf(range) : await table.findIncompleteRounds(day, range)
         if (rounds.length > 0) incomplete.set(day, rounds)
         count += rounds.length
         if (count >= ROUNDS_LIMIT) break

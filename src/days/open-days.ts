@@ -5,9 +5,9 @@ import {
   type DayRecord,
   type RoundContent,
   type UnsignedDay,
-  createDay,
-  firstRoundOf,
-  recordId,
+  createUnsignedDay,
+  getFirstRoundOfDay,
+  computeRecordId,
 } from '../protocol/days/day-record.ts'
 import { computeFinalTimeMs } from '../protocol/finality.ts'
 import type { ConstantsByRound } from '../protocol/network.ts'
@@ -19,10 +19,10 @@ const UNCONFIRMED_DAYS = 3
 
 export interface StatementTable {
   /** The undisputed statements of these rounds by pair, round and source, in order of price and id. */
-  statementsBetween(from: Round, before: Round): Promise<readonly StatementsOfRound[]>
+  readStatementsBetween(from: Round, before: Round): Promise<readonly RoundStatements[]>
 }
 
-export interface StatementsOfRound extends RoundContent {
+export interface RoundStatements extends RoundContent {
   readonly source: string
 }
 
@@ -45,9 +45,9 @@ export class OpenDays {
   /** In ascending order; those whose rows should all be written. */
   days: readonly ComputedDay[] = []
   /** All that have ended, and had prices or come after a signed day. */
-  unsigned: readonly DayNumber[] = []
+  unsignedDays: readonly DayNumber[] = []
   /** Whether an earlier record is missing, which these have to contain. */
-  lacksHistory = false
+  isHistoryMissing = false
 
   constructor(components: OpenDaysComponents, agreement: DayAgreement) {
     this.#components = components
@@ -55,17 +55,17 @@ export class OpenDays {
   }
 
   /** When all rows of a day should be in the table, milliseconds since the Unix epoch. */
-  settledAt(day: number): number {
+  getSettleTimeMs(day: number): number {
     const { constants } = this.#components
-    const lastRound = (firstRoundOf(day + 1, constants) - 1) as Round
+    const lastRound = (getFirstRoundOfDay(day + 1, constants) - 1) as Round
     return computeFinalTimeMs(lastRound, constants.intervalMs, constants.at(lastRound).quietPeriodMs)
   }
 
   /** When the next day settles of which there is no record yet. */
-  nextSettledAt(today: DayNumber): number {
+  getNextSettleTimeMs(today: DayNumber): number {
     const { wallMs } = this.#components.clock.now()
-    const next = this.#agreement.openDays(today).find((day) => this.settledAt(day) > wallMs)
-    return this.settledAt(next ?? today)
+    const next = this.#agreement.getOpenDays(today).find((day) => this.getSettleTimeMs(day) > wallMs)
+    return this.getSettleTimeMs(next ?? today)
   }
 
   async compute(days: readonly DayNumber[]): Promise<void> {
@@ -74,44 +74,45 @@ export class OpenDays {
     const { wallMs } = clock.now()
     const computed: ComputedDay[] = []
     const unsigned: DayNumber[] = []
-    this.lacksHistory = false
+    this.isHistoryMissing = false
     for (const day of days.toSorted((a, b) => a - b)) {
-      if (wallMs < this.settledAt(day)) continue
-      const { from, before } = roundsOf(day, constants)
+      if (wallMs < this.getSettleTimeMs(day)) continue
+      const { from, before } = getDayRounds(day, constants)
       // Rounds can be longer than days.
       if (from === before) continue
-      const statements = await table.statementsBetween(from, before)
+      const statements = await table.readStatementsBetween(from, before)
       // A network that did not exist yet.
-      if (statements.length === 0 && this.#agreement.days().every((each) => each > day)) continue
+      if (statements.length === 0 && this.#agreement.getCompleteDays().every((each) => each > day)) continue
       unsigned.push(day)
-      const isLate = wallMs >= this.settledAt(day + UNCONFIRMED_DAYS)
-      const possible = [this.#agreement.recordsBefore(day), isLate ? this.#agreement.confirmedBefore(day) : undefined]
-      const keyOf = (history: readonly DayRecord[]): string => JSON.stringify([statements, history.map(recordId)])
+      const isLate = wallMs >= this.getSettleTimeMs(day + UNCONFIRMED_DAYS)
+      const possible = [this.#agreement.getHistory(day), isLate ? this.#agreement.getConfirmedHistory(day) : undefined]
+      const keyOf = (history: readonly DayRecord[]): string =>
+        JSON.stringify([statements, history.map(computeRecordId)])
       const histories = new Map(possible.filter((each) => each !== undefined).map((each) => [keyOf(each), each]))
       // Without one of them, its signers would give up that day.
-      if (histories.size === 0) this.lacksHistory = true
+      if (histories.size === 0) this.isHistoryMissing = true
       for (const [key, history] of histories) {
         const known = this.days.find((each) => each.record.day === day && each.key === key)
         const rounds = known?.rounds ?? contentsOf(statements, day, constants)
-        computed.push(known ?? { ...createDay({ network, day }, rounds, history), rounds, key })
+        computed.push(known ?? { ...createUnsignedDay({ network, day }, rounds, history), rounds, key })
       }
     }
     this.days = computed
-    this.unsigned = unsigned
+    this.unsignedDays = unsigned
   }
 }
 
-export function roundsOf(day: DayNumber, constants: ConstantsByRound): RoundRange {
-  return { from: firstRoundOf(day, constants), before: firstRoundOf(day + 1, constants) }
+export function getDayRounds(day: DayNumber, constants: ConstantsByRound): RoundRange {
+  return { from: getFirstRoundOfDay(day, constants), before: getFirstRoundOfDay(day + 1, constants) }
 }
 
 /** All rounds of a day for each pair that the network has in them, also those without a price. */
 function contentsOf(
-  statements: readonly StatementsOfRound[],
+  statements: readonly RoundStatements[],
   day: DayNumber,
   constants: ConstantsByRound,
 ): readonly RoundContent[] {
-  const { from, before } = roundsOf(day, constants)
+  const { from, before } = getDayRounds(day, constants)
   const known = new Map(statements.map(({ pair, round, source, ids }) => [`${pair} ${round} ${source}`, ids]))
   return Array.from({ length: before - from }, (_, index) => (from + index) as Round).flatMap((round) => {
     const { pairs, source } = constants.at(round)

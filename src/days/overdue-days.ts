@@ -1,6 +1,6 @@
 import type { Address } from '../protocol/address.ts'
-import { type DayNumber, dayText, firstRoundOf, startOfDay } from '../protocol/days/day-record.ts'
-import { type ConstantsByRound, signerText } from '../protocol/network.ts'
+import { type DayNumber, formatDay, getFirstRoundOfDay, getDayStartMs } from '../protocol/days/day-record.ts'
+import { type ConstantsByRound, formatSignerLabel } from '../protocol/network.ts'
 import type { DayAgreement } from './day-agreement.ts'
 
 /** A day that should be signed, and is not. */
@@ -14,22 +14,25 @@ export interface OverdueDay {
 const LEAST_LATE_MS = 300_000
 
 /** How long after a day could be signed it is overdue: an hour, milliseconds. */
-export function lateAfterMs(constants: ConstantsByRound): number {
-  return Math.max(LEAST_LATE_MS, startOfDay(1, constants) / 24)
+export function getOverdueDelayMs(constants: ConstantsByRound): number {
+  return Math.max(LEAST_LATE_MS, getDayStartMs(1, constants) / 24)
 }
 
 interface Situation {
   readonly agreement: DayAgreement
   readonly constants: ConstantsByRound
   /** Whether an earlier record is missing, which that of the day has to contain. */
-  readonly lacksHistory: boolean
+  readonly isHistoryMissing: boolean
   /** This node, if it is unable to sign the day. */
   readonly cannotSign: Address | undefined
 }
 
 /** Why the signers have not agreed on a day, and what to do. */
-export function overdueReason(day: DayNumber, { agreement, constants, lacksHistory, cannotSign }: Situation): string {
-  const unconfirmed = agreement.unconfirmedBefore(day).map((each) => dayText(each, constants.network))
+export function explainOverdueDay(
+  day: DayNumber,
+  { agreement, constants, isHistoryMissing: lacksHistory, cannotSign }: Situation,
+): string {
+  const unconfirmed = agreement.getUnconfirmedDays(day).map((each) => formatDay(each, constants.network))
   if (unconfirmed.length > 0) {
     const days = unconfirmed.length === 1 ? unconfirmed[0] : `${unconfirmed[0]} to ${unconfirmed.at(-1)}`
     return `only former signers have signed records of earlier days (${days}), and too few present ones have them. Start and update all nodes that have them, or restore their table signed_days from a backup and restart them. Otherwise, days are signed three days late, without these records, which then prove nothing any more`
@@ -40,10 +43,10 @@ export function overdueReason(day: DayNumber, { agreement, constants, lacksHisto
   if (agreement.isSplit(day)) {
     return 'the signers have signed different records of it while their tables differed. A signer never signs twice, so the day stays unsigned unless the remaining signers complete one of them. Other days are not affected'
   }
-  const round = firstRoundOf(day + 1, constants)
-  const { silent, differing } = agreement.missing(day, constants.at(round).signers.signersAt(round))
+  const round = getFirstRoundOfDay(day + 1, constants)
+  const { silent, differing } = agreement.getMissingSigners(day, constants.at(round).signers.getSignersAt(round))
   const names = (signers: readonly Address[]): string =>
-    signers.map((signer) => signerText(constants, signer)).join(', ')
+    signers.map((signer) => formatSignerLabel(constants, signer)).join(', ')
   const unable = silent.filter((signer) => signer === cannotSign)
   const others = silent.filter((signer) => signer !== cannotSign)
   const reasons = [

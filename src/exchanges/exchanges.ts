@@ -6,14 +6,14 @@ export interface Exchange {
    * Where the price is: members and positions, separated by points. `-1` is the last position, and `*` the first member,
    * whatever its name.
    */
-  readonly price: string
+  readonly pricePath: string
   /**
    * Where the time of the trade at that price is, in seconds or milliseconds since the Unix epoch; undefined when there is
    * none.
    */
-  readonly time?: string
+  readonly timePath?: string
   /** Where the answer repeats the base currency. */
-  readonly base?: string
+  readonly basePath?: string
   /** Currencies that have another name there. */
   readonly symbols?: ReadonlyMap<string, string>
   /** An answer for ETH-USD after the documentation, with invented values. Simulated prices have its form. */
@@ -24,15 +24,15 @@ const FORMATS = {
   // https://docs.cdp.coinbase.com/coinbase-app/track-apis/exchange-rates
   coinbase: {
     url: 'https://api.coinbase.com/v2/exchange-rates?currency={BASE}',
-    price: 'data.rates.{QUOTE}',
-    base: 'data.currency',
+    pricePath: 'data.rates.{QUOTE}',
+    basePath: 'data.currency',
     example: { data: { currency: 'ETH', rates: { EUR: '2781.40395125', USD: '3021.455' } } },
   },
   // https://docs.kraken.com/api/docs/rest-api/get-recent-trades
   kraken: {
     url: 'https://api.kraken.com/0/public/Trades?pair={BASE}{QUOTE}&count=1',
-    price: 'result.*.-1.0',
-    time: 'result.*.-1.2',
+    pricePath: 'result.*.-1.0',
+    timePath: 'result.*.-1.2',
     symbols: new Map([
       ['BTC', 'XBT'],
       ['DOGE', 'XDG'],
@@ -48,15 +48,15 @@ const FORMATS = {
   // The time in a ticker is that of its publication. https://github.com/api-evangelist/bitstamp/blob/main/openapi/openapi.json
   bitstamp: {
     url: 'https://www.bitstamp.net/api/v2/transactions/{base}{quote}/?time=hour',
-    price: '0.price',
-    time: '0.date',
+    pricePath: '0.price',
+    timePath: '0.date',
     example: [{ date: '1735689599', tid: '500000001', amount: '0.25000000', type: '0', price: '3021.4' }],
   },
   // https://developer.gemini.com/trading/rest-api/market-data/list-trades
   gemini: {
     url: 'https://api.gemini.com/v1/trades/{BASE}{QUOTE}?limit_trades=1',
-    price: '0.price',
-    time: '0.timestampms',
+    pricePath: '0.price',
+    timePath: '0.timestampms',
     example: [
       {
         timestamp: 1_735_689_599,
@@ -86,18 +86,18 @@ export function isExchange(name: string): name is ExchangeName {
  * The source that is signed: all configured names in alphabetical order, whichever of them answered, so that all nodes
  * sign the same text.
  */
-export function signedSource(names: readonly string[]): string {
+export function toSignedSource(names: readonly string[]): string {
   return names.toSorted().join('.')
 }
 
 /** The names in a signed source. Another name than those of exchanges can have points in it. */
-export function namesInSource(source: string): readonly string[] {
+export function splitSignedSource(source: string): readonly string[] {
   const names = source.split('.')
   return names.every(isExchange) ? names : [source]
 }
 
 /** A signed source for people. */
-export function sourceText(source: string): string {
-  const names = namesInSource(source)
+export function formatSource(source: string): string {
+  const names = splitSignedSource(source)
   return names.length === 1 ? source : `median of ${names.join(', ')}`
 }

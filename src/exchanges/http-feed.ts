@@ -1,15 +1,15 @@
-import { unlessAborted, withTimeout } from '../lib/async.ts'
+import { raceSignal, withTimeout } from '../lib/async.ts'
 import type { Components } from '../lib/components.ts'
 import type { Counters, Histograms } from '../lib/measurements.ts'
 import type { Exchange } from './exchanges.ts'
-import { fillIn, getOldDateWarning, readAnswer } from './exchange-answer.ts'
+import { fillTemplate, getOldDateWarning, parseExchangeResponse } from './exchange-answer.ts'
 import { sendRequest } from './http-request.ts'
-import { type SourceAnswer, SourceError, type PriceSource, baseOf } from '../core/price-source.ts'
+import { type SourceResponse, SourceError, type PriceSource, getBaseCurrency } from '../core/price-source.ts'
 
 /** For a whole request, including redirects and the last byte of the body. */
-export const TIMEOUT_MS = 5_000
+export const DEFAULT_REQUEST_TIMEOUT_MS = 5_000
 
-export interface HttpFeedComponents extends Pick<Components, 'clock' | 'logger'> {
+export interface SourceComponents extends Pick<Components, 'clock' | 'logger'> {
   readonly counters?: Counters
   readonly histograms?: Histograms
 }
@@ -22,18 +22,18 @@ export interface HttpFeedComponents extends Pick<Components, 'clock' | 'logger'>
  *
  * @param options - `source`: the name of the exchange in messages; `timeoutMs`: for a whole request
  */
-export function createHttpFeed(
-  components: HttpFeedComponents,
+export function createHttpSource(
+  components: SourceComponents,
   options: { readonly source: string; readonly exchange: Exchange; readonly timeoutMs?: number },
 ): PriceSource {
   const { clock, logger } = components
-  const { source, exchange, timeoutMs = TIMEOUT_MS } = options
+  const { source, exchange, timeoutMs = DEFAULT_REQUEST_TIMEOUT_MS } = options
   const server = `${source} (${new URL(exchange.url).host})`
   let notBeforeMs = Number.NEGATIVE_INFINITY
   /** URLs whose last response had an old `Date` header, which is logged only once. */
   const urlsWithOldDate = new Set<string>()
 
-  async function ask(url: string, pairs: readonly string[], signal: AbortSignal): Promise<SourceAnswer> {
+  async function ask(url: string, pairs: readonly string[], signal: AbortSignal): Promise<SourceResponse> {
     const leftMs = notBeforeMs - clock.now().monoMs
     if (leftMs > 0) {
       const message = `${server} asked us to wait, for another ${Math.ceil(leftMs / 1000)} s`
@@ -41,13 +41,13 @@ export function createHttpFeed(
     }
     const send = (limit: AbortSignal) => sendRequest(url, { source, timeoutMs, clock }, limit)
     try {
-      const { body, of, times } = await unlessAborted(withTimeout({ clock, ms: timeoutMs, signal }, send), signal)
-      const asked = { exchange, of, pairs, times, observedAtMs: clock.now().wallMs }
+      const { body, of, times } = await raceSignal(withTimeout({ clock, ms: timeoutMs, signal }, send), signal)
+      const asked = { exchange, serverName: of, pairs, times, observedAtMs: clock.now().wallMs }
       const warning = getOldDateWarning(asked)
       if (warning !== undefined && urlsWithOldDate.size === 0) logger.warn(warning)
       if (warning === undefined) urlsWithOldDate.delete(url)
       else urlsWithOldDate.add(url)
-      return readAnswer(body, asked)
+      return parseExchangeResponse(body, asked)
     } catch (error) {
       const waitMs = error instanceof SourceError ? error.retryAfterMs : undefined
       notBeforeMs = Math.max(notBeforeMs, clock.now().monoMs + (waitMs ?? 0))
@@ -58,38 +58,38 @@ export function createHttpFeed(
   return {
     async fetch(pairs, signal) {
       signal.throwIfAborted()
-      const pairsByUrl = Map.groupBy(pairs, (pair) => fillIn(exchange.url, pair, exchange))
-      const requests = [...pairsByUrl].map(async ([url, some]): Promise<SourceAnswer> => {
+      const pairsByUrl = Map.groupBy(pairs, (pair) => fillTemplate(exchange.url, pair, exchange))
+      const requests = [...pairsByUrl].map(async ([url, some]): Promise<SourceResponse> => {
         try {
-          return await measured(components, { server, pairs: some, signal }, () => ask(url, some, signal))
+          return await measureRequest(components, { server, pairs: some, signal }, () => ask(url, some, signal))
         } catch (error) {
           // An exchange that does not have one pair may have the others.
           if (pairsByUrl.size === 1 || !(error instanceof SourceError)) throw error
-          return { observations: [], faults: some.map((pair) => ({ pair, reason: error.message })) }
+          return { observations: [], failures: some.map((pair) => ({ pair, reason: error.message })) }
         }
       })
       const answers = await Promise.all(requests)
       return {
         observations: answers.flatMap(({ observations }) => observations),
-        faults: answers.flatMap(({ faults }) => faults),
+        failures: answers.flatMap(({ failures: faults }) => faults),
       }
     },
   }
 }
 
 /** Counts and logs what becomes of a request. */
-export async function measured(
-  { clock, logger, counters, histograms }: HttpFeedComponents,
+export async function measureRequest(
+  { clock, logger, counters, histograms }: SourceComponents,
   request: { readonly server: string; readonly pairs: readonly string[]; readonly signal: AbortSignal },
-  ask: () => Promise<SourceAnswer>,
-): Promise<SourceAnswer> {
+  ask: () => Promise<SourceResponse>,
+): Promise<SourceResponse> {
   const { server, pairs, signal } = request
-  const [base = ''] = pairs.map(baseOf)
+  const [base = ''] = pairs.map(getBaseCurrency)
   const startMs = clock.now().monoMs
   let outcome = 'internal-error'
   try {
     const answer = await ask()
-    outcome = answer.faults.length === 0 ? 'answered' : 'unsound'
+    outcome = answer.failures.length === 0 ? 'answered' : 'unsound'
     return answer
   } catch (error) {
     if (signal.aborted) outcome = 'aborted'

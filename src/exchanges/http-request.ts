@@ -6,7 +6,7 @@ import { SourceError } from '../core/price-source.ts'
 import type { Clock } from '../lib/clock.ts'
 import { isLoopback } from '../lib/loopback.ts'
 import { DAY_MS } from '../lib/moment.ts'
-import { type ResponseTimes, readErrorMessage } from './exchange-answer.ts'
+import { type ResponseTimes, findErrorMessage } from './exchange-answer.ts'
 
 const http = createAxios({
   headers: { 'User-Agent': 'gossip-price', Accept: 'application/json' },
@@ -71,14 +71,14 @@ export async function sendRequest(
   const response = await request.catch((error: unknown) => ({ error }))
 
   // axios uses the proxy of the environment unless NO_PROXY excludes the server.
-  const proxy = isLocal || connected.has(hostname.replace(/^\[|\]$/g, '')) ? undefined : environmentProxy(parsed)
+  const proxy = isLocal || connected.has(hostname.replace(/^\[|\]$/g, '')) ? undefined : findEnvironmentProxy(parsed)
   const via = proxy === undefined ? '' : ` through the proxy ${proxy.address} of ${proxy.variable}`
   const name = `${source} (${host}${via})`
   const server = { name, host, proxy, redirectedTo }
   if (!('error' in response)) {
     if (response.status >= 200 && response.status <= 299)
       return { body: response.data, of: name, times: readTimes(response) }
-    throw statusError(response, server, clock.now().wallMs)
+    throw createStatusError(response, server, clock.now().wallMs)
   }
   if (proxy?.isHttp === false) {
     const hint = `${proxy.variable} must be the URL of an HTTP proxy, as http://HOST:PORT`
@@ -89,7 +89,7 @@ export async function sendRequest(
     const hint = 'check the connection of this machine if this goes on'
     throw new SourceError('timeout', `${name} gave no complete answer in ${timeoutMs / 1000} s: ${hint}`)
   }
-  throw isAxiosError(response.error) ? requestError(response.error, server) : response.error
+  throw isAxiosError(response.error) ? createRequestError(response.error, server) : response.error
 }
 
 /**
@@ -110,7 +110,7 @@ function createAgent(Agent: typeof HttpAgent, connected: Set<string>, signal: Ab
 }
 
 /** Looks for the variable in the order in which axios does. */
-function environmentProxy(url: URL): Proxy | undefined {
+function findEnvironmentProxy(url: URL): Proxy | undefined {
   const names = [`${url.protocol.slice(0, -1)}_proxy`, 'all_proxy'].flatMap((name) => [name, name.toUpperCase()])
   const variable = names.find((name) => process.env[name])
   if (variable === undefined) return undefined
@@ -126,13 +126,17 @@ function environmentProxy(url: URL): Proxy | undefined {
 }
 
 /** Explains an answer whose status is not 2xx. */
-function statusError({ status, headers, data }: AxiosResponse<string>, server: Server, nowMs: number): SourceError {
+function createStatusError(
+  { status, headers, data }: AxiosResponse<string>,
+  server: Server,
+  nowMs: number,
+): SourceError {
   const { name, proxy } = server
   if (status === 407 && proxy !== undefined) {
     const hint = `write them into ${proxy.variable}, as http://USER:PASSWORD@HOST:PORT`
     return new SourceError('unreachable', `${describeProxy(proxy)} asks for a user and a password (HTTP 407): ${hint}`)
   }
-  const retryAfterMs = readRetryAfter({ retryAfter: headers['retry-after'], date: headers['date'] }, nowMs)
+  const retryAfterMs = parseRetryAfter({ retryAfter: headers['retry-after'], date: headers['date'] }, nowMs)
   const wait = retryAfterMs === undefined ? '' : `, and asks us to wait ${Math.ceil(retryAfterMs / 1000)} s`
   if (status === 429) {
     const message = `${name} limits the rate of requests (HTTP 429)${wait}: other programs may ask from this address`
@@ -140,13 +144,13 @@ function statusError({ status, headers, data }: AxiosResponse<string>, server: S
   }
   const side = proxy === undefined ? 'its side' : 'its side, or the proxy does not reach it'
   const hint = status >= 500 ? `the fault is on ${side}` : 'check GP_PAIRS and GP_PRICEURL'
-  const said = readErrorMessage(data)
+  const said = findErrorMessage(data)
   const message = `${name} answered HTTP ${status}${said === undefined ? '' : ` ${said}`}${wait}: ${hint}`
   return new SourceError('http-status', message, { retryAfterMs })
 }
 
 /** Explains a request without an answer. */
-function requestError(error: AxiosError, server: Server): SourceError {
+function createRequestError(error: AxiosError, server: Server): SourceError {
   // Not the axios error itself, which holds the whole request with its credentials.
   const options = error.cause === undefined ? {} : { cause: error.cause }
   const { name } = server
@@ -186,7 +190,7 @@ function describeProxy({ address, variable }: Proxy): string {
 }
 
 /** A longer wait is a mistake of the server, and timers hold no more than 24.8 days. */
-const LONGEST_WAIT_MS = DAY_MS
+const MAX_RETRY_AFTER_MS = DAY_MS
 const HTTP_DATE = /^[A-Z][a-z]{2}, \d{2} [A-Z][a-z]{2} \d{4} \d{2}:\d{2}:\d{2} GMT$/
 
 /**
@@ -196,7 +200,7 @@ const HTTP_DATE = /^[A-Z][a-z]{2}, \d{2} [A-Z][a-z]{2} \d{4} \d{2}:\d{2}:\d{2} G
  * @returns milliseconds, at most one day; undefined when the header is missing or malformed
  * @see https://www.rfc-editor.org/rfc/rfc9110#name-retry-after
  */
-export function readRetryAfter(
+export function parseRetryAfter(
   { retryAfter, date }: { readonly retryAfter: unknown; readonly date: unknown },
   nowMs: number,
 ): number | undefined {
@@ -204,7 +208,7 @@ export function readRetryAfter(
   const untilMs = readDate(retryAfter)
   if (!isSeconds && untilMs === undefined) return undefined
   const waitMs = untilMs === undefined ? Number(retryAfter) * 1000 : untilMs - (readDate(date) ?? nowMs)
-  return Math.min(Math.max(0, waitMs), LONGEST_WAIT_MS)
+  return Math.min(Math.max(0, waitMs), MAX_RETRY_AFTER_MS)
 }
 
 /** @see https://www.rfc-editor.org/rfc/rfc9111#name-age */

@@ -1,15 +1,15 @@
 import { createServer } from 'node:http'
 import type { Clock } from '../lib/clock.ts'
-import { type HttpServer, serveAt } from '../lib/http-server.ts'
+import { type HttpServer, startListening } from '../lib/http-server.ts'
 import type { Logger } from '../lib/logger.ts'
-import { baseOf } from '../core/price-source.ts'
-import { fillIn, placeOf } from './exchange-answer.ts'
+import { getBaseCurrency } from '../core/price-source.ts'
+import { fillTemplate, locatePath } from './exchange-answer.ts'
 import { EXCHANGES, EXCHANGE_NAMES, type Exchange, type ExchangeName } from './exchanges.ts'
-import { SIMULATED_CURRENCIES, simulatedRates } from './simulated-prices.ts'
+import { SIMULATED_CURRENCIES, computeSimulatedRates } from './simulated-prices.ts'
 
 /** How an exchange can fail: it closes connections, never answers, repeats an old price, or is 10 % too high. */
-export const FAILURES = ['down', 'slow', 'stale', 'wrong'] as const
-export type Failure = (typeof FAILURES)[number]
+export const SIMULATED_FAILURES = ['down', 'slow', 'stale', 'wrong'] as const
+export type SimulatedFailure = (typeof SIMULATED_FAILURES)[number]
 
 const STALE_MS = 60 * 60_000
 
@@ -17,8 +17,8 @@ const STALE_MS = 60 * 60_000
 const EARLIER: Partial<Record<ExchangeName, Exchange>> = {
   bitstamp: {
     url: 'https://www.bitstamp.net/api/v2/ticker/{base}{quote}/',
-    price: 'last',
-    time: 'timestamp',
+    pricePath: 'last',
+    timePath: 'timestamp',
     example: { last: '3021.4', timestamp: '1735689599' },
   },
 }
@@ -28,7 +28,7 @@ interface Situation {
   readonly seed: string
   /** Wall clock, milliseconds since the Unix epoch. */
   readonly timeMs: number
-  readonly failure: Failure | undefined
+  readonly failure: SimulatedFailure | undefined
 }
 
 interface Options {
@@ -38,11 +38,11 @@ interface Options {
   /** 0 is any free one. */
   readonly port: number
   /** Exchanges that fail; read at each request. @default none */
-  readonly failures?: ReadonlyMap<ExchangeName, Failure>
+  readonly failures?: ReadonlyMap<ExchangeName, SimulatedFailure>
 }
 
 /**
- * Serves {@link simulatedRates} over HTTP in the formats of all exchanges, for machines without a connection to them.
+ * Serves {@link computeSimulatedRates} over HTTP in the formats of all exchanges, for machines without a connection to them.
  *
  * - `GET /v2/exchange-rates?currency=ETH`: `{"data":{"currency":"ETH","rates":{"USD":"3021.45",…}}}`, as Coinbase
  * - `GET /kraken/0/public/Trades?…`: as Kraken; likewise for the others
@@ -68,7 +68,7 @@ export async function startSimulatedPriceServer(
     response.writeHead(status, { 'content-type': 'application/json', 'cache-control': 'no-store' })
     return response.end(JSON.stringify(body))
   })
-  const served = await serveAt(server, 'Simulated prices', { host, port })
+  const served = await startListening(server, 'Simulated prices', { host, port })
   server.on('error', (error) => logger.error('The server of simulated prices failed: restart it', { error }))
   return served
 }
@@ -82,7 +82,7 @@ function answerTo(exchange: ExchangeName, target: string, at: Situation): Reply 
   const { pathname, searchParams } = URL.parse(target, 'http://localhost') ?? new URL('http://localhost')
   if (pathname === '/livez') return { status: 200, body: { status: 'ok' } }
   if (exchange !== 'coinbase') {
-    const body = simulatedAnswer(exchange, target, at)
+    const body = createSimulatedResponse(exchange, target, at)
     return body === undefined ? failed(404, 'not_found', `${exchange} has no ${target}`) : { status: 200, body }
   }
   if (pathname !== '/v2/exchange-rates') return failed(404, 'not_found', 'Ask for /v2/exchange-rates?currency=ETH')
@@ -99,7 +99,7 @@ function failed(status: number, id: string, message: string): Reply {
 }
 
 /** Answers a request for a path and query as `exchange` does; undefined when it has no such address. */
-export function simulatedAnswer(exchange: ExchangeName, target: string, at: Situation): unknown {
+export function createSimulatedResponse(exchange: ExchangeName, target: string, at: Situation): unknown {
   return answerIn(EXCHANGES[exchange], target, at) ?? answerIn(EARLIER[exchange], target, at)
 }
 
@@ -108,23 +108,23 @@ function answerIn(format: Exchange | undefined, target: string, at: Situation): 
   const pairs = SIMULATED_CURRENCIES.flatMap((base) => SIMULATED_CURRENCIES.map((quote) => `${base}-${quote}`))
   const { host } = new URL(format.url)
   // More than one where an answer has the prices of several pairs.
-  const asked = pairs.filter((pair) => fillIn(format.url, pair, format).endsWith(`${host}${target}`))
+  const asked = pairs.filter((pair) => fillTemplate(format.url, pair, format).endsWith(`${host}${target}`))
   const [first] = asked
   if (first === undefined) return undefined
-  const base = baseOf(first)
+  const base = getBaseCurrency(first)
   const rates = ratesOf(base, at)
   const answer = structuredClone(format.example)
   for (const pair of asked)
-    replace(answer, fillIn(format.price, pair, format), () => rates[pair.slice(base.length + 1)])
-  if (format.base !== undefined) replace(answer, format.base, () => base)
+    replace(answer, fillTemplate(format.pricePath, pair, format), () => rates[pair.slice(base.length + 1)])
+  if (format.basePath !== undefined) replace(answer, format.basePath, () => base)
   const timeMs = at.failure === 'stale' ? at.timeMs - STALE_MS : at.timeMs
-  if (format.time !== undefined) replace(answer, format.time, (sample) => timeLike(sample, timeMs))
+  if (format.timePath !== undefined) replace(answer, format.timePath, (sample) => timeLike(sample, timeMs))
   return answer
 }
 
 /** As an exchange gives them, which may fail. */
 function ratesOf(base: string, at: Situation): Readonly<Record<string, string>> {
-  const rates = simulatedRates(base, at)
+  const rates = computeSimulatedRates(base, at)
   if (at.failure !== 'wrong') return rates
   return Object.fromEntries(Object.entries(rates).map(([quote, rate]) => [quote, (Number(rate) * 1.1).toFixed(2)]))
 }
@@ -136,7 +136,7 @@ function timeLike(sample: unknown, timeMs: number): unknown {
 }
 
 function replace(answer: unknown, path: string, valueFor: (sample: unknown) => unknown): void {
-  const place = placeOf(answer, path)
+  const place = locatePath(answer, path)
   if (place === undefined) throw new Error(`the example of an exchange has no ${path}`)
   Reflect.set(place.parent, place.key, valueFor(Reflect.get(place.parent, place.key)))
 }

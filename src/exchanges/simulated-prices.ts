@@ -51,7 +51,7 @@ export const SIMULATED_CURRENCIES = [...Object.keys(FIAT), ...Object.keys(CRYPTO
  *
  * @param at - `timeMs`: wall clock, milliseconds since the Unix epoch
  */
-export function simulatedRates(
+export function computeSimulatedRates(
   base: string,
   at: { readonly seed: string; readonly timeMs: number },
 ): Readonly<Record<string, string>> {

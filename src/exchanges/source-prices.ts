@@ -1,20 +1,20 @@
 import type { PoolReader } from '../chain/pool-reader.ts'
-import { UNISWAP, uniswapFaults } from '../protocol/uniswap-v3.ts'
-import { deviates, formatDeviation } from '../core/consensus/deviation.ts'
+import { UNISWAP, findUniswapProblems } from '../protocol/uniswap-v3.ts'
+import { exceedsDeviation, formatDeviation } from '../core/consensus/deviation.ts'
 import type { Logger } from '../lib/logger.ts'
 import { memoize } from '../lib/memoize.ts'
-import { EXCHANGES, type Exchange, isExchange, namesInSource, signedSource } from './exchanges.ts'
+import { EXCHANGES, type Exchange, isExchange, splitSignedSource, toSignedSource } from './exchanges.ts'
 import { type ConstantsByRound, type NetworkConstants, SIMULATED_SOURCE } from '../protocol/network.ts'
 import { type Observation, type Price, formatPrice } from '../protocol/price.ts'
-import { type Round, roundAt } from '../protocol/statement.ts'
-import { createChainFeed } from './chain-feed.ts'
-import { type HttpFeedComponents, TIMEOUT_MS, createHttpFeed } from './http-feed.ts'
+import { type Round, getRoundAt } from '../protocol/statement.ts'
+import { createChainSource } from './chain-feed.ts'
+import { type SourceComponents, DEFAULT_REQUEST_TIMEOUT_MS, createHttpSource } from './http-feed.ts'
 import {
-  type PairAnswer,
+  type PairResult,
   type PriceSource,
-  type SourceAnswer,
+  type SourceResponse,
   SourceError,
-  answerOf,
+  toSourceResponse,
   fetchPrices,
 } from '../core/price-source.ts'
 
@@ -33,7 +33,7 @@ export interface SourcePrice {
 
 interface SourcePrices extends PriceSource {
   /** By pair and exchange, in the order of the configuration. */
-  latest(): readonly SourcePrice[]
+  getLatestPrices(): readonly SourcePrice[]
 }
 
 /**
@@ -57,7 +57,7 @@ export function combineSources(
     })),
   )
 
-  function combine(pair: string, answers: ReadonlyMap<string, PairAnswer>): PairAnswer {
+  function combine(pair: string, answers: ReadonlyMap<string, PairResult>): PairResult {
     const middle = median([...answers.values()].filter((answer) => 'price' in answer))
     const used: Observation[] = []
     const problems: string[] = []
@@ -77,13 +77,13 @@ export function combineSources(
   }
 
   function distanceFault(name: string, { pair, price }: Observation, middle: Price | undefined): string | undefined {
-    if (middle === undefined || !deviates(price, { price: middle, maxDeviation })) return undefined
+    if (middle === undefined || !exceedsDeviation(price, { price: middle, maxDeviation })) return undefined
     const away = `${formatDeviation(price, middle)} from the median ${formatPrice(middle)}`
     return `${name} gave ${formatPrice(price)} for ${pair}, ${away}`
   }
 
   /** Keeps an answer. Logs when one of several exchanges is left out, and when it is used again. */
-  function note(name: string, answer: PairAnswer, problem: string | undefined): void {
+  function note(name: string, answer: PairResult, problem: string | undefined): void {
     const { pair } = answer
     const before = latest.find((each) => each.name === name && each.pair === pair)
     // Without a new price, the last one stays.
@@ -95,7 +95,7 @@ export function combineSources(
   }
 
   return {
-    latest: () => latest,
+    getLatestPrices: () => latest,
     async fetch(pairs, signal, round) {
       const requests = [...exchanges].map(async ([name, priceSource]) => {
         return [name, await fetchPrices({ priceSource, logger }, pairs, signal, round)] as const
@@ -108,12 +108,12 @@ export function combineSources(
       )
       // The caller reports the faults of the only exchange, and waits if it asks for that.
       const [only, ...others] = answers
-      return only !== undefined && others.length === 0 ? only[1] : answerOf(combined)
+      return only !== undefined && others.length === 0 ? only[1] : toSourceResponse(combined)
     },
   }
 }
 
-function answerFor(pair: string, { observations, faults }: SourceAnswer): PairAnswer {
+function answerFor(pair: string, { observations, failures: faults }: SourceResponse): PairResult {
   const answer = [...observations, ...faults].find((each) => each.pair === pair)
   return answer ?? { pair, reason: `there is no answer for ${pair}` }
 }
@@ -126,7 +126,7 @@ function median(observations: readonly Observation[]): Price | undefined {
 }
 
 /** What GP_SOURCE and GP_PRICEURL say. */
-interface Configured {
+interface SourceSettings {
   readonly sources: readonly string[]
   /**
    * With one name, a server that answers in the format of Coinbase, whatever the name is; with several, a base URL that is
@@ -139,30 +139,33 @@ interface Configured {
 const WAIT_PART = 4
 
 /** The prices of the configured exchanges over HTTP. */
-export function createSourcePrices(
-  components: HttpFeedComponents,
-  options: Configured & Pick<NetworkConstants, 'pairs' | 'intervalMs' | 'maxDeviation'>,
+export function createExchangeSources(
+  components: SourceComponents,
+  options: SourceSettings & Pick<NetworkConstants, 'pairs' | 'intervalMs' | 'maxDeviation'>,
 ): SourcePrices {
-  const exchanges = [...configuredExchanges(options)]
-  const timeoutMs = exchanges.length > 1 ? Math.min(TIMEOUT_MS, options.intervalMs / WAIT_PART) : TIMEOUT_MS
+  const exchanges = [...resolveExchanges(options)]
+  const timeoutMs =
+    exchanges.length > 1
+      ? Math.min(DEFAULT_REQUEST_TIMEOUT_MS, options.intervalMs / WAIT_PART)
+      : DEFAULT_REQUEST_TIMEOUT_MS
   const feeds = exchanges.map(
-    ([source, exchange]) => [source, createHttpFeed(components, { source, exchange, timeoutMs })] as const,
+    ([source, exchange]) => [source, createHttpSource(components, { source, exchange, timeoutMs })] as const,
   )
   return combineSources({ logger: components.logger, exchanges: new Map(feeds) }, options)
 }
 
 /** The prices of the source of each round: another source has feeds of its own. */
-export function createCurrentPrices(
-  components: HttpFeedComponents,
-  options: Configured & { readonly pool?: PoolReader | undefined; readonly constants: ConstantsByRound },
+export function createNetworkSource(
+  components: SourceComponents,
+  options: SourceSettings & { readonly pool?: PoolReader | undefined; readonly constants: ConstantsByRound },
 ): SourcePrices & { readonly faultOf: (now: NetworkConstants) => string | undefined } {
   const { sources, priceUrl, pool, constants } = options
   const namesOf = ({ source }: NetworkConstants): readonly string[] =>
-    source === SIMULATED_SOURCE || source === signedSource(sources) ? sources : namesInSource(source)
+    source === SIMULATED_SOURCE || source === toSignedSource(sources) ? sources : splitSignedSource(source)
   /** Why this node cannot have prices with these constants, whatever servers answer. */
   const faultOf = (now: NetworkConstants): string | undefined => {
     if (now.source === UNISWAP.source && pool !== undefined) {
-      const [fault] = uniswapFaults(now)
+      const [fault] = findUniswapProblems(now)
       return fault && `the network needs ${fault.expected}`
     }
     if (priceUrl !== undefined || namesOf(now).every(isExchange)) return undefined
@@ -175,23 +178,24 @@ export function createCurrentPrices(
       combineSources({ logger: components.logger, exchanges: new Map([[now.source, feed]]) }, now)
     const fault = faultOf(now)
     if (fault !== undefined) return only({ fetch: () => Promise.reject(new SourceError('unknown-source', fault)) })
-    if (now.source === UNISWAP.source && pool !== undefined) return only(createChainFeed(components, { ...now, pool }))
-    return createSourcePrices(components, { ...now, sources: namesOf(now), priceUrl })
+    if (now.source === UNISWAP.source && pool !== undefined)
+      return only(createChainSource(components, { ...now, pool }))
+    return createExchangeSources(components, { ...now, sources: namesOf(now), priceUrl })
   })
-  const currentRound = (): Round => roundAt(components.clock.now().wallMs, constants.intervalMs)
+  const currentRound = (): Round => getRoundAt(components.clock.now().wallMs, constants.intervalMs)
   return {
     async fetch(pairs, signal, round) {
       const answer = await pricesOf(constants.at(round ?? currentRound())).fetch(pairs, signal, round)
       if (round === undefined || pool !== undefined || round === currentRound()) return answer
       throw new SourceError('unknown-source', `without GP_RPC, this node gets only the price of the current round`)
     },
-    latest: () => pricesOf(constants.at(currentRound())).latest(),
+    getLatestPrices: () => pricesOf(constants.at(currentRound())).getLatestPrices(),
     faultOf,
   }
 }
 
 /** @throws {RangeError} for an unknown name, unless it is the only one and there is a `priceUrl` */
-export function configuredExchanges({ sources, priceUrl }: Configured): ReadonlyMap<string, Exchange> {
+export function resolveExchanges({ sources, priceUrl }: SourceSettings): ReadonlyMap<string, Exchange> {
   const [first = '', ...others] = sources
   if (others.length === 0 && priceUrl !== undefined) {
     return new Map([[first, { ...EXCHANGES.coinbase, url: coinbaseAt(priceUrl) }]])

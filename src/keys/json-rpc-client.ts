@@ -5,7 +5,7 @@ import { withTimeout } from '../lib/async.ts'
 import type { Clock } from '../lib/clock.ts'
 import { isObject } from '../lib/json.ts'
 import type { SecretValue } from '../lib/secret-value.ts'
-import { parseJson, printable } from '../lib/text.ts'
+import { tryParseJson, escapeUnprintable } from '../lib/text.ts'
 import { SigningError } from './typed-data-signer.ts'
 
 /** For a whole request, from the connection to the last byte of the answer, milliseconds. */
@@ -87,10 +87,11 @@ function retire(agent: HttpsAgent): void {
 
 /** Web3signer gives errors of JSON-RPC with various HTTP statuses. */
 function resultOf(host: string, { status, data }: AxiosResponse<string>): unknown {
-  const answer = parseJson(data)
+  const answer = tryParseJson(data)
   const error = memberOf(answer, 'error')
   const message = memberOf(error, 'message') ?? memberOf(answer, 'message')
-  const quoted = typeof message === 'string' ? ` ${JSON.stringify(printable(message).slice(0, MESSAGE_LIMIT))}` : ''
+  const quoted =
+    typeof message === 'string' ? ` ${JSON.stringify(escapeUnprintable(message).slice(0, MESSAGE_LIMIT))}` : ''
   if (error !== undefined && error !== null) {
     throw new SigningError('error-answer', `${host} answers${quoted || ' with an error'}`)
   }

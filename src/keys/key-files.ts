@@ -2,14 +2,14 @@ import { randomBytes, randomUUID } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { link, mkdir, rename, stat, unlink, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
-import { codeOf } from '../lib/errors.ts'
-import { TextError, decodeText } from '../lib/decode-text.ts'
-import { quoteForShell, readBytes, syncToDisk, unlessMissing } from '../lib/files.ts'
+import { getErrorCode } from '../lib/errors.ts'
+import { TextFileError, decodeText } from '../lib/decode-text.ts'
+import { quoteForShell, readFileBytes, syncToDisk, ignoreMissingFile } from '../lib/files.ts'
 import type { Logger } from '../lib/logger.ts'
 import { SecretValue } from '../lib/secret-value.ts'
-import { firstLine } from '../lib/text.ts'
+import { getFirstLine } from '../lib/text.ts'
 import { KeyError } from './key-error.ts'
-import { type KeystoreCost, type PrivateKey, openKeystore, sealKeystore } from './keystore.ts'
+import { type KeystoreCost, type PrivateKey, decryptKeystore, encryptKeystore } from './keystore.ts'
 
 /** A keystore, and the file whose first line is its password. */
 export interface KeyFiles {
@@ -30,12 +30,12 @@ export async function readKeyFiles({ file, passwordFile }: KeyFiles, logger: Log
   const password = await readPassword({ file, passwordFile }, logger)
   for (const candidate of possiblePasswords(password)) {
     try {
-      return await openKeystore(text, new SecretValue(candidate), file)
+      return await decryptKeystore(text, new SecretValue(candidate), file)
     } catch (error) {
       if (!(error instanceof KeyError) || error.code !== 'wrong-password') throw error
     }
   }
-  const isEmpty = firstLine(decodeText(password, passwordFile)) === ''
+  const isEmpty = getFirstLine(decodeText(password, passwordFile)) === ''
   const which = isEmpty ? `the first line of ${passwordFile} is empty: an empty password` : 'the password'
   throw new KeyError('wrong-password', `${which} does not open ${file}, or the file is damaged`)
 }
@@ -55,16 +55,16 @@ export async function writeKeyFiles(
   // Another process may write one at the same time.
   if (!existsSync(passwordFile)) {
     await createPrivateFile(passwordFile, `${randomBytes(24).toString('hex')}\n`).catch((error: unknown) => {
-      if (!isExisting(error)) throw error
+      if (!isFileExistsError(error)) throw error
     })
   }
-  const password = firstLine(decodeText(await readPassword({ file, passwordFile }, logger), passwordFile))
+  const password = getFirstLine(decodeText(await readPassword({ file, passwordFile }, logger), passwordFile))
   // An empty one is accepted for keystores of other programs only.
   if (password === '') {
     const message = `the first line of ${passwordFile} is empty: put a password there, or delete the file to have one generated`
     throw new KeyError('no-password', message)
   }
-  await createPrivateFile(file, await sealKeystore(privateKey, { password: new SecretValue(password), cost }))
+  await createPrivateFile(file, await encryptKeystore(privateKey, { password: new SecretValue(password), cost }))
 }
 
 /** @throws {KeyError} `no-password`, `unreadable` */
@@ -80,12 +80,12 @@ async function readPassword({ file, passwordFile }: KeyFiles, logger: Logger): P
  */
 function possiblePasswords(bytes: Uint8Array): ReadonlySet<string> {
   // Release 0.1 decoded every password file as UTF-8, so its keystores may be encrypted with that reading.
-  const asUtf8 = firstLine(Buffer.from(bytes).toString())
+  const asUtf8 = getFirstLine(Buffer.from(bytes).toString())
   let line = asUtf8
   try {
-    line = firstLine(decodeText(bytes, ''))
+    line = getFirstLine(decodeText(bytes, ''))
   } catch (error) {
-    if (!(error instanceof TextError)) throw error
+    if (!(error instanceof TextFileError)) throw error
   }
   return new Set([line, line.normalize('NFKC'), line.trim(), asUtf8])
 }
@@ -104,9 +104,9 @@ export async function createPrivateFile(file: string, content: string | Uint8Arr
     await renameToNew(temporary, file)
     await syncToDisk(dirname(file))
   } catch (error) {
-    if (codeOf(error) === 'EEXIST') throw new KeyError('exists', `${file} exists already`, { cause: error })
+    if (getErrorCode(error) === 'EEXIST') throw new KeyError('exists', `${file} exists already`, { cause: error })
     const advice = 'see that this user may write there, and that its disk has space'
-    throw new KeyError('unwritable', `cannot write ${file} (${codeOf(error)}): ${advice}`, { cause: error })
+    throw new KeyError('unwritable', `cannot write ${file} (${getErrorCode(error)}): ${advice}`, { cause: error })
   }
 }
 
@@ -115,10 +115,10 @@ async function renameToNew(from: string, to: string): Promise<void> {
   try {
     await link(from, to)
   } catch (error) {
-    if (codeOf(error) === 'EEXIST' || existsSync(to)) throw error
+    if (getErrorCode(error) === 'EEXIST' || existsSync(to)) throw error
     await rename(from, to)
   } finally {
-    await unlink(from).catch(unlessMissing)
+    await unlink(from).catch(ignoreMissingFile)
   }
 }
 
@@ -130,7 +130,7 @@ async function renameToNew(from: string, to: string): Promise<void> {
  */
 export async function readPrivateFile(file: string, logger: Logger): Promise<Uint8Array | undefined> {
   try {
-    const bytes = readBytes(file)
+    const bytes = readFileBytes(file)
     const { mode } = await stat(file)
     // Windows has no such bits and reports all of them as set.
     if (process.platform !== 'win32' && (mode & 0o044) !== 0) {
@@ -138,17 +138,17 @@ export async function readPrivateFile(file: string, logger: Logger): Promise<Uin
     }
     return bytes
   } catch (cause) {
-    if (codeOf(cause) === 'ENOENT') return undefined
-    const reason = cause instanceof TextError ? cause.reason : codeOf(cause)
+    if (getErrorCode(cause) === 'ENOENT') return undefined
+    const reason = cause instanceof TextFileError ? cause.reason : getErrorCode(cause)
     throw new KeyError('unreadable', `cannot read ${file} (${reason}): see that this user may read it`, { cause })
   }
 }
 
-export function isExisting(error: unknown): boolean {
+export function isFileExistsError(error: unknown): boolean {
   return error instanceof KeyError && error.code === 'exists'
 }
 
 /** Where the signing key of a data directory is. */
-export function keyFilesIn(directory: string): KeyFiles {
+export function getKeyFiles(directory: string): KeyFiles {
   return { file: join(directory, 'signing-key.json'), passwordFile: join(directory, 'signing-key.password') }
 }

@@ -1,8 +1,8 @@
 import { createCipheriv, createDecipheriv, pbkdf2, randomBytes, randomUUID, scrypt, timingSafeEqual } from 'node:crypto'
-import { messageOf } from '../lib/errors.ts'
-import { type Json, isObject } from '../lib/json.ts'
+import { getErrorMessage } from '../lib/errors.ts'
+import { type JsonObject, isObject } from '../lib/json.ts'
 import { SecretValue } from '../lib/secret-value.ts'
-import { parseJson } from '../lib/text.ts'
+import { tryParseJson } from '../lib/text.ts'
 import { type Address, parseAddress } from '../protocol/address.ts'
 import { keccak256 } from '../protocol/keccak.ts'
 import { KeyError } from './key-error.ts'
@@ -15,20 +15,20 @@ export interface PrivateKey {
 }
 
 /** The address of a private key; undefined when the bytes are not a secp256k1 private key. */
-export function addressOfPrivateKey(bytes: Uint8Array): Address | undefined {
-  return loadSecp256k1().curve.addressOf(bytes)
+export function deriveAddress(bytes: Uint8Array): Address | undefined {
+  return loadSecp256k1().curve.getAddress(bytes)
 }
 
 /** @throws {KeyError} `not-a-key` when the bytes are not a secp256k1 private key */
-export function privateKeyOf(privateKey: SecretValue<Uint8Array>): PrivateKey {
-  const address = addressOfPrivateKey(privateKey.reveal())
+export function toPrivateKey(privateKey: SecretValue<Uint8Array>): PrivateKey {
+  const address = deriveAddress(privateKey.reveal())
   if (address === undefined) throw new KeyError('not-a-key', 'this is not a secp256k1 private key')
   return { address, privateKey }
 }
 
 export function generatePrivateKey(): PrivateKey {
   // The chance that 32 random bytes are not below the group order is 2^-128.
-  return privateKeyOf(new SecretValue(Uint8Array.from(randomBytes(32))))
+  return toPrivateKey(new SecretValue(Uint8Array.from(randomBytes(32))))
 }
 
 /**
@@ -48,7 +48,7 @@ const CIPHER = 'aes-128-ctr'
  *
  * @see https://ethereum.org/developers/docs/data-structures-and-encoding/web3-secret-storage
  */
-export async function sealKeystore(
+export async function encryptKeystore(
   privateKey: SecretValue<Uint8Array>,
   { password, cost }: { readonly password: SecretValue<string>; readonly cost: KeystoreCost },
 ): Promise<string> {
@@ -56,7 +56,7 @@ export async function sealKeystore(
   const derived = await deriveKey(password, 'scrypt', kdfparams)
   const iv = randomBytes(16)
   const ciphertext = createCipheriv(CIPHER, derived.subarray(0, 16), iv).update(privateKey.reveal())
-  const { address } = privateKeyOf(privateKey)
+  const { address } = toPrivateKey(privateKey)
   const crypto = {
     cipher: CIPHER,
     cipherparams: { iv: iv.toString('hex') },
@@ -74,15 +74,15 @@ export async function sealKeystore(
  * @param file - the name of the file, for messages
  * @throws {KeyError} `not-a-keystore`, `wrong-password`, `damaged`
  */
-export async function openKeystore(text: string, password: SecretValue<string>, file: string): Promise<PrivateKey> {
-  const parsed = parseJson(text)
+export async function decryptKeystore(text: string, password: SecretValue<string>, file: string): Promise<PrivateKey> {
+  const parsed = tryParseJson(text)
   if (parsed === undefined) throw new KeyError('not-a-keystore', `${file} is not a keystore: it is not JSON`)
   const keystore = fieldsOf(parsed)
   if (keystore['version'] !== 3) {
     throw new KeyError('not-a-keystore', `${file} is not a keystore in Web3 Secret Storage format, version 3`)
   }
   const bytes = await decrypt(keystore, password, file)
-  const address = addressOfPrivateKey(bytes)
+  const address = deriveAddress(bytes)
   if (address === undefined) throw new KeyError('damaged', `${file} holds no secp256k1 private key`)
   const claimed = typeof keystore['address'] === 'string' ? keystore['address'].replace(/^0x/i, '') : ''
   const named = parseAddress(`0x${claimed.toLowerCase()}`)
@@ -93,7 +93,7 @@ export async function openKeystore(text: string, password: SecretValue<string>, 
   return { address, privateKey: new SecretValue(bytes) }
 }
 
-async function decrypt(keystore: Json, password: SecretValue<string>, file: string): Promise<Uint8Array> {
+async function decrypt(keystore: JsonObject, password: SecretValue<string>, file: string): Promise<Uint8Array> {
   try {
     const { kdf, kdfparams, cipher, cipherparams, ciphertext, mac } = fieldsOf(keystore['crypto'])
     if (cipher !== CIPHER && cipher !== 'aes-128-cbc') throw new Error(`its cipher is not ${CIPHER}`)
@@ -107,7 +107,7 @@ async function decrypt(keystore: Json, password: SecretValue<string>, file: stri
       return Uint8Array.from(Buffer.concat([decipher.update(encrypted), decipher.final()]))
     }
   } catch (cause) {
-    throw new KeyError('damaged', `${file} is a damaged keystore: ${messageOf(cause)}`, { cause })
+    throw new KeyError('damaged', `${file} is a damaged keystore: ${getErrorMessage(cause)}`, { cause })
   }
   throw new KeyError('wrong-password', `the password does not open ${file}, or the file is damaged`)
 }
@@ -118,7 +118,7 @@ const SCRYPT_WORK_LIMIT = 2 ** 24
 const SCRYPT_MEMORY_LIMIT = 512 * 1024 ** 2
 
 /** At least 32 bytes: the first half encrypts, the second authenticates. */
-async function deriveKey(password: SecretValue<string>, kdf: unknown, parameters: Json): Promise<Buffer> {
+async function deriveKey(password: SecretValue<string>, kdf: unknown, parameters: JsonObject): Promise<Buffer> {
   const numberOf = (name: keyof typeof LIMITS, least = 1): number => {
     const value = parameters[name]
     if (Number.isSafeInteger(value) && Number(value) >= least && Number(value) <= LIMITS[name]) return Number(value)
@@ -143,7 +143,7 @@ function macOf(derived: Buffer, ciphertext: Buffer): Buffer {
 }
 
 /** Its fields, with names and texts in lower case: some wallets write `Crypto` or `AES-128-CTR`. */
-function fieldsOf(value: unknown): Json {
+function fieldsOf(value: unknown): JsonObject {
   const entries = isObject(value) ? Object.entries(value) : []
   return Object.fromEntries(
     entries.map(([name, field]) => [name.toLowerCase(), typeof field === 'string' ? field.toLowerCase() : field]),

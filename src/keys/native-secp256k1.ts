@@ -1,7 +1,7 @@
 import { createRequire } from 'node:module'
-import { messageOf } from '../lib/errors.ts'
-import { firstLine } from '../lib/text.ts'
-import { type Address, addressFromBytes, addressOfPublicKey } from '../protocol/address.ts'
+import { getErrorMessage } from '../lib/errors.ts'
+import { getFirstLine } from '../lib/text.ts'
+import { type Address, bytesToAddress, publicKeyToAddress } from '../protocol/address.ts'
 import { equalBytes, fromHex, toHex } from '../protocol/hex.ts'
 import { nobleSecp256k1 } from '../protocol/noble-secp256k1.ts'
 import { type Secp256k1, joinSignature } from '../protocol/signature.ts'
@@ -9,10 +9,10 @@ import { type Secp256k1, joinSignature } from '../protocol/signature.ts'
 export interface LoadedSecp256k1 {
   readonly curve: Secp256k1
   /** Why the curve is the portable one; undefined when it is libsecp256k1. */
-  readonly fault?: Secp256k1Fault
+  readonly fallback?: Secp256k1Fallback
 }
 
-export interface Secp256k1Fault {
+export interface Secp256k1Fallback {
   /** `not-loaded`: this machine has no binary that fits it. `wrong-answers`: it has, and what that says is false. */
   readonly code: 'not-loaded' | 'wrong-answers'
   /** One line, for people. */
@@ -31,11 +31,11 @@ export function loadSecp256k1({ load = loadBindings }: { readonly load?: () => u
   try {
     library = load()
   } catch (error) {
-    return { curve: nobleSecp256k1, fault: { code: 'not-loaded', reason: firstLine(messageOf(error)) } }
+    return { curve: nobleSecp256k1, fallback: { code: 'not-loaded', reason: getFirstLine(getErrorMessage(error)) } }
   }
   const curve = createNativeSecp256k1(library as Libsecp256k1)
   const reason = selfCheck(curve)
-  return reason === undefined ? { curve } : { curve: nobleSecp256k1, fault: { code: 'wrong-answers', reason } }
+  return reason === undefined ? { curve } : { curve: nobleSecp256k1, fallback: { code: 'wrong-answers', reason } }
 }
 
 /** Not the main module of the package: that hides a failure to load behind a slow implementation of its own. */
@@ -44,7 +44,7 @@ function loadBindings(): unknown {
 }
 
 const KEY = fromHex('0x2cdfb3c20a8491bc756c54956d5071e21f2ee1a8b4a3fe7660f7f9949b367188')
-const ADDRESS = addressFromBytes(fromHex('0x1d443bd1e3cd585b0908270c5e6397ee811ef489'))
+const ADDRESS = bytesToAddress(fromHex('0x1d443bd1e3cd585b0908270c5e6397ee811ef489'))
 
 /** Made by an independent library with {@link KEY}: one signature for each v. */
 const SIGNED = [
@@ -72,7 +72,7 @@ const R_OF_NO_KEY = [
 /** What is wrong with an implementation, in one line; undefined when nothing is. */
 function selfCheck(curve: Secp256k1): string | undefined {
   try {
-    if (curve.addressOf(KEY) !== ADDRESS) return 'a known key has another address'
+    if (curve.getAddress(KEY) !== ADDRESS) return 'a known key has another address'
     for (const { digest, signature } of SIGNED) {
       if (!equalBytes(curve.sign(fromHex(digest), KEY), fromHex(signature))) return 'a known signature has other bytes'
       if (curve.recover(fromHex(digest), fromHex(signature)) !== ADDRESS) return 'a known signature has another signer'
@@ -83,7 +83,7 @@ function selfCheck(curve: Secp256k1): string | undefined {
     }
     return undefined
   } catch (error) {
-    return firstLine(messageOf(error))
+    return getFirstLine(getErrorMessage(error))
   }
 }
 
@@ -118,13 +118,13 @@ export function createNativeSecp256k1(library: Libsecp256k1): Secp256k1 {
       const recid = (signature[64] ?? 0) - 27
       if (recid < 0 || recid > 3) return undefined
       return unlessRefused(() =>
-        addressOfPublicKey(library.ecdsaRecover(signature.subarray(0, 64), recid, digest, false)),
+        publicKeyToAddress(library.ecdsaRecover(signature.subarray(0, 64), recid, digest, false)),
       )
     },
 
-    addressOf(privateKey) {
+    getAddress(privateKey) {
       if (privateKey.length !== PRIVATE_KEY_BYTES) return undefined
-      return unlessRefused(() => addressOfPublicKey(library.publicKeyCreate(privateKey, false)))
+      return unlessRefused(() => publicKeyToAddress(library.publicKeyCreate(privateKey, false)))
     },
   }
 }

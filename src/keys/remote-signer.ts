@@ -1,5 +1,5 @@
 import type { Components } from '../lib/components.ts'
-import { type RetryPace, retryDelayMs, waited } from '../lib/back-off.ts'
+import { type BackoffOptions, computeRetryDelayMs, sleepUnlessAborted } from '../lib/back-off.ts'
 import { validateClientCertificate } from '../lib/client-certificate.ts'
 import { readTextFile } from '../lib/files.ts'
 import { followFile } from '../lib/follow-file.ts'
@@ -9,13 +9,13 @@ import type { SecretValue } from '../lib/secret-value.ts'
 import { type Address, parseAddress } from '../protocol/address.ts'
 import type { DataToSign } from '../protocol/eip712.ts'
 import { fromHex } from '../protocol/hex.ts'
-import { type Secp256k1, canonicalSignature, recoverSigner } from '../protocol/signature.ts'
+import { type Secp256k1, toCanonicalSignature, recoverSigner } from '../protocol/signature.ts'
 import type { Signature } from '../protocol/statement.ts'
 import { createJsonRpcClient } from './json-rpc-client.ts'
 import { KeyError } from './key-error.ts'
 import { SigningError, type TypedDataSigner } from './typed-data-signer.ts'
 
-const RETRY: RetryPace = { firstMs: 250, capMs: 2_000 }
+const RETRY: BackoffOptions = { firstMs: 250, capMs: 2_000 }
 /** Addresses that are listed in a message. */
 const SHOWN_ADDRESSES = 10
 
@@ -60,9 +60,10 @@ export async function openRemoteSigner(
       try {
         return await attempt()
       } catch (error) {
-        const delayMs = retryDelayMs(random, { ...RETRY, failures })
+        const delayMs = computeRetryDelayMs(random, { ...RETRY, failures })
         const isOver = clock.now().monoMs + delayMs > untilMs
-        if (!(error instanceof SigningError) || isOver || !(await waited(clock, delayMs, signal))) throw error
+        if (!(error instanceof SigningError) || isOver || !(await sleepUnlessAborted(clock, delayMs, signal)))
+          throw error
       }
     }
   }
@@ -94,7 +95,7 @@ export async function openRemoteSigner(
       throw new SigningError('unexpected-shape', `${host} answers with something that is no signature`)
     }
     const signature = fromHex(result.toLowerCase())
-    const canonical = canonicalSignature(curve, { id: digest, signature, signer: address })
+    const canonical = toCanonicalSignature(curve, { id: digest, signature, signer: address })
     if (canonical !== undefined) return canonical
     // The last byte is 27 or 28, or 0 or 1; without one, two keys come into question.
     if ((signature[64] ?? 27) < 27) signature[64] = (signature[64] ?? 0) + 27
@@ -111,7 +112,7 @@ export async function openRemoteSigner(
     address,
     isRemote: true,
     sign: (data, options) => repeat(() => request(data), options?.retryForMs ?? 0),
-    fault: () => fault,
+    getFailureReason: () => fault,
     stop: () => stopping.abort(new SigningError('unreachable', 'the node is stopping')),
   }
 }

@@ -2,8 +2,8 @@ import { quoteForShell } from '../lib/files.ts'
 import type { Logger } from '../lib/logger.ts'
 import type { SecretValue } from '../lib/secret-value.ts'
 import { KeyError } from './key-error.ts'
-import { type KeyFiles, isExisting, keyFilesIn, readKeyFiles, writeKeyFiles } from './key-files.ts'
-import { type PrivateKey, generatePrivateKey, privateKeyOf } from './keystore.ts'
+import { type KeyFiles, isFileExistsError, getKeyFiles, readKeyFiles, writeKeyFiles } from './key-files.ts'
+import { type PrivateKey, generatePrivateKey, toPrivateKey } from './keystore.ts'
 
 /** The key that a node signs with. */
 export interface SigningKey extends PrivateKey {
@@ -21,8 +21,8 @@ export type SigningKeySource =
 
 /** @returns undefined when there is no key at `source` */
 export async function findSigningKey(source: SigningKeySource, logger: Logger): Promise<SigningKey | undefined> {
-  if (source.kind === 'private-key') return { ...privateKeyOf(source.privateKey), isNew: false, file: undefined }
-  const files = source.kind === 'key-file' ? source : keyFilesIn(source.directory)
+  if (source.kind === 'private-key') return { ...toPrivateKey(source.privateKey), isNew: false, file: undefined }
+  const files = source.kind === 'key-file' ? source : getKeyFiles(source.directory)
   const key = await readKeyFiles(files, logger)
   return key && { ...key, isNew: false, file: files.file }
 }
@@ -36,14 +36,14 @@ export async function loadSigningKey(source: SigningKeySource, logger: Logger): 
   const found = await findSigningKey(source, logger)
   if (found !== undefined) return found
   if (source.kind !== 'data-dir') throw new KeyError('unreadable', describeMissingKey(source))
-  const files = keyFilesIn(source.directory)
+  const files = getKeyFiles(source.directory)
   const key = generatePrivateKey()
   try {
     // The password is stored next to the keystore: an expensive derivation would protect nothing.
     await writeKeyFiles(files, { privateKey: key.privateKey, cost: 'light' }, logger)
   } catch (error) {
     // Another process may have generated one at the same time.
-    const other = isExisting(error) ? await findSigningKey(source, logger) : undefined
+    const other = isFileExistsError(error) ? await findSigningKey(source, logger) : undefined
     if (other === undefined) throw error
     return other
   }
@@ -57,7 +57,7 @@ export async function loadSigningKey(source: SigningKeySource, logger: Logger): 
 export function describeMissingKey(source: SigningKeySource): string {
   if (source.kind === 'private-key') return 'GP_PRIVATEKEY is empty'
   if (source.kind === 'data-dir') {
-    const { file } = keyFilesIn(source.directory)
+    const { file } = getKeyFiles(source.directory)
     return `${file} does not exist: gossip-price keys new generates a key, and so does the first start of a node`
   }
   const [file, passwordFile] = [source.file, source.passwordFile].map(quoteForShell)

@@ -18,7 +18,7 @@ export interface TypedDataSigner {
    */
   sign(data: DataToSign, options?: { readonly retryForMs?: number }): Promise<Signature>
   /** Why there are no signatures now; undefined when there are, as far as is known. */
-  fault(): string | undefined
+  getFailureReason(): string | undefined
   /** Ends all requests. */
   stop(): void
 }
@@ -42,7 +42,7 @@ export function createLocalSigner(curve: Pick<Secp256k1, 'sign'>, key: PrivateKe
     address: key.address,
     isRemote: false,
     sign: async ({ digest }) => curve.sign(fromHex(digest), key.privateKey.reveal()),
-    fault: () => undefined,
+    getFailureReason: () => undefined,
     stop: () => undefined,
   }
 }

@@ -1,14 +1,14 @@
 import { type Clock, systemClock } from './clock.ts'
 
 /** setTimeout takes 31 bits of milliseconds. A longer timer ends at once. */
-export const LONGEST_TIMER_MS = 2 ** 31 - 1
+export const MAX_TIMER_MS = 2 ** 31 - 1
 
 /**
  * Waits for `task`, which is not cancelled, until `signal` aborts.
  *
  * @throws the signal's reason when it aborts first, or has aborted
  */
-export function unlessAborted<T>(task: Promise<T>, signal: AbortSignal): Promise<T> {
+export function raceSignal<T>(task: Promise<T>, signal: AbortSignal): Promise<T> {
   return new Promise((resolve, reject) => {
     const onAbort = (): void => reject(signal.reason as Error)
     if (signal.aborted) onAbort()
@@ -28,7 +28,7 @@ export async function waitAtMost<T>(clock: Clock, ms: number, task: Promise<T> |
   }
 }
 
-interface TimeLimit {
+interface TimeoutOptions {
   readonly clock: Clock
   readonly ms: number
   /** Ends the task earlier. */
@@ -38,7 +38,7 @@ interface TimeLimit {
 }
 
 /** Runs a task with a signal that aborts after `ms` milliseconds. */
-export async function withTimeout<T>(limit: TimeLimit, task: (signal: AbortSignal) => Promise<T>): Promise<T> {
+export async function withTimeout<T>(limit: TimeoutOptions, task: (signal: AbortSignal) => Promise<T>): Promise<T> {
   const { clock, ms, signal, reason } = limit
   // Not `AbortSignal.any`: sockets go on listening to it after the task, and Node.js would keep it for ever.
   const ended = new AbortController()
@@ -60,7 +60,7 @@ export async function withTimeout<T>(limit: TimeLimit, task: (signal: AbortSigna
  * @throws the signal's reason when it aborts first
  */
 export async function poll<T>(
-  { clock, ms, signal, everyMs = 20 }: Omit<TimeLimit, 'reason'> & { readonly everyMs?: number },
+  { clock, ms, signal, everyMs = 20 }: Omit<TimeoutOptions, 'reason'> & { readonly everyMs?: number },
   attempt: () => Promise<T | false> | T | false,
 ): Promise<T | false> {
   const deadlineMs = clock.now().monoMs + ms
@@ -73,7 +73,7 @@ export async function poll<T>(
 }
 
 /** Returns a function that runs tasks one after another, also after one has failed. */
-export function oneAtATime(): <T>(task: () => Promise<T> | T) => Promise<T> {
+export function createSerialQueue(): <T>(task: () => Promise<T> | T) => Promise<T> {
   let last: Promise<unknown> = Promise.resolve()
   return (task) => {
     const result = last.then(task)
@@ -83,29 +83,29 @@ export function oneAtATime(): <T>(task: () => Promise<T> | T) => Promise<T> {
 }
 
 /** How many tasks run at once. */
-const PARALLEL = 8
+const MAX_PARALLEL_CALLS = 8
 
-function* entriesOf<T>(items: readonly T[]): Generator<readonly [number, T]> {
+function* iterateEntries<T>(items: readonly T[]): Generator<readonly [number, T]> {
   yield* items.entries()
 }
 
 /** Maps items, some at once. After an error, no further call is made. */
-export async function inParallel<T, Result>(
+export async function mapInParallel<T, Result>(
   items: readonly T[],
   work: (item: T, index: number) => Promise<Result>,
 ): Promise<Result[]> {
   const results: Result[] = []
   // When one call fails, the generator ends for the others, too.
-  const rest = entriesOf(items)
+  const rest = iterateEntries(items)
   const next = async (): Promise<void> => {
     for (const [index, item] of rest) results[index] = await work(item, index)
   }
-  await Promise.all(Array.from({ length: PARALLEL }, next))
+  await Promise.all(Array.from({ length: MAX_PARALLEL_CALLS }, next))
   return results
 }
 
 /** However busy the event loop is, a task never blocks it for longer than this. */
-const LONGEST_SLICE_MS = 1_000
+const MAX_SLICE_MS = 1_000
 
 /**
  * Keeps a long task from blocking the event loop, without letting a busy event loop starve the task. If the other tasks
@@ -126,15 +126,15 @@ export function createTimeSlice(
     if (yieldedAtMs < sliceEndMs) return
     await nextTurn()
     const resumedAtMs = clock.now().monoMs
-    const sliceMs = Math.max(shortestSliceMs, Math.min(LONGEST_SLICE_MS, resumedAtMs - yieldedAtMs))
+    const sliceMs = Math.max(shortestSliceMs, Math.min(MAX_SLICE_MS, resumedAtMs - yieldedAtMs))
     sliceEndMs = resumedAtMs + sliceMs
   }
 }
 
 /** Browsers wait some milliseconds between two turns. */
-const TURN_MS = 50
+const BROWSER_SLICE_MS = 50
 
 /** Keeps long calculations from blocking the page, and from letting connections be closed. */
-export function takeTurns(): () => Promise<void> {
-  return createTimeSlice(systemClock, () => systemClock.sleep(0), TURN_MS)
+export function createBrowserTimeSlice(): () => Promise<void> {
+  return createTimeSlice(systemClock, () => systemClock.sleep(0), BROWSER_SLICE_MS)
 }

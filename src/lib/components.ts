@@ -13,6 +13,6 @@ export interface Components {
 }
 
 /** The components for a part of the program: its lines in the log have this name. */
-export function forPart<C extends Pick<Components, 'logger'>>(components: C, part: string): C {
+export function withChildLogger<C extends Pick<Components, 'logger'>>(components: C, part: string): C {
   return { ...components, logger: components.logger.child(part) }
 }

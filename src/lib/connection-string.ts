@@ -37,14 +37,14 @@ export function parseConnectionString(text: string): ConnectionSettings {
     /^ssl/i.test(name) ? name.toLowerCase().replace(/[_-]/g, '') : name,
     value,
   ])
-  return checkSettings(Object.fromEntries(named) as ConnectionSettings)
+  return assertValidSettings(Object.fromEntries(named) as ConnectionSettings)
 }
 
 /**
  * @returns the same settings
  * @throws {ConnectionStringError} when one has a value that it cannot have
  */
-export function checkSettings(settings: ConnectionSettings): ConnectionSettings {
+export function assertValidSettings(settings: ConnectionSettings): ConnectionSettings {
   for (const [name, choices] of Object.entries(CHOICES)) {
     const value = settings[name]
     if (value !== undefined && !choices.includes(value)) throw expected(`${name} to be one of ${choices.join(', ')}`)

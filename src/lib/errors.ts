@@ -1,12 +1,12 @@
 /** The code of an error of the operating system, such as `ENOENT`; other errors as text. */
-export function codeOf(error: unknown): string {
+export function getErrorCode(error: unknown): string {
   return error instanceof Error && 'code' in error ? String(error.code) : String(error)
 }
 
 /** What was thrown, as text for people. */
-export function messageOf(error: unknown): string {
+export function getErrorMessage(error: unknown): string {
   // Node joins the errors of several addresses of one host without a message.
-  if (error instanceof AggregateError && error.message === '') return error.errors.map(messageOf).join('; ')
+  if (error instanceof AggregateError && error.message === '') return error.errors.map(getErrorMessage).join('; ')
   if (!(error instanceof Error)) return String(error)
   return error.message === '' ? error.name : error.message
 }

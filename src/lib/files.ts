@@ -2,8 +2,8 @@ import { closeSync, fstatSync, openSync, readFileSync } from 'node:fs'
 import { open, rename, rm, writeFile } from 'node:fs/promises'
 import { devNull } from 'node:os'
 import { dirname } from 'node:path'
-import { TextError, checkSize, decodeText } from './decode-text.ts'
-import { codeOf } from './errors.ts'
+import { TextFileError, assertSizeWithinLimit, decodeText } from './decode-text.ts'
+import { getErrorCode } from './errors.ts'
 
 /** Quotes a text as one word of a POSIX shell. */
 export function quoteForShell(text: string): string {
@@ -17,7 +17,7 @@ export function quoteForShell(text: string): string {
  * @param options - `mode`: the permissions. @default those of the process. `draft`: the file that is renamed, which must be in
  *   the same directory
  */
-export async function writeWhole(
+export async function writeFileAtomically(
   file: string,
   content: string | Uint8Array,
   { draft = `${file}.new`, ...options }: { readonly mode?: number; readonly draft?: string } = {},
@@ -37,31 +37,31 @@ export async function syncToDisk(path: string): Promise<void> {
 }
 
 /** For `catch`: the result is undefined when a file does not exist. Other errors are thrown again. */
-export function unlessMissing(error: unknown): undefined {
-  const code = codeOf(error)
+export function ignoreMissingFile(error: unknown): undefined {
+  const code = getErrorCode(error)
   if (code !== 'ENOENT' && code !== 'ENOTDIR') throw error
 }
 
 /**
  * Reads a text file: see {@link decodeText}.
  *
- * @throws {TextError} also when the file is too large; and errors of the file system
+ * @throws {TextFileError} also when the file is too large; and errors of the file system
  */
 export function readTextFile(file: string): string {
-  return decodeText(readBytes(file), file)
+  return decodeText(readFileBytes(file), file)
 }
 
 /**
  * Like {@link readTextFile}, with U+FFFD for bytes that are not UTF-8, which may be in comments or in lines for other
  * programs.
  *
- * @throws {TextError} when it contains something else than text; and errors of the file system
+ * @throws {TextFileError} when it contains something else than text; and errors of the file system
  */
-export function readPartialText(file: string): string {
+export function readTextFileLeniently(file: string): string {
   try {
     return readTextFile(file)
   } catch (error) {
-    if (error instanceof TextError && error.partly !== undefined) return error.partly
+    if (error instanceof TextFileError && error.partialText !== undefined) return error.partialText
     throw error
   }
 }
@@ -70,14 +70,14 @@ export function readPartialText(file: string): string {
  * Reads text from a stream: see {@link decodeText}.
  *
  * @param name - of the stream in messages
- * @throws {TextError}
+ * @throws {TextFileError}
  */
 export async function readTextStream(stream: AsyncIterable<Uint8Array>, name: string): Promise<string> {
-  return decodeText(await readStream(stream, name), name)
+  return decodeText(await readStreamBytes(stream, name), name)
 }
 
-/** @param name - of the stream in messages @throws {TextError} when it is too large */
-export async function readStream(
+/** @param name - of the stream in messages @throws {TextFileError} when it is too large */
+export async function readStreamBytes(
   stream: AsyncIterable<Uint8Array>,
   name: string,
   largestMb?: number,
@@ -87,24 +87,24 @@ export async function readStream(
   for await (const chunk of stream) {
     chunks.push(chunk)
     size += chunk.length
-    checkSize(size, name, largestMb)
+    assertSizeWithinLimit(size, name, largestMb)
   }
   return Buffer.concat(chunks)
 }
 
-/** Reads a file that may be decoded in several ways. @throws {TextError} when it is a device or too large */
-export function readBytes(file: string, largestMb?: number): Buffer {
+/** Reads a file that may be decoded in several ways. @throws {TextFileError} when it is a device or too large */
+export function readFileBytes(file: string, largestMb?: number): Buffer {
   const descriptor = openSync(file, 'r')
   try {
     const stats = fstatSync(descriptor)
     // Reading a terminal would wait for input.
     if ((stats.isCharacterDevice() || stats.isBlockDevice()) && file !== devNull) {
-      throw new TextError(file, 'it is a device: name a text file')
+      throw new TextFileError(file, 'it is a device: name a text file')
     }
-    checkSize(stats.size, file, largestMb)
+    assertSizeWithinLimit(stats.size, file, largestMb)
     const bytes = readFileSync(descriptor)
     // The file system reports a size of 0 for pipes and files below /proc.
-    checkSize(bytes.length, file, largestMb)
+    assertSizeWithinLimit(bytes.length, file, largestMb)
     return bytes
   } finally {
     closeSync(descriptor)

@@ -1,5 +1,5 @@
 import { statSync } from 'node:fs'
-import { messageOf } from './errors.ts'
+import { getErrorMessage } from './errors.ts'
 import type { Logger } from './logger.ts'
 
 interface FollowedFile {
@@ -28,7 +28,7 @@ export function followFile(logger: Logger, { path, initial, read }: FollowedFile
       value = current
       lastProblem = undefined
     } catch (error) {
-      const problem = messageOf(error)
+      const problem = getErrorMessage(error)
       if (problem !== lastProblem)
         logger.warn(`cannot reload ${path}, so its previous content is still used: ${problem}`)
       lastProblem = problem

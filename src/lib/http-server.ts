@@ -16,7 +16,7 @@ export interface HttpServer {
  * @param what - is served there, for messages
  * @throws when it cannot listen; the message says what to do
  */
-export async function serveAt(
+export async function startListening(
   server: Server,
   what: string,
   { host, port }: { readonly host: string; readonly port: number },

@@ -1,5 +1,5 @@
 /** The items in parts of `size`; the last one may be shorter. */
-export function partsOf<T>(items: readonly T[], size: number): readonly (readonly T[])[] {
+export function splitIntoChunks<T>(items: readonly T[], size: number): readonly (readonly T[])[] {
   return Array.from({ length: Math.ceil(items.length / size) }, (_, part) =>
     items.slice(part * size, (part + 1) * size),
   )

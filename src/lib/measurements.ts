@@ -6,7 +6,7 @@ export interface Counters {
 
 export type Labels = Readonly<Record<string, string>>
 
-export interface Reading {
+export interface GaugeReading {
   readonly value: number
   readonly labels?: Labels
 }
@@ -17,7 +17,7 @@ export interface Gauges {
    * Calls `read` whenever the metrics are collected. The result replaces all values of `name`: undefined, or an error,
    * means that there is none.
    */
-  watch(name: string, read: () => number | readonly Reading[] | undefined): void
+  watch(name: string, read: () => number | readonly GaugeReading[] | undefined): void
 }
 
 /** Distributions of values. Each name is declared with its labels. */
@@ -27,7 +27,7 @@ export interface Histograms {
 }
 
 /** Ignores all measurements. */
-export const unmeasured: { readonly counters: Counters; readonly gauges: Gauges; readonly histograms: Histograms } = {
+export const noopMetrics: { readonly counters: Counters; readonly gauges: Gauges; readonly histograms: Histograms } = {
   counters: { add: () => undefined },
   gauges: { watch: () => undefined },
   histograms: { observe: () => undefined },

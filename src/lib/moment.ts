@@ -1,5 +1,5 @@
-/** What {@link readMoment} reads, to follow `it must be`. */
-export const MOMENT_TEXT = 'a day in UTC, such as 2026-01-31, or a time, such as 2026-01-31T12:00:00Z'
+/** What {@link parseTime} reads, to follow `it must be`. */
+export const TIME_FORMAT_HINT = 'a day in UTC, such as 2026-01-31, or a time, such as 2026-01-31T12:00:00Z'
 
 const MOMENT =
   /^(\d{4}-\d\d-\d\d)(?:[T ]((?:[01]\d|2[0-3]):\d\d(?::\d\d(?:\.\d+)?)?) ?(?:Z|UTC|GMT|([+-]\d\d)(?::?(\d\d))?))?$/
@@ -12,7 +12,7 @@ const BETWEEN_MILLISECONDS = /\.\d{3}\d*[1-9]/
  *
  * @returns the first millisecond since the Unix epoch that is not before it; undefined when the text is neither
  */
-export function readMoment(text: string): number | undefined {
+export function parseTime(text: string): number | undefined {
   const [, day, time = '00:00', hours = '+00', minutes = '00'] = MOMENT.exec(text.toUpperCase()) ?? []
   // JavaScript takes February 30 for a day in March.
   if (day === undefined || !new Date(`${day}T00:00:00Z`).toJSON()?.startsWith(day)) return undefined
@@ -27,12 +27,12 @@ export const HOUR_MS = 3_600_000
 const MINUTE_MS = 60_000
 
 /** The day, as 2026-01-31, that begins in UTC at this time; undefined when none does. */
-export function dayAt(ms: number): string | undefined {
+export function findDayStartingAt(ms: number): string | undefined {
   return ms % DAY_MS === 0 ? new Date(ms).toISOString().slice(0, 10) : undefined
 }
 
 /** What {@link isTimeZone} accepts, to follow `it must be`. */
-export const TIME_ZONE_TEXT = 'UTC or the name of an IANA time zone, as Asia/Tokyo'
+export const TIME_ZONE_HINT = 'UTC or the name of an IANA time zone, as Asia/Tokyo'
 
 /** Abbreviations are refused: IST is the time of India or of Israel, and CET has summer time or not. */
 export function isTimeZone(text: string): boolean {
@@ -74,7 +74,7 @@ const FORMER_TIME_ZONES: Readonly<Record<string, string>> = {
 }
 
 /** The name that a time zone has today. */
-export function presentTimeZone(name: string): string {
+export function getCurrentTimeZoneName(name: string): string {
   return FORMER_TIME_ZONES[name] ?? name
 }
 
@@ -85,21 +85,21 @@ const LOCAL = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d(?::\d\d)?))?$/
  * its start: milliseconds since the Unix epoch. None if the text is something else, or clocks skip that time; two if they
  * show it twice, when summer time ends.
  */
-export function localMoments(text: string, timeZone: string): readonly number[] {
+export function parseLocalTime(text: string, timeZone: string): readonly number[] {
   const [, day, time = '00:00'] = LOCAL.exec(text) ?? []
-  const shown = readMoment(`${day}T${time}Z`)
+  const shown = parseTime(`${day}T${time}Z`)
   if (shown === undefined) return []
-  return possibleMoments(shown, timeZone).filter((ms) => ms + offsetAt(ms, timeZone) === shown)
+  return getCandidateTimes(shown, timeZone).filter((ms) => ms + getZoneOffsetMs(ms, timeZone) === shown)
 }
 
 /** Offsets change by less than a day, and not twice within two. */
-function possibleMoments(shown: number, timeZone: string): readonly number[] {
-  const offsets = new Set([shown - DAY_MS, shown + DAY_MS].map((ms) => offsetAt(ms, timeZone)))
+function getCandidateTimes(shown: number, timeZone: string): readonly number[] {
+  const offsets = new Set([shown - DAY_MS, shown + DAY_MS].map((ms) => getZoneOffsetMs(ms, timeZone)))
   return Array.from(offsets, (offset) => shown - offset)
 }
 
-function offsetAt(ms: number, timeZone: string): number {
-  return Date.parse(`${localText(ms, timeZone).replace(' ', 'T')}Z`) - ms
+function getZoneOffsetMs(ms: number, timeZone: string): number {
+  return Date.parse(`${formatLocalTime(ms, timeZone).replace(' ', 'T')}Z`) - ms
 }
 
 /** By how much clocks are ahead of UTC from a time on, milliseconds. */
@@ -112,17 +112,17 @@ export interface ZoneOffset {
 export type TimeZone = string | readonly ZoneOffset[]
 
 /** The offsets of a time zone in a period. */
-export function offsetsOf(timeZone: string, fromMs: number, toMs: number): readonly ZoneOffset[] {
+export function listZoneOffsets(timeZone: string, fromMs: number, toMs: number): readonly ZoneOffset[] {
   const offsets: ZoneOffset[] = []
   for (let ms = Math.floor(fromMs / DAY_MS) * DAY_MS; ms < toMs + DAY_MS; ms += DAY_MS) {
-    const offset = offsetAt(ms, timeZone)
+    const offset = getZoneOffsetMs(ms, timeZone)
     if (offset === offsets.at(-1)?.offset) continue
     const isFirst = offsets.length === 0
     // Clocks change at whole minutes.
-    const minute = firstWhere(
+    const minute = findFirstInteger(
       (ms - DAY_MS) / MINUTE_MS,
       ms / MINUTE_MS,
-      (each) => offsetAt(each * MINUTE_MS, timeZone) === offset,
+      (each) => getZoneOffsetMs(each * MINUTE_MS, timeZone) === offset,
     )
     offsets.push({ from: isFirst ? ms : minute * MINUTE_MS, offset })
   }
@@ -130,19 +130,19 @@ export function offsetsOf(timeZone: string, fromMs: number, toMs: number): reado
 }
 
 /** Whether clocks of a time zone have, or once had, this offset. */
-export function hasOffset(timeZone: string, offset: number): boolean {
+export function hasEverHadOffset(timeZone: string, offset: number): boolean {
   // Summer time lasts longer than two weeks, and no data says more of the time after 2037.
-  for (let ms = 0; ms < Date.UTC(2038); ms += 14 * DAY_MS) if (offsetAt(ms, timeZone) === offset) return true
+  for (let ms = 0; ms < Date.UTC(2038); ms += 14 * DAY_MS) if (getZoneOffsetMs(ms, timeZone) === offset) return true
   return false
 }
 
 const clocks = new Map<string, Intl.DateTimeFormat>()
 
 /** What clocks in a time zone show, as 2026-01-31 14:05:06. */
-export function localText(ms: number, timeZone: TimeZone): string {
+export function formatLocalTime(ms: number, timeZone: TimeZone): string {
   if (typeof timeZone !== 'string') {
     const { offset = 0 } = timeZone.findLast(({ from }) => from <= ms) ?? timeZone[0] ?? {}
-    return localText(ms + offset, 'UTC')
+    return formatLocalTime(ms + offset, 'UTC')
   }
   let clock = clocks.get(timeZone)
   if (clock === undefined) {
@@ -155,35 +155,35 @@ export function localText(ms: number, timeZone: TimeZone): string {
 }
 
 /** The day of a time, such as `2026-11-20`. */
-export function dayOf(timeMs: number, timeZone: TimeZone): string {
-  return localText(timeMs, timeZone).slice(0, 10)
+export function formatLocalDay(timeMs: number, timeZone: TimeZone): string {
+  return formatLocalTime(timeMs, timeZone).slice(0, 10)
 }
 
-export function nextDay(day: string): string {
+export function getNextDay(day: string): string {
   return new Date(Date.parse(day) + DAY_MS).toISOString().slice(0, 10)
 }
 
 /** The first millisecond of a day, which may be another one than midnight when the clocks change. */
-export function startOfDay(day: string, timeZone: TimeZone): number {
+export function getStartOfDay(day: string, timeZone: TimeZone): number {
   // No time zone differs from UTC by more than 14 hours.
   const end = Date.parse(day) + 15 * HOUR_MS
-  return firstWhere(end - 30 * HOUR_MS, end, (ms) => dayOf(ms, timeZone) >= day)
+  return findFirstInteger(end - 30 * HOUR_MS, end, (ms) => formatLocalDay(ms, timeZone) >= day)
 }
 
 /** The first whole number after one, and up to another one, from which on something is true. */
-function firstWhere(before: number, end: number, isTrue: (value: number) => boolean): number {
+function findFirstInteger(before: number, end: number, isTrue: (value: number) => boolean): number {
   if (end - before <= 1) return end
   const middle = Math.floor((before + end) / 2)
-  return isTrue(middle) ? firstWhere(before, middle, isTrue) : firstWhere(middle, end, isTrue)
+  return isTrue(middle) ? findFirstInteger(before, middle, isTrue) : findFirstInteger(middle, end, isTrue)
 }
 
 /** A part of each day, from a time on and before another one, as 15:00 and 16:00. */
-export type Hours = readonly [from: string, to: string]
+export type DailyHours = readonly [from: string, to: string]
 
-/** What {@link readHours} reads, to follow `it must be`. */
-export const HOURS_TEXT = 'two times of a day, as 15:00-16:00; the last one may be 24:00'
+/** What {@link parseDailyHours} reads, to follow `it must be`. */
+export const DAILY_HOURS_HINT = 'two times of a day, as 15:00-16:00; the last one may be 24:00'
 
-export function readHours(text: string): Hours | undefined {
+export function parseDailyHours(text: string): DailyHours | undefined {
   const [, from = '', to = ''] = /^((?:[01]\d|2[0-3]):[0-5]\d)-((?:[01]\d|2[0-3]):[0-5]\d|24:00)$/.exec(text) ?? []
   return from < to ? [from, to] : undefined
 }
@@ -192,8 +192,8 @@ export function readHours(text: string): Hours | undefined {
  * When clocks show a time on a day, milliseconds since the Unix epoch. As in Postgres, it is the later one if they show it twice,
  * and the time that they would have shown without the change if they skip it.
  */
-export function timeOnDay(day: string, time: string, timeZone: string): number {
-  if (time === '24:00') return timeOnDay(nextDay(day), '00:00', timeZone)
-  const moments = localMoments(`${day} ${time}`, timeZone)
-  return Math.max(...(moments.length > 0 ? moments : possibleMoments(Date.parse(`${day}T${time}Z`), timeZone)))
+export function getTimeOnDay(day: string, time: string, timeZone: string): number {
+  if (time === '24:00') return getTimeOnDay(getNextDay(day), '00:00', timeZone)
+  const moments = parseLocalTime(`${day} ${time}`, timeZone)
+  return Math.max(...(moments.length > 0 ? moments : getCandidateTimes(Date.parse(`${day}T${time}Z`), timeZone)))
 }

@@ -2,20 +2,20 @@
  * The one of `names` that `text` is probably a misspelling of. Case, underscores and hyphens do not count, and two
  * characters may be wrong, or one in four.
  */
-export function nearest(text: string, names: readonly string[]): string | undefined {
+export function findClosestName(text: string, names: readonly string[]): string | undefined {
   const [best] = names
-    .map((name) => ({ name, distance: editDistance(simplify(text), simplify(name)) }))
+    .map((name) => ({ name, distance: computeEditDistance(normalizeName(text), normalizeName(name)) }))
     .filter(({ name, distance }) => distance <= Math.max(2, Math.floor(name.length / 4)))
     .toSorted((a, b) => a.distance - b.distance)
   return best?.name
 }
 
-function simplify(name: string): string {
+function normalizeName(name: string): string {
   return name.toLowerCase().replace(/[_-]/g, '')
 }
 
 /** Levenshtein distance. */
-function editDistance(a: string, b: string): number {
+function computeEditDistance(a: string, b: string): number {
   let previous = Array.from({ length: b.length + 1 }, (_, column) => column)
   for (let row = 1; row <= a.length; row++) {
     const current = [row]

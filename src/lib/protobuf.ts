@@ -16,21 +16,21 @@ export type EncodingDifference =
   | 'a message field in several parts'
 
 /** How the values of a field are encoded. */
-export interface Type<T> {
+export interface FieldType<T> {
   readonly wireType: WireType
   /** The value when the field is absent. */
   readonly absent: T
   /** @param before - what was read of the same field before */
-  readonly read: (input: Input, before: T) => T
+  readonly read: (input: MessageReader, before: T) => T
   readonly write: (output: BinaryWriter, value: T) => void
 }
 
-export interface Field<T> extends Type<T> {
+export interface Field<T> extends FieldType<T> {
   readonly number: number
 }
 
 /** A message with a schema. Unknown fields are skipped; fields are written in the order of the schema. */
-export interface MessageType<T> extends Type<T> {
+export interface MessageType<T> extends FieldType<T> {
   encode(this: void, message: T): Uint8Array<ArrayBuffer>
   /**
    * Reads exactly what nodes of every version read, so that the bytes can be forwarded as they are. What is read is a
@@ -44,21 +44,21 @@ export interface MessageType<T> extends Type<T> {
    *
    * @throws {MalformedMessageError}
    */
-  decodeAny(this: void, bytes: Uint8Array): Decoded<T>
+  decodeLeniently(this: void, bytes: Uint8Array): LenientlyDecoded<T>
 }
 
-export interface Decoded<T> {
+export interface LenientlyDecoded<T> {
   readonly message: T
   /** None when nodes of every version read the message as it was. */
   readonly differences: ReadonlySet<EncodingDifference>
 }
 
 /** More messages than fit into a status of 8 KiB; every list has a limit of its own. */
-const NESTED_LIMIT = 4_096
+const MAX_NESTED_MESSAGES = 4_096
 const SHORT_VARINT_BYTES = 5
 
 /** The bytes of one message. */
-class Input extends BinaryReader {
+class MessageReader extends BinaryReader {
   readonly #bytes: Uint8Array
   /** What all messages in one message share; without `differences` they are errors. */
   readonly #whole: { nested: number; readonly differences: Set<EncodingDifference> | undefined }
@@ -96,10 +96,10 @@ class Input extends BinaryReader {
     return this.#bytes.subarray(from, this.pos)
   }
 
-  nested(): Input {
+  nested(): MessageReader {
     this.#whole.nested += 1
-    if (this.#whole.nested > NESTED_LIMIT) throw new RangeError('too many messages in one')
-    return new Input(this.content(), this.#whole)
+    if (this.#whole.nested > MAX_NESTED_MESSAGES) throw new RangeError('too many messages in one')
+    return new MessageReader(this.content(), this.#whole)
   }
 
   skipField(key: number): void {
@@ -111,14 +111,14 @@ class Input extends BinaryReader {
   }
 }
 
-export const uint32: Type<number> = {
+export const uint32: FieldType<number> = {
   wireType: WireType.Varint,
   absent: 0,
   read: (input) => input.short(),
   write: (output, value) => output.uint32(value),
 }
 
-export const uint64: Type<bigint> = {
+export const uint64: FieldType<bigint> = {
   wireType: WireType.Varint,
   absent: 0n,
   read: (input) => BigInt(input.uint64()),
@@ -130,20 +130,20 @@ function toNumber(value: bigint | string): number {
   return Math.max(-(2 ** 53), Math.min(2 ** 53, Number(value)))
 }
 
-export const uint64Number: Type<number> = {
+export const uint64Number: FieldType<number> = {
   wireType: WireType.Varint,
   absent: 0,
   read: (input) => toNumber(input.uint64()),
   write: (output, value) => output.uint64(value),
 }
 
-export const sint64Number: Type<number> = {
+export const sint64Number: FieldType<number> = {
   ...uint64Number,
   read: (input) => toNumber(input.sint64()),
   write: (output, value) => output.sint64(value),
 }
 
-export const bool: Type<boolean> = {
+export const bool: FieldType<boolean> = {
   wireType: WireType.Varint,
   absent: false,
   read(input) {
@@ -160,14 +160,14 @@ export const bool: Type<boolean> = {
 
 const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
 
-export const string: Type<string> = {
+export const string: FieldType<string> = {
   wireType: WireType.LengthDelimited,
   absent: '',
   read: (input) => utf8.decode(input.content()),
   write: (output, value) => output.string(value),
 }
 
-export const bytes: Type<Uint8Array> = {
+export const bytes: FieldType<Uint8Array> = {
   wireType: WireType.LengthDelimited,
   absent: new Uint8Array(0),
   // `slice` of a Buffer, which is what sockets give, would not copy.
@@ -177,13 +177,13 @@ export const bytes: Type<Uint8Array> = {
 
 /** Values that stand for something else. When `read` throws, the message is malformed. */
 export function converted<Wire, T>(
-  type: Type<Wire>,
+  type: FieldType<Wire>,
   {
     absent,
     read,
     write,
   }: { readonly absent: NoInfer<T>; read(this: void, value: Wire): T; write(this: void, value: NoInfer<T>): Wire },
-): Type<T> {
+): FieldType<T> {
   return {
     wireType: type.wireType,
     absent,
@@ -193,20 +193,20 @@ export function converted<Wire, T>(
 }
 
 /** A field that is always written. */
-export function field<T>(number: number, type: Type<T>): Field<T> {
+export function field<T>(number: number, type: FieldType<T>): Field<T> {
   const { wireType, absent, read } = type
   return { number, wireType, absent, read, write: (output, value) => type.write(output.tag(number, wireType), value) }
 }
 
 /** A field that is left out when it is 0, false or empty. */
-export function sparse<T extends number | boolean | Uint8Array>(number: number, type: Type<T>): Field<T> {
+export function sparse<T extends number | boolean | Uint8Array>(number: number, type: FieldType<T>): Field<T> {
   const own = field(number, type)
   const isEmpty = (value: T): boolean => (value instanceof Uint8Array ? value.length === 0 : !value)
   return { ...own, write: (output, value) => void (isEmpty(value) || own.write(output, value)) }
 }
 
 /** A field that is left out when it is undefined. */
-export function optional<T>(number: number, type: Type<T>): Field<T | undefined> {
+export function optional<T>(number: number, type: FieldType<T>): Field<T | undefined> {
   const own = field(number, type)
   return {
     ...own,
@@ -217,7 +217,7 @@ export function optional<T>(number: number, type: Type<T>): Field<T | undefined>
 }
 
 /** @param limit - a message with more of them is malformed */
-export function repeated<T>(number: number, type: Type<T>, limit: number): Field<readonly T[]> {
+export function repeated<T>(number: number, type: FieldType<T>, limit: number): Field<readonly T[]> {
   const own = field(number, type)
   const absent: readonly T[] = []
   return {
@@ -239,7 +239,7 @@ export function message<T extends object>(fields: { readonly [Name in keyof T]: 
   const byKey = new Map(entries.map((entry) => [(entry[1].number << 3) | entry[1].wireType, entry]))
   const absent = Object.fromEntries(entries.map(([name, own]) => [name, own.absent])) as T
 
-  function readFields(input: Input, before: T): T {
+  function readFields(input: MessageReader, before: T): T {
     const read = { ...before }
     while (input.pos < input.len) {
       const key = input.short()
@@ -257,7 +257,7 @@ export function message<T extends object>(fields: { readonly [Name in keyof T]: 
 
   function decode(data: Uint8Array, differences: Set<EncodingDifference> | undefined): T {
     try {
-      return readFields(new Input(data, { nested: 0, differences }), absent)
+      return readFields(new MessageReader(data, { nested: 0, differences }), absent)
     } catch (cause) {
       throw new MalformedMessageError('malformed message', { cause })
     }
@@ -275,7 +275,7 @@ export function message<T extends object>(fields: { readonly [Name in keyof T]: 
     write: (output, value) => writeFields(output.fork(), value).join(),
     encode: (value) => writeFields(new BinaryWriter(), value).finish(),
     decode: (data) => decode(data, undefined),
-    decodeAny(data) {
+    decodeLeniently(data) {
       const differences = new Set<EncodingDifference>()
       return { message: decode(data, differences), differences }
     },

@@ -5,7 +5,7 @@ export interface Range {
 }
 
 /** Numbers in a row as ranges, in ascending order. */
-export function rangesOf(numbers: readonly number[]): Range[] {
+export function groupIntoRanges(numbers: readonly number[]): Range[] {
   const ranges: { first: number; last: number }[] = []
   for (const number of numbers.toSorted((a, b) => a - b)) {
     const before = ranges.at(-1)

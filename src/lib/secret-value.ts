@@ -34,12 +34,12 @@ const SECRET_PARAMETER = /([?&][a-z_-]*(?:password|secret|token|key)=)[^&\s]*/gi
 /** Removes passwords from the URLs in a text. User names of database URLs are not secret, and stay. */
 export function redactUrls(text: string): string {
   return text
-    .replace(USER_PART, (_, scheme: string, user: string, colon: string) => redactUser(scheme, user, colon))
+    .replace(USER_PART, (_, scheme: string, user: string, colon: string) => redactUserInfo(scheme, user, colon))
     .replace(SECRET_PARAMETER, `$1${REDACTED}`)
 }
 
 /** The part of a URL up to its `@`. A user name without a password may be a token, except in database URLs. */
-export function redactUser(scheme: string, user: string, colon: string): string {
+export function redactUserInfo(scheme: string, user: string, colon: string): string {
   if (colon !== '') return `${scheme}${user}:${REDACTED}@`
   return `${scheme}${/^postgres/i.test(scheme) ? user : REDACTED}@`
 }

@@ -1,20 +1,20 @@
 /** A number with a noun: `1 row`, `1,200 rows`. */
-export function counted(count: number, noun: string): string {
+export function formatCount(count: number, noun: string): string {
   return `${count.toLocaleString('en')} ${noun}${count === 1 ? '' : 's'}`
 }
 
 /** `a, b and c`, or `a, b, c, d and 5 more`. */
-export function enumerated(texts: readonly string[], limit = 4): string {
+export function formatList(texts: readonly string[], limit = 4): string {
   const shown = texts.length > limit ? [...texts.slice(0, limit), `${texts.length - limit} more`] : texts
   return shown.length < 2 ? shown.join('') : `${shown.slice(0, -1).join(', ')} and ${shown.at(-1)}`
 }
 
-export function firstLine(text: string): string {
+export function getFirstLine(text: string): string {
   return /^[^\r\n]*/.exec(text)?.[0] ?? ''
 }
 
 /** The first digits of an id or address, which are enough for commands. */
-export function shortId(id: string): string {
+export function shortenId(id: string): string {
   return id.slice(0, 10)
 }
 
@@ -22,7 +22,7 @@ export function shortId(id: string): string {
  * Makes a whole sentence of a text for people. Only texts that are called `sentence` are whole ones; all others, such as a
  * `reason`, a `fault` or the `message` of an error, can follow a colon.
  */
-export function asSentence(text: string): string {
+export function toSentence(text: string): string {
   return `${text.charAt(0).toUpperCase()}${text.slice(1)}${/[.?!]$/.test(text) ? '' : '.'}`
 }
 
@@ -30,7 +30,7 @@ export function asSentence(text: string): string {
  * Escapes characters in JSON that need not be escaped there, but could move the cursor of a terminal or change the
  * direction of text. The JSON has the same meaning.
  */
-export function visibleJson(json: string): string {
+export function escapeInvisibleInJson(json: string): string {
   return json.replace(
     /[\u007f-\u00a0\u00ad\u061c\u200b-\u200f\u2028-\u202e\u2060-\u206f\ufeff]/g,
     (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`,
@@ -41,13 +41,13 @@ export function visibleJson(json: string): string {
  * A text that somebody copied, without the invisible characters that came with it, and with plain spaces. Text that is not
  * ASCII otherwise stays as it is: in some scripts, and in emoji, such characters have a meaning.
  */
-export function withoutInvisible(text: string): string {
+export function stripInvisible(text: string): string {
   const plain = text.replace(/\p{Default_Ignorable_Code_Point}/gu, '').replace(/\p{Zs}/gu, ' ')
   return /^\p{ASCII}*$/u.test(plain) ? plain : text
 }
 
 /** Escapes characters that end a line, move the cursor or change the direction of text. */
-export function printable(text: string): string {
+export function escapeUnprintable(text: string): string {
   return text.replace(
     /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu,
     (character) => `\\u{${(character.codePointAt(0) ?? 0).toString(16)}}`,
@@ -55,11 +55,11 @@ export function printable(text: string): string {
 }
 
 /** The latest time of a JavaScript `Date`, milliseconds since the Unix epoch; the earliest is as far before it. */
-export const DATE_LIMIT_MS = 8.64e15
+export const MAX_DATE_MS = 8.64e15
 
 /** A time in UTC to the second, as 2026-01-31T12:00:00Z; a number if it is outside the range of dates. */
-export function utcText(ms: number): string {
-  if (!(Math.abs(ms) <= DATE_LIMIT_MS)) return `${ms} ms`
+export function formatUtcTime(ms: number): string {
+  if (!(Math.abs(ms) <= MAX_DATE_MS)) return `${ms} ms`
   return `${new Date(ms).toISOString().slice(0, 19)}Z`
 }
 
@@ -73,7 +73,7 @@ export function parseIsoTime(text: string): number | undefined {
 }
 
 /** The error of a clock, such as `12 ms slow` or `1.4 s fast`. @param othersAheadMs - by how much other clocks are ahead */
-export function clockError(othersAheadMs: number): string {
+export function formatClockOffset(othersAheadMs: number): string {
   const size = Math.abs(othersAheadMs)
   if (Math.round(size) === 0) return '0 ms'
   const text = size < 1_000 ? `${Math.round(size)} ms` : `${(size / 1_000).toFixed(1)} s`
@@ -92,7 +92,7 @@ export function encodeUtf8(text: string): Uint8Array {
 }
 
 /** The value of a JSON text; undefined when it is something else. */
-export function parseJson(text: string): unknown {
+export function tryParseJson(text: string): unknown {
   try {
     return JSON.parse(text)
   } catch {

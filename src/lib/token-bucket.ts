@@ -1,7 +1,7 @@
 import { RecentMap } from './recent-map.ts'
 
 /** The size of a burst, and the long-term rate. */
-export interface BucketSetting {
+export interface BucketOptions {
   readonly capacity: number
   readonly refillPerSecond: number
 }
@@ -12,12 +12,12 @@ export interface BucketSetting {
  * Times are milliseconds on the monotonic clock, in ascending order.
  */
 export class TokenBucket {
-  readonly #setting: BucketSetting
+  readonly #setting: BucketOptions
   #tokens: number
   #atMs: number
 
   /** It is full at first. */
-  constructor(setting: BucketSetting, nowMs: number) {
+  constructor(setting: BucketOptions, nowMs: number) {
     this.#setting = setting
     this.#tokens = setting.capacity
     this.#atMs = nowMs
@@ -46,7 +46,7 @@ export class TokenBucket {
   }
 
   /** Until the number of tokens is not negative any more, milliseconds; 0 when it is not. */
-  debtMs(nowMs: number): number {
+  getDebtMs(nowMs: number): number {
     return Math.max(0, -this.available(nowMs) / this.#setting.refillPerSecond) * 1_000
   }
 }
@@ -56,22 +56,22 @@ export class TokenBucket {
  * one again. Where anybody can create keys, such as peer ids, all keys together need a bucket, too.
  */
 export class TokenBuckets<Key> {
-  readonly #setting: BucketSetting
+  readonly #setting: BucketOptions
   readonly #buckets: RecentMap<Key, TokenBucket>
 
-  constructor(setting: BucketSetting & { readonly limit: number }) {
+  constructor(setting: BucketOptions & { readonly limit: number }) {
     this.#setting = setting
     this.#buckets = new RecentMap(setting)
   }
 
   /** As {@link TokenBucket.take}, from the bucket of `key`. */
   take(key: Key, amount: number, nowMs: number): boolean {
-    return this.of(key, nowMs).take(amount, nowMs)
+    return this.getBucket(key, nowMs).take(amount, nowMs)
   }
 
   /** As {@link TokenBucket.charge}, from the bucket of `key`. */
   charge(key: Key, amount: number, nowMs: number): void {
-    this.of(key, nowMs).charge(amount, nowMs)
+    this.getBucket(key, nowMs).charge(amount, nowMs)
   }
 
   /** As {@link TokenBucket.available}. */
@@ -80,7 +80,7 @@ export class TokenBuckets<Key> {
   }
 
   /** The bucket of `key`, which counts as used. */
-  of(key: Key, nowMs: number): TokenBucket {
+  getBucket(key: Key, nowMs: number): TokenBucket {
     const bucket = this.#buckets.get(key) ?? new TokenBucket(this.#setting, nowMs)
     this.#buckets.set(key, bucket)
     return bucket

@@ -1,9 +1,9 @@
 import { mkdir, readFile, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
-import { writeWhole } from './files.ts'
+import { writeFileAtomically } from './files.ts'
 
 /** A server, and the file that names it. */
-export interface FoundUrl {
+export interface ServerUrl {
   readonly url: string
   readonly file: string
 }
@@ -27,7 +27,7 @@ export class UrlFile {
   /** Call this when the server is ready, and {@link remove} when it stops. */
   async write(directory: string, url: string): Promise<void> {
     await mkdir(directory, { recursive: true })
-    await writeWhole(join(directory, this.#name), `${JSON.stringify({ url })}\n`, this.#options)
+    await writeFileAtomically(join(directory, this.#name), `${JSON.stringify({ url })}\n`, this.#options)
   }
 
   async remove(directory: string): Promise<void> {
@@ -35,14 +35,14 @@ export class UrlFile {
   }
 
   /** The servers of these data directories, the one started last first. A killed process leaves its file. */
-  async find(directories: readonly string[]): Promise<readonly FoundUrl[]> {
+  async find(directories: readonly string[]): Promise<readonly ServerUrl[]> {
     const files = new Set(directories.map((directory) => join(directory, this.#name)))
     const found = await Promise.all(Array.from(files, (file) => this.#read(file)))
     return found.filter((each) => each !== undefined).toSorted((a, b) => b.writtenAtMs - a.writtenAtMs)
   }
 
   /** Undefined when it is missing or invalid. */
-  async #read(file: string): Promise<(FoundUrl & { readonly writtenAtMs: number }) | undefined> {
+  async #read(file: string): Promise<(ServerUrl & { readonly writtenAtMs: number }) | undefined> {
     try {
       const { url } = JSON.parse(await readFile(file, 'utf8')) as { readonly url?: unknown }
       if (typeof url !== 'string') return undefined

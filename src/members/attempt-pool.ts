@@ -5,15 +5,15 @@ import {
   type NetworkChange,
   type NetworkVersion,
   type VersionId,
-  changeId,
-  changeOf,
+  getChangeId,
+  getVersionChange,
 } from '../protocol/members/network-version.ts'
-import { type VersionChain, electorsOf } from '../protocol/members/version-chain.ts'
+import { type VersionChain, getElectors } from '../protocol/members/version-chain.ts'
 import { type Certificate, addCertificate, checkCertificate, rebaseCertificate } from './certificates.ts'
 import type { NextVersion, ProposedVersion } from './next-version.ts'
 
 /** How many incomplete versions are kept. */
-const PROPOSED_LIMIT = 16
+const MAX_PROPOSED_VERSIONS = 16
 
 /** What members know of the next version, and tell each other. */
 export interface PendingVersion {
@@ -62,27 +62,27 @@ export class AttemptPool {
   get changes(): readonly NetworkChange[] {
     return [
       ...[...this.#approvals.values()].flatMap(({ changes }) => changes),
-      ...this.#certificates.map(({ version }) => changeOf(version)),
-      ...(this.next.founder === undefined ? [] : this.proposed.map(({ version }) => changeOf(version))),
+      ...this.#certificates.map(({ version }) => getVersionChange(version)),
+      ...(this.next.founder === undefined ? [] : this.proposed.map(({ version }) => getVersionChange(version))),
     ]
   }
 
-  approvalBy(member: Address): Approval | undefined {
+  getApprovalBy(member: Address): Approval | undefined {
     return this.#approvals.get(member)?.signed.approval
   }
 
-  approvalsOf(change: Hex): readonly SignedApproval[] {
+  getApprovalsFor(change: Hex): readonly SignedApproval[] {
     return this.approvals.filter(({ approval }) => approval.change === change)
   }
 
-  versionsSignedBy(member: Address): readonly NetworkVersion[] {
+  getVersionsSignedBy(member: Address): readonly NetworkVersion[] {
     return [...this.#proposed.values(), ...this.#certificates]
       .filter(({ signatures }) => signatures.has(member))
       .map(({ version }) => version)
   }
 
   /** The highest number of an approved attempt, ignoring numbers above `limit`; 0 if there is none. */
-  highestNumberUpTo(limit: number): number {
+  getHighestNumberUpTo(limit: number): number {
     return Math.max(0, ...this.approvals.map(({ approval }) => approval.number).filter((number) => number <= limit))
   }
 
@@ -93,7 +93,7 @@ export class AttemptPool {
   addApproval(signed: SignedApproval, changes: readonly NetworkChange[]): boolean {
     const { approval, signer } = signed
     if (approval.parent !== this.next.parentId || !this.next.electors.includes(signer)) return false
-    const previous = this.approvalBy(signer)
+    const previous = this.getApprovalBy(signer)
     const previousNumber = previous?.parent === approval.parent ? previous.number : 0
     if (approval.number <= previousNumber) return false
     // Look the changes up last: anybody can send changes with many members, and hashing those is slow.
@@ -109,7 +109,7 @@ export class AttemptPool {
     const known = this.#proposed.get(offered.id)
     if (known === undefined && !this.next.permits(offered)) return undefined
     // Anybody can make signatures, with any number of keys.
-    const deciding = new Set([...this.next.electors, ...electorsOf(offered.version)])
+    const deciding = new Set([...this.next.electors, ...getElectors(offered.version)])
     const counted = [...offered.signatures].filter(([signer]) => deciding.has(signer))
     const signatures = new Map([...(known?.signatures ?? []), ...counted])
     if (signatures.size === known?.signatures.size) return undefined
@@ -118,7 +118,7 @@ export class AttemptPool {
     const merged = { ...(known ?? offered), signatures }
     this.#proposed.set(merged.id, merged)
     const [oldest] = this.proposed.toSorted((a, b) => a.version.number - b.version.number)
-    if (this.#proposed.size > PROPOSED_LIMIT && oldest !== undefined) this.#proposed.delete(oldest.id)
+    if (this.#proposed.size > MAX_PROPOSED_VERSIONS && oldest !== undefined) this.#proposed.delete(oldest.id)
     this.addCertificate({ ...merged, ancestors: [] })
     return merged
   }
@@ -143,7 +143,7 @@ export class AttemptPool {
   }
 
   #findChange(id: Hex, changes: readonly NetworkChange[]): NetworkChange | undefined {
-    const change = changes.find((candidate) => changeId(candidate) === id)
+    const change = changes.find((candidate) => getChangeId(candidate) === id)
     return change !== undefined && this.next.allows(change) ? change : undefined
   }
 }

@@ -1,6 +1,11 @@
 import type { Hex } from '../protocol/hex.ts'
 import type { Approval } from '../protocol/members/approval.ts'
-import { type NetworkVersion, NO_VERSION, changeIdOf, versionId } from '../protocol/members/network-version.ts'
+import {
+  type NetworkVersion,
+  NO_VERSION,
+  getVersionChangeId,
+  getVersionId,
+} from '../protocol/members/network-version.ts'
 import type { VersionChain } from '../protocol/members/version-chain.ts'
 import { type NextVersion, type ProposedVersion, isSuccessor } from './next-version.ts'
 
@@ -22,7 +27,7 @@ export type Lock = Pick<Approval, 'signedNumber' | 'signedChange'>
 export const NO_LOCK: Lock = { signedNumber: 0, signedChange: NO_VERSION }
 
 /** For any change, the latest certificate of a different change is among the latest two. */
-export const CERTIFICATES_LIMIT = 2
+export const MAX_CERTIFICATES = 2
 
 /**
  * Keeps the latest certificate of each of the latest two changes.
@@ -31,22 +36,22 @@ export const CERTIFICATES_LIMIT = 2
  */
 export function addCertificate(known: readonly Certificate[], certificate: Certificate): readonly Certificate[] {
   const { version } = certificate
-  const sameChange = findCertificate(known, changeIdOf(version))
+  const sameChange = findCertificate(known, getVersionChangeId(version))
   if (sameChange !== undefined && sameChange.version.number >= version.number) return known
   const latest = [...known.filter((other) => other !== sameChange), certificate]
     .toSorted((a, b) => b.version.number - a.version.number)
-    .slice(0, CERTIFICATES_LIMIT)
+    .slice(0, MAX_CERTIFICATES)
   return latest.includes(certificate) ? latest : known
 }
 
 export function findCertificate(certificates: readonly Certificate[], change: Hex): Certificate | undefined {
-  return certificates.find(({ version }) => changeIdOf(version) === change)
+  return certificates.find(({ version }) => getVersionChangeId(version) === change)
 }
 
 /** Whether a lock still holds: no certificate proves that the signed version was abandoned. */
 export function isLockInForce({ signedNumber, signedChange }: Lock, certificates: readonly Certificate[]): boolean {
   const isReleased = certificates.some(
-    ({ version }) => version.number > signedNumber && changeIdOf(version) !== signedChange,
+    ({ version }) => version.number > signedNumber && getVersionChangeId(version) !== signedChange,
   )
   return signedNumber > 0 && !isReleased
 }
@@ -69,8 +74,8 @@ export function checkCertificate(
   for (const [index, ancestor] of ancestors.entries()) {
     const counterpart = chain[start + index]?.version
     if (ancestor.parent !== parentId) return undefined
-    if (counterpart === undefined || changeIdOf(ancestor) !== changeIdOf(counterpart)) return undefined
-    parentId = versionId(ancestor)
+    if (counterpart === undefined || getVersionChangeId(ancestor) !== getVersionChangeId(counterpart)) return undefined
+    parentId = getVersionId(ancestor)
   }
   const parent = ancestors.at(-1) ?? next.parent
   if (parent === undefined || !isSuccessor(certificate, parent)) return undefined
@@ -85,5 +90,5 @@ export function rebaseCertificate(certificate: Certificate, from: VersionChain, 
 }
 
 function isInChain(version: NetworkVersion, chain: VersionChain): boolean {
-  return chain.some(({ id }) => id === versionId(version))
+  return chain.some(({ id }) => id === getVersionId(version))
 }

@@ -1,10 +1,10 @@
 import { type Result } from '../lib/result.ts'
-import { changeIdOf } from '../protocol/members/network-version.ts'
+import { getVersionChangeId } from '../protocol/members/network-version.ts'
 import {
   type SignedVersion,
   type VersionChain,
-  contradictionIn,
-  electorsOf,
+  findContradiction,
+  getElectors,
   isSettled,
 } from '../protocol/members/version-chain.ts'
 import type { Round } from '../protocol/statement.ts'
@@ -27,7 +27,7 @@ export function chooseChain(known: VersionChain, offered: VersionChain, round: R
 
   // Former members keep their keys, and could sign their own removal again with a later first round. But one dishonest member
   // can also hide a complete version for weeks, and refusing the honest repeat would then split the network.
-  const isLateRepeat = isSettled(known, round) || contradictionIn(known, offered) !== undefined
+  const isLateRepeat = isSettled(known, round) || findContradiction(known, offered) !== undefined
   if (isLateRepeat && !isSignedByCurrentMembers(offeredTip)) {
     return { error: 'the last one repeats an old change, and too few current members have signed it' }
   }
@@ -37,7 +37,7 @@ export function chooseChain(known: VersionChain, offered: VersionChain, round: R
 function haveSameChanges(one: VersionChain, other: VersionChain): boolean {
   return one.every(({ id, version }, index) => {
     const rival = other[index]
-    return rival === undefined || rival.id === id || changeIdOf(rival.version) === changeIdOf(version)
+    return rival === undefined || rival.id === id || getVersionChangeId(rival.version) === getVersionChangeId(version)
   })
 }
 
@@ -46,7 +46,7 @@ function haveSameChanges(one: VersionChain, other: VersionChain): boolean {
  * that many dishonest members, so one of the signers is honest.
  */
 function isSignedByCurrentMembers({ version, signatures }: SignedVersion): boolean {
-  const members = electorsOf(version)
+  const members = getElectors(version)
   const signerCount = members.filter((member) => signatures.has(member)).length
   return signerCount >= Math.max(2, Math.ceil(members.length / 3))
 }

@@ -4,7 +4,7 @@ import { type Socket, createConnection, createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { text } from 'node:stream/consumers'
-import { codeOf, messageOf } from '../lib/errors.ts'
+import { getErrorCode, getErrorMessage } from '../lib/errors.ts'
 import type { Logger } from '../lib/logger.ts'
 import type { Address } from '../protocol/address.ts'
 import type { NetworkChange } from '../protocol/members/network-version.ts'
@@ -45,7 +45,7 @@ interface ControlOptions {
  * Serves a socket in the data directory, through which commands find the node's database and manage its network. Only the
  * user who runs the node can connect. The node works without the socket, so a failure to create it is only logged.
  */
-export async function serveControl(
+export async function startControlServer(
   { logger }: { readonly logger: Logger },
   { directory, ...controlled }: ControlOptions,
 ): Promise<{ close(): Promise<void> }> {
@@ -88,12 +88,12 @@ async function respond({ control, connection }: Omit<ControlOptions, 'directory'
     const request = JSON.parse(json) as Request
     if (request.method === 'connection') return { result: { ...connection, isOpen: control === undefined } }
     if (control === undefined) return { error: explainOpenNetwork(connection.network) }
-    if (request.method === 'membership') return { result: await control.membership() }
+    if (request.method === 'membership') return { result: await control.getMembership() }
     if (request.method === 'dismiss') await control.dismiss(request.signers)
     else await control.approve(request.change)
     return {}
   } catch (error) {
-    return { error: messageOf(error) }
+    return { error: getErrorMessage(error) }
   }
 }
 
@@ -102,10 +102,10 @@ function explainOpenNetwork(network: string): string {
 }
 
 /** Controls the node that runs on a data directory. The methods throw when there is none. */
-export function controlOf(directory: string): MembershipControl & { connection(): Promise<NodeConnection> } {
+export function createControlClient(directory: string): MembershipControl & { connection(): Promise<NodeConnection> } {
   const ask = async (request: Request, timeoutMs = TIMEOUT_MS): Promise<unknown> => {
     const socket = await withShortPath(resolve(directory, FILE), connect).catch((cause: unknown) => {
-      throw new Error(connectionFault(codeOf(cause), directory), { cause })
+      throw new Error(connectionFault(getErrorCode(cause), directory), { cause })
     })
     socket.setTimeout(timeoutMs, () => socket.destroy(new Error('the node does not respond: see its log')))
     socket.end(JSON.stringify(request))
@@ -116,7 +116,7 @@ export function controlOf(directory: string): MembershipControl & { connection()
     return response.result
   }
   return {
-    membership: async () => (await ask({ method: 'membership' })) as Membership,
+    getMembership: async () => (await ask({ method: 'membership' })) as Membership,
     connection: async () => (await ask({ method: 'connection' }, CONNECTION_TIMEOUT_MS)) as NodeConnection,
     approve: async (change) => void (await ask({ method: 'approve', change })),
     dismiss: async (signers) => void (await ask({ method: 'dismiss', signers })),

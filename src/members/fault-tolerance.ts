@@ -1,5 +1,5 @@
-import { counted } from '../lib/text.ts'
-import { daySignaturesNeeded } from '../protocol/days/day-record.ts'
+import { formatCount } from '../lib/text.ts'
+import { getRequiredDaySignatures } from '../protocol/days/day-record.ts'
 
 /** The smallest network that can outvote and remove a dishonest member, and its quorum. */
 const SMALLEST_TOLERANT_NETWORK = { members: 4, quorum: 3 }
@@ -21,18 +21,18 @@ export function getFaultTolerance(memberCount: number, quorum: number): FaultTol
 }
 
 /** The smallest quorum with which one dishonest member cannot get two conflicting prices signed. */
-export function smallestSafeQuorum(memberCount: number): number {
+export function getMinSafeQuorum(memberCount: number): number {
   return Math.min(memberCount, Math.floor((memberCount + 1) / 2) + 1)
 }
 
 /** States the fault tolerance of a network, for operators. */
 export function formatFaultTolerance(memberCount: number, quorum: number): string {
   const { dishonest, offline } = getFaultTolerance(memberCount, quorum)
-  const dishonestMembers = dishonest === 0 ? 'no dishonest member' : counted(dishonest, 'dishonest member')
-  const offlineMembers = offline === 0 ? 'no offline member' : counted(offline, 'offline member')
+  const dishonestMembers = dishonest === 0 ? 'no dishonest member' : formatCount(dishonest, 'dishonest member')
+  const offlineMembers = offline === 0 ? 'no offline member' : formatCount(offline, 'offline member')
   const tolerated =
     dishonest === 0 ? `${offlineMembers} and ${dishonestMembers}` : `${offlineMembers} or ${dishonestMembers}`
-  const offlineForDays = memberCount - daySignaturesNeeded(memberCount, quorum)
+  const offlineForDays = memberCount - getRequiredDaySignatures(memberCount, quorum)
   const days = offlineForDays < offline ? ` Days are signed only while ${memberCount - offlineForDays} are online.` : ''
   return `A quorum of ${quorum} out of ${memberCount} tolerates ${tolerated}.${days}`
 }
@@ -42,10 +42,10 @@ export function recommendQuorum(memberCount: number, quorum: number): string | u
   if (getFaultTolerance(memberCount, quorum).dishonest > 0) return undefined
   const smallest = SMALLEST_TOLERANT_NETWORK
   if (memberCount < smallest.members) {
-    const missing = counted(smallest.members - memberCount, 'more member')
+    const missing = formatCount(smallest.members - memberCount, 'more member')
     return `To tolerate a dishonest member, a network needs at least ${smallest.members} members: add ${missing} and use a quorum of ${smallest.quorum}.`
   }
-  const better = smallestSafeQuorum(memberCount)
+  const better = getMinSafeQuorum(memberCount)
   return `To tolerate a dishonest member, use a quorum of ${better} (--minimum ${better}).`
 }
 

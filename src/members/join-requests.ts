@@ -1,7 +1,7 @@
 import type { Address } from '../protocol/address.ts'
 import { type DataToSign, Struct } from '../protocol/eip712.ts'
 import type { NetworkVersion } from '../protocol/members/network-version.ts'
-import type { Signed } from '../protocol/statement.ts'
+import type { VerifiedSignature } from '../protocol/statement.ts'
 
 /** Anybody with an invitation can send requests. */
 const LIMIT = 64
@@ -15,7 +15,7 @@ export interface JoinRequest {
   readonly requestedAt: number
 }
 
-export type SignedJoinRequest = JoinRequest & Signed
+export type SignedJoinRequest = JoinRequest & VerifiedSignature
 
 export type DismissedRequests = readonly (readonly [signer: Address, requestedAt: number])[]
 
@@ -23,8 +23,8 @@ const JOIN_REQUEST = /* @__PURE__ */ new Struct('JoinRequest', {
   JoinRequest: 'string name, uint64 requestedAt',
 })
 
-export function joinRequestData(network: string, request: Pick<JoinRequest, 'name' | 'requestedAt'>): DataToSign {
-  return JOIN_REQUEST.toSign(network, request)
+export function getJoinRequestData(network: string, request: Pick<JoinRequest, 'name' | 'requestedAt'>): DataToSign {
+  return JOIN_REQUEST.getDataToSign(network, request)
 }
 
 /** The requests to join a network, the last one of each signer. */
@@ -57,7 +57,7 @@ export class JoinRequests {
    * @param online - signers whose nodes are connected: when there is no room, their requests replace those of others
    * @returns whether it is new
    */
-  take(request: SignedJoinRequest, newest: NetworkVersion | undefined, online: readonly Address[] = []): boolean {
+  add(request: SignedJoinRequest, newest: NetworkVersion | undefined, online: readonly Address[] = []): boolean {
     for (const each of this.all) if (isAnswered(each, newest)) this.#bySigner.delete(each.signer)
     const { signer, requestedAt } = request
     if (isAnswered(request, newest) || requestedAt <= (this.#dismissed.get(signer) ?? -1)) return false
@@ -74,7 +74,7 @@ export class JoinRequests {
   }
 
   /** Those of signers that are no members. */
-  unanswered(newest: NetworkVersion | undefined): readonly JoinRequest[] {
+  getPending(newest: NetworkVersion | undefined): readonly JoinRequest[] {
     return this.all
       .filter((request) => !isAnswered(request, newest))
       .map(({ signer, name, requestedAt }) => ({ signer, name, requestedAt }))

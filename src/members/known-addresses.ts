@@ -2,7 +2,7 @@ import { isLoopback, isPublic } from '../p2p/addresses.ts'
 import type { PeerManager } from '../p2p/peer-manager.ts'
 
 /** Addresses are forgotten when nobody has answered there for so long, milliseconds… */
-export const DEAD_MS = 3_600_000
+export const DEAD_ADDRESS_AFTER_MS = 3_600_000
 /** …and so many other nodes were reached elsewhere: a member behind NAT may know a single address. */
 const REPLACEMENTS = 2
 /** Of several invitations. */
@@ -11,7 +11,10 @@ const ADDRESSES_LIMIT = 16
 const INVITED_MEMBERS = 3
 
 /** The addresses that a node dials to join its network. */
-export type DialledAddresses = Pick<PeerManager, 'unreachable' | 'reached' | 'forget'>
+export type BootstrapDialer = Pick<
+  PeerManager,
+  'getUnreachableAddresses' | 'getReachedAddresses' | 'removeBootstrapAddress'
+>
 
 /** Adds addresses. The newest come first, since a node tries them in this order. */
 export function addAddresses(known: readonly string[], added: readonly string[]): readonly string[] {
@@ -26,23 +29,23 @@ export function addAddresses(known: readonly string[], added: readonly string[])
  */
 export function replaceDeadAddresses(
   known: readonly string[],
-  dialled: DialledAddresses,
+  dialled: BootstrapDialer,
   { sinceMs, monoMs }: { readonly sinceMs: Map<string, number>; readonly monoMs: number },
 ): readonly string[] {
-  const unreachable = dialled.unreachable()
+  const unreachable = dialled.getUnreachableAddresses()
   for (const address of known) {
     if (!unreachable.includes(address)) sinceMs.delete(address)
     else if (!sinceMs.has(address)) sinceMs.set(address, monoMs)
   }
-  const reached = dialled.reached()
+  const reached = dialled.getReachedAddresses()
   const dead = known.filter((address) => {
     const others = reached.filter((other) => isPublic(other) || !isPublic(address))
-    return others.length >= REPLACEMENTS && monoMs - (sinceMs.get(address) ?? monoMs) >= DEAD_MS
+    return others.length >= REPLACEMENTS && monoMs - (sinceMs.get(address) ?? monoMs) >= DEAD_ADDRESS_AFTER_MS
   })
   if (dead.length === 0) return known
   for (const address of dead) {
     sinceMs.delete(address)
-    dialled.forget(address)
+    dialled.removeBootstrapAddress(address)
   }
   const alive = known.filter((address) => !dead.includes(address))
   return addAddresses(reached, alive)
@@ -54,7 +57,7 @@ export function replaceDeadAddresses(
  * @param nodes - those of this node, and of each member that is connected
  * @param invitedBy - those of the invitation to this node, and then those of them at which nobody answers
  */
-export function addressesToJoinBy(
+export function selectInvitationAddresses(
   { own, members }: { readonly own: readonly string[]; readonly members: readonly (readonly string[])[] },
   invitedBy: readonly string[],
   unreachable: readonly string[],

@@ -33,7 +33,7 @@ export function getNumberLimit({ parent }: Electorate, nowMs: number): number {
 }
 
 /** The same for one leader. In its turn, a leader gets extra room to outbid every earlier attempt. */
-export function getNumberLimitOf(leader: Address, electorate: Electorate, nowMs: number): number {
+export function getLeaderNumberLimit(leader: Address, electorate: Electorate, nowMs: number): number {
   const isOnTurn = getLeaderOnTurn(electorate, nowMs) === leader
   return getNumberLimit(electorate, nowMs) + (isOnTurn ? NUMBERS_PER_TURN : 0)
 }

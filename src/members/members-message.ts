@@ -1,30 +1,35 @@
 import type { VerificationBudget } from '../core/gossip/signature-verifier.ts'
 import { unwrap } from '../lib/result.ts'
-import { type Json, decodeObject, isObject, readObjects } from '../lib/json.ts'
+import { type JsonObject, decodeJsonObject, isObject, parseObjectArray } from '../lib/json.ts'
 import { type Address, isAddress } from '../protocol/address.ts'
 import { isHash, toHex } from '../protocol/hex.ts'
-import { type NetworkChange, type VersionId, isMemberName, versionId } from '../protocol/members/network-version.ts'
+import { type NetworkChange, type VersionId, isMemberName, getVersionId } from '../protocol/members/network-version.ts'
 import type { Curve } from '../protocol/signature.ts'
-import { isCount } from '../protocol/statement.ts'
-import { type SignedVersion, type TrustRoot, type VersionChain, electorsOf } from '../protocol/members/version-chain.ts'
+import { isNonNegativeInteger } from '../protocol/statement.ts'
+import {
+  type SignedVersion,
+  type TrustRoot,
+  type VersionChain,
+  getElectors,
+} from '../protocol/members/version-chain.ts'
 import {
   type SignedVersionJson,
-  readChange,
-  readSignature,
-  readSignedVersion,
-  readVersion,
-  signedVersionJson,
+  parseNetworkChange,
+  parseAndVerifySignature,
+  parseSignedVersion,
+  parseNetworkVersion,
+  toSignedVersionJson,
 } from '../protocol/members/version-json.ts'
 import {
-  ITEMS_LIMIT,
-  approvalJson,
-  certificateJson,
-  proposedVersionJson,
-  readApprovals,
-  readCertificates,
+  MAX_LIST_ITEMS,
+  toApprovalJson,
+  toCertificateJson,
+  toProposedVersionJson,
+  parseApprovals,
+  parseCertificates,
 } from './approval-json.ts'
 import type { PendingVersion } from './attempt-pool.ts'
-import { type SignedJoinRequest, joinRequestData } from './join-requests.ts'
+import { type SignedJoinRequest, getJoinRequestData } from './join-requests.ts'
 import { type ProposedVersion, NextVersion } from './next-version.ts'
 
 export const MEMBERS_PROTOCOL = {
@@ -47,16 +52,23 @@ export interface MembersMessage {
 }
 
 /** JSON, since it is rare, and other implementations and the HTTP API have versions as JSON, too. */
-export function encodeMembers({ network, sender, newest, versions, pending, requests }: MembersMessage): Uint8Array {
+export function encodeMembersMessage({
+  network,
+  sender,
+  newest,
+  versions,
+  pending,
+  requests,
+}: MembersMessage): Uint8Array {
   const json = {
     network,
     sender,
     newest,
-    versions: versions.map(signedVersionJson),
+    versions: versions.map(toSignedVersionJson),
     changes: pending.changes,
-    approvals: pending.approvals.map(approvalJson),
-    proposed: pending.proposed.map(proposedVersionJson),
-    certificates: pending.certificates?.map(certificateJson),
+    approvals: pending.approvals.map(toApprovalJson),
+    proposed: pending.proposed.map(toProposedVersionJson),
+    certificates: pending.certificates?.map(toCertificateJson),
     requests: requests.map(({ signer, signature, ...request }) => ({
       ...request,
       signer,
@@ -67,7 +79,7 @@ export function encodeMembers({ network, sender, newest, versions, pending, requ
 }
 
 /** What a node can use of the messages of its peers. */
-export interface WantedMembers {
+export interface MembersMessageContext {
   readonly network: string
   readonly root: TrustRoot
   readonly chain: VersionChain
@@ -84,7 +96,7 @@ export interface WantedMembers {
  *
  * @throws when anything that is read is malformed or invalid
  */
-export function decodeMembers(curve: Curve, bytes: Uint8Array, wanted: WantedMembers): MembersMessage {
+export function decodeMembersMessage(curve: Curve, bytes: Uint8Array, wanted: MembersMessageContext): MembersMessage {
   const { network, budget } = wanted
   const json = parse(bytes, network)
   const newest = json['newest'] as VersionId | null
@@ -99,19 +111,21 @@ export function decodeMembers(curve: Curve, bytes: Uint8Array, wanted: WantedMem
     newest,
     versions,
     pending: {
-      changes: readObjects(json['changes'], ITEMS_LIMIT).map((change): NetworkChange => unwrap(readChange(change))),
-      approvals: readApprovals(curve, json['approvals'], electorate),
-      proposed: readObjects(json['proposed'], ITEMS_LIMIT)
+      changes: parseObjectArray(json['changes'], MAX_LIST_ITEMS).map((change): NetworkChange =>
+        unwrap(parseNetworkChange(change)),
+      ),
+      approvals: parseApprovals(curve, json['approvals'], electorate),
+      proposed: parseObjectArray(json['proposed'], MAX_LIST_ITEMS)
         .filter(isVersion)
         .filter(({ version }) => version.parent === next.parentId)
         .map((proposed): ProposedVersion => {
           const { id, version, signatures } = readDecidedVersion(curve, proposed, next)
           if (signatures.size === 0) throw new Error('nobody who decides has signed a proposed version')
-          return { id, version, signatures, approvals: readApprovals(curve, proposed['approvals'], electorate) }
+          return { id, version, signatures, approvals: parseApprovals(curve, proposed['approvals'], electorate) }
         }),
-      certificates: readCertificates(curve, json['certificates'] ?? [], electorate),
+      certificates: parseCertificates(curve, json['certificates'] ?? [], electorate),
     },
-    requests: readObjects(json['requests'], ITEMS_LIMIT).flatMap((request) =>
+    requests: parseObjectArray(json['requests'], MAX_LIST_ITEMS).flatMap((request) =>
       budget.hasTime() ? [budget.spend(() => readJoinRequest(curve, request, network))] : [],
     ),
   }
@@ -122,33 +136,33 @@ export function decodeMembers(curve: Curve, bytes: Uint8Array, wanted: WantedMem
  *
  * @throws when it is malformed, or about another network
  */
-export function offeredVersions(bytes: Uint8Array, network: string): readonly SignedVersionJson[] {
+export function decodeUnverifiedVersions(bytes: Uint8Array, network: string): readonly SignedVersionJson[] {
   return versionsIn(parse(bytes, network))
 }
 
-function versionsIn({ versions }: Json): readonly SignedVersionJson[] {
+function versionsIn({ versions }: JsonObject): readonly SignedVersionJson[] {
   if (!Array.isArray(versions) || !versions.every(isVersion)) throw new Error('versions are malformed')
   return versions
 }
 
-function isVersion(item: Partial<SignedVersionJson> | null): item is Json & SignedVersionJson {
+function isVersion(item: Partial<SignedVersionJson> | null): item is JsonObject & SignedVersionJson {
   return isObject(item?.version)
 }
 
-function parse(bytes: Uint8Array, network: string): Json {
-  const json = decodeObject(bytes)
+function parse(bytes: Uint8Array, network: string): JsonObject {
+  const json = decodeJsonObject(bytes)
   // Before anything is verified, since signatures of another network are about something else.
   if (json['network'] !== network) throw new Error('it is about another network')
   return json
 }
 
-function readJoinRequest(curve: Curve, json: Json, network: string): SignedJoinRequest {
+function readJoinRequest(curve: Curve, json: JsonObject, network: string): SignedJoinRequest {
   const { name, requestedAt } = json as unknown as SignedJoinRequest
-  if (typeof name !== 'string' || !isMemberName(name) || !isCount(requestedAt)) {
+  if (typeof name !== 'string' || !isMemberName(name) || !isNonNegativeInteger(requestedAt)) {
     throw new Error('a request to join is malformed')
   }
   const request = { name, requestedAt }
-  return { ...request, ...unwrap(readSignature(curve, joinRequestData(network, request).digest, json)) }
+  return { ...request, ...unwrap(parseAndVerifySignature(curve, getJoinRequestData(network, request).digest, json)) }
 }
 
 /**
@@ -160,7 +174,7 @@ function readJoinRequest(curve: Curve, json: Json, network: string): SignedJoinR
 function readOfferedVersions(
   curve: Curve,
   json: readonly SignedVersionJson[],
-  { root, chain, next: own, pins }: WantedMembers,
+  { root, chain, next: own, pins }: MembersMessageContext,
 ): { readonly versions: VersionChain; readonly next: NextVersion } {
   const trusted = idsLeadingTo([...pins, ...chain.map(({ id }) => id)], json)
   const versions: SignedVersion[] = []
@@ -174,7 +188,7 @@ function readOfferedVersions(
     const isTrusted = trusted.has(read.id)
     // Other nodes may need all signatures that it has.
     const signers = read.version.members.map(({ signer }) => signer)
-    versions.push(isTrusted ? unwrap(readSignedVersion(curve, item, signers)) : read)
+    versions.push(isTrusted ? unwrap(parseSignedVersion(curve, item, signers)) : read)
     if (!isTrusted && !isDecided(read, rules)) break
     next = new NextVersion({ root }, versions)
   }
@@ -187,15 +201,15 @@ function readDecidedVersion(
   json: SignedVersionJson,
   { founder, electors }: Pick<NextVersion, 'founder' | 'electors'>,
 ): SignedVersion {
-  const signed = unwrap(readSignedVersion(curve, json, electors))
+  const signed = unwrap(parseSignedVersion(curve, json, electors))
   const isFounded = founder !== undefined && signed.signatures.has(founder)
-  return isFounded ? unwrap(readSignedVersion(curve, json, electorsOf(signed.version))) : signed
+  return isFounded ? unwrap(parseSignedVersion(curve, json, getElectors(signed.version))) : signed
 }
 
-function isDecided({ version, signatures }: SignedVersion, { founder, needed }: NextVersion): boolean {
+function isDecided({ version, signatures }: SignedVersion, { founder, approvalsNeeded: needed }: NextVersion): boolean {
   return founder === undefined
     ? signatures.size >= needed
-    : electorsOf(version).every((signer) => signatures.has(signer))
+    : getElectors(version).every((signer) => signatures.has(signer))
 }
 
 /** The ids of these versions, and of all before them. Hashing takes time, so only what the next one names is hashed. */
@@ -204,7 +218,7 @@ function idsLeadingTo(ids: readonly VersionId[], json: readonly SignedVersionJso
   for (const [index, { version }] of [...json.entries()].toReversed()) {
     const next = json[index + 1]?.version.parent
     if (next !== undefined && !known.has(next)) continue
-    const id = versionId(unwrap(readVersion(version)))
+    const id = getVersionId(unwrap(parseNetworkVersion(version)))
     if (next === undefined ? known.has(id) : next === id) known.add(version.parent)
     else if (next !== undefined) break
   }

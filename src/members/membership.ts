@@ -6,14 +6,14 @@ import {
   type NetworkChange,
   type VersionId,
   NO_VERSION,
-  changeId,
-  changeIdOf,
-  changeOf,
+  getChangeId,
+  getVersionChangeId,
+  getVersionChange,
 } from '../protocol/members/network-version.ts'
 import type { Round } from '../protocol/statement.ts'
 import type { JoinRequest } from './join-requests.ts'
 import type { NetworkAgreement } from './network-agreement.ts'
-import { isBlocked } from './next-version.ts'
+import { isChainBlocked } from './next-version.ts'
 import type { SavedNetwork } from './saved-network.ts'
 import { getSignatureClaims } from './signed-changes.ts'
 
@@ -67,7 +67,7 @@ export interface PendingChange {
 
 /** What the operator of a node can do about its network. */
 export interface MembershipControl {
-  membership(): Promise<Membership>
+  getMembership(): Promise<Membership>
   /**
    * Approves a change, which need not be known yet. Once enough members have approved it, their nodes make it.
    *
@@ -89,13 +89,13 @@ export function describeMembership(
   agreement: NetworkAgreement,
   { saved, online, requests, addresses, round }: Surroundings,
 ): Membership {
-  const { own, chain, next, decisions } = agreement
-  const { parent, founder, electors, needed } = next
+  const { localSigner: own, chain, next, decisions } = agreement
+  const { parent, founder, electors, approvalsNeeded: needed } = next
   const { root } = saved
   const newest = chain.at(-1)
   const configured = root.kind === 'configured' ? root.version : undefined
   const valid = chain.findLast(({ version }) => version.firstRound <= round)?.version ?? configured
-  const first = parent && { ...changeOf(parent), members: [{ signer: own, name: saved.name }] }
+  const first = parent && { ...getVersionChange(parent), members: [{ signer: own, name: saved.name }] }
   const id = newest?.id ?? NO_VERSION
   const pin = newest === undefined && root.kind !== 'configured' ? root : ({ kind: 'version', id } as const)
   return {
@@ -103,14 +103,14 @@ export function describeMembership(
     state: newest !== undefined ? 'agreed' : founder !== undefined ? 'founding' : 'configured',
     version: newest && { id: newest.id, number: newest.version.number, firstRound: newest.version.firstRound },
     interval: parent?.interval,
-    before: valid && valid !== parent ? changeOf(valid) : undefined,
-    isBlocked: isBlocked(chain, round),
+    before: valid && valid !== parent ? getVersionChange(valid) : undefined,
+    isBlocked: isChainBlocked(chain, round),
     own,
-    current: founder !== undefined ? (decisions.change ?? first) : parent && changeOf(parent),
+    current: founder !== undefined ? (decisions.change ?? first) : parent && getVersionChange(parent),
     members: parent?.members ?? [],
     online,
     requests: requests.filter(({ signer }) => signer !== own),
-    pending: pendingChanges(agreement),
+    pending: getPendingChanges(agreement),
     electors,
     needed,
     invitation: formatInvitation({ ...saved, pin, addresses }),
@@ -118,20 +118,20 @@ export function describeMembership(
 }
 
 /** What members have proposed. */
-export function pendingChanges(agreement: NetworkAgreement): readonly PendingChange[] {
+export function getPendingChanges(agreement: NetworkAgreement): readonly PendingChange[] {
   const { pending, next, decisions } = agreement
   const latestFirst = pending.proposed.toSorted((a, b) => b.version.number - a.version.number)
   // The founder may have named other members before.
-  const [latest] = latestFirst.map(({ version }) => changeOf(version))
+  const [latest] = latestFirst.map(({ version }) => getVersionChange(version))
   const named = next.founder === undefined ? undefined : (decisions.change ?? latest)
   return pending.changes.flatMap((change) => {
-    const id = changeId(change)
-    if (named !== undefined && changeId(named) !== id) return []
+    const id = getChangeId(change)
+    if (named !== undefined && getChangeId(named) !== id) return []
     // The founder can change constants before it names enough members.
     if (next.founder !== undefined && change.members.length < change.minimum) return []
     const approvals = pending.approvals.filter(({ approval }) => approval.change === id)
     const approvedBy = next.electors.filter((elector) => approvals.some(({ signer }) => signer === elector))
-    const proposed = latestFirst.find(({ version }) => changeIdOf(version) === id)
+    const proposed = latestFirst.find(({ version }) => getVersionChangeId(version) === id)
     const signedBy = [...(proposed?.signatures.keys() ?? [])]
     const { comesFirst, claimedBy } = getSignatureClaims(agreement, id)
     const isAbandoned = approvedBy.length === 0 && claimedBy.length === 0 && change !== decisions.change

@@ -5,15 +5,15 @@ import { SecretValue } from '../lib/secret-value.ts'
 import {
   type ConstantsByRound,
   type NetworkConstants,
-  agreedConstants,
-  constantsAt,
-  differences,
-  fixedConstants,
+  toAgreedConstants,
+  getConstantsAtTime,
+  describeConstantDifferences,
+  createFixedConstants,
 } from '../protocol/network.ts'
-import { constantsOf } from '../protocol/members/network-version.ts'
+import { getVersionConstants } from '../protocol/members/network-version.ts'
 import type { Secp256k1 } from '../protocol/signature.ts'
-import { type VersionChain, constantsByRound } from '../protocol/members/version-chain.ts'
-import { type FindOptions, type SavedNetwork, awaitsFounding, findNetwork } from './saved-network.ts'
+import { type VersionChain, createConstantsByRound } from '../protocol/members/version-chain.ts'
+import { type FindNetworkOptions, type SavedNetwork, isAwaitingFirstVersion, findNetwork } from './saved-network.ts'
 
 type NetworkConfig = Pick<Config, 'constants' | 'dialAddresses' | 'networkKey'>
 
@@ -29,29 +29,30 @@ export interface NetworkSettings<C> {
  *
  * @returns undefined when its network has no version yet
  */
-export async function readLastSettings<C extends NetworkConfig & FindOptions['config']>(
+export async function readLastSettings<C extends NetworkConfig & FindNetworkOptions['config']>(
   { curve, clock }: { readonly curve: Secp256k1; readonly clock: Clock },
   config: C,
 ): Promise<NetworkSettings<C> | undefined> {
-  const saved = await findNetwork({ config, curve, own: undefined })
-  if (saved === undefined) return { constants: fixedConstants(config.constants), config }
-  if (awaitsFounding(saved)) return undefined
-  return settingsOf(saved, { config, chain: () => saved.chain, nowMs: clock.now().wallMs })
+  const saved = await findNetwork({ config, curve, localSigner: undefined })
+  if (saved === undefined) return { constants: createFixedConstants(config.constants), config }
+  if (isAwaitingFirstVersion(saved)) return undefined
+  return getNetworkSettings(saved, { config, chain: () => saved.chain, nowMs: clock.now().wallMs })
 }
 
 /** @param options - `chain`: the versions at any time; there is one, unless variables configure the network */
-export function settingsOf<C extends NetworkConfig>(
+export function getNetworkSettings<C extends NetworkConfig>(
   saved: SavedNetwork,
   { config, chain, nowMs }: { readonly config: C; readonly chain: () => VersionChain; readonly nowMs: number },
 ): NetworkSettings<C> {
   const { root } = saved
   // Without a version, as they are written in the variables.
-  const variables = root.kind === 'configured' && chain().length > 0 ? constantsOf(root.version) : config.constants
-  const constants = constantsByRound({ chain, configured: root.kind === 'configured' ? variables : undefined })
-  return { constants, config: { ...withInvitation(config, saved), constants: constantsAt(constants, nowMs) } }
+  const variables =
+    root.kind === 'configured' && chain().length > 0 ? getVersionConstants(root.version) : config.constants
+  const constants = createConstantsByRound({ chain, configured: root.kind === 'configured' ? variables : undefined })
+  return { constants, config: { ...applyInvitation(config, saved), constants: getConstantsAtTime(constants, nowMs) } }
 }
 
-export function withInvitation<C extends NetworkConfig>(config: C, { addresses, networkKey }: SavedNetwork): C {
+export function applyInvitation<C extends NetworkConfig>(config: C, { addresses, networkKey }: SavedNetwork): C {
   return {
     ...config,
     dialAddresses: [...new Set([...config.dialAddresses, ...addresses])],
@@ -60,13 +61,15 @@ export function withInvitation<C extends NetworkConfig>(config: C, { addresses, 
 }
 
 /** Variables are needed no more once there is a version; those that are left from before may say something else. */
-export function warnOfVariables(
+export function warnAboutIgnoredVariables(
   logger: Logger,
   { configured, current }: { readonly configured: NetworkConstants; readonly current: NetworkConstants },
 ): void {
-  const ours = agreedConstants(configured)
-  const isSet = new Set(differences(ours, agreedConstants(requireConfig({}).constants)).map(variableOf))
-  for (const phrase of differences(ours, agreedConstants(current))) {
+  const ours = toAgreedConstants(configured)
+  const isSet = new Set(
+    describeConstantDifferences(ours, toAgreedConstants(requireConfig({}).constants)).map(variableOf),
+  )
+  for (const phrase of describeConstantDifferences(ours, toAgreedConstants(current))) {
     const variable = variableOf(phrase)
     if (!isSet.has(variable)) continue
     logger.warn(
@@ -85,7 +88,7 @@ const CHANGED_BY: Readonly<Record<string, string>> = {
   GP_MAXDEVIATION: BY_COMMAND,
 }
 
-/** The variable that a phrase of {@link differences} begins with. */
+/** The variable that a phrase of {@link describeConstantDifferences} begins with. */
 function variableOf(phrase: string): string {
   return phrase.split(' ')[0] ?? ''
 }

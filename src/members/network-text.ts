@@ -1,34 +1,37 @@
 import { getRecordSizeWarning } from '../protocol/days/record-size.ts'
 import { UNISWAP } from '../protocol/uniswap-v3.ts'
-import { printable, shortId } from '../lib/text.ts'
+import { escapeUnprintable, shortenId } from '../lib/text.ts'
 import { isLoopback, isPublic } from '../p2p/addresses.ts'
 import type { Invitation } from '../protocol/members/invitation.ts'
 import { formatFaultTolerance, recommendQuorum } from './fault-tolerance.ts'
 import type { Membership } from './membership.ts'
-import { type Address, checksumAddress } from '../protocol/address.ts'
-import { sourceText } from '../exchanges/exchanges.ts'
-import { decimal } from '../protocol/price.ts'
+import { type Address, toChecksumAddress } from '../protocol/address.ts'
+import { formatSource } from '../exchanges/exchanges.ts'
+import { formatDecimal } from '../protocol/price.ts'
 import type { Member, NetworkChange, NetworkVersion } from '../protocol/members/network-version.ts'
-import { disputable } from '../protocol/signer-set.ts'
-import { neededApprovals } from '../protocol/members/version-chain.ts'
+import { isDisputePossible } from '../protocol/signer-set.ts'
+import { getApprovalsNeeded } from '../protocol/members/version-chain.ts'
 
 /** A member, or who asks to become one. */
-export type Named = Pick<Member, 'signer' | 'name'>
+export type NamedSigner = Pick<Member, 'signer' | 'name'>
 
 /** The name and the address. Others chose the name. */
-export function memberText({ signer, name }: Named): string {
-  return name === '' ? checksumAddress(signer) : `${printable(name)} ${checksumAddress(signer)}`
+export function formatMember({ signer, name }: NamedSigner): string {
+  return name === '' ? toChecksumAddress(signer) : `${escapeUnprintable(name)} ${toChecksumAddress(signer)}`
 }
 
 /** The same with whether its node is connected with this one. */
-export function nodeText(member: Named, { own, online }: Pick<Membership, 'own' | 'online'>): string {
+export function formatMemberWithStatus(
+  member: NamedSigner,
+  { own, online }: Pick<Membership, 'own' | 'online'>,
+): string {
   const { signer } = member
   const state = signer === own ? 'this node' : online.includes(signer) ? 'connected' : 'not connected'
-  return `${memberText(member)} (${state})`
+  return `${formatMember(member)} (${state})`
 }
 
 /** From where an invitation cannot be used, since whoever cannot reach its addresses would only see that no node answers. */
-export function reachText({ addresses }: Pick<Invitation, 'addresses'>): string | undefined {
+export function getInvitationReachWarning({ addresses }: Pick<Invitation, 'addresses'>): string | undefined {
   if (addresses.some(isPublic)) return undefined
   const where = addresses.every(isLoopback) ? 'on this machine' : 'in this local network'
   return `this invitation only works ${where}, since it has no public address. For others, start the node with GP_ANNOUNCEADDR, such as /dns4/node.example.com/tcp/8000`
@@ -38,13 +41,13 @@ export function reachText({ addresses }: Pick<Invitation, 'addresses'>): string 
  * Adds those who ask to join. It has addresses only: they chose the names, and a shell may take them for commands. NAME is in
  * the place of names that are missing, or taken.
  */
-export function addCommand({ members }: Pick<NetworkChange, 'members'>, asking: readonly Named[]): string {
+export function formatAddCommand({ members }: Pick<NetworkChange, 'members'>, asking: readonly NamedSigner[]): string {
   const names = new Set(['', ...members.map(({ name }) => name.toLowerCase())])
   const who = asking.map(({ signer, name }) => {
     const key = name.toLowerCase()
     const needsName = names.has(key)
     names.add(key)
-    return `${shortId(signer)}${needsName ? ' NAME' : ''}`
+    return `${shortenId(signer)}${needsName ? ' NAME' : ''}`
   })
   return `gossip-price members add ${who.join(' ')}`
 }
@@ -54,44 +57,44 @@ export function addCommand({ members }: Pick<NetworkChange, 'members'>, asking: 
  *
  * @param before - undefined to describe all of `after`
  */
-export function changeLines(before: NetworkChange | undefined, after: NetworkChange): readonly string[] {
+export function describeChange(before: NetworkChange | undefined, after: NetworkChange): readonly string[] {
   const [was, is] = [before?.members ?? [], after.members]
   const renamed = is.filter((member) => (find(was, member) ?? member).name !== member.name)
   return [
-    ...is.filter((member) => !find(was, member)).map((member) => `+ ${memberText(member)}`),
-    ...was.filter((member) => !find(is, member)).map((member) => `- ${memberText(member)}`),
-    ...renamed.map((member) => `new name: ${memberText(member)}`),
-    ...valueLines(before, after),
+    ...is.filter((member) => !find(was, member)).map((member) => `+ ${formatMember(member)}`),
+    ...was.filter((member) => !find(is, member)).map((member) => `- ${formatMember(member)}`),
+    ...renamed.map((member) => `new name: ${formatMember(member)}`),
+    ...describeSettingChanges(before, after),
   ]
 }
 
 /** The same without members. */
-export function valueLines(before: NetworkChange | undefined, after: NetworkChange): readonly string[] {
+export function describeSettingChanges(before: NetworkChange | undefined, after: NetworkChange): readonly string[] {
   return VALUES.flatMap(([label, textOf]) => {
     const [from, to] = [before && textOf(before), textOf(after)]
     return from === to ? [] : `${label}: ${from === undefined ? '' : `${from} → `}${to}`
   })
 }
 
-function find(members: readonly Named[], { signer }: Named): Named | undefined {
+function find(members: readonly NamedSigner[], { signer }: NamedSigner): NamedSigner | undefined {
   return members.find((member) => member.signer === signer)
 }
 
 const VALUES: readonly (readonly [label: string, textOf: (change: NetworkChange) => string])[] = [
   ['members', ({ members }) => String(members.length)],
   ['quorum, the signatures that a price needs', ({ minimum }) => String(minimum)],
-  ['approvals that a change needs', (change) => String(neededApprovals(change))],
+  ['approvals that a change needs', (change) => String(getApprovalsNeeded(change))],
   ['pairs', ({ pairs }) => pairs.toSorted().join(', ')],
-  ['source', ({ source }) => sourceText(source)],
-  ['quiet period', ({ quietPeriod }) => `${decimal(BigInt(quietPeriod), 3)} s`],
-  ['deviation', ({ deviation }) => `${decimal(BigInt(deviation), 7)} %`],
+  ['source', ({ source }) => formatSource(source)],
+  ['quiet period', ({ quietPeriod }) => `${formatDecimal(BigInt(quietPeriod), 3)} s`],
+  ['deviation', ({ deviation }) => `${formatDecimal(BigInt(deviation), 7)} %`],
 ]
 
 /**
  * The fault tolerance after a change, with a recommendation if no dishonest member is tolerated. It is empty when the
  * number of members and the quorum stay the same.
  */
-export function faultToleranceLines(before: NetworkChange | undefined, after: NetworkChange): readonly string[] {
+export function describeFaultTolerance(before: NetworkChange | undefined, after: NetworkChange): readonly string[] {
   if (!changesFaultTolerance(before, after)) return []
   const { members, minimum } = after
   const lines = [formatFaultTolerance(members.length, minimum), recommendQuorum(members.length, minimum)]
@@ -103,22 +106,22 @@ export function changesFaultTolerance(before: NetworkChange | undefined, after: 
 }
 
 /** What operators have to know of a network whose newest version begins too late. */
-export const BLOCKED_TEXT =
+export const BLOCKED_NETWORK_MESSAGE =
   'A member has postponed the last change so far that this network can never change again. It goes on with its present ' +
   'members and settings. To change them, found a new network with another name, and keep an archive of this one.'
 
 /** Dangers of a network with such constants, a sentence each. @param before - the present ones, if they are changed */
-export function warningsOf(change: NetworkChange, before: NetworkChange = change): readonly string[] {
+export function getChangeWarnings(change: NetworkChange, before: NetworkChange = change): readonly string[] {
   const { minimum, members } = change
   const size = members.length
   const warnings: string[] = []
   if (size > 1 && minimum === size) {
     warnings.push(`No key may be lost with this quorum, and no node be offline: a price needs all ${size} members.`)
   }
-  if (size > 1 && neededApprovals(change) === size) {
+  if (size > 1 && getApprovalsNeeded(change) === size) {
     warnings.push(`If a key is lost or stolen, the others can never remove it: a change needs all ${size} approvals.`)
   }
-  if (size > 1 && disputable(minimum, size)) {
+  if (size > 1 && isDisputePossible(minimum, size)) {
     warnings.push(`The quorum is unsafe: with ${minimum} of ${size}, a dishonest signer can get two prices signed.`)
   }
   // A founder can change settings before naming enough members.
@@ -139,7 +142,7 @@ export function warningsOf(change: NetworkChange, before: NetworkChange = change
 }
 
 /** Warns if the records of days would be too large with these members and pairs. */
-export function recordSizeWarnings(
+export function getRecordSizeWarnings(
   { network, interval }: Pick<Membership, 'network' | 'interval'>,
   { pairs, members }: NetworkChange,
 ): readonly string[] {
@@ -150,8 +153,8 @@ export function recordSizeWarnings(
 }
 
 /** What the operator of a node should ask the members for, if it is none of them: a sentence, or nothing. */
-export function notMemberTexts(newest: NetworkVersion | undefined, own: Address): readonly string[] {
+export function getNonMemberWarnings(newest: NetworkVersion | undefined, own: Address): readonly string[] {
   const isMember = newest?.members.some(({ signer, toRound }) => signer === own && toRound === 0) ?? true
   const text = 'This node is not a member, so it signs no prices. A member adds it with gossip-price members add'
-  return isMember ? [] : [`${text} ${checksumAddress(own)}.`]
+  return isMember ? [] : [`${text} ${toChecksumAddress(own)}.`]
 }

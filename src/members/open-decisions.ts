@@ -1,13 +1,13 @@
 import type { Logger } from '../lib/logger.ts'
 import type { Gauges } from '../lib/measurements.ts'
-import { counted, utcText } from '../lib/text.ts'
+import { formatCount, formatUtcTime } from '../lib/text.ts'
 import type { Address } from '../protocol/address.ts'
-import { type NetworkVersion, changeOf } from '../protocol/members/network-version.ts'
-import { type SignedVersion, electorsOf } from '../protocol/members/version-chain.ts'
+import { type NetworkVersion, getVersionChange } from '../protocol/members/network-version.ts'
+import { type SignedVersion, getElectors } from '../protocol/members/version-chain.ts'
 import type { JoinRequest } from './join-requests.ts'
-import { type PendingChange, pendingChanges } from './membership.ts'
+import { type PendingChange, getPendingChanges } from './membership.ts'
 import type { NetworkAgreement } from './network-agreement.ts'
-import { changeLines, faultToleranceLines, memberText, recordSizeWarnings } from './network-text.ts'
+import { describeChange, describeFaultTolerance, formatMember, getRecordSizeWarnings } from './network-text.ts'
 
 /** What the operator of a member has not decided yet. */
 export interface OpenDecisions {
@@ -17,10 +17,10 @@ export interface OpenDecisions {
 
 export const NO_OPEN_DECISIONS: OpenDecisions = { requests: [], changes: [] }
 
-export function openDecisions(agreement: NetworkAgreement, requests: readonly JoinRequest[]): OpenDecisions {
-  const { own } = agreement
+export function getOpenDecisions(agreement: NetworkAgreement, requests: readonly JoinRequest[]): OpenDecisions {
+  const { localSigner: own } = agreement
   if (!agreement.next.electors.includes(own)) return NO_OPEN_DECISIONS
-  const proposed = pendingChanges(agreement).filter(({ approvedBy }) => approvedBy.length > 0)
+  const proposed = getPendingChanges(agreement).filter(({ approvedBy }) => approvedBy.length > 0)
   const named = new Set(proposed.flatMap(({ change }) => change.members.map(({ signer }) => signer)))
   return {
     // Whether those join whom a change names is decided with it.
@@ -29,7 +29,7 @@ export function openDecisions(agreement: NetworkAgreement, requests: readonly Jo
   }
 }
 
-export function measureDecisions(gauges: Gauges, decisions: () => OpenDecisions): void {
+export function registerDecisionMetrics(gauges: Gauges, decisions: () => OpenDecisions): void {
   gauges.watch('gp_open_decisions', () => [
     { value: decisions().requests.length, labels: { kind: 'request' } },
     { value: decisions().changes.length, labels: { kind: 'change' } },
@@ -37,25 +37,27 @@ export function measureDecisions(gauges: Gauges, decisions: () => OpenDecisions)
 }
 
 /** The same for people, a sentence each. */
-export function decisionTexts({ requests, changes }: OpenDecisions): readonly string[] {
+export function describeOpenDecisions({ requests, changes }: OpenDecisions): readonly string[] {
   return [
-    ...(requests.length === 0 ? [] : [`${counted(requests.length, 'request')} to join: see gossip-price members.`]),
+    ...(requests.length === 0 ? [] : [`${formatCount(requests.length, 'request')} to join: see gossip-price members.`]),
     ...(changes.length === 0
       ? []
-      : [`${counted(changes.length, 'proposed change')} without your approval: see gossip-price members.`]),
+      : [`${formatCount(changes.length, 'proposed change')} without your approval: see gossip-price members.`]),
   ]
 }
 
 /** @returns to be called with all open decisions whenever there may be new ones; each is logged once */
-export function logDecisions(logger: Logger): (decisions: OpenDecisions, current: NetworkVersion | undefined) => void {
+export function createDecisionLogger(
+  logger: Logger,
+): (decisions: OpenDecisions, current: NetworkVersion | undefined) => void {
   let logged: ReadonlySet<string> = new Set()
   return ({ requests, changes }, current) => {
     const logOnce = (key: string, message: string): void => {
       if (!logged.has(key)) logger.info(`${message}. See gossip-price members`)
     }
-    for (const request of requests) logOnce(request.signer, `${memberText(request)} asks to join the network`)
+    for (const request of requests) logOnce(request.signer, `${formatMember(request)} asks to join the network`)
     for (const { id, change } of changes) {
-      const lines = changeLines(current && changeOf(current), change).join('; ')
+      const lines = describeChange(current && getVersionChange(current), change).join('; ')
       logOnce(id, `a change of the network was proposed, and you have not approved it: ${lines}`)
     }
     logged = new Set([...requests.map(({ signer }) => signer), ...changes.map(({ id }) => id)])
@@ -63,22 +65,22 @@ export function logDecisions(logger: Logger): (decisions: OpenDecisions, current
 }
 
 /** Tells the operator of the signer `own` how the network changes. `before` is undefined for the first version. */
-export function logVersion(
+export function logNewVersion(
   logger: Logger,
   { id, version }: SignedVersion,
   { before, own }: { readonly before: NetworkVersion | undefined; readonly own: Address },
 ): void {
-  const after = changeOf(version)
-  const begins = utcText(version.firstRound * version.interval)
-  const lines = before === undefined ? [] : changeLines(changeOf(before), after)
+  const after = getVersionChange(version)
+  const begins = formatUtcTime(version.firstRound * version.interval)
+  const lines = before === undefined ? [] : describeChange(getVersionChange(before), after)
   const text =
     lines.length === 0
-      ? `the network has ${counted(after.members.length, 'member')} and a quorum of ${after.minimum}, from ${begins} on`
+      ? `the network has ${formatCount(after.members.length, 'member')} and a quorum of ${after.minimum}, from ${begins} on`
       : `the network changes at ${begins}: ${lines.join('; ')}`
   logger.info(text, { version: id })
-  for (const line of faultToleranceLines(before && changeOf(before), after)) logger.info(line)
-  for (const warning of recordSizeWarnings(version, after)) logger.warn(warning)
-  if (before !== undefined && electorsOf(before).includes(own) && !electorsOf(version).includes(own)) {
+  for (const line of describeFaultTolerance(before && getVersionChange(before), after)) logger.info(line)
+  for (const warning of getRecordSizeWarnings(version, after)) logger.warn(warning)
+  if (before !== undefined && getElectors(before).includes(own) && !getElectors(version).includes(own)) {
     logger.warn(`the members have removed this node, ${own}: it signs no prices from ${begins} on`)
   }
 }

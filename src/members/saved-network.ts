@@ -1,22 +1,22 @@
 import { readFile, rm } from 'node:fs/promises'
-import { messageOf } from '../lib/errors.ts'
-import { type Config, networkFileIn } from '../config/config.ts'
+import { getErrorMessage } from '../lib/errors.ts'
+import { type Config, getNetworkFilePath } from '../config/config.ts'
 import { ConfigError } from '../config/problem.ts'
 import { unwrap } from '../lib/result.ts'
-import { unlessMissing, writeWhole } from '../lib/files.ts'
-import { type Address, checksumAddress } from '../protocol/address.ts'
+import { ignoreMissingFile, writeFileAtomically } from '../lib/files.ts'
+import { type Address, toChecksumAddress } from '../protocol/address.ts'
 import { fromHex, toHex } from '../protocol/hex.ts'
 import type { Invitation } from '../protocol/members/invitation.ts'
 import type { NetworkConstants } from '../protocol/network.ts'
-import { configuredVersion } from '../protocol/members/network-version.ts'
+import { createConfiguredVersion } from '../protocol/members/network-version.ts'
 import type { Secp256k1 } from '../protocol/signature.ts'
 import { createSignerSet } from '../protocol/signer-set.ts'
 import { type VersionChain, validateChain } from '../protocol/members/version-chain.ts'
-import { readChain, signedVersionJson } from '../protocol/members/version-json.ts'
-import { certificateJson, readCertificates } from './approval-json.ts'
+import { parseVersionChain, toSignedVersionJson } from '../protocol/members/version-json.ts'
+import { toCertificateJson, parseCertificates } from './approval-json.ts'
 import type { DismissedRequests } from './join-requests.ts'
 import { addAddresses } from './known-addresses.ts'
-import { type OwnDecisions, NO_DECISIONS } from './network-agreement.ts'
+import { type LocalDecisions, NO_DECISIONS } from './network-agreement.ts'
 import { type NetworkOrigin, NextVersion } from './next-version.ts'
 
 /** What a node knows of a network that is described by signed versions. */
@@ -29,18 +29,18 @@ export interface SavedNetwork extends NetworkOrigin {
   /** The key of a private network. */
   readonly networkKey: Uint8Array | undefined
   readonly chain: VersionChain
-  readonly decisions: OwnDecisions
+  readonly decisions: LocalDecisions
   /** Requests to join that its operator has dismissed. */
   readonly dismissed?: DismissedRequests
 }
 
 /** Whether a node has to wait until its network is founded, since neither a version nor variables describe it. */
-export function awaitsFounding({ root, chain }: Pick<SavedNetwork, 'root' | 'chain'>): boolean {
+export function isAwaitingFirstVersion({ root, chain }: Pick<SavedNetwork, 'root' | 'chain'>): boolean {
   return root.kind !== 'configured' && chain.length === 0
 }
 
 /** Whether variables describe a network, since it has no version yet. */
-export function isConfigured({ root, chain }: Pick<SavedNetwork, 'root' | 'chain'>): boolean {
+export function isStaticallyConfigured({ root, chain }: Pick<SavedNetwork, 'root' | 'chain'>): boolean {
   return root.kind === 'configured' && chain.length === 0
 }
 
@@ -49,24 +49,24 @@ export function isConfigured({ root, chain }: Pick<SavedNetwork, 'root' | 'chain
  * @throws {ConfigError} when the file is damaged
  */
 export async function readNetwork(curve: Secp256k1, dataDir: string): Promise<SavedNetwork | undefined> {
-  const file = networkFileIn(dataDir)
-  const text = await readFile(file, 'utf8').catch(unlessMissing)
+  const file = getNetworkFilePath(dataDir)
+  const text = await readFile(file, 'utf8').catch(ignoreMissingFile)
   if (text === undefined) return undefined
   try {
     // What this node wrote itself; signatures are verified again, since others may have written to the disk.
     const { versions, networkKey, ...saved } = JSON.parse(text)
-    const chain = unwrap(readChain(curve, versions))
+    const chain = unwrap(parseVersionChain(curve, versions))
     const { electors } = new NextVersion(saved, chain)
     const { certificates } = saved.decisions
     const decisions = {
       ...saved.decisions,
       ...(certificates && {
-        certificates: readCertificates(curve, certificates, { network: saved.network, electors }),
+        certificates: parseCertificates(curve, certificates, { network: saved.network, electors }),
       }),
     }
     return { ...saved, chain, decisions, networkKey: networkKey === undefined ? undefined : fromHex(networkKey) }
   } catch (error) {
-    const place = `${file} is damaged (${messageOf(error)})`
+    const place = `${file} is damaged (${getErrorMessage(error)})`
     const expected = 'no such file: remove it, and join the network again by an invitation'
     throw new ConfigError([{ variable: 'GP_DATADIR', place, expected }])
   }
@@ -74,39 +74,39 @@ export async function readNetwork(curve: Secp256k1, dataDir: string): Promise<Sa
 
 /** Whole or not at all, and on the disk when this resolves. Only the owner can read it: it may have the network key. */
 export async function writeNetwork(dataDir: string, { chain, networkKey, ...rest }: SavedNetwork): Promise<void> {
-  const decisions = { ...rest.decisions, certificates: rest.decisions.certificates?.map(certificateJson) }
+  const decisions = { ...rest.decisions, certificates: rest.decisions.certificates?.map(toCertificateJson) }
   const json = {
     ...rest,
     decisions,
     networkKey: networkKey && toHex(networkKey),
-    versions: chain.map(signedVersionJson),
+    versions: chain.map(toSignedVersionJson),
   }
-  await writeWhole(networkFileIn(dataDir), `${JSON.stringify(json, undefined, 2)}\n`, { mode: 0o600 })
+  await writeFileAtomically(getNetworkFilePath(dataDir), `${JSON.stringify(json, undefined, 2)}\n`, { mode: 0o600 })
 }
 
 /** Removes what an invitation has left, unless the node has been in the network: it knows no version then. */
 export async function forgetInvitation(dataDir: string): Promise<void> {
-  const file = networkFileIn(dataDir)
-  const text = await readFile(file, 'utf8').catch(unlessMissing)
+  const file = getNetworkFilePath(dataDir)
+  const text = await readFile(file, 'utf8').catch(ignoreMissingFile)
   if (text !== undefined && JSON.parse(text).versions.length === 0) await rm(file)
 }
 
 /** How a node enters a network that it does not know yet. */
-export interface Entry {
+export interface EntryOptions {
   /** What the members call this node; it may be empty. */
   readonly name: string
   /** Whether it founds the network, with the configured constants. */
-  readonly founds: boolean
+  readonly createsNetwork: boolean
   /** Receives the invitation for others when the node listens, and there is no version yet. */
   readonly onInvitation?: (invitation: string) => void
 }
 
-export interface FindOptions {
+export interface FindNetworkOptions {
   readonly config: Pick<Config, 'dataDir' | 'constants' | 'join' | 'networkKey'>
   readonly curve: Secp256k1
   /** The signer of this node; undefined where nothing is signed. */
-  readonly own: Address | undefined
-  readonly entry?: Entry | undefined
+  readonly localSigner: Address | undefined
+  readonly entry?: EntryOptions | undefined
 }
 
 /**
@@ -116,25 +116,31 @@ export interface FindOptions {
  * @returns undefined for an open network, which has no members
  * @throws {ConfigError} when the directory belongs to another network
  */
-export async function findNetwork({ config, curve, own, entry }: FindOptions): Promise<SavedNetwork | undefined> {
+export async function findNetwork({
+  config,
+  curve,
+  localSigner: own,
+  entry,
+}: FindNetworkOptions): Promise<SavedNetwork | undefined> {
   const { dataDir, constants } = config
   const invitation = config.join?.reveal()
   const saved = await readNetwork(curve, dataDir)
   const name = entry?.name ?? ''
-  if (saved !== undefined && !isConfigured(saved)) {
+  if (saved !== undefined && !isStaticallyConfigured(saved)) {
     const isWanted =
-      entry?.founds === true
+      entry?.createsNetwork === true
         ? saved.network === constants.network && saved.root.kind === 'founder' && saved.root.founder === own
         : invitation === undefined || canBeSame(saved, invitation)
-    if (!isWanted) throw otherNetworkError(dataDir, saved)
+    if (!isWanted) throw createOtherNetworkError(dataDir, saved)
     return invitation === undefined ? saved : inviteAgain(saved, invitation, name)
   }
   const networkKey = config.networkKey?.reveal()
-  if (entry?.founds === true && own !== undefined) return foundNetwork(constants, { founder: own, name, networkKey })
+  if (entry?.createsNetwork === true && own !== undefined)
+    return createFounderNetwork(constants, { founder: own, name, networkKey })
   if (invitation !== undefined) return acceptInvitation(invitation, name)
   if (constants.signers.open) return undefined
   // Until there is a version, the variables can change; what was signed remains.
-  const network = configuredNetwork(constants, networkKey)
+  const network = createConfiguredNetwork(constants, networkKey)
   if (saved === undefined) return network
   // Certificates contain signatures for the old name, which would not verify under the new one.
   const isRenamed = saved.network !== network.network
@@ -161,11 +167,11 @@ export function isInvitedElsewhere(
 }
 
 /** For a data directory that belongs to another network than the one to join or to create. */
-export function otherNetworkError(dataDir: string, { network, root, chain }: SavedNetwork): ConfigError {
+export function createOtherNetworkError(dataDir: string, { network, root, chain }: SavedNetwork): ConfigError {
   const [first] = chain
   const origin =
     root.kind === 'founder'
-      ? ` that ${checksumAddress(root.founder)} founded`
+      ? ` that ${toChecksumAddress(root.founder)} founded`
       : first === undefined
         ? ''
         : `, whose first version is ${first.id}`
@@ -183,11 +189,11 @@ function inviteAgain(saved: SavedNetwork, { addresses, networkKey }: Invitation,
 }
 
 /** What a founder begins with. Signers in `constants` are ignored: members join by invitation. */
-export function foundNetwork(
+export function createFounderNetwork(
   constants: NetworkConstants,
   { founder, name, networkKey }: Pick<SavedNetwork, 'name' | 'networkKey'> & { readonly founder: Address },
 ): SavedNetwork {
-  const draft = configuredVersion({ ...constants, signers: createSignerSet([]) })
+  const draft = createConfiguredVersion({ ...constants, signers: createSignerSet([]) })
   const root = { kind: 'founder', founder } as const
   return { ...NOTHING_YET, network: constants.network, root, name, networkKey, draft }
 }
@@ -198,8 +204,8 @@ export function acceptInvitation({ pin, ...invitation }: Invitation, name: strin
 }
 
 /** What a node of a network that is configured by variables begins with. */
-export function configuredNetwork(constants: NetworkConstants, networkKey: Uint8Array | undefined): SavedNetwork {
-  const root = { kind: 'configured', version: configuredVersion(constants) } as const
+export function createConfiguredNetwork(constants: NetworkConstants, networkKey: Uint8Array | undefined): SavedNetwork {
+  const root = { kind: 'configured', version: createConfiguredVersion(constants) } as const
   return { ...NOTHING_YET, network: constants.network, root, name: '', networkKey }
 }
 

@@ -1,6 +1,6 @@
 import type { Address } from '../protocol/address.ts'
 import type { Hex } from '../protocol/hex.ts'
-import { changeIdOf } from '../protocol/members/network-version.ts'
+import { getVersionChangeId } from '../protocol/members/network-version.ts'
 import { type Lock, findCertificate, isLockInForce } from './certificates.ts'
 import type { NetworkAgreement } from './network-agreement.ts'
 
@@ -17,14 +17,14 @@ export interface SignatureClaims {
 
 /** Finds out who may have helped to complete a change without the other members knowing. */
 export function getSignatureClaims(agreement: NetworkAgreement, change: Hex): SignatureClaims {
-  const { own, next } = agreement
+  const { localSigner: own, next } = agreement
   const { approvals, proposed, certificates = [] } = agreement.pending
   const getLocks = (member: Address): readonly Lock[] => {
     if (member === own) return [agreement.lock]
     const reported = approvals.filter(({ signer }) => signer === member).map(({ approval }) => approval)
     const seen = [...proposed, ...certificates]
       .filter(({ signatures }) => signatures.has(member))
-      .map(({ version }) => ({ signedNumber: version.number, signedChange: changeIdOf(version) }))
+      .map(({ version }) => ({ signedNumber: version.number, signedChange: getVersionChangeId(version) }))
     return [...reported, ...seen]
   }
   const claims = next.electors.flatMap((member) =>

@@ -5,22 +5,22 @@ import type { Address } from '../protocol/address.ts'
 import type { StatementId } from '../protocol/statement.ts'
 import type { NodeEvents } from '../core/events.ts'
 
-const STATEMENTS_LIMIT = 1_024
+const MAX_STATEMENTS = 1_024
 /** Where anybody may sign, one statement can have any number of late signers. */
-const SIGNERS_LIMIT = 256
+const MAX_SIGNERS_PER_STATEMENT = 256
 
 interface LateSignaturesComponents {
   readonly events: NodeEvents
   readonly pool: Pick<PoolView, 'get'>
   readonly clock: Clock
   /** The signer whose status names a peer. */
-  readonly signerOf: (peerId: string) => Address | undefined
+  readonly findPeerSigner: (peerId: string) => Address | undefined
 }
 
 /** Signatures that came after the set of their statement had closed: the row is without them. */
 export class LateSignatures {
   readonly #components: LateSignaturesComponents
-  readonly #signedAtMs = new RecentMap<StatementId, Map<Address, number>>({ limit: STATEMENTS_LIMIT })
+  readonly #signedAtMs = new RecentMap<StatementId, Map<Address, number>>({ limit: MAX_STATEMENTS })
 
   constructor(components: LateSignaturesComponents) {
     this.#components = components
@@ -36,20 +36,20 @@ export class LateSignatures {
    * Takes note of a message with a late signature, which nobody verifies. It is attributed to the signer whose peer sent it:
    * signers send their own to everybody, and nobody forwards late ones. So a signer can only make itself look late.
    */
-  received(id: StatementId, peerId: string): void {
-    const signer = this.#components.signerOf(peerId)
+  recordUnverified(id: StatementId, peerId: string): void {
+    const signer = this.#components.findPeerSigner(peerId)
     if (signer !== undefined && this.#components.pool.get(id)?.signatures.has(signer) === false) this.#add(id, signer)
   }
 
   /** When late signatures of a statement came, wall clock in milliseconds, by signer. */
-  of(id: StatementId): ReadonlyMap<Address, number> {
+  getArrivalTimes(id: StatementId): ReadonlyMap<Address, number> {
     return this.#signedAtMs.get(id) ?? new Map()
   }
 
   #add(id: StatementId, signer: Address): void {
     const { events, clock } = this.#components
     const signedAtMs = this.#signedAtMs.get(id) ?? new Map<Address, number>()
-    if (signedAtMs.has(signer) || signedAtMs.size >= SIGNERS_LIMIT) return
+    if (signedAtMs.has(signer) || signedAtMs.size >= MAX_SIGNERS_PER_STATEMENT) return
     const { wallMs: atMs } = clock.now()
     signedAtMs.set(signer, atMs)
     this.#signedAtMs.set(id, signedAtMs)

@@ -5,14 +5,14 @@ import { Gauge, type GaugeConfiguration, Histogram, type HistogramConfiguration,
 import type { Labels } from '../lib/measurements.ts'
 
 /** Connections, dials and bytes by protocol, for the option `metrics` of libp2p. */
-export function libp2pMetrics(registry: Registry): (components: { readonly logger: ComponentLogger }) => Metrics {
+export function createLibp2pMetrics(registry: Registry): (components: { readonly logger: ComponentLogger }) => Metrics {
   return prometheusMetrics({ registry, collectDefaultMetrics: false })
 }
 
 type Values = readonly number[]
 
 /** For the option `metricsRegister` of gossipsub. */
-export function gossipsubMetrics(registry: Registry): MetricsRegister {
+export function createGossipsubMetrics(registry: Registry): MetricsRegister {
   // Gossipsub updates all gauges in the collector of one. It must run before any other is read, and the registry reads
   // them in the order of registration: so all collectors run with the first gauge.
   const collectors: (() => void)[] = []

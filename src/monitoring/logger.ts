@@ -1,9 +1,9 @@
 import type { Writable } from 'node:stream'
 import { waitAtMost } from '../lib/async.ts'
 import type { Clock } from '../lib/clock.ts'
-import type { Facts, LogFormat, Logger, LogLevel } from '../lib/logger.ts'
+import type { LogFields, LogFormat, Logger, LogLevel } from '../lib/logger.ts'
 import { REDACTED, redactUrls } from '../lib/secret-value.ts'
-import { visibleJson } from '../lib/text.ts'
+import { escapeInvisibleInJson } from '../lib/text.ts'
 import { type FormatOptions, type LogRecord, formatRecord } from './log-format.ts'
 
 /** Text has no colours by default. */
@@ -23,7 +23,7 @@ export interface FlushableLogger extends Logger {
 
 const LEVELS: readonly LogLevel[] = ['debug', 'info', 'warn', 'error']
 /** Bytes that may wait for a slow reader, some ten thousand lines. */
-const QUEUE_LIMIT = 4 * 1024 * 1024
+const MAX_BUFFERED_BYTES = 4 * 1024 * 1024
 const FLUSH_TIMEOUT_MS = 2_000
 
 /**
@@ -42,21 +42,21 @@ export function createLogger(
   })
   const print = (text: string): void => {
     if (isClosed || stream.destroyed || stream.writableEnded) return
-    if (stream.writableLength > QUEUE_LIMIT) dropped++
+    if (stream.writableLength > MAX_BUFFERED_BYTES) dropped++
     else stream.write(text)
   }
   const write = (record: LogRecord): void =>
-    print(`${isText ? formatRecord(record, { colour, prefix }) : visibleJson(JSON.stringify(record))}\n`)
+    print(`${isText ? formatRecord(record, { colour, prefix }) : escapeInvisibleInJson(JSON.stringify(record))}\n`)
   const createPart = (part?: string): Logger => {
     const log =
       (at: LogLevel) =>
-      (message: string, facts: Facts = {}): void => {
+      (message: string, facts: LogFields = {}): void => {
         if (LEVELS.indexOf(at) < LEVELS.indexOf(level)) return
         write({
           level: at,
           time: new Date(clock.now().wallMs).toISOString(),
           ...(part !== undefined && { part }),
-          ...plainFacts(facts, level === 'debug'),
+          ...serializeFields(facts, level === 'debug'),
           msg: redactUrls(message),
         })
       }
@@ -81,13 +81,13 @@ export function createLogger(
 }
 
 const SECRET_NAME = /password(?!_?file)|passphrase|private_?key|secret|network_?key|mnemonic/i
-const DEEPEST = 4
-const LONGEST_BYTES = 128
+const MAX_DEPTH = 4
+const MAX_LOGGED_BYTES = 128
 
 /** Facts as JSON can hold them, without secrets, and without the names that a line has itself. */
-function plainFacts(facts: Facts, withStacks: boolean): Record<string, unknown> {
+function serializeFields(facts: LogFields, withStacks: boolean): Record<string, unknown> {
   try {
-    const plain = plainValue({ ...facts }, withStacks, 0) as Record<string, unknown>
+    const plain = serializeValue({ ...facts }, withStacks, 0) as Record<string, unknown>
     return Object.fromEntries(
       Object.entries(plain).map(([name, value]) => [/^(?:level|time|part|msg)$/.test(name) ? `${name}_` : name, value]),
     )
@@ -96,14 +96,14 @@ function plainFacts(facts: Facts, withStacks: boolean): Record<string, unknown> 
   }
 }
 
-function plainValue(value: unknown, withStacks: boolean, depth: number): unknown {
-  const inner = (each: unknown): unknown => plainValue(each, withStacks, depth + 1)
+function serializeValue(value: unknown, withStacks: boolean, depth: number): unknown {
+  const inner = (each: unknown): unknown => serializeValue(each, withStacks, depth + 1)
   if (typeof value === 'string') return redactUrls(value)
   if (typeof value === 'number') return Number.isFinite(value) ? value : String(value)
   if (typeof value === 'bigint' || typeof value === 'symbol') return String(value)
   if (typeof value === 'function') return '[function]'
   if (typeof value !== 'object' || value === null) return value
-  if (depth > DEEPEST) return '…'
+  if (depth > MAX_DEPTH) return '…'
   if (value instanceof Error) {
     return {
       message: redactUrls(value.message === '' ? value.name : value.message),
@@ -114,8 +114,8 @@ function plainValue(value: unknown, withStacks: boolean, depth: number): unknown
     }
   }
   if (value instanceof Uint8Array) {
-    const hex = Buffer.from(value.subarray(0, LONGEST_BYTES)).toString('hex')
-    return `0x${hex}${value.length > LONGEST_BYTES ? `… (${value.length} bytes)` : ''}`
+    const hex = Buffer.from(value.subarray(0, MAX_LOGGED_BYTES)).toString('hex')
+    return `0x${hex}${value.length > MAX_LOGGED_BYTES ? `… (${value.length} bytes)` : ''}`
   }
   if (value instanceof Map) return inner(Object.fromEntries(value))
   if (value instanceof Set || Array.isArray(value)) return Array.from(value, inner)

@@ -183,7 +183,7 @@ export const METRICS: Readonly<Record<string, DeclaredMetric>> = {
 }
 
 /** Describes how this use of a metric differs from its declaration. Returns undefined if it matches. */
-export function undeclared(
+export function validateMetricUse(
   name: string,
   use: { readonly kind: DeclaredMetric['kind']; readonly labels: Readonly<Record<string, string>> },
 ): string | undefined {

@@ -1,17 +1,17 @@
 import { Counter, Gauge, Histogram, Registry } from 'prom-client'
-import type { MetricsText } from '../api/node-routes.ts'
+import type { MetricsExporter } from '../api/node-routes.ts'
 import type { Components } from '../lib/components.ts'
-import type { Labels, Reading } from '../lib/measurements.ts'
-import { type DeclaredMetric, METRICS, undeclared } from './metric-table.ts'
+import type { Labels, GaugeReading } from '../lib/measurements.ts'
+import { type DeclaredMetric, METRICS, validateMetricUse } from './metric-table.ts'
 
 /** All that a node counts and measures, for Prometheus. */
-export interface Metrics extends MetricsText, Pick<Components, 'counters' | 'gauges' | 'histograms'> {
+export interface Metrics extends MetricsExporter, Pick<Components, 'counters' | 'gauges' | 'histograms'> {
   /** Where libp2p and gossipsub put what is theirs. */
   readonly registry: Registry
 }
 
 // Labels may hold remote values, as signers in an open network, which must not use up the memory.
-const SERIES_LIMIT = 1_000
+const MAX_SERIES_PER_METRIC = 1_000
 const OTHER = 'other'
 
 /** What is not declared is not counted, and is logged once. */
@@ -20,7 +20,7 @@ export function createMetrics({ logger }: Pick<Components, 'logger'>): Metrics {
   const instruments = new Map<string, Counter | Gauge | Histogram>()
   const series = new Map<string, Set<string>>()
   const reported = new Set<string>()
-  const readers = new Map<string, () => number | readonly Reading[] | undefined>()
+  const readers = new Map<string, () => number | readonly GaugeReading[] | undefined>()
 
   for (const [name, { kind, help, labels, buckets = [] }] of Object.entries(METRICS)) {
     const common = { name, help, labelNames: [...labels], registers: [registry] }
@@ -29,10 +29,10 @@ export function createMetrics({ logger }: Pick<Components, 'logger'>): Metrics {
     else instruments.set(name, new Gauge({ ...common, collect: () => collect(name) }))
   }
 
-  function record(name: string, kind: DeclaredMetric['kind'], { value, labels = {} }: Reading): void {
-    const fault = undeclared(name, { kind, labels })
+  function record(name: string, kind: DeclaredMetric['kind'], { value, labels = {} }: GaugeReading): void {
+    const fault = validateMetricUse(name, { kind, labels })
     if (fault !== undefined) {
-      if (!reported.has(fault) && reported.size < SERIES_LIMIT) logger.error(`${fault}: please report this`)
+      if (!reported.has(fault) && reported.size < MAX_SERIES_PER_METRIC) logger.error(`${fault}: please report this`)
       reported.add(fault)
       return
     }
@@ -46,7 +46,7 @@ export function createMetrics({ logger }: Pick<Components, 'logger'>): Metrics {
   function admit(name: string, labels: Labels): Labels {
     const known = series.get(name) ?? new Set()
     const key = JSON.stringify(Object.entries(labels).toSorted(([a], [b]) => (a < b ? -1 : 1)))
-    if (known.size < SERIES_LIMIT) series.set(name, known.add(key))
+    if (known.size < MAX_SERIES_PER_METRIC) series.set(name, known.add(key))
     return known.has(key) ? labels : Object.fromEntries(Object.keys(labels).map((label) => [label, OTHER]))
   }
 

@@ -1,16 +1,16 @@
-import type { HeldStatement } from '../core/consensus/statement-state.ts'
+import type { StatementSnapshot } from '../core/consensus/statement-state.ts'
 import type { Logger } from '../lib/logger.ts'
-import { enumerated } from '../lib/text.ts'
+import { formatList } from '../lib/text.ts'
 import type { Address } from '../protocol/address.ts'
-import { type ConstantsByRound, signerText } from '../protocol/network.ts'
+import { type ConstantsByRound, formatSignerLabel } from '../protocol/network.ts'
 import { formatPrice } from '../protocol/price.ts'
 import type { PriceStatement, StatementId } from '../protocol/statement.ts'
-import { REFUSED, absencesText, refusalText } from './refusal-text.ts'
+import { REFUSAL_DESCRIPTIONS, formatAbsences, describeRefusal } from './refusal-text.ts'
 
 const GENERAL_ADVICE = 'check that enough nodes run and observe the same price'
 
 /** A statement that expired without a quorum, and not because it was left out of a round that has a price. */
-export interface MissedQuorum extends Pick<HeldStatement, 'statement' | 'signatures' | 'refusals'> {
+export interface MissedQuorum extends Pick<StatementSnapshot, 'statement' | 'signatures' | 'refusals'> {
   readonly id: StatementId
 }
 
@@ -23,7 +23,7 @@ interface MissedQuorumContext {
 
 /** Formats a statement for the log, for example `ETH-USD 3021.455 by 0x12ab34`. */
 export function describeStatement({ pair, price, proposer }: PriceStatement, constants: ConstantsByRound): string {
-  return `${pair} ${formatPrice(price)} by ${signerText(constants, proposer, 8)}`
+  return `${pair} ${formatPrice(price)} by ${formatSignerLabel(constants, proposer, 8)}`
 }
 
 /** Logs one warning for each round. If it covers several statements, the details of each go to the debug level. */
@@ -31,35 +31,35 @@ export function logMissedQuorums(missed: readonly MissedQuorum[], context: Misse
   const { logger } = context
   for (const [round, statements] of Map.groupBy(missed, ({ statement }) => statement.round)) {
     const closest = statements.reduce((best, next) => (next.signatures.size > best.signatures.size ? next : best))
-    const facts = { ...collectFacts(closest), round }
+    const facts = { ...getLogFields(closest), round }
     if (statements.length === 1) {
       logger.warn(explainStatement(closest, context), facts)
       continue
     }
-    for (const statement of statements) logger.debug(explainStatement(statement, context), collectFacts(statement))
+    for (const statement of statements) logger.debug(explainStatement(statement, context), getLogFields(statement))
     logger.warn(explainRound(statements, closest, context), facts)
   }
 }
 
-function collectFacts({ id, signatures, refusals }: MissedQuorum): Record<string, unknown> {
+function getLogFields({ id, signatures, refusals }: MissedQuorum): Record<string, unknown> {
   return { id, signers: [...signatures.keys()], refusedBy: [...refusals.keys()] }
 }
 
 function explainStatement({ statement, signatures, refusals }: MissedQuorum, context: MissedQuorumContext): string {
   const { constants } = context
   const refused = Array.from(refusals.values(), ({ signer, refusal }) => ({
-    did: refusalText(refusal, statement, constants),
-    name: signerText(constants, signer, 10),
+    did: describeRefusal(refusal, statement, constants),
+    name: formatSignerLabel(constants, signer, 10),
   }))
   const count = `${signatures.size} of ${constants.at(statement.round).minimumSigners} signers`
-  return `no quorum for ${describeStatement(statement, constants)}: ${count}; ${listCauses(absencesText(refused), context)}`
+  return `no quorum for ${describeStatement(statement, constants)}: ${count}; ${listCauses(formatAbsences(refused), context)}`
 }
 
 /** @param closest - the statement with the most signatures */
 function explainRound(missed: readonly MissedQuorum[], closest: MissedQuorum, context: MissedQuorumContext): string {
   const { constants } = context
   const { round } = closest.statement
-  const formatName = (signer: Address): string => signerText(constants, signer, 10)
+  const formatName = (signer: Address): string => formatSignerLabel(constants, signer, 10)
 
   const pairs = listDistinct(missed.map(({ statement }) => statement.pair))
   const proposers = listDistinct(missed.map(({ statement }) => formatName(statement.proposer)))
@@ -69,9 +69,9 @@ function explainRound(missed: readonly MissedQuorum[], closest: MissedQuorum, co
   const refusals = missed.flatMap((statement) => [...statement.refusals.values()])
   const refusalsByReason = Map.groupBy(refusals, ({ refusal }) => refusal.reason)
   const absences = Array.from(refusalsByReason, ([reason, group]) => {
-    return `${REFUSED[reason]}: ${listDistinct(group.map(({ signer }) => formatName(signer)))}`
+    return `${REFUSAL_DESCRIPTIONS[reason]}: ${listDistinct(group.map(({ signer }) => formatName(signer)))}`
   })
-  const silent = findSilentSigners(missed, constants.signers.signersAt(round))
+  const silent = findSilentSigners(missed, constants.signers.getSignersAt(round))
   if (silent.length > 0) absences.push(`no response: ${listDistinct(silent.map(formatName))}`)
 
   const subject = `${missed.length} statements of ${pairs} in round ${round}, proposed by ${proposers}`
@@ -80,7 +80,7 @@ function explainRound(missed: readonly MissedQuorum[], closest: MissedQuorum, co
 }
 
 function listDistinct(items: readonly string[]): string {
-  return enumerated([...new Set(items)])
+  return formatList([...new Set(items)])
 }
 
 /** The signers that neither co-signed nor refused any of the statements that others proposed. */

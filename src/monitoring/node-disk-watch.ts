@@ -2,7 +2,7 @@ import { constants } from 'node:fs'
 import { access, statfs } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import type { NodeDisk } from '../db/disk/node-disk.ts'
-import { diskFull, explain } from '../db/disk/sqlite.ts'
+import { describeFullDisk, toNodeDiskError } from '../db/disk/sqlite.ts'
 import type { Components } from '../lib/components.ts'
 
 /** The pause after each check, milliseconds. */
@@ -10,7 +10,7 @@ const CHECK_EVERY_MS = 15_000
 /** How often a disk is written without need: each time wears an SD card by a few kilobytes. */
 const WRITE_EVERY_MS = 60_000
 /** Below this a disk counts as full: what a node signs in some hours takes as much, bytes. */
-const LEAST_FREE_BYTES = 1_048_576
+const MIN_FREE_BYTES = 1_048_576
 
 /**
  * Checks whether a node's own disk can be written, between rounds as well: free space and permissions each time, and by
@@ -19,7 +19,7 @@ const LEAST_FREE_BYTES = 1_048_576
  */
 export function createDiskWatch(
   { clock, logger }: Pick<Components, 'clock' | 'logger'>,
-  disk: Pick<NodeDisk, 'file' | 'tryToWrite'>,
+  disk: Pick<NodeDisk, 'file' | 'checkWritable'>,
 ): { fault(): string | undefined; start(): void; stop(): Promise<void> } {
   const { file } = disk
   const stopping = new AbortController()
@@ -30,7 +30,7 @@ export function createDiskWatch(
 
   async function run(signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
-      const found = await findFault().catch((error: unknown) => explain(error, file).message)
+      const found = await findFault().catch((error: unknown) => toNodeDiskError(error, file).message)
       if (signal.aborted) return
       if (found === undefined && fault !== undefined) logger.info('the disk of GP_DATADIR can be written again')
       if (found !== undefined && found !== fault) logger.error(`${found}. What is not on the disk is not signed`)
@@ -42,11 +42,11 @@ export function createDiskWatch(
   async function findFault(): Promise<string | undefined> {
     const { blocks, bavail, bsize } = await statfs(file)
     // Some file systems do not know their size.
-    if (blocks > 0 && bavail * bsize < LEAST_FREE_BYTES) return diskFull(file)
+    if (blocks > 0 && bavail * bsize < MIN_FREE_BYTES) return describeFullDisk(file)
     await access(dirname(file), constants.W_OK)
     const nowMs = clock.now().monoMs
     if (nowMs >= writeAtMs || fault !== undefined) {
-      disk.tryToWrite()
+      disk.checkWritable()
       writeAtMs = nowMs + WRITE_EVERY_MS
     }
     return undefined

@@ -1,10 +1,10 @@
-import type { HeldStatement } from '../core/consensus/statement-state.ts'
+import type { StatementSnapshot } from '../core/consensus/statement-state.ts'
 import type { Components } from '../lib/components.ts'
-import type { Counters, Gauges, Reading } from '../lib/measurements.ts'
+import type { Counters, Gauges, GaugeReading } from '../lib/measurements.ts'
 import type { Topic } from '../core/gossip/topics.ts'
-import { type ConstantsByRound, type NetworkConstants, constantsAt } from '../protocol/network.ts'
+import { type ConstantsByRound, type NetworkConstants, getConstantsAtTime } from '../protocol/network.ts'
 import { REFUSAL_REASONS } from '../protocol/refusal.ts'
-import { roundAt } from '../protocol/statement.ts'
+import { getRoundAt } from '../protocol/statement.ts'
 import { VERSION } from '../version.ts'
 import type { NodeView } from '../api/node-view.ts'
 import type { ApiJson } from '../api/schemas.ts'
@@ -13,17 +13,19 @@ import { isEdgeRefusal } from './refusal-text.ts'
 import { isReachableSigner } from './reachability.ts'
 
 type Source = ApiJson<'Network'>['sources'][number]
-type Topics = Readonly<Record<string, Pick<Topic, 'peers' | 'meshPeers'>>>
+type Topics = Readonly<Record<string, Pick<Topic, 'countPeers' | 'countMeshPeers'>>>
 
 /** Measures what every node has. */
 export function measureNode(gauges: Gauges, topics: Topics, view: NodeView): void {
   gauges.watch('gp_build_info', () => [{ value: 1, labels: { version: VERSION } }])
-  gauges.watch('gp_ready', () => (view.readiness().length === 0 ? 1 : 0))
+  gauges.watch('gp_ready', () => (view.getReadinessFailures().length === 0 ? 1 : 0))
   gauges.watch('gp_healthy', () => (view.describe().health.healthy ? 1 : 0))
-  gauges.watch('gp_peers', () => view.peers().peers.length)
+  gauges.watch('gp_peers', () => view.getPeers().peers.length)
   const named = Object.entries(topics)
-  gauges.watch('gp_topic_peers', () => named.map(([topic, each]) => ({ value: each.peers(), labels: { topic } })))
-  gauges.watch('gp_mesh_peers', () => named.map(([topic, each]) => ({ value: each.meshPeers(), labels: { topic } })))
+  gauges.watch('gp_topic_peers', () => named.map(([topic, each]) => ({ value: each.countPeers(), labels: { topic } })))
+  gauges.watch('gp_mesh_peers', () =>
+    named.map(([topic, each]) => ({ value: each.countMeshPeers(), labels: { topic } })),
+  )
   gauges.watch('gp_nodes', () => {
     const byState = Map.groupBy(view.describe().nodes, ({ state }): string => state)
     return ['here', 'behind', 'gone'].map((state) => ({ value: byState.get(state)?.length ?? 0, labels: { state } }))
@@ -41,16 +43,16 @@ interface MetricsOptions extends Pick<Components, 'counters' | 'gauges' | 'histo
 /** Measures what only gossip nodes have. */
 export function measureGossipNode(
   node: Pick<MonitoredNode, 'engine' | 'writer'>,
-  view: Pick<NodeView, 'describe' | 'overdueDays'>,
+  view: Pick<NodeView, 'describe' | 'getOverdueDays'>,
   { gauges, clock, constants }: MetricsOptions,
 ): void {
   const { signers, intervalMs } = constants
   gauges.watch('gp_interval_seconds', () => intervalMs / 1_000)
-  gauges.watch('gp_minimum_signers', () => constantsAt(constants, clock.now().wallMs).minimumSigners)
-  gauges.watch('gp_signers', () => (signers.open ? 0 : signers.sizeAt(roundAt(clock.now().wallMs, intervalMs))))
+  gauges.watch('gp_minimum_signers', () => getConstantsAtTime(constants, clock.now().wallMs).minimumSigners)
+  gauges.watch('gp_signers', () => (signers.open ? 0 : signers.getSizeAt(getRoundAt(clock.now().wallMs, intervalMs))))
   gauges.watch('gp_signer_info', () =>
     Array.from(new Set(signers.entries.map(({ address }) => address))).flatMap((signer) => {
-      const name = constants.nameOf(signer)
+      const name = constants.getSignerName(signer)
       return name === undefined ? [] : { value: 1, labels: { signer, name } }
     }),
   )
@@ -58,7 +60,7 @@ export function measureGossipNode(
   const watchPairs = (name: string, measure: (network: ApiJson<'Network'>, pair: string) => number): void =>
     gauges.watch(name, () => {
       const network = view.describe()
-      const { pairs } = constantsAt(constants, clock.now().wallMs)
+      const { pairs } = getConstantsAtTime(constants, clock.now().wallMs)
       return pairs.map((pair) => ({ value: measure(network, pair), labels: { pair } }))
     })
   watchPairs('gp_price_overdue', ({ health }, pair) =>
@@ -69,11 +71,11 @@ export function measureGossipNode(
     return nodes.filter((other) => isReachableSigner(other) && !inactive.has(other.signer)).length
   })
   gauges.watch('gp_statements', () =>
-    Object.entries(node.engine.pool.census()).map(([phase, value]) => ({ value, labels: { phase } })),
+    Object.entries(node.engine.pool.countByPhase()).map(([phase, value]) => ({ value, labels: { phase } })),
   )
   const watchSources = (name: string, valueOf: (source: Source) => number | null): void =>
     gauges.watch(name, () =>
-      view.describe().sources.flatMap((source): readonly Reading[] => {
+      view.describe().sources.flatMap((source): readonly GaugeReading[] => {
         const value = valueOf(source)
         return value === null ? [] : [{ value, labels: { source: source.name, pair: source.pair } }]
       }),
@@ -81,10 +83,10 @@ export function measureGossipNode(
   watchSources('gp_source_price', ({ price }) => (price === null ? null : Number(price)))
   watchSources('gp_source_price_timestamp_seconds', ({ time }) => (time === null ? null : Date.parse(time) / 1_000))
   watchSources('gp_source_left_out', ({ problem }) => (problem === null ? 0 : 1))
-  gauges.watch('gp_missing_day_records', () => view.overdueDays().length)
-  gauges.watch('gp_table_available', () => (node.writer.fault() === undefined ? 1 : 0))
-  gauges.watch('gp_outbox_rows', () => node.writer.depth())
-  gauges.watch('gp_outbox_age_seconds', () => (node.writer.oldestMs() ?? 0) / 1_000)
+  gauges.watch('gp_missing_day_records', () => view.getOverdueDays().length)
+  gauges.watch('gp_table_available', () => (node.writer.getProblem() === undefined ? 1 : 0))
+  gauges.watch('gp_outbox_rows', () => node.writer.countWaiting())
+  gauges.watch('gp_outbox_age_seconds', () => (node.writer.getOldestWaitMs() ?? 0) / 1_000)
 }
 
 /** Counts what becomes of statements. */
@@ -103,18 +105,18 @@ export function measureStatements(
   let started: NetworkConstants | undefined
   const startCounters = (): void => {
     const { wallMs } = clock.now()
-    const current = constantsAt(constants, wallMs)
+    const current = getConstantsAtTime(constants, wallMs)
     if (current === started) return
     started = current
-    startCountersAtZero(counters, current.pairs, signers.signersAt(roundAt(wallMs, intervalMs)))
+    startCountersAtZero(counters, current.pairs, signers.getSignersAt(getRoundAt(wallMs, intervalMs)))
   }
   startCounters()
 
-  const countEnded = ({ statement, signatures, refusals, leftOut }: HeldStatement): void => {
+  const countEnded = ({ statement, signatures, refusals, leftOut }: StatementSnapshot): void => {
     for (const address of signatures.keys()) counters.add('gp_signatures_total', { signer: address })
     if (leftOut !== undefined) return
     const { minimumSigners } = constants.at(statement.round)
-    for (const address of signers.signersAt(statement.round)) {
+    for (const address of signers.getSignersAt(statement.round)) {
       // Nodes without the range check can give a quorum to a proposal that this signer was right to leave out.
       const refusal = refusals.get(address)?.refusal
       const isExcused =
@@ -156,7 +158,7 @@ function measurePairTimes({ gauges, clock, constants }: MetricsOptions, name: st
   const note = (pair: string): void => void seconds.set(pair, clock.now().wallMs / 1_000)
   // A pair that was removed is not measured any more: nobody is to be alerted.
   const currentPairs = (): readonly string[] => {
-    const { pairs } = constantsAt(constants, clock.now().wallMs)
+    const { pairs } = getConstantsAtTime(constants, clock.now().wallMs)
     for (const pair of pairs) if (!seconds.has(pair)) note(pair)
     return pairs
   }

@@ -1,9 +1,9 @@
-import { sourceDelayMs } from '../core/consensus/timing.ts'
+import { getSourceDelayMs } from '../core/consensus/timing.ts'
 import type { PriceReader } from '../db/read/price-reader.ts'
 import type { Clock } from '../lib/clock.ts'
-import { messageOf } from '../lib/errors.ts'
-import { type ConstantsByRound, type NetworkConstants, constantsAt } from '../protocol/network.ts'
-import { greatestAgeMs } from '../protocol/price-rules.ts'
+import { getErrorMessage } from '../lib/errors.ts'
+import { type ConstantsByRound, type NetworkConstants, getConstantsAtTime } from '../protocol/network.ts'
+import { getMaxPriceAgeMs } from '../protocol/price-rules.ts'
 import type { PriceStatement } from '../protocol/statement.ts'
 
 /** Allows for write turns and a busy machine, which matters only with short rounds. */
@@ -26,7 +26,7 @@ export interface OverduePrice {
 export interface OverduePricesOptions {
   readonly clock: Clock
   readonly constants: ConstantsByRound
-  readonly prices: Pick<PriceReader, 'latest'>
+  readonly prices: Pick<PriceReader, 'getLatestRounds'>
   /** True while the writer reports an outage. The table is not queried then. */
   readonly isTableDown: () => boolean
 }
@@ -37,8 +37,8 @@ export interface RefreshOptions {
 }
 
 /** The age at which a price is overdue: just after clients start to reject it as too old. */
-export function overdueAfterMs(constants: NetworkConstants): number {
-  return greatestAgeMs(constants) + sourceDelayMs(constants.source) + WRITE_ALLOWANCE_MS
+export function getOverdueAgeMs(constants: NetworkConstants): number {
+  return getMaxPriceAgeMs(constants) + getSourceDelayMs(constants.source) + WRITE_ALLOWANCE_MS
 }
 
 /**
@@ -117,14 +117,14 @@ export class OverduePrices {
     try {
       if (!isTableDown()) {
         this.#hasUnknownRows = false
-        const latest = await prices.latest({})
+        const latest = await prices.getLatestRounds({})
         const expected = new Set(this.#findOverdue().map(({ pair }) => pair))
         this.#newestAtMs = new Map(latest.map(({ pair, price }) => [pair, price.attestation.statement.observedAt]))
         this.#areConfirmationsWrong ||= this.#findOverdue().some(({ pair }) => !expected.has(pair))
       }
       this.#readError = undefined
     } catch (error) {
-      this.#readError = messageOf(error)
+      this.#readError = getErrorMessage(error)
     }
   }
 
@@ -135,14 +135,14 @@ export class OverduePrices {
   #updatePairs(): void {
     const { clock, constants } = this.#options
     const { monoMs, wallMs } = clock.now()
-    const { pairs } = constantsAt(constants, wallMs)
+    const { pairs } = getConstantsAtTime(constants, wallMs)
     this.#watchedSinceMs = new Map(pairs.map((pair) => [pair, this.#watchedSinceMs.get(pair) ?? monoMs]))
   }
 
   #findOverdue(): readonly OverduePrice[] {
     const { clock, constants } = this.#options
     const { monoMs, wallMs } = clock.now()
-    const limitMs = overdueAfterMs(constantsAt(constants, wallMs))
+    const limitMs = getOverdueAgeMs(getConstantsAtTime(constants, wallMs))
     return [...this.#watchedSinceMs].flatMap(([pair, sinceMonoMs]) => {
       const watchedSinceMs = wallMs - (monoMs - sinceMonoMs)
       const newestAtMs = this.#newestAtMs.get(pair)

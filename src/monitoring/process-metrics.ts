@@ -1,6 +1,6 @@
 import { createHistogram } from 'node:perf_hooks'
 import { type Registry, Gauge, collectDefaultMetrics } from 'prom-client'
-import { LONGEST_TIMER_MS } from '../lib/async.ts'
+import { MAX_TIMER_MS } from '../lib/async.ts'
 
 const SAMPLE_MS = 5_000
 /** A later timer counts as this late, nanoseconds. */
@@ -17,7 +17,7 @@ const NAMES = ['min', 'max', 'mean', 'stddev', 'p50', 'p90', 'p99'].map(
  * node. Its gauges are replaced by those of a timer that fires every few seconds.
  */
 export function measureProcess(registry: Registry): void {
-  collectDefaultMetrics({ register: registry, eventLoopMonitoringPrecision: LONGEST_TIMER_MS })
+  collectDefaultMetrics({ register: registry, eventLoopMonitoringPrecision: MAX_TIMER_MS })
   // The default takes 360 KB.
   const lag = createHistogram({ highest: LAG_LIMIT_NS, figures: 2 })
   let dueAt = performance.now() + SAMPLE_MS

@@ -1,12 +1,12 @@
-import { deviates, formatDeviation } from '../core/consensus/deviation.ts'
-import { enumerated } from '../lib/text.ts'
+import { exceedsDeviation, formatDeviation } from '../core/consensus/deviation.ts'
+import { formatList } from '../lib/text.ts'
 import type { ConstantsByRound } from '../protocol/network.ts'
 import { formatPrice } from '../protocol/price.ts'
 import type { Refusal, RefusalReason } from '../protocol/refusal.ts'
 import type { PriceStatement } from '../protocol/statement.ts'
 
 /** What a signer did that refused a statement, to follow its name. */
-export const REFUSED: Readonly<Record<RefusalReason, string>> = {
+export const REFUSAL_DESCRIPTIONS: Readonly<Record<RefusalReason, string>> = {
   deviation: 'observed another price',
   'outside-window': 'considered the statement too old or too new, according to its own clock',
   'feed-down': 'had no price of its own',
@@ -23,13 +23,13 @@ export const REFUSED: Readonly<Record<RefusalReason, string>> = {
  */
 export function isEdgeRefusal({ ownPrice }: Refusal, statement: PriceStatement, constants: ConstantsByRound): boolean {
   const { maxDeviation } = constants.at(statement.round)
-  return ownPrice !== undefined && !deviates(statement.price, { price: ownPrice, maxDeviation })
+  return ownPrice !== undefined && !exceedsDeviation(statement.price, { price: ownPrice, maxDeviation })
 }
 
 /** Why a signer refused a statement, to follow its name. */
-export function refusalText(refusal: Refusal, statement: PriceStatement, constants: ConstantsByRound): string {
+export function describeRefusal(refusal: Refusal, statement: PriceStatement, constants: ConstantsByRound): string {
   const { reason, ownPrice } = refusal
-  if (ownPrice === undefined) return REFUSED[reason]
+  if (ownPrice === undefined) return REFUSAL_DESCRIPTIONS[reason]
   const observed = `observed ${formatPrice(ownPrice)}`
   if (isEdgeRefusal(refusal, statement, constants)) {
     return `${observed} and found this price at the edge of the round's proposals`
@@ -38,7 +38,7 @@ export function refusalText(refusal: Refusal, statement: PriceStatement, constan
 }
 
 /** What signers did instead of signing, and who: `had no price of its own: 0x12…, 0x34…; no response: 0x56…`. */
-export function absencesText(absences: readonly { readonly did: string; readonly name: string }[]): string {
+export function formatAbsences(absences: readonly { readonly did: string; readonly name: string }[]): string {
   const groups = Map.groupBy(absences, ({ did }) => did)
-  return Array.from(groups, ([did, those]) => `${did}: ${enumerated(those.map(({ name }) => name))}`).join('; ')
+  return Array.from(groups, ([did, those]) => `${did}: ${formatList(those.map(({ name }) => name))}`).join('; ')
 }

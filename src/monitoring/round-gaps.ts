@@ -3,7 +3,7 @@ import type { PriceStatement, Round } from '../protocol/statement.ts'
 
 const RECENT_ROUNDS = 20
 /** One outage, however long, makes one gap. This many mean that prices keep stopping. */
-const REPORTED_GAPS = 5
+const MIN_REPORTED_GAPS = 5
 
 /** Notices pairs that keep missing rounds, even if each gap ends before the price is overdue or before anyone checks. */
 export class RoundGaps {
@@ -18,12 +18,12 @@ export class RoundGaps {
   }
 
   /** A warning for each pair that has had many separate gaps recently. */
-  warnings(currentRound: Round): readonly string[] {
+  getWarnings(currentRound: Round): readonly string[] {
     return [...this.#writtenRounds].flatMap(([pair, rounds]) => {
       const newest = Math.max(...rounds)
       const recent = [...rounds].filter((round) => round >= currentRound - RECENT_ROUNDS && round < newest)
       const gapStarts = recent.map((round) => round + 1).filter((round) => !rounds.has(round))
-      if (gapStarts.length < REPORTED_GAPS) return []
+      if (gapStarts.length < MIN_REPORTED_GAPS) return []
       const summary = `${pair} keeps missing rounds: it had ${gapStarts.length} gaps in the last ${RECENT_ROUNDS} rounds.`
       return [`${summary} For the cause of the latest, run "gossip-price why ${Math.max(...gapStarts)}".`]
     })

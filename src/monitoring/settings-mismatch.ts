@@ -1,9 +1,15 @@
-import { enumerated } from '../lib/text.ts'
+import { formatList } from '../lib/text.ts'
 import type { KnownNode } from '../p2p/notices/node-directory.ts'
-import { type ConstantsByRound, agreedConstants, constantsAt, differences, signerText } from '../protocol/network.ts'
+import {
+  type ConstantsByRound,
+  toAgreedConstants,
+  getConstantsAtTime,
+  describeConstantDifferences,
+  formatSignerLabel,
+} from '../protocol/network.ts'
 
 /** In an open network, anybody can announce any number of different settings. */
-const WARNINGS_LIMIT = 4
+const MAX_WARNINGS = 4
 
 /**
  * Warns about online signers whose network settings differ from this node's. Such a node can look fine to itself: if it is
@@ -13,11 +19,15 @@ export function listSettingsMismatches(nodes: readonly KnownNode[], constants: C
   const signersByMismatch = Map.groupBy(
     nodes.filter(({ listed }) => listed),
     // Settings can change from one round to the next, so use those that applied when the status was sent.
-    ({ status }) => differences(agreedConstants(constantsAt(constants, status.sentAt)), status.constants).join('; '),
+    ({ status }) =>
+      describeConstantDifferences(
+        toAgreedConstants(getConstantsAtTime(constants, status.sentAt)),
+        status.constants,
+      ).join('; '),
   )
   signersByMismatch.delete('')
-  return [...signersByMismatch].slice(0, WARNINGS_LIMIT).map(([mismatch, signers]) => {
-    const names = enumerated(signers.map(({ signer }) => signerText(constants, signer)))
+  return [...signersByMismatch].slice(0, MAX_WARNINGS).map(([mismatch, signers]) => {
+    const names = formatList(signers.map(({ signer }) => formatSignerLabel(constants, signer)))
     return `The network settings of ${names} differ from this node's: ${mismatch}. Use the same settings on all nodes.`
   })
 }

@@ -3,7 +3,7 @@ import type { Address } from '../protocol/address.ts'
 import type { Attestation, Round, StatementId } from '../protocol/statement.ts'
 
 /** A signer is reported after at least this many rounds without its signature. */
-export const MISSED_ROUNDS = 5
+export const MIN_MISSED_ROUNDS = 5
 /** A signer is reported only when a working signer is less likely than this to be left out as often. */
 const COINCIDENCE = 1e-6
 
@@ -67,11 +67,11 @@ export class SignerActivity {
   }
 
   /** The signers that have stopped signing, each with the affected pairs. */
-  notSigning(): ReadonlyMap<Address, readonly MissedPair[]> {
+  findInactiveSigners(): ReadonlyMap<Address, readonly MissedPair[]> {
     const found = new Map<Address, MissedPair[]>()
     for (const [signer, streaks] of this.#streaks) {
       for (const [pair, { rounds, probability, lastStatement, lastRound }] of streaks) {
-        if (rounds < MISSED_ROUNDS || probability >= COINCIDENCE) continue
+        if (rounds < MIN_MISSED_ROUNDS || probability >= COINCIDENCE) continue
         getOrInsert(found, signer, () => []).push({ pair, lastStatement, lastRound })
       }
     }

@@ -2,14 +2,19 @@ import { resolve } from 'node:path'
 import type { Signer } from '../core/consensus/signer.ts'
 import type { Components } from '../lib/components.ts'
 import type { Logger } from '../lib/logger.ts'
-import { formatFaultTolerance, formatPlannedFaultTolerance, smallestSafeQuorum } from '../members/fault-tolerance.ts'
-import { counted, utcText } from '../lib/text.ts'
-import { sourceText } from '../exchanges/exchanges.ts'
-import { type ConstantsByRound, constantsAt, isSimulatedNetwork, signerText } from '../protocol/network.ts'
+import { formatFaultTolerance, formatPlannedFaultTolerance, getMinSafeQuorum } from '../members/fault-tolerance.ts'
+import { formatCount, formatUtcTime } from '../lib/text.ts'
+import { formatSource } from '../exchanges/exchanges.ts'
+import {
+  type ConstantsByRound,
+  getConstantsAtTime,
+  isSimulatedNetwork,
+  formatSignerLabel,
+} from '../protocol/network.ts'
 import type { NetworkVersion } from '../protocol/members/network-version.ts'
 import { getRecordSizeWarning } from '../protocol/days/record-size.ts'
-import { disputable, largestSize } from '../protocol/signer-set.ts'
-import { roundAt } from '../protocol/statement.ts'
+import { isDisputePossible, getMaxSignerCount } from '../protocol/signer-set.ts'
+import { getRoundAt } from '../protocol/statement.ts'
 
 interface StartLogOptions extends Pick<Components, 'logger' | 'clock'> {
   readonly signer: Signer
@@ -19,25 +24,28 @@ interface StartLogOptions extends Pick<Components, 'logger' | 'clock'> {
 /** Logs what a node takes part in, and warns of settings that an operator should reconsider. */
 export function logStart({ logger, clock, signer, constants }: StartLogOptions): void {
   const { wallMs } = clock.now()
-  const { network, pairs, source, signers, minimumSigners, intervalMs, quietPeriodMs } = constantsAt(constants, wallMs)
+  const { network, pairs, source, signers, minimumSigners, intervalMs, quietPeriodMs } = getConstantsAtTime(
+    constants,
+    wallMs,
+  )
   logger.info(
-    `network ${network}: ${pairs.join(', ')} from ${sourceText(source)}, a round every ${intervalMs / 1_000} s, quorum ${minimumSigners}, quiet period ${quietPeriodMs / 1_000} s`,
+    `network ${network}: ${pairs.join(', ')} from ${formatSource(source)}, a round every ${intervalMs / 1_000} s, quorum ${minimumSigners}, quiet period ${quietPeriodMs / 1_000} s`,
   )
   if (isSimulatedNetwork(network)) logger.warn('prices of this network are simulated: use them only to try things out')
-  const round = roundAt(wallMs, intervalMs)
-  const size = largestSize(signers, round)
+  const round = getRoundAt(wallMs, intervalMs)
+  const size = getMaxSignerCount(signers, round)
   if (signers.open) {
     logger.warn(
       'this network is open: anybody can create enough signers for a quorum. Set GP_SIGNERS to the addresses you trust',
     )
-  } else if (disputable(minimumSigners, size)) {
-    const safeQuorum = smallestSafeQuorum(size)
+  } else if (isDisputePossible(minimumSigners, size)) {
+    const safeQuorum = getMinSafeQuorum(size)
     const remedy = size > 1 ? `A quorum of ${safeQuorum} prevents` : 'More signers prevent'
     logger.warn(
-      `with ${counted(size, 'signer')} and a quorum of ${minimumSigners}, one dishonest proposer can bring two statements of one slot to a quorum; such slots are marked as disputed. ${remedy} that`,
+      `with ${formatCount(size, 'signer')} and a quorum of ${minimumSigners}, one dishonest proposer can bring two statements of one slot to a quorum; such slots are marked as disputed. ${remedy} that`,
     )
   }
-  if (!signers.open) logger.info(formatFaultTolerance(signers.sizeAt(round), minimumSigners))
+  if (!signers.open) logger.info(formatFaultTolerance(signers.getSizeAt(round), minimumSigners))
   // An open network has at least as many signers as its quorum.
   const signerCount = signers.open ? minimumSigners : size
   const sizeWarning = getRecordSizeWarning({ network, intervalMs, pairs, signerCount })
@@ -46,7 +54,7 @@ export function logStart({ logger, clock, signer, constants }: StartLogOptions):
     const own = signers.entries.filter(({ address }) => address === signer.address)
     const begins = own.flatMap(({ fromRound = 0 }) => (fromRound > round ? fromRound * intervalMs : []))
     if (begins.length > 0) {
-      logger.info(`${signer.address} becomes a signer of this network at ${utcText(Math.min(...begins))}`)
+      logger.info(`${signer.address} becomes a signer of this network at ${formatUtcTime(Math.min(...begins))}`)
     } else {
       const state = 'this node collects and writes, and signs nothing until it is one'
       const since = own.length === 0 ? 'is no signer of this network' : 'was removed from the signers of this network'
@@ -54,7 +62,7 @@ export function logStart({ logger, clock, signer, constants }: StartLogOptions):
     }
     return
   }
-  logger.info(`signing as ${signerText(constants, signer.address)}`)
+  logger.info(`signing as ${formatSignerLabel(constants, signer.address)}`)
   if (signer.completeFromMs > wallMs) {
     const firstRoundMs = Math.ceil(signer.completeFromMs / intervalMs) * intervalMs
     logger.warn(

@@ -42,7 +42,7 @@ export interface NetworkContext extends Omit<NodeContext, 'config'> {
 
 /** The arithmetic of signatures, as fast as this machine has it; which one it is, is said. */
 export function loadCurve({ clock, logger, counters }: Components): Pick<NodeContext, 'curve' | 'verifier'> {
-  const { curve, fault } = loadSecp256k1()
+  const { curve, fallback: fault } = loadSecp256k1()
   const { implementation } = curve
   counters.add('gp_secp256k1_loaded_total', { implementation })
   if (fault === undefined) logger.info(`signatures are verified by ${implementation}`)

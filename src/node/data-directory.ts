@@ -50,7 +50,7 @@ export async function provisionSigner(
   try {
     disk = new NodeDisk(components, { directory })
     const { address, isNew } = await loadSigningKey(source, components.logger)
-    disk.signingHistory(address, { isNew })
+    disk.openSigningHistory(address, { isNew })
     return address
   } catch (error) {
     const runs = error instanceof NodeDiskError && error.code === 'in-use'

@@ -1,8 +1,8 @@
 import type { Components } from '../lib/components.ts'
 import { TableUnavailableError } from '../core/consensus/price-rows.ts'
-import { historyRange } from '../p2p/sync/history-sync.ts'
+import { getHistoryRange } from '../p2p/sync/history-sync.ts'
 import type { Hex } from '../protocol/hex.ts'
-import { type UtcDayHash, rootOf } from '../protocol/history.ts'
+import { type UtcDayHash, computeHistoryRoot } from '../protocol/history.ts'
 import type { ConstantsByRound } from '../protocol/network.ts'
 import type { TableBackend } from './components.ts'
 
@@ -29,14 +29,14 @@ export function createHistoryRoot(
 
   const note = (days: readonly UtcDayHash[]): void => {
     // Every status that arrives asks for the root, and days that have not changed come as the same array.
-    last = { days, root: days === last?.days ? last.root : rootOf(days), atMs: clock.now().monoMs }
+    last = { days, root: days === last?.days ? last.root : computeHistoryRoot(days), atMs: clock.now().monoMs }
   }
 
   const read = async (): Promise<void> => {
     const startedMs = clock.now().monoMs
     restsUntilMs = Number.POSITIVE_INFINITY
     try {
-      note(await history.days(historyRange(constants, { wallMs: clock.now().wallMs, historyMs })))
+      note(await history.readDays(getHistoryRange(constants, { wallMs: clock.now().wallMs, historyMs })))
     } catch (error) {
       if (error instanceof TableUnavailableError) return
       logger.error('the root of history could not be computed; please report this', { error })
@@ -48,7 +48,7 @@ export function createHistoryRoot(
 
   return () => {
     const { monoMs, wallMs } = clock.now()
-    const days = history.knownDays(historyRange(constants, { wallMs, historyMs }))
+    const days = history.getCachedDays(getHistoryRange(constants, { wallMs, historyMs }))
     if (days !== undefined) note(days)
     else if (monoMs >= restsUntilMs) void read()
     return last === undefined || monoMs - last.atMs > KEPT_MS ? undefined : last.root

@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto'
-import type { FoundingComponents } from '../api/api-server.ts'
+import type { WaitingRoomComponents } from '../api/api-server.ts'
 import type { ListenAddress } from '../api/http-app.ts'
 import type { NodeView } from '../api/node-view.ts'
 import type { Config } from '../config/config.ts'
@@ -12,15 +12,15 @@ const PORTS_TO_TRY = 200
 const HTTP_STOP_MS = 1_500
 
 /** Serves health, metrics and the waiting room while there is nothing else, since `reason`. */
-export async function serveFounding(
+export async function serveWaitingRoom(
   context: NodeContext,
-  founding: Pick<FoundingComponents, 'reason' | 'membership'>,
+  founding: Pick<WaitingRoomComponents, 'reason' | 'membership'>,
 ): Promise<void> {
   const { httpAddress, httpHosts: hosts } = context.config
   if (httpAddress.kind === 'off') return
-  const [{ startFoundingServer }, { loadAssets }] = await loadServer()
+  const [{ startWaitingRoomServer: startFoundingServer }, { loadAssets }] = await loadServer()
   const parts = { ...context, ...founding, files: await loadAssets() }
-  const server = await startFoundingServer(parts, { address: portsOf(httpAddress), hosts })
+  const server = await startFoundingServer(parts, { address: toListenAddress(httpAddress), hosts })
   context.shutdown.add('HTTP server', () => server.close())
   await context.onHttp?.(server.url)
 }
@@ -33,18 +33,18 @@ export async function serveNode(
 ): Promise<RunningNode> {
   const { config, shutdown } = context
   const { peerId, addresses } = network
-  const node = { peerId, addresses, readiness: () => view.readiness(), stop: () => shutdown.run(context) }
+  const node = { peerId, addresses, readiness: () => view.getReadinessFailures(), stop: () => shutdown.run(context) }
   if (config.httpAddress.kind === 'off') return { ...node, httpUrl: undefined }
   const logger = context.logger.child('http')
-  const [{ startApiServer }, { findLargeFiles, loadAssets }] = await loadServer()
+  const [{ startApiServer }, { listLargeFiles: findLargeFiles, loadAssets }] = await loadServer()
   const files = [...(await loadAssets()), ...(await findLargeFiles())]
   const server = await startApiServer(
     { ...context, logger, view, prices, files },
-    { address: portsOf(config.httpAddress), hosts: config.httpHosts, boot: randomBytes(6).toString('hex') },
+    { address: toListenAddress(config.httpAddress), hosts: config.httpHosts, bootId: randomBytes(6).toString('hex') },
   )
   shutdown.add('HTTP server', () => server.close(), { atMostMs: HTTP_STOP_MS })
   await context.onHttp?.(server.url)
-  server.passWebSockets(network.acceptWebSockets(server.url))
+  server.forwardWebSockets(network.acceptWebSockets(server.url))
   logger.info(`dashboard at ${server.url}, health at ${server.url}/healthz`)
   return { ...node, httpUrl: server.url }
 }
@@ -52,6 +52,6 @@ export async function serveNode(
 /** Only when it is used, for its memory. */
 const loadServer = () => Promise.all([import('../api/api-server.ts'), import('../web/assets.ts')])
 
-function portsOf({ kind, host, port }: Exclude<Config['httpAddress'], { kind: 'off' }>): ListenAddress {
+function toListenAddress({ kind, host, port }: Exclude<Config['httpAddress'], { kind: 'off' }>): ListenAddress {
   return { host, port, tries: kind === 'first-free' ? PORTS_TO_TRY : 1 }
 }

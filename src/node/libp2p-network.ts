@@ -1,4 +1,4 @@
-import { forPart } from '../lib/components.ts'
+import { withChildLogger } from '../lib/components.ts'
 import type { LedgerConnection } from '../members/network-ledger.ts'
 import type { PeerList } from '../p2p/connected-peers.ts'
 import { createTopic } from '../p2p/gossip-topic.ts'
@@ -7,12 +7,12 @@ import { type AcceptWebSocket, acceptWebSockets } from '../p2p/http-listener.ts'
 import type { SavedPeers } from '../p2p/known-peers.ts'
 import { loadPeerKey } from '../p2p/peer-key.ts'
 import { PeerManager } from '../p2p/peer-manager.ts'
-import { MINIMUM_TARGET_PEERS, type PeerGoal } from '../p2p/peer-selection.ts'
-import { type RequestStreams, createSyncStreams } from '../p2p/sync/request-streams.ts'
-import { topicNames } from '../core/gossip/topics.ts'
+import { MIN_TARGET_PEERS, type PeerGoal } from '../p2p/peer-selection.ts'
+import { type RequestStreams, createRequestStreams } from '../p2p/sync/request-streams.ts'
+import { getTopicNames } from '../core/gossip/topics.ts'
 import { DAYS_PROTOCOL } from '../days/days-message.ts'
 import { MEMBERS_PROTOCOL } from '../members/members-message.ts'
-import { gossipsubMetrics, libp2pMetrics } from '../monitoring/libp2p-metrics.ts'
+import { createGossipsubMetrics, createLibp2pMetrics } from '../monitoring/libp2p-metrics.ts'
 import { AGENT_VERSION, BOOTSTRAP_AGENT } from '../version.ts'
 import type { NodeContext } from './components.ts'
 import type { ConnectOptions, PeerNetwork } from './peers.ts'
@@ -20,7 +20,7 @@ import type { ConnectOptions, PeerNetwork } from './peers.ts'
 /** Other nodes find a bootstrap node, which needs only a few connections to return to its network after a restart. */
 const BOOTSTRAP_GOAL: PeerGoal = { targetPeers: 4, requiredPeers: [] }
 /** For commands that connect without knowing the signers. */
-const DEFAULT_GOAL: PeerGoal = { targetPeers: MINIMUM_TARGET_PEERS, requiredPeers: [] }
+const DEFAULT_GOAL: PeerGoal = { targetPeers: MIN_TARGET_PEERS, requiredPeers: [] }
 /** Peers are told that this node ends; those that do not answer are not waited for, milliseconds. */
 const HOST_STOP_MS = 2_000
 
@@ -49,8 +49,8 @@ export async function openLibp2pNetwork(
 ): Promise<Libp2pNetwork> {
   const { config, logger, metrics, shutdown } = context
   const { bootstrap, constants, allowedPeers } = config
-  const topics = topicNames(constants.network)
-  const host = await createHost(forPart(context, 'libp2p'), {
+  const topics = getTopicNames(constants.network)
+  const host = await createHost(withChildLogger(context, 'libp2p'), {
     privateKey: await loadPeerKey(config.dataDir, logger.child('keys')),
     listen: config.listenAddresses,
     announce: config.announceAddresses,
@@ -58,15 +58,15 @@ export async function openLibp2pNetwork(
     networkKey: config.networkKey?.reveal(),
     allowPeers: allowedPeers,
     access,
-    metrics: metrics && libp2pMetrics(metrics.registry),
+    metrics: metrics && createLibp2pMetrics(metrics.registry),
     gossipsub: {
       topics: bootstrap ? [topics.status] : Object.values(topics),
-      metrics: metrics && gossipsubMetrics(metrics.registry),
+      metrics: metrics && createGossipsubMetrics(metrics.registry),
     },
   })
   shutdown.add('libp2p node', () => host.stop(), { atMostMs: HOST_STOP_MS })
   const peerList = host.services.connectedPeers
-  const on = (part: string) => ({ ...forPart(context, part), host })
+  const on = (part: string) => ({ ...withChildLogger(context, part), host })
   const peerManager = new PeerManager(
     { ...on('peers'), savedPeers },
     {
@@ -83,14 +83,14 @@ export async function openLibp2pNetwork(
     peerList,
     addresses,
     members: {
-      streams: createSyncStreams(on('members'), MEMBERS_PROTOCOL),
+      streams: createRequestStreams(on('members'), MEMBERS_PROTOCOL),
       addresses,
-      online: () => new Map(),
-      dialled: peerManager,
+      getOnlineSigners: () => new Map(),
+      dialer: peerManager,
     },
     openTopic: (name) => createTopic({ ...on('gossip'), receivesFrom }, name),
-    syncStreams: createSyncStreams(on('sync')),
-    dayStreams: createSyncStreams(on('days'), DAYS_PROTOCOL),
+    syncStreams: createRequestStreams(on('sync')),
+    dayStreams: createRequestStreams(on('days'), DAYS_PROTOCOL),
     acceptWebSockets: (url) => acceptWebSockets(host, url),
     connectedPeers: () => [...peerList.connections().keys()],
     hangUp: (peerId) => peerList.disconnect(peerId),

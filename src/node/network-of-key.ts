@@ -1,11 +1,11 @@
 import { existsSync } from 'node:fs'
 import { lstat } from 'node:fs/promises'
 import { ConfigError } from '../config/problem.ts'
-import { networkFileIn } from '../config/config.ts'
-import { readTextFile, writeWhole } from '../lib/files.ts'
+import { getNetworkFilePath } from '../config/config.ts'
+import { readTextFile, writeFileAtomically } from '../lib/files.ts'
 import type { Logger } from '../lib/logger.ts'
 import { type SavedNetwork, forgetInvitation } from '../members/saved-network.ts'
-import { checksumAddress } from '../protocol/address.ts'
+import { toChecksumAddress } from '../protocol/address.ts'
 import { type TrustRoot, validateChain } from '../protocol/members/version-chain.ts'
 
 /** A member of the keystore in a data directory. Other programs ignore it, as they do the `x-ethers` of ethers. */
@@ -22,7 +22,7 @@ interface KeyNetwork {
 
 /** A key that was restored without the rest of its directory must not sign for another network. @throws {ConfigError} */
 export function requireNoNetwork(keystore: string): void {
-  const known = networkOfKey(keystore)
+  const known = readKeyNetwork(keystore)
   if (known === undefined) return
   const expected = `an invitation to ${known.network}: the key in ${keystore} belongs to that network, which is described in network.json, and that file is missing. First stop every other node that has this key. Then run gossip-price network invite on the node of another member, and gossip-price join INVITATION here`
   throw new ConfigError([{ variable: 'GP_JOIN', expected }])
@@ -30,9 +30,9 @@ export function requireNoNetwork(keystore: string): void {
 
 /** A restored key must not found a second network of the same name. @throws {ConfigError} */
 export function requireNewNetwork(keystore: string, network: string, dataDir: string): void {
-  const known = networkOfKey(keystore)
-  if (known?.network !== network || existsSync(networkFileIn(dataDir))) return
-  throw otherNetwork(keystore, known, dataDir)
+  const known = readKeyNetwork(keystore)
+  if (known?.network !== network || existsSync(getNetworkFilePath(dataDir))) return
+  throw createOtherNetworkError(keystore, known, dataDir)
 }
 
 /**
@@ -41,7 +41,7 @@ export function requireNewNetwork(keystore: string, network: string, dataDir: st
  * @throws {ConfigError} and forgets the invitation that led to the other network
  */
 export async function requireSameNetwork(keystore: string, network: SavedNetwork, dataDir: string): Promise<void> {
-  const known = networkOfKey(keystore)
+  const known = readKeyNetwork(keystore)
   if (known?.network !== network.network || known.root === undefined) return
   const { root, chain } = network
   const isOther =
@@ -50,19 +50,23 @@ export async function requireSameNetwork(keystore: string, network: SavedNetwork
       : root.kind === 'founder' && known.root.kind === 'founder' && root.founder !== known.root.founder
   if (!isOther) return
   await forgetInvitation(dataDir)
-  throw otherNetwork(keystore, known, dataDir)
+  throw createOtherNetworkError(keystore, known, dataDir)
 }
 
 /** With the key, so that its backup says where it belongs. */
-export async function saveWithKey(logger: Logger, keystore: string, { network, root }: SavedNetwork): Promise<void> {
+export async function saveNetworkInKeystore(
+  logger: Logger,
+  keystore: string,
+  { network, root }: SavedNetwork,
+): Promise<void> {
   try {
-    const before = networkOfKey(keystore)
+    const before = readKeyNetwork(keystore)
     const isSame = before?.network === network
     if (isSame && (before.root !== undefined || root.kind === 'configured')) return
     const changed: Keystore = { ...read(keystore), [MEMBER]: { network, ...(root.kind !== 'configured' && { root }) } }
     // A link leads to a file that somebody else manages.
     if (!(await lstat(keystore)).isSymbolicLink()) {
-      await writeWhole(keystore, `${JSON.stringify(changed)}\n`, { mode: 0o600 })
+      await writeFileAtomically(keystore, `${JSON.stringify(changed)}\n`, { mode: 0o600 })
     }
     const advice = `the key in ${keystore} belongs to the network ${network} now, which the file says: renew its backup`
     if (isSame || before === undefined) logger.info(advice)
@@ -72,17 +76,17 @@ export async function saveWithKey(logger: Logger, keystore: string, { network, r
   }
 }
 
-function otherNetwork(keystore: string, { network, root }: KeyNetwork, dataDir: string): ConfigError {
+function createOtherNetworkError(keystore: string, { network, root }: KeyNetwork, dataDir: string): ConfigError {
   const which =
     root === undefined
       ? network
-      : `${network} ${root.kind === 'founder' ? `that ${checksumAddress(root.founder)} founded` : `with the version ${root.id}`}`
+      : `${network} ${root.kind === 'founder' ? `that ${toChecksumAddress(root.founder)} founded` : `with the version ${root.id}`}`
   const expected = `another directory, where the node gets a new key: that in ${keystore} belongs to the network ${which}. To return to that one, run gossip-price network invite on the node of another of its members, and gossip-price join INVITATION here`
   return new ConfigError([{ variable: 'GP_DATADIR', value: dataDir, expected }])
 }
 
 /** The network that a key belongs to, which its backup tells, too. @returns undefined when that is not known */
-function networkOfKey(keystoreFile: string): KeyNetwork | undefined {
+function readKeyNetwork(keystoreFile: string): KeyNetwork | undefined {
   const known = read(keystoreFile)[MEMBER]
   return typeof known?.network === 'string' ? known : undefined
 }

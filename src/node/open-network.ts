@@ -1,29 +1,29 @@
 import { ConfigError } from '../config/problem.ts'
-import { withEnvironment } from '../db/connection/database-target.ts'
+import { inlinePgVariables } from '../db/connection/database-target.ts'
 import type { TypedDataSigner } from '../keys/typed-data-signer.ts'
-import { serveControl } from '../members/control-socket.ts'
+import { startControlServer } from '../members/control-socket.ts'
 import { NetworkLedger } from '../members/network-ledger.ts'
-import { settingsOf, warnOfVariables, withInvitation } from '../members/network-settings.ts'
-import { measureDecisions } from '../members/open-decisions.ts'
+import { getNetworkSettings, warnAboutIgnoredVariables, applyInvitation } from '../members/network-settings.ts'
+import { registerDecisionMetrics } from '../members/open-decisions.ts'
 import {
-  type Entry,
+  type EntryOptions,
   type SavedNetwork,
-  awaitsFounding,
+  isAwaitingFirstVersion,
   findNetwork,
-  isConfigured,
-  otherNetworkError,
+  isStaticallyConfigured,
+  createOtherNetworkError,
   writeNetwork,
 } from '../members/saved-network.ts'
 import { logPlannedNetwork } from '../monitoring/start-log.ts'
-import { fixedConstants } from '../protocol/network.ts'
+import { createFixedConstants } from '../protocol/network.ts'
 import type { VersionChain } from '../protocol/members/version-chain.ts'
 import type { NetworkContext, NodeContext } from './components.ts'
-import { serveFounding } from './http-server.ts'
+import { serveWaitingRoom } from './http-server.ts'
 import { openLibp2pNetwork } from './libp2p-network.ts'
-import { requireNewNetwork, requireNoNetwork, requireSameNetwork, saveWithKey } from './network-of-key.ts'
+import { requireNewNetwork, requireNoNetwork, requireSameNetwork, saveNetworkInKeystore } from './network-of-key.ts'
 import { Shutdown } from './shutdown.ts'
 
-export interface OwnKey {
+export interface NodeKey {
   readonly key: TypedDataSigner
   /** Its keystore, where that is in the data directory; files that the operator named are never changed. */
   readonly ownKeystore?: string | undefined
@@ -44,22 +44,23 @@ export interface EnteredContext extends NodeContext, NetworkContext {
  */
 export async function enterNetwork(
   context: NodeContext,
-  { key, ownKeystore, entry }: Partial<OwnKey> & { readonly entry?: Entry | undefined } = {},
+  { key, ownKeystore, entry }: Partial<NodeKey> & { readonly entry?: EntryOptions | undefined } = {},
 ): Promise<EnteredContext> {
   const { config, curve, clock, shutdown } = context
-  const saved = await findNetwork({ config, curve, own: key?.address, entry })
+  const saved = await findNetwork({ config, curve, localSigner: key?.address, entry })
   if (saved === undefined) {
     if (ownKeystore !== undefined) requireNoNetwork(ownKeystore)
     if (key !== undefined) await openControlSocket(context, config.constants.network, undefined)
-    return { ...context, constants: fixedConstants(config.constants), ledger: undefined, versions: () => [] }
+    return { ...context, constants: createFixedConstants(config.constants), ledger: undefined, versions: () => [] }
   }
 
   const logger = context.logger.child('members')
-  if (ownKeystore !== undefined && entry?.founds === true) requireNewNetwork(ownKeystore, saved.network, config.dataDir)
+  if (ownKeystore !== undefined && entry?.createsNetwork === true)
+    requireNewNetwork(ownKeystore, saved.network, config.dataDir)
   const save = async (network: SavedNetwork): Promise<void> => {
     if (ownKeystore !== undefined) await requireSameNetwork(ownKeystore, network, config.dataDir)
     await writeNetwork(config.dataDir, network)
-    if (ownKeystore !== undefined) await saveWithKey(logger, ownKeystore, network)
+    if (ownKeystore !== undefined) await saveNetworkInKeystore(logger, ownKeystore, network)
   }
   const ledger = new NetworkLedger(
     {
@@ -75,31 +76,31 @@ export async function enterNetwork(
         }
       },
       invitation: config.join?.reveal(),
-      isJoining: entry?.founds === false,
-      onOtherNetwork: () => context.onFatal(otherNetworkError(config.dataDir, saved)),
+      isJoining: entry?.createsNetwork === false,
+      onOtherNetwork: () => context.onFatal(createOtherNetworkError(config.dataDir, saved)),
     },
     saved,
   )
-  if (key !== undefined) measureDecisions(context.gauges, () => ledger.openDecisions())
+  if (key !== undefined) registerDecisionMetrics(context.gauges, () => ledger.getOpenDecisions())
   // A bootstrap node that knows its network need not write to its directory.
-  if (awaitsFounding(saved) || (key !== undefined && !isConfigured(saved))) await save(saved)
+  if (isAwaitingFirstVersion(saved) || (key !== undefined && !isStaticallyConfigured(saved))) await save(saved)
   if (key !== undefined) await openControlSocket(context, saved.network, ledger)
   // Before the control socket, whose requests may wait for it.
   shutdown.add('ledger', () => ledger.stop())
   let { listenAddresses } = config
-  if (awaitsFounding(saved)) {
-    const invited = { ...withInvitation(config, saved), constants: { ...config.constants, network: saved.network } }
+  if (isAwaitingFirstVersion(saved)) {
+    const invited = { ...applyInvitation(config, saved), constants: { ...config.constants, network: saved.network } }
     const founding = { ...context, logger, config: invited, shutdown: new Shutdown() }
-    listenAddresses = await waitForFounding(founding, ledger, { saved, entry })
+    listenAddresses = await waitForFirstVersion(founding, ledger, { saved, entry })
   }
   const versions = (): VersionChain => ledger.chain
-  const opened = settingsOf(saved, {
+  const opened = getNetworkSettings(saved, {
     config: { ...config, listenAddresses },
     chain: versions,
     nowMs: clock.now().wallMs,
   })
   if (ledger.chain.length > 0) {
-    warnOfVariables(logger, { configured: config.constants, current: opened.config.constants })
+    warnAboutIgnoredVariables(logger, { configured: config.constants, current: opened.config.constants })
   }
   return { ...context, ...opened, ledger, versions }
 }
@@ -115,9 +116,9 @@ async function openControlSocket(
   ledger: NetworkLedger | undefined,
 ): Promise<void> {
   const { config, logger, shutdown } = context
-  const connection = { network, databaseUrl: config.databaseUrl && withEnvironment(config.databaseUrl.reveal()) }
+  const connection = { network, databaseUrl: config.databaseUrl && inlinePgVariables(config.databaseUrl.reveal()) }
   const options = { directory: config.dataDir, control: ledger, connection }
-  const socket = await serveControl({ logger: logger.child('members') }, options)
+  const socket = await startControlServer({ logger: logger.child('members') }, options)
   shutdown.add('control socket', () => socket.close())
 }
 
@@ -127,10 +128,10 @@ async function openControlSocket(
  * @param context - with a shutdown of its own, which is run at the end
  * @returns the addresses to listen on afterwards
  */
-async function waitForFounding(
+async function waitForFirstVersion(
   context: NodeContext,
   ledger: NetworkLedger,
-  { saved, entry }: { readonly saved: SavedNetwork; readonly entry: Entry | undefined },
+  { saved, entry }: { readonly saved: SavedNetwork; readonly entry: EntryOptions | undefined },
 ): Promise<readonly string[]> {
   const { config, logger, stopping, shutdown } = context
   const onStop = (): void => void ledger.stop()
@@ -144,8 +145,8 @@ async function waitForFounding(
         ? 'see who asks to join with gossip-price members, and name the first members with gossip-price members add'
         : 'its members see the request of this node with gossip-price members'
     const state = `waiting for a signed version of the network ${saved.network}: ${next}`
-    await serveFounding(context, { reason: state, membership: () => ledger.membership() })
-    entry?.onInvitation?.((await ledger.membership()).invitation)
+    await serveWaitingRoom(context, { reason: state, membership: () => ledger.getMembership() })
+    entry?.onInvitation?.((await ledger.getMembership()).invitation)
     logger.info(state)
     if (saved.draft !== undefined) logPlannedNetwork(logger, saved.draft)
     await ledger.waitForVersion()

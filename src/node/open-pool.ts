@@ -14,7 +14,7 @@ import { UNISWAP } from '../protocol/uniswap-v3.ts'
  * @returns `fault`: why it does not answer now
  * @throws {ConfigError} when it is of another chain
  */
-export async function openPool(
+export async function openUniswapPool(
   rpc: Config['rpc'],
   clock: Clock,
   logger?: Logger,
@@ -22,7 +22,7 @@ export async function openPool(
   if (rpc === undefined) return {}
   const pool = new PoolReader(new ChainClient(rpc, clock, { name: 'the server of GP_RPC', send: lightFetch, logger }))
   try {
-    await pool.newestBlock()
+    await pool.getNewestBlock()
     return { pool }
   } catch (error) {
     if (!(error instanceof OtherChainError)) return { pool, fault: (error as Error).message }
@@ -35,7 +35,7 @@ export async function openPool(
  *
  * @throws {ConfigError} when it lacks GP_RPC, unless it takes part in the founding, where others wait for its signature
  */
-export function checkRpc(logger: Logger, { constants, rpc, priceUrl, join }: Config): void {
+export function assertRpcConfigured(logger: Logger, { constants, rpc, priceUrl, join }: Config): void {
   if (constants.source !== UNISWAP.source) return
   if (rpc !== undefined && priceUrl !== undefined) logger.warn('GP_PRICEURL has no effect, since GP_RPC is set')
   if (rpc !== undefined || priceUrl !== undefined || 'founder' in (join?.reveal().pin ?? {})) return

@@ -1,16 +1,16 @@
 import { Inbox, type Validator } from '../core/gossip/inbox.ts'
 import { IncompatiblePeers, type PeerSummary, type TopicLabel } from '../core/gossip/incompatible-peers.ts'
-import { forPart } from '../lib/components.ts'
+import { withChildLogger } from '../lib/components.ts'
 import type { PeerList } from '../p2p/connected-peers.ts'
 import type { AccessPolicy } from '../p2p/connection-gater.ts'
 import type { RequestStreams } from '../p2p/sync/request-streams.ts'
 import { NodeDirectory } from '../p2p/notices/node-directory.ts'
 import { type PeerGoal, getSignerPeerGoal } from '../p2p/peer-selection.ts'
 import { PeerScores } from '../core/gossip/peer-scores.ts'
-import { type Topic, topicNames } from '../core/gossip/topics.ts'
-import { trafficLimits } from '../core/gossip/traffic-limits.ts'
-import { constantsAt } from '../protocol/network.ts'
-import { roundAt } from '../protocol/statement.ts'
+import { type Topic, getTopicNames } from '../core/gossip/topics.ts'
+import { getTrafficLimits } from '../core/gossip/traffic-limits.ts'
+import { getConstantsAtTime } from '../protocol/network.ts'
+import { getRoundAt } from '../protocol/statement.ts'
 import type { NetworkContext } from './components.ts'
 
 export interface ConnectOptions {
@@ -59,7 +59,7 @@ export async function joinPeers<Network extends PeerNetwork>(
   { isBootstrap }: { readonly isBootstrap: boolean },
 ): Promise<JoinedNetwork<Network>> {
   const { clock, constants } = context
-  const ofPeers = forPart(context, 'peers')
+  const ofPeers = withChildLogger(context, 'peers')
   let peers: Network | undefined
   const connectedPeers = (): readonly string[] => peers?.connectedPeers() ?? []
   const { open } = constants.signers
@@ -72,16 +72,16 @@ export async function joinPeers<Network extends PeerNetwork>(
   const scores = new PeerScores(
     {
       ...ofPeers,
-      signersOf: (peerId) => directory.signersOf(peerId),
+      getPeerSigners: (peerId) => directory.getSigners(peerId),
       wasSignerPeer: (peerId) => directory.wasSignerPeer(peerId),
       connectedPeers,
       hangUp: (peerId) => peers?.hangUp(peerId),
     },
-    () => trafficLimits(constantsAt(constants, clock.now().wallMs)),
+    () => getTrafficLimits(getConstantsAtTime(constants, clock.now().wallMs)),
   )
   const getPeerGoal = (): PeerGoal => {
-    const signerCount = constants.signers.sizeAt(roundAt(clock.now().wallMs, constants.intervalMs))
-    const signerPeers = directory.signerPeers().filter((peerId) => peerId !== peers?.peerId)
+    const signerCount = constants.signers.getSizeAt(getRoundAt(clock.now().wallMs, constants.intervalMs))
+    const signerPeers = directory.getSignerPeers().filter((peerId) => peerId !== peers?.peerId)
     return getSignerPeerGoal(signerCount, signerPeers)
   }
   peers = await connect({
@@ -92,13 +92,16 @@ export async function joinPeers<Network extends PeerNetwork>(
   const summaries = (): readonly PeerSummary[] =>
     peers.peerList?.peers() ?? connectedPeers().map((peerId) => ({ peerId }))
   const incompatiblePeers = new IncompatiblePeers({ ...ofPeers, peers: summaries, scores }, constants)
-  const names = topicNames(constants.network)
+  const names = getTopicNames(constants.network)
   const topics = {
     prices: peers.openTopic(names.prices),
     status: peers.openTopic(names.status),
     refusals: peers.openTopic(names.refusals),
   }
   const createInbox: JoinedNetwork['createInbox'] = (label, validator) =>
-    new Inbox({ ...forPart(context, 'inbox'), scores, incompatiblePeers }, { topic: topics[label], label, validator })
+    new Inbox(
+      { ...withChildLogger(context, 'inbox'), scores, incompatiblePeers },
+      { topic: topics[label], label, validator },
+    )
   return { peers, directory, scores, incompatiblePeers, topics, createInbox }
 }

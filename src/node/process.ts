@@ -3,7 +3,7 @@ import type { Clock } from '../lib/clock.ts'
 import type { Logger } from '../lib/logger.ts'
 
 /** Exit codes. */
-export const EXIT = {
+export const EXIT_CODES = {
   /** An error that may not happen again. */
   failed: 1,
   /** Rows could not be verified, which does not mean that one is false. */
@@ -20,7 +20,7 @@ export const EXIT = {
 const SAME_REQUEST_MS = 500
 
 /** How often a process that npm started looks whether npm is still there, milliseconds. */
-const PARENT_LOOK_MS = 1_000
+const PARENT_CHECK_MS = 1_000
 
 const SIGNALS = ['SIGINT', 'SIGTERM'] as const
 
@@ -63,7 +63,7 @@ export function watchForStop(
     stoppingSinceMs = clock.now().monoMs
     clock.after(deadlineMs, () => {
       logger.error('stopping took too long: ending at once; what is on the disk is taken up at the next start')
-      process.exit(EXIT.failed)
+      process.exit(EXIT_CODES.failed)
     })
     stopping.abort(why.kind === 'fatal' ? why.error : new Error('stopped'))
     resolve(why)
@@ -74,14 +74,14 @@ export function watchForStop(
       stop({ kind: 'asked' })
     } else if (clock.now().monoMs - stoppingSinceMs >= SAME_REQUEST_MS) {
       logger.warn('asked to stop a second time: ending at once')
-      process.exit(EXIT.failed)
+      process.exit(EXIT_CODES.failed)
     }
   }
   let cancelLook: (() => void) | undefined
   const watchParent = (): void => {
     const parent = process.ppid
     const look = (): void => {
-      if (process.ppid === parent) cancelLook = clock.after(PARENT_LOOK_MS, look)
+      if (process.ppid === parent) cancelLook = clock.after(PARENT_CHECK_MS, look)
       else ask('the process that started this one is gone')
     }
     look()
@@ -96,7 +96,7 @@ export function watchForStop(
     if (!stopWithParent) return
     // npm ends at this signal.
     cancelLook?.()
-    cancelLook = clock.after(PARENT_LOOK_MS, watchParent)
+    cancelLook = clock.after(PARENT_CHECK_MS, watchParent)
   })
   // A node of a cluster whose parent was killed must not live on without it.
   if (process.connected) process.once('disconnect', () => ask('the cluster that started this node is gone'))

@@ -3,9 +3,9 @@ import { NodeDisk } from '../db/disk/node-disk.ts'
 import { NodeDiskError } from '../db/disk/sqlite.ts'
 import { TableWriter } from '../core/table-writer.ts'
 import type { Clock } from '../lib/clock.ts'
-import { forPart } from '../lib/components.ts'
+import { withChildLogger } from '../lib/components.ts'
 import { readLastSettings } from '../members/network-settings.ts'
-import { type HistoryProgress, HistorySync, type HistorySyncResult, historyRange } from '../p2p/sync/history-sync.ts'
+import { type HistoryProgress, HistorySync, type HistorySyncResult, getHistoryRange } from '../p2p/sync/history-sync.ts'
 import { SyncPeer } from '../p2p/sync/sync-peer.ts'
 import type { Round } from '../protocol/statement.ts'
 import { openLibp2pNetwork } from './libp2p-network.ts'
@@ -20,7 +20,7 @@ const MORE_PEERS_MS = 3_000
 const POLL_PEERS_MS = 250
 /** Before a peer whose session stopped is asked again, milliseconds, and how often in a row without a row. */
 const RETRY_MS = 2_000
-const ATTEMPTS = 3
+const MAX_ATTEMPTS = 3
 
 /** What came of one peer in the end, with all that was taken over from it. */
 export interface PeerResult extends Omit<HistorySyncResult, 'outcome'> {
@@ -57,7 +57,7 @@ export async function resync(
   configured: Config,
   options: ResyncOptions,
 ): Promise<ResyncReport> {
-  const common = forPart(components, 'sync')
+  const common = withChildLogger(components, 'sync')
   const { clock } = common
   const { curve, verifier } = loadCurve(common)
   const settings = await readLastSettings({ curve, clock }, configured)
@@ -65,7 +65,7 @@ export async function resync(
     throw new Error('the members of the network have not signed its first version yet')
   }
   const { config, constants } = settings
-  checkPossible(config, options)
+  assertCanResync(config, options)
   const { historyMs, signal, onPeer, onProgress } = options
   const shutdown = new Shutdown({ clock, ...SHUTDOWN_LIMITS })
   const context = { ...components, config, curve, verifier, shutdown }
@@ -85,11 +85,11 @@ export async function resync(
     network.start()
     const { syncStreams: streams } = network
 
-    const blame = (peerId: string): void => {
+    const penalize = (peerId: string): void => {
       liars.add(peerId)
       network.hangUp(peerId)
     }
-    const parts = { ...common, constants, streams, blame, history, table: writer, verifier, budget: undefined }
+    const parts = { ...common, constants, streams, penalize, history, table: writer, verifier, budget: undefined }
     const historySync = new HistorySync(parts, historyMs)
     const sync = async (peerId: string): Promise<PeerResult> => {
       const result = await historySync.sync(new SyncPeer(parts, peerId, signal), { onProgress })
@@ -98,7 +98,7 @@ export async function resync(
       return liars.has(peerId) ? { ...result, outcome: 'lied' } : result
     }
     const peers = await syncWithPeers({ peers: () => streams.peers(), clock, sync, onPeer }, signal)
-    const days = await history.days(historyRange(constants, { wallMs: clock.now().wallMs, historyMs }))
+    const days = await history.readDays(getHistoryRange(constants, { wallMs: clock.now().wallMs, historyMs }))
     const rows = days.reduce((sum, { leaves }) => sum + leaves, 0)
     return { peers, history: { rows, days: days.length } }
   } finally {
@@ -106,7 +106,7 @@ export async function resync(
   }
 }
 
-function checkPossible({ bootstrap, constants }: Config, { historyMs }: ResyncOptions): void {
+function assertCanResync({ bootstrap, constants }: Config, { historyMs }: ResyncOptions): void {
   if (bootstrap) throw new Error('a bootstrap node has no database to fill: unset GP_BOOTSTRAP')
   if (constants.signers.open) {
     throw new Error(
@@ -155,7 +155,7 @@ export async function syncWithPeers(
   const attemptsOf = (peerId: string): number => attempts.get(peerId) ?? 0
   const isDone = (peerId: string): boolean => {
     const outcome = results.get(peerId)?.outcome
-    return outcome !== undefined && (outcome !== 'stopped' || attemptsOf(peerId) >= ATTEMPTS)
+    return outcome !== undefined && (outcome !== 'stopped' || attemptsOf(peerId) >= MAX_ATTEMPTS)
   }
   let lastMs = clock.now().monoMs
   for (;;) {

@@ -3,7 +3,7 @@ import type { Clock } from '../lib/clock.ts'
 import type { Logger } from '../lib/logger.ts'
 
 /** How long letting go may take, milliseconds: all of it, and each step that does not say otherwise. */
-interface ReleaseLimits {
+interface ShutdownLimits {
   readonly clock: Clock
   readonly allMs: number
   readonly stepMs: number
@@ -11,12 +11,12 @@ interface ReleaseLimits {
 
 /** What must be let go of, the last taken first. */
 export class Shutdown {
-  readonly #limits: ReleaseLimits | undefined
+  readonly #limits: ShutdownLimits | undefined
   readonly #steps: { readonly what: string; readonly release: () => unknown; readonly atMostMs?: number }[] = []
   #running: Promise<void> | undefined
 
   /** @param limits - without them each step is waited for, however long it takes */
-  constructor(limits?: ReleaseLimits) {
+  constructor(limits?: ShutdownLimits) {
     this.#limits = limits
   }
 

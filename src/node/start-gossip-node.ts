@@ -1,30 +1,30 @@
 import { randomBytes } from 'node:crypto'
-import { evidenceDirectory, evidenceIn } from '../db/disk/evidence.ts'
+import { getEvidenceDirectory, createEvidenceStore } from '../db/disk/evidence.ts'
 import { DayLedger } from '../days/day-ledger.ts'
-import { DayStamper, type StampTable } from '../days/day-stamper.ts'
+import { DayTimestamper, type TimestampTable } from '../days/day-stamper.ts'
 import { openRemoteSigner } from '../keys/remote-signer.ts'
 import { loadSigningKey } from '../keys/signing-key.ts'
 import { createLocalSigner } from '../keys/typed-data-signer.ts'
-import { forPart } from '../lib/components.ts'
+import { withChildLogger } from '../lib/components.ts'
 import { createDiskWatch } from '../monitoring/node-disk-watch.ts'
 import { NodeDisk } from '../db/disk/node-disk.ts'
 import { createPostgresPriceReader } from '../db/read/postgres-price-reader.ts'
-import { quorumAt, withQuorum } from '../db/disk/sqlite-quorums.ts'
-import { type OpenDecisions, NO_OPEN_DECISIONS, measureDecisions } from '../members/open-decisions.ts'
-import type { Entry } from '../members/saved-network.ts'
-import { createCurrentPrices } from '../exchanges/source-prices.ts'
+import { getQuorumAt, addQuorumChange } from '../db/disk/sqlite-quorums.ts'
+import { type OpenDecisions, NO_OPEN_DECISIONS, registerDecisionMetrics } from '../members/open-decisions.ts'
+import type { EntryOptions } from '../members/saved-network.ts'
+import { createNetworkSource } from '../exchanges/source-prices.ts'
 import { toHex } from '../protocol/hex.ts'
-import { constantsAt, isSimulatedNetwork } from '../protocol/network.ts'
-import { createLastingDays } from '../days/lasting-days.ts'
-import { IncompleteRounds } from '../days/incomplete-rounds.ts'
+import { getConstantsAtTime, isSimulatedNetwork } from '../protocol/network.ts'
+import { createDurableDayTable } from '../days/lasting-days.ts'
+import { IncompleteRoundsMonitor } from '../days/incomplete-rounds.ts'
 import type { ExpectedRules } from '../verify/validate-row.ts'
 import { createGossipNode } from './gossip-node.ts'
 import { serveNode } from './http-server.ts'
 import { openLibp2pNetwork } from './libp2p-network.ts'
 import { measureGossipNode, measureNode, measureStatements } from '../monitoring/node-metrics.ts'
 import { createGossipNodeView } from '../views/gossip-node-view.ts'
-import { type EnteredContext, type OwnKey, enterNetwork } from './open-network.ts'
-import { checkRpc, openPool } from './open-pool.ts'
+import { type EnteredContext, type NodeKey, enterNetwork } from './open-network.ts'
+import { assertRpcConfigured, openUniswapPool } from './open-pool.ts'
 import type { NodeContext, RunningNode } from './components.ts'
 import { joinPeers } from './peers.ts'
 import { logFirstStart } from '../monitoring/start-log.ts'
@@ -34,31 +34,31 @@ import { createAudit, createVersionWriter, openTable } from './table.ts'
 const REMOTE_SIGNER_MS = 30_000
 
 /** Starts a gossip node on libp2p, Postgres, a price source and its own disk. */
-export async function startGossipNode(starting: NodeContext, entry: Entry | undefined): Promise<RunningNode> {
+export async function startGossipNode(starting: NodeContext, entry: EntryOptions | undefined): Promise<RunningNode> {
   const { clock, gauges, shutdown } = starting
   const logger = starting.logger.child('node')
   const { rpc, dataDir: directory } = starting.config
 
-  const { pool, fault: rpcFault } = await openPool(rpc, clock, logger)
+  const { pool, fault: rpcFault } = await openUniswapPool(rpc, clock, logger)
   if (rpcFault !== undefined) logger.warn(rpcFault)
   const disk = new NodeDisk({ clock, logger }, { directory })
   shutdown.add('disk', () => disk.close())
-  const { key, isNew, ownKeystore } = await openKey(forPart(starting, 'keys'))
+  const { key, isNew, ownKeystore } = await openKey(withChildLogger(starting, 'keys'))
   // Together with the key, or the node would have to wait before it signs.
-  disk.signingHistory(key.address, { isNew })
+  disk.openSigningHistory(key.address, { isNew })
   const context = await enterNetwork(starting, { key, ownKeystore, entry })
   const { config, constants, ledger, versions } = context
   const common = { ...context, logger }
   // That may have taken long, and the key may have signed elsewhere meanwhile: a history that is not complete begins now.
-  const signingHistory = disk.signingHistory(key.address, { isNew: false })
+  const signingHistory = disk.openSigningHistory(key.address, { isNew: false })
   if (isNew || disk.quorums.load(constants.network).length === 0) {
     logFirstStart(common, { directory, isNewKey: isNew })
   }
-  const sources = createCurrentPrices(forPart(context, 'feed'), { ...config, pool, constants })
-  checkRpc(logger, config)
-  const { quietPeriodMs } = constantsAt(constants, clock.now().wallMs)
+  const sources = createNetworkSource(withChildLogger(context, 'feed'), { ...config, pool, constants })
+  assertRpcConfigured(logger, config)
+  const { quietPeriodMs } = getConstantsAtTime(constants, clock.now().wallMs)
   const table = await openTable(context, { signer: key.address, durationMs: quietPeriodMs })
-  const expected = expectedRules(context, disk)
+  const expected = createExpectedRules(context, disk)
   const network = await joinPeers(
     context,
     (options) => openLibp2pNetwork(context, { ...options, savedPeers: disk.peers }),
@@ -68,12 +68,12 @@ export async function startGossipNode(starting: NodeContext, entry: Entry | unde
     key,
     signingHistory,
     pendingRows: disk.pendingRows,
-    evidence: evidenceIn(common, evidenceDirectory(directory)),
+    evidence: createEvidenceStore(common, getEvidenceDirectory(directory)),
     priceSource: sources,
     table,
     network,
     instance: toHex(randomBytes(16)),
-    ready: ledger?.chain.length ? () => ledger.waitForNews() : undefined,
+    ready: ledger?.chain.length ? () => ledger.waitForFirstSync() : undefined,
   }
   const node = createGossipNode(context, backends, config)
   const audit = createAudit(context, {
@@ -87,15 +87,15 @@ export async function startGossipNode(starting: NodeContext, entry: Entry | unde
   const { peers } = network
   ledger?.connect({
     ...peers.members,
-    online() {
+    getOnlineSigners() {
       const known = new Map(peers.peerList.peers().map((peer) => [peer.peerId, peer.addresses]))
-      return new Map(node.directory.nodes().map(({ signer, status }) => [signer, known.get(status.peerId) ?? []]))
+      return new Map(node.directory.getNodes().map(({ signer, status }) => [signer, known.get(status.peerId) ?? []]))
     },
   })
-  const ofDays = { ...forPart(context, 'days'), table: table.table }
-  const lastingDays = createLastingDays({
+  const ofDays = { ...withChildLogger(context, 'days'), table: table.table }
+  const lastingDays = createDurableDayTable({
     ...ofDays,
-    disk: disk.completeDays(constants.network),
+    disk: disk.openCompleteDays(constants.network),
     countMissing: (rounds) => node.writer.countMissing(rounds),
   })
   const days = constants.signers.open
@@ -104,10 +104,10 @@ export async function startGossipNode(starting: NodeContext, entry: Entry | unde
         ...ofDays,
         key,
         table: lastingDays,
-        memory: disk.signedDays({ signer: key.address, network: constants.network }),
-        signsFromMs: () => (node.signer.fault() === undefined ? node.signer.completeFromMs : Infinity),
+        signingHistory: disk.openSignedDays({ signer: key.address, network: constants.network }),
+        signsFromMs: () => (node.signer.getProblem() === undefined ? node.signer.completeFromMs : Infinity),
       })
-  const incompleteRounds = days && new IncompleteRounds({ ...ofDays, days, historyMs: config.historyMs })
+  const incompleteRounds = days && new IncompleteRoundsMonitor({ ...ofDays, days, historyMs: config.historyMs })
   if (days !== undefined) {
     shutdown.add('incomplete rounds', () => incompleteRounds?.stop())
     shutdown.add('signed days', () => days.stop())
@@ -127,8 +127,8 @@ export async function startGossipNode(starting: NodeContext, entry: Entry | unde
 
   const diskWatch = createDiskWatch(common, disk)
   shutdown.add('disk check', () => diskWatch.stop())
-  const decisions = (): OpenDecisions => ledger?.openDecisions() ?? NO_OPEN_DECISIONS
-  const prices = createPostgresPriceReader(forPart(context, 'postgres'), {
+  const decisions = (): OpenDecisions => ledger?.getOpenDecisions() ?? NO_OPEN_DECISIONS
+  const prices = createPostgresPriceReader(withChildLogger(context, 'postgres'), {
     url: table.url.reveal(),
     network: constants.network,
   })
@@ -140,20 +140,20 @@ export async function startGossipNode(starting: NodeContext, entry: Entry | unde
     peerList: peers.peerList,
     days,
     incompleteRounds,
-    stamper,
+    timestamper: stamper,
     stampRoots: config.stampRoots,
     openDecisions: decisions,
     isPrivate: config.networkKey !== undefined,
-    sources: () => sources.latest(),
-    sourceFault: sources.faultOf,
-    diskFault: () => diskWatch.fault(),
-    signingFault: () => key.fault(),
+    sources: () => sources.getLatestPrices(),
+    getSourceProblem: sources.faultOf,
+    getDiskProblem: () => diskWatch.fault(),
+    getSigningProblem: () => key.getFailureReason(),
   })
   shutdown.add('view', () => view.stop())
   measureNode(gauges, node.topics, view)
   measureGossipNode(node, view, context)
-  gauges.watch('gp_incomplete_rounds', () => incompleteRounds?.rounds().length ?? 0)
-  if (ledger === undefined) measureDecisions(gauges, decisions)
+  gauges.watch('gp_incomplete_rounds', () => incompleteRounds?.getRounds().length ?? 0)
+  if (ledger === undefined) registerDecisionMetrics(gauges, decisions)
   measureStatements({ events: node.events, own: key.address }, context)
 
   const running = await serveNode(context, peers, { view, prices })
@@ -166,7 +166,7 @@ export async function startGossipNode(starting: NodeContext, entry: Entry | unde
 }
 
 /** @returns `isNew`: whether the key was generated now, so that nothing can have been signed with it before */
-async function openKey(context: NodeContext): Promise<OwnKey & { readonly isNew: boolean }> {
+async function openKey(context: NodeContext): Promise<NodeKey & { readonly isNew: boolean }> {
   const { curve, logger } = context
   const source = context.config.keySource
   if (source.kind === 'remote-signer') {
@@ -179,15 +179,24 @@ async function openKey(context: NodeContext): Promise<OwnKey & { readonly isNew:
 
 /** Undefined without a server, or without anything to stamp. */
 function startStamper(
-  { clock, random, logger, config, constants, table }: EnteredContext & { readonly table: StampTable },
+  { clock, random, logger, config, constants, table }: EnteredContext & { readonly table: TimestampTable },
   days: DayLedger | undefined,
-): DayStamper | undefined {
+): DayTimestamper | undefined {
   const { stampServers: servers, stampRoots: roots } = config
   if (servers.length === 0) return undefined
   if (isSimulatedNetwork(constants.network))
     logger.warn('GP_TIMESTAMPURL is not used: simulated prices are not timestamped')
   else if (days === undefined) logger.warn('GP_TIMESTAMPURL is not used: without GP_SIGNERS, no days are signed')
-  else return new DayStamper({ clock, random, logger, table, servers, roots, signedDays: () => days.signedDays() })
+  else
+    return new DayTimestamper({
+      clock,
+      random,
+      logger,
+      table,
+      servers,
+      roots,
+      getSignedDays: () => days.getSignedDays(),
+    })
   return undefined
 }
 
@@ -195,15 +204,15 @@ function startStamper(
  * What the audit expects of a row. Before the first signed version, variables say what a quorum is, and only since this
  * start: for earlier statements, this node's disk knows what they said before.
  */
-function expectedRules({ clock, constants, versions }: EnteredContext, { quorums }: NodeDisk): ExpectedRules {
+function createExpectedRules({ clock, constants, versions }: EnteredContext, { quorums }: NodeDisk): ExpectedRules {
   const nowMs = clock.now().wallMs
   const before = quorums.load(constants.network)
-  const history = withQuorum(before, { ...constantsAt(constants, nowMs), nowMs })
+  const history = addQuorumChange(before, { ...getConstantsAtTime(constants, nowMs), nowMs })
   if (history !== before) quorums.replace(constants.network, history)
   return ({ network, round, observedAt }) => {
     if (network !== constants.network) return undefined
     const firstRound = versions()[0]?.version.firstRound ?? Infinity
-    const minimumSigners = round < firstRound ? quorumAt(history, observedAt) : constants.at(round).minimumSigners
+    const minimumSigners = round < firstRound ? getQuorumAt(history, observedAt) : constants.at(round).minimumSigners
     return { signers: constants.signers, minimumSigners }
   }
 }

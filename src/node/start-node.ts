@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs'
 import type { Config } from '../config/config.ts'
-import { forPart } from '../lib/components.ts'
-import type { Entry } from '../members/saved-network.ts'
+import { withChildLogger } from '../lib/components.ts'
+import type { EntryOptions } from '../members/saved-network.ts'
 import { measureNode } from '../monitoring/node-metrics.ts'
 import { StatusReceiver } from '../p2p/notices/status-receiver.ts'
 import { createBootstrapView } from '../views/bootstrap-view.ts'
@@ -23,11 +23,15 @@ const SHUTDOWN_LIMITS = { allMs: 9_000, stepMs: 500 }
  * @param entry - how it enters a network that it does not know yet. @default as the configuration says
  * @throws with a message for operators when it cannot start; everything is closed again then
  */
-export async function startNode(components: NodeComponents, config: Config, entry?: Entry): Promise<RunningNode> {
+export async function startNode(
+  components: NodeComponents,
+  config: Config,
+  entry?: EntryOptions,
+): Promise<RunningNode> {
   try {
     // A configured address must be free, before anything is created on disk.
     if (config.httpAddress.kind === 'exact') {
-      const { requireAddress } = await import('../api/http-app.ts')
+      const { assertAddressAvailable: requireAddress } = await import('../api/http-app.ts')
       await requireAddress(config.httpAddress)
     }
   } catch (error) {
@@ -39,8 +43,8 @@ export async function startNode(components: NodeComponents, config: Config, entr
   shutdown.add('lock of the directory', lockNodeDirectory(components, config.dataDir))
   try {
     const isBusy = createBusyCheck(components.clock)
-    const context = { ...components, ...loadCurve(forPart(components, 'node')), config, shutdown, isBusy }
-    if (config.bootstrap) return await startBootstrapNode(forPart(context, 'node'))
+    const context = { ...components, ...loadCurve(withChildLogger(components, 'node')), config, shutdown, isBusy }
+    if (config.bootstrap) return await startBootstrapNode(withChildLogger(context, 'node'))
     // A bootstrap node does not load Postgres, price feeds and the rest.
     const { startGossipNode } = await import('./start-gossip-node.ts')
     return await startGossipNode(context, entry)

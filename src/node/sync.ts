@@ -1,20 +1,20 @@
 import type { Config } from '../config/config.ts'
 import type { PoolView } from '../core/consensus/statement-pool.ts'
 import type { TableWriter } from '../core/table-writer.ts'
-import { type BudgetShare, TimeBudget } from '../core/gossip/signature-verifier.ts'
-import { forPart } from '../lib/components.ts'
+import { type TimeBudgetOptions, TimeBudget } from '../core/gossip/signature-verifier.ts'
+import { withChildLogger } from '../lib/components.ts'
 import { watchDatabaseCopies } from '../p2p/sync/database-copies.ts'
 import { HistorySync } from '../p2p/sync/history-sync.ts'
 import { PeerSync } from '../p2p/sync/peer-sync.ts'
 import { createSyncServer } from '../p2p/sync/server.ts'
 import type { RequestStreams } from '../p2p/sync/request-streams.ts'
 import type { Inbox } from '../core/gossip/inbox.ts'
-import { signerText } from '../protocol/network.ts'
+import { formatSignerLabel } from '../protocol/network.ts'
 import type { NetworkContext, TableBackend } from './components.ts'
 import type { JoinedNetwork } from './peers.ts'
 
 /** Time for verifying history while the node does its other work. */
-const HISTORY_TIME: BudgetShare = { burstMs: 500, share: 0.5 }
+const HISTORY_TIME: TimeBudgetOptions = { burstMs: 500, share: 0.5 }
 
 interface SyncParts {
   readonly network: Pick<JoinedNetwork, 'directory' | 'scores' | 'incompatiblePeers'>
@@ -33,7 +33,7 @@ export function createSync(
   options: Pick<Config, 'syncIntervalMs' | 'historyMs'>,
 ): PeerSync {
   const { constants } = context
-  const common = { ...forPart(context, 'sync'), table: writer, pending: pool }
+  const common = { ...withChildLogger(context, 'sync'), table: writer, pending: pool }
   // In an open network anybody could make up a history.
   const historyMs = constants.signers.open ? 0 : options.historyMs
   const history = historyMs === 0 ? undefined : table.history
@@ -41,25 +41,25 @@ export function createSync(
     common.logger.info('GP_HISTORY has no effect: an open network has no history to synchronise')
   }
   const blame: typeof scores.penalize = (peerId, fault) => {
-    incompatiblePeers.faulty(peerId, { source: 'sync', code: fault.code })
+    incompatiblePeers.recordProblem(peerId, { source: 'sync', code: fault.code })
     scores.penalize(peerId, fault)
   }
-  const signersOf = (peerId: string): readonly string[] => directory.signersOf(peerId)
-  streams.serve(createSyncServer({ ...common, history, signersOf, scores, blame }, historyMs))
+  const signersOf = (peerId: string): readonly string[] => directory.getSigners(peerId)
+  streams.serve(createSyncServer({ ...common, history, getSigners: signersOf, scores, penalize: blame }, historyMs))
 
   const nameOf = (peerId: string): string => {
-    const [signer] = directory.signersOf(peerId)
-    return signer === undefined ? `peer ${peerId}` : signerText(constants, signer)
+    const [signer] = directory.getSigners(peerId)
+    return signer === undefined ? `peer ${peerId}` : formatSignerLabel(constants, signer)
   }
   const budget = new TimeBudget(common, HISTORY_TIME)
   return new PeerSync(
     {
       ...common,
       streams,
-      blame,
+      penalize: blame,
       receive: (data, peerId) => inbox.receive(data, peerId),
       history: history && new HistorySync({ ...common, history, budget }, historyMs),
-      onServer: watchDatabaseCopies({ ...common, database: table.name, nameOf }),
+      onServer: watchDatabaseCopies({ ...common, database: table.name, formatPeer: nameOf }),
       isBanned: (peerId) => scores.isBanned(peerId),
     },
     { intervalMs: options.syncIntervalMs },

@@ -1,21 +1,21 @@
 import { join } from 'node:path'
 import { connectionFile } from '../db/connection/connection-file.ts'
-import { describeDatabase, forgetEnvironment } from '../db/connection/database-target.ts'
+import { describeDatabase, clearPgVariables } from '../db/connection/database-target.ts'
 import { startEmbeddedPostgres } from '../db/embedded/embedded-postgres.ts'
 import { buildIndexes } from '../db/connection/indexes.ts'
 import { PostgresPriceHistory } from '../db/read/price-history.ts'
 import type { SignerQuietPeriod } from '../db/write/prepared-database.ts'
 import { PostgresPriceTable } from '../db/write/price-table.ts'
 import { createRowReader } from '../verify/row-reader.ts'
-import { KEPT_MS } from '../core/consensus/pending-rows.ts'
+import { ROW_RETENTION_MS } from '../core/consensus/pending-rows.ts'
 import type { PriceRow } from '../core/consensus/price-rows.ts'
 import type { TableEvent } from '../core/events.ts'
-import { forPart } from '../lib/components.ts'
+import { withChildLogger } from '../lib/components.ts'
 import type { Logger } from '../lib/logger.ts'
 import { SecretValue } from '../lib/secret-value.ts'
 import type { VersionChain } from '../protocol/members/version-chain.ts'
 import { TableAudit } from '../verify/table-audit.ts'
-import { type ExpectedRules, attestationOfRow } from '../verify/validate-row.ts'
+import { type ExpectedRules, rowToAttestation } from '../verify/validate-row.ts'
 import type { NetworkContext, NodeContext, TableBackend } from './components.ts'
 
 /** Embedded Postgres ends by itself with its last user, so a node need not wait long for it, milliseconds. */
@@ -31,10 +31,10 @@ export interface PostgresTable extends TableBackend {
 
 /** Opens the table in the configured database, or in an embedded Postgres of this node's own. */
 export async function openTable(context: NodeContext, quietPeriod?: SignerQuietPeriod): Promise<PostgresTable> {
-  const components = forPart(context, 'postgres')
+  const components = withChildLogger(context, 'postgres')
   const { config, logger, shutdown } = components
   const { network, intervalMs } = config.constants
-  const url = config.databaseUrl?.reveal() ?? (await startOwnPostgres(components))
+  const url = config.databaseUrl?.reveal() ?? (await startNodePostgres(components))
   const database = { url, network, intervalMs }
   const table = new PostgresPriceTable(components, { ...database, quietPeriod })
   shutdown.add('table', () => table.close())
@@ -82,8 +82,8 @@ export async function compareClocks(
   )
 }
 
-async function startOwnPostgres({ config, clock, logger, shutdown }: NodeContext): Promise<string> {
-  forgetEnvironment()
+async function startNodePostgres({ config, clock, logger, shutdown }: NodeContext): Promise<string> {
+  clearPgVariables()
   const directory = join(config.dataDir, 'postgres')
   const postgres = await startEmbeddedPostgres({ clock, logger }, { directory, database: 'prices' })
   shutdown.add('embedded Postgres', () => postgres.stop(), { atMostMs: POSTGRES_STOP_MS })
@@ -125,7 +125,7 @@ interface AuditOptions {
   readonly url: SecretValue<string>
   readonly expected: ExpectedRules
   readonly network: string
-  /** Takes the valid rows of {@link KEPT_MS}. */
+  /** Takes the valid rows of {@link ROW_RETENTION_MS}. */
   readonly keep: (row: PriceRow) => void
 }
 
@@ -134,25 +134,25 @@ export function createAudit(
   context: Omit<NetworkContext, 'verifier' | 'constants'>,
   { url, expected, network, keep }: AuditOptions,
 ): (event: TableEvent) => void {
-  const components = forPart(context, 'audit')
+  const components = withChildLogger(context, 'audit')
   const { clock, counters, shutdown } = components
-  const reader = createRowReader(components, { url: url.reveal(), answerTimeoutMs: AUDIT_QUERY_TIMEOUT_MS })
+  const reader = createRowReader(components, { url: url.reveal(), queryTimeoutMs: AUDIT_QUERY_TIMEOUT_MS })
   shutdown.add('connection of the audit', () => reader.close())
   const audit = new TableAudit(
     {
       ...components,
       source: reader,
-      onFalse({ faults }) {
+      onInvalidRow({ faults }) {
         for (const code of new Set(faults.map((fault) => fault.code))) counters.add('gp_false_rows_total', { code })
       },
-      onTrue(row) {
-        if (row.network !== network || Number(row.observedMs) < clock.now().wallMs - KEPT_MS) return
-        keep({ attestation: attestationOfRow(row), lastSignedAtMs: Number(row.lastSignedMs) })
+      onValidRow(row) {
+        if (row.network !== network || Number(row.observedMs) < clock.now().wallMs - ROW_RETENTION_MS) return
+        keep({ attestation: rowToAttestation(row), lastSignedAtMs: Number(row.lastSignedMs) })
       },
     },
     { expected },
   )
-  components.gauges.watch('gp_audited_rows', () => audit.validated)
+  components.gauges.watch('gp_audited_rows', () => audit.validatedRowCount)
   shutdown.add('audit', () => audit.stop())
   return (event) => {
     // Before the table has answered there may be none.

@@ -1,14 +1,14 @@
 import type { Clock } from '../lib/clock.ts'
-import { FULL_MESH_LIMIT } from '../p2p/peer-selection.ts'
+import { MAX_FULL_MESH_SIZE } from '../p2p/peer-selection.ts'
 
 /** The node stops waiting when no new peer has connected for this long, or for longer if it needs many peers. */
-const SHORTEST_PATIENCE_MS = 10_000
+const MIN_PATIENCE_MS = 10_000
 const PATIENCE_PER_PEER_MS = 2_000
 /** Even a steady trickle of peers delays the first proposal by no more than this. */
-const LONGEST_WAIT_MS = 90_000
+const MAX_WAIT_MS = 90_000
 const POLL_MS = 50
 
-export interface PeerWait {
+export interface WaitForPeersOptions {
   readonly clock: Clock
   /** Counts the peers that receive this node's price messages. */
   readonly countPeers: () => number
@@ -32,10 +32,10 @@ export async function waitForPeers({
   minimumSigners,
   signerCount,
   signal,
-}: PeerWait): Promise<void> {
-  const mostSigners = signerCount > FULL_MESH_LIMIT ? 0 : Math.floor((2 * (signerCount - 1)) / 3)
+}: WaitForPeersOptions): Promise<void> {
+  const mostSigners = signerCount > MAX_FULL_MESH_SIZE ? 0 : Math.floor((2 * (signerCount - 1)) / 3)
   const wantedPeers = Math.max(minimumSigners - 1, mostSigners)
-  const patienceMs = Math.max(SHORTEST_PATIENCE_MS, wantedPeers * PATIENCE_PER_PEER_MS)
+  const patienceMs = Math.max(MIN_PATIENCE_MS, wantedPeers * PATIENCE_PER_PEER_MS)
   const startedAtMs = clock.now().monoMs
   let lastProgressMs = startedAtMs
   let mostPeers = 0
@@ -45,7 +45,7 @@ export async function waitForPeers({
       mostPeers = peers
       lastProgressMs = nowMs
     }
-    if (nowMs - lastProgressMs >= patienceMs || nowMs - startedAtMs >= LONGEST_WAIT_MS) return
+    if (nowMs - lastProgressMs >= patienceMs || nowMs - startedAtMs >= MAX_WAIT_MS) return
     await clock.sleep(POLL_MS, signal)
   }
 }

@@ -4,7 +4,7 @@ import { isPrivateIp } from '@libp2p/utils'
 import { multiaddr } from '@multiformats/multiaddr'
 
 /** Addresses of one peer that are stored and dialled. */
-export const ADDRESSES_LIMIT = 8
+export const MAX_ADDRESSES_PER_PEER = 8
 /** `networkInterfaces` can take one or two milliseconds, and addresses arrive by the hundred: its result is reused. */
 const NETWORKS_TTL_MS = 10_000
 
@@ -17,9 +17,9 @@ const NETWORKS_TTL_MS = 10_000
  * come from a proxy on this machine.
  *
  * @param connection - `remote`: the address at the other end; `announced`: where the peer says that it listens
- * @returns multiaddrs without `/p2p/…`, at most {@link ADDRESSES_LIMIT}
+ * @returns multiaddrs without `/p2p/…`, at most {@link MAX_ADDRESSES_PER_PEER}
  */
-export function dialableAddresses({
+export function getDialableAddresses({
   direction,
   remote,
   announced,
@@ -30,13 +30,13 @@ export function dialableAddresses({
 }): string[] {
   const showsHost = !isRelayed(remote) && (direction === 'outbound' || !remote.includes('/ws'))
   const host = showsHost ? hostOf(remote) : undefined
-  const usable = sortByReachability(announced.map(withoutPeerId)).filter((address) => {
+  const usable = sortByReachability(announced.map(stripPeerId)).filter((address) => {
     if (!/^[!-~]+$/.test(address) || !address.includes('/tcp/') || isRelayed(address)) return false
     return !isLoopback(address) || hostOf(address) === host
   })
-  const dialled = showsHost && direction === 'outbound' ? [withoutPeerId(remote)] : []
+  const dialled = showsHost && direction === 'outbound' ? [stripPeerId(remote)] : []
   const sameHost = usable.filter((address) => hostOf(address) === host)
-  return [...new Set([...dialled, ...sameHost, ...usable])].slice(0, ADDRESSES_LIMIT)
+  return [...new Set([...dialled, ...sameHost, ...usable])].slice(0, MAX_ADDRESSES_PER_PEER)
 }
 
 /**
@@ -76,12 +76,12 @@ export function isRelayed(address: string): boolean {
   return address.includes('/p2p-circuit')
 }
 
-export function withoutPeerId(address: string): string {
+export function stripPeerId(address: string): string {
   return address.replace(/\/p2p\/[^/]+$/, '')
 }
 
 /** The peer id at the end of an address, if there is one. */
-export function peerIdIn(address: string): string | undefined {
+export function findPeerId(address: string): string | undefined {
   return /\/p2p\/([^/]+)$/.exec(address)?.[1]
 }
 

@@ -1,6 +1,6 @@
 import type { IdentifyPushComponents } from '@libp2p/identify'
 import type { Connection, IdentifyResult, PeerId } from '@libp2p/interface'
-import { dialableAddresses } from './addresses.ts'
+import { getDialableAddresses } from './addresses.ts'
 
 /** Whether a peer is connected directly, or through a relay. */
 export type PeerConnection = 'direct' | 'relayed'
@@ -65,7 +65,7 @@ export class ConnectedPeers {
         peerId,
         // Any text can be sent, and this one reaches terminals and web pages.
         agent: agentVersion?.slice(0, AGENT_LENGTH).replaceAll(/[^ -~]/g, '?'),
-        addresses: dialableAddresses({ direction, remote: String(remoteAddr), announced: listenAddrs.map(String) }),
+        addresses: getDialableAddresses({ direction, remote: String(remoteAddr), announced: listenAddrs.map(String) }),
         connectedAtMs: oldest.timeline.open,
         direction,
         connection: direct ? 'direct' : 'relayed',
@@ -95,7 +95,7 @@ export class ConnectedPeers {
   }
 
   /** What a peer said about itself; undefined when it has not yet, or is not connected. */
-  identified(peerId: string): IdentifyResult | undefined {
+  getIdentifyResult(peerId: string): IdentifyResult | undefined {
     return this.#identified.get(peerId)
   }
 

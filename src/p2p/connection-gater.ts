@@ -8,7 +8,7 @@ export interface AccessPolicy {
   /** Whether the peer belongs to a known signer. @default for none */
   isSignerPeer?(peerId: string): boolean
   /** What this node adds to gossipsub's own score of a peer. @default 0 */
-  scoreOf?(peerId: string): number
+  getScore?(peerId: string): number
 }
 
 /** @param allowPeers - peer ids; if there are any, nobody else is connected */

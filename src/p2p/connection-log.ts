@@ -1,17 +1,17 @@
-import type { Attempts } from '../lib/back-off.ts'
+import type { RetrySchedule } from '../lib/back-off.ts'
 import type { Logger } from '../lib/logger.ts'
 
 /** Nodes that start together fail to reach each other at first: only what lasts longer is worth a warning. */
 const GRACE_MS = 3_000
 /** A shorter connection counts as a failed dial: some peers close every connection at once. */
-export const STABLE_MS = 10_000
+export const STABLE_CONNECTION_MS = 10_000
 /** How long this node must be without peers before a warning. */
 const ALONE_MS = 30_000
 
 /** An address that is always dialled. */
-export interface Bootstrap {
+export interface BootstrapTarget {
   readonly address: string
-  readonly dials: Attempts
+  readonly dials: RetrySchedule
   /** From the address, or of the peer that answered there last; empty while it is not known. */
   peerId: string
   /** Why the latest dial failed or the latest connection ended. */
@@ -35,13 +35,13 @@ export class ConnectionLog {
   }
 
   /** To be called regularly. @param connectedSinceMs - by peer id */
-  update(nowMs: number, connectedSinceMs: ReadonlyMap<string, number>, bootstraps: readonly Bootstrap[]): void {
+  update(nowMs: number, connectedSinceMs: ReadonlyMap<string, number>, bootstraps: readonly BootstrapTarget[]): void {
     this.#updatePeers(nowMs, connectedSinceMs.size)
     for (const bootstrap of bootstraps) this.#updateBootstrap(nowMs, bootstrap, connectedSinceMs.get(bootstrap.peerId))
   }
 
   /** A bootstrap address has turned out to be this node. */
-  addressIsOwn(nowMs: number, address: string): void {
+  recordSelfDial(nowMs: number, address: string): void {
     this.#outages.delete(address)
     this.#ownAddress ??= { address, sinceMs: nowMs }
     this.#logger.info(`the bootstrap address ${address} is this node itself; it is left out`)
@@ -73,13 +73,17 @@ export class ConnectionLog {
     this.#ownAddress = undefined
   }
 
-  #updateBootstrap(nowMs: number, { address, problem, dials }: Bootstrap, connectedSinceMs: number | undefined): void {
+  #updateBootstrap(
+    nowMs: number,
+    { address, problem, dials }: BootstrapTarget,
+    connectedSinceMs: number | undefined,
+  ): void {
     const outage = this.#outages.get(address)
     if (connectedSinceMs !== undefined) {
-      if (outage === undefined || nowMs - connectedSinceMs < STABLE_MS) return
+      if (outage === undefined || nowMs - connectedSinceMs < STABLE_CONNECTION_MS) return
       this.#outages.delete(address)
       if (outage.isLogged) this.#logger.info(`the bootstrap address ${address} is back`)
-    } else if (problem !== undefined && !dials.isUnderWay) {
+    } else if (problem !== undefined && !dials.isRunning) {
       if (outage === undefined) this.#outages.set(address, { sinceMs: nowMs, isLogged: false })
       else if (!outage.isLogged && nowMs - outage.sinceMs >= GRACE_MS) {
         outage.isLogged = true

@@ -2,9 +2,9 @@ import { RELAY_V2_HOP_CODEC } from '@libp2p/circuit-relay-v2'
 import type { Connection } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
-import { Attempts } from '../lib/back-off.ts'
-import { codeOf, messageOf } from '../lib/errors.ts'
-import { ADDRESSES_LIMIT, isRelayed, sortByReachability, withoutPeerId } from './addresses.ts'
+import { RetrySchedule } from '../lib/back-off.ts'
+import { getErrorCode, getErrorMessage } from '../lib/errors.ts'
+import { MAX_ADDRESSES_PER_PEER, isRelayed, sortByReachability, stripPeerId } from './addresses.ts'
 import { DIAL_TIMEOUT_MS, type GossipHost, type HostComponents } from './host.ts'
 import type { PeerAddresses } from './known-peers.ts'
 
@@ -19,9 +19,9 @@ const OVERLAP_MS = 3_000
 async function dialDirectly(host: GossipHost, peer: PeerAddresses, signal: AbortSignal): Promise<Connection> {
   const { peerId } = peer
   const stored = (await storedAddresses(host, peerId)).filter((address) => !isRelayed(address))
-  const addresses = new Set([...peer.addresses, ...sortByReachability(stored.map(withoutPeerId))])
+  const addresses = new Set([...peer.addresses, ...sortByReachability(stored.map(stripPeerId))])
   if (addresses.size === 0) throw new NoAddressError()
-  const targets = [...addresses].slice(0, ADDRESSES_LIMIT)
+  const targets = [...addresses].slice(0, MAX_ADDRESSES_PER_PEER)
   return host.dial(
     targets.map((address) => multiaddr(`${address}/p2p/${peerId}`)),
     { signal },
@@ -66,7 +66,7 @@ async function relayAddresses(
   for (const { direct, remotePeer, remoteAddr } of oldestFirst) {
     const relay = remotePeer.toString()
     if (allowedRelays?.includes(relay) === false) continue
-    const isRelay = host.services.connectedPeers.identified(relay)?.protocols.includes(RELAY_V2_HOP_CODEC)
+    const isRelay = host.services.connectedPeers.getIdentifyResult(relay)?.protocols.includes(RELAY_V2_HOP_CODEC)
     if (direct && isRelay === true && relay !== peerId && !relays.has(relay)) relays.set(relay, remoteAddr.toString())
   }
   const asked = [...relays.values()]
@@ -75,23 +75,23 @@ async function relayAddresses(
     .slice(0, RELAYS_ASKED)
     .map(({ address }) => `${address}/p2p-circuit`)
   const stored = allowedRelays === undefined ? await storedAddresses(host, peerId) : []
-  const announced = stored.filter(isRelayed).map(withoutPeerId)
+  const announced = stored.filter(isRelayed).map(stripPeerId)
   return [...asked, ...sortByReachability(announced)]
-    .slice(0, ADDRESSES_LIMIT)
+    .slice(0, MAX_ADDRESSES_PER_PEER)
     .map((address) => multiaddr(`${address}/p2p/${peerId}`))
 }
 
 /** The direct dials of peers, by their relayed connections. */
-const directDials = new WeakMap<Connection, Attempts>()
+const directDials = new WeakMap<Connection, RetrySchedule>()
 
 /** Replaces a relayed connection by a direct one where that is possible. To be called regularly. */
-export function replaceRelayed(
+export function upgradeRelayedConnection(
   { host, clock, random, logger }: HostComponents<'clock' | 'random' | 'logger'>,
   relayed: Connection,
 ): void {
   const peerId = relayed.remotePeer.toString()
   // Its addresses are known once the peer has been identified.
-  if (relayed.status !== 'open' || host.services.connectedPeers.identified(peerId) === undefined) return
+  if (relayed.status !== 'open' || host.services.connectedPeers.getIdentifyResult(peerId) === undefined) return
   const { wallMs, monoMs } = clock.now()
   const direct = host.getConnections(relayed.remotePeer).find((other) => other.direct && other.status === 'open')
   if (direct !== undefined) {
@@ -100,12 +100,12 @@ export function replaceRelayed(
     relayed.close().catch((error: Error) => relayed.abort(error))
     return
   }
-  const dials = directDials.get(relayed) ?? new Attempts(random, DIRECT_RETRY)
+  const dials = directDials.get(relayed) ?? new RetrySchedule(random, DIRECT_RETRY)
   directDials.set(relayed, dials)
   if (!dials.isDue(monoMs)) return
-  dials.failed(monoMs)
+  dials.recordFailure(monoMs)
   // The peer that dialled has just tried to do so directly; the other one may succeed.
-  if (dials.failures === 1 && relayed.direction === 'outbound') return
+  if (dials.consecutiveFailures === 1 && relayed.direction === 'outbound') return
   dialDirectly(host, { peerId, addresses: [] }, AbortSignal.timeout(DIAL_TIMEOUT_MS)).catch((error: unknown) =>
     logger.debug('a peer can be reached through a relay only', { peer: peerId, error }),
   )
@@ -143,7 +143,7 @@ export function describeDialError(error: unknown): { readonly code: DialErrorCod
   // Several addresses of one peer were tried; the first is the one most likely to work.
   if (error instanceof AggregateError && error.errors.length > 0) return describeDialError(error.errors[0])
   const code = dialErrorCode(error)
-  const message = messageOf(error)
+  const message = getErrorMessage(error)
   if (code === 'other' || error instanceof NoAddressError) return { code, reason: message }
   if (code !== 'wrong-peer') return { code, reason: REASONS[code] }
   // The noise protocol names the peer in its message only.
@@ -158,7 +158,7 @@ function dialErrorCode(error: unknown): DialErrorCode {
   if (error.name === 'EncryptionFailedError') {
     return error.message.includes('does not match expected remote identity') ? 'wrong-peer' : 'handshake'
   }
-  return ERROR_CODES[error.name] ?? ERROR_CODES[codeOf(error) ?? ''] ?? 'other'
+  return ERROR_CODES[error.name] ?? ERROR_CODES[getErrorCode(error) ?? ''] ?? 'other'
 }
 
 /** By the names of libp2p's errors, and by the codes of the operating system's. */

@@ -1,7 +1,7 @@
 import { type SubscriptionChangeData, TopicValidatorResult } from '@chainsafe/libp2p-gossipsub'
 import type { HostComponents } from './host.ts'
 import type { Topic } from '../core/gossip/topics.ts'
-import { isFromAuthor, isNotValidated } from '../core/gossip/validation-result.ts'
+import { isFromAuthor, wasDroppedUnvalidated } from '../core/gossip/validation-result.ts'
 
 const RESULTS = {
   accept: TopicValidatorResult.Accept,
@@ -24,7 +24,7 @@ export function createTopic({ host, logger, counters, receivesFrom }: TopicCompo
         const from = peerId.toString()
         try {
           const result = await validate(data, from)
-          if (isNotValidated(result)) pubsub.forget(data)
+          if (wasDroppedUnvalidated(result)) pubsub.forget(data)
           if (isFromAuthor(result)) {
             const skipped = pubsub.getMeshPeers(name).filter((meshPeer) => hasReceived(meshPeer, from))
             pubsub.skipWhenForwarding(data, skipped)
@@ -53,9 +53,9 @@ export function createTopic({ host, logger, counters, receivesFrom }: TopicCompo
       return recipients.length
     },
 
-    peers: () => pubsub.getSubscribers(name).filter((peerId) => pubsub.streamsOutbound.has(String(peerId))).length,
+    countPeers: () => pubsub.getSubscribers(name).filter((peerId) => pubsub.streamsOutbound.has(String(peerId))).length,
 
-    meshPeers: () => pubsub.getMeshPeers(name).length,
+    countMeshPeers: () => pubsub.getMeshPeers(name).length,
 
     reachesAllPeers: (author) => pubsub.getSubscribers(name).every((peerId) => hasReceived(String(peerId), author)),
 

@@ -59,12 +59,15 @@ const TOPIC_SCORE: TopicScoreParams = {
   meshFailurePenaltyWeight: 0,
 }
 
-/** @param scoreOf - what this node adds to the score of a peer, 0 or less */
-export function peerScoreParams(topics: readonly string[], scoreOf: (peerId: string) => number): PeerScoreParams {
+/** @param getScore - what this node adds to the score of a peer, 0 or less */
+export function createPeerScoreParams(
+  topics: readonly string[],
+  getScore: (peerId: string) => number,
+): PeerScoreParams {
   return {
     topics: Object.fromEntries(topics.map((topic) => [topic, TOPIC_SCORE])),
     topicScoreCap: MOST_EARNED,
-    appSpecificScore: scoreOf,
+    appSpecificScore: getScore,
     appSpecificWeight: 1,
     // Otherwise more than ten peers behind one address, as in a local network, score below 0 and receive nothing.
     IPColocationFactorWeight: 0,
@@ -84,7 +87,7 @@ export interface GossipsubOptions {
   /** The only topics for which subscriptions and messages are accepted. */
   readonly topics: readonly string[]
   /** What this node adds to the score of a peer, 0 or less. */
-  readonly scoreOf: (peerId: string) => number
+  readonly getScore: (peerId: string) => number
   readonly metrics?: NonNullable<GossipsubOpts['metricsRegister']> | undefined
 }
 
@@ -122,7 +125,7 @@ interface Hidden {
  */
 export function createGossipsub({
   topics,
-  scoreOf,
+  getScore,
   metrics,
 }: GossipsubOptions): (components: Parameters<ReturnType<typeof gossipsub>>[0]) => Gossipsub {
   /** How often a message was dropped. Gossipsub's caches know it by another name each time. */
@@ -158,7 +161,7 @@ export function createGossipsub({
       maxIdontwantMessageIDs: 512,
       maxPeerInfos: 16,
     },
-    scoreParams: peerScoreParams(topics, scoreOf),
+    scoreParams: createPeerScoreParams(topics, getScore),
     scoreThresholds: SCORE_THRESHOLDS,
     ...(metrics && {
       metricsRegister: metrics,

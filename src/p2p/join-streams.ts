@@ -13,7 +13,7 @@ const CLOSE_MS = 30_000
  * @param limit - called for every message: the bytes that both directions together may carry, or undefined for no limit
  * @returns when both streams have ended
  */
-export async function joinStreams(
+export async function bridgeStreams(
   clock: Clock,
   [one, other]: readonly [Stream, Stream],
   limit: () => TokenBucket | undefined,
@@ -31,7 +31,7 @@ export async function joinStreams(
       const { monoMs } = clock.now()
       const bucket = limit()
       bucket?.charge(data.byteLength, monoMs)
-      const delayMs = bucket?.debtMs(monoMs) ?? 0
+      const delayMs = bucket?.getDebtMs(monoMs) ?? 0
       if (canSendMore && delayMs === 0) continue
       // What arrived before the end of the stream may still have to wait.
       if (from.readStatus === 'readable') from.pause()

@@ -1,9 +1,9 @@
 import type { Components } from '../lib/components.ts'
-import { Attempts, type RetryPace } from '../lib/back-off.ts'
+import { RetrySchedule, type BackoffOptions } from '../lib/back-off.ts'
 
-export const PEER_RETRY: RetryPace = { firstMs: 500, capMs: 60_000 }
+export const PEER_RETRY: BackoffOptions = { firstMs: 500, capMs: 60_000 }
 /** Known peers; anybody can invent more. */
-export const KNOWN_LIMIT = 512
+export const MAX_KNOWN_PEERS = 512
 
 /** A peer and where it was reached before. */
 export interface PeerAddresses {
@@ -20,7 +20,7 @@ export interface SavedPeers {
 }
 
 export interface KnownPeer extends PeerAddresses {
-  readonly dials: Attempts
+  readonly dials: RetrySchedule
   /** Otherwise others told of it, and libp2p's peer store has its addresses. */
   readonly wasConnected: boolean
 }
@@ -30,7 +30,7 @@ interface KnownPeersComponents extends Pick<Components, 'random' | 'logger'> {
   readonly isConnected: (peerId: string) => boolean
 }
 
-/** The peers that can be dialled, at most {@link KNOWN_LIMIT}. */
+/** The peers that can be dialled, at most {@link MAX_KNOWN_PEERS}. */
 export class KnownPeers {
   readonly #components: KnownPeersComponents
   readonly #peers = new Map<string, KnownPeer>()
@@ -46,13 +46,13 @@ export class KnownPeers {
     return this.#peers.get(peerId)
   }
 
-  all(): readonly KnownPeer[] {
+  getAll(): readonly KnownPeer[] {
     return [...this.#peers.values()]
   }
 
   /** @returns whether the peer is new, and there is room for it */
   addDiscovered(peerId: string): boolean {
-    if (this.#peers.has(peerId) || this.#peers.size >= KNOWN_LIMIT) return false
+    if (this.#peers.has(peerId) || this.#peers.size >= MAX_KNOWN_PEERS) return false
     this.#set({ peerId, addresses: [], wasConnected: false })
     return true
   }
@@ -61,9 +61,9 @@ export class KnownPeers {
   addConnected({ peerId, addresses }: PeerAddresses): void {
     const known = this.#peers.get(peerId)
     if (known?.wasConnected === true && known.addresses.join() === addresses.join()) return
-    if (known === undefined && this.#peers.size >= KNOWN_LIMIT) {
-      const worst = this.all().find(({ wasConnected, dials, peerId: id }) => {
-        return !dials.isUnderWay && !this.#components.isConnected(id) && (!wasConnected || dials.failures > 0)
+    if (known === undefined && this.#peers.size >= MAX_KNOWN_PEERS) {
+      const worst = this.getAll().find(({ wasConnected, dials, peerId: id }) => {
+        return !dials.isRunning && !this.#components.isConnected(id) && (!wasConnected || dials.consecutiveFailures > 0)
       })
       if (worst === undefined) return
       this.forget(worst.peerId)
@@ -78,7 +78,7 @@ export class KnownPeers {
   }
 
   #set(peer: Omit<KnownPeer, 'dials'>): void {
-    const dials = this.#peers.get(peer.peerId)?.dials ?? new Attempts(this.#components.random, PEER_RETRY)
+    const dials = this.#peers.get(peer.peerId)?.dials ?? new RetrySchedule(this.#components.random, PEER_RETRY)
     this.#peers.set(peer.peerId, { ...peer, dials })
   }
 

@@ -12,7 +12,7 @@ const MORE_BYTES = 65_536
  *
  * @param limit - the longest message that is read, bytes
  */
-export function messageStream(stream: Stream, limit: number): LengthPrefixedStream<Stream> {
+export function createMessageStream(stream: Stream, limit: number): LengthPrefixedStream<Stream> {
   return lpStream(stream, { maxDataLength: limit, maxBufferSize: limit + MORE_BYTES, lengthDecoder: readLength })
 }
 

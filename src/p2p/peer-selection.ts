@@ -1,16 +1,16 @@
 // Decides which peers a node dials. The functions are pure, so that the simulator uses the same rules as a real node.
 
 import type { Random } from '../lib/clock.ts'
-import { REPORT_PEERS_LIMIT } from '../protocol/status.ts'
+import { MAX_REPORTED_PEERS } from '../protocol/status.ts'
 
 /** The fewest connections that a signing node aims for. Gossipsub's mesh uses 4 to 12 of them. */
-export const MINIMUM_TARGET_PEERS = 12
+export const MIN_TARGET_PEERS = 12
 
 /**
  * The largest network in which every signer connects to every other. A connection saves messages only if the status of
  * one of its two ends lists it, and each status lists a limited number of peers.
  */
-export const FULL_MESH_LIMIT: number = 2 * REPORT_PEERS_LIMIT + 1
+export const MAX_FULL_MESH_SIZE: number = 2 * MAX_REPORTED_PEERS + 1
 
 /** The connections that a node wants, not counting those to bootstrap nodes and browsers. */
 export interface PeerGoal {
@@ -28,8 +28,8 @@ export interface PeerGoal {
  * @param signerPeers - the peer ids of the signers that are online
  */
 export function getSignerPeerGoal(signerCount: number, signerPeers: readonly string[]): PeerGoal {
-  if (signerCount > FULL_MESH_LIMIT) return { targetPeers: MINIMUM_TARGET_PEERS, requiredPeers: [] }
-  return { targetPeers: Math.max(MINIMUM_TARGET_PEERS, signerCount - 1), requiredPeers: signerPeers }
+  if (signerCount > MAX_FULL_MESH_SIZE) return { targetPeers: MIN_TARGET_PEERS, requiredPeers: [] }
+  return { targetPeers: Math.max(MIN_TARGET_PEERS, signerCount - 1), requiredPeers: signerPeers }
 }
 
 /** A peer that is not connected, and may be dialed now. */

@@ -1,6 +1,6 @@
 import type { Libp2p, PeerId } from '@libp2p/interface'
 import type { Logger } from '../lib/logger.ts'
-import { KNOWN_LIMIT } from './known-peers.ts'
+import { MAX_KNOWN_PEERS } from './known-peers.ts'
 
 /**
  * Limits how many disconnected peers stay in libp2p's peer store, by deleting those that were updated longest ago.
@@ -17,7 +17,7 @@ export function limitPeerStore(host: Libp2p, logger: Logger): void {
     if (peerId.equals(host.peerId) || host.getConnections(peerId).length > 0) return
     disconnected.set(peerId.toString(), peerId)
     const [oldest] = disconnected.values()
-    if (oldest === undefined || disconnected.size <= KNOWN_LIMIT) return
+    if (oldest === undefined || disconnected.size <= MAX_KNOWN_PEERS) return
     disconnected.delete(oldest.toString())
     host.peerStore.delete(oldest).catch((error: unknown) => {
       logger.debug('cannot delete a peer from the peer store', { peer: oldest.toString(), error })

@@ -1,11 +1,11 @@
 import { RELAY_V2_HOP_CODEC, RELAY_V2_STOP_CODEC } from '@libp2p/circuit-relay-v2'
 import type { Connection, Stream } from '@libp2p/interface'
 import { bytes, field, message, optional, repeated, uint32, uint64 } from '../lib/protobuf.ts'
-import { type BucketSetting, TokenBuckets } from '../lib/token-bucket.ts'
+import { type BucketOptions, TokenBuckets } from '../lib/token-bucket.ts'
 import { equalBytes } from '../protocol/hex.ts'
 import type { HostComponents } from './host.ts'
-import { joinStreams } from './join-streams.ts'
-import { messageStream } from './message-stream.ts'
+import { bridgeStreams } from './join-streams.ts'
+import { createMessageStream } from './message-stream.ts'
 
 /** Peers that speak one of these belong to a network of this software. */
 const OUR_PROTOCOLS = '/gossip-price/'
@@ -17,7 +17,7 @@ const KNOWN_CONNECTIONS = { ofOne: 64, together: 1_000 }
  */
 const UNKNOWN_CONNECTIONS = { ofOne: 16, together: 256 }
 /** Bytes between two peers of which one is unknown, in both directions: more than a whole network needs. */
-const UNKNOWN_RATE: BucketSetting = { capacity: 4 * 2 ** 20, refillPerSecond: 64 * 2 ** 10 }
+const UNKNOWN_RATE: BucketOptions = { capacity: 4 * 2 ** 20, refillPerSecond: 64 * 2 ** 10 }
 /** Pairs of peers whose traffic is remembered, so that a new connection does not reset the limit. */
 const PAIRS_LIMIT = 4_096
 /** Requests of one peer; each costs another peer a handshake. */
@@ -27,7 +27,7 @@ const REQUEST_MS = 5_000
 /** Nothing is reserved: every connected peer can be dialled through this node. Other implementations ask nevertheless. */
 const RESERVATION_MS = 3_600_000
 /** Relay streams that one peer may have open: its connections, and some requests. */
-export const RELAY_STREAMS_LIMIT: number = KNOWN_CONNECTIONS.ofOne + UNKNOWN_CONNECTIONS.ofOne + 16
+export const MAX_RELAY_STREAMS: number = KNOWN_CONNECTIONS.ofOne + UNKNOWN_CONNECTIONS.ofOne + 16
 
 // Messages of libp2p's circuit relay v2: https://github.com/libp2p/specs/blob/master/relay/circuit-v2.md
 
@@ -78,7 +78,7 @@ interface RelayedConnection {
  *
  * @param isKnown - whether a peer belongs to a known signer; others have low limits
  */
-export async function serveAsRelay(
+export async function startRelayServer(
   { host, clock, logger }: HostComponents<'clock' | 'logger'>,
   isKnown: (peerId: string) => boolean,
 ): Promise<void> {
@@ -96,7 +96,7 @@ export async function serveAsRelay(
   /** Answers a request; resolves when the connection that was asked for has ended. */
   async function serve(stream: Stream, source: Connection): Promise<void> {
     const signal = AbortSignal.timeout(REQUEST_MS)
-    const messages = messageStream(stream, RELAY_MESSAGE_LIMIT)
+    const messages = createMessageStream(stream, RELAY_MESSAGE_LIMIT)
     const writeStatus = (status: RelayStatus, reservation?: Reservation): Promise<void> =>
       messages.write(HopResponse.encode({ type: HOP_TYPE.status, reservation, status }), { signal })
     const answer = async (status: RelayStatus, reservation?: Reservation): Promise<void> => {
@@ -134,8 +134,8 @@ export async function serveAsRelay(
         throw error
       })
       // A peer that has just connected is unknown until the status of its signer arrives.
-      const limit = traffic.of(peers.toSorted().join(' '), clock.now().monoMs)
-      await joinStreams(clock, [messages.unwrap(), other], () => (peers.every(isKnown) ? undefined : limit))
+      const limit = traffic.getBucket(peers.toSorted().join(' '), clock.now().monoMs)
+      await bridgeStreams(clock, [messages.unwrap(), other], () => (peers.every(isKnown) ? undefined : limit))
     } finally {
       connections.delete(connection)
     }
@@ -146,15 +146,15 @@ export async function serveAsRelay(
       logger.debug('a relay request failed', { peer: source.remotePeer.toString(), error })
       stream.abort(toError(error))
     })
-  const limits = { maxInboundStreams: RELAY_STREAMS_LIMIT, maxOutboundStreams: RELAY_STREAMS_LIMIT }
+  const limits = { maxInboundStreams: MAX_RELAY_STREAMS, maxOutboundStreams: MAX_RELAY_STREAMS }
   await host.handle(RELAY_V2_HOP_CODEC, handle, limits)
 }
 
 /** Asks `target` to accept a connection of `source`. @returns the stream to it */
 async function open(target: Connection, source: Connection, signal: AbortSignal): Promise<Stream> {
-  const stream = await target.newStream(RELAY_V2_STOP_CODEC, { signal, maxOutboundStreams: RELAY_STREAMS_LIMIT })
+  const stream = await target.newStream(RELAY_V2_STOP_CODEC, { signal, maxOutboundStreams: MAX_RELAY_STREAMS })
   try {
-    const messages = messageStream(stream, RELAY_MESSAGE_LIMIT)
+    const messages = createMessageStream(stream, RELAY_MESSAGE_LIMIT)
     const id = source.remotePeer.toMultihash().bytes
     await messages.write(StopRequest.encode({ type: STOP_CONNECT, peer: { id } }), { signal })
     const { status } = StopResponse.decode((await messages.read({ signal })).subarray())

@@ -39,7 +39,7 @@ export function repairTopicStreams({ host, logger }: HostComponents<'logger'>): 
     const without = new Map<string, number>()
     for (const { remotePeer } of host.getConnections()) {
       const peer = String(remotePeer)
-      const { protocols } = connectedPeers.identified(peer) ?? {}
+      const { protocols } = connectedPeers.getIdentifyResult(peer) ?? {}
       const hasTopics = protocols?.some((protocol) => protocol.startsWith(GOSSIP_PROTOCOLS))
       const isReached = gossipPeers.has(peer) && pubsub.streamsOutbound.has(peer)
       if (hasTopics === false || isReached || without.has(peer)) continue

@@ -4,8 +4,8 @@ import type { Transport } from '@libp2p/interface'
 import { tcp } from '@libp2p/tcp'
 import { webSockets } from '@libp2p/websockets'
 import type { Libp2pOptions } from 'libp2p'
-import { codeOf } from '../lib/errors.ts'
-import { RELAY_STREAMS_LIMIT } from './relay-server.ts'
+import { getErrorCode } from '../lib/errors.ts'
+import { MAX_RELAY_STREAMS } from './relay-server.ts'
 
 /**
  * TCP and WebSocket, and connections through relays.
@@ -17,7 +17,7 @@ export function createTransports(onListenError: (error: Error) => void): NonNull
   return [
     reportListenErrors(tcpWithJoinedWrites, onListenError),
     reportListenErrors(webSockets(), onListenError),
-    relayTransport(),
+    createRelayTransport(),
   ]
 }
 
@@ -82,7 +82,7 @@ function tcpWithJoinedWrites(components: Parameters<ReturnType<typeof tcp>>[0]):
 
 function describeListenError(address: string, error: unknown): string {
   const another = 'set GP_CONNECTIONADDR to another address'
-  switch (codeOf(error)) {
+  switch (getErrorCode(error)) {
     case 'EADDRINUSE':
       return `${address} is in use: stop the process that listens there, or ${another}`
     case 'EADDRNOTAVAIL':
@@ -101,10 +101,10 @@ function describeListenError(address: string, error: unknown): string {
  * Relays of this software connect all peers that are connected to them, so this node needs no reservation. libp2p would
  * reserve a slot at every relay through which it is dialled, announce addresses there, and renew both for ever.
  */
-export function relayTransport(): ReturnType<typeof circuitRelayTransport> {
+export function createRelayTransport(): ReturnType<typeof circuitRelayTransport> {
   const create = circuitRelayTransport({
-    maxInboundStopStreams: RELAY_STREAMS_LIMIT,
-    maxOutboundStopStreams: RELAY_STREAMS_LIMIT,
+    maxInboundStopStreams: MAX_RELAY_STREAMS,
+    maxOutboundStopStreams: MAX_RELAY_STREAMS,
   })
   return (components) => {
     const transport = create(components) as Transport & { reservationStore: { hasReservation(): boolean } }

@@ -1,28 +1,28 @@
-import { enumerated } from '../lib/text.ts'
+import { formatList } from '../lib/text.ts'
 import { isAsset, isCurrency, isFiatCurrency, isQuotedIn, isTradingPair, matchAsset, mentionsAsset } from './assets.ts'
-import { type Column, areMost, hasAmounts, identifyColumn, requireColumn } from './columns.ts'
-import { hasClock } from './dates.ts'
-import { readAnyDecimal } from './decimals.ts'
+import { type Column, mostCellsMatch, hasAmounts, getColumnId, requireColumn } from './columns.ts'
+import { hasTimeOfDay } from './dates.ts'
+import { parseAnyDecimal } from './decimals.ts'
 import type { Mapping } from './mapping.ts'
 import { computeMedian } from './money.ts'
 import type { PaymentTable } from './payments.ts'
 import { isFeeColumn } from './propose-columns.ts'
-import { type Draft, createColumnQuestion } from './questions.ts'
+import { type MappingDraft, createColumnQuestion } from './questions.ts'
 import { type AmountColumn, type Row, findAmountInText, isMainAmount, resolveAmountColumns } from './read-rows.ts'
-import { type PlacedCell, describeCell, formatCell, formatRows } from './table.ts'
+import { type CellWithRow, describeCell, formatCell, formatRowNumbers } from './table.ts'
 import { HEADERS, compileTerms } from './vocabulary.ts'
-import { readZone } from './zones.ts'
+import { parseZone } from './zones.ts'
 
 /** Asks questions wherever a table's content casts doubt on which asset its amounts are in. */
 
 /** Adds a question for each amount column that may not be in the base asset. */
-export function askAboutUnits(draft: Draft, mapping: Mapping, rows: readonly Row[]): void {
+export function askAboutUnits(draft: MappingDraft, mapping: Mapping, rows: readonly Row[]): void {
   const isAmountOpen = draft.questions.some(({ option }) => option === 'amount')
   for (const amount of resolveAmountColumns(draft, mapping).filter(isMainAmount)) {
     if (amount.unit !== undefined || mapping.export !== undefined) continue
     const isAssumed = rows.some(({ legs }) => legs.some((leg) => leg.source.column === amount.column && leg.isAssumed))
     const hasAsked = isAssumed && askAboutTickers(draft, mapping, amount.column)
-    if (!hasAsked && !isAmountOpen) askAboutSize(draft, amount, rows)
+    if (!hasAsked && !isAmountOpen) askAboutAmountSize(draft, amount, rows)
   }
 }
 
@@ -34,7 +34,7 @@ const CODE_HEADERS = compileTerms(
 const COMMON_WORDS: ReadonlySet<string> = new Set(['YES', 'TRUE', 'FALSE', 'NONE', 'NULL', 'NET', 'GROSS', 'TOTAL'])
 
 /** Returns whether it asked. */
-function askAboutTickers(draft: Draft, { types }: Mapping, amount: Column): boolean {
+function askAboutTickers(draft: MappingDraft, { types }: Mapping, amount: Column): boolean {
   const { columns, base, answers, questions, notes } = draft
   const [, headerTicker] = /\(([A-Z][A-Z\d]{2,5})\)/.exec(amount.name) ?? []
   if (headerTicker !== undefined && isTicker(headerTicker, base) && answers.amount === undefined) {
@@ -51,21 +51,22 @@ function askAboutTickers(draft: Draft, { types }: Mapping, amount: Column): bool
   const isOtherCoin = (word: string): boolean => isOtherAsset(word) && !isFiatCurrency(word)
   const isLabel = (text: string): boolean => text.split(' ').length === 2 && text.split(' ').some(isOtherCoin)
   /** Finds a cell such as `SOL`, `SOL_USDT` or `3.5 SOL`. A label such as `SOL wallet` counts only if most rows have one. */
-  function findOtherAsset(column: Column): PlacedCell | undefined {
+  function findOtherAsset(column: Column): CellWithRow | undefined {
     const isMostlyFilled = 2 * column.cells.length > amount.cells.length
-    const hasLabels = isMostlyFilled && areMost(column, (cell) => isLabel(formatCell(cell)))
+    const hasLabels = isMostlyFilled && mostCellsMatch(column, (cell) => isLabel(formatCell(cell)))
     return column.cells.find(({ cell }) => {
       const text = formatCell(cell)
-      return isOtherAsset(text) || (isLabel(text) && (hasLabels || readAnyDecimal(text) !== undefined))
+      return isOtherAsset(text) || (isLabel(text) && (hasLabels || parseAnyDecimal(text) !== undefined))
     })
   }
   const hasUnknownTickers = (column: Column): boolean => {
-    const isTypeColumn = types.some((type) => type.column === identifyColumn(column, columns))
-    const isExplained = isTypeColumn || CODE_HEADERS.test(column.plain) || HEADERS.zone.test(column.plain)
-    return !isExplained && areMost(column, (cell) => isTicker(formatCell(cell), base))
+    const isTypeColumn = types.some((type) => type.column === getColumnId(column, columns))
+    const isExplained =
+      isTypeColumn || CODE_HEADERS.test(column.normalizedName) || HEADERS.zone.test(column.normalizedName)
+    return !isExplained && mostCellsMatch(column, (cell) => isTicker(formatCell(cell), base))
   }
   for (const column of columns.filter((each) => each !== amount && !isFeeColumn(each, columns))) {
-    if (/fiat|native/.test(column.plain)) continue
+    if (/fiat|native/.test(column.normalizedName)) continue
     const example = findOtherAsset(column) ?? (hasUnknownTickers(column) ? column.cells[0] : undefined)
     if (example === undefined) continue
     const doubt = `"${column.name}" seems to name other assets, for example ${describeCell(example)}`
@@ -81,7 +82,7 @@ function askAboutTickers(draft: Draft, { types }: Mapping, amount: Column): bool
 }
 
 function isTicker(text: string, base: string): boolean {
-  return /^[A-Z]{3,5}$/.test(text) && !COMMON_WORDS.has(text) && !isAsset(text, base) && readZone(text) === undefined
+  return /^[A-Z]{3,5}$/.test(text) && !COMMON_WORDS.has(text) && !isAsset(text, base) && parseZone(text) === undefined
 }
 
 /**
@@ -95,7 +96,7 @@ function hasCents(written: string): boolean {
 }
 
 /** Asks for the unit if the amounts are large enough to be wei, or if some or all of them look like dollars. */
-function askAboutSize(draft: Draft, source: AmountColumn, rows: readonly Row[]): void {
+function askAboutAmountSize(draft: MappingDraft, source: AmountColumn, rows: readonly Row[]): void {
   const { base, questions, notes } = draft
   const { column } = source
   const addQuestion = (text: string, units: readonly string[] = []): void => {
@@ -123,7 +124,7 @@ function askAboutSize(draft: Draft, source: AmountColumn, rows: readonly Row[]):
   const isInHeader = mentionsAsset(column.name, base)
   let threshold = MONEY_THRESHOLDS.implied
   if (isStated) threshold = MONEY_THRESHOLDS.stated
-  else if (plain.every(({ isAssumed }) => isAssumed) && areMost(column, (cell) => hasCents(formatCell(cell))))
+  else if (plain.every(({ isAssumed }) => isAssumed) && mostCellsMatch(column, (cell) => hasCents(formatCell(cell))))
     threshold = MONEY_THRESHOLDS.unnamed
   if (!isInHeader && moneyLike.length === plain.length && computeMedian(plain.map(({ size }) => size)) >= threshold) {
     return addQuestion(
@@ -135,7 +136,7 @@ function askAboutSize(draft: Draft, source: AmountColumn, rows: readonly Row[]):
   const usualSize = -computeMedian(amounts.map(({ size }) => -size))
   const outliers = moneyLike.filter(({ size }) => size >= 50 && size > usualSize * (isStated || isInHeader ? 500 : 50))
   if (outliers.length === 0) return
-  const outlierRows = formatRows(outliers.map(({ index }) => index))
+  const outlierRows = formatRowNumbers(outliers.map(({ index }) => index))
   const doubtful = outliers.find(({ written }) => !isInHeader || hasCents(written))
   if (doubtful === undefined) notes.push(`much larger than the others, but taken as ${base}: ${outlierRows}`)
   else
@@ -149,17 +150,17 @@ function hasManyDecimals(written: string): boolean {
 }
 
 /** An asset column may instead say how someone paid a total in another currency, or what was traded for it. */
-function isAssetStated({ column, asset }: AmountColumn, { columns }: Draft): boolean {
+function isAssetStated({ column, asset }: AmountColumn, { columns }: MappingDraft): boolean {
   if (asset === undefined) return false
   const next = columns.find(({ index }) => index === column.index + 1)
-  const isPaymentMethod = HEADERS.method.test(asset.plain) && !HEADERS.method.test(column.plain)
-  const isTradeTotal = /pair|market/.test(asset.plain) && /total|value|cost|funds/.test(column.plain)
+  const isPaymentMethod = HEADERS.method.test(asset.normalizedName) && !HEADERS.method.test(column.normalizedName)
+  const isTradeTotal = /pair|market/.test(asset.normalizedName) && /total|value|cost|funds/.test(column.normalizedName)
   const hasOwnCurrency = next !== asset && isCurrency(formatCell(next?.cells[0]?.cell))
   return !isPaymentMethod && !isTradeTotal && !hasOwnCurrency
 }
 
 /** Asks about the rows that have no amount of the base asset, but mention it as the other side of a trade or in a note. */
-export function askAboutOtherSide(draft: Draft, result: PaymentTable): void {
+export function askAboutOtherSide(draft: MappingDraft, result: PaymentTable): void {
   const { columns, base, table, answers, questions } = draft
   const { mapping, amounts, time, payments, others } = result
   if (mapping.ignoreOtherSide === true || questions.some(({ option }) => option === 'amount')) return
@@ -169,14 +170,14 @@ export function askAboutOtherSide(draft: Draft, result: PaymentTable): void {
     const isRead = amounts.some(
       (amount) => amount.asset === column || (amount.column === column && amount.onlyTypes === undefined),
     )
-    const isPriceOrBalance = HEADERS.price.test(column.plain) || HEADERS.balance.test(column.plain)
-    return !isRead && !isPriceOrBalance && !isFeeColumn(column, columns) && !HEADERS.account.test(column.plain)
+    const isPriceOrBalance = HEADERS.price.test(column.normalizedName) || HEADERS.balance.test(column.normalizedName)
+    return !isRead && !isPriceOrBalance && !isFeeColumn(column, columns) && !HEADERS.account.test(column.normalizedName)
   })
   const paymentsByTime = Map.groupBy(payments, ({ row }) => readCell(row, time))
   // Many exports give each side of a trade its own row.
   const hasOwnRow = (row: number): boolean =>
     (paymentsByTime.get(readCell(row, time)) ?? []).some(
-      (payment) => hasClock(readCell(row, time)) || Math.abs(payment.row - row) === 1,
+      (payment) => hasTimeOfDay(readCell(row, time)) || Math.abs(payment.row - row) === 1,
     )
   const hasAmountInText = (text: string): boolean =>
     findAmountInText(text, (name) => name.toUpperCase() === base) !== undefined
@@ -185,7 +186,7 @@ export function askAboutOtherSide(draft: Draft, result: PaymentTable): void {
     if (hasAmountInText(text)) return true
     if (mapping.export !== undefined) return false
     if (isQuotedIn(text, base)) return true
-    if (HEADERS.asset.test(column.plain)) return isAsset(text, base)
+    if (HEADERS.asset.test(column.normalizedName)) return isAsset(text, base)
     // Under any other header, a bare ticker may just as well be the network.
     return text === base && hasAmount && !isSettled
   }
@@ -206,12 +207,12 @@ export function askAboutOtherSide(draft: Draft, result: PaymentTable): void {
 
   const isInText = hasAmountInText(readCell(first.row, first.column))
   const numeric = unread.filter(
-    (column) => hasAmounts(column) && column !== time && readAnyDecimal(table.rows[first.row]?.[column.index]),
+    (column) => hasAmounts(column) && column !== time && parseAnyDecimal(table.rows[first.row]?.[column.index]),
   )
-  const names = enumerated([...new Set(mentions.map(({ column }) => `"${column.name}"`))])
+  const names = formatList([...new Set(mentions.map(({ column }) => `"${column.name}"`))])
   const example = describeCell({ row: first.row, cell: readCell(first.row, first.column) })
   const text = [
-    `${base} appears in ${names} but not as the amount of ${formatRows(mentions.map(({ row }) => row))}, for example ${example}.`,
+    `${base} appears in ${names} but not as the amount of ${formatRowNumbers(mentions.map(({ row }) => row))}, for example ${example}.`,
     'If it is the other side of a trade, choose the column with its amount.',
     `If the amount is already in ${base}, use --alias, and to decide single rows, use --row`,
   ].join(' ')
@@ -224,7 +225,7 @@ export function askAboutOtherSide(draft: Draft, result: PaymentTable): void {
  *
  * @throws {TableError} if there is no such column
  */
-export function addOtherSide(mapping: Mapping, { columns, base, answers: { otherSide } }: Draft): Mapping {
+export function addOtherSide(mapping: Mapping, { columns, base, answers: { otherSide } }: MappingDraft): Mapping {
   if (otherSide === undefined) return mapping
   if (otherSide === 'none') {
     const assetColumns = mapping.amounts.flatMap(({ asset }) =>
@@ -242,14 +243,14 @@ export function addOtherSide(mapping: Mapping, { columns, base, answers: { other
   const mainAssets = new Set(mapping.amounts.map(({ asset }) => asset))
   const pairColumn = columns.find((each) => hasCell(each, (text) => isQuotedIn(text, base)))
   const [nearestTickerColumn] = columns
-    .filter((each) => each !== column && !mainAssets.has(identifyColumn(each, columns)) && !isFeeColumn(each, columns))
-    .filter((each) => !HEADERS.account.test(each.plain) && hasCell(each, (text) => isAsset(text, base)))
+    .filter((each) => each !== column && !mainAssets.has(getColumnId(each, columns)) && !isFeeColumn(each, columns))
+    .filter((each) => !HEADERS.account.test(each.normalizedName) && hasCell(each, (text) => isAsset(text, base)))
     .toSorted((a, b) => Math.abs(a.index - column.index) - Math.abs(b.index - column.index))
-  const hasPlainNumbers = areMost(column, (cell) => readAnyDecimal(cell)?.unit === '')
+  const hasPlainNumbers = mostCellsMatch(column, (cell) => parseAnyDecimal(cell)?.unit === '')
   const asset = hasPlainNumbers ? (pairColumn ?? nearestTickerColumn) : undefined
   const added = {
-    column: identifyColumn(column, columns),
-    asset: asset && identifyColumn(asset, columns),
+    column: getColumnId(column, columns),
+    asset: asset && getColumnId(asset, columns),
     direction: 'opposite',
   } as const
   return {

@@ -1,6 +1,6 @@
 import { gcm } from '@noble/ciphers/aes.js'
 import { base32nopad } from '@scure/base'
-import { fromUnits, toBytes } from './encoding.ts'
+import { codeUnitsToString, binaryStringToBytes } from './encoding.ts'
 import type { Mapping } from './mapping.ts'
 import { type Cell, formatCell } from './table.ts'
 
@@ -46,11 +46,11 @@ export interface Binding {
   readonly ledger: readonly BoundLedger[]
 }
 
-export const CODE_HEADING = 'Proof code'
+export const CODE_HEADER = 'Proof code'
 /** Stands in for the id of a price that is a day's mean. */
-export const MEAN_ID = 'mean of the day'
+export const MEAN_PRICE_ID = 'mean of the day'
 /** The first four added columns (price, value, price time and price id) follow from the proven price. */
-export const PROVEN_COLUMNS = 4
+export const PROVEN_COLUMN_COUNT = 4
 
 /** Each key encrypts each field once, so one fixed nonce per field is safe. */
 const NONCES = { payments: new Uint8Array(12), ledger: new Uint8Array(12).fill(1) } as const
@@ -67,7 +67,7 @@ export function createSealer(): Sealer {
   const key = crypto.getRandomValues(new Uint8Array(16))
   const encodedKey = base32nopad.encode(key)
   const encrypt = (binding: Binding, field: keyof Binding): string =>
-    btoa(fromUnits(gcm(key, NONCES[field]).encrypt(new TextEncoder().encode(JSON.stringify(binding[field])))))
+    btoa(codeUnitsToString(gcm(key, NONCES[field]).encrypt(new TextEncoder().encode(JSON.stringify(binding[field])))))
   return {
     createCode: (index) => `${index + 1}-${encodedKey}`,
     seal: (binding) => ({ payments: encrypt(binding, 'payments'), ledger: encrypt(binding, 'ledger') }),
@@ -75,7 +75,7 @@ export function createSealer(): Sealer {
 }
 
 /** Returns undefined if the cell doesn't contain a code. */
-export function parseCode(cell: Cell | undefined): { readonly index: number; readonly key: string } | undefined {
+export function parseProofCode(cell: Cell | undefined): { readonly index: number; readonly key: string } | undefined {
   const { number, key } = /^(?<number>\d+)-(?<key>[A-Z2-7]{26})$/.exec(formatCell(cell))?.groups ?? {}
   return key === undefined ? undefined : { index: Number(number) - 1, key }
 }
@@ -88,7 +88,7 @@ export function unseal<Field extends keyof Binding>(
 ): Binding[Field] | undefined {
   if (sealed === undefined) return undefined
   try {
-    const bytes = gcm(base32nopad.decode(key), NONCES[field]).decrypt(toBytes(atob(sealed)))
+    const bytes = gcm(base32nopad.decode(key), NONCES[field]).decrypt(binaryStringToBytes(atob(sealed)))
     return JSON.parse(new TextDecoder().decode(bytes)) as Binding[Field]
   } catch {
     return undefined

@@ -1,8 +1,8 @@
 import { getOrInsert } from '../lib/memoize.ts'
-import { counted, enumerated } from '../lib/text.ts'
+import { formatCount, formatList } from '../lib/text.ts'
 import { type Price, parsePrice } from '../protocol/price.ts'
 import type { PriceList } from '../protocol/proofs/price-list.ts'
-import { type BoundLedger, type BoundTable, CODE_HEADING, MEAN_ID, parseCode, unseal } from './binding.ts'
+import { type BoundLedger, type BoundTable, CODE_HEADER, MEAN_PRICE_ID, parseProofCode, unseal } from './binding.ts'
 import { isDate } from './dates.ts'
 import type { Mapping } from './mapping.ts'
 import { computeValue, formatGrouped, getDecimalPlaces, sumDecimals } from './money.ts'
@@ -80,16 +80,16 @@ export async function compareTables(files: readonly NamedBytes[], list: PriceLis
   const sheets = (await Promise.all(files.map(findValuedSheets))).flat()
   const unvaluedFile = files.find(({ name }) => !sheets.some(({ fileName }) => fileName === name))
   if (unvaluedFile !== undefined) {
-    return reportUnrelated(
-      `${unvaluedFile.name} has no column "${CODE_HEADING}". Choose the table whose name ends in -valued.`,
+    return createUnrelatedResult(
+      `${unvaluedFile.name} has no column "${CODE_HEADER}". Choose the table whose name ends in -valued.`,
     )
   }
   const keys = new Set(
-    sheets.flatMap(({ rows, codeColumn }) => rows.flatMap((cells) => parseCode(cells[codeColumn])?.key ?? [])),
+    sheets.flatMap(({ rows, codeColumn }) => rows.flatMap((cells) => parseProofCode(cells[codeColumn])?.key ?? [])),
   )
   const key = [...keys].find((candidate) => unseal('payments', list.payments, candidate) !== undefined)
   if (key === undefined)
-    return reportUnrelated('The table belongs to another proof. Choose the proof that was made with it.')
+    return createUnrelatedResult('The table belongs to another proof. Choose the proof that was made with it.')
 
   const tables = unseal('payments', list.payments, key) ?? []
   const ledgers = unseal('ledger', list.ledger, key)
@@ -106,7 +106,7 @@ export async function compareTables(files: readonly NamedBytes[], list: PriceLis
   }
 }
 
-function reportUnrelated(sentence: string): ComparedTables {
+function createUnrelatedResult(sentence: string): ComparedTables {
   return { rows: [], isRight: false, sentence }
 }
 
@@ -115,7 +115,7 @@ async function findValuedSheets(file: NamedBytes): Promise<readonly ValuedSheet[
   return tables.flatMap(({ sheet, rows }) => {
     const codeColumn = rows.find((cells) => cells.some(isCode))?.findIndex(isCode)
     if (codeColumn === undefined) return []
-    const headerRow = rows.findIndex((cells) => cells[codeColumn] === CODE_HEADING)
+    const headerRow = rows.findIndex((cells) => cells[codeColumn] === CODE_HEADER)
     return {
       fileName: file.name,
       name: sheet === undefined ? file.name : `${file.name}, ${sheet}`,
@@ -127,7 +127,7 @@ async function findValuedSheets(file: NamedBytes): Promise<readonly ValuedSheet[
 }
 
 function isCode(cell: Cell): boolean {
-  return cell === CODE_HEADING || parseCode(cell) !== undefined
+  return cell === CODE_HEADER || parseProofCode(cell) !== undefined
 }
 
 function listProvenPayments(table: BoundTable, { pair, prices }: PriceList): readonly ProvenPayment[] {
@@ -135,7 +135,7 @@ function listProvenPayments(table: BoundTable, { pair, prices }: PriceList): rea
   const places = getDecimalPlaces(currency)
   return table.rows.map(([priceIndex, amount, read, storedCells]) => {
     const [time = read[0] ?? '', price, ...priceTimeAndId] = prices[priceIndex]?.texts ?? []
-    const origin = prices[priceIndex]?.rule === 'mean' ? [time, MEAN_ID] : priceTimeAndId
+    const origin = prices[priceIndex]?.rule === 'mean' ? [time, MEAN_PRICE_ID] : priceTimeAndId
     const isProven = price !== undefined
     const provenCells = isProven ? [price, computeValue(amount, parsePrice(price) as Price, places), ...origin] : []
     const added = [...provenCells, ...storedCells]
@@ -144,7 +144,7 @@ function listProvenPayments(table: BoundTable, { pair, prices }: PriceList): rea
   })
 }
 
-function describeLayout({ read }: BoundTable): string {
+function getLayoutKey({ read }: BoundTable): string {
   return JSON.stringify(read)
 }
 
@@ -156,7 +156,7 @@ function compareSheet(
   const { rows, codeColumn, headerRow } = sheet
   const header = rows[headerRow]?.map(formatCell) ?? []
   const paymentsByRow = rows.map((cells) => {
-    const code = parseCode(cells[codeColumn])
+    const code = parseProofCode(cells[codeColumn])
     return code?.key === key ? payments[code.index] : undefined
   })
   // A table without any payment has no codes, and is recognized by its columns.
@@ -191,7 +191,7 @@ function compareSheet(
     const isTotalValue = !isDated && isSameCell(value, totalValue)
     if (isData && amounts.length > 0 && (!isFilled(value) || isTotalValue)) {
       const isTotal = !isDated && (isTotalValue || amounts.every((amount) => isSameCell(amount, totalAmount)))
-      getOrInsert(unvaluedRows, describeLayout(table), () => []).push({
+      getOrInsert(unvaluedRows, getLayoutKey(table), () => []).push({
         place,
         cells: cells.slice(0, table.read.length),
         isTotal,
@@ -224,7 +224,7 @@ function compareUnvaluedRows({ tables, ledgers, unvaluedRows }: Comparison): rea
     const text = 'its list of the rows without a value was removed or changed'
     return tables.some(({ hasLedger }) => hasLedger) ? [{ state: 'missing', place: 'the proof', text }] : []
   }
-  const byLayout = Map.groupBy(tables.keys(), (index) => describeLayout(tables[index] as BoundTable))
+  const byLayout = Map.groupBy(tables.keys(), (index) => getLayoutKey(tables[index] as BoundTable))
   const rows: ComparedRow[] = []
   for (const [layout, indexes] of byLayout) {
     const [first = 0] = indexes
@@ -267,7 +267,7 @@ function summarizeComparison(
   const unprovenCount = payments.filter(({ isProven }) => !isProven).length
   const unproven = unprovenCount === 0 ? '' : `, ${unprovenCount} without a proven price`
   const unvaluedCount = ledgers?.reduce((sum, ledger) => sum + ledger.rows.length, 0) ?? 0
-  let coverage = unvaluedCount === 0 ? '' : ` It also covers ${counted(unvaluedCount, 'row')} without a value.`
+  let coverage = unvaluedCount === 0 ? '' : ` It also covers ${formatCount(unvaluedCount, 'row')} without a value.`
   if (ledgers === undefined) coverage = ' It does not cover rows without a value.'
-  return `The proof has ${counted(payments.length, 'payment')} worth ${total}${unproven}.${coverage} Rows of the table: ${enumerated(counts)}.`
+  return `The proof has ${formatCount(payments.length, 'payment')} worth ${total}${unproven}.${coverage} Rows of the table: ${formatList(counts)}.`
 }

@@ -1,4 +1,4 @@
-import { type Cell, type PlacedCell, type Table, TableError, cleanText, formatCell, isFilled } from './table.ts'
+import { type Cell, type CellWithRow, type Table, TableError, cleanText, formatCell, isFilled } from './table.ts'
 import { normalizeText } from './vocabulary.ts'
 
 export interface Column {
@@ -6,9 +6,9 @@ export interface Column {
   /** Its header, or `column C` if it has none. */
   readonly name: string
   /** The normalized name, for comparisons. */
-  readonly plain: string
+  readonly normalizedName: string
   /** The non-empty cells below the header. */
-  readonly cells: readonly PlacedCell[]
+  readonly cells: readonly CellWithRow[]
 }
 
 /** A table whose header row is known. */
@@ -32,7 +32,7 @@ export function readColumns({ rows }: Table, headerRow: number): readonly Column
   const width = rows.reduce((widest, row) => Math.max(widest, row.length), 0)
   const columns = Array.from({ length: width }, (_, index) => {
     const name = formatCell(header[index]) || `column ${formatColumnLetter(index)}`
-    return { index, name, plain: normalizeText(name), cells: [] as PlacedCell[] }
+    return { index, name, normalizedName: normalizeText(name), cells: [] as CellWithRow[] }
   })
   for (let row = headerRow + 1; row < rows.length; row++) {
     for (const [index, cell] of (rows[row] ?? []).entries()) {
@@ -55,7 +55,7 @@ export function formatColumnLetter(index: number): string {
 /** Finds the columns with a header or letter. In a comma-separated list, the first name that exists wins. */
 export function findColumns(columns: readonly Column[], names: string): readonly Column[] {
   const matches = splitList(names).flatMap((name) => [
-    columns.filter(({ plain }) => plain === normalizeText(cleanText(name))),
+    columns.filter(({ normalizedName: plain }) => plain === normalizeText(cleanText(name))),
     columns.filter(({ index }) => formatColumnLetter(index) === name.toUpperCase().replace('COLUMN ', '')),
   ])
   return matches.find(({ length }) => length > 0) ?? []
@@ -71,20 +71,20 @@ export function requireColumn(columns: readonly Column[], name: string): Column 
   const matches = findColumns(columns, name)
   const [column, another] = matches
   if (column === undefined)
-    throw new TableError(`there is no column "${name}". The columns are ${listColumns(columns)}`)
+    throw new TableError(`there is no column "${name}". The columns are ${formatColumnList(columns)}`)
   if (another === undefined) return column
   const letters = matches.map(({ index }) => formatColumnLetter(index)).join(', ')
   throw new TableError(`several columns are called "${name}". Specify one by its letter: ${letters}`)
 }
 
 /** Returns the name under which {@link requireColumn} finds a column. */
-export function identifyColumn(column: Column, columns: readonly Column[]): string {
-  const isUnique = columns.filter(({ plain }) => plain === column.plain).length === 1
+export function getColumnId(column: Column, columns: readonly Column[]): string {
+  const isUnique = columns.filter(({ normalizedName: plain }) => plain === column.normalizedName).length === 1
   return isUnique ? column.name : `column ${formatColumnLetter(column.index)}`
 }
 
 /** Lists columns for a message. A column without a header is shown with its first cell. */
-export function listColumns(columns: readonly Column[]): string {
+export function formatColumnList(columns: readonly Column[]): string {
   const labels = columns.map(({ name, index, cells }) => {
     const hasHeader = name !== `column ${formatColumnLetter(index)}`
     return hasHeader ? `"${name}"` : `"${name}" (${formatCell(cells[0]?.cell).slice(0, 20)})`
@@ -101,7 +101,7 @@ export function hasAmounts({ cells }: Column): boolean {
 }
 
 /** Whether most cells pass a test, judging by a sample of up to 100. */
-export function areMost({ cells }: Pick<Column, 'cells'>, test: (cell: Cell) => boolean): boolean {
+export function mostCellsMatch({ cells }: Pick<Column, 'cells'>, test: (cell: Cell) => boolean): boolean {
   const step = Math.ceil(cells.length / 100)
   const sample = cells.filter((_, index) => index % step === 0)
   return 2 * sample.filter(({ cell }) => test(cell)).length > sample.length

@@ -11,10 +11,10 @@ const MONTH_FORMATS = LANGUAGES.flatMap((language) =>
   (['long', 'short'] as const).map((month) => new Intl.DateTimeFormat(language, { month, timeZone: 'UTC' })),
 )
 const MONTHS: readonly (readonly string[])[] = Array.from({ length: 12 }, (_, month) =>
-  MONTH_FORMATS.map((format) => plainWord(format.format(Date.UTC(2026, month)))),
+  MONTH_FORMATS.map((format) => normalizeWord(format.format(Date.UTC(2026, month)))),
 )
 
-function plainWord(text: string): string {
+function normalizeWord(text: string): string {
   return text
     .normalize('NFD')
     .replace(/[^\p{L}]/gu, '')
@@ -22,7 +22,7 @@ function plainWord(text: string): string {
 }
 
 function parseMonth(word: string): number {
-  const plain = plainWord(word)
+  const plain = normalizeWord(word)
   if (plain === 'mrz') return 3
   const exact = MONTHS.findIndex((names) => names.includes(plain))
   if (exact !== -1) return exact + 1
@@ -55,7 +55,7 @@ const YEAR_AFTER_CLOCK = /^(?<day>\w{3} \w{3} \d\d?) (?<clock>\d\d:\d\d:\d\d(?: 
  * @param nowYear - years with two digits are not after it
  * @returns undefined when it is none
  */
-export function readTime(cell: Cell | undefined, order: DateOrder, nowYear = 2_099): WrittenTime | undefined {
+export function parseCellTime(cell: Cell | undefined, order: DateOrder, nowYear = 2_099): WrittenTime | undefined {
   if (cell instanceof Date) {
     const [day = '', time = '00:00:00'] = formatCell(cell).split(' ')
     return { day, time, offset: undefined }
@@ -71,7 +71,7 @@ export function readTime(cell: Cell | undefined, order: DateOrder, nowYear = 2_0
   }
   const [, date = text, half, hours, minutes = '00', seconds = '00', fraction, meridiem, zone, offset, zoneName] =
     TIME.exec(text) ?? []
-  const day = readDay(date.trim().replace(/,$/, ''), order, nowYear)
+  const day = parseDay(date.trim().replace(/,$/, ''), order, nowYear)
   if (day === undefined) return undefined
   if (hours === undefined) return { day, time: undefined, offset: undefined }
   const isAfternoon = half === '午後' || meridiem?.toLowerCase() === 'p'
@@ -79,25 +79,25 @@ export function readTime(cell: Cell | undefined, order: DateOrder, nowYear = 2_0
   const hour = is12 ? (Number(hours) % 12) + (isAfternoon ? 12 : 0) : Number(hours)
   if (hour > 23 || Number(minutes) > 59 || Number(seconds) > 59) return undefined
   const time = `${String(hour).padStart(2, '0')}:${minutes}:${seconds}${fraction === undefined ? '' : `.${fraction.slice(0, 3).padEnd(3, '0')}`}`
-  return { day, time, offset: (zone ?? offset) && normalizeOffset(offset ?? ''), zoneName }
+  return { day, time, offset: (zone ?? offset) && normalizeOffset(offset ?? ''), abbreviation: zoneName }
 }
 
 export function isDate(cell: Cell | undefined): boolean {
-  return DATE_ORDERS.some((order) => readTime(cell, order) !== undefined)
+  return DATE_ORDERS.some((order) => parseCellTime(cell, order) !== undefined)
 }
 
 /** Whether a cell has a time of day other than midnight, which dates have in spreadsheets. */
-export function hasClock(cell: Cell): boolean {
-  const { time, offset } = readTime(cell, 'day-first') ?? readTime(cell, 'month-first') ?? {}
+export function hasTimeOfDay(cell: Cell): boolean {
+  const { time, offset } = parseCellTime(cell, 'day-first') ?? parseCellTime(cell, 'month-first') ?? {}
   return time !== undefined && (offset !== undefined || !time.startsWith('00:00:00'))
 }
 
 /** Reads a time of day that has no date. */
-export function readClock(cell: Cell | undefined): Omit<WrittenTime, 'day'> | undefined {
+export function parseTimeOfDay(cell: Cell | undefined): Omit<WrittenTime, 'day'> | undefined {
   // Workbooks have it as one of their first day.
-  if (cell instanceof Date) return cell.getUTCFullYear() < 1_905 ? readTime(cell, 'day-first') : undefined
+  if (cell instanceof Date) return cell.getUTCFullYear() < 1_905 ? parseCellTime(cell, 'day-first') : undefined
   return /^(?:午[前後] ?)?\d\d?[:時h]\d/.test(formatCell(cell))
-    ? readTime(`2000-01-01 ${formatCell(cell)}`, 'day-first')
+    ? parseCellTime(`2000-01-01 ${formatCell(cell)}`, 'day-first')
     : undefined
 }
 
@@ -106,7 +106,7 @@ const DAY_AND_NAME =
   /^(?:\p{L}+\.?,? )?(\d{1,2})(?:st|nd|rd|th|er|\.)?[- ]?(?:de )?(\p{L}{3,})\.?,?(?: de)?[- ]?(\d{4}|\d\d)$/u
 const NAME_AND_DAY = /^(?:\p{L}+\.?,? )?(\p{L}{3,})\.? (\d{1,2})(?:st|nd|rd|th)?,? (\d{4})$/u
 
-function readDay(written: string, order: DateOrder, nowYear: number): string | undefined {
+function parseDay(written: string, order: DateOrder, nowYear: number): string | undefined {
   // The year of the emperor, as Japanese offices write it.
   const text = written.replace(/^令和 ?(\d{1,2}|元)/, (_, year: string) => String(2018 + (Number(year) || 1)))
   const [, compactYear, compactMonth, compactDay] = /^(20\d\d)(\d\d)(\d\d)$/.exec(text) ?? []

@@ -4,22 +4,22 @@ import { PriceError, pricesWithProof } from '../client/index.ts'
 import { type Err, type Result, isErr } from '../lib/result.ts'
 import { DAY_MS } from '../lib/moment.ts'
 import type { Range } from '../lib/ranges.ts'
-import { utcText } from '../lib/text.ts'
+import { formatUtcTime } from '../lib/text.ts'
 import { computeFinalTimeMs } from '../protocol/finality.ts'
-import { type Price, formatPrice, meanPrice } from '../protocol/price.ts'
-import { MOST_ROUNDS, type MomentRule, roundsOf } from '../protocol/proofs/verify-moments.ts'
+import { type Price, formatPrice, computeMeanPrice } from '../protocol/price.ts'
+import { MAX_PRICE_AGE_ROUNDS, type MomentRule, getCandidateRounds } from '../protocol/proofs/verify-moments.ts'
 import { findComputedRoundStartMs } from '../protocol/uniswap-v3.ts'
-import type { Rule } from './mapping.ts'
+import type { ValuationRule } from './mapping.ts'
 import type { Payment } from './payments.ts'
 
 /** The price that counts at a moment or for a day. */
-export interface FoundPrice {
+export interface PaymentPrice {
   /** Times 10^18. */
   readonly value: bigint
   /** Exact decimal text. */
   readonly price: string
   /** Undefined for a mean, and if it is computed. */
-  readonly single?: VerifiedPrice
+  readonly verifiedPrice?: VerifiedPrice
   /** The rounds that show that no other price counts. */
   readonly rounds: Range
   /** Of its last round, if nobody has signed it. */
@@ -34,7 +34,7 @@ export interface ChainPrices {
 }
 
 /** Where prices come from. */
-export interface PriceSource {
+export interface PaymentPriceSource {
   readonly pair: string
   /** Without nodes if only the chain has prices. */
   readonly client: PriceOptions
@@ -43,14 +43,14 @@ export interface PriceSource {
 }
 
 /** `isLacking`: the network has no price, as far as the nodes know. */
-type NoPrice = Err & { readonly isLacking?: boolean }
+type NoPrice = Err & { readonly isMissing?: boolean }
 
-function isLacking(error: unknown): boolean {
+function isMissingPriceError(error: unknown): boolean {
   return error instanceof PriceError && (error.code === 'no-price' || error.code === 'too-old')
 }
 
 /** What counts for a payment. */
-export function momentRule({ timeMs, day }: Payment, rule: Rule): MomentRule {
+export function toMomentRule({ timeMs, day }: Payment, rule: ValuationRule): MomentRule {
   return rule === 'moment' ? { at: timeMs } : { day, rule }
 }
 
@@ -59,13 +59,13 @@ export function momentRule({ timeMs, day }: Payment, rule: Rule): MomentRule {
  *
  * @param days - in ascending order
  */
-export function findDay(days: readonly PricesOfDay[], round: number): PricesOfDay | undefined {
+export function findDayOfRound(days: readonly PricesOfDay[], round: number): PricesOfDay | undefined {
   const day = findFirstSorted(days, ({ end, intervalMs }) => end.getTime() > round * intervalMs)
   return day !== undefined && day.start.getTime() <= round * day.intervalMs ? day : undefined
 }
 
 function findRoundPrice(days: readonly PricesOfDay[], round: number): VerifiedPrice | undefined {
-  const price = findFirstSorted(findDay(days, round)?.prices ?? [], (each) => each.round >= round)
+  const price = findFirstSorted(findDayOfRound(days, round)?.prices ?? [], (each) => each.round >= round)
   return price?.round === round ? price : undefined
 }
 
@@ -85,39 +85,39 @@ function findFirstSorted<Item>(items: readonly Item[], test: (item: Item) => boo
 interface DayPrices {
   readonly days: readonly PricesOfDay[]
   /** The price that counts, or why there is none. */
-  readonly find: (rule: MomentRule) => Result<FoundPrice>
+  readonly find: (rule: MomentRule) => Result<PaymentPrice>
 }
 
 /** @throws {PriceError} when no node or archive has prices */
-export async function readDayPrices(
+export async function fetchDayPrices(
   rules: readonly MomentRule[],
   timeZone: string,
-  { pair, client, chain }: PriceSource,
+  { pair, client, chain }: PaymentPriceSource,
 ): Promise<DayPrices> {
   const moments = rules.map((rule) => (rule.rule === undefined ? new Date(rule.at) : rule.day))
   const asked =
     client.nodes.length === 0 ? Promise.resolve([]) : pricesWithProof(pair, moments, { ...client, timeZone })
   const days = await asked.catch((error: unknown) => {
-    if (chain === undefined || !isLacking(error)) throw error
+    if (chain === undefined || !isMissingPriceError(error)) throw error
     return []
   })
   const networkIntervalMs = days[0]?.intervalMs
   const intervalMs = chain?.chooseIntervalMs(networkIntervalMs) ?? networkIntervalMs ?? DAY_MS
   const incomplete = days.filter(({ until, end }) => until < end)
 
-  function findSigned(rule: MomentRule): FoundPrice | NoPrice {
-    const range = roundsOf(rule, { intervalMs, timeZone })
+  function findSigned(rule: MomentRule): PaymentPrice | NoPrice {
+    const range = getCandidateRounds(rule, { intervalMs, timeZone })
     const isAtMoment = rule.rule === undefined
     // Until then, a late row can change the price of the last round, and an audit would later find a different value.
     const lastDay = days.findLast((day) => day.start.getTime() <= range.last * intervalMs)
     const finalMs = computeFinalTimeMs(range.last, intervalMs, lastDay?.quietPeriodMs)
     if (finalMs > Date.now()) {
       const reason = isAtMoment ? 'its price can still change' : 'the day has not ended'
-      return { error: `${reason}: try again after ${utcText(finalMs)}` }
+      return { error: `${reason}: try again after ${formatUtcTime(finalMs)}` }
     }
     const [start, end] = [new Date(range.first * intervalMs), new Date((range.last + 1) * intervalMs)]
     const { error } = incomplete.find((day) => day.until < end && day.end > start) ?? {}
-    if (error !== undefined) return { error: error.message, isLacking: isLacking(error) }
+    if (error !== undefined) return { error: error.message, isMissing: isMissingPriceError(error) }
 
     const prices: VerifiedPrice[] = []
     for (let round = range.first; round <= range.last; round++) {
@@ -125,35 +125,37 @@ export async function readDayPrices(
       if (price !== undefined && !(isAtMoment && price.time.getTime() > rule.at)) prices.push(price)
     }
     const last = prices.at(-1)
-    const oldestMs = isAtMoment ? rule.at - MOST_ROUNDS * intervalMs : 0
+    const oldestMs = isAtMoment ? rule.at - MAX_PRICE_AGE_ROUNDS * intervalMs : 0
     if (last === undefined || last.time.getTime() < oldestMs) {
-      const fault = isAtMoment ? `no price from ${utcText(oldestMs)} to ${utcText(rule.at)}` : 'the day has no price'
-      return { error: fault, isLacking: true }
+      const fault = isAtMoment
+        ? `no price from ${formatUtcTime(oldestMs)} to ${formatUtcTime(rule.at)}`
+        : 'the day has no price'
+      return { error: fault, isMissing: true }
     }
     if (rule.rule !== 'mean') {
       const { value, price } = last
-      return { value, price, single: last, rounds: { first: last.round, last: range.last } }
+      return { value, price, verifiedPrice: last, rounds: { first: last.round, last: range.last } }
     }
-    const value = meanPrice(prices.map((price) => price.value)) as Price
+    const value = computeMeanPrice(prices.map((price) => price.value)) as Price
     return { value, price: formatPrice(value), rounds: range }
   }
   if (chain === undefined) return { days, find: findSigned }
 
   /** Of the rounds that a computed price needs; none unless the network lacks the price. */
-  function startsOf(rule: MomentRule, signed: FoundPrice | NoPrice): readonly number[] {
-    if (!isErr(signed) || signed.isLacking !== true) return []
+  function startsOf(rule: MomentRule, signed: PaymentPrice | NoPrice): readonly number[] {
+    if (!isErr(signed) || signed.isMissing !== true) return []
     if (rule.rule === undefined) return [findComputedRoundStartMs(rule.at, intervalMs)]
-    const { first, last } = roundsOf(rule, { intervalMs, timeZone })
+    const { first, last } = getCandidateRounds(rule, { intervalMs, timeZone })
     const length = rule.rule === 'mean' ? last + 1 - first : 1
     return Array.from({ length }, (_, index) => (last + 1 - length + index) * intervalMs)
   }
   const ofChain = await chain.compute(rules.flatMap((rule) => startsOf(rule, findSigned(rule))))
 
-  function find(rule: MomentRule): Result<FoundPrice> {
+  function find(rule: MomentRule): Result<PaymentPrice> {
     const signed = findSigned(rule)
     const rounds = startsOf(rule, signed).map((startMs) => ofChain.get(startMs))
     const prices = rounds.flatMap((round) => round?.price ?? [])
-    const [value, computed] = [meanPrice(prices), rounds.at(-1)]
+    const [value, computed] = [computeMeanPrice(prices), rounds.at(-1)]
     if (value === undefined || computed === undefined || prices.length < rounds.length) return signed
     return { value, price: formatPrice(value), rounds: { first: 0, last: -1 }, computed }
   }

@@ -14,17 +14,17 @@ interface Decimal {
 }
 
 const NUMBER = /^([+-]?)(\d[\d.,' ]*|[.,]\d+)(?:E([+-]?\d{1,2}))?([+-]?)$/i
-const UNIT = /^([+-]?[^\d.,+-]*)([+-]?[\d.,][\d.,' ]*(?:E[+-]?\d{1,2})?[+-]?)(?! *\d)([^\d]*)$/i
+const NUMBER_WITH_UNIT = /^([+-]?[^\d.,+-]*)([+-]?[\d.,][\d.,' ]*(?:E[+-]?\d{1,2})?[+-]?)(?! *\d)([^\d]*)$/i
 
 /** What people write before a number that they have from memory. */
-const ABOUT = /^(?:~|≈|(?:ca|circa|about|approx|etwa|env)\b\.?) */i
+const APPROXIMATION_PREFIX = /^(?:~|≈|(?:ca|circa|about|approx|etwa|env)\b\.?) */i
 
 /**
  * Reads a number as people and programs write it: with separators, a unit, an exponent, and a minus sign or brackets.
  *
  * @returns undefined when it is none with this decimal mark
  */
-export function readDecimal(cell: Cell | undefined, mark: DecimalMark): Decimal | undefined {
+export function parseCellDecimal(cell: Cell | undefined, mark: DecimalMark): Decimal | undefined {
   if (cell instanceof Date) return undefined
   // Spreadsheets show 15 digits, and files have the 17 of 0.30000000000000004.
   if (typeof cell === 'number' || cell instanceof Quantity) {
@@ -41,9 +41,9 @@ export function readDecimal(cell: Cell | undefined, mark: DecimalMark): Decimal 
     .replace(/^'|^="(.*)"$/, '$1')
     .replace(/[−‐–—▲△]/g, '-')
     .replace(/[’`´]/g, "'")
-    .replace(ABOUT, '')
+    .replace(APPROXIMATION_PREFIX, '')
   const isBracketed = /^\(.*\)$/.test(text)
-  const [, before = '', digits = '', after = ''] = UNIT.exec(isBracketed ? text.slice(1, -1) : text) ?? []
+  const [, before = '', digits = '', after = ''] = NUMBER_WITH_UNIT.exec(isBracketed ? text.slice(1, -1) : text) ?? []
   const [, sign, number = '', exponent = '0', lastSign] = NUMBER.exec(digits.trim()) ?? []
   const [whole = '', places = '', ...rest] = number.trim().split(mark)
   const group = mark === '.' ? ',' : '.'
@@ -57,8 +57,8 @@ export function readDecimal(cell: Cell | undefined, mark: DecimalMark): Decimal 
 }
 
 /** Reads a number with the decimal mark that it can have. */
-export function readAnyDecimal(cell: Cell | undefined): Decimal | undefined {
-  return readDecimal(cell, '.') ?? readDecimal(cell, ',')
+export function parseAnyDecimal(cell: Cell | undefined): Decimal | undefined {
+  return parseCellDecimal(cell, '.') ?? parseCellDecimal(cell, ',')
 }
 
 /**
@@ -66,13 +66,13 @@ export function readAnyDecimal(cell: Cell | undefined): Decimal | undefined {
  *
  * @returns undefined if every number reads the same with both marks
  */
-export function findDecimalMark(columns: readonly Column[], questions: Question[]): 'point' | 'comma' | undefined {
+export function inferDecimalMark(columns: readonly Column[], questions: Question[]): 'point' | 'comma' | undefined {
   const texts = columns.flatMap(({ cells }) => cells.filter(({ cell }) => typeof cell === 'string'))
   const withPoint = texts.find(
-    ({ cell }) => readDecimal(cell, '.') !== undefined && readDecimal(cell, ',') === undefined,
+    ({ cell }) => parseCellDecimal(cell, '.') !== undefined && parseCellDecimal(cell, ',') === undefined,
   )
   const withComma = texts.find(
-    ({ cell }) => readDecimal(cell, '.') === undefined && readDecimal(cell, ',') !== undefined,
+    ({ cell }) => parseCellDecimal(cell, '.') === undefined && parseCellDecimal(cell, ',') !== undefined,
   )
   const addQuestion = (text: string): void => {
     questions.push({ option: 'decimal', text: `"${columns[0]?.name}" ${text}`, answers: ['point', 'comma'] })
@@ -85,7 +85,7 @@ export function findDecimalMark(columns: readonly Column[], questions: Question[
   }
   if (withPoint) return 'point'
   if (withComma) return 'comma'
-  const ambiguous = texts.find(({ cell }) => readDecimal(cell, '.')?.text !== readDecimal(cell, ',')?.text)
+  const ambiguous = texts.find(({ cell }) => parseCellDecimal(cell, '.')?.text !== parseCellDecimal(cell, ',')?.text)
   if (ambiguous)
     addQuestion(`may have decimals or thousands, for example ${describeCell(ambiguous)}. Choose the decimal mark`)
   return undefined

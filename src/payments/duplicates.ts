@@ -1,7 +1,7 @@
 import { formatRowCells } from './columns.ts'
 import type { RowOverride } from './mapping.ts'
 import { type PaymentTable, applyMapping } from './payments.ts'
-import { formatRows, isFilled } from './table.ts'
+import { formatRowNumbers, isFilled } from './table.ts'
 import { HEADERS } from './vocabulary.ts'
 
 /**
@@ -16,7 +16,7 @@ export function skipDuplicates(tables: readonly PaymentTable[]): readonly Paymen
   const firstTables = new Map<string, PaymentTable>()
   return tables.map((table) => {
     const { mapping } = table
-    const idColumn = table.columns.find(({ plain }) => HEADERS.transactionId.test(plain))
+    const idColumn = table.columns.find(({ normalizedName: plain }) => HEADERS.transactionId.test(plain))
     const decidedRows = new Set(mapping.rows.filter(({ reason }) => reason === undefined).map(({ row }) => row - 1))
     const overrides: RowOverride[] = []
     const similarRows: number[] = []
@@ -41,7 +41,7 @@ export function skipDuplicates(tables: readonly PaymentTable[]): readonly Paymen
     }
     const notes = [...table.notes]
     if (similarRows.length > 0)
-      notes.push(`counted, although an earlier row has the same time and amount: ${formatRows(similarRows)}`)
+      notes.push(`counted, although an earlier row has the same time and amount: ${formatRowNumbers(similarRows)}`)
     const result =
       overrides.length === 0 ? table : applyMapping(table, { ...mapping, rows: [...mapping.rows, ...overrides] })
     return { ...result, notes }

@@ -14,26 +14,28 @@ export interface Encoding {
 }
 
 /** @throws {TableError} when it is no text */
-export function readEncoding(bytes: Uint8Array): Encoding {
-  const wide = wideOrder(bytes)
-  if (wide !== undefined) return utf16(bytes, wide)
-  const raw = fromUnits(bytes)
+export function detectEncoding(bytes: Uint8Array): Encoding {
+  const wide = detectUtf16Order(bytes)
+  if (wide !== undefined) return createUtf16Encoding(bytes, wide)
+  const raw = codeUnitsToString(bytes)
   if (raw.includes('\0')) throw new TableError('it is neither text nor an .xlsx workbook: save it as CSV or .xlsx')
-  const name = isUtf8(bytes) ? 'utf-8' : legacyEncoding(raw, bytes)
+  const name = isUtf8(bytes) ? 'utf-8' : guessLegacyEncoding(raw, bytes)
   const decoder = new TextDecoder(name)
   return {
     raw,
-    decode: (part) => (/^[\0-\x7f]*$/.test(part) ? part : decoder.decode(toBytes(part))),
+    decode: (part) => (/^[\0-\x7f]*$/.test(part) ? part : decoder.decode(binaryStringToBytes(part))),
     encode: (text) =>
-      text.replace(/[^\0-\x7f]+/g, (part) => (name === 'utf-8' ? fromUnits(new TextEncoder().encode(part)) : '?')),
-    toBytes,
+      text.replace(/[^\0-\x7f]+/g, (part) =>
+        name === 'utf-8' ? codeUnitsToString(new TextEncoder().encode(part)) : '?',
+      ),
+    toBytes: binaryStringToBytes,
   }
 }
 
 type ByteOrder = 'utf-16le' | 'utf-16be'
 
 /** "Unicode text" of Excel, and what PowerShell writes; also without a byte-order mark. */
-function wideOrder(bytes: Uint8Array): ByteOrder | undefined {
+function detectUtf16Order(bytes: Uint8Array): ByteOrder | undefined {
   if (bytes[0] === 0xff && bytes[1] === 0xfe) return 'utf-16le'
   if (bytes[0] === 0xfe && bytes[1] === 0xff) return 'utf-16be'
   const start = bytes.subarray(0, 1_000)
@@ -43,12 +45,12 @@ function wideOrder(bytes: Uint8Array): ByteOrder | undefined {
   return high > start.length / 4 && low === 0 ? 'utf-16be' : undefined
 }
 
-function utf16(bytes: Uint8Array, order: ByteOrder): Encoding {
+function createUtf16Encoding(bytes: Uint8Array, order: ByteOrder): Encoding {
   const isLittle = order === 'utf-16le'
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length - (bytes.length % 2))
   const units = Uint16Array.from({ length: view.byteLength / 2 }, (_, index) => view.getUint16(2 * index, isLittle))
   return {
-    raw: fromUnits(units),
+    raw: codeUnitsToString(units),
     decode: (part) => part,
     encode: (text) => text,
     toBytes(raw) {
@@ -68,7 +70,7 @@ function isUtf8(bytes: Uint8Array): boolean {
 }
 
 /** Excel saves CSV as the code page of its system. Only headings and names depend on it. */
-function legacyEncoding(raw: string, bytes: Uint8Array): string {
+function guessLegacyEncoding(raw: string, bytes: Uint8Array): string {
   const japanese = new TextDecoder('shift_jis').decode(bytes)
   const words = japanese.match(/[\u3040-\u30ff\u4e00-\u9fff]{2,}/g)?.join('').length ?? 0
   // In other languages, a letter with an accent rarely follows another.
@@ -78,18 +80,18 @@ function legacyEncoding(raw: string, bytes: Uint8Array): string {
 }
 
 /** As many arguments as every engine takes. */
-const PART = 8_192
+const CHUNK_LENGTH = 8_192
 
 /** A character for each number. */
-export function fromUnits(units: Uint8Array | Uint16Array): string {
+export function codeUnitsToString(units: Uint8Array | Uint16Array): string {
   const parts: string[] = []
-  for (let start = 0; start < units.length; start += PART) {
-    parts.push(Reflect.apply(String.fromCharCode, undefined, units.subarray(start, start + PART)) as string)
+  for (let start = 0; start < units.length; start += CHUNK_LENGTH) {
+    parts.push(Reflect.apply(String.fromCharCode, undefined, units.subarray(start, start + CHUNK_LENGTH)) as string)
   }
   return parts.join('')
 }
 
-export function toBytes(raw: string): Uint8Array<ArrayBuffer> {
+export function binaryStringToBytes(raw: string): Uint8Array<ArrayBuffer> {
   const bytes = new Uint8Array(raw.length)
   for (let index = 0; index < raw.length; index++) bytes[index] = raw.charCodeAt(index)
   return bytes

@@ -1,4 +1,4 @@
-import { type Column, type Sheet, formatRowCells, identifyColumn, requireColumn } from './columns.ts'
+import { type Column, type Sheet, formatRowCells, getColumnId, requireColumn } from './columns.ts'
 import type { KnownExport } from './export-format.ts'
 import { EXCHANGE_EXPORTS } from './exchange-exports.ts'
 import { type Mapping, TREATMENTS, type Treatment, type TypeMapping } from './mapping.ts'
@@ -12,13 +12,13 @@ export const KNOWN_EXPORTS: readonly KnownExport[] = [...EXCHANGE_EXPORTS, ...WA
 /** No known export has more title rows than this. */
 const MAX_TITLE_ROWS = 20
 
-export interface FoundExport {
+export interface RecognizedExport {
   readonly known: KnownExport
   readonly headerRow: number
 }
 
 /** Recognizes an export by its header, which must have all of a layout's columns in their order, and no others. */
-export function findKnownExport({ rows }: Table): FoundExport | undefined {
+export function findKnownExport({ rows }: Table): RecognizedExport | undefined {
   for (const [headerRow, cells] of rows.slice(0, MAX_TITLE_ROWS).entries()) {
     const header = formatRowCells(cells)
     const known = KNOWN_EXPORTS.find(({ layouts }) => layouts.some((layout) => matchesLayout(header, layout)))
@@ -52,7 +52,7 @@ export function createExportMapping(known: KnownExport, { columns, headerRow }: 
   const findColumn = (pattern: string): Column | undefined => columns.find(({ name }) => matchesPattern(name, pattern))
   const resolve = (pattern: string): string => {
     const column = findColumn(pattern)
-    return column === undefined ? pattern : identifyColumn(column, columns)
+    return column === undefined ? pattern : getColumnId(column, columns)
   }
   const amounts = known.amounts.map(({ column, asset, findUnit, ...settings }) => {
     const header = findUnit && requireColumn(columns, resolve(column)).name

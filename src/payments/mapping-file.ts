@@ -1,4 +1,4 @@
-import { parseJson } from '../lib/text.ts'
+import { tryParseJson } from '../lib/text.ts'
 import { findColumns, formatRowCells, readColumns } from './columns.ts'
 import { DATE_ORDERS } from './dates.ts'
 import {
@@ -6,17 +6,17 @@ import {
   type Mapping,
   type TypeMapping,
   ROW_TREATMENTS,
-  RULES,
+  VALUATION_RULES,
   TREATMENTS,
   TYPE_READERS,
 } from './mapping.ts'
 import { MAX_TITLE_ROWS } from './propose-columns.ts'
 import { isMainAmount } from './read-rows.ts'
 import { normalizeType } from './read-types.ts'
-import { OVERRIDE_AMOUNT, isOverrideTime } from './row-overrides.ts'
+import { OVERRIDE_AMOUNT_PATTERN, isOverrideTime } from './row-overrides.ts'
 import { type Table, TableError } from './table.ts'
 import { normalizeText } from './vocabulary.ts'
-import { PAYMENT_TIME_ZONE_TEXT, parsePaymentTimeZone, readZone } from './zones.ts'
+import { PAYMENT_TIME_ZONE_DESCRIPTION, parsePaymentTimeZone, parseZone } from './zones.ts'
 
 /** The file that `--save-mapping` writes and `--mapping` reads. */
 export interface MappingFile {
@@ -98,7 +98,7 @@ const ROW = checkObject(
     row: checkThat('a row number', (value) => Number.isInteger(value) && Number(value) > 0),
     content: STRING,
     treat: checkChoice([...ROW_TREATMENTS, null]),
-    amount: checkString('a string with a decimal number, such as "-0.5"', (text) => OVERRIDE_AMOUNT.test(text)),
+    amount: checkString('a string with a decimal number, such as "-0.5"', (text) => OVERRIDE_AMOUNT_PATTERN.test(text)),
     time: checkString('a time such as "2026-11-05 14:05"', isOverrideTime),
     reason: STRING,
   },
@@ -114,12 +114,12 @@ const TABLE = checkObject(
     time: STRING,
     clock: STRING,
     zoneColumn: STRING,
-    fileTimeZone: checkString(PAYMENT_TIME_ZONE_TEXT, (text) => readZone(text) !== undefined),
-    timeZone: checkString(PAYMENT_TIME_ZONE_TEXT, (text) => parsePaymentTimeZone(text) !== undefined),
+    fileTimeZone: checkString(PAYMENT_TIME_ZONE_DESCRIPTION, (text) => parseZone(text) !== undefined),
+    timeZone: checkString(PAYMENT_TIME_ZONE_DESCRIPTION, (text) => parsePaymentTimeZone(text) !== undefined),
     dates: checkChoice(DATE_ORDERS),
     fillDates: BOOLEAN,
     swapDayAndMonth: BOOLEAN,
-    rule: checkChoice(RULES),
+    rule: checkChoice(VALUATION_RULES),
     decimal: checkChoice(['point', 'comma']),
     amounts: checkList(AMOUNT),
     ignoreOtherSide: BOOLEAN,
@@ -136,7 +136,7 @@ const FILE = checkObject({ version: checkChoice([1]), tables: checkList(TABLE), 
 
 /** @throws {TableError} if the text is not a valid mapping file */
 export function parseMappingFile(name: string, text: string): MappingFile {
-  const json = parseJson(text.trim())
+  const json = tryParseJson(text.trim())
   const problem = json === undefined ? 'it is not JSON' : FILE(json, '')
   if (problem !== undefined) throw new TableError(`${name} is not a valid mapping file: ${problem}`)
   const file = json as Omit<MappingFile, 'tables'> & {
@@ -226,9 +226,9 @@ function areContradictory(a: Mapping, b: Mapping): boolean {
     const other = new Map(Object.entries(b.types.find((type) => type.column === column)?.values ?? {}))
     return Object.entries(values).some(([value, treatment]) => other.has(value) && other.get(value) !== treatment)
   })
-  return describeSettings(a) !== describeSettings(b) || hasConflictingValue
+  return getSettingsKey(a) !== getSettingsKey(b) || hasConflictingValue
 }
 
-function describeSettings({ time, timeZone, rule, amounts }: Mapping): string {
+function getSettingsKey({ time, timeZone, rule, amounts }: Mapping): string {
   return JSON.stringify([time, timeZone, rule, amounts])
 }

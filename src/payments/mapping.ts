@@ -30,7 +30,7 @@ export interface Mapping {
   readonly fillDates?: boolean | undefined
   /** Whether Excel swapped day and month in the cells that it recognized as dates. */
   readonly swapDayAndMonth?: boolean | undefined
-  readonly rule?: Rule | undefined
+  readonly rule?: ValuationRule | undefined
   readonly decimal?: 'point' | 'comma' | undefined
   readonly amounts: readonly AmountMapping[]
   /** Whether the user confirmed that the asset doesn't count where a row only mentions it. */
@@ -42,8 +42,8 @@ export interface Mapping {
 }
 
 /** Which price a payment gets: the last one before its time, or its day's close or mean. */
-export const RULES = ['moment', 'close', 'mean'] as const
-export type Rule = (typeof RULES)[number]
+export const VALUATION_RULES = ['moment', 'close', 'mean'] as const
+export type ValuationRule = (typeof VALUATION_RULES)[number]
 
 export const TREATMENTS = ['in', 'out', 'as signed', 'skip'] as const
 export type Treatment = (typeof TREATMENTS)[number]
@@ -100,6 +100,6 @@ export interface RowOverride {
 }
 
 /** Looks up a key that comes from a user's file, and may therefore be `constructor` or the like. */
-export function getOwn<Value>(record: Readonly<Record<string, Value>>, key: string): Value | undefined {
+export function getOwnProperty<Value>(record: Readonly<Record<string, Value>>, key: string): Value | undefined {
   return Object.hasOwn(record, key) ? record[key] : undefined
 }

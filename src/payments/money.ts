@@ -1,11 +1,11 @@
 import { PRICE_DECIMALS } from '../protocol/price.ts'
 
 /** The smallest units of what is no official currency. */
-const PLACES: Readonly<Record<string, number>> = { BTC: 8, ETH: 18, USDT: 6, USDC: 6 }
+const CRYPTO_DECIMAL_PLACES: Readonly<Record<string, number>> = { BTC: 8, ETH: 18, USDT: 6, USDC: 6 }
 
 /** How many decimals amounts of a currency have. */
 export function getDecimalPlaces(currency: string): number {
-  if (!Intl.supportedValuesOf('currency').includes(currency)) return PLACES[currency] ?? PRICE_DECIMALS
+  if (!Intl.supportedValuesOf('currency').includes(currency)) return CRYPTO_DECIMAL_PLACES[currency] ?? PRICE_DECIMALS
   const format = new Intl.NumberFormat('en', { style: 'currency', currency })
   return format.resolvedOptions().maximumFractionDigits ?? 2
 }

@@ -1,16 +1,16 @@
 import { DAY_MS } from '../lib/moment.ts'
 import { type Result } from '../lib/result.ts'
 import { type Price, formatPrice, parsePrice } from '../protocol/price.ts'
-import { readTime } from './dates.ts'
+import { parseCellTime } from './dates.ts'
 import { type NamedBytes, readTextTable } from './table-file.ts'
 import { TableError, formatCell } from './table.ts'
 import { type ZipEntry, listZipEntries } from './zip.ts'
 
 /** Banks are closed for less than a week. */
-const MOST_DAYS = 7
+const MAX_RATE_AGE_DAYS = 7
 const UNIT = 10n ** 18n
 
-export const NO_DOLLARS =
+export const USDC_CONVERSION_MESSAGE =
   'prices in USDC are not converted with rates of the dollar: on 11 March 2023, a USDC was worth 0.88 dollars'
 
 export interface OfficialRate extends Pick<OfficialRates, 'currency' | 'source'> {
@@ -26,7 +26,7 @@ export interface OfficialRates {
   readonly currency: string
   /** The name of their file. */
   readonly source: string
-  on(day: string): Result<OfficialRate>
+  findRate(day: string): Result<OfficialRate>
 }
 
 /**
@@ -40,10 +40,12 @@ export async function readOfficialRates(
   { from, to }: { readonly from: string; readonly to: string },
 ): Promise<OfficialRates> {
   if (from === to) throw new TableError(`the prices are in ${to} already: they need no --rates`)
-  const [table] = readTextTable(bytes[0] === 0x50 && bytes[1] === 0x4b ? await unzip({ name, bytes }) : bytes).tables
+  const [table] = readTextTable(
+    bytes[0] === 0x50 && bytes[1] === 0x4b ? await unzipFirstFile({ name, bytes }) : bytes,
+  ).tables
   const [headings = [], ...rows] = (table?.rows ?? []).map((row) => row.map(formatCell))
   const places = [from, to].map((currency) => (currency === 'EUR' ? 0 : headings.indexOf(currency)))
-  if (from === 'USDC' && !headings.includes(from)) throw new TableError(NO_DOLLARS)
+  if (from === 'USDC' && !headings.includes(from)) throw new TableError(USDC_CONVERSION_MESSAGE)
   const example = 'take eurofxref-hist.zip of the European Central Bank, as it was downloaded'
   const noRates = `${name} has no daily rates of ${from} and ${to}: ${example}`
   // Other tables may have what a dollar costs, or another currency than the euro.
@@ -51,7 +53,7 @@ export async function readOfficialRates(
   const byDay = new Map(
     rows.flatMap((row) => {
       const [date = ''] = row
-      const day = readTime(date, 'day-first')?.day
+      const day = parseCellTime(date, 'day-first')?.day
       if (date !== '' && (day === undefined || /^\d\d?[/-]\d/.test(date)))
         throw new TableError(`${name} has "${date}" for a date: ${example}`)
       const texts = places.map((place) => (place === 0 ? '1' : (row[place] ?? '').replace(',', '.')))
@@ -64,8 +66,8 @@ export async function readOfficialRates(
   const origin = { currency: to, source: name.replace(/.*[/\\]/, '') }
   return {
     ...origin,
-    on(wanted) {
-      for (let age = 0; age < MOST_DAYS; age++) {
+    findRate(wanted) {
+      for (let age = 0; age < MAX_RATE_AGE_DAYS; age++) {
         const time = new Date(Date.parse(wanted) - age * DAY_MS)
         const day = time.toISOString().slice(0, 10)
         const [own = 0n, other = 0n] = byDay.get(day) ?? []
@@ -82,7 +84,7 @@ export async function readOfficialRates(
 }
 
 /** Returns the first file of an archive. */
-async function unzip({ name, bytes }: NamedBytes): Promise<Uint8Array> {
+async function unzipFirstFile({ name, bytes }: NamedBytes): Promise<Uint8Array> {
   try {
     return await (listZipEntries(bytes)[0] as ZipEntry).read()
   } catch (cause) {

@@ -1,6 +1,6 @@
 import type { Sheet } from './columns.ts'
 import type { DecimalMark } from './decimals.ts'
-import { type Mapping, type Rule, type Treatment, getOwn } from './mapping.ts'
+import { type Mapping, type ValuationRule, type Treatment, getOwnProperty } from './mapping.ts'
 import { quoteArgument } from './questions.ts'
 import { type AmountColumn, type Leg, type Row, getDecimalMark, readRows, resolveAmountColumns } from './read-rows.ts'
 import {
@@ -45,7 +45,7 @@ export interface PaymentTable extends Sheet, TimeColumns {
   readonly amounts: readonly AmountColumn[]
   readonly payments: readonly Payment[]
   readonly others: readonly OtherRow[]
-  readonly rule: Rule
+  readonly rule: ValuationRule
   /** The time zone in which days begin and times are shown. */
   readonly timeZone: string
   /** Undefined if the amounts don't reveal it. */
@@ -116,8 +116,8 @@ function refuse(reason: string, remedy: string): Exclusion {
 }
 
 /** Returns why a workbook doesn't show a row, unless the mapping overrides that. */
-export function findRemoval({ index, legs, override }: Row, { table }: Sheet): string | undefined {
-  return override === undefined ? table.findRemoval?.(index, legs[0]?.source.column.index ?? 0) : undefined
+export function findRemovalReason({ index, legs, override }: Row, { table }: Sheet): string | undefined {
+  return override === undefined ? table.findRemovalReason?.(index, legs[0]?.source.column.index ?? 0) : undefined
 }
 
 /** Returns how a row counts, or why it doesn't. */
@@ -137,7 +137,7 @@ function decideTreatment(
   }
   if (leg === undefined) return NO_AMOUNT
   if (row.index < sheet.headerRow && override === undefined) return refuse('it is above the header', COUNT_OR_SKIP)
-  const removal = findRemoval(row, sheet)
+  const removal = findRemovalReason(row, sheet)
   if (removal !== undefined) return skip(removal)
 
   const rowTreatment = override?.treat === 'count' ? undefined : override?.treat
@@ -165,7 +165,7 @@ function describeLegRemedy({ problem, asset }: Leg, { base }: Sheet): string {
 
 /** Combines the treatments of a row's type values. `skip` takes precedence over an open value, then come `out` and `in`. */
 function combineTreatments(typeValues: readonly string[], { types }: Mapping): Payment['treatment'] | Exclusion {
-  const treatments = types.map(({ values }, index) => getOwn(values, typeValues[index] ?? '') ?? null)
+  const treatments = types.map(({ values }, index) => getOwnProperty(values, typeValues[index] ?? '') ?? null)
   const describe = (index: number): string => `"${types[index]?.column ?? 'the title'}" says ${typeValues[index]}`
   if (treatments.includes('skip')) return skip(describe(treatments.lastIndexOf('skip')))
   const open = treatments.indexOf(null)

@@ -1,9 +1,17 @@
 import { findOtherCurrency, findUnit, isAsset, isCurrency, isQuotedIn, mentionsAsset } from './assets.ts'
-import { type Column, areMost, hasAmounts, identifyColumn, isNonZero, listColumns, requireColumn } from './columns.ts'
+import {
+  type Column,
+  mostCellsMatch,
+  hasAmounts,
+  getColumnId,
+  isNonZero,
+  formatColumnList,
+  requireColumn,
+} from './columns.ts'
 import { isDate } from './dates.ts'
-import { readAnyDecimal } from './decimals.ts'
+import { parseAnyDecimal } from './decimals.ts'
 import type { AmountMapping } from './mapping.ts'
-import { type Draft, createColumnQuestion } from './questions.ts'
+import { type MappingDraft, createColumnQuestion } from './questions.ts'
 import { isMainAmount } from './read-rows.ts'
 import { type Cell, type Table, TableError, formatCell, isFilled } from './table.ts'
 import { HEADERS, type Terms, isFeeHeader, normalizeText } from './vocabulary.ts'
@@ -42,10 +50,14 @@ export function findHeaderRow({ rows }: Table): number {
  *
  * @throws {TableError} if there is none
  */
-export function chooseColumn(candidates: readonly Column[], option: 'time' | 'amount' | 'asset', draft: Draft): Column {
+export function chooseColumn(
+  candidates: readonly Column[],
+  option: 'time' | 'amount' | 'asset',
+  draft: MappingDraft,
+): Column {
   const [column, another] = candidates
   if (column === undefined) {
-    const columns = draft.columns.length === 0 ? '' : `. The columns are ${listColumns(draft.columns)}`
+    const columns = draft.columns.length === 0 ? '' : `. The columns are ${formatColumnList(draft.columns)}`
     throw new TableError(`cannot find the column with the ${option}s. Specify it with --${option}${columns}`)
   }
   if (another)
@@ -54,7 +66,10 @@ export function chooseColumn(candidates: readonly Column[], option: 'time' | 'am
 }
 
 /** Several programs export the same column twice. */
-export function removeCopies(columns: readonly Column[], read: (cell: Cell) => string = formatCell): readonly Column[] {
+export function removeDuplicateColumns(
+  columns: readonly Column[],
+  read: (cell: Cell) => string = formatCell,
+): readonly Column[] {
   const isSame = (a: Column, b: Column): boolean =>
     a.cells.length === b.cells.length &&
     a.cells.every(({ row, cell }, index) => b.cells[index]?.row === row && read(cell) === read(b.cells[index].cell))
@@ -62,10 +77,10 @@ export function removeCopies(columns: readonly Column[], read: (cell: Cell) => s
 }
 
 /** Whether a column contains fees or their currency, including the second `Currency` in `Amount, Currency, Fee, Currency`. */
-export function isFeeColumn({ index, plain }: Column, columns: readonly Column[]): boolean {
-  const isRepeated = columns.filter((other) => other.plain === plain).length > 1
+export function isFeeColumn({ index, normalizedName: plain }: Column, columns: readonly Column[]): boolean {
+  const isRepeated = columns.filter((other) => other.normalizedName === plain).length > 1
   const previous = isRepeated ? columns.find((other) => other.index === index - 1) : undefined
-  return isFeeHeader(plain) || isFeeHeader(previous?.plain ?? '')
+  return isFeeHeader(plain) || isFeeHeader(previous?.normalizedName ?? '')
 }
 
 /**
@@ -74,12 +89,16 @@ export function isFeeColumn({ index, plain }: Column, columns: readonly Column[]
  * @param preset - the columns of a known export or a mapping file
  * @throws {TableError} if there is no such column
  */
-export function proposeAmounts(draft: Draft, time: Column, preset: readonly AmountMapping[]): readonly AmountMapping[] {
+export function proposeAmounts(
+  draft: MappingDraft,
+  time: Column,
+  preset: readonly AmountMapping[],
+): readonly AmountMapping[] {
   const { columns, answers, base } = draft
-  const identify = (column: Column): string => identifyColumn(column, columns)
+  const identify = (column: Column): string => getColumnId(column, columns)
   const resolve = (name: string): string => identify(requireColumn(columns, name))
   const others = columns.filter((column) => column !== time)
-  const numeric = others.filter((column) => areMost(column, (cell) => readAnyDecimal(cell) !== undefined))
+  const numeric = others.filter((column) => mostCellsMatch(column, (cell) => parseAnyDecimal(cell) !== undefined))
   const chosen: AmountMapping[] = []
   if (answers.amount !== undefined) chosen.push({ column: resolve(answers.amount) })
   if (answers.out !== undefined) chosen.push({ column: resolve(answers.out), direction: 'out' })
@@ -127,7 +146,7 @@ function isOutgoingDefault({ column, direction }: AmountMapping, defaults: reado
 
 /** In an outgoing column that mostly has no minus signs, a negative amount came back. */
 function hasFewNegatives({ cells }: Column): boolean {
-  const amounts = cells.flatMap(({ cell }) => (isNonZero(cell) ? (readAnyDecimal(cell)?.text ?? []) : []))
+  const amounts = cells.flatMap(({ cell }) => (isNonZero(cell) ? (parseAnyDecimal(cell)?.text ?? []) : []))
   return 2 * amounts.filter((amount) => amount.startsWith('-')).length < amounts.length
 }
 
@@ -135,7 +154,7 @@ function hasFewNegatives({ cells }: Column): boolean {
 function mergeChosenAmounts(
   chosen: readonly AmountMapping[],
   defaults: readonly AmountMapping[],
-  { origin, answers }: Draft,
+  { origin, answers }: MappingDraft,
 ): readonly AmountMapping[] {
   const findDefault = ({ column }: AmountMapping): AmountMapping | undefined =>
     defaults.find((each) => each.column === column)
@@ -159,7 +178,7 @@ function leaveOut(amount: AmountMapping): AmountMapping {
 }
 
 /** Whether a header leaves open that its column contains amounts of the asset. */
-function canBeAmount({ name, plain }: Column, base: string): boolean {
+function canBeAmount({ name, normalizedName: plain }: Column, base: string): boolean {
   const isOtherNumber =
     isFeeHeader(plain) || [HEADERS.price, HEADERS.balance, HEADERS.otherNumber].some((terms) => terms.test(plain))
   return !isOtherNumber && findOtherCurrency(name, base) === undefined
@@ -169,8 +188,8 @@ function canBeAmount({ name, plain }: Column, base: string): boolean {
 function findLikeliest(columns: readonly Column[], base: string): readonly Column[] {
   const tiers = [
     columns.filter(({ name }) => mentionsAsset(name, base)),
-    columns.filter(({ plain }) => HEADERS.amount.test(plain)),
-    columns.filter(({ plain }) => HEADERS.value.test(plain)),
+    columns.filter(({ normalizedName: plain }) => HEADERS.amount.test(plain)),
+    columns.filter(({ normalizedName: plain }) => HEADERS.value.test(plain)),
   ]
   return tiers.find(({ length }) => length > 0) ?? columns
 }
@@ -182,7 +201,9 @@ function findInAndOutColumns(columns: readonly Column[], numeric: readonly Colum
   )
   const findOnly = (terms: Terms): Column | undefined => {
     // In `Amount in ETH`, "in" is not a direction.
-    const matching = possible.filter(({ plain }) => terms.test(plain.replace(` in ${base.toLowerCase()}`, '')))
+    const matching = possible.filter(({ normalizedName: plain }) =>
+      terms.test(plain.replace(` in ${base.toLowerCase()}`, '')),
+    )
     const [column = matching[0], another] = findLikeliest(matching.filter(hasAmounts), base)
     return another === undefined ? column : undefined
   }
@@ -194,12 +215,16 @@ function findInAndOutColumns(columns: readonly Column[], numeric: readonly Colum
 }
 
 /** Returns the other columns that have amounts mostly in rows where this column has none. */
-export function findComplements(column: Column, candidates: readonly Column[], base: string): readonly Column[] {
+export function findComplementaryColumns(
+  column: Column,
+  candidates: readonly Column[],
+  base: string,
+): readonly Column[] {
   const rows = new Set(listRows(column))
   return candidates.filter((other) => {
     if (!canBeAmount(other, base) || (mentionsAsset(column.name, base) && !mentionsAsset(other.name, base)))
       return false
-    const otherRows = areMost(other, (cell) => readAnyDecimal(cell)?.unit === '') ? listRows(other) : []
+    const otherRows = mostCellsMatch(other, (cell) => parseAnyDecimal(cell)?.unit === '') ? listRows(other) : []
     // Both columns are filled in rows with totals.
     const shared = otherRows.filter((row) => rows.has(row)).length
     return shared < otherRows.length && shared < rows.size && shared <= Math.max(1, otherRows.length / 4)
@@ -211,12 +236,12 @@ function listRows({ cells }: Column): readonly number[] {
 }
 
 /** Returns the amount column, or two columns such as debit and credit, of which the second is taken as outgoing. */
-function findAmountColumns(numeric: readonly Column[], draft: Draft): readonly Column[] {
+function findAmountColumns(numeric: readonly Column[], draft: MappingDraft): readonly Column[] {
   const { base, questions } = draft
   const possible = numeric.filter((column) => canBeAmount(column, base) && hasAmounts(column))
   const likeliest = findLikeliest(possible, base)
   const [first = chooseColumn(likeliest, 'amount', draft)] = likeliest
-  const pair = [first, ...findComplements(first, possible, base)]
+  const pair = [first, ...findComplementaryColumns(first, possible, base)]
   if (pair.length === 2 && likeliest.every((column) => pair.includes(column))) {
     // Whether debit is incoming depends on whose books they are.
     questions.push(createColumnQuestion('amount', 'two columns contain amounts. Choose the incoming one', pair))
@@ -225,22 +250,24 @@ function findAmountColumns(numeric: readonly Column[], draft: Draft): readonly C
   }
 
   const hasUnit = findUnit(first.name, base) !== undefined
-  const mayCountItems = !hasUnit && !hasFractions(first) && !/amount|betrag|montant/.test(first.plain)
+  const mayCountItems = !hasUnit && !hasFractions(first) && !/amount|betrag|montant/.test(first.normalizedName)
   const hasUnitInCells = (cell: Cell): boolean =>
-    /^\P{L}/u.test(formatCell(cell)) && isAsset(readAnyDecimal(cell)?.unit, base)
+    /^\P{L}/u.test(formatCell(cell)) && isAsset(parseAnyDecimal(cell)?.unit, base)
   // The likeliest column may turn out to be a running total, the amount requested, or the number of items sold.
   const isRival = (column: Column): boolean =>
-    areMost(column, hasUnitInCells) ||
+    mostCellsMatch(column, hasUnitInCells) ||
     isRunningTotal(first, column) ||
-    (!hasUnit && /paid|received|actual|^filled$|^executed$/.test(column.plain)) ||
-    (mayCountItems && hasFractions(column) && areMost(column, isSmall))
-  const prices = numeric.filter(({ name, plain }) => HEADERS.price.test(plain) && !findOtherCurrency(name, base))
+    (!hasUnit && /paid|received|actual|^filled$|^executed$/.test(column.normalizedName)) ||
+    (mayCountItems && hasFractions(column) && mostCellsMatch(column, isSmall))
+  const prices = numeric.filter(
+    ({ name, normalizedName: plain }) => HEADERS.price.test(plain) && !findOtherCurrency(name, base),
+  )
   const rivals = [...possible, ...(mayCountItems ? prices : [])].filter(isRival)
-  return [chooseColumn(removeCopies([...new Set([...likeliest, ...rivals])]), 'amount', draft)]
+  return [chooseColumn(removeDuplicateColumns([...new Set([...likeliest, ...rivals])]), 'amount', draft)]
 }
 
 function isSmall(cell: Cell): boolean {
-  return readAnyDecimal(cell)?.unit === '' && Number(readAnyDecimal(cell)?.text) < 100
+  return parseAnyDecimal(cell)?.unit === '' && Number(parseAnyDecimal(cell)?.text) < 100
 }
 
 function hasFractions({ cells }: Column): boolean {
@@ -254,34 +281,36 @@ function isRunningTotal(totals: Column, amounts: Column): boolean {
 }
 
 function readFirstTwo({ cells }: Column): readonly number[] {
-  return cells.slice(0, 2).map(({ cell }) => Math.abs(Number(readAnyDecimal(cell)?.text)))
+  return cells.slice(0, 2).map(({ cell }) => Math.abs(Number(parseAnyDecimal(cell)?.text)))
 }
 
 /** Finds the column with the asset of an amount, by its header or else by its content. */
 function findAssetColumn(
   amount: Column,
   { amountColumns, isOutgoing }: { readonly amountColumns: readonly Column[]; readonly isOutgoing: boolean },
-  draft: Draft,
+  draft: MappingDraft,
 ): Column | undefined {
   const { columns, base } = draft
   const isOneOfTwo = amountColumns.length > 1
   const hasBase = ({ cells }: Column): boolean =>
     [...new Set(cells.map(({ cell }) => formatCell(cell)))].some((text) => isAsset(text, base))
   const possible = columns.filter(
-    (column) => column !== amount && !isFeeColumn(column, columns) && !/fiat|address|native/.test(column.plain),
+    (column) =>
+      column !== amount && !isFeeColumn(column, columns) && !/fiat|address|native/.test(column.normalizedName),
   )
   const titled = possible.filter(
-    (column) => HEADERS.asset.test(column.plain) && (hasNames(column) || hasBase(column) || hasTokenIds(column)),
+    (column) =>
+      HEADERS.asset.test(column.normalizedName) && (hasNames(column) || hasBase(column) || hasTokenIds(column)),
   )
   const titledWithBase = titled.filter(hasBase)
   if (titledWithBase.length === 0 && mentionsAsset(amount.name, base)) return undefined
   if (titled.length === 0) {
     const byContent = possible.filter(
       (column) =>
-        areMost(column, (cell) => isCurrency(formatCell(cell)) || isQuotedIn(formatCell(cell), base)) ||
-        (!HEADERS.account.test(column.plain) && hasNames(column) && hasBase(column)),
+        mostCellsMatch(column, (cell) => isCurrency(formatCell(cell)) || isQuotedIn(formatCell(cell), base)) ||
+        (!HEADERS.account.test(column.normalizedName) && hasNames(column) && hasBase(column)),
     )
-    return byContent.length === 0 ? undefined : chooseColumn(removeCopies(byContent), 'asset', draft)
+    return byContent.length === 0 ? undefined : chooseColumn(removeDuplicateColumns(byContent), 'asset', draft)
   }
 
   const candidates = titledWithBase.length > 0 && !isOneOfTwo ? titledWithBase : titled
@@ -289,14 +318,20 @@ function findAssetColumn(
   const amountWords = new Set(listWords(amount).filter((word) => word !== 'amount'))
   // The first criterion that singles out one column decides.
   const selections = [
-    isOneOfTwo ? titled.filter(({ plain }) => direction.test(plain)) : [],
+    isOneOfTwo ? titled.filter(({ normalizedName: plain }) => direction.test(plain)) : [],
     titled.filter((column) => listWords(column).some((word) => amountWords.has(word))),
     isOneOfTwo ? [] : titledWithBase,
     candidates.filter(({ index }) => Math.abs(index - amount.index) === 1),
-    isOneOfTwo ? candidates.filter(({ plain }) => amount.plain.includes(plain.split(' ')[0] ?? plain)) : [],
+    isOneOfTwo
+      ? candidates.filter(({ normalizedName: plain }) => amount.normalizedName.includes(plain.split(' ')[0] ?? plain))
+      : [],
     isOneOfTwo ? findOnCommonSide(amount, amountColumns, titled) : [],
   ]
-  return chooseColumn(removeCopies(selections.find(({ length }) => length === 1) ?? candidates), 'asset', draft)
+  return chooseColumn(
+    removeDuplicateColumns(selections.find(({ length }) => length === 1) ?? candidates),
+    'asset',
+    draft,
+  )
 }
 
 /** In `Buy, Cur., Sell, Cur.`, both neighbors of `Sell` could be its asset. Only the right side has one for every amount column. */
@@ -318,10 +353,12 @@ function hasTokenIds({ cells }: Column): boolean {
   return cells.some(({ cell }) => /^\S+:0x\w{40}$/.test(formatCell(cell)))
 }
 
-function listWords({ plain }: Column): readonly string[] {
+function listWords({ normalizedName: plain }: Column): readonly string[] {
   return plain.match(/\p{L}+/gu) ?? []
 }
 
 function hasNames(column: Column): boolean {
-  return areMost(column, (cell) => /^\p{L}+(?: \p{L}+)?$|^(?=.*\p{L})[\w./-]{2,20}$|\(\w+\)$/u.test(formatCell(cell)))
+  return mostCellsMatch(column, (cell) =>
+    /^\p{L}+(?: \p{L}+)?$|^(?=.*\p{L})[\w./-]{2,20}$|\(\w+\)$/u.test(formatCell(cell)),
+  )
 }

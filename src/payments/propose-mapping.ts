@@ -1,27 +1,27 @@
-import { counted } from '../lib/text.ts'
+import { formatCount } from '../lib/text.ts'
 import { addOtherSide, askAboutOtherSide, askAboutUnits } from './asset-doubts.ts'
 import { type Sheet, formatRowCells, hasAmounts, requireColumn } from './columns.ts'
-import { findDecimalMark } from './decimals.ts'
+import { inferDecimalMark } from './decimals.ts'
 import { findKnownExport } from './known-exports.ts'
 import type { Mapping, RowOverride } from './mapping.ts'
-import { type PaymentTable, applyMapping, findRemoval } from './payments.ts'
+import { type PaymentTable, applyMapping, findRemovalReason } from './payments.ts'
 import { proposeAmounts } from './propose-columns.ts'
 import { proposeRowOverrides } from './propose-rows.ts'
 import { proposeTimeColumns, proposeTimeFormat } from './propose-times.ts'
 import { proposeTypes } from './propose-types.ts'
-import { type Answers, type Draft, type Question, splitEntry } from './questions.ts'
+import { type Answers, type MappingDraft, type Question, splitEntry } from './questions.ts'
 import { type Row, isMainAmount, readRows } from './read-rows.ts'
 import { createTimeReader } from './read-times.ts'
 import { isEditForSheet, mergeOverrides, parseRowEdit, relocateOverrides } from './row-overrides.ts'
-import { formatCell, formatRows } from './table.ts'
+import { formatCell, formatRowNumbers } from './table.ts'
 import { isFeeHeader } from './vocabulary.ts'
 
 /** A table, and the mapping that a known export or a mapping file provides for it. */
-export interface SheetWithPreset extends Sheet, Pick<Draft, 'origin'> {
+export interface SheetWithPreset extends Sheet, Pick<MappingDraft, 'origin'> {
   readonly preset: Mapping | undefined
 }
 
-export interface Proposal {
+export interface MappingProposal {
   /** The table under the proposed mapping. It is provisional as long as there are questions. */
   readonly result: PaymentTable
   readonly questions: readonly Question[]
@@ -35,12 +35,12 @@ export interface Proposal {
  *
  * @throws {TableError} if the table has no usable columns, or an answer doesn't fit it
  */
-export function proposeMapping(sheet: SheetWithPreset, answers: Answers): Proposal {
-  const draft: Draft = { ...sheet, answers, questions: [], notes: [] }
+export function proposeMapping(sheet: SheetWithPreset, answers: Answers): MappingProposal {
+  const draft: MappingDraft = { ...sheet, answers, questions: [], notes: [] }
   const { questions, notes } = draft
   let mapping = proposeLayout(draft, sheet.preset)
   if (mapping.export !== undefined) notes.push(`an export of ${mapping.export}`)
-  if (mapping.rows.length > 0) notes.push(`overridden: ${formatRows(mapping.rows.map(({ row }) => row - 1))}`)
+  if (mapping.rows.length > 0) notes.push(`overridden: ${formatRowNumbers(mapping.rows.map(({ row }) => row - 1))}`)
 
   const rows = readRows(draft, mapping)
   const detected = [...proposeRowOverrides(draft, mapping, rows), ...treatExportRows(draft, mapping, rows)]
@@ -57,13 +57,13 @@ export function proposeMapping(sheet: SheetWithPreset, answers: Answers): Propos
     const text = `"${result.time.name}" has no time zone. Exports often use UTC, and times entered by hand are usually local. Specify the zone`
     questions.push({ option: 'timezone', text, answers: ['UTC', 'Europe/Berlin'], kind: 'examples' })
   }
-  const fees = sheet.columns.find((column) => isFeeHeader(column.plain) && hasAmounts(column))
+  const fees = sheet.columns.find((column) => isFeeHeader(column.normalizedName) && hasAmounts(column))
   if (fees !== undefined) notes.push(`"${fees.name}" is neither valued nor deducted`)
   return { result: { ...result, notes }, questions, typeValues }
 }
 
 /** Returns a mapping that is complete enough to read each row's amounts. */
-function proposeLayout(draft: Draft, preset: Mapping | undefined): Mapping {
+function proposeLayout(draft: MappingDraft, preset: Mapping | undefined): Mapping {
   const { columns, table, headerRow, answers } = draft
   const timeSettings = proposeTimeColumns(draft, preset)
   const amounts = proposeAmounts(draft, requireColumn(columns, timeSettings.time), preset?.amounts ?? [])
@@ -75,7 +75,7 @@ function proposeLayout(draft: Draft, preset: Mapping | undefined): Mapping {
   const foundRows = relocateOverrides(savedRows, table)
   if (foundRows.length < savedRows.length) {
     draft.notes.push(
-      `not applied, because the table has no such row: ${counted(savedRows.length - foundRows.length, 'saved row override')}`,
+      `not applied, because the table has no such row: ${formatCount(savedRows.length - foundRows.length, 'saved row override')}`,
     )
   }
   const mapping: Mapping = {
@@ -88,7 +88,7 @@ function proposeLayout(draft: Draft, preset: Mapping | undefined): Mapping {
     timeZone: answers.timezone ?? preset?.timeZone,
     dates: answers.dates ?? preset?.dates,
     rule: answers.rule ?? preset?.rule,
-    decimal: answers.decimal ?? preset?.decimal ?? findDecimalMark(numberColumns, draft.questions),
+    decimal: answers.decimal ?? preset?.decimal ?? inferDecimalMark(numberColumns, draft.questions),
     amounts,
     aliases: { ...preset?.aliases, ...Object.fromEntries(aliases) },
     types: preset?.types ?? [],
@@ -108,7 +108,7 @@ function selectCandidateRows(rows: readonly Row[], mapping: Mapping, sheet: Shee
       leg?.isBase === true &&
       leg.source.direction !== 'skip' &&
       !skipped.has(row.index) &&
-      findRemoval(row, sheet) === undefined
+      findRemovalReason(row, sheet) === undefined
     )
   })
 }
@@ -121,7 +121,7 @@ function attachOverrides(rows: readonly Row[], mapping: Mapping): readonly Row[]
 }
 
 function treatExportRows(
-  { table, columns, base }: Draft,
+  { table, columns, base }: MappingDraft,
   mapping: Mapping,
   rows: readonly Row[],
 ): readonly RowOverride[] {

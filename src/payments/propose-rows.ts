@@ -1,15 +1,19 @@
 import { type Column, formatRowCells, isNonZero } from './columns.ts'
 import { isDate } from './dates.ts'
 import type { Mapping, RowOverride } from './mapping.ts'
-import { findComplements } from './propose-columns.ts'
-import type { Draft } from './questions.ts'
+import { findComplementaryColumns } from './propose-columns.ts'
+import type { MappingDraft } from './questions.ts'
 import { type AmountColumn, type Row, isMainAmount, resolveAmountColumns } from './read-rows.ts'
 import { resolveTimeColumns } from './read-times.ts'
 import { formatCell, isFilled } from './table.ts'
 import { WORDS, compileTerms, findDirection, isStatusHeader, normalizeText } from './vocabulary.ts'
 
 /** Proposes to skip the rows with totals, and refuses the rows that look incomplete. The user's overrides take precedence. */
-export function proposeRowOverrides(draft: Draft, mapping: Mapping, rows: readonly Row[]): readonly RowOverride[] {
+export function proposeRowOverrides(
+  draft: MappingDraft,
+  mapping: Mapping,
+  rows: readonly Row[],
+): readonly RowOverride[] {
   const { time } = resolveTimeColumns(draft, mapping)
   const amounts = resolveAmountColumns(draft, mapping)
   const totals = findTotals(rows, time, amounts)
@@ -132,7 +136,11 @@ function hasDirection({ cells }: Row): boolean {
 }
 
 /** Returns a check for rows that are longer than the header because an amount such as `0,85` stands between commas. */
-function createCommaCheck(draft: Draft, rows: readonly Row[], amounts: readonly AmountColumn[]): (row: Row) => boolean {
+function createCommaCheck(
+  draft: MappingDraft,
+  rows: readonly Row[],
+  amounts: readonly AmountColumn[],
+): (row: Row) => boolean {
   const { table, headerRow, answers, origin } = draft
   const width = table.rows[headerRow]?.length ?? Infinity
   if (table.sheet !== undefined) return () => false
@@ -153,7 +161,7 @@ function createCommaCheck(draft: Draft, rows: readonly Row[], amounts: readonly 
 
 /** Returns a check that explains why a dated row without an amount probably should have one. */
 function createMissingAmountCheck(
-  draft: Draft,
+  draft: MappingDraft,
   mapping: Mapping,
   rows: readonly Row[],
 ): (row: Row) => string | undefined {
@@ -161,7 +169,7 @@ function createMissingAmountCheck(
   const amounts = resolveAmountColumns(draft, mapping)
   const otherColumns = draft.columns.filter((column) => !amounts.some((amount) => amount.column === column))
   const complements = amounts.filter(isMainAmount).flatMap(({ column }) =>
-    findComplements(
+    findComplementaryColumns(
       column,
       otherColumns.filter((other) => other !== time),
       draft.base,
@@ -171,7 +179,7 @@ function createMissingAmountCheck(
   const describeShape = ({ cells }: Row): string => {
     const parts = otherColumns.map((column) => {
       const text = formatCell(cells[column.index])
-      const isCompared = isStatusHeader(column.plain) || amounts.some(({ asset }) => asset === column)
+      const isCompared = isStatusHeader(column.normalizedName) || amounts.some(({ asset }) => asset === column)
       return isCompared ? text : text !== ''
     })
     return parts.join()

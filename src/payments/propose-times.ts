@@ -1,13 +1,13 @@
-import { type Column, areMost, identifyColumn, requireColumn } from './columns.ts'
-import { DATE_ORDERS, type DateOrder, hasClock, isDate, readClock, readTime } from './dates.ts'
+import { type Column, mostCellsMatch, getColumnId, requireColumn } from './columns.ts'
+import { DATE_ORDERS, type DateOrder, hasTimeOfDay, isDate, parseTimeOfDay, parseCellTime } from './dates.ts'
 import type { Mapping } from './mapping.ts'
-import { chooseColumn, removeCopies } from './propose-columns.ts'
-import type { Draft } from './questions.ts'
+import { chooseColumn, removeDuplicateColumns } from './propose-columns.ts'
+import type { MappingDraft } from './questions.ts'
 import type { Row } from './read-rows.ts'
 import { hasTimesOfDay, resolveTimeColumns, swapDayAndMonth } from './read-times.ts'
-import { type Cell, TableError, describeCell, formatCell, formatRows } from './table.ts'
+import { type Cell, TableError, describeCell, formatCell, formatRowNumbers } from './table.ts'
 import { HEADERS } from './vocabulary.ts'
-import { findZone, readZone } from './zones.ts'
+import { findZoneInText, parseZone } from './zones.ts'
 
 type TimeSettings = Pick<Mapping, 'time' | 'clock' | 'zoneColumn' | 'fileTimeZone'>
 
@@ -16,7 +16,7 @@ type TimeSettings = Pick<Mapping, 'time' | 'clock' | 'zoneColumn' | 'fileTimeZon
  *
  * @throws {TableError} if no column has dates
  */
-export function proposeTimeColumns(draft: Draft, preset: Mapping | undefined): TimeSettings {
+export function proposeTimeColumns(draft: MappingDraft, preset: Mapping | undefined): TimeSettings {
   const { columns, answers, table, headerRow } = draft
   const name = answers.time ?? preset?.time
   const time = name === undefined ? findTimeColumn(draft) : requireColumn(columns, name)
@@ -35,60 +35,64 @@ export function proposeTimeColumns(draft: Draft, preset: Mapping | undefined): T
   const zone = isPreset ? undefined : others.find(isZoneColumn)
   // A title with a date says when the file was made, not which time zone its rows are in.
   const titles = table.rows.slice(0, Math.max(0, headerRow)).flat().map(formatCell)
-  const titleZones = zone === undefined ? titles.filter((title) => !/\d{4}|\d:\d\d:/.test(title)).map(findZone) : []
+  const titleZones =
+    zone === undefined ? titles.filter((title) => !/\d{4}|\d:\d\d:/.test(title)).map(findZoneInText) : []
   const titleZone = titleZones.find((found) => found?.zone !== undefined)?.zone
   return {
-    time: identifyColumn(time, columns),
-    clock: clock && identifyColumn(clock, columns),
-    zoneColumn: zone && identifyColumn(zone, columns),
+    time: getColumnId(time, columns),
+    clock: clock && getColumnId(clock, columns),
+    zoneColumn: zone && getColumnId(zone, columns),
     fileTimeZone:
       findHeaderZone(time) ?? findHeaderZone(clock) ?? (isPreset ? preset.fileTimeZone : undefined) ?? titleZone,
   }
 }
 
 function findHeaderZone(column: Column | undefined): string | undefined {
-  const found = column && findZone(column.name)
-  return found?.zone === '+00:00' ? 'UTC' : (found?.zone ?? found?.zoneName)
+  const found = column && findZoneInText(column.name)
+  return found?.zone === '+00:00' ? 'UTC' : (found?.zone ?? found?.abbreviation)
 }
 
-function findTimeColumn(draft: Draft): Column {
+function findTimeColumn(draft: MappingDraft): Column {
   const dated = draft.columns.filter(({ cells }) => {
     // Labels of totals and names of accounts can stand between the dates.
     const withDigits = cells.filter(({ cell }) => /\d/.test(formatCell(cell)))
-    return areMost({ cells: withDigits }, isDate) && !withDigits.every(({ cell }) => readClock(cell) !== undefined)
+    return (
+      mostCellsMatch({ cells: withDigits }, isDate) &&
+      !withDigits.every(({ cell }) => parseTimeOfDay(cell) !== undefined)
+    )
   })
   if (dated.length === 0 && draft.columns.some(({ cells }) => cells.length > 1)) {
     throw new TableError('no column contains dates with a day, month and year, such as 2026-11-05 14:05 or 5 Nov 2026')
   }
-  const likely = dated.filter((column) => !HEADERS.dueDate.test(column.plain) && !isNumbering(column))
-  const hasUtc = likely.some(({ plain }) => plain.includes('utc'))
-  const candidates = likely.filter(({ plain }) => !(hasUtc && plain.includes('local')))
-  return chooseColumn(removeCopies(candidates.length > 0 ? candidates : dated, normalizeTime), 'time', draft)
+  const likely = dated.filter((column) => !HEADERS.dueDate.test(column.normalizedName) && !isNumbering(column))
+  const hasUtc = likely.some(({ normalizedName: plain }) => plain.includes('utc'))
+  const candidates = likely.filter(({ normalizedName: plain }) => !(hasUtc && plain.includes('local')))
+  return chooseColumn(removeDuplicateColumns(candidates.length > 0 ? candidates : dated, normalizeTime), 'time', draft)
 }
 
 /** Invoice numbers can look like dates. */
 function isNumbering(column: Column): boolean {
-  return !HEADERS.time.test(column.plain) && areMost(column, (cell) => /^\d+$/.test(formatCell(cell)))
+  return !HEADERS.time.test(column.normalizedName) && mostCellsMatch(column, (cell) => /^\d+$/.test(formatCell(cell)))
 }
 
 function normalizeTime(cell: Cell): string {
-  const { day, time = '' } = readTime(cell, 'day-first') ?? {}
+  const { day, time = '' } = parseCellTime(cell, 'day-first') ?? {}
   return day === undefined ? formatCell(cell) : `${day} ${time.slice(0, 8)}`
 }
 
 /** Finds a column with times of day, if the date column has none. */
 function findClockColumn(columns: readonly Column[], time: Column): Column | undefined {
-  if (time.cells.some(({ cell }) => hasClock(cell))) return undefined
-  const clocks = columns.filter((column) => areMost(column, (cell) => readClock(cell) !== undefined))
+  if (time.cells.some(({ cell }) => hasTimeOfDay(cell))) return undefined
+  const clocks = columns.filter((column) => mostCellsMatch(column, (cell) => parseTimeOfDay(cell) !== undefined))
   return clocks.find(({ index }) => index === time.index + 1) ?? clocks[0]
 }
 
 function isZoneColumn(column: Column): boolean {
-  return HEADERS.zone.test(column.plain) || areMost(column, (cell) => isZone(formatCell(cell)))
+  return HEADERS.zone.test(column.normalizedName) || mostCellsMatch(column, (cell) => isZone(formatCell(cell)))
 }
 
 function isZone(text: string): boolean {
-  return /^[A-Z]{3}|[:/]/.test(text) && readZone(text) !== undefined
+  return /^[A-Z]{3}|[:/]/.test(text) && parseZone(text) !== undefined
 }
 
 /**
@@ -96,7 +100,7 @@ function isZone(text: string): boolean {
  *
  * @param rows - the rows with an amount of the base asset
  */
-export function proposeTimeFormat(draft: Draft, mapping: Mapping, rows: readonly Row[]): Mapping {
+export function proposeTimeFormat(draft: MappingDraft, mapping: Mapping, rows: readonly Row[]): Mapping {
   const { questions, notes, answers } = draft
   const columns = resolveTimeColumns(draft, mapping)
   const { time } = columns
@@ -117,7 +121,8 @@ export function proposeTimeFormat(draft: Draft, mapping: Mapping, rows: readonly
 
   const undated = listUndatedRows(time, rows)
   const fillDates = mapping.fillDates ?? (areDatesGrouped(time, undated.length, rows.length) || undefined)
-  if (fillDates === true && undated.length > 0) notes.push(`the date above also applies to ${formatRows(undated)}`)
+  if (fillDates === true && undated.length > 0)
+    notes.push(`the date above also applies to ${formatRowNumbers(undated)}`)
   const swap = mapping.swapDayAndMonth ?? detectSwappedDates(time, dates)
   if (swap === true) notes.push('day and month are swapped back where Excel had swapped them')
   if (swap !== 'unclear') return { ...mapping, dates, fillDates, swapDayAndMonth: swap }
@@ -136,13 +141,13 @@ function isNoon(cell: Cell): boolean {
 }
 
 /** Returns the order of day and month if the dates reveal it. It adds a question if the order matters and they don't. */
-function findDateOrder({ name, cells }: Column, { questions, notes, nowMs }: Draft): DateOrder | undefined {
+function findDateOrder({ name, cells }: Column, { questions, notes, nowMs }: MappingDraft): DateOrder | undefined {
   const nowYear = new Date(nowMs).getUTCFullYear()
   const readings = cells
     .filter(({ cell }) => typeof cell === 'string' && !/^\d{4}/.test(cell))
     .map((placed) => ({
       placed,
-      days: new Map(DATE_ORDERS.map((order) => [order, readTime(placed.cell, order, nowYear)?.day])),
+      days: new Map(DATE_ORDERS.map((order) => [order, parseCellTime(placed.cell, order, nowYear)?.day])),
     }))
     .filter(({ days }) => [...days.values()].some((day) => day !== undefined))
   const findCounterexample = (order: DateOrder): (typeof cells)[number] | undefined =>
@@ -178,9 +183,9 @@ function listUndatedRows(time: Column, rows: readonly Row[]): readonly number[] 
  * Whether a table gives each date only once, for all the rows below it. A few empty cells are dates that someone forgot, and under
  * "Paid on" they are unpaid invoices.
  */
-function areDatesGrouped({ cells, plain }: Column, undatedCount: number, rowCount: number): boolean {
+function areDatesGrouped({ cells, normalizedName: plain }: Column, undatedCount: number, rowCount: number): boolean {
   if (undatedCount < Math.max(2, rowCount / 5) || /paid|bezahlt/.test(plain)) return false
-  return !cells.some(({ cell }, index) => hasClock(cell) || formatCell(cell) === formatCell(cells[index - 1]?.cell))
+  return !cells.some(({ cell }, index) => hasTimeOfDay(cell) || formatCell(cell) === formatCell(cells[index - 1]?.cell))
 }
 
 /**
@@ -194,7 +199,7 @@ function detectSwappedDates({ cells }: Column, order: DateOrder = 'day-first'): 
 
   const sumJumps = (isSwapped: boolean): number => {
     const times = cells.flatMap(({ cell }) => {
-      const day = readTime(cell, order)?.day
+      const day = parseCellTime(cell, order)?.day
       if (day === undefined) return []
       return Date.parse(isSwapped && cell instanceof Date ? swapDayAndMonth(day) : day)
     })

@@ -1,10 +1,10 @@
-import { enumerated } from '../lib/text.ts'
+import { formatList } from '../lib/text.ts'
 import { splitList } from './columns.ts'
 import { type Mapping, TREATMENTS, type Treatment, type TypeMapping } from './mapping.ts'
-import { type Answers, type Draft, type Question, splitEntry } from './questions.ts'
+import { type Answers, type MappingDraft, type Question, splitEntry } from './questions.ts'
 import { type Row, isMainAmount } from './read-rows.ts'
-import { EMPTY, OTHER, normalizeType, readTypeValues } from './read-types.ts'
-import { TableError, formatRows } from './table.ts'
+import { EMPTY_VALUE, OTHER_VALUE, normalizeType, readTypeValues } from './read-types.ts'
+import { TableError, formatRowNumbers } from './table.ts'
 import {
   type TypeCandidate,
   findMeaning,
@@ -38,11 +38,11 @@ const MAX_LISTED = 40
  *
  * @param rows - the rows with an amount of the base asset
  */
-export function proposeTypes(draft: Draft, mapping: Mapping, rows: readonly Row[]): ProposedTypes {
+export function proposeTypes(draft: MappingDraft, mapping: Mapping, rows: readonly Row[]): ProposedTypes {
   const { answers } = draft
   const createDraft = ({ values, ...type }: TypeCandidate, isPreset: boolean): TypeDraft => {
     const rowValues = readTypeValues(rows, { ...type, values }, draft)
-    const groups = Map.groupBy(rows, (_, index) => rowValues[index] ?? OTHER)
+    const groups = Map.groupBy(rows, (_, index) => rowValues[index] ?? OTHER_VALUE)
     const treatments = new Map(Object.entries(values).filter(([, treatment]) => treatment !== null))
     for (const [value, group] of groups) {
       if (treatments.get(value) !== 'in' || !group.some(isNegative)) continue
@@ -50,7 +50,7 @@ export function proposeTypes(draft: Draft, mapping: Mapping, rows: readonly Row[
       if (draft.origin === 'known export') treatments.set(value, 'as signed')
       else
         draft.notes.push(
-          `"${value}" counts as received, despite the minus sign in ${formatRows(group.filter(isNegative).map(({ index }) => index))}`,
+          `"${value}" counts as received, despite the minus sign in ${formatRowNumbers(group.filter(isNegative).map(({ index }) => index))}`,
         )
     }
     return { ...type, isPreset, groups, treatments }
@@ -128,7 +128,7 @@ interface OpenValues {
 function createTypeQuestion(option: 'types' | 'sent', request: string, open: readonly OpenValues[]): Question {
   const descriptions = open.map(({ column, groups }) => {
     const counts = Array.from(groups, ([value, { length }]) => `${value} (${length})`)
-    return `${describeColumn(column)} has ${enumerated(counts, MAX_LISTED)}`
+    return `${describeColumn(column)} has ${formatList(counts, MAX_LISTED)}`
   })
   const answers = [...new Set(open.flatMap(({ groups }) => [...groups.keys()]))]
   return { option, text: `${descriptions.join('; ')}. ${request}`, answers, kind: 'several' }
@@ -146,7 +146,7 @@ function leaveOpen(open: readonly OpenValues[]): void {
 }
 
 /** Skips failed rows and whatever `--types` leaves out, and asks about the columns whose values may not all be payments. */
-function decideSkips(allColumns: readonly TypeDraft[], draft: Draft, mapping: Mapping): void {
+function decideSkips(allColumns: readonly TypeDraft[], draft: MappingDraft, mapping: Mapping): void {
   const columns = allColumns.filter(({ role }) => role !== 'hint')
   const chosen = parseValues(draft.answers.types)
   const isAnswered = ({ groups }: TypeDraft): boolean => [...groups.keys()].some((value) => chosen.has(value))
@@ -185,7 +185,7 @@ function decideSkips(allColumns: readonly TypeDraft[], draft: Draft, mapping: Ma
 /** Whether a column's undecided values leave doubt that all of its remaining rows are payments. */
 function mayHaveNonPayments({ column, groups }: OpenValues): boolean {
   const { role, treatments } = column
-  const isMeaningful = (value: string): boolean => value !== EMPTY || role === 'status' || groups.has('paid')
+  const isMeaningful = (value: string): boolean => value !== EMPTY_VALUE || role === 'status' || groups.has('paid')
   const undecided = [...groups.keys()].filter((value) => !treatments.has(value))
   const meanings = new Set(undecided.filter(isMeaningful).map(findMeaning))
   if (meanings.has('doubtful') || meanings.has('failed')) return true
@@ -193,7 +193,7 @@ function mayHaveNonPayments({ column, groups }: OpenValues): boolean {
   if (groups.size < 2) {
     // A single value describes the whole table. But an unknown status next to failures may be another kind of failure.
     const hasFailures = role === 'status' && column.groups.size > 1
-    return hasFailures && meanings.has(undefined) && !groups.has(EMPTY) && !groups.has('1')
+    return hasFailures && meanings.has(undefined) && !groups.has(EMPTY_VALUE) && !groups.has('1')
   }
   // An invoice with the status "sent" has not been paid yet.
   const isSentInvoice = role === 'status' && meanings.has('out') && !meanings.has('in')
@@ -209,7 +209,7 @@ function findValueDirection(value: string, { groups }: TypeDraft): 'in' | 'out' 
 }
 
 /** Decides which values are outgoing, applies `--sent`, and asks if unsigned amounts may be outgoing. */
-function decideDirections(columns: readonly TypeDraft[], draft: Draft, mapping: Mapping): void {
+function decideDirections(columns: readonly TypeDraft[], draft: MappingDraft, mapping: Mapping): void {
   const { answers, questions, notes } = draft
   const skipped = collectRows(columns, (treatment) => treatment === 'skip')
   const allRows = [...(columns[0]?.groups.values() ?? [])].flat()
@@ -256,9 +256,9 @@ function decideDirections(columns: readonly TypeDraft[], draft: Draft, mapping: 
     layout !== undefined &&
     open.length === 0 &&
     !title.isPreset &&
-    title.groups.has(OTHER) &&
+    title.groups.has(OTHER_VALUE) &&
     !hasPresetDirections(columns)
-  if (isLayoutOpen) open.push({ column: title, groups: filterGroups(title, (_, value) => value === OTHER) })
+  if (isLayoutOpen) open.push({ column: title, groups: filterGroups(title, (_, value) => value === OTHER_VALUE) })
 
   if (answers.sent === undefined && open.length > 0) {
     leaveOpen(open)
@@ -299,9 +299,9 @@ function mayBeOutgoing(value: string, column: TypeDraft, values: readonly string
     case 'status':
       return false
     case 'hint':
-      return value !== OTHER && meaning !== 'in'
+      return value !== OTHER_VALUE && meaning !== 'in'
     case 'remark':
-      return value !== OTHER && meaning !== 'doubtful' && meaning !== 'failed'
+      return value !== OTHER_VALUE && meaning !== 'doubtful' && meaning !== 'failed'
     case 'type': {
       if (values.length < 2) return value.includes('payout') || ['sold', 'debit', 'dr'].includes(value)
       // Next to "received", "paid" is the other direction.
@@ -310,7 +310,7 @@ function mayBeOutgoing(value: string, column: TypeDraft, values: readonly string
   }
 }
 
-function applySent(columns: readonly TypeDraft[], open: readonly OpenValues[], { answers }: Draft): void {
+function applySent(columns: readonly TypeDraft[], open: readonly OpenValues[], { answers }: MappingDraft): void {
   if (answers.sent === undefined) return
   const sent = parseValues(answers.sent)
   for (const { column, groups } of open) {
@@ -327,7 +327,11 @@ function applySent(columns: readonly TypeDraft[], open: readonly OpenValues[], {
 }
 
 /** In a known export or a mapping file, a value that is not listed is a question and never gets a default. */
-function askAboutUnlistedValues(columns: readonly TypeDraft[], { answers, questions }: Draft, mapping: Mapping): void {
+function askAboutUnlistedValues(
+  columns: readonly TypeDraft[],
+  { answers, questions }: MappingDraft,
+  mapping: Mapping,
+): void {
   const skipped = collectRows(columns, (treatment) => treatment === 'skip')
   const chosen = parseValues(answers.types)
   const hasColumnDirections = mapping.amounts.some(
@@ -344,7 +348,7 @@ function askAboutUnlistedValues(columns: readonly TypeDraft[], { answers, questi
       }
       column.treatments.set(value, null)
       const source = mapping.export === undefined ? 'the mapping' : `the mapping for ${mapping.export}`
-      const text = `${describeColumn(column)} says "${value}" in ${formatRows(rows.map(({ index }) => index))}, which ${source} doesn't list. Choose how it counts`
+      const text = `${describeColumn(column)} says "${value}" in ${formatRowNumbers(rows.map(({ index }) => index))}, which ${source} doesn't list. Choose how it counts`
       questions.push({
         option: 'treat',
         text,
@@ -358,7 +362,7 @@ function askAboutUnlistedValues(columns: readonly TypeDraft[], { answers, questi
 function finishColumn(
   draftColumn: TypeDraft,
   columns: readonly TypeDraft[],
-  { origin }: Draft,
+  { origin }: MappingDraft,
 ): TypeMapping | readonly [] {
   const { column, read, role, isPreset, treatments } = draftColumn
   const isAlwaysKept = isPreset || (origin === 'proposal' && (role === 'type' || role === 'status'))
@@ -369,7 +373,7 @@ function finishColumn(
     const skipped = collectRows(columns, (treatment) => treatment === 'skip')
     const judged = [...filterGroups(draftColumn, (row) => !skipped.has(row)).keys()]
     const hasDefaultValue = (role === 'remark' || role === 'hint') && read !== 'title'
-    for (const value of hasDefaultValue ? [...judged, OTHER] : judged)
+    for (const value of hasDefaultValue ? [...judged, OTHER_VALUE] : judged)
       if (!values.has(value)) values.set(value, 'as signed')
   }
   return { column, read, values: Object.fromEntries(values) }

@@ -1,14 +1,14 @@
 import type { PricesOfDay } from '../client/client.d.ts'
 import { memoize } from '../lib/memoize.ts'
-import { DAY_MS, offsetsOf } from '../lib/moment.ts'
-import type { PriceDayProof, SignedRecord, StampProof } from '../protocol/days/day-proof.ts'
+import { DAY_MS, listZoneOffsets } from '../lib/moment.ts'
+import type { PriceDayProof, SignedRecord, TimestampProof } from '../protocol/days/day-proof.ts'
 import type { DayNumber, DayRecord } from '../protocol/days/day-record.ts'
-import { merklePath } from '../protocol/days/merkle-tree.ts'
+import { computeMerklePath } from '../protocol/days/merkle-tree.ts'
 import type { ListedDay } from '../protocol/days/verify-day.ts'
 import { toHex } from '../protocol/hex.ts'
 import type { MomentProof, MomentsProof, ProvenRounds } from '../protocol/proofs/verify-moments.ts'
-import { listStamps } from '../protocol/stamps/day-stamps.ts'
-import { findDay } from './day-prices.ts'
+import { toTimestampsField } from '../protocol/stamps/day-stamps.ts'
+import { findDayOfRound } from './day-prices.ts'
 import type { ValuedPayment } from './value-payments.ts'
 
 /**
@@ -16,15 +16,15 @@ import type { ValuedPayment } from './value-payments.ts'
  *
  * @param days - the days that contain the prices, in ascending order
  */
-export function proveMoments(
-  moments: readonly Pick<ValuedPayment, 'rule' | 'found'>[],
+export function createPaymentsProof(
+  moments: readonly Pick<ValuedPayment, 'rule' | 'price'>[],
   days: readonly PricesOfDay[],
   { pair, timeZone }: Pick<MomentsProof, 'pair' | 'timeZone'>,
 ): MomentsProof {
   const needed = new Set<number>()
-  const proofs = moments.flatMap(({ rule, found: { rounds, single } }): MomentProof | readonly [] => {
+  const proofs = moments.flatMap(({ rule, price: { rounds, verifiedPrice: single } }): MomentProof | readonly [] => {
     const numbers = Array.from({ length: rounds.last - rounds.first + 1 }, (_, index) => rounds.first + index)
-    if (numbers.every((round) => findDay(days, round)?.proof !== undefined)) {
+    if (numbers.every((round) => findDayOfRound(days, round)?.proof !== undefined)) {
       for (const round of numbers) needed.add(round)
       return rule
     }
@@ -35,12 +35,12 @@ export function proveMoments(
   })
   /** By their text, in the order of their places. */
   const signed = new Map<string, SignedRecord>()
-  const stamps = new Map<DayNumber, StampProof>()
-  const byDay = Map.groupBy(needed, (round) => findDay(days, round) as PricesOfDay)
+  const stamps = new Map<DayNumber, TimestampProof>()
+  const byDay = Map.groupBy(needed, (round) => findDayOfRound(days, round) as PricesOfDay)
   const proven = Array.from(byDay, ([{ proof = '', leaves = new Uint8Array() }, rounds]) => {
     const { signed: by, stamp, ...listed } = JSON.parse(proof) as ListedDay & Pick<PriceDayProof, 'signed' | 'stamp'>
     if (stamp !== undefined) stamps.set(listed.record.day, stamp)
-    const record = plainRecord(by.record)
+    const record = stripNetwork(by.record)
     const key = JSON.stringify(record)
     if (!signed.has(key)) signed.set(key, { record, signatures: by.signatures })
     return proveRounds(listed, new Set(rounds), { leaves, signedBy: [...signed.keys()].indexOf(key) })
@@ -48,9 +48,18 @@ export function proveMoments(
   const priced = days.filter(({ prices }) => prices.length > 0)
   const network = priced[0]?.prices[0]?.network ?? ''
   const [starts, ends] = [priced.map(({ start }) => start.getTime()), priced.map(({ end }) => end.getTime())]
-  const offsets = offsetsOf(timeZone, Math.min(...starts) - DAY_MS, Math.max(...ends) + DAY_MS)
+  const offsets = listZoneOffsets(timeZone, Math.min(...starts) - DAY_MS, Math.max(...ends) + DAY_MS)
   const records = [...signed.values()]
-  return { network, pair, timeZone, offsets, signed: records, days: proven, moments: proofs, ...listStamps(stamps) }
+  return {
+    network,
+    pair,
+    timeZone,
+    offsets,
+    signed: records,
+    days: proven,
+    moments: proofs,
+    ...toTimestampsField(stamps),
+  }
 }
 
 function proveRounds(
@@ -58,7 +67,7 @@ function proveRounds(
   needed: ReadonlySet<number>,
   { leaves, signedBy }: { readonly leaves: Uint8Array; readonly signedBy: number },
 ): ProvenRounds {
-  const proof = { record: plainRecord(record), historyPath, signedBy }
+  const proof = { record: stripNetwork(record), historyPath, signedBy }
   const known = new Set<number>(all.map(({ round }) => round))
   if (Array.from(needed).some((round) => !known.has(round))) {
     const pairs = others.map(({ pair, rounds }) => ({ pair, rounds: rounds.map(({ round, ids }) => ({ round, ids })) }))
@@ -71,13 +80,13 @@ function proveRounds(
   const hexOf = memoize(toHex)
   const rounds = all.flatMap((listed, index) =>
     needed.has(listed.round)
-      ? { ...listed, path: [...merklePath(hashes, hashes[index] as Uint8Array).map(hexOf), ...pairPath] }
+      ? { ...listed, path: [...computeMerklePath(hashes, hashes[index] as Uint8Array).map(hexOf), ...pairPath] }
       : [],
   )
   return { ...proof, rounds }
 }
 
 /** A record without the name of its network, which the file has once. */
-function plainRecord({ day, prices, closes, history }: DayRecord): DayRecord {
+function stripNetwork({ day, prices, closes, history }: DayRecord): DayRecord {
   return { day, prices, closes, history } as DayRecord
 }

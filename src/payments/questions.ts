@@ -1,12 +1,12 @@
 import { type Column, type Sheet, formatColumnLetter } from './columns.ts'
 import type { DateOrder } from './dates.ts'
-import type { Rule } from './mapping.ts'
+import type { ValuationRule } from './mapping.ts'
 import { TableError } from './table.ts'
 
 /** The user's edits to a mapping. Each field is an option of `gossip-price value`, and an input on the page. */
 export interface Answers {
   readonly timezone?: string | undefined
-  readonly rule?: Rule | undefined
+  readonly rule?: ValuationRule | undefined
   readonly dates?: DateOrder | undefined
   readonly decimal?: 'point' | 'comma' | undefined
   /** A column's header or letter. For tables with different headers, a comma-separated list. */
@@ -44,7 +44,7 @@ export interface Question {
 }
 
 /** A table whose mapping is being proposed. It collects the open questions, so that the user gets all of them at once. */
-export interface Draft extends Sheet {
+export interface MappingDraft extends Sheet {
   /** Where the mapping's columns come from. */
   readonly origin: 'proposal' | 'known export' | 'mapping file'
   readonly answers: Answers
@@ -69,7 +69,8 @@ export class QuestionError extends TableError {
 
 /** Creates a question whose answers are columns. Columns that share a header are identified by their letter. */
 export function createColumnQuestion(option: Question['option'], text: string, columns: readonly Column[]): Question {
-  const isUnique = (column: Column): boolean => columns.filter(({ plain }) => plain === column.plain).length === 1
+  const isUnique = (column: Column): boolean =>
+    columns.filter(({ normalizedName: plain }) => plain === column.normalizedName).length === 1
   const answers = columns.map((column) => (isUnique(column) ? column.name : formatColumnLetter(column.index)))
   return { option, text, answers }
 }
@@ -80,7 +81,7 @@ function describeQuestion({ option, text, answers, kind }: Question): string {
   return `${text}: ${kind === 'examples' ? 'for example ' : ''}${choices}`
 }
 
-/** Turns `ownPrices` into `--own-prices`. */
+/** Turns `readFilePrices` into `--own-prices`. */
 export function formatOption(option: string): string {
   return `--${option.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`
 }

@@ -1,4 +1,4 @@
-import { enumerated } from '../lib/text.ts'
+import { formatList } from '../lib/text.ts'
 import { mentionsAsset } from './assets.ts'
 import { type Sheet, findColumns, readColumns, splitList } from './columns.ts'
 import { skipDuplicates } from './duplicates.ts'
@@ -7,7 +7,7 @@ import { MAX_PAYMENTS, TOLERATED_EXTRA_PAYMENTS, createLimitError } from './limi
 import { type MappingFile, findSavedMapping, formatMappingFile } from './mapping-file.ts'
 import type { PaymentTable } from './payments.ts'
 import { findHeaderRow } from './propose-columns.ts'
-import { type Proposal, type SheetWithPreset, proposeMapping } from './propose-mapping.ts'
+import { type MappingProposal, type SheetWithPreset, proposeMapping } from './propose-mapping.ts'
 import { parseTreatments } from './propose-types.ts'
 import { type Answers, type Question, QuestionError, splitEntry } from './questions.ts'
 import { normalizeType } from './read-types.ts'
@@ -144,7 +144,7 @@ function chooseTables(name: string, file: TableFile, { answers, mappingFile }: R
   return detailed.length > 0 ? detailed : visible
 }
 
-function tryProposal(sheet: SheetWithPreset, answers: Answers = {}): Proposal | TableError {
+function tryProposal(sheet: SheetWithPreset, answers: Answers = {}): MappingProposal | TableError {
   try {
     return proposeMapping(sheet, answers)
   } catch (error) {
@@ -161,7 +161,7 @@ function tryProposal(sheet: SheetWithPreset, answers: Answers = {}): Proposal | 
 function proposeForFile(
   { name, sheets }: OpenedFile,
   answersBySheet: ReadonlyMap<Sheet, Answers>,
-): readonly Proposal[] {
+): readonly MappingProposal[] {
   const attempts = sheets.map((sheet) => ({ sheet, outcome: tryProposal(sheet, answersBySheet.get(sheet)) }))
   const proposals = attempts.flatMap(({ outcome }) => (outcome instanceof TableError ? [] : outcome))
   const isRequired = (sheet: SheetWithPreset): boolean =>
@@ -225,13 +225,13 @@ function distributeAnswers(sheets: readonly SheetWithPreset[], answers: Answers)
 }
 
 /** Returns each question once, prefixed with the tables that raise it. */
-function collectQuestions(proposals: readonly Proposal[]): readonly Question[] {
+function collectQuestions(proposals: readonly MappingProposal[]): readonly Question[] {
   const raised = proposals.flatMap(({ result, questions }) =>
     questions.map((question) => ({ name: result.name, question })),
   )
   const questions = Array.from(Map.groupBy(raised, ({ question }) => JSON.stringify(question)).values(), (same) => {
     const { question } = same[0] as (typeof raised)[number]
-    const names = enumerated([...new Set(same.map(({ name }) => name))])
+    const names = formatList([...new Set(same.map(({ name }) => name))])
     return { ...question, text: `${names && `${names}: `}${question.text}` }
   })
   const zones = [...new Set(proposals.map(({ result }) => result.timeZone))]
@@ -255,7 +255,7 @@ function requireValidEdits(sheets: readonly Sheet[], answers: Answers): void {
 }
 
 /** @throws {TableError} if an answer has a value that no row has, because a typo would leave out payments */
-function requireExistingValues(proposals: readonly Proposal[], answers: Answers): void {
+function requireExistingValues(proposals: readonly MappingProposal[], answers: Answers): void {
   const values = new Set(proposals.flatMap(({ typeValues }) => typeValues))
   const given = {
     types: answers.types?.split(',').filter((value) => value !== 'none') ?? [],
@@ -266,7 +266,7 @@ function requireExistingValues(proposals: readonly Proposal[], answers: Answers)
     const unknown = list.find((value) => !values.has(normalizeType(value)))
     if (unknown === undefined) continue
     throw new TableError(
-      `--${option} lists "${unknown}", but no row has that value. The values are ${enumerated([...values], 40) || 'missing'}`,
+      `--${option} lists "${unknown}", but no row has that value. The values are ${formatList([...values], 40) || 'missing'}`,
     )
   }
 }

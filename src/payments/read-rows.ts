@@ -2,7 +2,7 @@ import { getOrInsert } from '../lib/memoize.ts'
 import { type AssetMatch, findUnit, isCurrency, isQuotedIn, matchAsset } from './assets.ts'
 import { type Column, type Sheet, requireColumn } from './columns.ts'
 import { isDate } from './dates.ts'
-import { type DecimalMark, readDecimal } from './decimals.ts'
+import { type DecimalMark, parseCellDecimal } from './decimals.ts'
 import type { AmountMapping, Mapping, RowOverride } from './mapping.ts'
 import { shiftDecimal } from './money.ts'
 import { normalizeType } from './read-types.ts'
@@ -159,7 +159,7 @@ function createCellReader(source: AmountColumn, { base, mark, match }: LegContex
 
   return (cells, titleUnit) => {
     const written = formatCell(cells[column.index])
-    const number = readDecimal(cells[column.index], mark)
+    const number = parseCellDecimal(cells[column.index], mark)
     const isZero = Number(number?.text) === 0 && !written.startsWith('#')
     if (isZero || /^[-–—\s]*$/.test(written)) return undefined
 
@@ -207,7 +207,7 @@ function createOtherSideReader(source: AmountColumn, { base, mark, match }: LegC
     const isBase = isQuotedIn(rowAsset, base) || (rowAsset !== '' && match(rowAsset) === 0)
     const written = findAmountInText(formatCell(cell), (name) => match(name) === 0) ?? (isBase ? cell : null)
     if (!isFilled(written)) return undefined
-    const amount = readDecimal(written, mark)?.text
+    const amount = parseCellDecimal(written, mark)?.text
     if (amount === '0') return undefined
     const problem =
       amount === undefined

@@ -1,9 +1,9 @@
 import { type Column, type Sheet, requireColumn } from './columns.ts'
-import { hasClock, readClock, readTime } from './dates.ts'
+import { hasTimeOfDay, parseTimeOfDay, parseCellTime } from './dates.ts'
 import type { Mapping } from './mapping.ts'
 import type { Row } from './read-rows.ts'
 import { type Cell, formatCell, isFilled } from './table.ts'
-import { type WrittenTime, formatClock, readZone, resolveTime } from './zones.ts'
+import { type WrittenTime, formatLocalDateTime, parseZone, resolveTime } from './zones.ts'
 
 export interface PaymentTime {
   /** Milliseconds since the Unix epoch. For a date without a time, the start of that date in UTC. */
@@ -49,7 +49,7 @@ function isPlaceholderMidnight(cell: Cell, { rule }: Mapping): boolean {
 /** Whether a table has times of day, and not only dates. */
 export function hasTimesOfDay({ time, clock }: TimeColumns, mapping: Mapping): boolean {
   const areAllMidnight = time.cells.length > 1 && time.cells.every(({ cell }) => isPlaceholderMidnight(cell, mapping))
-  return clock !== undefined || (!areAllMidnight && time.cells.some(({ cell }) => hasClock(cell)))
+  return clock !== undefined || (!areAllMidnight && time.cells.some(({ cell }) => hasTimeOfDay(cell)))
 }
 
 export function swapDayAndMonth(day: string): string {
@@ -64,21 +64,21 @@ export function createTimeReader(sheet: Sheet, mapping: Mapping): (row: Row) => 
   const nowYear = new Date(sheet.nowMs).getUTCFullYear()
   const hasTimes = hasTimesOfDay(columns, mapping)
   const resultZone = getResultTimeZone(mapping)
-  const fileZone = mapping.fileTimeZone === undefined ? undefined : readZone(mapping.fileTimeZone)
+  const fileZone = mapping.fileTimeZone === undefined ? undefined : parseZone(mapping.fileTimeZone)
   const datesAbove = mapping.fillDates === true ? fillDownDates(sheet, time) : []
 
   /** The result has no time of day if the row has only a date. */
   function readWrittenTime({ index, cells, override }: Row): WrittenTime | TimeProblem {
     let cell = override?.time ?? cells[time.index] ?? null
     if (!isFilled(cell)) cell = datesAbove[index] ?? null
-    const written = readTime(cell, order, nowYear)
+    const written = parseCellTime(cell, order, nowYear)
     if (written === undefined) return { problem: isFilled(cell) ? `"${formatCell(cell)}" is not a time` : 'no time' }
     if (override?.time !== undefined) return written
 
     const day = cell instanceof Date && mapping.swapDayAndMonth === true ? swapDayAndMonth(written.day) : written.day
     if (clock !== undefined) return { ...written, time: undefined, ...readClockColumn(cells, clock), day }
     const mayBePlainDate = cell instanceof Date ? mapping.rule !== 'moment' : isPlaceholderMidnight(cell, mapping)
-    const isPlainDate = !hasTimes || (mayBePlainDate && !hasClock(cell))
+    const isPlainDate = !hasTimes || (mayBePlainDate && !hasTimeOfDay(cell))
     return { ...written, day, time: isPlainDate ? undefined : written.time }
   }
 
@@ -90,14 +90,15 @@ export function createTimeReader(sheet: Sheet, mapping: Mapping): (row: Row) => 
       return { problem: 'a date without a time (see --rule)' }
     }
     const zoneText = zone === undefined || fileZone !== undefined ? '' : formatCell(row.cells[zone.index])
-    const rowZone = fileZone ?? readZone(zoneText)
+    const rowZone = fileZone ?? parseZone(zoneText)
     const isLocal = zoneText === '' || zoneText.toLowerCase().startsWith('local')
     if (rowZone === undefined && !isLocal && written.offset === undefined)
       return { problem: `"${zoneText}" is not a time zone` }
 
     const timeZone = rowZone?.zone ?? mapping.timeZone
-    const timeMs = resolveTime({ ...written, zoneName: written.zoneName ?? rowZone?.zoneName }, timeZone)
-    if (typeof timeMs === 'number') return { timeMs, hasTime: true, day: formatClock(timeMs, resultZone).slice(0, 10) }
+    const timeMs = resolveTime({ ...written, abbreviation: written.abbreviation ?? rowZone?.abbreviation }, timeZone)
+    if (typeof timeMs === 'number')
+      return { timeMs, hasTime: true, day: formatLocalDateTime(timeMs, resultZone).slice(0, 10) }
     return { problem: timeMs.error, needsTimeZone: timeZone === undefined && written.offset === undefined }
   }
 }
@@ -105,10 +106,10 @@ export function createTimeReader(sheet: Sheet, mapping: Mapping): (row: Row) => 
 /** AM and PM can have a column of their own, next to the time of day. */
 function readClockColumn(cells: readonly Cell[], { index }: Column): Omit<WrittenTime, 'day'> | undefined {
   const next = formatCell(cells[index + 1]).toUpperCase()
-  if (next !== 'AM' && next !== 'PM') return readClock(cells[index])
+  if (next !== 'AM' && next !== 'PM') return parseTimeOfDay(cells[index])
   // A workbook stores a time of day as a time on its first date.
   const timeOfDay = formatCell(cells[index]).replace(/^\d{4}\S+ /, '')
-  return readClock(`${timeOfDay} ${next}`)
+  return parseTimeOfDay(`${timeOfDay} ${next}`)
 }
 
 /** Returns, for each row, the last date at or above it. */

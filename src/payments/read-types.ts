@@ -1,14 +1,14 @@
 import { getOrInsert } from '../lib/memoize.ts'
 import { type Column, type Sheet, requireColumn } from './columns.ts'
-import { readAnyDecimal } from './decimals.ts'
+import { parseAnyDecimal } from './decimals.ts'
 import type { TypeMapping } from './mapping.ts'
 import { type Cell, formatCell } from './table.ts'
 import { type Terms, WORDS, compileTerms, findDirection, normalizeText } from './vocabulary.ts'
 
 /** The value of an empty cell. */
-export const EMPTY = 'empty'
+export const EMPTY_VALUE = 'empty'
 /** The value of a row in which a reader finds nothing of note. */
-export const OTHER = 'other'
+export const OTHER_VALUE = 'other'
 
 /** The part of a row that type readers need. */
 interface TypedRow {
@@ -21,7 +21,7 @@ interface TypedRow {
 export function normalizeType(cell: Cell | undefined): string {
   const text = formatCell(cell).trim()
   const normalized = text.startsWith('0x') ? text.toLowerCase() : normalizeText(text)
-  return normalized.replaceAll(',', '') || EMPTY
+  return normalized.replaceAll(',', '') || EMPTY_VALUE
 }
 
 /** What yes and no mean in a column, depending on its header. The first match applies. */
@@ -41,7 +41,9 @@ const FLAG_LABELS: readonly { readonly header: Terms; readonly yes: string; read
   { header: WORDS.outgoing, yes: 'out', no: 'in' },
 ]
 
-export function findFlagLabels({ plain }: Column): { readonly yes: string; readonly no: string } | undefined {
+export function findFlagLabels({
+  normalizedName: plain,
+}: Column): { readonly yes: string; readonly no: string } | undefined {
   return FLAG_LABELS.find(({ header }) => header.test(plain.replace(/^is |\?$/g, '')))
 }
 
@@ -69,10 +71,10 @@ export function readTypeValues(rows: readonly TypedRow[], type: TypeMapping, { c
       return convertDistinct(texts, findRemarkKeyword)
     case 'address':
       return convertDistinct(texts, normalizeType).map((address) =>
-        Object.hasOwn(type.values, address) ? address : OTHER,
+        Object.hasOwn(type.values, address) ? address : OTHER_VALUE,
       )
     case 'sign':
-      return texts.map((text) => (Number(readAnyDecimal(text)?.text) < 0 ? 'minus' : OTHER))
+      return texts.map((text) => (Number(parseAnyDecimal(text)?.text) < 0 ? 'minus' : OTHER_VALUE))
     case 'balance':
       return readBalanceTrends(rows, column)
   }
@@ -87,7 +89,7 @@ function convertDistinct(texts: readonly string[], convert: (text: string) => st
 /** Returns the word that gives a title a direction. If it has words for both directions, the outgoing one is returned. */
 function findTitleKeyword(title: string): string {
   const text = normalizeType(title)
-  return findOutgoingWord(text) ?? WORDS.incoming.find(text) ?? OTHER
+  return findOutgoingWord(text) ?? WORDS.incoming.find(text) ?? OTHER_VALUE
 }
 
 /** Returns the word in free text that suggests that its row is not a payment, or is outgoing. */
@@ -96,7 +98,9 @@ function findRemarkKeyword(remark: string): string {
   const word = WORDS.failed.find(text) ?? WORDS.total.find(text) ?? WORDS.doubtfulRemark.find(text)
   // In a longer text, the word may be about another payment.
   if (word !== undefined) return text === word ? text : `with ${word}`
-  return findOutgoingWord(text) ?? /^(?:sold|verkauf|(?:paid|payment|zahlung)(?= (?:to|an) ))/.exec(text)?.[0] ?? OTHER
+  return (
+    findOutgoingWord(text) ?? /^(?:sold|verkauf|(?:paid|payment|zahlung)(?= (?:to|an) ))/.exec(text)?.[0] ?? OTHER_VALUE
+  )
 }
 
 /** A fee in a remark or title is usually one that the user charged. */
@@ -109,7 +113,7 @@ function findOutgoingWord(text: string): string | undefined {
 /** A row is `falling` if the balance drops by its amount. The newest row can be the first or the last. */
 function readBalanceTrends(rows: readonly TypedRow[], column: Column): readonly string[] {
   const baseRows = rows.filter(({ legs }) => legs[0]?.isBase === true)
-  const balances = baseRows.map(({ cells }) => Number(readAnyDecimal(cells[column.index])?.text))
+  const balances = baseRows.map(({ cells }) => Number(parseAnyDecimal(cells[column.index])?.text))
   const falling = baseRows.filter(({ legs }, index) => {
     const neighbors = [balances[index - 1], balances[index + 1]]
     const changes = neighbors.map((neighbor) => (Number(balances[index]) - Number(neighbor)) / Number(legs[0]?.amount))
@@ -117,5 +121,5 @@ function readBalanceTrends(rows: readonly TypedRow[], column: Column): readonly 
     return hasChangedBy(-1) && !hasChangedBy(1)
   })
   const fallingRows = new Set(falling)
-  return rows.map((row) => (fallingRows.has(row) ? 'falling' : OTHER))
+  return rows.map((row) => (fallingRows.has(row) ? 'falling' : OTHER_VALUE))
 }

@@ -2,7 +2,7 @@ import type { Mapping, RowOverride, Treatment } from './mapping.ts'
 import { sumDecimals } from './money.ts'
 import type { OtherRow, Payment, PaymentTable } from './payments.ts'
 import { readRows } from './read-rows.ts'
-import { EMPTY, OTHER } from './read-types.ts'
+import { EMPTY_VALUE, OTHER_VALUE } from './read-types.ts'
 import { mergeOverrides } from './row-overrides.ts'
 
 /** Rows of one table that have the same asset, type and status, and were treated alike. */
@@ -43,7 +43,7 @@ export function groupRows(table: PaymentTable): readonly RowGroup[] {
     const description = describe(first)
     if (description === undefined) return []
     const { typeValues } = first
-    const label = typeValues.filter((value) => value !== EMPTY && value !== OTHER).join(', ')
+    const label = typeValues.filter((value) => value !== EMPTY_VALUE && value !== OTHER_VALUE).join(', ')
     const sum = sumDecimals(rows.flatMap(({ amount }) => amount ?? []))
     const { asset, treatment, reason } = description
     return { table, asset, treatment, reason, typeValues, label, rows: rows.map(({ row }) => row), sum }

@@ -6,7 +6,7 @@ import { splitEntry } from './questions.ts'
 import { type Table, TableError } from './table.ts'
 
 /** Returns the `content` of every row. Identical rows are told apart by a number. */
-function describeRows({ rows }: Table): readonly string[] {
+function listRowContents({ rows }: Table): readonly string[] {
   const counts = new Map<string, number>()
   return rows.map((cells) => {
     const text = formatRowCells(cells).join(' | ')
@@ -18,13 +18,15 @@ function describeRows({ rows }: Table): readonly string[] {
 
 /** Records each row's content in its override, so that the override can be saved. */
 export function addRowContents(overrides: readonly RowOverride[], table: Table): readonly RowOverride[] {
-  const contents = overrides.length === 0 ? [] : describeRows(table)
+  const contents = overrides.length === 0 ? [] : listRowContents(table)
   return overrides.map((override) => ({ ...override, content: contents[override.row - 1] }))
 }
 
 /** Moves saved overrides to where their rows are now. It drops those whose row is gone. */
 export function relocateOverrides(overrides: readonly RowOverride[], table: Table): readonly RowOverride[] {
-  const indexes = new Map(overrides.length === 0 ? [] : describeRows(table).map((content, index) => [content, index]))
+  const indexes = new Map(
+    overrides.length === 0 ? [] : listRowContents(table).map((content, index) => [content, index]),
+  )
   return overrides.flatMap((override) => {
     const { content, treat, amount, time, row } = override
     const index = content === undefined ? row - 1 : indexes.get(content)
@@ -42,7 +44,7 @@ export interface RowEdit extends RowOverride {
 }
 
 /** Matches an amount in an override. */
-export const OVERRIDE_AMOUNT = /^[+-]?\d+(?:\.\d+)?$/
+export const OVERRIDE_AMOUNT_PATTERN = /^[+-]?\d+(?:\.\d+)?$/
 
 /** @throws {TableError} if the entry is malformed */
 export function parseRowEdit(entry: string): RowEdit {
@@ -53,7 +55,7 @@ export function parseRowEdit(entry: string): RowEdit {
   const edit = { table, row: Number(number) }
   const treat = value.toLowerCase() === 'count' ? 'count' : parseTreatment(value)
   if (treat !== undefined) return { ...edit, treat }
-  if (OVERRIDE_AMOUNT.test(value)) return { ...edit, amount: value }
+  if (OVERRIDE_AMOUNT_PATTERN.test(value)) return { ...edit, amount: value }
   if (isOverrideTime(value)) return { ...edit, time: value }
   throw new TableError(
     `--row ${entry} must end in skip, count, in, out or signed, an amount such as -0.5, or a time such as 2026-11-05 14:05`,

@@ -1,5 +1,5 @@
-import { DATE_ORDERS, readClock, readTime } from './dates.ts'
-import { readDecimal } from './decimals.ts'
+import { DATE_ORDERS, parseTimeOfDay, parseCellTime } from './dates.ts'
+import { parseCellDecimal } from './decimals.ts'
 import { type Cell, formatCell } from './table.ts'
 
 /** Whether a cell still means what it did. Spreadsheets save what they show: fewer digits, other formats, and no seconds. */
@@ -22,7 +22,7 @@ function isSameNumber(cell: Cell | undefined, original: string): boolean {
 }
 
 function readBothWays(value: Cell | undefined): readonly { text: string; unit: string }[] {
-  return (['.', ','] as const).flatMap((mark) => readDecimal(value, mark) ?? [])
+  return (['.', ','] as const).flatMap((mark) => parseCellDecimal(value, mark) ?? [])
 }
 
 function isSameTime(cell: Cell | undefined, original: string): boolean {
@@ -33,8 +33,8 @@ function isSameTime(cell: Cell | undefined, original: string): boolean {
 }
 
 function listTimeReadings(cell: Cell | undefined): readonly string[] {
-  const clock = readClock(cell)
+  const clock = parseTimeOfDay(cell)
   const readings =
-    clock === undefined ? DATE_ORDERS.flatMap((order) => readTime(cell, order) ?? []) : [{ ...clock, day: '' }]
+    clock === undefined ? DATE_ORDERS.flatMap((order) => parseCellTime(cell, order) ?? []) : [{ ...clock, day: '' }]
   return readings.map(({ day, time = '00:00:00', offset = '+00:00' }) => `${offset} ${day} ${time.slice(0, 8)}`)
 }

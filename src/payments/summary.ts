@@ -1,5 +1,5 @@
 import { DAY_MS } from '../lib/moment.ts'
-import { counted, enumerated } from '../lib/text.ts'
+import { formatCount, formatList } from '../lib/text.ts'
 import { UNISWAP } from '../protocol/uniswap-v3.ts'
 import { findUnit } from './assets.ts'
 import { formatGrouped, sumDecimals } from './money.ts'
@@ -7,7 +7,7 @@ import type { OtherRow, PaymentTable } from './payments.ts'
 import { quoteArgument } from './questions.ts'
 import type { PaymentFile } from './read-files.ts'
 import { type AmountColumn, isMainAmount } from './read-rows.ts'
-import { formatRows, hasContent } from './table.ts'
+import { formatRowNumbers, hasContent } from './table.ts'
 import type { UnvaluedRow, ValuedPayments } from './value-payments.ts'
 
 /** Longer lists are cut off. The valued table has every row's reason. */
@@ -27,19 +27,19 @@ export interface PaymentSummary {
   readonly refused: readonly string[]
 }
 
-export function summarize(
-  { count, amount, total, converted, proven, computed, unprovenMs, others, notes }: ValuedPayments,
+export function summarizePayments(
+  { count, amount, total, converted, proven, computed, oldestUnprovenMs: unprovenMs, others, notes }: ValuedPayments,
   { files, pair, nowMs }: { readonly files: readonly PaymentFile[]; readonly pair: string; readonly nowMs: number },
 ): PaymentSummary {
   const [asset = '', currency = ''] = pair.split('-')
   const isFromToday = unprovenMs !== undefined && unprovenMs >= nowMs - (nowMs % DAY_MS)
   const provenLater = `, ${count - proven - computed} can be proven ${isFromToday ? 'tomorrow' : 'once the day is signed'}`
-  const unsigned = computed === 0 ? '' : `, ${computed} ${UNISWAP.computed}`
+  const unsigned = computed === 0 ? '' : `, ${computed} ${UNISWAP.computedLabel}`
   const convertedTotal = converted === undefined ? '' : `, ${formatGrouped(converted.total)} ${converted.currency}`
   const byKind = Object.groupBy(others, ({ kind }) => kind)
   const { 'other-asset': otherAssets = [], 'no-payment': skipped = [], 'no-amount': empty = [], refused = [] } = byKind
   const counts = [
-    counted(count, 'payment'),
+    formatCount(count, 'payment'),
     otherAssets.length > 0 && `${otherAssets.length.toLocaleString('en')} in other assets (${formatSums(otherAssets)})`,
     skipped.length > 0 && `${skipped.length.toLocaleString('en')} skipped`,
     empty.length > 0 && `${empty.length.toLocaleString('en')} without an amount`,
@@ -47,9 +47,9 @@ export function summarize(
   ]
   return {
     source: [...files.flatMap(describeFile), ...notes],
-    value: `${counted(count, 'payment')}, ${formatGrouped(amount)} ${asset}: ${formatGrouped(total)} ${currency}${convertedTotal}`,
-    proof: `${counted(proven, 'price')} ${proven === 1 ? 'is' : 'are'} proven${unprovenMs === undefined ? '' : provenLater}${unsigned}`,
-    counts: `${counted(count + others.length, 'row')}: ${counts.filter((text) => text !== false).join(', ')}`,
+    value: `${formatCount(count, 'payment')}, ${formatGrouped(amount)} ${asset}: ${formatGrouped(total)} ${currency}${convertedTotal}`,
+    proof: `${formatCount(proven, 'price')} ${proven === 1 ? 'is' : 'are'} proven${unprovenMs === undefined ? '' : provenLater}${unsigned}`,
+    counts: `${formatCount(count + others.length, 'row')}: ${counts.filter((text) => text !== false).join(', ')}`,
     withoutAmount: listReasons(empty),
     refused: listReasons(refused),
   }
@@ -66,7 +66,7 @@ function listReasons(rows: readonly UnvaluedRow[]): readonly string[] {
     const [{ table, reason, remedy, row: firstRow }] = group
     const rowArgument = table.name === '' ? String(firstRow + 1) : `${quoteArgument(table.name)}:${firstRow + 1}`
     const advice = remedy === undefined ? '' : `. Use ${remedy.replaceAll('--row ROW', () => `--row ${rowArgument}`)}`
-    return `${table.name && `${table.name}, `}${formatRows(group.map(({ row }) => row))}: ${reason}${advice}`
+    return `${table.name && `${table.name}, `}${formatRowNumbers(group.map(({ row }) => row))}: ${reason}${advice}`
   })
   if (messages.length <= MAX_LISTED + 1) return messages
   return [
@@ -82,7 +82,7 @@ function formatSums(rows: readonly OtherRow[]): string {
     byAsset,
     ([asset, group]) => `${formatGrouped(sumDecimals(group.flatMap(({ amount }) => amount ?? [])))} ${asset}`,
   )
-  return enumerated(sums, MAX_LISTED)
+  return formatList(sums, MAX_LISTED)
 }
 
 /** Describes which sheets and columns of a file were read, and what was assumed. */
@@ -97,7 +97,7 @@ export function describeUnreadSheets({ name, file, tables }: PaymentFile): reado
   const unread = file.tables.filter((sheet) => hasContent(sheet) && !tables.some(({ table }) => table === sheet))
   if (unread.length === 0) return []
   const sheetNames = unread.map(({ sheet }) => `"${sheet}"`)
-  return [`${name}: not read: ${unread.length === 1 ? 'sheet' : 'sheets'} ${enumerated(sheetNames, 20)}`]
+  return [`${name}: not read: ${unread.length === 1 ? 'sheet' : 'sheets'} ${formatList(sheetNames, 20)}`]
 }
 
 const RULE_DESCRIPTIONS = { moment: 'times', close: 'last price of each day', mean: 'mean of each day' } as const

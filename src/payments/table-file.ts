@@ -1,4 +1,4 @@
-import { readEncoding } from './encoding.ts'
+import { detectEncoding } from './encoding.ts'
 import { MAX_FILE_BYTES, MAX_ROWS, createLimitError } from './limits.ts'
 import { type AddedCell, type Table, TableError, type TableFile, cleanText } from './table.ts'
 
@@ -18,7 +18,7 @@ export interface NamedBytes {
  * @throws {TableError} if it has another format or is too large, with its name
  */
 export async function openTableFile({ name, bytes }: NamedBytes, { isValued = false } = {}): Promise<TableFile> {
-  requireSize(name, isValued ? bytes.length / 2 : bytes.length)
+  requireFileSizeLimit(name, isValued ? bytes.length / 2 : bytes.length)
   try {
     return await readTables(bytes)
   } catch (cause) {
@@ -38,7 +38,7 @@ async function readTables(bytes: Uint8Array): Promise<TableFile> {
 }
 
 /** @throws {TableError} when a file is too large to be read */
-export function requireSize(name: string, bytes: number): void {
+export function requireFileSizeLimit(name: string, bytes: number): void {
   if (bytes > MAX_FILE_BYTES) throw new TableError(`${name}: ${createLimitError(MAX_FILE_BYTES / 1e6, 'MB').message}`)
 }
 
@@ -55,7 +55,7 @@ interface RawRow {
  * @throws {TableError}
  */
 export function readTextTable(bytes: Uint8Array): TableFile {
-  const encoding = readEncoding(bytes)
+  const encoding = detectEncoding(bytes)
   const [mark = ''] = /^(?:\u{feff}|\xef\xbb\xbf)/u.exec(encoding.raw) ?? []
   const text = encoding.raw.slice(mark.length)
   const separator = findSeparator(text)

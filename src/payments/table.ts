@@ -1,5 +1,5 @@
 import { memoize } from '../lib/memoize.ts'
-import { enumerated } from '../lib/text.ts'
+import { formatList } from '../lib/text.ts'
 
 /**
  * What a spreadsheet or text file has in a cell. A `Date` is what clocks showed, in its UTC members: files have no time zones.
@@ -22,7 +22,7 @@ export class Quantity {
 }
 
 /** A cell with its row. */
-export interface PlacedCell {
+export interface CellWithRow {
   readonly row: number
   readonly cell: Cell
 }
@@ -40,7 +40,7 @@ export interface Table {
   /** By their place in the file. */
   readonly rows: readonly (readonly Cell[])[]
   /** How a filter, or somebody, has taken a cell of a workbook out without deleting it. */
-  readonly findRemoval?: (row: number, place: number) => 'hidden' | 'struck out' | undefined
+  readonly findRemovalReason?: (row: number, place: number) => 'hidden' | 'struck out' | undefined
   /** Whether its sheet is hidden. */
   readonly isHidden?: boolean
 }
@@ -72,11 +72,11 @@ export function cleanText(text: string): string {
 }
 
 export function formatCell(cell: Cell | undefined): string {
-  return cell instanceof Date ? dateText(cell) : String(cell ?? '')
+  return cell instanceof Date ? formatDateCell(cell) : String(cell ?? '')
 }
 
 /** Each date is read many times. */
-const dateText = memoize((date: Date): string =>
+const formatDateCell = memoize((date: Date): string =>
   (date.toJSON() ?? 'no date').slice(0, 19).replace('T00:00:00', '').replace('T', ' '),
 )
 
@@ -89,12 +89,12 @@ export function hasContent({ rows }: Table): boolean {
 }
 
 /** A cell in a message. */
-export function describeCell({ row, cell }: PlacedCell): string {
+export function describeCell({ row, cell }: CellWithRow): string {
   return `"${formatCell(cell).slice(0, 40)}" in row ${row + 1}`
 }
 
 /** The first of some rows, as spreadsheets number them. */
-export function formatRows(rows: readonly number[]): string {
+export function formatRowNumbers(rows: readonly number[]): string {
   const numbers = rows.map((row) => String(row + 1))
-  return `row${rows.length === 1 ? '' : 's'} ${enumerated(numbers, 5)}`
+  return `row${rows.length === 1 ? '' : 's'} ${formatList(numbers, 5)}`
 }

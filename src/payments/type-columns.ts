@@ -1,10 +1,10 @@
 import { isAsset, isFiatCurrency } from './assets.ts'
-import { type Column, areMost, hasAmounts, identifyColumn, requireColumn } from './columns.ts'
+import { type Column, mostCellsMatch, hasAmounts, getColumnId, requireColumn } from './columns.ts'
 import { isDate } from './dates.ts'
 import type { Mapping, TypeMapping } from './mapping.ts'
 import { sumDecimals } from './money.ts'
 import { isFeeColumn } from './propose-columns.ts'
-import type { Draft } from './questions.ts'
+import type { MappingDraft } from './questions.ts'
 import { type Row, isMainAmount, resolveAmountColumns } from './read-rows.ts'
 import { findFlagLabels, normalizeType } from './read-types.ts'
 import { type Cell, formatCell } from './table.ts'
@@ -31,10 +31,10 @@ export function findMeaning(value: string): 'doubtful' | 'failed' | 'in' | 'out'
 }
 
 /** Returns the role of a type column that a known export or a mapping file already has. */
-export function getTypeRole({ column, read }: TypeMapping, { columns }: Draft): TypeCandidate['role'] {
+export function getTypeRole({ column, read }: TypeMapping, { columns }: MappingDraft): TypeCandidate['role'] {
   if (read === 'keyword') return 'remark'
   if (read !== undefined && read !== 'flag') return 'hint'
-  return read === 'flag' || isStatusHeader(requireColumn(columns, column ?? '').plain) ? 'status' : 'type'
+  return read === 'flag' || isStatusHeader(requireColumn(columns, column ?? '').normalizedName) ? 'status' : 'type'
 }
 
 /**
@@ -42,7 +42,11 @@ export function getTypeRole({ column, read }: TypeMapping, { columns }: Draft): 
  *
  * @param rows - the rows with an amount of the base asset
  */
-export function findTypeCandidates(draft: Draft, mapping: Mapping, rows: readonly Row[]): readonly TypeCandidate[] {
+export function findTypeCandidates(
+  draft: MappingDraft,
+  mapping: Mapping,
+  rows: readonly Row[],
+): readonly TypeCandidate[] {
   const { columns } = draft
   const amounts = mapping.amounts.filter(({ direction }) => direction !== 'opposite')
   const usedNames = [
@@ -52,8 +56,8 @@ export function findTypeCandidates(draft: Draft, mapping: Mapping, rows: readonl
   ]
   const used = new Set(usedNames.flatMap((name) => (name === undefined ? [] : requireColumn(columns, name))))
   const hasKnownHeaders =
-    HEADERS.time.test(requireColumn(columns, mapping.time).plain) ||
-    amounts.some(({ column }) => HEADERS.amount.test(requireColumn(columns, column).plain))
+    HEADERS.time.test(requireColumn(columns, mapping.time).normalizedName) ||
+    amounts.some(({ column }) => HEADERS.amount.test(requireColumn(columns, column).normalizedName))
   const context = {
     columns,
     isJournal: rows.length > 1 && sumDecimals(rows.map(({ legs }) => legs[0]?.amount ?? '')) === '0',
@@ -64,7 +68,7 @@ export function findTypeCandidates(draft: Draft, mapping: Mapping, rows: readonl
     .flatMap((column): TypeCandidate | readonly [] => {
       const found = classifyColumn(column, context)
       if (found === undefined) return []
-      const name = identifyColumn(column, columns)
+      const name = getColumnId(column, columns)
       const { role, read, values = {} } = found
       // A mapping file has already chosen its type columns. The others are only searched for words that cast doubt on it.
       if (draft.origin === 'mapping file' && read === undefined)
@@ -90,15 +94,15 @@ function classifyColumn(
   column: Column,
   { columns, isJournal, isForeign }: TableContext,
 ): (Partial<TypeMapping> & Pick<TypeCandidate, 'role'>) | undefined {
-  const { plain, cells } = column
+  const { normalizedName: plain, cells } = column
   const role = isStatusHeader(plain) ? 'status' : 'type'
   const hasTypeHeader = role === 'status' || (HEADERS.type.test(plain) && !HEADERS.notType.test(plain))
   // An empty column goes into the mapping too, because it may be filled next month.
   if (cells.length === 0) return hasTypeHeader ? { role } : undefined
 
-  if (plain === 'confirmations' || areMost(column, (cell) => isFlag(cell) || isDate(cell))) {
+  if (plain === 'confirmations' || mostCellsMatch(column, (cell) => isFlag(cell) || isDate(cell))) {
     const labels = findFlagLabels(column)
-    const hasDates = areMost(column, isDate)
+    const hasDates = mostCellsMatch(column, isDate)
     if (labels?.yes === 'out' && !hasDates && !isFeeHeader(plain)) return { role: 'type', read: 'flag' }
     if (labels !== undefined && labels.yes !== 'out' && labels.yes !== 'final') return { role: 'status', read: 'flag' }
     if (hasDates) return undefined
@@ -107,12 +111,12 @@ function classifyColumn(
 
   const values = [...new Set(cells.map(({ cell }) => formatCell(cell)))]
   const hasTypeWords =
-    areMost(column, isTypeWord) && values.some((value) => !['payment', '-'].includes(normalizeType(value)))
+    mostCellsMatch(column, isTypeWord) && values.some((value) => !['payment', '-'].includes(normalizeType(value)))
   const hasPaidStatus =
-    areMost(column, (cell) => !formatCell(cell).includes(' ')) &&
+    mostCellsMatch(column, (cell) => !formatCell(cell).includes(' ')) &&
     values.some((value) => value.length < 12 && PAID_STATUSES.test(normalizeType(value)))
   // As in a column of arrows, or one called `D/C`.
-  const hasMarks = /^.\/.$/.test(plain) || areMost(column, (cell) => /^\p{S}\p{M}?$/u.test(formatCell(cell)))
+  const hasMarks = /^.\/.$/.test(plain) || mostCellsMatch(column, (cell) => /^\p{S}\p{M}?$/u.test(formatCell(cell)))
   const hasRepeatedWords =
     values.length < Math.min(6, cells.length) && values.every((value) => /^[\p{L} ]+$/u.test(value))
   const isJournalAccount = isJournal && /account|konto/.test(plain)
@@ -120,9 +124,11 @@ function classifyColumn(
     return { role }
 
   if (HEADERS.balance.test(plain)) return { role: 'hint', read: 'balance' }
-  if (VALUE_HEADERS.test(plain) && !isFeeHeader(plain) && areMost(column, (cell) => /\d/.test(formatCell(cell))))
+  if (VALUE_HEADERS.test(plain) && !isFeeHeader(plain) && mostCellsMatch(column, (cell) => /\d/.test(formatCell(cell))))
     return { role: 'hint', read: 'sign' }
-  return areMost(column, (cell) => /\p{L}{3}/u.test(formatCell(cell))) ? { role: 'remark', read: 'keyword' } : undefined
+  return mostCellsMatch(column, (cell) => /\p{L}{3}/u.test(formatCell(cell)))
+    ? { role: 'remark', read: 'keyword' }
+    : undefined
 }
 
 function isTypeWord(cell: Cell): boolean {
@@ -137,7 +143,7 @@ function isFlag(cell: Cell): boolean {
 /** A sender may be the user if it also receives something, or if it sends everything. */
 function findOwnAddresses(senders: Column, columns: readonly Column[]): TypeMapping['values'] {
   const from = listAddresses(senders)
-  const to = listAddresses(columns.find(({ plain }) => HEADERS.recipient.test(plain)))
+  const to = listAddresses(columns.find(({ normalizedName: plain }) => HEADERS.recipient.test(plain)))
   const own = from.size === 1 && to.size > 1 ? from : [...from].filter((address) => to.has(address))
   return Object.fromEntries(Array.from(own, (address) => [address, null]))
 }
@@ -147,26 +153,26 @@ function listAddresses(column: Column | undefined): ReadonlySet<string> {
 }
 
 /** Explains why a table's columns look like those of a list of withdrawals or exchanges, if they do. */
-export function findWithdrawalLayout(draft: Draft, mapping: Mapping, rows: readonly Row[]): string | undefined {
+export function findWithdrawalLayout(draft: MappingDraft, mapping: Mapping, rows: readonly Row[]): string | undefined {
   const filled = draft.columns.filter(({ cells }) => cells.length > 0)
   const amount = resolveAmountColumns(draft, mapping).find(isMainAmount)?.column
   // In `ETH from customer`, "from" is not a direction.
-  const header = amount?.plain.replace(' from ', ' ') ?? ''
+  const header = amount?.normalizedName.replace(' from ', ' ') ?? ''
   const hasOutgoingHeader = HEADERS.outgoing.test(header) && !HEADERS.incoming.test(header)
   if (hasOutgoingHeader && draft.answers.amount === undefined) return `the amounts are in "${amount?.name}"`
-  const withdrawal = filled.find(({ plain }) => HEADERS.withdrawal.test(plain))
+  const withdrawal = filled.find(({ normalizedName: plain }) => HEADERS.withdrawal.test(plain))
   if (withdrawal !== undefined) return `there is a column "${withdrawal.name}"`
   // A second asset in the same row is what the amount was exchanged for, or what it was bought with.
   const assetColumns = filled.filter(
-    (column) => HEADERS.asset.test(column.plain) && !isFeeColumn(column, draft.columns),
+    (column) => HEADERS.asset.test(column.normalizedName) && !isFeeColumn(column, draft.columns),
   )
   const secondAsset = assetColumns.find(({ index }) =>
     rows.some(({ cells }) => isOtherTicker(formatCell(cells[index]), draft.base)),
   )
   if (secondAsset !== undefined) return `"${secondAsset.name}" names a second asset in the same rows`
   // Exchanges charge a fee for sending to an address, but not for receiving.
-  const fee = filled.find((column) => isFeeHeader(column.plain) && hasAmounts(column))
-  const address = filled.find(({ plain }) => HEADERS.address.test(plain))
+  const fee = filled.find((column) => isFeeHeader(column.normalizedName) && hasAmounts(column))
+  const address = filled.find(({ normalizedName: plain }) => HEADERS.address.test(plain))
   return fee && address && `the rows have a fee ("${fee.name}") and an address ("${address.name}")`
 }
 

@@ -1,16 +1,16 @@
 import { UNISWAP } from '../protocol/uniswap-v3.ts'
-import type { PriceSource } from './day-prices.ts'
+import type { PaymentPriceSource } from './day-prices.ts'
 import type { MappingFile } from './mapping-file.ts'
-import { NO_DOLLARS, readOfficialRates } from './official-rates.ts'
+import { USDC_CONVERSION_MESSAGE, readOfficialRates } from './official-rates.ts'
 import type { Answers } from './questions.ts'
 import { type PaymentFile, readPaymentFiles } from './read-files.ts'
-import { type PaymentSummary, describeFile, summarize } from './summary.ts'
+import { type PaymentSummary, describeFile, summarizePayments } from './summary.ts'
 import type { NamedBytes } from './table-file.ts'
 import { TableError } from './table.ts'
 import { type ValuedPayments, valuePayments } from './value-payments.ts'
 
 /** What the command and the page know of the network, and what the user wants. */
-export interface ValueRequest extends Omit<PriceSource, 'pair'> {
+export interface ValueRequest extends Omit<PaymentPriceSource, 'pair'> {
   readonly answers: Answers & { readonly pair?: string | undefined; readonly currency?: string | undefined }
   readonly mappingFile?: MappingFile | undefined
   /** The file with official rates. */
@@ -73,7 +73,7 @@ function choosePair({ answers: { pair: chosen, currency }, rates, pairs }: Value
   )
   const [pair, another] = new Set(possible)
   if (pair === undefined && all.every((each) => each.endsWith('-USDC')) && all.length > 0)
-    throw new TableError(NO_DOLLARS)
+    throw new TableError(USDC_CONVERSION_MESSAGE)
   if (pair === undefined)
     throw new TableError(`${has}values in another currency need its official rates, as ${RATES_EXAMPLE}`)
   if (another !== undefined) throw new TableError(`${has}choose one, as --pair ${pair}`)
@@ -97,7 +97,7 @@ export async function valueFiles(opened: OpenedPayments, request: ValueRequest):
     request.rates && (await readOfficialRates(request.rates, { from, to: answers.currency?.toUpperCase() ?? '' }))
   // A pair that the network does not sign any more has prices of the past.
   const lacking = new TableError(
-    `the network has prices of ${pairs.join(', ')}, and not of ${pair}: ${pairs.join() === UNISWAP.pair ? NO_DOLLARS : `convert them with ${RATES_EXAMPLE}`}`,
+    `the network has prices of ${pairs.join(', ')}, and not of ${pair}: ${pairs.join() === UNISWAP.pair ? USDC_CONVERSION_MESSAGE : `convert them with ${RATES_EXAMPLE}`}`,
   )
   const isLacking = chain === undefined && pairs.length > 0 && !pairs.includes(pair)
   const valued = await valuePayments(files, { pair, client, chain, ownPrices: answers.ownPrices, rates }).catch(
@@ -109,5 +109,5 @@ export async function valueFiles(opened: OpenedPayments, request: ValueRequest):
   const contents = await Promise.all(
     files.map(async ({ file, tables }) => file.write(valued.added, tables[0]?.decimalMark)),
   )
-  return { pair, files, valued, summary: summarize(valued, { files, pair, nowMs }), contents }
+  return { pair, files, valued, summary: summarizePayments(valued, { files, pair, nowMs }), contents }
 }

@@ -1,27 +1,27 @@
 import { isErr } from '../lib/result.ts'
-import { shortId } from '../lib/text.ts'
+import { shortenId } from '../lib/text.ts'
 import type { MomentRule, MomentsProof } from '../protocol/proofs/verify-moments.ts'
 import { UNISWAP } from '../protocol/uniswap-v3.ts'
 import {
   type BoundLedger,
   type BoundPayment,
   type BoundTable,
-  CODE_HEADING,
-  MEAN_ID,
-  PROVEN_COLUMNS,
+  CODE_HEADER,
+  MEAN_PRICE_ID,
+  PROVEN_COLUMN_COUNT,
   createSealer,
 } from './binding.ts'
 import { type Column, requireColumn } from './columns.ts'
 import { isDate } from './dates.ts'
-import { type FoundPrice, type PriceSource, momentRule, readDayPrices } from './day-prices.ts'
+import { type PaymentPrice, type PaymentPriceSource, toMomentRule, fetchDayPrices } from './day-prices.ts'
 import { getDecimalPlaces, sumDecimals, computeValue } from './money.ts'
 import type { OfficialRate, OfficialRates } from './official-rates.ts'
-import { compareOwnPrices } from './own-prices.ts'
+import { compareFilePrices } from './own-prices.ts'
 import type { OtherRow, Payment, PaymentTable } from './payments.ts'
-import { proveMoments } from './prove-moments.ts'
+import { createPaymentsProof } from './prove-moments.ts'
 import type { PaymentFile } from './read-files.ts'
 import { type AddedCell, type AddedCells, type Table, formatCell, isFilled } from './table.ts'
-import { formatClock } from './zones.ts'
+import { formatLocalDateTime } from './zones.ts'
 
 /** A line without a value. */
 export interface UnvaluedRow extends OtherRow {
@@ -47,12 +47,12 @@ export interface ValuedPayments {
   /** How many have a price that nobody has signed. */
   readonly computed: number
   /** The time of the oldest other one, milliseconds since the Unix epoch; undefined if all are proven. */
-  readonly unprovenMs: number | undefined
+  readonly oldestUnprovenMs: number | undefined
   /** Undefined without a price that can be proven. */
   readonly proof: MomentsProof | undefined
 }
 
-interface ValueOptions extends PriceSource {
+interface ValueOptions extends PaymentPriceSource {
   /** Whether prices in the files may differ from ours. */
   readonly ownPrices?: 'ignore' | undefined
   /** Those of a currency that the network does not sign. */
@@ -63,7 +63,7 @@ export interface ValuedPayment {
   readonly table: PaymentTable
   readonly payment: Payment
   readonly rule: MomentRule
-  readonly found: FoundPrice
+  readonly price: PaymentPrice
   /** Rounded decimal text. */
   readonly value: string
   /** That in the currency of official rates. */
@@ -88,49 +88,57 @@ export async function valuePayments(files: readonly PaymentFile[], options: Valu
   const [, currency = ''] = pair.split('-')
   const [places, otherPlaces] = [getDecimalPlaces(currency), getDecimalPlaces(rates?.currency ?? currency)]
   const needed = tables.flatMap((table) =>
-    table.payments.map((payment) => ({ table, payment, rule: momentRule(payment, table.rule) })),
+    table.payments.map((payment) => ({ table, payment, rule: toMomentRule(payment, table.rule) })),
   )
   const rules = needed.map(({ rule }) => rule)
-  const { days, find } = await readDayPrices(rules, timeZone, options)
+  const { days, find } = await fetchDayPrices(rules, timeZone, options)
   const valued: ValuedPayment[] = []
   const others = tables.flatMap((table) => table.others.map((line): UnvaluedRow => ({ ...line, table })))
   for (const { table, payment, rule } of needed) {
     const { row, typeValues, amount, day } = payment
     const unpriced = { table, row, typeValues, amount, asset: table.base, kind: 'refused' } as const
     const found = find(rule)
-    const rate = rates?.on(day)
+    const rate = rates?.findRate(day)
     if (isErr(found)) others.push({ ...unpriced, reason: found.error })
     else if (rate !== undefined && isErr(rate)) others.push({ ...unpriced, reason: rate.error })
     else {
       const converted = rate && computeValue(amount, rate.convert(found.value), otherPlaces)
-      valued.push({ table, payment, rule, found, value: computeValue(amount, found.value, places), converted, rate })
+      valued.push({
+        table,
+        payment,
+        rule,
+        price: found,
+        value: computeValue(amount, found.value, places),
+        converted,
+        rate,
+      })
     }
   }
-  const notes = ownPrices === 'ignore' ? [] : await compareOwnPrices(valued, { pair, client })
+  const notes = ownPrices === 'ignore' ? [] : await compareFilePrices(valued, { pair, client })
 
-  const signed = valued.filter(({ found }) => found.computed === undefined)
+  const signed = valued.filter(({ price: found }) => found.computed === undefined)
   // Payments of the same moment need one price, and their order in the file is not told.
   const inOrder = signed.toSorted((a, b) => a.payment.timeMs - b.payment.timeMs)
   const distinct = new Map(inOrder.map((each) => [getMomentKey(each.rule), each]))
-  const proof = proveMoments([...distinct.values()], days, { pair, timeZone })
+  const proof = createPaymentsProof([...distinct.values()], days, { pair, timeZone })
   const moments = new Map(proof.moments.map((moment, index) => [getMomentKey(moment), index]))
   const ofDays = new Set(proof.moments.filter(({ signedPrice }) => signedPrice === undefined).map(getMomentKey))
   const unproven = inOrder.filter(({ rule }) => !ofDays.has(getMomentKey(rule)))
 
-  const headings = addedHeadings(currency, timeZone, rates)
+  const headings = listAddedHeaders(currency, timeZone, rates)
   const sealer = createSealer()
-  const added = new Map(tables.map((table) => [table.table, unvaluedCells(table, others, headings)]))
+  const added = new Map(tables.map((table) => [table.table, createUnvaluedCells(table, others, headings)]))
   const bound = new Map(
     tables.map((table) => [table, { columns: listBoundColumns(table), rows: [] as BoundPayment[] }]),
   )
   for (const [index, valuedPayment] of valued.entries()) {
     const { table, payment, rule } = valuedPayment
-    const cells = valuedCells(valuedPayment)
+    const cells = createValuedCells(valuedPayment)
     added.get(table.table)?.set(payment.row, [{ text: sealer.createCode(index) }, ...cells])
     const { columns = [], rows } = bound.get(table) ?? {}
     const priceIndex = moments.get(getMomentKey(rule)) ?? -1
     const read = columns.map((column) => formatCell(table.table.rows[payment.row]?.[column.index]))
-    const storedCells = cells.slice(priceIndex === -1 ? 0 : PROVEN_COLUMNS)
+    const storedCells = cells.slice(priceIndex === -1 ? 0 : PROVEN_COLUMN_COUNT)
     rows?.push([priceIndex, payment.amount, read, storedCells.map((cell) => Object.values(cell ?? {}).join(''))])
   }
   const binding = {
@@ -150,42 +158,54 @@ export async function valuePayments(files: readonly PaymentFile[], options: Valu
     others: others.toSorted((a, b) => tables.indexOf(a.table) - tables.indexOf(b.table) || a.row - b.row),
     notes,
     proven: signed.length - unproven.length,
-    unprovenMs: unproven[0]?.payment.timeMs,
+    oldestUnprovenMs: unproven[0]?.payment.timeMs,
     computed: valued.length - signed.length,
     proof: moments.size === 0 ? undefined : { ...proof, ...sealer.seal(binding) },
   }
 }
 
 /** Of the column with the id of a price, or why there is none. */
-const ID_HEADING = 'Price id'
+const PRICE_ID_HEADER = 'Price id'
 
-/** Those of {@link valuedCells}. */
-function addedHeadings(currency: string, timeZone: string, rates: OfficialRates | undefined): readonly string[] {
+/** Those of {@link createValuedCells}. */
+function listAddedHeaders(currency: string, timeZone: string, rates: OfficialRates | undefined): readonly string[] {
   const ofRate = rates && [`Value (${rates.currency})`, `${currency} per ${rates.currency}`, 'Rate date', 'Rate source']
-  return [`Price (${currency})`, `Value (${currency})`, `Price time (${timeZone})`, ID_HEADING, ...(ofRate ?? [])]
+  return [`Price (${currency})`, `Value (${currency})`, `Price time (${timeZone})`, PRICE_ID_HEADER, ...(ofRate ?? [])]
 }
 
-function valuedCells({ table, payment, rule, found, value, converted, rate }: ValuedPayment): readonly AddedCell[] {
-  const { price, single, computed } = found
+function createValuedCells({
+  table,
+  payment,
+  rule,
+  price: found,
+  value,
+  converted,
+  rate,
+}: ValuedPayment): readonly AddedCell[] {
+  const { price, verifiedPrice: single, computed } = found
   const timeMs = computed === undefined ? (single?.time.getTime() ?? 0) : computed.startMs + UNISWAP.delayMs
-  const time = rule.rule === 'mean' ? payment.day : formatClock(timeMs, table.timeZone)
-  const id = computed ? `${UNISWAP.computed}: block ${computed.block}` : single ? shortId(single.id) : MEAN_ID
+  const time = rule.rule === 'mean' ? payment.day : formatLocalDateTime(timeMs, table.timeZone)
+  const id = computed
+    ? `${UNISWAP.computedLabel}: block ${computed.block}`
+    : single
+      ? shortenId(single.id)
+      : MEAN_PRICE_ID
   const cells = [{ decimal: price }, { decimal: value }, { time }, { text: id }]
   if (converted === undefined || rate === undefined) return cells
   return [...cells, { decimal: converted }, { decimal: rate.rate }, { time: rate.day }, { text: rate.source }]
 }
 
 /** What is added to the headings of a table, and to its lines without a value. */
-function unvaluedCells(
+function createUnvaluedCells(
   table: PaymentTable,
   others: readonly UnvaluedRow[],
   added: readonly string[],
 ): Map<number, readonly AddedCell[]> {
-  const headings = [CODE_HEADING, ...added].map((text) => ({ text }))
+  const headings = [CODE_HEADER, ...added].map((text) => ({ text }))
   const cells = new Map<number, readonly AddedCell[]>()
   if (table.headerRow >= 0) cells.set(table.headerRow, headings)
   for (const { row, reason } of others.filter((line) => line.table === table)) {
-    const texts = headings.map(({ text }) => (text === ID_HEADING ? { text: reason } : undefined))
+    const texts = headings.map(({ text }) => (text === PRICE_ID_HEADER ? { text: reason } : undefined))
     cells.set(row, texts)
   }
   return cells

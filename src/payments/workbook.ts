@@ -1,6 +1,6 @@
 import { type Cell as StyledCell, type RoundtripWorkbook, openXlsx, saveXlsx } from 'hucre/xlsx'
 import { isDate } from './dates.ts'
-import { readAnyDecimal } from './decimals.ts'
+import { parseAnyDecimal } from './decimals.ts'
 import { findRangeToRead, parseColumnLetters } from './sheet-extent.ts'
 import { type AddedCell, type Cell, Quantity, type Table, TableError, type TableFile, cleanText } from './table.ts'
 
@@ -41,14 +41,14 @@ function convertSheet(sheet: Sheet): Table {
   // One date or name for several payments. An amount is that of one.
   for (const { startRow, startCol, endRow } of merges) {
     const cell = rows[startRow]?.[startCol] ?? null
-    if (readAnyDecimal(cell) !== undefined && !isDate(cell)) continue
+    if (parseAnyDecimal(cell) !== undefined && !isDate(cell)) continue
     for (const row of rows.slice(startRow + 1, endRow + 1)) row[startCol] = cell
   }
   return {
     sheet: sheet.name,
     rows,
     isHidden: sheet.hidden === true || sheet.veryHidden === true,
-    findRemoval(row, place) {
+    findRemovalReason(row, place) {
       if (rowDefs?.get(row)?.hidden === true) return 'hidden'
       return sheet.cells?.get(`${row},${place}`)?.style?.font?.strikethrough === true ? 'struck out' : undefined
     },
@@ -98,7 +98,7 @@ function addColumns(sheet: Sheet, added: Iterable<readonly [number, readonly Add
     const row = sheet.rows[index] ?? []
     for (const [place, cell] of cells.entries()) {
       if (cell === undefined) continue
-      const styled = styledCell(cell)
+      const styled = toStyledCell(cell)
       while (row.length < width + place) row.push(null)
       row[width + place] = styled.value
       // Texts need no format, and a cell with one takes several times as long to write.
@@ -108,7 +108,7 @@ function addColumns(sheet: Sheet, added: Iterable<readonly [number, readonly Add
   }
 }
 
-function styledCell(cell: NonNullable<AddedCell>): StyledCell {
+function toStyledCell(cell: NonNullable<AddedCell>): StyledCell {
   if ('text' in cell) return { value: cell.text, type: 'string' }
   if ('time' in cell) {
     const value = new Date(`${cell.time.replace(' ', 'T')}${cell.time.includes(' ') ? 'Z' : ''}`)

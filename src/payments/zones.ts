@@ -1,4 +1,4 @@
-import { DAY_MS, HOUR_MS, isTimeZone, localMoments, localText, offsetsOf } from '../lib/moment.ts'
+import { DAY_MS, HOUR_MS, isTimeZone, parseLocalTime, formatLocalTime, listZoneOffsets } from '../lib/moment.ts'
 import { type Result } from '../lib/result.ts'
 
 /** What a file says of a time zone. */
@@ -6,11 +6,11 @@ interface WrittenZone {
   /** An offset, as `+09:00`, or the name of a time zone. */
   readonly zone?: string | undefined
   /** An abbreviation, as `CET`. */
-  readonly zoneName?: string | undefined
+  readonly abbreviation?: string | undefined
 }
 
 /** A date as a file has it, perhaps with a time of day. */
-export interface WrittenTime extends Pick<WrittenZone, 'zoneName'> {
+export interface WrittenTime extends Pick<WrittenZone, 'abbreviation'> {
   /** Such as `2026-01-31`. */
   readonly day: string
   /** Such as `14:05:00.123`. */
@@ -23,7 +23,7 @@ export interface WrittenTime extends Pick<WrittenZone, 'zoneName'> {
  * Abbreviations by hours from UTC. Some stand for several time zones, and people write those of standard time in summer, too: these
  * have a time zone that shows when summer is.
  */
-const ZONE_NAMES: readonly (readonly [hours: number, names: string, zone?: string])[] = [
+const ZONE_ABBREVIATIONS: readonly (readonly [hours: number, names: string, zone?: string])[] = [
   [-10, 'HST'],
   [-8, 'PST PT', 'America/Los_Angeles'],
   [-7, 'PDT'],
@@ -51,10 +51,10 @@ const ZONE_NAMES: readonly (readonly [hours: number, names: string, zone?: strin
   [13, 'NZDT'],
 ]
 
-const CITIES = [...Intl.supportedValuesOf('timeZone'), 'US/Eastern', 'US/Central', 'US/Mountain', 'US/Pacific']
+const CITY_ZONES = [...Intl.supportedValuesOf('timeZone'), 'US/Eastern', 'US/Central', 'US/Mountain', 'US/Pacific']
 
-function zonesCalled(name: string): typeof ZONE_NAMES {
-  return name === '' ? [] : ZONE_NAMES.filter(([, names]) => names.split(' ').includes(name))
+function findZonesByAbbreviation(name: string): typeof ZONE_ABBREVIATIONS {
+  return name === '' ? [] : ZONE_ABBREVIATIONS.filter(([, names]) => names.split(' ').includes(name))
 }
 
 /** As `+09:00`, of `+9` or `+0900`. */
@@ -71,7 +71,7 @@ function parseFixedOffset(text: string): string | undefined {
 }
 
 /** What {@link parsePaymentTimeZone} accepts, to follow "it should be". */
-export const PAYMENT_TIME_ZONE_TEXT = 'UTC, an IANA time zone such as Asia/Tokyo, or an offset such as +01:00'
+export const PAYMENT_TIME_ZONE_DESCRIPTION = 'UTC, an IANA time zone such as Asia/Tokyo, or an offset such as +01:00'
 
 /** Parses a time zone as a user types it. Offsets are returned in the form `+01:00`. */
 export function parsePaymentTimeZone(text: string): string | undefined {
@@ -81,22 +81,22 @@ export function parsePaymentTimeZone(text: string): string | undefined {
 }
 
 /** What a cell says of the time zone of its line. */
-export function readZone(text: string): WrittenZone | undefined {
+export function parseZone(text: string): WrittenZone | undefined {
   if (/^(?:[+-]\d\d?(?::?\d\d)?|0)$/.test(text)) return { zone: normalizeOffset(text) }
   return /^(?:\(?(?:UTC|GMT)(?:$| ?[+-]\d)|[A-Z]{2,4}$|[A-Z][a-z]+\/[\w/+-]+$)/.test(text)
-    ? findZone(text)
-    : zoneOfCity(text)
+    ? findZoneInText(text)
+    : findZoneByCity(text)
 }
 
 /** As `Berlin` and `Eastern Time`. */
-function zoneOfCity(text: string): WrittenZone | undefined {
+function findZoneByCity(text: string): WrittenZone | undefined {
   const end = `/${text.replace(/ (?:time|zeit)$/i, '').replaceAll(' ', '_')}`
-  const zone = text === '' ? undefined : CITIES.find((name) => name.endsWith(end))
+  const zone = text === '' ? undefined : CITY_ZONES.find((name) => name.endsWith(end))
   return zone === undefined ? undefined : { zone }
 }
 
 /** The time zone that a heading names, as `Date (UTC)`. */
-export function findZone(heading: string): WrittenZone | undefined {
+export function findZoneInText(heading: string): WrittenZone | undefined {
   const [name = ''] = /[A-Z][A-Za-z]+\/[\w/+-]+/.exec(heading) ?? []
   if (isTimeZone(name)) return { zone: name }
   const [utc, offset = ''] = /(?:utc|(?<![a-z])gmt(?![a-z])) ?([+-]\d{1,2}(?::?\d\d)?)?/i.exec(heading) ?? []
@@ -105,27 +105,29 @@ export function findZone(heading: string): WrittenZone | undefined {
   if (bareOffset !== undefined && parseFixedOffset(bareOffset) !== undefined)
     return { zone: normalizeOffset(bareOffset) }
   const words = heading.replace(/_[a-z]{3,4}$/, (end) => end.toUpperCase()).split(/[\W_]+/)
-  const zoneName = words.find((word) => zonesCalled(word).length > 0)
+  const zoneName = words.find((word) => findZonesByAbbreviation(word).length > 0)
   const [, city = ''] = /\(([A-Z][a-z][\w ]+)\)/.exec(heading) ?? []
-  return zoneName === undefined ? zoneOfCity(city) : { zoneName }
+  return zoneName === undefined ? findZoneByCity(city) : { abbreviation: zoneName }
 }
 
-const steadyOffsets = new Map<string, number | undefined>()
+const stableOffsets = new Map<string, number | undefined>()
 
 /** The offset of a time zone, unless it changes around that day. `Intl` is too slow to ask it for each payment. */
-function steadyOffset(ms: number, zone: string): number | undefined {
+function getStableOffset(ms: number, zone: string): number | undefined {
   const key = `${zone} ${Math.floor(ms / DAY_MS)}`
-  if (!steadyOffsets.has(key)) {
-    const [first, next] = offsetsOf(zone, ms - DAY_MS, ms + 2 * DAY_MS)
-    steadyOffsets.set(key, next === undefined ? first?.offset : undefined)
+  if (!stableOffsets.has(key)) {
+    const [first, next] = listZoneOffsets(zone, ms - DAY_MS, ms + 2 * DAY_MS)
+    stableOffsets.set(key, next === undefined ? first?.offset : undefined)
   }
-  return steadyOffsets.get(key)
+  return stableOffsets.get(key)
 }
 
 /** What clocks in a time zone show, as 2026-01-31 14:05:06. */
-export function formatClock(ms: number, zone: string): string {
-  const offset = steadyOffset(ms, zone)
-  return offset === undefined ? localText(ms, zone) : new Date(ms + offset).toISOString().slice(0, 19).replace('T', ' ')
+export function formatLocalDateTime(ms: number, zone: string): string {
+  const offset = getStableOffset(ms, zone)
+  return offset === undefined
+    ? formatLocalTime(ms, zone)
+    : new Date(ms + offset).toISOString().slice(0, 19).replace('T', ' ')
 }
 
 /**
@@ -134,18 +136,18 @@ export function formatClock(ms: number, zone: string): string {
  * @param zone - an offset or a time zone, for times that say none
  */
 export function resolveTime(
-  { day, time = '00:00:00', offset, zoneName = '' }: WrittenTime,
+  { day, time = '00:00:00', offset, abbreviation: zoneName = '' }: WrittenTime,
   zone: string | undefined,
 ): Result<number> {
-  const named = offset === undefined ? zonesCalled(zoneName) : []
+  const named = offset === undefined ? findZonesByAbbreviation(zoneName) : []
   const fixed = offset ?? (named.length === 0 && /^[+-]|^UTC$/.test(zone ?? '') ? zone?.replace('UTC', 'Z') : undefined)
   const shownMs = Date.parse(`${day}T${time}${fixed ?? 'Z'}`)
   if (Number.isNaN(shownMs)) return { error: 'there is no such time' }
   if (fixed !== undefined) return shownMs
   const momentsIn = (name: string): readonly number[] => {
-    const steady = steadyOffset(shownMs, name)
+    const steady = getStableOffset(shownMs, name)
     if (steady !== undefined) return [shownMs - steady]
-    return localMoments(`${day} ${time.slice(0, 8)}`, name).map((ms) => ms + (shownMs % 1_000))
+    return parseLocalTime(`${day} ${time.slice(0, 8)}`, name).map((ms) => ms + (shownMs % 1_000))
   }
   const moments = zone === undefined ? [] : momentsIn(zone)
   for (const [hours, , ownZone] of named) {

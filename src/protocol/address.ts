@@ -22,11 +22,11 @@ export function parseAddress(text: string): Address | undefined {
   const digits = text.slice(2)
   const address = `0x${digits.toLowerCase()}` as Address
   if (digits === digits.toLowerCase() || digits === digits.toUpperCase()) return address
-  return checksumAddress(address) === text ? address : undefined
+  return toChecksumAddress(address) === text ? address : undefined
 }
 
 /** The address with its EIP-55 checksum, for people. */
-export function checksumAddress(address: Address): string {
+export function toChecksumAddress(address: Address): string {
   const digits = address.slice(2)
   const hash = toHex(keccak256(encodeUtf8(digits))).slice(2)
   const checked = Array.from(digits, (digit, index) => (hash.charAt(index) >= '8' ? digit.toUpperCase() : digit))
@@ -38,11 +38,11 @@ export function checksumAddress(address: Address): string {
  *
  * @param publicKey - uncompressed, 65 bytes, first byte 4
  */
-export function addressOfPublicKey(publicKey: Uint8Array): Address {
-  return addressFromBytes(keccak256(publicKey.subarray(1)).subarray(12))
+export function publicKeyToAddress(publicKey: Uint8Array): Address {
+  return bytesToAddress(keccak256(publicKey.subarray(1)).subarray(12))
 }
 
 /** @param bytes - {@link ADDRESS_BYTES} long */
-export function addressFromBytes(bytes: Uint8Array): Address {
+export function bytesToAddress(bytes: Uint8Array): Address {
   return toHex(bytes) as Address
 }

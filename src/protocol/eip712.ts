@@ -1,5 +1,5 @@
 import { encodeUtf8 } from '../lib/text.ts'
-import { type Hex, toHex, writeCount, writeHex } from './hex.ts'
+import { type Hex, toHex, writeUint64, writeHex } from './hex.ts'
 import { keccak256 } from './keccak.ts'
 
 /**
@@ -71,59 +71,67 @@ export class Struct<const Texts extends StructTexts, Name extends keyof Texts & 
 
   /** The struct hash, which is the same in all networks. */
   hash(value: StructValue<Texts, Name>): Uint8Array {
-    this.#hash ??= createHash(this.types, this.#name)
+    this.#hash ??= createStructHasher(this.types, this.#name)
     return this.#hash(value)
   }
 
   /** What is signed in a network: keccak256(0x1901 ‖ domain separator ‖ struct hash). */
-  digest(network: string, value: StructValue<Texts, Name>): Hex {
-    const preimage = preimageOf(network)
+  computeDigest(network: string, value: StructValue<Texts, Name>): Hex {
+    const preimage = getPreimageBuffer(network)
     preimage.set(this.hash(value), 34)
     return toHex(keccak256(preimage))
   }
 
-  /** What {@link digest} hashes. */
-  typedData(network: string, value: StructValue<Texts, Name>): TypedData {
-    const message = jsonOf(this.types, this.#name, value) as Members
-    return { domain: domainOf(network), types: { ...DOMAIN.types, ...this.types }, primaryType: this.#name, message }
+  /** What {@link computeDigest} hashes. */
+  toTypedData(network: string, value: StructValue<Texts, Name>): TypedData {
+    const message = toJsonValue(this.types, this.#name, value) as Members
+    return {
+      domain: getDomain(network),
+      types: { ...DOMAIN_STRUCT.types, ...this.types },
+      primaryType: this.#name,
+      message,
+    }
   }
 
-  toSign(network: string, value: StructValue<Texts, Name>): DataToSign {
-    return { digest: this.digest(network, value), typedData: () => this.typedData(network, value) }
+  getDataToSign(network: string, value: StructValue<Texts, Name>): DataToSign {
+    return { digest: this.computeDigest(network, value), typedData: () => this.toTypedData(network, value) }
   }
 }
 
 type Members = Readonly<Record<string, unknown>>
 
-export const DOMAIN = /* @__PURE__ */ new Struct('EIP712Domain', {
+export const DOMAIN_STRUCT = /* @__PURE__ */ new Struct('EIP712Domain', {
   EIP712Domain: 'string name, string version, bytes32 salt',
 })
 
 /** The domain of a network. Its salt, the keccak256 of the network's name, keeps networks apart. */
-export function domainOf(network: string): TypedData['domain'] {
-  return { name: 'gossip-price', version: '1', salt: toHex(hashText(network)) }
+export function getDomain(network: string): TypedData['domain'] {
+  return { name: 'gossip-price', version: '1', salt: toHex(hashString(network)) }
 }
 
-function jsonOf(types: StructTypes, type: string, value: unknown): unknown {
-  if (type.endsWith('[]')) return (value as readonly unknown[]).map((item) => jsonOf(types, type.slice(0, -2), item))
-  const members = types[type]?.map((each) => [each.name, jsonOf(types, each.type, (value as Members)[each.name])])
+function toJsonValue(types: StructTypes, type: string, value: unknown): unknown {
+  if (type.endsWith('[]'))
+    return (value as readonly unknown[]).map((item) => toJsonValue(types, type.slice(0, -2), item))
+  const members = types[type]?.map((each) => [each.name, toJsonValue(types, each.type, (value as Members)[each.name])])
   if (members !== undefined) return Object.fromEntries(members)
   return typeof value === 'number' || typeof value === 'bigint' ? `${value}` : value
 }
 
 /** keccak256 of a text in UTF-8. The same few texts recur in nearly all that is hashed. */
-export const hashText: (text: string) => Uint8Array = /* @__PURE__ */ memoized((text) => keccak256(encodeUtf8(text)))
+export const hashString: (text: string) => Uint8Array = /* @__PURE__ */ memoizeBounded((text) =>
+  keccak256(encodeUtf8(text)),
+)
 
 /** What is hashed last for a network: 0x1901, its domain separator, and room for the hash of a struct. */
-const preimageOf = /* @__PURE__ */ memoized((network) => {
+const getPreimageBuffer = /* @__PURE__ */ memoizeBounded((network) => {
   const preimage = new Uint8Array(66)
   preimage.set([0x19, 0x01])
-  preimage.set(DOMAIN.hash(domainOf(network)), 2)
+  preimage.set(DOMAIN_STRUCT.hash(getDomain(network)), 2)
   return preimage
 })
 
 /** Peers choose some of the texts, so what is kept is bounded. */
-function memoized(compute: (text: string) => Uint8Array): (text: string) => Uint8Array {
+function memoizeBounded(compute: (text: string) => Uint8Array): (text: string) => Uint8Array {
   const known = new Map<string, Uint8Array>()
   return (text) => {
     let result = known.get(text)
@@ -137,11 +145,11 @@ function memoized(compute: (text: string) => Uint8Array): (text: string) => Uint
 }
 
 /** The hash function of a struct: keccak256 of the hash of its type, and of 32 bytes for each member. */
-function createHash(types: StructTypes, name: string): (value: Members) => Uint8Array {
+function createStructHasher(types: StructTypes, name: string): (value: Members) => Uint8Array {
   const members = (types[name] ?? []).map((member) => ({ name: member.name, write: createWriter(types, member.type) }))
   // It is used again for the next value, since an array of more than 64 bytes takes V8 as long as a quarter of a hash.
   const words = new Uint8Array(32 * (members.length + 1))
-  words.set(typeHash(types, name))
+  words.set(computeTypeHash(types, name))
   return (value) => {
     words.fill(0, 32)
     members.forEach((member, index) => member.write(value[member.name] as never, words, 32 * (index + 1)))
@@ -150,16 +158,16 @@ function createHash(types: StructTypes, name: string): (value: Members) => Uint8
 }
 
 /** keccak256 of `Name(type member,…)`, followed by the structs that it refers to in the order of their names. */
-function typeHash(types: StructTypes, name: string): Uint8Array {
-  const encoded = [name, ...new Set(referredStructs(types, name).toSorted())]
+function computeTypeHash(types: StructTypes, name: string): Uint8Array {
+  const encoded = [name, ...new Set(findReferencedStructs(types, name).toSorted())]
     .map((struct) => `${struct}(${(types[struct] ?? []).map((member) => `${member.type} ${member.name}`).join(',')})`)
     .join('')
-  return hashText(encoded)
+  return hashString(encoded)
 }
 
-function referredStructs(types: StructTypes, name: string): readonly string[] {
+function findReferencedStructs(types: StructTypes, name: string): readonly string[] {
   const structs = (types[name] ?? []).map(({ type }) => type.replace('[]', '')).filter((type) => type in types)
-  return [...structs, ...structs.flatMap((struct) => referredStructs(types, struct))]
+  return [...structs, ...structs.flatMap((struct) => findReferencedStructs(types, struct))]
 }
 
 /** Writes a value to the 32 bytes from `at` on, which are zeros. */
@@ -177,12 +185,12 @@ function createWriter(types: StructTypes, type: string): Writer {
   }
   if (type === 'address') return (value, target, at) => writeHex(value, target, at + 12, 20)
   if (type.startsWith('bytes')) return (value, target, at) => writeHex(value, target, at, Number(type.slice(5)))
-  const hash = type === 'string' ? hashText : type in types ? createHash(types, type) : undefined
+  const hash = type === 'string' ? hashString : type in types ? createStructHasher(types, type) : undefined
   return hash === undefined ? writeInteger : (value, target, at) => target.set(hash(value), at)
 }
 
 function writeInteger(value: bigint | number | boolean, target: Uint8Array, at: number): void {
-  if (typeof value === 'number' && Number.isSafeInteger(value) && value >= 0) return writeCount(value, target, at + 32)
+  if (typeof value === 'number' && Number.isSafeInteger(value) && value >= 0) return writeUint64(value, target, at + 32)
   const view = new DataView(target.buffer)
   for (let rest = BigInt.asUintN(256, BigInt(value)), end = at + 32; rest > 0n; end -= 8, rest >>= 64n) {
     view.setBigUint64(end - 8, BigInt.asUintN(64, rest))

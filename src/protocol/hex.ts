@@ -9,11 +9,11 @@ export const ZERO_HASH: Hex = `0x${'00'.repeat(32)}`
 const DIGITS = '0123456789abcdef'
 const DIGIT_CODES = Uint8Array.from(DIGITS, (digit) => digit.charCodeAt(0))
 /** Engines limit the number of arguments of a call. */
-const BYTES_AT_ONCE = 4_096
+const MAX_BYTES_PER_CALL = 4_096
 
 /** The text is made at once: one that is joined from many parts takes twice as long until it is compared. */
 export function toHex(bytes: Uint8Array): Hex {
-  if (bytes.length > BYTES_AT_ONCE) {
+  if (bytes.length > MAX_BYTES_PER_CALL) {
     const half = bytes.length >> 1
     return `${toHex(bytes.subarray(0, half))}${toHex(bytes.subarray(half)).slice(2)}`
   }
@@ -50,7 +50,7 @@ export function writeHex(text: string, target: Uint8Array, start = 0, length = t
   for (let index = 0; index < count; index++) {
     const high = text.charCodeAt(2 * index + 2)
     const low = text.charCodeAt(2 * index + 3)
-    const byte = (digitOf(high) << 4) | digitOf(low)
+    const byte = (getDigitValue(high) << 4) | getDigitValue(low)
     target[start + index] = byte
     codes |= high | low
     bytes |= byte
@@ -64,7 +64,7 @@ export function writeHex(text: string, target: Uint8Array, start = 0, length = t
 const DIGIT_VALUES = Int8Array.from({ length: 128 }, (_, code) => DIGITS.indexOf(String.fromCharCode(code)))
 
 /** Only for codes up to 127: callers check these all at once. */
-function digitOf(code: number): number {
+function getDigitValue(code: number): number {
   return DIGIT_VALUES[code & 127] as number
 }
 
@@ -75,13 +75,13 @@ export function isHash(value: unknown): value is Hex {
   for (let index = 2; index < 66; index++) {
     const code = value.charCodeAt(index)
     codes |= code
-    digits |= digitOf(code)
+    digits |= getDigitValue(code)
   }
   return codes <= 127 && digits >= 0
 }
 
 /** Writes a whole number from 0 to 2^53 − 1, big-endian, to the eight bytes before `end`. */
-export function writeCount(value: number, target: Uint8Array, end: number): void {
+export function writeUint64(value: number, target: Uint8Array, end: number): void {
   const [high, low] = [Math.floor(value / 2 ** 32), value >>> 0]
   for (let index = 1; index <= 4; index++) {
     target[end - index] = low >>> (8 * (index - 1))

@@ -37,38 +37,38 @@ export interface PriceHistory {
    *
    * @throws {TableUnavailableError} as all asynchronous methods do
    */
-  days(range: HistoryRange): Promise<readonly UtcDayHash[]>
+  readDays(range: HistoryRange): Promise<readonly UtcDayHash[]>
   /** The same from memory; undefined when the database would have to be asked. */
-  knownDays(range: HistoryRange): readonly UtcDayHash[] | undefined
-  /** When the newest undisputed row was observed, milliseconds since the Unix epoch; undefined until {@link days} has read it. */
+  getCachedDays(range: HistoryRange): readonly UtcDayHash[] | undefined
+  /** When the newest undisputed row was observed, milliseconds since the Unix epoch; undefined until {@link readDays} has read it. */
   readonly newestObservedMs?: number | undefined
   /** The leaves of a day that lie in the range, in ascending order of id, the first `limit` of those beyond `after`. */
-  leaves(
+  readLeaves(
     day: UtcDay,
     range: HistoryRange,
     page: { readonly after?: StatementId | undefined; readonly limit: number },
   ): Promise<readonly HistoryLeaf[]>
   /** The statements with their signatures, disputed ones too, in no order; missing ones are left out. */
-  attestations(ids: readonly StatementId[]): Promise<readonly Attestation[]>
+  readAttestations(ids: readonly StatementId[]): Promise<readonly Attestation[]>
 }
 
 /** The UTC day of a time, milliseconds since the Unix epoch. */
-export function utcDayAt(timeMs: number): UtcDay {
+export function getUtcDay(timeMs: number): UtcDay {
   return Math.floor(timeMs / DAY_MS) as UtcDay
 }
 
 /** When a day begins, milliseconds since the Unix epoch. */
-export function startOf(day: UtcDay): number {
+export function getUtcDayStartMs(day: UtcDay): number {
   return day * DAY_MS
 }
 
 /** Whether any part of a day lies in the range. */
-export function covers(range: HistoryRange, day: UtcDay): boolean {
-  return day >= range.fromDay && startOf(day) < range.untilMs
+export function rangeIncludesDay(range: HistoryRange, day: UtcDay): boolean {
+  return day >= range.fromDay && getUtcDayStartMs(day) < range.untilMs
 }
 
 /** The root: SHA-256 over day ‖ hash of all days in ascending order, a day being four bytes, big-endian. */
-export function rootOf(days: Iterable<Pick<UtcDayHash, 'day' | 'hash'>>): Hex {
+export function computeHistoryRoot(days: Iterable<Pick<UtcDayHash, 'day' | 'hash'>>): Hex {
   const root = sha256.create()
   const number = new DataView(new ArrayBuffer(4))
   for (const { day, hash } of Array.from(days).toSorted((a, b) => a.day - b.day)) {

@@ -1,11 +1,11 @@
 import { memoize } from '../lib/memoize.ts'
-import { counted } from '../lib/text.ts'
+import { formatCount } from '../lib/text.ts'
 import type { Address } from './address.ts'
-import { hashText } from './eip712.ts'
+import { hashString } from './eip712.ts'
 import { type Hex, ZERO_HASH, toHex } from './hex.ts'
-import { decimal } from './price.ts'
-import { type SignerSet, formatSigner } from './signer-set.ts'
-import { type Round, roundAt } from './statement.ts'
+import { formatDecimal } from './price.ts'
+import { type SignerSet, formatSignerEntry } from './signer-set.ts'
+import { type Round, getRoundAt } from './statement.ts'
 import type { AgreedConstants } from './status.ts'
 
 /** What all nodes of one network must agree on. */
@@ -25,18 +25,18 @@ export interface ConstantsByRound extends Pick<NetworkConstants, 'network' | 'in
   /** A record that never changes, and is the same object for all rounds with these constants. */
   at(round: Round): NetworkConstants
   /** What the network calls a signer: text that others chose. Undefined when it has no name. */
-  nameOf(signer: Address): string | undefined
+  getSignerName(signer: Address): string | undefined
 }
 
 /** Constants that are the same in every round. */
-export function fixedConstants(constants: NetworkConstants): ConstantsByRound {
+export function createFixedConstants(constants: NetworkConstants): ConstantsByRound {
   const { network, intervalMs, maximumSigners, signers } = constants
-  return { network, intervalMs, maximumSigners, signers, at: () => constants, nameOf: () => undefined }
+  return { network, intervalMs, maximumSigners, signers, at: () => constants, getSignerName: () => undefined }
 }
 
 /** The constants of the round at `wallMs`, milliseconds since the Unix epoch. */
-export function constantsAt(constants: ConstantsByRound, wallMs: number): NetworkConstants {
-  return constants.at(roundAt(wallMs, constants.intervalMs))
+export function getConstantsAtTime(constants: ConstantsByRound, wallMs: number): NetworkConstants {
+  return constants.at(getRoundAt(wallMs, constants.intervalMs))
 }
 
 /**
@@ -44,8 +44,8 @@ export function constantsAt(constants: ConstantsByRound, wallMs: number): Networ
  *
  * @param length - characters of the address. @default all
  */
-export function signerText(
-  { nameOf }: Pick<ConstantsByRound, 'nameOf'>,
+export function formatSignerLabel(
+  { getSignerName: nameOf }: Pick<ConstantsByRound, 'getSignerName'>,
   signer: Address,
   length: number = signer.length,
 ): string {
@@ -67,37 +67,39 @@ export function isSimulatedNetwork(network: string): boolean {
 }
 
 /** A status holds no more pairs than these, which take about half of its message. */
-export const PAIRS_LIMIT = 64
+export const MAX_PAIRS = 64
 /** The most signatures of a statement in any network, since more might not fit into a message. */
-export const SIGNATURES_LIMIT = 64
+export const MAX_SIGNATURES = 64
 
-/** The {@link signerSetHash} of an open network. */
+/** The {@link hashSignerSet} of an open network. */
 export const OPEN_SIGNERS_HASH: Hex = ZERO_HASH
 
 /**
- * One value for all that a signer set says: keccak256 of its entries as {@link formatSigner} writes them, in ascending
+ * One value for all that a signer set says: keccak256 of its entries as {@link formatSignerEntry} writes them, in ascending
  * order, joined by commas.
  */
-export function signerSetHash(signers: SignerSet): Hex {
-  return signers.open ? OPEN_SIGNERS_HASH : toHex(hashText(signers.entries.map(formatSigner).toSorted().join(',')))
+export function hashSignerSet(signers: SignerSet): Hex {
+  return signers.open
+    ? OPEN_SIGNERS_HASH
+    : toHex(hashString(signers.entries.map(formatSignerEntry).toSorted().join(',')))
 }
 
 /** What a status says of a network's constants; the order in which pairs and signers are written makes no difference. */
-export const agreedConstants = /* @__PURE__ */ memoize((constants: NetworkConstants): AgreedConstants => {
+export const toAgreedConstants = /* @__PURE__ */ memoize((constants: NetworkConstants): AgreedConstants => {
   const { pairs, signers, ...rest } = constants
-  return { ...rest, pairs: pairs.toSorted(), signerCount: signers.entries.length, signersHash: signerSetHash(signers) }
+  return { ...rest, pairs: pairs.toSorted(), signerCount: signers.entries.length, signersHash: hashSignerSet(signers) }
 })
 
 /** Every constant but the signers, and how an operator writes it. No two values are written alike. */
-const WRITTEN: readonly (readonly [variable: string, write: (constants: AgreedConstants) => string])[] = [
+const CONSTANT_VARIABLES: readonly (readonly [variable: string, write: (constants: AgreedConstants) => string])[] = [
   ['GP_NETWORK', ({ network }) => network],
   ['GP_PAIRS', ({ pairs }) => pairs.join(',')],
   ['GP_SOURCE', ({ source }) => source],
-  ['GP_FETCHPRICEINTERVAL', ({ intervalMs }) => seconds(intervalMs)],
-  ['GP_QUIETPERIOD', ({ quietPeriodMs }) => seconds(quietPeriodMs)],
+  ['GP_FETCHPRICEINTERVAL', ({ intervalMs }) => formatSeconds(intervalMs)],
+  ['GP_QUIETPERIOD', ({ quietPeriodMs }) => formatSeconds(quietPeriodMs)],
   ['GP_MINIMUMSIGNERCOUNT', ({ minimumSigners }) => String(minimumSigners)],
   ['GP_MAXIMUMSIGNERCOUNT', ({ maximumSigners }) => String(maximumSigners)],
-  ['GP_MAXDEVIATION', ({ maxDeviation }) => `${decimal(maxDeviation, 7)} %`],
+  ['GP_MAXDEVIATION', ({ maxDeviation }) => `${formatDecimal(maxDeviation, 7)} %`],
 ]
 
 /**
@@ -106,25 +108,27 @@ const WRITTEN: readonly (readonly [variable: string, write: (constants: AgreedCo
  *
  * @param theirs - what a status said; its shape was checked, so that every text in it is safe to print
  */
-export function differences(ours: AgreedConstants, theirs: AgreedConstants): readonly string[] {
-  const phrases = WRITTEN.filter(([, write]) => write(ours) !== write(theirs)).map(
+export function describeConstantDifferences(ours: AgreedConstants, theirs: AgreedConstants): readonly string[] {
+  const phrases = CONSTANT_VARIABLES.filter(([, write]) => write(ours) !== write(theirs)).map(
     ([variable, write]) => `${variable} is ${write(theirs)} there, ${write(ours)} here`,
   )
-  return [...phrases, ...signerDifferences(ours, theirs)]
+  return [...phrases, ...describeSignerDifferences(ours, theirs)]
 }
 
-function signerDifferences(ours: AgreedConstants, theirs: AgreedConstants): readonly string[] {
+function describeSignerDifferences(ours: AgreedConstants, theirs: AgreedConstants): readonly string[] {
   if (ours.signersHash === theirs.signersHash) return []
   if (ours.signerCount === theirs.signerCount) return ['GP_SIGNERS names other signers there']
   const bothClosed = ours.signerCount > 0 && theirs.signerCount > 0
-  return [`GP_SIGNERS ${named(theirs)} there, ${bothClosed ? ours.signerCount : named(ours)} here`]
+  return [
+    `GP_SIGNERS ${describeSignerCount(theirs)} there, ${bothClosed ? ours.signerCount : describeSignerCount(ours)} here`,
+  ]
 }
 
-function named({ signerCount }: AgreedConstants): string {
+function describeSignerCount({ signerCount }: AgreedConstants): string {
   if (signerCount === 0) return 'is empty (anyone may sign)'
-  return `names ${counted(signerCount, 'signer')}`
+  return `names ${formatCount(signerCount, 'signer')}`
 }
 
-function seconds(ms: number): string {
-  return `${decimal(BigInt(ms), 3)} s`
+function formatSeconds(ms: number): string {
+  return `${formatDecimal(BigInt(ms), 3)} s`
 }

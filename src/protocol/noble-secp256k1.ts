@@ -1,7 +1,7 @@
 import { hmac } from '@noble/hashes/hmac.js'
 import { sha256 } from '@noble/hashes/sha2.js'
 import { getPublicKey, hashes, sign } from '@noble/secp256k1'
-import { addressOfPublicKey } from './address.ts'
+import { publicKeyToAddress } from './address.ts'
 import { recoverAddress } from './recover-address.ts'
 import { type Secp256k1, joinSignature } from './signature.ts'
 
@@ -20,9 +20,9 @@ export const nobleSecp256k1: Secp256k1 = {
 
   recover: recoverAddress,
 
-  addressOf(privateKey) {
+  getAddress(privateKey) {
     try {
-      return addressOfPublicKey(getPublicKey(privateKey, false))
+      return publicKeyToAddress(getPublicKey(privateKey, false))
     } catch {
       // The key is out of range.
       return undefined

@@ -1,30 +1,37 @@
 import { InvalidDataError } from '../lib/errors.ts'
 import { type Address, isAddress } from './address.ts'
 import type { NetworkConstants } from './network.ts'
-import { isPriceTextFault, priceFromInteger } from './price.ts'
+import { isPriceParseError, integerToPrice } from './price.ts'
 import type { SignerSet } from './signer-set.ts'
-import { type PriceStatement, isCount, isName, isPair, possibleSeconds, roundAt } from './statement.ts'
+import {
+  type PriceStatement,
+  isNonNegativeInteger,
+  isValidName,
+  isPair,
+  inferIntervalSeconds,
+  getRoundAt,
+} from './statement.ts'
 
 /** A statement that was not validated: each member may be missing, or anything. */
-export type StatementMembers = Readonly<Record<keyof PriceStatement, unknown>>
+export type UnvalidatedStatement = Readonly<Record<keyof PriceStatement, unknown>>
 
 /** The members that no statement can have: nodes sign each in one form only. */
-export function invalidMembers(members: StatementMembers): readonly (keyof PriceStatement)[] {
+export function findInvalidFields(members: UnvalidatedStatement): readonly (keyof PriceStatement)[] {
   const { price, proposer, network, pair, round, source, observedAt } = members
   const invalid: (keyof PriceStatement)[] = []
-  if (typeof price !== 'bigint' || isPriceTextFault(priceFromInteger(price))) invalid.push('price')
+  if (typeof price !== 'bigint' || isPriceParseError(integerToPrice(price))) invalid.push('price')
   if (!isAddress(proposer)) invalid.push('proposer')
-  if (!isName(network)) invalid.push('network')
+  if (!isValidName(network)) invalid.push('network')
   if (!isPair(pair)) invalid.push('pair')
-  if (!isCount(round)) invalid.push('round')
-  if (!isName(source)) invalid.push('source')
-  if (!isCount(observedAt)) invalid.push('observedAt')
+  if (!isNonNegativeInteger(round)) invalid.push('round')
+  if (!isValidName(source)) invalid.push('source')
+  if (!isNonNegativeInteger(observedAt)) invalid.push('observedAt')
   return invalid
 }
 
 /** @throws {InvalidDataError} when a member is invalid */
-export function readStatement(members: StatementMembers): PriceStatement {
-  const [invalid] = invalidMembers(members)
+export function parseStatement(members: UnvalidatedStatement): PriceStatement {
+  const [invalid] = findInvalidFields(members)
   if (invalid !== undefined) throw new InvalidDataError(`its ${invalid} is invalid`)
   return members as PriceStatement
 }
@@ -42,7 +49,7 @@ export interface PriceRules {
 }
 
 /** What a reader expects of the prices of a round; undefined for another network. */
-export type RulesOfRound = (price: Pick<PriceStatement, 'network' | 'round'>) => PriceRules | undefined
+export type PriceRulesLookup = (price: Pick<PriceStatement, 'network' | 'round'>) => PriceRules | undefined
 
 /**
  * How old the newest price of a network can be, milliseconds: one and a half rounds, since the next one is overdue then. A
@@ -50,7 +57,7 @@ export type RulesOfRound = (price: Pick<PriceStatement, 'network' | 'round'>) =>
  *
  * @param timing - of the network. @default that of a network with default settings, where the age is 15 minutes
  */
-export function greatestAgeMs(
+export function getMaxPriceAgeMs(
   { intervalMs, quietPeriodMs }: Pick<NetworkConstants, 'intervalMs' | 'quietPeriodMs'> = {
     intervalMs: 600_000,
     quietPeriodMs: 30_000,
@@ -59,7 +66,7 @@ export function greatestAgeMs(
   return Math.max(1.5 * intervalMs, intervalMs + 2 * quietPeriodMs)
 }
 
-export interface PriceFault {
+export interface PriceProblem {
   readonly code: 'other-feed' | 'wrong-round' | 'signer-not-allowed' | 'below-threshold' | 'proposer-missing'
   readonly message: string
 }
@@ -72,27 +79,27 @@ export interface PriceFault {
  * @param signers - who signed it. Nodes store no signature of others than {@link PriceRules.signers}, so that these are
  *   faults; whoever trusts only some signers of a network leaves out the others. Undefined: only the statement is checked
  */
-export function priceFaults(
+export function findPriceProblems(
   statement: PriceStatement,
   signers: Iterable<Address> | undefined,
   rules: PriceRules,
-): readonly PriceFault[] {
+): readonly PriceProblem[] {
   const { pair, source, round, observedAt, proposer } = statement
   const { feed, intervalMs, minimumSigners = 1 } = rules
-  const faults: PriceFault[] = []
-  const note = (code: PriceFault['code'], message: string): unknown => faults.push({ code, message })
+  const faults: PriceProblem[] = []
+  const note = (code: PriceProblem['code'], message: string): unknown => faults.push({ code, message })
 
   if (feed !== undefined && !(feed.pairs.includes(pair) && feed.source === source)) {
     const had = `${feed.pairs.join(', ')} from ${feed.source}`
     note('other-feed', `in round ${round} the network has ${had}, not ${pair} from ${source}`)
   }
   if (intervalMs === undefined) {
-    const [shortest, longest] = possibleSeconds(round, observedAt)
+    const [shortest, longest] = inferIntervalSeconds(round, observedAt)
     if (shortest > longest) {
       note('wrong-round', `its round ${round} and its time contradict each other`)
     }
   } else {
-    const due = roundAt(observedAt, intervalMs)
+    const due = getRoundAt(observedAt, intervalMs)
     if (round !== due) note('wrong-round', `it was observed in round ${due}, not ${round}`)
   }
 

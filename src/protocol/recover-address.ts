@@ -1,5 +1,5 @@
 import * as noble from '@noble/secp256k1'
-import { type Address, addressOfPublicKey } from './address.ts'
+import { type Address, publicKeyToAddress } from './address.ts'
 import type { Signature } from './statement.ts'
 
 /** `recover` of `Secp256k1`, apart from its other functions: pages that only verify are smaller without them. */
@@ -9,7 +9,7 @@ export function recoverAddress(digest: Uint8Array, signature: Signature): Addres
   recovered[0] = (signature[64] ?? 0) - 27
   recovered.set(signature.subarray(0, 64), 1)
   try {
-    return addressOfPublicKey(noble.recoverPublicKey(recovered, digest, { prehash: false, isCompressed: false }))
+    return publicKeyToAddress(noble.recoverPublicKey(recovered, digest, { prehash: false, isCompressed: false }))
   } catch {
     // r is not that of any point.
     return undefined

@@ -1,5 +1,5 @@
 import type { Price } from './price.ts'
-import type { Signed, StatementId } from './statement.ts'
+import type { VerifiedSignature, StatementId } from './statement.ts'
 
 /** Why a signer does not co-sign a statement, as published to the network. */
 export const REFUSAL_REASONS = [
@@ -33,6 +33,6 @@ export interface Refusal {
 }
 
 /** A refusal whose signature was checked. */
-export interface SignedRefusal extends Signed {
+export interface SignedRefusal extends VerifiedSignature {
   readonly refusal: Refusal
 }

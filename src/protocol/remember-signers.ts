@@ -4,7 +4,7 @@ import { toHex } from './hex.ts'
 import type { Curve } from './signature.ts'
 
 /** Recovers each signature once, for those who receive the same ones again and again. @param limit - how many are remembered */
-export function rememberSigners(curve: Curve, limit = 4_096): Curve {
+export function createCachingCurve(curve: Curve, limit = 4_096): Curve {
   const known = new RecentMap<string, Address | undefined>({ limit })
   return {
     recover(digest, signature) {

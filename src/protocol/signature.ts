@@ -25,7 +25,7 @@ export interface Secp256k1 {
    */
   recover(digest: Uint8Array, signature: Signature): Address | undefined
   /** The address of a private key (32 bytes); undefined when it is zero or not below the group order. */
-  addressOf(privateKey: Uint8Array): Address | undefined
+  getAddress(privateKey: Uint8Array): Address | undefined
 }
 
 /** All that it takes to verify signatures. */
@@ -33,7 +33,7 @@ export type Curve = Pick<Secp256k1, 'recover'>
 
 export type SignatureFault = 'signature-length' | 'signature-v' | 'signature-range' | 'high-s'
 
-const ORDER = 0xfffffffffffffffffffffffffffffffebaaedce6af48a03bbfd25e8cd0364141n
+const CURVE_ORDER = 0xfffffffffffffffffffffffffffffffebaaedce6af48a03bbfd25e8cd0364141n
 
 /**
  * What can be said against a signature without any arithmetic: its length, v, r or s outside 1 … n − 1, s in the upper
@@ -43,9 +43,9 @@ const ORDER = 0xfffffffffffffffffffffffffffffffebaaedce6af48a03bbfd25e8cd0364141
 export function validateSignatureFormat(signature: Uint8Array): Err<SignatureFault> | undefined {
   if (signature.length !== SIGNATURE_BYTES) return { error: 'signature-length' }
   if (signature[64] !== 27 && signature[64] !== 28) return { error: 'signature-v' }
-  const [r, s] = [numberAt(signature, 0), numberAt(signature, 32)]
-  if (r === 0n || r >= ORDER || s === 0n || s >= ORDER) return { error: 'signature-range' }
-  return s > ORDER / 2n ? { error: 'high-s' } : undefined
+  const [r, s] = [readUint256(signature, 0), readUint256(signature, 32)]
+  if (r === 0n || r >= CURVE_ORDER || s === 0n || s >= CURVE_ORDER) return { error: 'signature-range' }
+  return s > CURVE_ORDER / 2n ? { error: 'high-s' } : undefined
 }
 
 /** A signature, and the digest that was signed. */
@@ -75,15 +75,16 @@ export function recoverSigner(
  * @param signed - `signature`: r‖s, and what follows does not matter
  * @returns undefined when it is not a signature of `signer`
  */
-export function canonicalSignature(
+export function toCanonicalSignature(
   curve: Secp256k1,
   signed: { readonly id: Hex; readonly signature: Uint8Array; readonly signer: Address },
 ): Signature | undefined {
   const { id, signer } = signed
   const signature = new Uint8Array(SIGNATURE_BYTES)
   signature.set(signed.signature.subarray(0, 64))
-  const s = numberAt(signature, 32)
-  if (s > ORDER / 2n && s < ORDER) signature.set(fromHex(`0x${(ORDER - s).toString(16).padStart(64, '0')}`), 32)
+  const s = readUint256(signature, 32)
+  if (s > CURVE_ORDER / 2n && s < CURVE_ORDER)
+    signature.set(fromHex(`0x${(CURVE_ORDER - s).toString(16).padStart(64, '0')}`), 32)
   for (const v of [27, 28]) {
     signature[64] = v
     const recovered = recoverSigner(curve, { id, signature })
@@ -99,6 +100,6 @@ export function joinSignature(compact: Uint8Array, recovery: number | undefined)
   return Uint8Array.of(...compact, 27 + recovery)
 }
 
-function numberAt(bytes: Uint8Array, from: number): bigint {
+function readUint256(bytes: Uint8Array, from: number): bigint {
   return BigInt(toHex(bytes.subarray(from, from + 32)))
 }

@@ -18,9 +18,9 @@ export interface SignerSet {
   readonly entries: readonly SignerEntry[]
   allows(address: Address, round: Round): boolean
   /** How many may sign in a round; Infinity in an open network. */
-  sizeAt(round: Round): number
+  getSizeAt(round: Round): number
   /** Who may sign in a round, each once; empty in an open network. */
-  signersAt(round: Round): readonly Address[]
+  getSignersAt(round: Round): readonly Address[]
 }
 
 /** The set of `entries`; an open one when there are none. */
@@ -30,27 +30,27 @@ export function createSignerSet(entries: readonly SignerEntry[]): SignerSet {
   let latest: { readonly round: Round; readonly signers: readonly Address[] } | undefined
   const signersAt = (round: Round): readonly Address[] => {
     if (latest?.round === round) return latest.signers
-    const covering = [...byAddress].filter(([, own]) => own.some((entry) => covers(entry, round)))
+    const covering = [...byAddress].filter(([, own]) => own.some((entry) => coversRound(entry, round)))
     latest = { round, signers: covering.map(([address]) => address) }
     return latest.signers
   }
   return {
     open,
     entries,
-    allows: (address, round) => open || (byAddress.get(address)?.some((entry) => covers(entry, round)) ?? false),
-    sizeAt: (round) => (open ? Infinity : signersAt(round).length),
-    signersAt,
+    allows: (address, round) => open || (byAddress.get(address)?.some((entry) => coversRound(entry, round)) ?? false),
+    getSizeAt: (round) => (open ? Infinity : signersAt(round).length),
+    getSignersAt: signersAt,
   }
 }
 
 /** The set from the texts that a node reports, in order of address; invalid ones are ignored. @param signers - null: open */
-export function reportedSignerSet(signers: readonly string[] | null): SignerSet {
-  const entries = (signers ?? []).toSorted().map(parseSigner)
+export function parseReportedSigners(signers: readonly string[] | null): SignerSet {
+  const entries = (signers ?? []).toSorted().map(parseSignerEntry)
   return createSignerSet(entries.filter((entry) => 'address' in entry))
 }
 
 /** The most signers that are allowed in any one round from `first` on; Infinity in an open network. */
-export function largestSize(signers: SignerSet, first = 0): number {
+export function getMaxSignerCount(signers: SignerSet, first = 0): number {
   if (signers.open) return Infinity
   const present = signers.entries.filter(({ toRound = Infinity }) => toRound >= first)
   const changes = present.flatMap(({ address, fromRound = 0, toRound = Infinity }) => [
@@ -72,7 +72,7 @@ export function largestSize(signers: SignerSet, first = 0): number {
  * Whether two statements of one slot could both reach quorum, although every honest signer signs one: two quorums then
  * share a single signer, the proposer, who need not be honest.
  */
-export function disputable(minimumSigners: number, size: number): boolean {
+export function isDisputePossible(minimumSigners: number, size: number): boolean {
   return 2 * minimumSigners <= size + 1
 }
 
@@ -83,7 +83,7 @@ const ENTRY = /^([^@]*)(?:@(\d{0,15})-(\d{0,15}))?$/
  *
  * @returns the entry, or what is expected in place of `text`
  */
-export function parseSigner(text: string): SignerEntry | { readonly expected: string } {
+export function parseSignerEntry(text: string): SignerEntry | { readonly expected: string } {
   const match = ENTRY.exec(text)
   const address = parseAddress(match?.[1] ?? text)
   if (match === null) return { expected: 'ADDRESS or ADDRESS@FROM-TO, FROM and TO being rounds' }
@@ -97,13 +97,13 @@ export function parseSigner(text: string): SignerEntry | { readonly expected: st
   return { address, fromRound, toRound }
 }
 
-/** The text that {@link parseSigner} reads as `entry`. */
-export function formatSigner({ address, fromRound, toRound }: SignerEntry): string {
+/** The text that {@link parseSignerEntry} reads as `entry`. */
+export function formatSignerEntry({ address, fromRound, toRound }: SignerEntry): string {
   return fromRound === undefined && toRound === undefined ? address : `${address}@${fromRound ?? ''}-${toRound ?? ''}`
 }
 
 /** Whether two entries name one address for a round that both cover. */
-export function overlap(a: SignerEntry, b: SignerEntry): boolean {
+export function entriesOverlap(a: SignerEntry, b: SignerEntry): boolean {
   return (
     a.address === b.address &&
     (a.fromRound ?? 0) <= (b.toRound ?? Infinity) &&
@@ -111,14 +111,14 @@ export function overlap(a: SignerEntry, b: SignerEntry): boolean {
   )
 }
 
-/** Those of `entries` that {@link overlap} with one before them. Without them, no two overlap. */
-export function overlapping(entries: readonly SignerEntry[]): ReadonlySet<SignerEntry> {
+/** Those of `entries` that {@link entriesOverlap} with one before them. Without them, no two overlap. */
+export function findOverlappingEntries(entries: readonly SignerEntry[]): ReadonlySet<SignerEntry> {
   const found = new Set<SignerEntry>()
   const placed = entries.map((entry, place) => ({ entry, place }))
   for (const own of Map.groupBy(placed, ({ entry }) => entry.address).values()) {
     own.sort((a, b) => (a.entry.fromRound ?? 0) - (b.entry.fromRound ?? 0))
     own.reduce((last, next) => {
-      if (!overlap(last.entry, next.entry)) return next
+      if (!entriesOverlap(last.entry, next.entry)) return next
       const [kept, other] = last.place < next.place ? [last, next] : [next, last]
       found.add(other.entry)
       return kept
@@ -127,7 +127,7 @@ export function overlapping(entries: readonly SignerEntry[]): ReadonlySet<Signer
   return found
 }
 
-function covers({ fromRound, toRound }: SignerEntry, round: Round): boolean {
+function coversRound({ fromRound, toRound }: SignerEntry, round: Round): boolean {
   return round >= (fromRound ?? 0) && round <= (toRound ?? Infinity)
 }
 

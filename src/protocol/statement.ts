@@ -32,7 +32,7 @@ export interface PriceStatement {
 export type Signature = Uint8Array
 
 /** A signature that was checked, and who made it. */
-export interface Signed {
+export interface VerifiedSignature {
   readonly signer: Address
   readonly signature: Signature
 }
@@ -50,12 +50,12 @@ export interface Attestation {
 /** An honest proposer makes one statement a slot, an honest signer signs one. */
 export type Slot = Pick<PriceStatement, 'network' | 'pair' | 'round' | 'proposer'>
 
-export function slotOf(statement: Slot): string {
+export function getSlotKey(statement: Slot): string {
   return `${statement.network}/${statement.pair}/${statement.round}/${statement.proposer}`
 }
 
 /** @param intervalMs - the network's fetch interval in milliseconds */
-export function roundAt(timeMs: number, intervalMs: number): Round {
+export function getRoundAt(timeMs: number, intervalMs: number): Round {
   return Math.floor(timeMs / intervalMs) as Round
 }
 
@@ -63,7 +63,7 @@ export function roundAt(timeMs: number, intervalMs: number): Round {
  * The whole numbers of seconds that rounds can last if one has this number at this time. None fits if the shortest is longer
  * than the longest.
  */
-export function possibleSeconds(round: Round, timeMs: number): readonly [shortest: number, longest: number] {
+export function inferIntervalSeconds(round: Round, timeMs: number): readonly [shortest: number, longest: number] {
   return [Math.floor(timeMs / (1_000 * (round + 1))) + 1, Math.floor(timeMs / (1_000 * round))]
 }
 
@@ -73,7 +73,7 @@ export function isQuorum(signatures: SignatureSet, statement: PriceStatement, mi
 }
 
 /** A whole number from 0 to 2^53 − 1, as rounds and times are. */
-export function isCount(value: unknown): value is number {
+export function isNonNegativeInteger(value: unknown): value is number {
   return Number.isSafeInteger(value) && (value as number) >= 0
 }
 
@@ -86,7 +86,7 @@ export function isPair(value: unknown): boolean {
 }
 
 /** Network and source names: 1 to 64 of `A–Z a–z 0–9 . _ -`, the first a letter or digit. */
-export function isName(value: unknown): boolean {
+export function isValidName(value: unknown): boolean {
   return typeof value === 'string' && NAME.test(value)
 }
 

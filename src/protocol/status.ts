@@ -1,6 +1,6 @@
 import type { Address } from './address.ts'
 import type { Hex } from './hex.ts'
-import type { Signed } from './statement.ts'
+import type { VerifiedSignature } from './statement.ts'
 
 /** The constants of a network as a status carries them: what all its nodes must agree on. */
 export interface AgreedConstants {
@@ -21,7 +21,7 @@ export interface AgreedConstants {
   readonly maxDeviation: bigint
   /** Entries of the signer set; 0 in an open network. */
   readonly signerCount: number
-  /** 32 bytes: what the signer set hashes to, zeros in an open network; see `signerSetHash`. */
+  /** 32 bytes: what the signer set hashes to, zeros in an open network; see `hashSignerSet`. */
   readonly signersHash: Hex
 }
 
@@ -30,8 +30,8 @@ export const STATUS_INTERVAL_MS = 15_000
 export const STATUS_INTERVAL_PER_NODE_MS = 300
 
 /** Peers that a report names, and signers that it counts, at most. */
-export const REPORT_PEERS_LIMIT = 32
-export const REPORT_SIGNERS_LIMIT = 32
+export const MAX_REPORTED_PEERS = 32
+export const MAX_REPORTED_SIGNERS = 32
 
 /** What a node received from others of one signer since its process began, each the first time only. */
 export interface ReceivedCount {
@@ -46,11 +46,11 @@ export interface ReceivedCount {
 export interface NodeReport {
   /** Milliseconds since its process began. */
   readonly uptimeMs: number
-  /** The libp2p peer ids it is connected to, in ascending order: at most {@link REPORT_PEERS_LIMIT}, signers first. */
+  /** The libp2p peer ids it is connected to, in ascending order: at most {@link MAX_REPORTED_PEERS}, signers first. */
   readonly peers: readonly string[]
   /** How far the clocks of others are ahead of its own, milliseconds. */
   readonly clockOffsetMs: number | undefined
-  /** In ascending order of signer; the {@link REPORT_SIGNERS_LIMIT} of whom it received most. */
+  /** In ascending order of signer; the {@link MAX_REPORTED_SIGNERS} of whom it received most. */
   readonly received: readonly ReceivedCount[]
   /** Rows that wait for its database. */
   readonly outbox: number
@@ -77,6 +77,6 @@ export interface NodeStatus {
 }
 
 /** A status whose signature was checked. */
-export interface SignedStatus extends Signed {
+export interface SignedStatus extends VerifiedSignature {
   readonly status: NodeStatus
 }

@@ -12,12 +12,12 @@ export const UNISWAP = {
   /** The price of a round is a mean over this time before its start. */
   windowMs: 300_000,
   /** It counts when a block is this long after the start: three blocks in a row are hardly ever replaced. */
-  confirmedMs: 36_000,
+  confirmationMs: 36_000,
   /** Nodes usually have it by then: the next block takes up to 12 s, and some more to reach a server. */
   delayMs: 52_000,
-  shortestRoundMs: 60_000,
+  minIntervalMs: 60_000,
   /** Marks a price that a command has computed itself. */
-  computed: 'computed, not signed',
+  computedLabel: 'computed, not signed',
 } as const
 
 /**
@@ -32,7 +32,7 @@ export function findComputedRoundStartMs(timeMs: number, intervalMs: number): nu
 const ONE = 10n ** 90n
 
 /** floor(10^30 / 1.0001^tick), a count of 10^-18 USDC. */
-export function priceAtTick(tick: number): bigint {
+export function computePriceAtTick(tick: number): bigint {
   let power = ONE
   let factor = (ONE * 10_001n) / 10_000n
   for (let left = Math.abs(tick); left > 0; left = Math.floor(left / 2)) {
@@ -43,14 +43,14 @@ export function priceAtTick(tick: number): bigint {
 }
 
 /** What a network with this source needs, and these constants lack. @returns texts that follow "expected" */
-export function uniswapFaults({
+export function findUniswapProblems({
   pairs = [],
   intervalMs = Infinity,
 }: Partial<Pick<NetworkConstants, 'pairs' | 'intervalMs'>>): readonly {
   readonly key: 'pairs' | 'intervalMs'
   readonly expected: string
 }[] {
-  const { source, pair, shortestRoundMs } = UNISWAP
+  const { source, pair, minIntervalMs: shortestRoundMs } = UNISWAP
   const onlyPair = `only the pair ${pair}, since ${source} has no other: its prices are in USDC, not in dollars`
   const longer = `rounds of at least ${shortestRoundMs / 1_000} s, since a price of ${source} takes almost that long`
   return [

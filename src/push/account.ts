@@ -7,16 +7,16 @@ import type { SecretValue } from '../lib/secret-value.ts'
 import type { Address } from '../protocol/address.ts'
 import type { Hex } from '../protocol/hex.ts'
 import type { Block, Chain } from './chain.ts'
-import { SignedPushes } from './signed-pushes.ts'
+import { SignedTransactions } from './signed-pushes.ts'
 
 /** After this time, a transaction that is in no block is replaced, milliseconds: two or three blocks of Ethereum. */
-const PATIENCE_MS = 30_000
+const REPLACE_AFTER_MS = 30_000
 /** How long the receipt of a transaction may be missing, milliseconds. */
-const RECEIPT_MS = 60_000
+const RECEIPT_TIMEOUT_MS = 60_000
 /** Between requests while a transaction is pending, milliseconds. */
-export const PENDING_PAUSE_MS = 4_000
+export const PENDING_POLL_INTERVAL_MS = 4_000
 /** A replacement never offers more than this multiple of the current fees, however often an earlier one was refused. */
-const LARGEST_MULTIPLE = 10n
+const MAX_FEE_MULTIPLE = 10n
 
 /** Who pays, and on which chain. */
 export interface Payer {
@@ -36,7 +36,7 @@ export interface AccountState {
 }
 
 /** A transaction that is wanted. */
-export interface Push {
+export interface TransactionRequest {
   /** The feed; `0x` creates a contract. */
   readonly to: Hex
   readonly data: Hex
@@ -49,7 +49,7 @@ export interface Push {
   /** The largest fee of all in 24 hours. */
   readonly maxFeePerDay: bigint
   /** For so many more urgent transactions, up to half of it is left. */
-  readonly reserved: bigint
+  readonly reservedTransactions: bigint
 }
 
 /** Wei for a unit of gas: the limit, and what the block producer gets. */
@@ -58,26 +58,26 @@ interface Fees {
   readonly tip: bigint
 }
 
-interface Sent<Wanted> extends Fees {
+interface SentTransaction<Wanted> extends Fees {
   readonly push: Wanted
   readonly nonce: bigint
   readonly gas: bigint
-  readonly atMs: number
+  readonly sentAtMs: number
   /** The number of the newest block at that time. */
-  readonly afterBlock: number
+  readonly sentAfterBlock: number
   readonly raw: string
   /** All transactions with this nonce, of which the chain executes one. */
   readonly attempts: readonly { readonly hash: string; readonly push: Wanted }[]
 }
 
 /** Why nothing was sent. `signed`: it was signed with another nonce, so that it could be paid for twice. */
-type NotSent = 'signed' | 'fee-limit' | 'day-limit' | 'no-balance'
+type NotSentReason = 'signed' | 'fee-limit' | 'day-limit' | 'no-balance'
 
-/** `pending`: it is in no block yet, and gets more time. `refused`: no server takes it, see {@link Account.refusal}. */
-export type SendResult = 'sent' | 'replaced' | 'pending' | 'refused' | NotSent
+/** `pending`: it is in no block yet, and gets more time. `refused`: no server takes it, see {@link Account.rejectionReason}. */
+export type SendResult = 'sent' | 'replaced' | 'pending' | 'refused' | NotSentReason
 
 /** A transaction that is pending no more. */
-export interface Settled<Wanted> {
+export interface SettledTransaction<Wanted> {
   readonly push: Wanted
   /** `reverted`: it was paid for, and the feed did not take it. `displaced`: the chain has another one with its nonce. */
   readonly outcome: 'taken' | 'reverted' | 'displaced'
@@ -88,15 +88,15 @@ export interface Settled<Wanted> {
  * An account that pays for transactions. It sends one at a time, always with the next nonce of the chain, so that at most
  * one of several attempts is ever paid for, also after a restart and when other processes use the same key.
  */
-export class Account<Wanted extends Push = Push> {
+export class Account<Wanted extends TransactionRequest = TransactionRequest> {
   readonly address: Address
   readonly #clock: Clock
   readonly #chain: Chain
   readonly #key: PrivateKey
   /** By feed. */
-  readonly #signed = new Map<Hex, SignedPushes>()
-  #sent: Sent<Wanted> | undefined
-  #broadcastMs = -Infinity
+  readonly #signedByFeed = new Map<Hex, SignedTransactions>()
+  #pending: SentTransaction<Wanted> | undefined
+  #lastBroadcastMs = -Infinity
   /** Since when the chain has passed its nonce, or a transaction of another process is pending. */
   #unknownSinceMs: number | undefined
   /** What the main chain of a rollup took for the last transaction, wei. */
@@ -108,7 +108,7 @@ export class Account<Wanted extends Push = Push> {
   /** The whole fee of the last transaction, wei. */
   lastFee: bigint | undefined
   /** Why the last transaction was not accepted; undefined when it was. */
-  refusal: string | undefined
+  rejectionReason: string | undefined
 
   constructor(components: { readonly clock: Clock; readonly chain: Chain }, key: PrivateKey) {
     this.#clock = components.clock
@@ -118,17 +118,17 @@ export class Account<Wanted extends Push = Push> {
   }
 
   /** What was sent with this nonce. */
-  pendingAt({ nonce }: AccountState): Wanted | undefined {
-    return this.#sent?.nonce === nonce ? this.#sent.push : undefined
+  getPendingRequest({ nonce }: AccountState): Wanted | undefined {
+    return this.#pending?.nonce === nonce ? this.#pending.push : undefined
   }
 
   /** What was signed for a feed. */
-  signedFor(feed: Hex): SignedPushes {
-    return getOrInsert(this.#signed, feed, () => new SignedPushes())
+  getSignedTransactions(feed: Hex): SignedTransactions {
+    return getOrInsert(this.#signedByFeed, feed, () => new SignedTransactions())
   }
 
   get isPending(): boolean {
-    return this.#sent !== undefined
+    return this.#pending !== undefined
   }
 
   /** How long the balance lasts at the current fees, if nothing but the heartbeat makes pushes due. */
@@ -138,10 +138,10 @@ export class Account<Wanted extends Push = Push> {
   }
 
   /** @throws {ChainError} */
-  async stateIn(block: Block): Promise<AccountState> {
+  async readState(block: Block): Promise<AccountState> {
     const [nonce, balance] = await Promise.all([
-      this.#chain.number('eth_getTransactionCount', this.address, block.tag),
-      this.#chain.number('eth_getBalance', this.address, block.tag),
+      this.#chain.callForNumber('eth_getTransactionCount', this.address, block.tag),
+      this.#chain.callForNumber('eth_getBalance', this.address, block.tag),
     ])
     this.balance = balance
     return { block, nonce, balance }
@@ -153,19 +153,19 @@ export class Account<Wanted extends Push = Push> {
    * @returns undefined while it is in no block
    * @throws {ChainError}
    */
-  async settle({ nonce }: AccountState): Promise<Settled<Wanted> | undefined> {
-    if (this.#sent === undefined || this.#sent.nonce >= nonce) return undefined
-    const { push: last, nonce: used, attempts } = this.#sent
+  async settle({ nonce }: AccountState): Promise<SettledTransaction<Wanted> | undefined> {
+    if (this.#pending === undefined || this.#pending.nonce >= nonce) return undefined
+    const { push: last, nonce: used, attempts } = this.#pending
     const receipts = await Promise.all(attempts.map(({ hash }) => this.#chain.call('eth_getTransactionReceipt', hash)))
     const place = receipts.findLastIndex((each) => each !== null)
     // Another server may have answered, which lacks the block.
-    if (place < 0 && this.#isRecent(RECEIPT_MS)) return undefined
-    this.#sent = undefined
+    if (place < 0 && this.#isRecent(RECEIPT_TIMEOUT_MS)) return undefined
+    this.#pending = undefined
     this.#unknownSinceMs = undefined
     const { push } = attempts[place] ?? {}
     if (push === undefined) return { push: last, outcome: 'displaced' }
     for (const { push: other } of attempts) {
-      if (other.data !== push.data) this.signedFor(other.to).release(other.order, used)
+      if (other.data !== push.data) this.getSignedTransactions(other.to).release(other.order, used)
     }
     const receipt = receipts[place] as Readonly<Record<string, unknown>>
     const amountOf = (name: string): bigint => (isQuantity(receipt[name]) ? BigInt(receipt[name]) : 0n)
@@ -182,43 +182,43 @@ export class Account<Wanted extends Push = Push> {
    */
   async send(push: Wanted, { block, nonce, balance }: AccountState): Promise<SendResult> {
     const nowMs = this.#clock.now().monoMs
-    const signed = this.signedFor(push.to)
-    const sent = this.#sent?.nonce === nonce ? this.#sent : undefined
+    const signed = this.getSignedTransactions(push.to)
+    const sent = this.#pending?.nonce === nonce ? this.#pending : undefined
     // Without new blocks, higher fees have no effect.
     const isStuck =
-      /underpriced|below|base fee|fee ?too ?low/i.test(this.refusal ?? '') ||
+      /underpriced|below|base fee|fee ?too ?low/i.test(this.rejectionReason ?? '') ||
       (sent !== undefined &&
-        block.number > sent.afterBlock &&
-        (sent.limit < block.baseFee || nowMs >= sent.atMs + PATIENCE_MS))
+        block.number > sent.sentAfterBlock &&
+        (sent.limit < block.baseFee || nowMs >= sent.sentAtMs + REPLACE_AFTER_MS))
     if (sent?.push === push && !isStuck) {
-      const isRecent = this.refusal === undefined && nowMs < this.#broadcastMs + PATIENCE_MS
-      return isRecent ? 'pending' : this.#repeat(sent)
+      const isRecent = this.rejectionReason === undefined && nowMs < this.#lastBroadcastMs + REPLACE_AFTER_MS
+      return isRecent ? 'pending' : this.#rebroadcast(sent)
     }
-    if (!signed.permits(push.order, nonce)) return 'signed'
-    if (sent === undefined && (await this.#hasUnknown(nonce))) return 'pending'
+    if (!signed.canSign(push.order, nonce)) return 'signed'
+    if (sent === undefined && (await this.#isWaitingForForeignTransaction(nonce))) return 'pending'
 
     // The list of signers and the stored price may change until the transaction is in a block.
     const gas = sent?.push === push ? sent.gas : ((await push.estimateGas()) * 5n) / 4n
-    const tip = largest(await this.#suggestedTip(block), this.#chain.traits.leastTip)
+    const tip = maxBigInt(await this.#fetchSuggestedTip(block), this.#chain.traits.minTip)
     const least = block.baseFee + tip
     const current = { limit: block.baseFee + least, tip }
-    const wanted = sent === undefined ? current : raised(current, sent, isStuck)
+    const wanted = sent === undefined ? current : raiseFees(current, sent, isStuck)
     this.lastFee = gas * least + this.#rollupFee
     // It waits for something else than fees.
-    if (sent !== undefined && wanted.limit > LARGEST_MULTIPLE * current.limit) return this.#repeat(sent)
+    if (sent !== undefined && wanted.limit > MAX_FEE_MULTIPLE * current.limit) return this.#rebroadcast(sent)
 
-    const limit = smallest(wanted.limit, smallest(push.maxFee, balance - this.#rollupFee) / gas)
-    const fees = { limit, tip: smallest(wanted.tip, limit) }
+    const limit = minBigInt(wanted.limit, minBigInt(push.maxFee, balance - this.#rollupFee) / gas)
+    const fees = { limit, tip: minBigInt(wanted.tip, limit) }
     // A newer price can wait for lower fees in the place of an earlier one.
     const isEnough = fees.limit >= least || (sent?.push.to === push.to && sent.push !== push)
-    if (!isEnough || (sent !== undefined && !replaces(fees, sent))) {
-      if (sent !== undefined) await this.#repeat(sent)
+    if (!isEnough || (sent !== undefined && !canReplace(fees, sent))) {
+      if (sent !== undefined) await this.#rebroadcast(sent)
       if (sent !== undefined && sent.limit >= least) return 'pending'
       return push.maxFee < balance ? 'fee-limit' : 'no-balance'
     }
     const fee = gas * fees.limit + this.#rollupFee
-    const reserve = smallest(push.reserved * fee, push.maxFeePerDay / 2n)
-    if (signed.feeOfDay(nowMs, nonce) + fee + reserve > push.maxFeePerDay) return 'day-limit'
+    const reserve = minBigInt(push.reservedTransactions * fee, push.maxFeePerDay / 2n)
+    if (signed.getDailyFees(nowMs, nonce) + fee + reserve > push.maxFeePerDay) return 'day-limit'
 
     signed.add(push.order, { nonce, atMs: nowMs, fee })
     this.#unknownSinceMs = undefined
@@ -227,28 +227,28 @@ export class Account<Wanted extends Push = Push> {
     const transaction = unsigned.signBy(this.#key.privateKey.reveal())
     const raw = transaction.toHex()
     const attempts = [...(sent?.attempts ?? []), { hash: transaction.hash.replace(/^(?:0x)?/, '0x'), push }]
-    this.#sent = { ...fees, push, nonce, gas, atMs: nowMs, afterBlock: block.number, raw, attempts }
-    return this.#broadcast(this.#sent, sent === undefined ? 'sent' : 'replaced')
+    this.#pending = { ...fees, push, nonce, gas, sentAtMs: nowMs, sentAfterBlock: block.number, raw, attempts }
+    return this.#broadcast(this.#pending, sent === undefined ? 'sent' : 'replaced')
   }
 
   /** Servers may lose a transaction, and the same one again costs nothing. */
-  #repeat(sent: Sent<Wanted>): Promise<SendResult> {
-    return this.#broadcast(sent, this.refusal === undefined ? 'pending' : 'sent')
+  #rebroadcast(sent: SentTransaction<Wanted>): Promise<SendResult> {
+    return this.#broadcast(sent, this.rejectionReason === undefined ? 'pending' : 'sent')
   }
 
-  async #broadcast({ raw }: Sent<Wanted>, accepted: SendResult): Promise<SendResult> {
-    this.#broadcastMs = this.#clock.now().monoMs
+  async #broadcast({ raw }: SentTransaction<Wanted>, accepted: SendResult): Promise<SendResult> {
+    this.#lastBroadcastMs = this.#clock.now().monoMs
     const refusal = await this.#chain.broadcast(raw)
     // They also refuse what they have, and what is in a block already.
     const isKnown = /already|\bknown|replace|nonce/i.test(refusal ?? '')
-    this.refusal = isKnown ? undefined : refusal
-    return this.refusal === undefined ? accepted : 'refused'
+    this.rejectionReason = isKnown ? undefined : refusal
+    return this.rejectionReason === undefined ? accepted : 'refused'
   }
 
   /** Whether a transaction of an earlier process, or of another one with this key, gets more time. */
-  async #hasUnknown(nonce: bigint): Promise<boolean> {
-    const next = await this.#chain.number('eth_getTransactionCount', this.address, 'pending')
-    if (next > nonce) return this.#isRecent(PATIENCE_MS)
+  async #isWaitingForForeignTransaction(nonce: bigint): Promise<boolean> {
+    const next = await this.#chain.callForNumber('eth_getTransactionCount', this.address, 'pending')
+    if (next > nonce) return this.#isRecent(REPLACE_AFTER_MS)
     this.#unknownSinceMs = undefined
     return false
   }
@@ -259,32 +259,32 @@ export class Account<Wanted extends Push = Push> {
     return nowMs < this.#unknownSinceMs + limitMs
   }
 
-  async #suggestedTip({ baseFee }: Block): Promise<bigint> {
+  async #fetchSuggestedTip({ baseFee }: Block): Promise<bigint> {
     try {
-      return await this.#chain.number('eth_maxPriorityFeePerGas')
+      return await this.#chain.callForNumber('eth_maxPriorityFeePerGas')
     } catch {
       // Not all servers have it, as it is no part of the specification.
-      return largest((await this.#chain.number('eth_gasPrice')) - baseFee, 0n)
+      return maxBigInt((await this.#chain.callForNumber('eth_gasPrice')) - baseFee, 0n)
     }
   }
 }
 
 /** Nodes replace a transaction only when both fees rise by a tenth; some chains require an eighth. */
-function raised(current: Fees, sent: Fees, isStuck: boolean): Fees {
+function raiseFees(current: Fees, sent: Fees, isStuck: boolean): Fees {
   // A block producer may have left it out for its tip.
   const least = isStuck ? 2n * sent.tip + current.limit / 32n : sent.tip + sent.tip / 8n
-  const tip = largest(current.tip, least + 1n)
-  return { limit: largest(current.limit - current.tip + tip, sent.limit + sent.limit / 8n + 1n), tip }
+  const tip = maxBigInt(current.tip, least + 1n)
+  return { limit: maxBigInt(current.limit - current.tip + tip, sent.limit + sent.limit / 8n + 1n), tip }
 }
 
-function replaces({ limit, tip }: Fees, earlier: Fees): boolean {
+function canReplace({ limit, tip }: Fees, earlier: Fees): boolean {
   return limit * 8n >= earlier.limit * 9n && tip * 8n >= earlier.tip * 9n
 }
 
-function smallest(a: bigint, b: bigint): bigint {
+function minBigInt(a: bigint, b: bigint): bigint {
   return a < b ? a : b
 }
 
-function largest(a: bigint, b: bigint): bigint {
+function maxBigInt(a: bigint, b: bigint): bigint {
   return a > b ? a : b
 }

@@ -1,5 +1,5 @@
 import type { Clock } from '../lib/clock.ts'
-import { utcText } from '../lib/text.ts'
+import { formatUtcTime } from '../lib/text.ts'
 import type { Hex } from '../protocol/hex.ts'
 import { type ChainClient, ChainError, isQuantity } from '../chain/chain-client.ts'
 
@@ -13,81 +13,81 @@ export interface Block {
 }
 
 /** How long other servers may take after one has answered, milliseconds. */
-const OTHERS_MS = 1_000
+const STRAGGLER_TIMEOUT_MS = 1_000
 /** How far a server may be behind the others, or the newest block behind the clock, milliseconds. */
-const TOLERANCE_MS = 60_000
+const MAX_LAG_MS = 60_000
 
-interface Server {
+interface Endpoint {
   readonly client: ChainClient
   chainId?: bigint
   block?: Block | undefined
   /** Why it gave no block. */
   error?: string | undefined
   /** Since when it has had no block, or an old one, on the monotonic clock. */
-  faultSinceMs?: number | undefined
+  problemSinceMs?: number | undefined
   /** When something could not be read from it, on the monotonic clock. */
-  failedMs?: number
+  failedAtMs?: number
 }
 
 /** A chain, read from the server that has its newest block. Its methods throw {@link ChainError}. */
 export class Chain {
   readonly #clock: Clock
-  readonly #servers: readonly Server[]
+  readonly #endpoints: readonly Endpoint[]
   #chainId: bigint | undefined
-  #reader: Server | undefined
+  #reader: Endpoint | undefined
   #newest: Block | undefined
   /** Since when servers have had lower ones only, on the monotonic clock. */
   #lowerSinceMs: number | undefined
   /** What was wrong with the newest block, so that a feed may be another one by now. */
-  fault: string | undefined
+  blockTimeProblem: string | undefined
   /** What is wrong with servers that are left out. */
   warnings: readonly string[] = []
 
   /** @param chainId - undefined: that of the first server */
   constructor(clock: Clock, clients: readonly ChainClient[], chainId?: bigint) {
     this.#clock = clock
-    this.#servers = clients.map((client) => ({ client }))
+    this.#endpoints = clients.map((client) => ({ client }))
     this.#chainId = chainId
   }
 
-  /** Known after {@link newestBlock}. */
+  /** Known after {@link fetchNewestBlock}. */
   get id(): bigint {
     if (this.#chainId === undefined) throw new Error('no server has been asked yet')
     return this.#chainId
   }
 
   get traits(): ChainTraits {
-    return TRAITS[`${this.id}`] ?? OTHER
+    return TRAITS_BY_CHAIN_ID[`${this.id}`] ?? DEFAULT_TRAITS
   }
 
   /** Asks all servers. What is read next comes from the one that has this block. */
-  async newestBlock(): Promise<Block> {
-    await this.#waitFor(this.#servers.map(readServer))
-    this.#chainId ??= this.#servers.find(({ chainId }) => chainId !== undefined)?.chainId
+  async fetchNewestBlock(): Promise<Block> {
+    await this.#waitFor(this.#endpoints.map(pollEndpoint))
+    this.#chainId ??= this.#endpoints.find(({ chainId }) => chainId !== undefined)?.chainId
     const nowMs = this.#clock.now().monoMs
-    const isRecent = (atMs = -Infinity): boolean => nowMs < atMs + TOLERANCE_MS
+    const isRecent = (atMs = -Infinity): boolean => nowMs < atMs + MAX_LAG_MS
     const found = this.#usable.filter(({ block }) => block !== undefined)
-    const working = found.filter(({ failedMs }) => !isRecent(failedMs))
-    const [best] = (working.length > 0 ? working : found).toSorted((a, b) => numberOf(b) - numberOf(a))
+    const working = found.filter(({ failedAtMs: failedMs }) => !isRecent(failedMs))
+    const [best] = (working.length > 0 ? working : found).toSorted((a, b) => getBlockNumber(b) - getBlockNumber(a))
     if (best?.block === undefined)
-      throw new ChainError(this.#servers.flatMap((server) => this.#faultOf(server) ?? []).join('; '))
+      throw new ChainError(this.#endpoints.flatMap((server) => this.#describeEndpointProblem(server) ?? []).join('; '))
     this.#reader = best
     // Another server may have answered that does not know the newest block yet.
-    if (numberOf(best) >= (this.#newest?.number ?? 0)) this.#lowerSinceMs = undefined
+    if (getBlockNumber(best) >= (this.#newest?.number ?? 0)) this.#lowerSinceMs = undefined
     else this.#lowerSinceMs ??= nowMs
     if (this.#newest === undefined || !isRecent(this.#lowerSinceMs)) this.#newest = best.block
-    this.fault = this.#faultOfTime(this.#newest.timeMs)
-    this.warnings = this.#servers.flatMap((server) => {
-      const fault = this.#faultOf(server)
-      server.faultSinceMs = fault === undefined ? undefined : (server.faultSinceMs ?? nowMs)
-      return fault === undefined || isRecent(server.faultSinceMs) ? [] : fault
+    this.blockTimeProblem = this.#describeTimeProblem(this.#newest.timeMs)
+    this.warnings = this.#endpoints.flatMap((server) => {
+      const fault = this.#describeEndpointProblem(server)
+      server.problemSinceMs = fault === undefined ? undefined : (server.problemSinceMs ?? nowMs)
+      return fault === undefined || isRecent(server.problemSinceMs) ? [] : fault
     })
     return this.#newest
   }
 
   /** Something could not be read: for a minute, another server is preferred. */
-  changeServer(): void {
-    if (this.#reader !== undefined) this.#reader.failedMs = this.#clock.now().monoMs
+  demoteEndpoint(): void {
+    if (this.#reader !== undefined) this.#reader.failedAtMs = this.#clock.now().monoMs
   }
 
   call(method: string, ...params: readonly unknown[]): Promise<unknown> {
@@ -95,8 +95,8 @@ export class Chain {
   }
 
   /** Calls a method whose result is a number. */
-  number(method: string, ...params: readonly unknown[]): Promise<bigint> {
-    return this.#client.number(method, ...params)
+  callForNumber(method: string, ...params: readonly unknown[]): Promise<bigint> {
+    return this.#client.callForNumber(method, ...params)
   }
 
   /** Sends a transaction to all servers. @returns why none accepted it, or undefined */
@@ -106,11 +106,12 @@ export class Chain {
     return first?.message
   }
 
-  #faultOfTime(timeMs: number): string | undefined {
+  #describeTimeProblem(timeMs: number): string | undefined {
     const aheadMs = timeMs - this.#clock.now().wallMs
-    if (aheadMs > TOLERANCE_MS) return `the newest block is of ${utcText(timeMs)}: the clock of this machine is slow`
-    if (aheadMs >= -TOLERANCE_MS || !this.traits.isSteady) return undefined
-    return `the newest block is of ${utcText(timeMs)}: the server is behind, the chain has halted, or the clock of this machine is fast`
+    if (aheadMs > MAX_LAG_MS)
+      return `the newest block is of ${formatUtcTime(timeMs)}: the clock of this machine is slow`
+    if (aheadMs >= -MAX_LAG_MS || !this.traits.hasRegularBlocks) return undefined
+    return `the newest block is of ${formatUtcTime(timeMs)}: the server is behind, the chain has halted, or the clock of this machine is fast`
   }
 
   get #client(): ChainClient {
@@ -118,16 +119,16 @@ export class Chain {
     return this.#reader.client
   }
 
-  get #usable(): readonly Server[] {
-    return this.#servers.filter(({ chainId }) => chainId === this.#chainId)
+  get #usable(): readonly Endpoint[] {
+    return this.#endpoints.filter(({ chainId }) => chainId === this.#chainId)
   }
 
-  #faultOf({ client: { host }, chainId, block, error }: Server): string | undefined {
+  #describeEndpointProblem({ client: { host }, chainId, block, error }: Endpoint): string | undefined {
     if (chainId !== undefined && chainId !== this.#chainId) {
       return `${host} is a server of chain ${chainId}, not of ${this.#chainId}: check --rpc and --chain-id`
     }
-    const isBehind = block !== undefined && block.timeMs < (this.#newest?.timeMs ?? 0) - TOLERANCE_MS
-    return isBehind ? `${host} has no block after ${utcText(block.timeMs)}` : error
+    const isBehind = block !== undefined && block.timeMs < (this.#newest?.timeMs ?? 0) - MAX_LAG_MS
+    return isBehind ? `${host} has no block after ${formatUtcTime(block.timeMs)}` : error
   }
 
   /** Waits for requests to servers, and only a little longer than for the first success. @returns the errors, if all fail */
@@ -137,7 +138,7 @@ export class Chain {
     } catch (error) {
       return (error as AggregateError).errors as ChainError[]
     }
-    await Promise.race([Promise.allSettled(requests), this.#clock.sleep(OTHERS_MS)])
+    await Promise.race([Promise.allSettled(requests), this.#clock.sleep(STRAGGLER_TIMEOUT_MS)])
     return []
   }
 }
@@ -147,15 +148,15 @@ export function formatBlockTag(number: number): Hex {
   return `0x${number.toString(16)}`
 }
 
-function numberOf({ block }: Server): number {
+function getBlockNumber({ block }: Endpoint): number {
   return block?.number ?? -1
 }
 
-async function readServer(server: Server): Promise<void> {
+async function pollEndpoint(server: Endpoint): Promise<void> {
   server.block = undefined
   try {
-    server.chainId ??= await server.client.number('eth_chainId')
-    server.block = await readBlock(server.client)
+    server.chainId ??= await server.client.callForNumber('eth_chainId')
+    server.block = await fetchLatestBlock(server.client)
     server.error = undefined
   } catch (error) {
     server.error = (error as ChainError).message
@@ -163,7 +164,7 @@ async function readServer(server: Server): Promise<void> {
   }
 }
 
-async function readBlock(client: ChainClient): Promise<Block> {
+async function fetchLatestBlock(client: ChainClient): Promise<Block> {
   const block = await client.call('eth_getBlockByNumber', 'latest', false)
   const { number: tag, baseFeePerGas, timestamp } = (block ?? {}) as Readonly<Record<string, unknown>>
   if (!isQuantity(tag) || !isQuantity(timestamp)) {
@@ -180,29 +181,29 @@ interface ChainTraits {
   /** The default of `--max-fee`, wei. */
   readonly maxFee: bigint
   /** The least tip that servers accept, wei for a unit of gas. Some suggest less. */
-  readonly leastTip: bigint
+  readonly minTip: bigint
   /** Whether there are blocks without transactions, so that an old newest block is a fault. */
-  readonly isSteady: boolean
+  readonly hasRegularBlocks: boolean
 }
 
 const GWEI = 10n ** 9n
 const ETHER = 10n ** 18n
 
-const OTHER: ChainTraits = { maxFee: ETHER / 100n, leastTip: 0n, isSteady: false }
-const ROLLUP: ChainTraits = { maxFee: ETHER / 1_000n, leastTip: 0n, isSteady: true }
+const DEFAULT_TRAITS: ChainTraits = { maxFee: ETHER / 100n, minTip: 0n, hasRegularBlocks: false }
+const ROLLUP_TRAITS: ChainTraits = { maxFee: ETHER / 1_000n, minTip: 0n, hasRegularBlocks: true }
 /** Its currency is worth much less than ether. */
-const POLYGON: ChainTraits = { maxFee: ETHER, leastTip: 25n * GWEI, isSteady: true }
+const POLYGON_TRAITS: ChainTraits = { maxFee: ETHER, minTip: 25n * GWEI, hasRegularBlocks: true }
 
-const TRAITS: Readonly<Record<string, ChainTraits>> = {
+const TRAITS_BY_CHAIN_ID: Readonly<Record<string, ChainTraits>> = {
   /** Ethereum. */
-  1: { ...OTHER, isSteady: true },
+  1: { ...DEFAULT_TRAITS, hasRegularBlocks: true },
   /** OP Mainnet. */
-  10: ROLLUP,
+  10: ROLLUP_TRAITS,
   /** Polygon, and its test network. */
-  137: POLYGON,
-  80_002: POLYGON,
+  137: POLYGON_TRAITS,
+  80_002: POLYGON_TRAITS,
   /** Base. */
-  8_453: ROLLUP,
+  8_453: ROLLUP_TRAITS,
   /** Arbitrum One, which always has transactions. */
-  42_161: ROLLUP,
+  42_161: ROLLUP_TRAITS,
 }

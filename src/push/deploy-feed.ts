@@ -1,20 +1,20 @@
 import { ChainClient, ChainError } from '../chain/chain-client.ts'
 import { latestPrice } from '../client/index.ts'
 import { systemClock as clock } from '../lib/clock.ts'
-import { messageOf } from '../lib/errors.ts'
-import { printable } from '../lib/text.ts'
-import { type Address, checksumAddress, parseAddress } from '../protocol/address.ts'
+import { getErrorMessage } from '../lib/errors.ts'
+import { escapeUnprintable } from '../lib/text.ts'
+import { type Address, toChecksumAddress, parseAddress } from '../protocol/address.ts'
 import type { Hex } from '../protocol/hex.ts'
-import { constantsOf } from '../protocol/members/network-version.ts'
+import { getVersionConstants } from '../protocol/members/network-version.ts'
 import { type Price, formatPrice } from '../protocol/price.ts'
 import type { SignerSet } from '../protocol/signer-set.ts'
-import { isCount, roundAt } from '../protocol/statement.ts'
-import { Account, PENDING_PAUSE_MS, type Payer } from './account.ts'
+import { isNonNegativeInteger, getRoundAt } from '../protocol/statement.ts'
+import { Account, PENDING_POLL_INTERVAL_MS, type Payer } from './account.ts'
 import { Chain } from './chain.ts'
-import { deploymentData, encodeTransferOwnership } from './feed-contract.ts'
-import { type FeedOptions, checkOptions } from './feed-state.ts'
-import { explain } from './feed-status.ts'
-import { type NetworkRules, PinnedNetwork, ask, feedSignersOf, versionsOf } from './network-members.ts'
+import { encodeDeployment, encodeTransferOwnership } from './feed-contract.ts'
+import { type FeedOptions, requireUsableOptions } from './feed-state.ts'
+import { describeAttempt } from './feed-status.ts'
+import { type NetworkRules, PinnedNetwork, requestAllNodes, getFeedSigners, fetchVersions } from './network-members.ts'
 import { getDefaultWindowMs, getToleratedAgeMs, getWindowFloorMs } from './submission-window.ts'
 
 interface DeployOptions extends Payer, Pick<FeedOptions, 'nodes' | 'pin' | 'heartbeatMs' | 'maxFee'> {
@@ -52,11 +52,11 @@ interface NetworkJson {
 }
 
 /** How long to wait for a transaction to be included in a block. */
-const PATIENCE_MS = 600_000
+const INCLUSION_TIMEOUT_MS = 600_000
 /** The constructor takes the window as a uint32 of seconds. */
-const LONGEST_WINDOW_MS = (2 ** 32 - 1) * 1_000
+const MAX_WINDOW_MS = (2 ** 32 - 1) * 1_000
 /** What `transferOwnership` needs at least. A lagging server that doesn't know the new feed yet would estimate too little. */
-const TRANSFER_GAS = 50_000n
+const MIN_TRANSFER_GAS = 50_000n
 
 /** Deploys a feed, provided that the nodes have a price that it would accept. */
 export async function deployFeed(options: DeployOptions): Promise<Deployment> {
@@ -67,12 +67,13 @@ export async function deployFeed(options: DeployOptions): Promise<Deployment> {
   const present = await readNetwork(options)
   const { network, pairs, intervalMs } = present
   const { pair = pairs.length === 1 ? pairs[0] : undefined, source = present.source } = options
-  if (pair === undefined || !pairs.includes(pair)) throw new Error(`--pair must be ${printable(pairs.join(' or '))}`)
-  const { signers, minimum, warning, fault } = feedSignersOf(present, roundAt(clock.now().wallMs, intervalMs))
+  if (pair === undefined || !pairs.includes(pair))
+    throw new Error(`--pair must be ${escapeUnprintable(pairs.join(' or '))}`)
+  const { signers, minimum, warning, fault } = getFeedSigners(present, getRoundAt(clock.now().wallMs, intervalMs))
   if (fault !== undefined) throw new Error(fault)
-  checkOptions({ intervalMs, signers }, { heartbeatMs, payer: key.address })
+  requireUsableOptions({ intervalMs, signers }, { heartbeatMs, payer: key.address })
   print(`A feed for ${pair} of ${network}, from ${source}. A price needs the signatures of ${minimum} of these:`)
-  for (const signer of signers) print(`  ${checksumAddress(signer)}`)
+  for (const signer of signers) print(`  ${toChecksumAddress(signer)}`)
   if (warning !== undefined) print(`Warning: ${warning}.`)
   const submissionWindowMs = chooseWindowMs(present, options)
 
@@ -86,12 +87,12 @@ export async function deployFeed(options: DeployOptions): Promise<Deployment> {
 
   const clients = rpc.map((url) => new ChainClient(url, clock))
   const chain = new Chain(clock, clients, options.chainId)
-  await chain.newestBlock()
+  await chain.fetchNewestBlock()
   const sender = { chain, account: new Account({ clock, chain }, key), options }
-  const feed = await createContract(sender, deploymentData({ ...rules, pair, source }))
-  const owner = checksumAddress(key.address)
+  const feed = await deployContract(sender, encodeDeployment({ ...rules, pair, source }))
+  const owner = toChecksumAddress(key.address)
   const transfer = await settleOwnership(sender, feed)
-  return { feed: checksumAddress(feed), chainId: chain.id, submissionWindowMs, owner, ...transfer }
+  return { feed: toChecksumAddress(feed), chainId: chain.id, submissionWindowMs, owner, ...transfer }
 }
 
 /**
@@ -100,21 +101,21 @@ export async function deployFeed(options: DeployOptions): Promise<Deployment> {
  */
 async function readNetwork({ nodes, pin, signers }: DeployOptions): Promise<NetworkRules> {
   if (pin !== undefined) {
-    const pinned = new PinnedNetwork({ clock, versionsOf }, pin)
+    const pinned = new PinnedNetwork({ clock, fetchVersions }, pin)
     const fault = await pinned.read(nodes)
-    const { present, versions, longestQuietPeriodMs } = pinned
+    const { current: present, versions, longestQuietPeriodMs } = pinned
     if (present === undefined) throw new Error(fault ?? 'the first round of the network has not begun: try again then')
     const { source } = (versions.at(-1) ?? present).version
-    return { ...constantsOf(present.version), source, quietPeriodMs: longestQuietPeriodMs }
+    return { ...getVersionConstants(present.version), source, quietPeriodMs: longestQuietPeriodMs }
   }
-  const response = await Promise.any(ask(nodes, '/v1/network')).catch(() => undefined)
+  const response = await Promise.any(requestAllNodes(nodes, '/v1/network')).catch(() => undefined)
   const { network, constants, version, signers: reported } = (response ?? {}) as NetworkJson
-  if (!constants || !reported || !isCount(constants.quietPeriodMs)) {
+  if (!constants || !reported || !isNonNegativeInteger(constants.quietPeriodMs)) {
     throw new Error('no --node responds with the signers of a network: check the URLs')
   }
   if (signers !== undefined && !version) return { ...constants, network, signers }
   const trust = version ? `--pin ${version.id}` : `--signers ${reported.join(',')}`
-  throw new Error(`say whom the feed trusts. If a member of the network confirms it, use: ${printable(trust)}`)
+  throw new Error(`say whom the feed trusts. If a member of the network confirms it, use: ${escapeUnprintable(trust)}`)
 }
 
 /** Validates the user's submission window or chooses one, and prints what it means. */
@@ -129,7 +130,7 @@ function chooseWindowMs(network: NetworkRules, { submissionWindowMs, print }: De
         `${floorMs / 1_000} s. Omit it to get ${defaultMs / 1_000} s`,
     )
   }
-  if (windowMs > LONGEST_WINDOW_MS) throw new Error(`--submission-window is ${seconds} s, more than a feed can store`)
+  if (windowMs > MAX_WINDOW_MS) throw new Error(`--submission-window is ${seconds} s, more than a feed can store`)
   const rounds = Math.ceil(windowMs / network.intervalMs)
   print(
     `The feed accepts prices that are up to ${seconds} s old, so a submitter can choose among up to ${rounds} rounds.`,
@@ -147,13 +148,14 @@ interface Sender {
 }
 
 /** @returns the address of the new contract */
-async function createContract(sender: Sender, data: Hex): Promise<Address> {
+async function deployContract(sender: Sender, data: Hex): Promise<Address> {
   const { account, options } = sender
-  const receipt = await sendAndWait(sender, { name: 'the deployment', to: '0x', data, leastGas: 0n })
+  const receipt = await sendAndWait(sender, { name: 'the deployment', to: '0x', data, minGas: 0n })
   const feed = parseAddress(String(receipt['contractAddress']))
-  if (feed === undefined) throw new Error(`the deployment's receipt has no contract address: ${getAdvice(account)}`)
+  if (feed === undefined)
+    throw new Error(`the deployment's receipt has no contract address: ${getRetryAdvice(account)}`)
   options.print(
-    `${checksumAddress(account.address)} deployed ${checksumAddress(feed)}, and paid ${formatFee(account)}.`,
+    `${toChecksumAddress(account.address)} deployed ${toChecksumAddress(feed)}, and paid ${formatFee(account)}.`,
   )
   return feed
 }
@@ -164,7 +166,7 @@ async function settleOwnership(
   feed: Address,
 ): Promise<Pick<Deployment, 'pendingOwner' | 'transferError'>> {
   const { owner, key, print } = sender.options
-  const payer = checksumAddress(key.address)
+  const payer = toChecksumAddress(key.address)
   if (owner === undefined || owner === key.address) {
     print(
       `Warning: ${payer} owns the feed, so anyone who steals this key can replace the signers and store any price. If the ` +
@@ -173,13 +175,13 @@ async function settleOwnership(
     return { pendingOwner: undefined, transferError: undefined }
   }
 
-  const pendingOwner = checksumAddress(owner)
+  const pendingOwner = toChecksumAddress(owner)
   const data = encodeTransferOwnership(owner)
   try {
-    await sendAndWait(sender, { name: 'the call to transferOwnership', to: feed, data, leastGas: TRANSFER_GAS })
+    await sendAndWait(sender, { name: 'the call to transferOwnership', to: feed, data, minGas: MIN_TRANSFER_GAS })
   } catch (error) {
     const transferError =
-      `the feed was deployed, but it was not offered to ${pendingOwner}: ${messageOf(error)}. Don't deploy again. ` +
+      `the feed was deployed, but it was not offered to ${pendingOwner}: ${getErrorMessage(error)}. Don't deploy again. ` +
       `${payer} still owns the feed, and has to call transferOwnership; see "Ownership" in docs/contracts.md`
     return { pendingOwner: undefined, transferError }
   }
@@ -197,7 +199,7 @@ interface Call {
   /** `0x` creates a contract. */
   readonly to: Hex
   readonly data: Hex
-  readonly leastGas: bigint
+  readonly minGas: bigint
 }
 
 /**
@@ -207,42 +209,42 @@ interface Call {
  */
 async function sendAndWait(
   { chain, account, options }: Sender,
-  { name, to, data, leastGas }: Call,
+  { name, to, data, minGas: leastGas }: Call,
 ): Promise<Readonly<Record<string, unknown>>> {
   const maxFee = options.maxFee ?? 10n * chain.traits.maxFee
   const estimateGas = async (): Promise<bigint> => {
     const call = { from: account.address, data, ...(to !== '0x' && { to }) }
-    const estimate = await chain.number('eth_estimateGas', call, 'latest')
+    const estimate = await chain.callForNumber('eth_estimateGas', call, 'latest')
     return estimate > leastGas ? estimate : leastGas
   }
-  const push = { to, data, order: 0, estimateGas, maxFee, maxFeePerDay: 2n * maxFee, reserved: 0n }
-  const endMs = clock.now().monoMs + PATIENCE_MS
-  for (let printed = ''; clock.now().monoMs < endMs; await clock.sleep(PENDING_PAUSE_MS)) {
+  const push = { to, data, order: 0, estimateGas, maxFee, maxFeePerDay: 2n * maxFee, reservedTransactions: 0n }
+  const endMs = clock.now().monoMs + INCLUSION_TIMEOUT_MS
+  for (let printed = ''; clock.now().monoMs < endMs; await clock.sleep(PENDING_POLL_INTERVAL_MS)) {
     let status: string
     try {
-      const state = await account.stateIn(await chain.newestBlock())
+      const state = await account.readState(await chain.fetchNewestBlock())
       const { outcome, receipt } = (await account.settle(state)) ?? {}
       if (outcome === 'taken' && receipt !== undefined) return receipt
-      if (outcome !== undefined) throw new Error(`${name} was ${outcome}: ${getAdvice(account)}`)
+      if (outcome !== undefined) throw new Error(`${name} was ${outcome}: ${getRetryAdvice(account)}`)
       const result = await account.send(push, state)
-      status = explain(result, { name: `${name} on chain ${chain.id}` }, { account })
+      status = describeAttempt(result, { name: `${name} on chain ${chain.id}` }, { account })
       if (result !== 'pending' && !account.isPending) throw new Error(`${status}: it can cost ${formatFee(account)}`)
       if (result === 'pending' && account.isPending) continue
     } catch (error) {
       if (!(error instanceof ChainError && account.isPending)) throw error
-      chain.changeServer()
+      chain.demoteEndpoint()
       status = error.message
     }
     if (status !== printed) options.print(`Waiting: ${status}.`)
     printed = status
   }
-  throw new Error(`${name} is still in no block: ${getAdvice(account)}`)
+  throw new Error(`${name} is still in no block: ${getRetryAdvice(account)}`)
 }
 
 function formatFee({ lastFee = 0n }: Account): string {
   return formatPrice(lastFee as Price)
 }
 
-function getAdvice({ address }: Account): string {
+function getRetryAdvice({ address }: Account): string {
   return `look at the transactions of ${address} before you try again`
 }

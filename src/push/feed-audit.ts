@@ -1,14 +1,14 @@
 import { ChainError } from '../chain/chain-client.ts'
-import { counted, utcText } from '../lib/text.ts'
+import { formatCount, formatUtcTime } from '../lib/text.ts'
 import { formatPrice } from '../protocol/price.ts'
 import { createSignerSet } from '../protocol/signer-set.ts'
-import { roundAt } from '../protocol/statement.ts'
+import { getRoundAt } from '../protocol/statement.ts'
 import { type Block, formatBlockTag } from './chain.ts'
 import type { FeedConstants, FeedPrice } from './feed-contract.ts'
 import type { SignersEvent, SubmittedPrice } from './feed-events.ts'
 import { FeedHistory, LOOKBACK_MS } from './feed-history.ts'
 import type { FeedComponents, FeedState } from './feed-state.ts'
-import { areSame } from './network-members.ts'
+import { areSameSigners } from './network-members.ts'
 import { type LookupResult, type PriceLookup, lookUpPrice } from './signed-price-lookup.ts'
 
 /** How long the other nodes get to prove a price when the evidence against it could come from one dishonest or lagging node. */
@@ -45,7 +45,7 @@ export class FeedAudit {
   readonly #components: FeedComponents
   readonly #state: FeedState
   readonly #history: FeedHistory
-  /** By {@link getKey}. */
+  /** By {@link getPriceKey}. */
   readonly #prices = new Map<string, AuditedPrice>()
   #lastStoredKey: string | undefined
   /** Events are read more than once, but each is logged once. */
@@ -61,12 +61,12 @@ export class FeedAudit {
   }
 
   /** Prices that the network did not sign, unless they have been both acknowledged and replaced. */
-  get unsigned(): readonly SubmittedPrice[] {
+  get unsignedPrices(): readonly SubmittedPrice[] {
     return this.#listOpen().filter(({ verdict }) => verdict === 'unsigned')
   }
 
   /** Prices that no node has been able to prove or refute for a long time, with the same exception. */
-  get unverified(): readonly SubmittedPrice[] {
+  get unverifiedPrices(): readonly SubmittedPrice[] {
     return this.#listOpen().filter((price) => price.verdict === 'pending' && this.#isOverdue(price))
   }
 
@@ -77,20 +77,20 @@ export class FeedAudit {
   }
 
   get problems(): readonly string[] {
-    const { unsigned } = this
+    const { unsignedPrices: unsigned } = this
     if (unsigned.length === 0) return []
     return [
-      `the feed accepted ${counted(unsigned.length, 'price')} that the network did not sign, ${describeNewest(unsigned)}. ` +
+      `the feed accepted ${formatCount(unsigned.length, 'price')} that the network did not sign, ${describeNewest(unsigned)}. ` +
         `The key of the feed's owner may be stolen. Once you have dealt with it, ${describeAcknowledgement(unsigned)}`,
     ]
   }
 
   get warnings(): readonly string[] {
-    const { unverified } = this
+    const { unverifiedPrices: unverified } = this
     const warnings = [this.#history.warning].filter((warning) => warning !== undefined)
     if (unverified.length > 0) {
       warnings.push(
-        `no node can prove or refute ${counted(unverified.length, 'price')} that the feed accepted, ` +
+        `no node can prove or refute ${formatCount(unverified.length, 'price')} that the feed accepted, ` +
           `${describeNewest(unverified)}. Check each --node, or ${describeAcknowledgement(unverified)}`,
       )
     }
@@ -98,14 +98,14 @@ export class FeedAudit {
   }
 
   isUnsigned(price: FeedPrice): boolean {
-    return this.#prices.get(getKey(price))?.verdict === 'unsigned'
+    return this.#prices.get(getPriceKey(price))?.verdict === 'unsigned'
   }
 
   /** Records the price that has just been read from the feed in this block. */
   recordPoll(block: Block): void {
-    const { stored } = this.#state
+    const { storedPrice: stored } = this.#state
     this.#acknowledgedRound ??= this.#validateAcknowledgedRound(block)
-    const key = stored && getKey(stored)
+    const key = stored && getPriceKey(stored)
     this.#history.recordPoll(block, key !== this.#lastStoredKey)
     this.#lastStoredKey = key
     if (stored !== undefined) this.#add({ ...stored, transaction: undefined })
@@ -130,7 +130,7 @@ export class FeedAudit {
   #validateAcknowledgedRound({ timeMs }: Block): number {
     const { clock, logger } = this.#components
     const { acknowledgedRound = NO_ROUND } = this.#state.options
-    const currentRound = roundAt(Math.max(timeMs, clock.now().wallMs), this.#state.constants?.intervalMs ?? Infinity)
+    const currentRound = getRoundAt(Math.max(timeMs, clock.now().wallMs), this.#state.constants?.intervalMs ?? Infinity)
     if (acknowledgedRound <= currentRound) return acknowledgedRound
     logger.warn(
       `ignoring --acknowledge ${acknowledgedRound}, because the current round is only ${currentRound}. ` +
@@ -170,7 +170,7 @@ export class FeedAudit {
     if (this.#seenSignerChanges.has(key)) return
     this.#seenSignerChanges.add(key)
     const { logger, clock } = this.#components
-    if (!knownLists.some((list) => list !== undefined && areSame(list, change))) {
+    if (!knownLists.some((list) => list !== undefined && areSameSigners(list, change))) {
       logger.warn(
         `transaction ${change.transaction} set the feed's signers to ${change.signers.join(', ')}, with a minimum of ` +
           `${change.minimum}. If the feed's owner did not intend this, the owner's key is stolen`,
@@ -178,7 +178,7 @@ export class FeedAudit {
     }
     try {
       // A forged price is usually still stored when the attacker restores the list.
-      const price = await contract.latest(formatBlockTag(change.block))
+      const price = await contract.readLatestPrice(formatBlockTag(change.block))
       const isRecent = price !== undefined && price.timeMs >= clock.now().wallMs - LOOKBACK_MS
       if (isRecent) this.#add({ ...price, transaction: undefined })
     } catch (error) {
@@ -189,14 +189,14 @@ export class FeedAudit {
   }
 
   #add(price: SubmittedPrice): void {
-    const known = this.#prices.get(getKey(price))
+    const known = this.#prices.get(getPriceKey(price))
     if (known !== undefined) {
       known.transaction ??= price.transaction
       return
     }
     const { monoMs } = this.#components.clock.now()
     const progress = { seenMs: monoMs, nextLookupMs: monoMs, contradictedMs: undefined }
-    this.#prices.set(getKey(price), { ...price, ...progress, verdict: 'pending' })
+    this.#prices.set(getPriceKey(price), { ...price, ...progress, verdict: 'pending' })
   }
 
   async #checkDuePrices(feed: FeedConstants, getRules: PriceLookup['getRules']): Promise<void> {
@@ -225,7 +225,7 @@ export class FeedAudit {
     if (results.includes('signed')) {
       if (price.verdict === 'unsigned') {
         const cause = 'The nodes that responded earlier were missing this row, or were hiding it'
-        logger.warn(`false alarm: a node has now proven that the network signed ${describe(price)}. ${cause}`, {
+        logger.warn(`false alarm: a node has now proven that the network signed ${describePrice(price)}. ${cause}`, {
           round,
         })
       }
@@ -239,7 +239,7 @@ export class FeedAudit {
     if (!hasMajority && monoMs < price.contradictedMs + GRACE_MS) return
     price.verdict = 'unsigned'
     logger.error(
-      `the feed accepted a price that the network did not sign: ${describe(price)}. The key of the feed's owner may be ` +
+      `the feed accepted a price that the network did not sign: ${describePrice(price)}. The key of the feed's owner may be ` +
         'stolen. See "If a feed stores a forged price" in docs/contracts.md',
       { round, transaction },
     )
@@ -261,7 +261,7 @@ export class FeedAudit {
   }
 
   #isStored(price: FeedPrice): boolean {
-    return getKey(price) === this.#lastStoredKey
+    return getPriceKey(price) === this.#lastStoredKey
   }
 
   #isOverdue({ seenMs }: AuditedPrice): boolean {
@@ -271,18 +271,18 @@ export class FeedAudit {
 }
 
 /** A round alone is not enough, because a reorg can give it another price. */
-function getKey({ round, price }: FeedPrice): string {
+function getPriceKey({ round, price }: FeedPrice): string {
   return `${round} ${price}`
 }
 
-function describe({ price, round, timeMs, transaction }: SubmittedPrice): string {
+function describePrice({ price, round, timeMs, transaction }: SubmittedPrice): string {
   const origin = transaction === undefined ? '' : `, in transaction ${transaction}`
-  return `${formatPrice(price)} for round ${round} (${utcText(timeMs)})${origin}`
+  return `${formatPrice(price)} for round ${round} (${formatUtcTime(timeMs)})${origin}`
 }
 
 /** @param prices - newest first */
 function describeNewest([newest]: readonly SubmittedPrice[]): string {
-  return `most recently ${newest && describe(newest)}`
+  return `most recently ${newest && describePrice(newest)}`
 }
 
 /** @param prices - newest first */

@@ -2,7 +2,7 @@ import { createContract, decodeError, deployContract, type parseAbi } from 'micr
 import compiled from '../../contracts/GossipPriceFeed.json' with { type: 'json' }
 import { ChainError } from '../chain/chain-client.ts'
 import { type Address, isAddress } from '../protocol/address.ts'
-import { hashText } from '../protocol/eip712.ts'
+import { hashString } from '../protocol/eip712.ts'
 import { type Hex, fromHex, toHex } from '../protocol/hex.ts'
 import type { Price } from '../protocol/price.ts'
 import type { Round } from '../protocol/statement.ts'
@@ -14,7 +14,7 @@ const ABI = compiled.abi as unknown as ReturnType<typeof parseAbi>
 const FUNCTIONS = createContract(ABI)
 type Method = NonNullable<(typeof FUNCTIONS)[string]>
 /** The selector of the function that verifies a price of any time, and takes what `submit` takes. */
-const VERIFY = toHex(hashText('verify(uint256,uint256,address,(bytes32,bytes32)[])').subarray(0, 4))
+const VERIFY_SELECTOR = toHex(hashString('verify(uint256,uint256,address,(bytes32,bytes32)[])').subarray(0, 4))
 /** What `submit` needs in addition, to store the first price. */
 const STORE_GAS = 25_000n
 
@@ -50,15 +50,15 @@ export interface FeedPrice {
 /** Reads a feed. Its methods throw {@link ChainError}. */
 export class FeedContract {
   readonly address: Address
-  readonly #chain: Pick<Chain, 'call' | 'number'>
+  readonly #chain: Pick<Chain, 'call' | 'callForNumber'>
   readonly #constants = new Map<string, unknown>()
 
-  constructor(chain: Pick<Chain, 'call' | 'number'>, address: Address) {
+  constructor(chain: Pick<Chain, 'call' | 'callForNumber'>, address: Address) {
     this.#chain = chain
     this.address = address
   }
 
-  async constants(): Promise<FeedConstants> {
+  async readConstants(): Promise<FeedConstants> {
     const [network, pair, source, interval, maxAge] = await Promise.all([
       this.#readOnce<string>('network'),
       this.#readOnce<string>('description'),
@@ -69,7 +69,7 @@ export class FeedContract {
     return { network, pair, source, intervalMs: Number(interval), maxAgeMs: Number(maxAge) }
   }
 
-  async signers(block: Hex | 'latest'): Promise<OwnedSigners> {
+  async readSigners(block: Hex | 'latest'): Promise<OwnedSigners> {
     const [signers, minimum, owner] = await Promise.all([
       this.#read<readonly string[]>('signers', block),
       this.#read<bigint>('minimum', block),
@@ -80,12 +80,12 @@ export class FeedContract {
   }
 
   /** @returns undefined until somebody has submitted a price */
-  async latest(block: Hex | 'latest'): Promise<FeedPrice | undefined> {
+  async readLatestPrice(block: Hex | 'latest'): Promise<FeedPrice | undefined> {
     try {
       const [round, price, , updatedAt] = await this.#read<[bigint, Price, bigint, bigint]>('latestRoundData', block)
       return { price, round: Number(round) as Round, timeMs: Number(updatedAt) * 1_000 }
     } catch (error) {
-      if (revertOf(error) === 'NoData()') return undefined
+      if (decodeRevertReason(error) === 'NoData()') return undefined
       throw error
     }
   }
@@ -98,17 +98,17 @@ export class FeedContract {
     )
   }
 
-  /** Simulates a call: the one that {@link priceCalldata} encodes, or {@link signersCalldata}. @returns its gas */
-  async gasOf(from: Address, data: Hex): Promise<bigint> {
+  /** Simulates a call: the one that {@link priceCalldata} encodes, or {@link encodeSetSigners}. @returns its gas */
+  async estimateGas(from: Address, data: Hex): Promise<bigint> {
     const estimate = (input: Hex): Promise<bigint> =>
-      this.#chain.number('eth_estimateGas', { from, to: this.address, data: input }, 'latest')
+      this.#chain.callForNumber('eth_estimateGas', { from, to: this.address, data: input }, 'latest')
     try {
       // Some servers do this by default as if all pending transactions were in a block, also those of this program.
       return await estimate(data)
     } catch (error) {
       // They take the time of the newest block, which is old on chains that make blocks only for transactions.
-      if (revertOf(error)?.startsWith('InFuture') !== true) throw error
-      return (await estimate(`${VERIFY}${data.slice(10)}`)) + STORE_GAS
+      if (decodeRevertReason(error)?.startsWith('InFuture') !== true) throw error
+      return (await estimate(`${VERIFY_SELECTOR}${data.slice(10)}`)) + STORE_GAS
     }
   }
 
@@ -136,7 +136,7 @@ export class FeedContract {
 }
 
 /** The call of the owner that replaces the signers. */
-export function signersCalldata({ signers, minimum }: FeedSigners): Hex {
+export function encodeSetSigners({ signers, minimum }: FeedSigners): Hex {
   const method = FUNCTIONS['setSigners'] as Method
   return toHex(method.encodeInput({ newSigners: signers, newMinimum: BigInt(minimum) }))
 }
@@ -147,7 +147,7 @@ export function encodeTransferOwnership(newOwner: Address): Hex {
 }
 
 /** The data of the transaction that creates a feed. */
-export function deploymentData(feed: FeedConstants & FeedSigners): Hex {
+export function encodeDeployment(feed: FeedConstants & FeedSigners): Hex {
   return deployContract(ABI, compiled.bytecode, {
     network_: feed.network,
     pair: feed.pair,
@@ -160,7 +160,7 @@ export function deploymentData(feed: FeedConstants & FeedSigners): Hex {
 }
 
 /** The error with which a feed reverted, such as `NoData()`; undefined when that is not known. */
-export function revertOf(error: unknown): string | undefined {
+export function decodeRevertReason(error: unknown): string | undefined {
   if (!(error instanceof ChainError) || error.data === undefined) return undefined
   try {
     return decodeError(error.data, ABI)?.message

@@ -1,6 +1,6 @@
 import { ChainError, isQuantity } from '../chain/chain-client.ts'
 import type { Address } from '../protocol/address.ts'
-import { hashText } from '../protocol/eip712.ts'
+import { hashString } from '../protocol/eip712.ts'
 import { toHex } from '../protocol/hex.ts'
 import type { Price } from '../protocol/price.ts'
 import type { Round } from '../protocol/statement.ts'
@@ -24,8 +24,8 @@ export interface FeedEvents {
   readonly signerChanges: readonly SignersEvent[]
 }
 
-const ANSWER_UPDATED = toHex(hashText('AnswerUpdated(int256,uint256,uint256)'))
-const SIGNERS_CHANGED = toHex(hashText('SignersChanged(address[],uint256)'))
+const ANSWER_UPDATED = toHex(hashString('AnswerUpdated(int256,uint256,uint256)'))
+const SIGNERS_CHANGED = toHex(hashString('SignersChanged(address[],uint256)'))
 export const EVENT_TOPICS = [ANSWER_UPDATED, SIGNERS_CHANGED] as const
 
 /** A feed stores the time in 48 bits of milliseconds. Larger rounds and times can't come from a feed. */

@@ -14,9 +14,9 @@ const OVERLAP_BLOCKS = 8
 /** Each range is read again after this time: a server that lags behind a load balancer omits events without an error. */
 const REREAD_MS = 60_000
 /** The most requests in one call of `read`, so that a long backlog doesn't slow down pushes. */
-const REQUESTS_PER_READ = 4
+const MAX_REQUESTS_PER_READ = 4
 /** Providers limit the number of blocks per request, some to as few as 10, so the range shrinks after each error. */
-const FEWEST_BLOCKS = 10
+const MIN_RANGE_BLOCKS = 10
 /** After this time without an error, large ranges are tried again, since the cause may have been an outage. */
 const LIMIT_EXPIRY_MS = HOUR_MS
 /** A range that is still unread after this time is reported. */
@@ -79,7 +79,7 @@ export class FeedHistory {
   /** Reads some of the ranges that are due. What can't be read now stays in the queue. */
   async read(): Promise<readonly FeedEvents[]> {
     const results: FeedEvents[] = []
-    for (let requests = 0; requests < REQUESTS_PER_READ; requests++) {
+    for (let requests = 0; requests < MAX_REQUESTS_PER_READ; requests++) {
       const range = this.#unread.find(({ dueMs }) => dueMs <= this.#clock.now().monoMs)
       if (range === undefined) break
       try {
@@ -107,7 +107,7 @@ export class FeedHistory {
     } catch (error) {
       // Some providers use the same error code for a range that is too large as for their rate limit.
       if (error instanceof ChainError && (!error.isTemporary || error.kind === 'rate-limited')) {
-        const fewerBlocks = Math.max(FEWEST_BLOCKS, Math.ceil((range.last - first + 1) / 4))
+        const fewerBlocks = Math.max(MIN_RANGE_BLOCKS, Math.ceil((range.last - first + 1) / 4))
         this.#limit = { blocks: fewerBlocks, untilMs: monoMs + LIMIT_EXPIRY_MS }
       }
       throw error

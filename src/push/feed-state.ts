@@ -15,7 +15,13 @@ import {
   type OwnedSigners,
 } from './feed-contract.ts'
 import type { FeedPush } from './feed-pusher.ts'
-import { PinnedNetwork, areSame, type requestNode, signersOfPrice, type versionsOf } from './network-members.ts'
+import {
+  PinnedNetwork,
+  areSameSigners,
+  type requestNode,
+  fetchPriceSigners,
+  type fetchVersions,
+} from './network-members.ts'
 import { getToleratedAgeMs } from './submission-window.ts'
 
 export interface FeedOptions {
@@ -24,7 +30,7 @@ export interface FeedOptions {
   readonly heartbeatMs: number
   /** The least difference of a new price that is worth a transaction, in parts of DEVIATION_SCALE. */
   readonly deviation: bigint
-  /** Nodes of the network, see `latestPrice` of the client. */
+  /** Nodes of the network, see `readLatestPrice` of the client. */
   readonly nodes: readonly string[]
   /** The hash of a version of the network, whose signers the feed then follows. */
   readonly pin: VersionId | undefined
@@ -43,7 +49,7 @@ export interface FeedComponents {
   readonly chain: Chain
   readonly account: Account<FeedPush>
   readonly latestPrice: typeof latestPrice
-  readonly versionsOf: typeof versionsOf
+  readonly fetchVersions: typeof fetchVersions
   readonly requestNode: typeof requestNode
 }
 
@@ -53,14 +59,14 @@ export class FeedOptionsError extends Error {
 }
 
 /** A price is in the database one quiet period after its round has begun, milliseconds. */
-const SHORTEST_MARGIN_MS = 60_000
+const MIN_HEARTBEAT_MARGIN_MS = 60_000
 /** After this time, the signers are read again with the feed, milliseconds; at once while they seem to be wrong. */
-const SIGNERS_MS = 240_000
+const SIGNERS_REFRESH_MS = 240_000
 
 const SIGNERS_ADVICE =
   '. If the network has other signers than the feed, call setSigners; deploy another feed if it differs in anything else'
 
-type FaultSource = 'chain' | 'nodes' | 'versions' | 'signers'
+type ProblemSource = 'chain' | 'nodes' | 'versions' | 'signers'
 
 /** What a feed and its network had when they were last read. */
 export class FeedState {
@@ -77,17 +83,17 @@ export class FeedState {
   workingSigners: FeedSigners | undefined
   /** The signers that the last observed change of the feed's list removed. */
   #removedSigners: readonly Address[] = []
-  stored: FeedPrice | undefined
+  storedPrice: FeedPrice | undefined
   /** When the block was made in which the feed was read, milliseconds since the Unix epoch. */
-  blockMs = 0
+  blockTimeMs = 0
   /** The newest price of the network that the feed would take. */
-  price: VerifiedPrice | undefined
+  networkPrice: VerifiedPrice | undefined
   /** Its signers that the feed does not know: new members of the network, if the nodes are honest. */
-  unlisted: readonly Address[] = []
+  unlistedSigners: readonly Address[] = []
   /** What does not work, and since when, on the monotonic clock. */
-  readonly faults = new Map<FaultSource, { readonly text: string; readonly sinceMs: number }>()
+  readonly problems = new Map<ProblemSource, { readonly text: string; readonly sinceMs: number }>()
   /** Why nothing more happens with this feed. */
-  endedBy: Error | undefined
+  fatalError: Error | undefined
 
   constructor(components: FeedComponents, options: FeedOptions) {
     this.#components = components
@@ -98,24 +104,24 @@ export class FeedState {
 
   /** Milliseconds; undefined while the feed has no price. */
   get ageMs(): number | undefined {
-    return this.stored && this.#components.clock.now().wallMs - this.stored.timeMs
+    return this.storedPrice && this.#components.clock.now().wallMs - this.storedPrice.timeMs
   }
 
   /** The present signers of the network, if the feed has others. */
-  get missedSigners(): ReturnType<PinnedNetwork['missedBy']> {
-    return this.signers && this.network?.missedBy(this.signers)
+  get expectedSigners(): ReturnType<PinnedNetwork['findExpectedSigners']> {
+    return this.signers && this.network?.findExpectedSigners(this.signers)
   }
 
   /** For how long it has had other signers than the network, milliseconds; undefined if nobody has pinned that. */
-  get outdatedMs(): number | undefined {
+  get signersOutdatedMs(): number | undefined {
     const { wallMs } = this.#components.clock.now()
-    return this.network && wallMs - (this.missedSigners?.sinceMs ?? wallMs)
+    return this.network && wallMs - (this.expectedSigners?.sinceMs ?? wallMs)
   }
 
   /** Whether the feed has other signers than the network, and this program replaces them. */
-  get needsSigners(): boolean {
+  get shouldUpdateSigners(): boolean {
     const isOwner = this.signers?.owner === this.#components.account.address
-    return isOwner && this.missedSigners !== undefined && this.missedSigners.fault === undefined
+    return isOwner && this.expectedSigners !== undefined && this.expectedSigners.fault === undefined
   }
 
   /**
@@ -123,34 +129,36 @@ export class FeedState {
    * the only sign of that is a list that the network has never had.
    */
   get signersToRestore(): readonly Address[] {
-    const { signers: feed, missedSigners, network } = this
+    const { signers: feed, expectedSigners: missedSigners, network } = this
     if (feed === undefined || missedSigners === undefined) return []
     const missing = missedSigners.signers.filter((signer) => !feed.signers.includes(signer))
-    return network?.hasHad(feed) === true ? missing.filter((signer) => this.#removedSigners.includes(signer)) : missing
+    return network?.hasEverHadSigners(feed) === true
+      ? missing.filter((signer) => this.#removedSigners.includes(signer))
+      : missing
   }
 
   get needsReading(): boolean {
-    return this.#signersReadMs === undefined || this.needsSigners
+    return this.#signersReadMs === undefined || this.shouldUpdateSigners
   }
 
   /** Notes that something does not work, or that it does. */
-  noteFault(source: FaultSource, text?: string): void {
-    const sinceMs = this.faults.get(source)?.sinceMs ?? this.#components.clock.now().monoMs
-    if (text === undefined) this.faults.delete(source)
-    else this.faults.set(source, { text, sinceMs })
+  recordProblem(source: ProblemSource, text?: string): void {
+    const sinceMs = this.problems.get(source)?.sinceMs ?? this.#components.clock.now().monoMs
+    if (text === undefined) this.problems.delete(source)
+    else this.problems.set(source, { text, sinceMs })
   }
 
   /** The feed would not take the price: it may have other signers now. */
   forgetPrice(): void {
     this.#signersReadMs = undefined
-    this.price = undefined
+    this.networkPrice = undefined
   }
 
   /** Reads the newest price of the nodes, and the versions of the network. */
   async readNodes(): Promise<void> {
     const { nodes } = this.options
     // No price waits for the slowest node.
-    void this.network?.read(nodes).then((fault) => this.noteFault('versions', fault))
+    void this.network?.read(nodes).then((fault) => this.recordProblem('versions', fault))
     if (this.constants === undefined || this.signers === undefined) return
     const { pair, source, ...rules } = this.constants
     const { signers, minimum } = this.signers
@@ -158,25 +166,25 @@ export class FeedState {
       const price = await this.#components.latestPrice(pair, { nodes, signers, minimum, ...rules })
       this.workingSigners = { signers, minimum }
       if (price.source !== source) {
-        this.noteFault('nodes', `the network has prices from ${price.source}, and this feed takes only ${source}`)
+        this.recordProblem('nodes', `the network has prices from ${price.source}, and this feed takes only ${source}`)
         return
       }
-      if (price.id !== this.price?.id && this.network === undefined) {
-        this.unlisted = (await signersOfPrice(nodes, price.id)).filter((signer) => !signers.includes(signer))
+      if (price.id !== this.networkPrice?.id && this.network === undefined) {
+        this.unlistedSigners = (await fetchPriceSigners(nodes, price.id)).filter((signer) => !signers.includes(signer))
       }
-      this.price = price
-      this.noteFault('nodes')
+      this.networkPrice = price
+      this.recordProblem('nodes')
     } catch (error) {
       if (!(error instanceof PriceError)) throw error
       // A single missed round exceeds a short submission window, but the feed only needs a price by its next heartbeat.
-      const ageMs = this.#components.clock.now().wallMs - (this.price?.time.getTime() ?? -Infinity)
+      const ageMs = this.#components.clock.now().wallMs - (this.networkPrice?.time.getTime() ?? -Infinity)
       if (error.code === 'too-old' && ageMs < getToleratedAgeMs(rules.intervalMs)) {
-        this.noteFault('nodes')
+        this.recordProblem('nodes')
         return
       }
       const isUnverified = ['too-few-signers', 'invalid'].includes(error.code)
       if (isUnverified) this.#signersReadMs = undefined
-      this.noteFault('nodes', `${error.message}${isUnverified && this.network === undefined ? SIGNERS_ADVICE : ''}`)
+      this.recordProblem('nodes', `${error.message}${isUnverified && this.network === undefined ? SIGNERS_ADVICE : ''}`)
     }
   }
 
@@ -185,27 +193,27 @@ export class FeedState {
     const { logger, account, chain } = this.#components
     try {
       if (this.constants === undefined) {
-        this.constants = await this.contract.constants()
+        this.constants = await this.contract.readConstants()
         const { pair, network } = this.constants
         logger.info(`the feed has ${pair} of ${network}; ${account.address} pays on chain ${chain.id}`)
       }
       const feed = { ...this.constants, ...(await this.#readSigners(tag)) }
-      checkOptions(feed, { ...this.options, payer: account.address })
+      requireUsableOptions(feed, { ...this.options, payer: account.address })
       const { network } = this.network?.versions[0]?.version ?? feed
       if (network !== feed.network) {
         throw new FeedOptionsError(`--pin is of the network ${network}, and the feed of ${feed.network}`)
       }
-      const [earlier, stored] = [this.stored, await this.contract.latest(tag)]
+      const [earlier, stored] = [this.storedPrice, await this.contract.readLatestPrice(tag)]
       if (earlier !== undefined && (stored?.round ?? -1) < earlier.round) {
         logger.warn('a reorganisation of the chain has removed a price of the feed', { round: earlier.round })
       }
-      this.stored = stored
-      this.blockMs = timeMs
-      this.noteFault('chain')
+      this.storedPrice = stored
+      this.blockTimeMs = timeMs
+      this.recordProblem('chain')
       return true
     } catch (error) {
-      if (error instanceof FeedOptionsError) this.endedBy = error
-      else if (error instanceof ChainError) this.noteFault('chain', error.message)
+      if (error instanceof FeedOptionsError) this.fatalError = error
+      else if (error instanceof ChainError) this.recordProblem('chain', error.message)
       else throw error
       return false
     }
@@ -214,28 +222,29 @@ export class FeedState {
   async #readSigners(block: Block['tag']): Promise<OwnedSigners> {
     const nowMs = this.#components.clock.now().monoMs
     const known = this.signers
-    const isRecent = nowMs < (this.#signersReadMs ?? -Infinity) + SIGNERS_MS
-    if (known !== undefined && isRecent && this.unlisted.length === 0 && this.missedSigners === undefined) return known
-    this.signers = await this.contract.signers(block)
+    const isRecent = nowMs < (this.#signersReadMs ?? -Infinity) + SIGNERS_REFRESH_MS
+    if (known !== undefined && isRecent && this.unlistedSigners.length === 0 && this.expectedSigners === undefined)
+      return known
+    this.signers = await this.contract.readSigners(block)
     this.#signersReadMs = nowMs
-    if (known !== undefined && !areSame(known, this.signers)) {
+    if (known !== undefined && !areSameSigners(known, this.signers)) {
       const { signers } = this.signers
       this.#removedSigners = known.signers.filter((signer) => !signers.includes(signer))
       // The price carries only the signatures that the previous list needed.
-      this.price = undefined
+      this.networkPrice = undefined
     }
-    if (!this.needsSigners) this.noteFault('signers')
+    if (!this.shouldUpdateSigners) this.recordProblem('signers')
     return this.signers
   }
 }
 
 /** @throws {FeedOptionsError} when a feed cannot be kept up to date with this heartbeat and account */
-export function checkOptions(
+export function requireUsableOptions(
   { intervalMs, signers }: Pick<FeedConstants & OwnedSigners, 'intervalMs' | 'signers'>,
   { heartbeatMs, payer }: { readonly heartbeatMs: number; readonly payer: Address },
 ): void {
-  if (heartbeatMs < intervalMs + SHORTEST_MARGIN_MS) {
-    const [least, given] = [(intervalMs + SHORTEST_MARGIN_MS) / 1_000, heartbeatMs / 1_000]
+  if (heartbeatMs < intervalMs + MIN_HEARTBEAT_MARGIN_MS) {
+    const [least, given] = [(intervalMs + MIN_HEARTBEAT_MARGIN_MS) / 1_000, heartbeatMs / 1_000]
     throw new FeedOptionsError(
       `a heartbeat of ${given} s cannot be kept: the network has a price every ${intervalMs / 1_000} s, so it must be ${least} s or more`,
     )

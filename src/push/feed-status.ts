@@ -1,19 +1,19 @@
 import type { Instant } from '../lib/clock.ts'
-import { utcText } from '../lib/text.ts'
+import { formatUtcTime } from '../lib/text.ts'
 import { type Price, formatPrice } from '../protocol/price.ts'
-import type { Account, SendResult, Settled } from './account.ts'
+import type { Account, SendResult, SettledTransaction } from './account.ts'
 import type { FeedAudit } from './feed-audit.ts'
-import { signersCalldata } from './feed-contract.ts'
+import { encodeSetSigners } from './feed-contract.ts'
 import type { FeedPush, FeedPusher } from './feed-pusher.ts'
 import type { FeedComponents, FeedState } from './feed-state.ts'
 
 /** After this time, a fault or a push that is due is reported, milliseconds. */
-export const LATE_MS = 60_000
+export const REPORT_DELAY_MS = 60_000
 
 /** `reverts`: the feed would not take it; `fails`: the servers do not say whether it would. Nothing was sent. */
-type Attempt = SendResult | 'reverts' | 'fails'
+type AttemptResult = SendResult | 'reverts' | 'fails'
 /** With these, the price that is due was not sent. */
-const OBSTACLES = new Set<Attempt | undefined>(['fee-limit', 'day-limit', 'no-balance', 'reverts'])
+const BLOCKING_RESULTS = new Set<AttemptResult | undefined>(['fee-limit', 'day-limit', 'no-balance', 'reverts'])
 
 /** What happens with a feed, in sentences for operators: in the log and in `/readyz`. */
 export class FeedStatus {
@@ -21,11 +21,11 @@ export class FeedStatus {
   readonly #state: FeedState
   readonly #audit: FeedAudit
   /** What happened with the transaction that is due. */
-  #attempt: { readonly result: Attempt; readonly text: string } | undefined
+  #attempt: { readonly result: AttemptResult; readonly text: string } | undefined
   /** Transactions by what happened with them. */
   readonly transactions = { sent: 0, replaced: 0, refused: 0, taken: 0, reverted: 0, displaced: 0 }
   /** Those that the feed has taken, without lists of signers. */
-  prices = 0
+  acceptedPrices = 0
   #hasStarted = false
   #hasWarned = false
   /** Why the feed may not be up to date. */
@@ -60,15 +60,15 @@ export class FeedStatus {
   }
 
   /** Notes that the feed needs no other price. */
-  noteUpToDate(): void {
-    if (OBSTACLES.has(this.#attempt?.result)) this.#attempt = undefined
+  recordUpToDate(): void {
+    if (BLOCKING_RESULTS.has(this.#attempt?.result)) this.#attempt = undefined
   }
 
   /** Notes what happened with a transaction. @param failure - why it reverts or fails */
-  noteResult(result: Attempt, push: FeedPush, failure = ''): void {
+  recordAttempt(result: AttemptResult, push: FeedPush, failure = ''): void {
     const { logger, account } = this.#components
     const { round, name, content, reason } = push
-    const text = explain(result, push, { account, failure })
+    const text = describeAttempt(result, push, { account, failure })
     if (result === 'sent') logger.info(`sent ${content}: ${reason}`, { round })
     if (result === 'replaced') logger.info(`sent ${content} in the place of what was pending`, { round })
     if (result === 'refused' && text !== this.#attempt?.text) logger.warn(text, { round })
@@ -77,7 +77,7 @@ export class FeedStatus {
     if (reason === 'other signers' && (result === 'sent' || result === 'replaced')) this.#warnOfRestoredSigners()
     // The cause stays known while prices of the remaining signers are sent.
     if (reason === 'other signers' && result !== 'signed') {
-      this.#state.noteFault('signers', `the feed still lacks ${name}: ${text}`)
+      this.#state.recordProblem('signers', `the feed still lacks ${name}: ${text}`)
     }
   }
 
@@ -92,7 +92,7 @@ export class FeedStatus {
   }
 
   /** Notes what became of a transaction. */
-  noteOutcome({ outcome, push: { round, name, content, reason } }: Settled<FeedPush>): void {
+  recordOutcome({ outcome, push: { round, name, content, reason } }: SettledTransaction<FeedPush>): void {
     const { logger, account } = this.#components
     this.#attempt = undefined
     this.transactions[outcome]++
@@ -101,7 +101,7 @@ export class FeedStatus {
     } else if (outcome === 'displaced') {
       logger.warn('another program has sent a transaction with this key: give each its own', { round })
     } else {
-      if (reason !== 'other signers') this.prices++
+      if (reason !== 'other signers') this.acceptedPrices++
       const [fee, balance] = [account.lastFee, account.balance].map((wei = 0n) => formatPrice(wei as Price))
       logger.info(`the feed has ${content}`, { round, fee, balance, balanceDays: Math.floor(account.balanceDays ?? 0) })
     }
@@ -114,12 +114,12 @@ export class FeedStatus {
     isWaitingForRound,
   }: Pick<FeedPusher, 'due' | 'dailyFeeRatio' | 'isWaitingForRound'>): void {
     const { logger } = this.#components
-    const { endedBy, price } = this.#state
+    const { fatalError: endedBy, networkPrice: price } = this.#state
     this.#hasStarted ||= price !== undefined
     // While there is no price to send, only the age of the stored price can be a problem.
     const dueSince = isWaitingForRound ? undefined : due?.since
-    const problems = endedBy === undefined ? this.#problemsOf(dueSince) : [endedBy.message]
-    const warnings = [...this.#warningsOf(dailyFeeRatio), ...this.#audit.warnings]
+    const problems = endedBy === undefined ? this.#collectProblems(dueSince) : [endedBy.message]
+    const warnings = [...this.#collectWarnings(dailyFeeRatio), ...this.#audit.warnings]
     const known = new Set([...this.problems, ...this.warnings])
     for (const sentence of [...problems, ...warnings]) if (!known.has(sentence)) logger.warn(sentence)
     if (problems.length === 0 && this.#hasWarned && this.#audit.problems.length === 0)
@@ -129,53 +129,64 @@ export class FeedStatus {
     this.warnings = warnings
   }
 
-  #problemsOf(dueSince: Instant | undefined): readonly string[] {
+  #collectProblems(dueSince: Instant | undefined): readonly string[] {
     const { monoMs } = this.#components.clock.now()
-    const { faults, ageMs = 0, options } = this.#state
+    const { problems: faults, ageMs = 0, options } = this.#state
     // Servers and nodes fail for a moment now and then.
-    const lasting = [...faults.values()].filter(({ sinceMs }) => !this.#hasStarted || monoMs >= sinceMs + LATE_MS)
-    const problems = lasting.map(({ text }) => text).concat(this.#components.chain.fault ?? [])
+    const lasting = [...faults.values()].filter(
+      ({ sinceMs }) => !this.#hasStarted || monoMs >= sinceMs + REPORT_DELAY_MS,
+    )
+    const problems = lasting.map(({ text }) => text).concat(this.#components.chain.blockTimeProblem ?? [])
     if (dueSince === undefined) {
       if (problems.length > 0) return problems
       if (!this.#hasStarted) return this.#updateProblems
-      if (ageMs > options.heartbeatMs + LATE_MS) problems.push('the network has no newer price')
-    } else if (this.#attempt !== undefined && OBSTACLES.has(this.#attempt.result)) {
+      if (ageMs > options.heartbeatMs + REPORT_DELAY_MS) problems.push('the network has no newer price')
+    } else if (this.#attempt !== undefined && BLOCKING_RESULTS.has(this.#attempt.result)) {
       problems.push(this.#attempt.text)
-    } else if (monoMs >= dueSince.monoMs + options.delayMs + LATE_MS) {
+    } else if (monoMs >= dueSince.monoMs + options.delayMs + REPORT_DELAY_MS) {
       const { text = 'other feeds of its account are first' } = this.#attempt ?? {}
-      problems.push(`the feed has needed a price since ${utcText(dueSince.wallMs)}: ${text}`)
+      problems.push(`the feed has needed a price since ${formatUtcTime(dueSince.wallMs)}: ${text}`)
     }
     return problems
   }
 
-  #warningsOf(dailyFeeRatio: number): readonly string[] {
-    const { price, unlisted, constants, network, signers, missedSigners: missed, needsSigners, faults } = this.#state
+  #collectWarnings(dailyFeeRatio: number): readonly string[] {
+    const {
+      networkPrice: price,
+      unlistedSigners: unlisted,
+      constants,
+      network,
+      signers,
+      expectedSigners: missed,
+      shouldUpdateSigners: needsSigners,
+      problems: faults,
+    } = this.#state
     const warnings = (price?.problems ?? []).map(({ node, message }) => `${node}: ${message}`)
     if (unlisted.length > 0) {
       warnings.push(`the feed does not know these signers of the network, call setSigners: ${unlisted.join(', ')}`)
     }
-    const isLate = this.#components.clock.now().monoMs >= (faults.get('signers')?.sinceMs ?? Infinity) + LATE_MS
+    const isLate = this.#components.clock.now().monoMs >= (faults.get('signers')?.sinceMs ?? Infinity) + REPORT_DELAY_MS
     if (missed !== undefined && signers !== undefined && (!needsSigners || isLate)) {
-      const since = `the feed has had other signers than its network since ${utcText(missed.sinceMs)}`
-      const remedy = missed.fault ?? `its owner ${signers.owner} has to send it this data: ${signersCalldata(missed)}`
+      const since = `the feed has had other signers than its network since ${formatUtcTime(missed.sinceMs)}`
+      const remedy = missed.fault ?? `its owner ${signers.owner} has to send it this data: ${encodeSetSigners(missed)}`
       const removed = signers.signers.filter((signer) => !missed.signers.includes(signer)).join(', ')
       warnings.push(
         `${since}: ${remedy}${removed && `. Until then, former members can still sign prices for it: ${removed}`}`,
       )
     }
     if (dailyFeeRatio >= 0.5) warnings.push('transactions of 24 hours can cost half of --max-fee-per-day, or more')
-    return warnings.concat((constants && network?.warningsFor(constants)) ?? [], this.#components.chain.warnings)
+    return warnings.concat((constants && network?.listWarnings(constants)) ?? [], this.#components.chain.warnings)
   }
 }
 
 /** What happened with a transaction. @param failure - why it reverts or fails */
-export function explain(
-  result: Attempt,
+export function describeAttempt(
+  result: AttemptResult,
   { name, reason }: Pick<FeedPush, 'name'> & Partial<FeedPush>,
   { account, failure }: { readonly account: Account; readonly failure?: string },
 ): string {
-  const { address, refusal, isPending } = account
-  const texts: Readonly<Record<Attempt, string>> = {
+  const { address, rejectionReason: refusal, isPending } = account
+  const texts: Readonly<Record<AttemptResult, string>> = {
     sent: `${name} was sent, and is in no block yet`,
     replaced: `${name} was sent in the place of what was pending, and is in no block yet`,
     pending: isPending

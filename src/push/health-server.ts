@@ -1,6 +1,6 @@
 import { type ServerResponse, createServer } from 'node:http'
 import { Counter, Gauge, Registry } from 'prom-client'
-import { type HttpServer, serveAt } from '../lib/http-server.ts'
+import { type HttpServer, startListening } from '../lib/http-server.ts'
 import type { FeedPusher } from './feed-pusher.ts'
 
 /**
@@ -12,30 +12,30 @@ export async function startHealthServer(
   pushers: readonly FeedPusher[],
   address: { readonly host: string; readonly port: number },
 ): Promise<HttpServer> {
-  const registry = createRegistry(pushers)
+  const registry = createPushRegistry(pushers)
   const server = createServer((request, response) => {
     const path = request.url?.split('?')[0]
-    if (request.method !== 'GET') answer(response, 405, 'only GET is supported')
-    else if (path === '/livez') answer(response, 200, 'live')
+    if (request.method !== 'GET') respond(response, 405, 'only GET is supported')
+    else if (path === '/livez') respond(response, 200, 'live')
     else if (path === '/readyz') {
-      const problems = linesOf(pushers, 'problems')
-      const notes = linesOf(pushers, 'notes')
+      const problems = formatLines(pushers, 'problems')
+      const notes = formatLines(pushers, 'notes')
       const lines = (problems.length === 0 ? ['ready'] : problems).concat(notes)
-      answer(response, problems.length === 0 ? 200 : 503, lines.join('\n'))
+      respond(response, problems.length === 0 ? 200 : 503, lines.join('\n'))
     } else if (path === '/metrics') {
-      void registry.metrics().then((text) => answer(response, 200, text, registry.contentType))
-    } else answer(response, 404, 'there are /livez, /readyz and /metrics')
+      void registry.metrics().then((text) => respond(response, 200, text, registry.contentType))
+    } else respond(response, 404, 'there are /livez, /readyz and /metrics')
   })
-  return serveAt(server, 'health and metrics (--listen)', address)
+  return startListening(server, 'health and metrics (--listen)', address)
 }
 
-function linesOf(pushers: readonly FeedPusher[], kind: 'problems' | 'notes'): string[] {
+function formatLines(pushers: readonly FeedPusher[], kind: 'problems' | 'notes'): string[] {
   return pushers.flatMap(({ state: { constants, options }, status }) =>
     status[kind].map((sentence) => `${constants?.pair ?? 'feed'} ${options.feed}: ${sentence}`),
   )
 }
 
-function answer(response: ServerResponse, status: number, text: string, type = 'text/plain; charset=utf-8'): void {
+function respond(response: ServerResponse, status: number, text: string, type = 'text/plain; charset=utf-8'): void {
   response.writeHead(status, { 'content-type': type }).end(text.endsWith('\n') ? text : `${text}\n`)
 }
 
@@ -53,7 +53,7 @@ const METRICS: Readonly<Record<string, readonly [help: string, read: Reading]>> 
   ],
   gp_push_due_seconds: [
     'How long an update of the feed has been due, or 0 if none is due',
-    ({ dueMs }) => dueMs / 1_000,
+    ({ dueForMs: dueMs }) => dueMs / 1_000,
   ],
   gp_push_balance_ether: [
     'Balance of the account that pays for transactions',
@@ -77,28 +77,28 @@ const METRICS: Readonly<Record<string, readonly [help: string, read: Reading]>> 
   ],
   gp_push_unlisted_signers: [
     "Signers of the newest price that are not in the feed contract's signer list",
-    ({ state: { unlisted } }) => unlisted.length,
+    ({ state: { unlistedSigners: unlisted } }) => unlisted.length,
   ],
   gp_push_outdated_signers_seconds: [
     "How long the feed's signer list has differed from the members of the network given by --pin, or 0 if they match",
-    ({ state: { outdatedMs } }) => outdatedMs && outdatedMs / 1_000,
+    ({ state: { signersOutdatedMs: outdatedMs } }) => outdatedMs && outdatedMs / 1_000,
   ],
   gp_push_unsigned_prices: [
     'Prices that the feed accepted although the network did not sign them, until they are replaced and acknowledged with --acknowledge',
-    ({ audit }) => audit.unsigned.length,
+    ({ audit }) => audit.unsignedPrices.length,
   ],
   gp_push_unverified_prices: [
     'Prices that the feed accepted and that no node could prove or refute within a round plus five minutes',
-    ({ audit }) => audit.unverified.length,
+    ({ audit }) => audit.unverifiedPrices.length,
   ],
-  gp_push_total: ['Prices from this process that the feed has accepted', ({ status }) => status.prices],
+  gp_push_total: ['Prices from this process that the feed has accepted', ({ status }) => status.acceptedPrices],
   gp_push_transactions_total: [
     "Transactions, by event: sent, replaced with a higher fee, refused by the RPC endpoint, accepted by the feed, reverted (paid for but without effect), or displaced by another program's transaction",
     ({ status }) => status.transactions,
   ],
 }
 
-export function createRegistry(pushers: readonly FeedPusher[]): Registry {
+export function createPushRegistry(pushers: readonly FeedPusher[]): Registry {
   const registry = new Registry()
   for (const [name, [help, read]] of Object.entries(METRICS)) {
     const Kind = name.endsWith('_total') ? Counter : Gauge

@@ -1,21 +1,21 @@
 import { isErr } from '../lib/result.ts'
-import { utcText } from '../lib/text.ts'
+import { formatUtcTime } from '../lib/text.ts'
 import type { Address } from '../protocol/address.ts'
 import type { Hex } from '../protocol/hex.ts'
-import { type NetworkVersion, type VersionId, constantsOf } from '../protocol/members/network-version.ts'
-import { pinnedChain } from '../protocol/members/pinned-chain.ts'
-import { type VersionChain, rulesByRound } from '../protocol/members/version-chain.ts'
-import { readSignature } from '../protocol/members/version-json.ts'
+import { type NetworkVersion, type VersionId, getVersionConstants } from '../protocol/members/network-version.ts'
+import { buildPinnedChain } from '../protocol/members/pinned-chain.ts'
+import { type VersionChain, createRulesByRound } from '../protocol/members/version-chain.ts'
+import { parseAndVerifySignature } from '../protocol/members/version-json.ts'
 import type { NetworkConstants } from '../protocol/network.ts'
 import { recoverAddress } from '../protocol/recover-address.ts'
-import { rememberSigners } from '../protocol/remember-signers.ts'
+import { createCachingCurve } from '../protocol/remember-signers.ts'
 import type { Round } from '../protocol/statement.ts'
 import type { FeedConstants, FeedSigners } from './feed-contract.ts'
 import type { FeedComponents } from './feed-state.ts'
 import { getWindowFloorMs } from './submission-window.ts'
 
-const TIMEOUT_MS = 10_000
-export const CURVE = rememberSigners({ recover: recoverAddress })
+const REQUEST_TIMEOUT_MS = 10_000
+export const CURVE = createCachingCurve({ recover: recoverAddress })
 
 /** A node could not be reached, or its response was an error or malformed. */
 export class NodeRequestError extends Error {
@@ -40,31 +40,31 @@ export async function requestNode(node: string, path: string): Promise<unknown> 
   const fail = (cause: unknown): never => {
     throw new NodeRequestError(`the request to ${origin} failed`, { cause })
   }
-  const response = await fetch(url, { signal: AbortSignal.timeout(TIMEOUT_MS) }).catch(fail)
+  const response = await fetch(url, { signal: AbortSignal.timeout(REQUEST_TIMEOUT_MS) }).catch(fail)
   if (!response.ok) throw new NodeRequestError(`status ${response.status}`, { status: response.status })
   return response.json().catch(fail)
 }
 
 /** Asks all nodes at once. */
-export function ask(nodes: readonly string[], path: string): readonly Promise<unknown>[] {
+export function requestAllNodes(nodes: readonly string[], path: string): readonly Promise<unknown>[] {
   return nodes.map((node) => requestNode(node, path))
 }
 
 /** Who has signed a price, as far as the first node that responds knows. */
-export async function signersOfPrice(nodes: readonly string[], id: string): Promise<readonly Address[]> {
-  const price = (await Promise.any(ask(nodes, `/v1/prices/${id}`)).catch(() => undefined)) as
+export async function fetchPriceSigners(nodes: readonly string[], id: string): Promise<readonly Address[]> {
+  const price = (await Promise.any(requestAllNodes(nodes, `/v1/prices/${id}`)).catch(() => undefined)) as
     | { readonly proof?: { readonly signatures?: unknown }; readonly signatures?: unknown }
     | undefined
   const listed = price?.proof?.signatures ?? price?.signatures
   return (Array.isArray(listed) ? listed : []).flatMap((each) => {
-    const signed = readSignature(CURVE, id as Hex, each)
+    const signed = parseAndVerifySignature(CURVE, id as Hex, each)
     return isErr(signed) ? [] : [signed.signer]
   })
 }
 
 /** The signed versions that each node has, as JSON; none if it does not respond. */
-export async function versionsOf(nodes: readonly string[]): Promise<readonly (readonly unknown[])[]> {
-  const answers = await Promise.allSettled(ask(nodes, '/v1/network/versions'))
+export async function fetchVersions(nodes: readonly string[]): Promise<readonly (readonly unknown[])[]> {
+  const answers = await Promise.allSettled(requestAllNodes(nodes, '/v1/network/versions'))
   return answers.map((answer) => (answer.status === 'fulfilled' && Array.isArray(answer.value) ? answer.value : []))
 }
 
@@ -79,9 +79,9 @@ interface NetworkSigners extends FeedSigners {
 }
 
 /** A feed needs more than half of its signers, also where the network needs fewer. */
-export function feedSignersOf(network: NetworkRules, round: Round): NetworkSigners {
+export function getFeedSigners(network: NetworkRules, round: Round): NetworkSigners {
   const { minimumSigners: minimum, maximumSigners: maximum } = network
-  const signers = network.signers.signersAt(round).toSorted()
+  const signers = network.signers.getSignersAt(round).toSorted()
   const majority = Math.floor(signers.length / 2) + 1
   if (minimum >= majority) return { signers, minimum }
   const needs = `a feed needs signatures of ${majority} of the ${signers.length} signers, more than half`
@@ -98,89 +98,96 @@ interface VersionSigners extends NetworkSigners {
 }
 
 /** The signers of a version, and each change of them: those that variables named at first can begin and end within it. */
-function signersIn(version: NetworkVersion, endRound = Infinity): readonly VersionSigners[] {
+function listVersionSigners(version: NetworkVersion, endRound = Infinity): readonly VersionSigners[] {
   const { firstRound, members, interval } = version
   const rounds = members.flatMap(({ fromRound, toRound }) => [fromRound, (toRound + 1) as Round])
   const changes = rounds.filter((round) => round > firstRound && round < endRound).toSorted((a, b) => a - b)
-  const from = (round: Round) => ({ ...feedSignersOf(constantsOf(version), round), version, sinceMs: round * interval })
+  const from = (round: Round) => ({
+    ...getFeedSigners(getVersionConstants(version), round),
+    version,
+    sinceMs: round * interval,
+  })
   return [firstRound, ...changes].map(from)
 }
 
 /** The signers of a network by its signed versions, which lead to one that is pinned. */
 export class PinnedNetwork {
-  readonly #components: Pick<FeedComponents, 'clock' | 'versionsOf'>
+  readonly #components: Pick<FeedComponents, 'clock' | 'fetchVersions'>
   readonly #pin: VersionId
   #chain: VersionChain = []
   /** Whether each node had versions when they were last asked. */
-  #haveAllAnswered = false
+  #haveAllResponded = false
   /** In ascending order; empty until nodes have had them. */
   versions: readonly VersionSigners[] = []
 
-  constructor(components: Pick<FeedComponents, 'clock' | 'versionsOf'>, pin: VersionId) {
+  constructor(components: Pick<FeedComponents, 'clock' | 'fetchVersions'>, pin: VersionId) {
     this.#components = components
     this.#pin = pin
   }
 
   /** Reads new versions, which are signed some rounds before they begin. @returns why none of the nodes' counts */
   async read(nodes: readonly string[]): Promise<string | undefined> {
-    const lists = await this.#components.versionsOf(nodes)
-    const chain = pinnedChain(CURVE, lists.flat(), this.#pin, this.#chain)
+    const lists = await this.#components.fetchVersions(nodes)
+    const chain = buildPinnedChain(CURVE, lists.flat(), this.#pin, this.#chain)
     if (isErr(chain)) {
       const cause = lists.flat().length === 0 ? 'none responds, or their network has no versions' : chain.error
       return `the nodes have no versions that lead to --pin ${this.#pin}: ${cause}`
     }
-    this.#haveAllAnswered = lists.every(({ length }) => length > 0)
+    this.#haveAllResponded = lists.every(({ length }) => length > 0)
     this.#chain = chain
-    this.versions = chain.flatMap(({ version }, index) => signersIn(version, chain[index + 1]?.version.firstRound))
+    this.versions = chain.flatMap(({ version }, index) =>
+      listVersionSigners(version, chain[index + 1]?.version.firstRound),
+    )
     return undefined
   }
 
-  get present(): VersionSigners | undefined {
+  get current(): VersionSigners | undefined {
     return this.versions.findLast(({ sinceMs }) => sinceMs <= this.#components.clock.now().wallMs)
   }
 
   /** Returns the rules for the prices of a round. It is undefined until the versions have been read. */
-  get rules(): ReturnType<typeof rulesByRound> | undefined {
-    return this.#chain.length === 0 ? undefined : rulesByRound(this.#chain)
+  get rules(): ReturnType<typeof createRulesByRound> | undefined {
+    return this.#chain.length === 0 ? undefined : createRulesByRound(this.#chain)
   }
 
   /** The longest quiet period among the current version and those that are planned. */
   get longestQuietPeriodMs(): number {
-    const sinceMs = this.present?.sinceMs ?? -Infinity
+    const sinceMs = this.current?.sinceMs ?? -Infinity
     const remaining = this.versions.filter((entry) => entry.sinceMs >= sinceMs)
-    return Math.max(0, ...remaining.map(({ version }) => constantsOf(version).quietPeriodMs))
+    return Math.max(0, ...remaining.map(({ version }) => getVersionConstants(version).quietPeriodMs))
   }
 
   /** Whether the network has had exactly these signers and this minimum at some time. */
-  hasHad(feed: FeedSigners): boolean {
-    return this.versions.some((entry) => areSame(entry, feed))
+  hasEverHadSigners(feed: FeedSigners): boolean {
+    return this.versions.some((entry) => areSameSigners(entry, feed))
   }
 
   /** The present signers, and since when a feed has had others; undefined if it has them. */
-  missedBy(feed: FeedSigners): VersionSigners | undefined {
-    const { present, versions } = this
-    if (present === undefined || areSame(present, feed)) return undefined
-    const had = versions.findLastIndex((each) => each.sinceMs < present.sinceMs && areSame(each, feed))
+  findExpectedSigners(feed: FeedSigners): VersionSigners | undefined {
+    const { current: present, versions } = this
+    if (present === undefined || areSameSigners(present, feed)) return undefined
+    const had = versions.findLastIndex((each) => each.sinceMs < present.sinceMs && areSameSigners(each, feed))
     if (had >= 0) return { ...present, sinceMs: (versions[had + 1] ?? present).sinceMs }
     // Otherwise a node that is behind, or of a former member, could bring back former signers after a restart.
     const fault = 'it may have those of a version that only a node has which does not respond: check each --node'
-    return this.#haveAllAnswered ? present : { ...present, fault }
+    return this.#haveAllResponded ? present : { ...present, fault }
   }
 
   /** Until other signers begin, milliseconds; Infinity if that is not planned. */
   get untilChangeMs(): number {
-    const { present } = this
-    const next = present && this.versions.find((each) => each.sinceMs > present.sinceMs && !areSame(each, present))
+    const { current: present } = this
+    const next =
+      present && this.versions.find((each) => each.sinceMs > present.sinceMs && !areSameSigners(each, present))
     return (next?.sinceMs ?? Infinity) - this.#components.clock.now().wallMs
   }
 
   /** What the owner of a feed has to know of the versions, apart from their signers. */
-  warningsFor({ pair, source, intervalMs, maxAgeMs }: FeedConstants): readonly string[] {
+  listWarnings({ pair, source, intervalMs, maxAgeMs }: FeedConstants): readonly string[] {
     const last = this.versions.findLastIndex(({ version }) => version.source === source && version.pairs.includes(pair))
     const end = last < 0 ? undefined : this.versions[last + 1]
     const ending =
-      end && `from ${utcText(end.sinceMs)} on, the network signs no ${pair} from ${source}: replace the feed`
-    const warnings = [ending, this.present?.warning].filter((text) => text !== undefined)
+      end && `from ${formatUtcTime(end.sinceMs)} on, the network signs no ${pair} from ${source}: replace the feed`
+    const warnings = [ending, this.current?.warning].filter((text) => text !== undefined)
     const floorMs = getWindowFloorMs({ intervalMs, quietPeriodMs: this.longestQuietPeriodMs })
     if (maxAgeMs <= floorMs) {
       warnings.push(
@@ -193,6 +200,6 @@ export class PinnedNetwork {
 }
 
 /** Both lists are in ascending order. */
-export function areSame(a: FeedSigners, b: FeedSigners): boolean {
+export function areSameSigners(a: FeedSigners, b: FeedSigners): boolean {
   return a.minimum === b.minimum && a.signers.join() === b.signers.join()
 }

@@ -1,8 +1,8 @@
 import type { Address } from '../protocol/address.ts'
-import { validSignatures } from '../protocol/members/version-json.ts'
-import { type PriceRules, priceFaults, readStatement } from '../protocol/price-rules.ts'
+import { collectValidSignatures } from '../protocol/members/version-json.ts'
+import { type PriceRules, findPriceProblems, parseStatement } from '../protocol/price-rules.ts'
 import type { PriceStatement } from '../protocol/statement.ts'
-import { type PriceTypedData, statementId, typedMembers } from '../protocol/typed-data.ts'
+import { type PriceTypedData, computeStatementId, messageToStatementFields } from '../protocol/typed-data.ts'
 import type { FeedConstants, FeedPrice } from './feed-contract.ts'
 import { CURVE, NodeRequestError, type requestNode } from './network-members.ts'
 
@@ -30,9 +30,9 @@ interface ListedRow {
 }
 
 /** A round has at most one row per signer, and a network has fewer signers than this. */
-const ROUND_LIMIT = 200
+const MAX_ROWS_PER_ROUND = 200
 /** The most rows of a list whose signatures are verified, so that a dishonest node can't keep the process busy. */
-const VERIFICATION_LIMIT = 4
+const MAX_VERIFIED_ROWS = 4
 const BAD_REQUEST = 400
 
 /** Searches one node for a signed proposal that matches a price in a feed. A node that fails yields `unknown`. */
@@ -58,7 +58,7 @@ async function searchNode(request: Request, lookup: PriceLookup): Promise<Lookup
 
   // Provisional rows are requested first, so that a row which is written between the two requests is in one of the lists.
   const provisional = await fetchProvisionalRows(request, feed)
-  const listed = await fetchWrittenRows(request, feed, `from=${start}&to=${end}&limit=${ROUND_LIMIT}`)
+  const listed = await fetchWrittenRows(request, feed, `from=${start}&to=${end}&limit=${MAX_ROWS_PER_ROUND}`)
   const written = listed.filter(({ statement }) => statement.round === price.round)
   const matches = [...written, ...(provisional ?? [])].filter(({ statement }) => isMatch(statement, lookup))
   if (includesValidRow(matches, lookup)) return 'signed'
@@ -68,13 +68,13 @@ async function searchNode(request: Request, lookup: PriceLookup): Promise<Lookup
   const hasRound = includesValidRow(written, lookup)
   if (hasRound && provisional !== undefined) return 'other-prices'
 
-  const newest = await fetchWrittenRows(request, feed, `from=${end}&limit=${VERIFICATION_LIMIT}`)
+  const newest = await fetchWrittenRows(request, feed, `from=${end}&limit=${MAX_VERIFIED_ROWS}`)
   const later = newest.filter(({ statement }) => statement.round > price.round)
   if (!includesValidRow(later, lookup)) return 'unknown'
   if (hasRound) return 'other-prices'
 
   // A node whose history starts after the round knows nothing about it.
-  const previous = await fetchWrittenRows(request, feed, `to=${start}&limit=${VERIFICATION_LIMIT}`)
+  const previous = await fetchWrittenRows(request, feed, `to=${start}&limit=${MAX_VERIFIED_ROWS}`)
   const earlier = previous.filter(({ statement }) => statement.round < price.round)
   return includesValidRow(earlier, lookup) ? 'empty-round' : 'unknown'
 }
@@ -87,13 +87,13 @@ function isMatch(statement: PriceStatement, { feed, price }: PriceLookup): boole
 }
 
 function includesValidRow(rows: readonly ListedRow[], { getRules }: PriceLookup): boolean {
-  return rows.slice(0, VERIFICATION_LIMIT).some(({ statement, signatures }) => {
+  return rows.slice(0, MAX_VERIFIED_ROWS).some(({ statement, signatures }) => {
     const rules = getRules(statement.round)
     const isQuorum = (signers: Iterable<Address>): boolean => {
       const trusted = Array.from(signers).filter((signer) => rules.signers?.allows(signer, statement.round))
-      return priceFaults(statement, trusted, rules).length === 0
+      return findPriceProblems(statement, trusted, rules).length === 0
     }
-    return isQuorum(validSignatures(CURVE, statementId(statement), signatures, isQuorum).keys())
+    return isQuorum(collectValidSignatures(CURVE, computeStatementId(statement), signatures, isQuorum).keys())
   })
 }
 
@@ -125,7 +125,7 @@ async function fetchWrittenRows(request: Request, feed: FeedConstants, query: st
 function getPrices(response: unknown): readonly unknown[] {
   const { prices } = (response ?? {}) as { readonly prices?: unknown }
   if (!Array.isArray(prices)) throw new NodeRequestError('the response is not a list of prices')
-  return prices.slice(0, ROUND_LIMIT)
+  return prices.slice(0, MAX_ROWS_PER_ROUND)
 }
 
 interface ProvedPriceJson {
@@ -136,7 +136,7 @@ interface ProvedPriceJson {
 function parseRows(rows: readonly unknown[], { network, pair }: FeedConstants): readonly ListedRow[] {
   try {
     const parsed = (rows as readonly ProvedPriceJson[]).map(({ proof }) => ({
-      statement: readStatement(typedMembers(network, proof.typedData.message)),
+      statement: parseStatement(messageToStatementFields(network, proof.typedData.message)),
       signatures: proof.signatures,
     }))
     return parsed.filter(({ statement }) => statement.pair === pair)

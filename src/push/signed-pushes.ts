@@ -13,13 +13,13 @@ interface SignedFee {
  *
  * Times are milliseconds on the monotonic clock.
  */
-export class SignedPushes {
+export class SignedTransactions {
   #order = -1
   #nonce = -1n
   readonly #fees = new Map<bigint, SignedFee>()
 
   /** Each is signed with one nonce only, so that it is never paid for twice. Later ones have a higher order. */
-  permits(order: number, nonce: bigint): boolean {
+  canSign(order: number, nonce: bigint): boolean {
     return order > this.#order || (order === this.#order && nonce === this.#nonce)
   }
 
@@ -29,13 +29,13 @@ export class SignedPushes {
   }
 
   /** The most that the transactions of the last 24 hours can cost, without those with `nonce`, wei. */
-  feeOfDay(nowMs: number, nonce?: bigint): bigint {
+  getDailyFees(nowMs: number, nonce?: bigint): bigint {
     for (const each of this.#fees.values()) if (each.atMs <= nowMs - DAY_MS) this.#fees.delete(each.nonce)
     return [...this.#fees.values()].reduce((sum, each) => (each.nonce === nonce ? sum : sum + each.fee), 0n)
   }
 
   add(order: number, { nonce, atMs, fee }: SignedFee): void {
-    if (!this.permits(order, nonce)) throw new Error(`transaction ${order} was signed with another nonce`)
+    if (!this.canSign(order, nonce)) throw new Error(`transaction ${order} was signed with another nonce`)
     this.#order = order
     this.#nonce = nonce
     this.#fees.set(nonce, { nonce, atMs, fee })

@@ -22,7 +22,7 @@ export function getDefaultWindowMs(timing: Timing): number {
 }
 
 /** The age after which a price is no longer sent, because the transaction might arrive too late, revert, and still cost gas. */
-export function getSendableAgeMs(windowMs: number): number {
+export function getMaxSendableAgeMs(windowMs: number): number {
   return windowMs - Math.min(INCLUSION_MS, windowMs / 4)
 }
 

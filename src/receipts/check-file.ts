@@ -3,8 +3,8 @@ import { isInvalidData } from '../lib/errors.ts'
 import { validateDaySigners } from '../protocol/days/day-proof.ts'
 import type { DayRules } from '../protocol/days/day-record.ts'
 import type { VersionChain } from '../protocol/members/version-chain.ts'
-import { signedVersionJson } from '../protocol/members/version-json.ts'
-import type { PriceFault, PriceRules, RulesOfRound } from '../protocol/price-rules.ts'
+import { toSignedVersionJson } from '../protocol/members/version-json.ts'
+import type { PriceProblem, PriceRules, PriceRulesLookup } from '../protocol/price-rules.ts'
 import {
   type FilePrices,
   type PageDifference,
@@ -12,14 +12,18 @@ import {
   type SinglePrice,
   findFirstPrice,
 } from '../protocol/proofs/file-prices.ts'
-import { type ListVerdict, judgeList } from '../protocol/proofs/price-list.ts'
-import { type PriceVerdict, type ReaderRules, dayRules, judgePrice } from '../protocol/proofs/verify-price.ts'
-import { type DatedRecord, type StampReader, dateRecords } from '../protocol/stamps/verify-stamps.ts'
+import { type ListVerdict, evaluatePriceList } from '../protocol/proofs/price-list.ts'
+import { type PriceVerdict, type ReaderRules, createDayRules, evaluatePrice } from '../protocol/proofs/verify-price.ts'
+import {
+  type DatedRecord,
+  type TimestampVerifierOptions,
+  verifyRecordTimestamps,
+} from '../protocol/stamps/verify-stamps.ts'
 import { describeDifference } from './describe-findings.ts'
 import type { FileInfo } from './file-data.ts'
 import { readJsonProof } from './json-proof.ts'
 import { type NameStatus, getNameStatus, isConfirmedBy } from './member-list.ts'
-import { INCOMPLETE, NoPriceError, describeOtherFile, isHtmlDocument } from './other-files.ts'
+import { INCOMPLETE_FILE_MESSAGE, NoPriceError, describeOtherFile, isHtmlDocument } from './other-files.ts'
 import { type ProofFile, readHtmlFile } from './read-html-file.ts'
 
 export interface CheckOptions {
@@ -30,11 +34,11 @@ export interface CheckOptions {
    * @throws {InvalidDataError} if they show that the file belongs to a different network
    */
   readonly resolveTrust: (fileVersions: readonly unknown[]) => Trust | Promise<Trust>
-  readonly stampTrust: StampReader
+  readonly timestampTrust: TimestampVerifierOptions
 }
 
 export interface Trust {
-  readonly getRules: RulesOfRound
+  readonly getRules: PriceRulesLookup
   /** The network to assume for a proof that doesn't name its own. */
   readonly network: string | undefined
   /** The versions that follow from the reader's fingerprint. Undefined if the reader has none. */
@@ -45,7 +49,7 @@ export type FileResult = InvalidFile | SignedFile
 
 export interface InvalidFile {
   readonly status: 'invalid'
-  readonly code: PriceFault['code'] | 'corrupt' | 'changed-fact' | 'other-members' | 'other-network' | 'no-price'
+  readonly code: PriceProblem['code'] | 'corrupt' | 'changed-fact' | 'other-members' | 'other-network' | 'no-price'
   readonly message: string
   /** Set if the signatures hold. Only with the code `changed-fact` are they from signers that the reader trusts. */
   readonly prices?: FilePrices
@@ -75,17 +79,20 @@ export type SignedFile = TrustedPrices & {
  *
  * @throws {NoPriceError} if the text is neither
  */
-export async function checkFile(text: string, { resolveTrust, stampTrust }: CheckOptions): Promise<FileResult> {
+export async function checkFile(
+  text: string,
+  { resolveTrust, timestampTrust: stampTrust }: CheckOptions,
+): Promise<FileResult> {
   const isHtml = isHtmlDocument(text)
   try {
     const file = isHtml ? readHtmlFile(text) : readJsonFile(text, (await resolveTrust([])).network)
     if (file === undefined) throw new NoPriceError(describeOtherFile(text))
-    const fileVersions = file.memberList.flatMap((chain) => chain.slice(-1)).map(signedVersionJson)
+    const fileVersions = file.memberList.flatMap((chain) => chain.slice(-1)).map(toSignedVersionJson)
     return await checkSigners(file, await resolveTrust(fileVersions), stampTrust)
   } catch (error) {
     if (!isInvalidData(error)) throw error
     const isTruncated = isHtml && !/<\/html>/i.test(text)
-    return { status: 'invalid', code: 'corrupt', message: isTruncated ? INCOMPLETE : error.message }
+    return { status: 'invalid', code: 'corrupt', message: isTruncated ? INCOMPLETE_FILE_MESSAGE : error.message }
   }
 }
 
@@ -94,7 +101,7 @@ function readJsonFile(text: string, expectedNetwork: string | undefined): ProofF
   return prices && { prices, memberList: [], info: undefined, comparePage: () => undefined }
 }
 
-async function checkSigners(file: ProofFile, trust: Trust, stampTrust: StampReader): Promise<FileResult> {
+async function checkSigners(file: ProofFile, trust: Trust, stampTrust: TimestampVerifierOptions): Promise<FileResult> {
   const { prices, memberList, info } = file
   const statement = findFirstPrice(prices)?.statement
   if (statement === undefined) return { status: 'invalid', code: 'no-price', message: 'it has no price' }
@@ -111,7 +118,7 @@ async function checkSigners(file: ProofFile, trust: Trust, stampTrust: StampRead
     return { status: 'invalid', code: 'other-members', message }
   }
 
-  const days = dayRules(statement, getRules)
+  const days = createDayRules(statement, getRules)
   const records = await verifyTimestamps(prices, days, stampTrust)
   const difference = file.comparePage(records)
   if (difference?.kind === 'changed-fact') {
@@ -126,20 +133,24 @@ async function checkSigners(file: ProofFile, trust: Trust, stampTrust: StampRead
 
 function judgePrices(prices: FilePrices, getRules: ReaderRules): TrustedPrices | InvalidFile {
   if (prices.kind === 'price') {
-    const verdict = judgePrice(prices.price, getRules)
-    if (verdict.fault === undefined) return { ...prices, verdict }
-    return { status: 'invalid', code: verdict.fault.code, message: verdict.fault.message, prices }
+    const verdict = evaluatePrice(prices.price, getRules)
+    if (verdict.problem === undefined) return { ...prices, verdict }
+    return { status: 'invalid', code: verdict.problem.code, message: verdict.problem.message, prices }
   }
-  const verdict = judgeList(prices.list, getRules)
-  if (verdict.fault === undefined) return { ...prices, verdict }
-  return { status: 'invalid', code: 'below-threshold', message: verdict.fault, prices }
+  const verdict = evaluatePriceList(prices.list, getRules)
+  if (verdict.problem === undefined) return { ...prices, verdict }
+  return { status: 'invalid', code: 'below-threshold', message: verdict.problem, prices }
 }
 
-function verifyTimestamps(prices: FilePrices, rules: DayRules, trust: StampReader): Promise<readonly DatedRecord[]> {
+function verifyTimestamps(
+  prices: FilePrices,
+  rules: DayRules,
+  trust: TimestampVerifierOptions,
+): Promise<readonly DatedRecord[]> {
   const records =
     prices.kind === 'price' ? [prices.price.record ?? []].flat() : prices.list.prices.flatMap((entry) => entry.provenBy)
   const counted = records.filter(
     ({ signedDay, signers }) => validateDaySigners({ day: signedDay }, signers, rules) === undefined,
   )
-  return dateRecords(counted, rules, trust)
+  return verifyRecordTimestamps(counted, rules, trust)
 }

@@ -1,6 +1,6 @@
 /** The messages that `verify` and `/check` share. Each can follow a colon. No verdict depends on their wording. */
-import { localText } from '../lib/moment.ts'
-import { utcText } from '../lib/text.ts'
+import { formatLocalTime } from '../lib/moment.ts'
+import { formatUtcTime } from '../lib/text.ts'
 import type { PageDifference } from '../protocol/proofs/file-prices.ts'
 import type { PriceList } from '../protocol/proofs/price-list.ts'
 import type { FileInfo } from './file-data.ts'
@@ -40,7 +40,7 @@ export function describeUnsignedInputs(info: FileInfo | undefined, list: PriceLi
   const { disputed = false, createdAt } = info ?? {}
   const inputs = [
     disputed ? 'the file marks this price as disputed' : undefined,
-    createdAt === undefined ? undefined : `the file was created at ${utcText(createdAt)}`,
+    createdAt === undefined ? undefined : `the file was created at ${formatUtcTime(createdAt)}`,
     list === undefined ? undefined : describeOffsets(list),
   ]
   return inputs.filter((input) => input !== undefined).map((input) => `${input} (not signed)`)
@@ -49,7 +49,7 @@ export function describeUnsignedInputs(info: FileInfo | undefined, list: PriceLi
 function describeOffsets({ about: [timeZone = ''], offsets, prices }: PriceList): string | undefined {
   if (offsets === '') return undefined
   const disagrees = prices.some(({ texts, rule, prices: [first] }) => {
-    return rule !== 'mean' && first !== undefined && localText(first.statement.observedAt, timeZone) !== texts[2]
+    return rule !== 'mean' && first !== undefined && formatLocalTime(first.statement.observedAt, timeZone) !== texts[2]
   })
   const warning = disagrees ? ", which differs from this computer's time zone data" : ''
   return `${timeZone} is taken as ${offsets}${warning}`

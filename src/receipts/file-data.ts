@@ -1,14 +1,14 @@
 /** Verifies the data blocks of a file that has a format number. Writers and the checker both use it. */
 import { InvalidDataError } from '../lib/errors.ts'
-import { isKnownTimeZone, readMoment } from '../lib/moment.ts'
-import { parseJson } from '../lib/text.ts'
+import { isKnownTimeZone, parseTime } from '../lib/moment.ts'
+import { tryParseJson } from '../lib/text.ts'
 import type { PriceDayProof } from '../protocol/days/day-proof.ts'
 import { parsePrice } from '../protocol/price.ts'
 import { type SeveralPrices, type SinglePrice, getNetwork } from '../protocol/proofs/file-prices.ts'
-import type { ListProof, PriceList, PriceText } from '../protocol/proofs/price-list.ts'
-import { type ClosesProof, readCloses } from '../protocol/proofs/verify-daily-closes.ts'
-import { type MomentsProof, readMoments } from '../protocol/proofs/verify-moments.ts'
-import { readSignedPrice } from '../protocol/proofs/verify-price.ts'
+import type { ListProof, PriceList, PriceFields } from '../protocol/proofs/price-list.ts'
+import { type ClosesProof, verifyClosesProof } from '../protocol/proofs/verify-daily-closes.ts'
+import { type MomentsProof, verifyMomentsProof } from '../protocol/proofs/verify-moments.ts'
+import { verifySignedPrice } from '../protocol/proofs/verify-price.ts'
 import type { ListedSignature } from '../protocol/statement.ts'
 import type { BlockId, DataBlocks } from './data-blocks.ts'
 import { type MemberList, verifyMemberList } from './member-list.ts'
@@ -26,7 +26,7 @@ export interface FileInfo {
 }
 
 /** The block `price-proof`. */
-export interface PriceProof extends PriceText {
+export interface PriceProof extends PriceFields {
   readonly id: string
   readonly network: string
   readonly pair: string
@@ -80,14 +80,14 @@ function verifyProof(kind: FileInfo['kind'], blocks: DataBlocks): VerifiedProof 
   if (kind === 'price') return verifyReceipt(blocks)
   if (kind === 'closes') {
     const proof = parseBlock(blocks, kind) as ClosesProof
-    const list = readCloses(proof)
+    const list = verifyClosesProof(proof)
     requireAllValidInList(proof, list, (index) => proof.days[index]?.signatures)
     return { kind, proof, list }
   }
   if (kind === 'moments') {
     const proof = parseBlock(blocks, kind) as MomentsProof
     validateLocalTimes(proof)
-    const list = readMoments(proof)
+    const list = verifyMomentsProof(proof)
     requireAllValidInList(proof, list, (index) => proof.moments[index]?.signedPrice?.signatures)
     return { kind, proof, list }
   }
@@ -98,7 +98,7 @@ function verifyReceipt(blocks: DataBlocks): VerifiedProof {
   const proof = parseBlock(blocks, 'price-proof') as PriceProof
   const signedDay = blocks.has('signed-day') ? (parseBlock(blocks, 'signed-day') as PriceDayProof) : undefined
   const { id, signatures, ...statement } = proof
-  const price = readSignedPrice({
+  const price = verifySignedPrice({
     id,
     statement: { ...statement, price: parsePrice(statement.price) },
     signatures,
@@ -146,7 +146,7 @@ function validateLocalTimes({ timeZone, offsets = [], moments }: MomentsProof): 
     throw new InvalidDataError('its UTC offsets are missing or malformed')
   }
   if (moments.length === 0) throw new InvalidDataError('it has no prices')
-  if (moments.some((entry) => 'day' in entry && readMoment(entry.day) === undefined)) {
+  if (moments.some((entry) => 'day' in entry && parseTime(entry.day) === undefined)) {
     throw new InvalidDataError('one of its dates does not exist')
   }
 }
@@ -156,7 +156,7 @@ function isTime(ms: number): boolean {
 }
 
 function parseBlock(blocks: DataBlocks, id: BlockId): unknown {
-  const json = parseJson(blocks.get(id) ?? '')
+  const json = tryParseJson(blocks.get(id) ?? '')
   if (json === undefined) throw new InvalidDataError(`its data block "${id}" is missing or malformed`)
   return json
 }

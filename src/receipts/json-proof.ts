@@ -1,14 +1,14 @@
 /** Reads the proofs that commands and the HTTP API return as JSON. */
 import { InvalidDataError } from '../lib/errors.ts'
-import { parseJson } from '../lib/text.ts'
-import { hashText } from '../protocol/eip712.ts'
+import { tryParseJson } from '../lib/text.ts'
+import { hashString } from '../protocol/eip712.ts'
 import { toHex } from '../protocol/hex.ts'
 import { SIMULATED_SUFFIX } from '../protocol/network.ts'
 import type { FilePrices } from '../protocol/proofs/file-prices.ts'
-import { readCloses } from '../protocol/proofs/verify-daily-closes.ts'
-import { type MomentsProof, readMoments } from '../protocol/proofs/verify-moments.ts'
-import { readSignedPrice } from '../protocol/proofs/verify-price.ts'
-import { type PriceTypedData, typedMembers } from '../protocol/typed-data.ts'
+import { verifyClosesProof } from '../protocol/proofs/verify-daily-closes.ts'
+import { type MomentsProof, verifyMomentsProof } from '../protocol/proofs/verify-moments.ts'
+import { verifySignedPrice } from '../protocol/proofs/verify-price.ts'
+import { type PriceTypedData, messageToStatementFields } from '../protocol/typed-data.ts'
 import { NoPriceError } from './other-files.ts'
 
 /** JSON fields whose types have not been checked. */
@@ -29,14 +29,14 @@ interface ProofJson extends Fields<'network' | 'id' | 'priceInteger' | keyof Pri
  * @throws {InvalidDataError} if the proof was changed or is corrupt
  */
 export function readJsonProof(text: string, expectedNetwork: string | undefined): FilePrices | undefined {
-  const json = (parseJson(text) ?? {}) as ProofJson & Partial<MomentsProof> & { readonly proof?: ProofJson }
+  const json = (tryParseJson(text) ?? {}) as ProofJson & Partial<MomentsProof> & { readonly proof?: ProofJson }
   if (Array.isArray(json.days)) return readListProof(json)
   const { id, typedData, signatures, signedDay, ...row } = json.proof ?? json
   if (!Array.isArray(signatures)) return undefined
   const network = row.network ?? json.network ?? findNetwork(typedData, expectedNetwork)
-  const price = readSignedPrice({
+  const price = verifySignedPrice({
     id: String(id),
-    statement: typedMembers(network, typedData?.message ?? { ...row, price: row.priceInteger }),
+    statement: messageToStatementFields(network, typedData?.message ?? { ...row, price: row.priceInteger }),
     signatures: signatures.map((item) => ({ signer: String(item?.signer), signature: String(item?.signature) })),
     signedDay,
   })
@@ -45,8 +45,8 @@ export function readJsonProof(text: string, expectedNetwork: string | undefined)
 
 function readListProof(json: Partial<MomentsProof>): FilePrices {
   try {
-    if (json.moments === undefined) return { kind: 'closes', list: readCloses(json) }
-    return { kind: 'moments', list: readMoments(json) }
+    if (json.moments === undefined) return { kind: 'closes', list: verifyClosesProof(json) }
+    return { kind: 'moments', list: verifyMomentsProof(json) }
   } catch (error) {
     // Untrusted JSON of the wrong shape makes the verifiers fail with a TypeError.
     throw error instanceof TypeError ? new InvalidDataError('its data is malformed', { cause: error }) : error
@@ -57,7 +57,7 @@ function readListProof(json: Partial<MomentsProof>): FilePrices {
 function findNetwork(typedData: ProofJson['typedData'], expectedNetwork: string | undefined): string {
   const defaultNetwork = 'gossip-price'
   const candidates = [expectedNetwork ?? defaultNetwork, defaultNetwork, `${defaultNetwork}${SIMULATED_SUFFIX}`]
-  const network = candidates.find((name) => toHex(hashText(name)) === typedData?.domain?.salt)
+  const network = candidates.find((name) => toHex(hashString(name)) === typedData?.domain?.salt)
   if (network !== undefined) return network
   throw new NoPriceError('the proof does not name its network: add --network NAME')
 }

@@ -4,10 +4,10 @@ import { type NetworkVersion, NO_VERSION, type VersionId } from '../protocol/mem
 import {
   type SignedVersion,
   type VersionChain,
-  contradictionIn,
+  findContradiction,
   validateSuccessor,
 } from '../protocol/members/version-chain.ts'
-import { readSignedVersion } from '../protocol/members/version-json.ts'
+import { parseSignedVersion } from '../protocol/members/version-json.ts'
 import { recoverAddress } from '../protocol/recover-address.ts'
 import type { SignerSet } from '../protocol/signer-set.ts'
 
@@ -28,7 +28,7 @@ export function verifyMemberList(json: unknown, network: string): MemberList {
   if (!Array.isArray(json)) throw new InvalidDataError('its member list is malformed')
   const chains = new Map<VersionId, VersionChain>([[NO_VERSION, []]])
   return json.map((item: unknown) => {
-    const signed = readSignedVersion({ recover: recoverAddress }, item)
+    const signed = parseSignedVersion({ recover: recoverAddress }, item)
     if (isErr(signed)) throw new InvalidDataError(`its member list is invalid: ${signed.error}`)
     const ancestors = chains.get(signed.version.parent)
     const problem = findProblem(signed, ancestors, network)
@@ -71,7 +71,7 @@ export function findNewestVersion(memberList: MemberList): NetworkVersion | unde
 export function isConfirmedBy(memberList: MemberList, trusted: VersionChain): boolean {
   const trustedNames = new Set(trusted.flatMap(listNames))
   return memberList.every((chain) => {
-    if (contradictionIn(trusted, chain) !== undefined) return false
+    if (findContradiction(trusted, chain) !== undefined) return false
     if (chain[0]?.id === trusted[0]?.id) return true
     // A repeated attempt gives the first version a second id, but no other names.
     return chain.flatMap(listNames).every((name) => trustedNames.has(name))

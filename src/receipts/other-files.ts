@@ -1,5 +1,5 @@
-import { TextError, decodeText, detectEncoding } from '../lib/decode-text.ts'
-import { parseJson } from '../lib/text.ts'
+import { TextFileError, decodeText, detectEncoding } from '../lib/decode-text.ts'
+import { tryParseJson } from '../lib/text.ts'
 
 /** A file is not a proof. The message says what it is instead and what to do, and can follow a colon. */
 export class NoPriceError extends Error {
@@ -7,32 +7,35 @@ export class NoPriceError extends Error {
 }
 
 /** The size limit for files. A year of daily mean prices with their timestamps takes about 26 MB. */
-export const LARGEST_PROOF_MB = 200
+export const MAX_PROOF_FILE_MB = 200
 
-const ORIGINAL = 'Ask for the original file, whose name ends with .html'
-export const INCOMPLETE = 'it is incomplete: download or copy it again'
-export const TABLE =
+const ASK_FOR_ORIGINAL = 'Ask for the original file, whose name ends with .html'
+export const INCOMPLETE_FILE_MESSAGE = 'it is incomplete: download or copy it again'
+export const TABLE_FILE_MESSAGE =
   'a table has no signatures. Add the proof that was created with it, whose name ends with -proof.html'
 
 /** The first bytes of files that people mistake for proofs, or that contain one. Dots stand for control characters. */
 const BINARY_FILES: readonly (readonly [start: RegExp, explanation: string])[] = [
-  [/^%PDF-/, `it is a PDF, which has no signatures. ${ORIGINAL}`],
-  [/^(?:\x89PNG|\xff\xd8\xff|GIF8|BM.{4}\.{4}|RIFF.{4}WEBP|.{4}ftyp(?:hei|mif|avif))/s, `it is a picture. ${ORIGINAL}`],
-  [/^PK\.\..{26}(?:\[Content_Types\]|_rels\/|docProps\/|xl\/|mimetype)|^\xd0\xcf\.\xe0/s, TABLE],
+  [/^%PDF-/, `it is a PDF, which has no signatures. ${ASK_FOR_ORIGINAL}`],
+  [
+    /^(?:\x89PNG|\xff\xd8\xff|GIF8|BM.{4}\.{4}|RIFF.{4}WEBP|.{4}ftyp(?:hei|mif|avif))/s,
+    `it is a picture. ${ASK_FOR_ORIGINAL}`,
+  ],
+  [/^PK\.\..{26}(?:\[Content_Types\]|_rels\/|docProps\/|xl\/|mimetype)|^\xd0\xcf\.\xe0/s, TABLE_FILE_MESSAGE],
   [/^(?:PK\.\.|\.\x8b|7z\xbc|Rar!)/, 'it is compressed: unpack it, and choose the files in it'],
-  [/^bplist00/, `it is a web archive, which browsers write in many forms. ${ORIGINAL}`],
+  [/^bplist00/, `it is a web archive, which browsers write in many forms. ${ASK_FOR_ORIGINAL}`],
 ]
 
 const TEXT_FILES: typeof BINARY_FILES = [
   [/^\s*$/, 'it is empty: download or copy it again'],
   [
     /^(?:[\w-]+: .*\n)[^]{0,2000}multipart\/related/i,
-    `it is a web archive, without the proofs of the page. ${ORIGINAL}`,
+    `it is a web archive, without the proofs of the page. ${ASK_FOR_ORIGINAL}`,
   ],
   [/^(?:[\w-]+:.*\n(?:[ \t].*\n)*){3}/, 'it is an email: open it, save the attached file, and choose that'],
-  [/^\s*<(?:!doctype|html)(?![^]*<\/html>)/i, INCOMPLETE],
-  [/^\s*</, `it is another web page. ${ORIGINAL}`],
-  [/^[^\n]*[,;\t][^\n]*\n/, TABLE],
+  [/^\s*<(?:!doctype|html)(?![^]*<\/html>)/i, INCOMPLETE_FILE_MESSAGE],
+  [/^\s*</, `it is another web page. ${ASK_FOR_ORIGINAL}`],
+  [/^[^\n]*[,;\t][^\n]*\n/, TABLE_FILE_MESSAGE],
 ]
 
 /** A mail gateway may have put plain text in front of a page, so the block with the format number counts too. */
@@ -43,7 +46,7 @@ export function isHtmlDocument(text: string): boolean {
 /** Explains what a text without a proof is, and what to do. */
 export function describeOtherFile(text: string): string {
   if (/^\s*[{[]/.test(text)) {
-    return parseJson(text) === undefined
+    return tryParseJson(text) === undefined
       ? 'it is incomplete or damaged: download or copy it again'
       : 'it has no signatures: "gossip-price prove ID" prints a price with them'
   }
@@ -76,9 +79,9 @@ function decodeDocument(bytes: Uint8Array): string {
   try {
     return decodeText(bytes, 'it')
   } catch (error) {
-    if (!(error instanceof TextError)) throw error
+    if (!(error instanceof TextFileError)) throw error
     // A browser also displays invalid bytes as replacement characters.
-    if (error.partly !== undefined) return error.partly
+    if (error.partialText !== undefined) return error.partialText
     throw new NoPriceError('it is neither a proof nor a receipt', { cause: error })
   }
 }

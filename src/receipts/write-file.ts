@@ -1,8 +1,8 @@
 /** Creates receipts, files of daily closes and proofs of payments in the current format. */
 import { isInvalidData } from '../lib/errors.ts'
 import type { PriceDayProof, SignedRecord } from '../protocol/days/day-proof.ts'
-import { recordId } from '../protocol/days/day-record.ts'
-import { validSignatures } from '../protocol/members/version-json.ts'
+import { computeRecordId } from '../protocol/days/day-record.ts'
+import { collectValidSignatures } from '../protocol/members/version-json.ts'
 import { formatPrice } from '../protocol/price.ts'
 import type { ClosesProof } from '../protocol/proofs/verify-daily-closes.ts'
 import type { MomentsProof } from '../protocol/proofs/verify-moments.ts'
@@ -76,7 +76,7 @@ export function createMomentsPageParts(proof: MomentsProof, options: ListOptions
 }
 
 function dropInvalidSignatures({ record, signatures }: SignedRecord, network: string): SignedRecord {
-  const valid = validSignatures({ recover: recoverAddress }, recordId({ ...record, network }), signatures)
+  const valid = collectValidSignatures({ recover: recoverAddress }, computeRecordId({ ...record, network }), signatures)
   return { record, signatures: listSignatures(valid) }
 }
 

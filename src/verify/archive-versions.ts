@@ -1,10 +1,10 @@
 import { loadSecp256k1 } from '../keys/native-secp256k1.ts'
 import { InvalidDataError } from '../lib/errors.ts'
 import { isErr } from '../lib/result.ts'
-import { parseJson } from '../lib/text.ts'
-import { type VersionChain, validateChain, electorsOf } from '../protocol/members/version-chain.ts'
-import { readChain, signedVersionJson } from '../protocol/members/version-json.ts'
-import type { ValidationData } from './validation-data.ts'
+import { tryParseJson } from '../lib/text.ts'
+import { type VersionChain, validateChain, getElectors } from '../protocol/members/version-chain.ts'
+import { parseVersionChain, toSignedVersionJson } from '../protocol/members/version-json.ts'
+import type { TrustSettings } from './validation-data.ts'
 
 export interface VerifiedVersions {
   /** Empty for a statically configured network. */
@@ -21,9 +21,9 @@ export interface VerifiedVersions {
 
 /** @throws {InvalidDataError} if the file is malformed */
 export function parseVersions(text: string): VersionChain {
-  const json = parseJson(text)
+  const json = tryParseJson(text)
   if (json === undefined) throw new InvalidDataError('it is not valid JSON')
-  const chain = readChain(loadSecp256k1().curve, json)
+  const chain = parseVersionChain(loadSecp256k1().curve, json)
   if (isErr(chain)) throw new InvalidDataError(chain.error)
   return chain
 }
@@ -33,9 +33,9 @@ export function parseVersions(text: string): VersionChain {
  *
  * @throws {InvalidDataError} if it is corrupt, or belongs to another network than the one that the reader trusts
  */
-export function verifyVersions(text: string, trusted: ValidationData): VerifiedVersions {
+export function verifyVersions(text: string, trusted: TrustSettings): VerifiedVersions {
   const chain = parseVersions(text)
-  const confirmed = { chain, text: JSON.stringify(chain.map(signedVersionJson)), isConfirmed: true }
+  const confirmed = { chain, text: JSON.stringify(chain.map(toSignedVersionJson)), isConfirmed: true }
   const [first] = chain
   const newest = chain.at(-1)
   if (first === undefined || newest === undefined) return confirmed
@@ -55,7 +55,7 @@ export function verifyVersions(text: string, trusted: ValidationData): VerifiedV
   const trustedSignatures = [...newest.signatures.keys()].filter((signer) => trustedSigners.has(signer))
   if (trusted.signers === undefined || trustedSignatures.length >= minimumSigners) return confirmed
 
-  const trustedMembers = electorsOf(newest.version).filter((member) => trustedSigners.has(member))
+  const trustedMembers = getElectors(newest.version).filter((member) => trustedSigners.has(member))
   if (chain.length === 1 || trustedMembers.length < minimumSigners) {
     throw new InvalidDataError(`${trustedSignatures.length} of your signers have signed the newest version`)
   }

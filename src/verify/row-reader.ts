@@ -5,27 +5,27 @@ import type { Counters } from '../lib/measurements.ts'
 import type { VersionId } from '../protocol/members/network-version.ts'
 import type { DayNumber } from '../protocol/days/day-record.ts'
 import type { Round, StatementId } from '../protocol/statement.ts'
-import { mayRead } from '../db/write/day-sql.ts'
+import { canReadTable } from '../db/write/day-sql.ts'
 import { ConnectionPool } from '../db/connection/connection-pool.ts'
 import {
   type RawRow,
-  type RowName,
+  type RowLocation,
   type RowRange,
   type RowTable,
-  CLASHES,
-  FIND_CHANGES,
-  READ_SIZES,
+  ROW_CONFLICTS,
+  FIND_CHANGES_SQL,
+  READ_SIZES_SQL,
   ROW_TABLES,
-  findClashes,
-  findRowsById,
-  readRows,
+  buildFindConflictsSql,
+  buildFindRowsByIdSql,
+  buildReadRowsSql,
 } from './rows.ts'
-import type { FalseRow } from './validate-row.ts'
+import type { InvalidRow } from './validate-row.ts'
 
 export type RowReader = ReturnType<typeof createRowReader>
 
 /** Blocks of the disk from `from` to `to` − 1. */
-export interface Blocks {
+export interface BlockRange {
   readonly from: number
   readonly to: number
 }
@@ -64,7 +64,7 @@ export interface ListedRecord {
 }
 
 /** A row of `prices`. */
-export interface RowOfDay {
+export interface DayRow {
   readonly id: string
   readonly pair: string
   readonly round: Round
@@ -76,7 +76,7 @@ interface RowReaderOptions {
   /** Connection string of a Postgres, 15 or newer, and a role that may read the tables. */
   readonly url: string
   /** How long the server may take for an answer, milliseconds. @default no limit, for large tables */
-  readonly answerTimeoutMs?: number | undefined
+  readonly queryTimeoutMs?: number | undefined
 }
 
 /**
@@ -85,7 +85,7 @@ interface RowReaderOptions {
  */
 export function createRowReader(
   { logger, counters }: { readonly logger: Logger; readonly counters?: Counters },
-  { url, answerTimeoutMs = Infinity }: RowReaderOptions,
+  { url, queryTimeoutMs: answerTimeoutMs = Infinity }: RowReaderOptions,
 ) {
   // With this setting, row-level security causes an error instead of hiding rows.
   const setting = 'row_security = off'
@@ -105,7 +105,7 @@ export function createRowReader(
 
   return {
     /** How many blocks each table has now. Rows that are added lie in blocks that are added, or in the last ones. */
-    blocks: async (): Promise<Record<RowTable, number>> => blocksOf(await pool.one(READ_SIZES)),
+    blocks: async (): Promise<Record<RowTable, number>> => blocksOf(await pool.queryOne(READ_SIZES_SQL)),
 
     /**
      * The rows of some blocks, in the order in which they lie there.
@@ -114,41 +114,41 @@ export function createRowReader(
      */
     async read(
       table: RowTable,
-      { from, to }: Blocks,
+      { from, to }: BlockRange,
       { since, limit, ...range }: RowRange & Partial<Pick<ChangesQuery, 'since' | 'limit'>>,
     ): Promise<readonly RawRow[]> {
       count('audit_read')
-      return pool.query(readRows(table), [...rangeValues(range), `(${from},0)`, `(${to},0)`, since, limit])
+      return pool.query(buildReadRowsSql(table), [...rangeValues(range), `(${from},0)`, `(${to},0)`, since, limit])
     },
 
     /** What no row shows by itself, up to `limit` rows of each kind. */
-    async clashes(limit: number, range: RowRange): Promise<readonly FalseRow[]> {
+    async findConflicts(limit: number, range: RowRange): Promise<readonly InvalidRow[]> {
       count('audit_clashes')
-      const statement = findClashes(await mayRead(pool, 'signed_days'))
-      const found = await pool.query<RowName & { code: keyof typeof CLASHES }>(statement, [
+      const statement = buildFindConflictsSql(await canReadTable(pool, 'signed_days'))
+      const found = await pool.query<RowLocation & { code: keyof typeof ROW_CONFLICTS }>(statement, [
         ...rangeValues(range),
         limit,
       ])
-      return found.map(({ code, ...row }) => ({ row, faults: [{ code, message: CLASHES[code].message }] }))
+      return found.map(({ code, ...row }) => ({ row, faults: [{ code, message: ROW_CONFLICTS[code].message }] }))
     },
 
     /** One check of both tables. */
-    async changes({ since, from, limit }: ChangesQuery): Promise<RowChanges> {
+    async findChanges({ since, from, limit }: ChangesQuery): Promise<RowChanges> {
       count('audit_look')
       const places = ROW_TABLES.map((table) => `(${from[table]},0)`)
-      const look = await pool.one<RowChanges & Sizes>(FIND_CHANGES, [since, ...places, limit])
+      const look = await pool.queryOne<RowChanges & Sizes>(FIND_CHANGES_SQL, [since, ...places, limit])
       return { ...look, blocks: blocksOf(look) }
     },
 
     /** The rows with this id, of `prices` first. One at most where the tables have their constraints. */
-    async byId(id: StatementId): Promise<readonly RawRow[]> {
+    async findById(id: StatementId): Promise<readonly RawRow[]> {
       const found: RawRow[] = []
-      for (const table of ROW_TABLES) found.push(...(await pool.query<RawRow>(findRowsById(table), [id])))
+      for (const table of ROW_TABLES) found.push(...(await pool.query<RawRow>(buildFindRowsByIdSql(table), [id])))
       return found
     },
 
     /** All versions of the network that has this one, as the HTTP API has them; nothing about them is verified. */
-    versions(id: VersionId): Promise<readonly unknown[]> {
+    readVersions(id: VersionId): Promise<readonly unknown[]> {
       const select = `
         SELECT document AS version, signatures
         FROM public.network_versions
@@ -173,7 +173,7 @@ export function createRowReader(
           FROM public.networks FULL JOIN public.signed_days USING (network)
           WHERE $1::text IS NULL OR network = $1
           ORDER BY network, day`
-        return (await mayRead(pool, 'signed_days')) ? pool.query<ListedRecord>(select, [network]) : undefined
+        return (await canReadTable(pool, 'signed_days')) ? pool.query<ListedRecord>(select, [network]) : undefined
       },
       /** A record, with its signatures and rounds. */
       async record(place: string): Promise<QueryResultRow> {
@@ -184,7 +184,7 @@ export function createRowReader(
         return (await pool.query(select, [place]))[0] ?? {}
       },
       /** The rows of the rounds from `from` to before `before`. */
-      rows(network: string, { from, before }: { from: Round; before: Round }): Promise<readonly RowOfDay[]> {
+      rows(network: string, { from, before }: { from: Round; before: Round }): Promise<readonly DayRow[]> {
         const select = `
           SELECT
             id,
@@ -194,7 +194,7 @@ export function createRowReader(
           FROM public.prices
           WHERE network = $1 AND round >= $2 AND round < $3
           ORDER BY round, pair`
-        return pool.query<RowOfDay>(select, [network, from, before])
+        return pool.query<DayRow>(select, [network, from, before])
       },
     },
 

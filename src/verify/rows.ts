@@ -1,4 +1,4 @@
-import { time } from '../db/write/price-sql.ts'
+import { sqlTimestamp } from '../db/write/price-sql.ts'
 
 /**
  * Rows, and the statements that read them without relying on the table: they are found by their position and not by an index.
@@ -11,7 +11,7 @@ export const ROW_TABLES = ['prices', 'equivocations'] as const
 export type RowTable = (typeof ROW_TABLES)[number]
 
 /** What identifies a row in messages. */
-export interface RowName {
+export interface RowLocation {
   readonly table: RowTable
   /** Where the row lies, `(block,item)`: the one name that every row has, whatever else it lacks. */
   readonly place: string
@@ -50,7 +50,7 @@ const COLUMNS = {
 }
 
 /** A row without trust in its schema: whatever type a column has, it comes as text, and any of them may be null. */
-export type RawRow = RowName & Readonly<Record<keyof typeof COLUMNS, string | null>>
+export type RawRow = RowLocation & Readonly<Record<keyof typeof COLUMNS, string | null>>
 
 function selectRows(table: RowTable): string {
   const columns = Object.entries(COLUMNS).map(([name, value]) => `${value} AS "${name}"`)
@@ -69,28 +69,28 @@ export interface RowRange {
 
 // Rows without a time or network are in every range, so that they are found to be false.
 const IN_RANGE = `
-  ($1::bigint IS NULL OR observed_time IS NULL OR NOT isfinite(observed_time) OR observed_time >= ${time('$1')})
-  AND ($2::bigint IS NULL OR observed_time IS NULL OR NOT isfinite(observed_time) OR observed_time < ${time('$2')})
+  ($1::bigint IS NULL OR observed_time IS NULL OR NOT isfinite(observed_time) OR observed_time >= ${sqlTimestamp('$1')})
+  AND ($2::bigint IS NULL OR observed_time IS NULL OR NOT isfinite(observed_time) OR observed_time < ${sqlTimestamp('$2')})
   AND ($3::text IS NULL OR rows.network IS NULL OR rows.network = $3)`
 
 /**
  * The rows that lie from $4 up to $5, both `(block,item)`. Unless they are null: up to $7 of those that were written or changed
- * since the look $6; see {@link FIND_CHANGES}.
+ * since the look $6; see {@link FIND_CHANGES_SQL}.
  */
-export const readRows = (table: RowTable): string => `
+export const buildReadRowsSql = (table: RowTable): string => `
 ${selectRows(table)}
 WHERE ctid >= $4::tid AND ctid < $5::tid
   AND ($6::xid8 IS NULL OR age(xmin) BETWEEN 0 AND age($6::xid8::xid))
   AND ${IN_RANGE}
 LIMIT $7::integer`
 
-export const findRowsById = (table: RowTable): string => `${selectRows(table)} WHERE id = $1`
+export const buildFindRowsByIdSql = (table: RowTable): string => `${selectRows(table)} WHERE id = $1`
 
 /**
  * How many blocks each table has, and whether all its rows lie in them: those of a view, a partitioned table or one with
  * descendants lie elsewhere.
  */
-export const READ_SIZES = `
+export const READ_SIZES_SQL = `
 SELECT json_object_agg(relname, json_build_object(
   'blocks', pg_relation_size(oid) / current_setting('block_size')::integer,
   'plain', relkind = 'r' AND NOT EXISTS (SELECT FROM pg_inherits WHERE inhparent = pg_class.oid)
@@ -111,7 +111,7 @@ const changesOf = (table: RowTable, from: string): string => `(
  * Rows have the id of the transaction that wrote them, which shows that it had not begun, or not ended, at the time of the look.
  * A frozen row has no age.
  */
-export const FIND_CHANGES = `
+export const FIND_CHANGES_SQL = `
 WITH look AS MATERIALIZED (
   SELECT
     pg_snapshot_xmin(pg_current_snapshot())::text AS mark,
@@ -120,7 +120,7 @@ WITH look AS MATERIALIZED (
     age($1::xid8::xid) AS since
 ),
 changed AS (${changesOf('prices', '$2')} UNION ALL ${changesOf('equivocations', '$3')})
-SELECT mark, origin, (${READ_SIZES}), (SELECT coalesce(json_agg(changed), '[]') FROM changed) AS rows
+SELECT mark, origin, (${READ_SIZES_SQL}), (SELECT coalesce(json_agg(changed), '[]') FROM changed) AS rows
 FROM look`
 
 const hasSlot = (table: RowTable): string => `EXISTS (
@@ -138,7 +138,7 @@ const IS_UNSIGNED = `NOT EXISTS (
 )`
 
 /** How other rows make a row false. */
-export const CLASHES = {
+export const ROW_CONFLICTS = {
   'slot-taken': {
     table: 'prices',
     where: isRepeated('prices', 'network, pair, round, first_signer'),
@@ -171,9 +171,9 @@ export const CLASHES = {
   },
 } as const
 
-/** The first $4 rows of each kind of {@link CLASHES}. @param hasDays - whether the role may read signed days */
-export function findClashes(hasDays: boolean): string {
-  const kinds = Object.entries(CLASHES).filter(([, { where }]) => hasDays || !where.includes(IS_UNSIGNED))
+/** The first $4 rows of each kind of {@link ROW_CONFLICTS}. @param hasDays - whether the role may read signed days */
+export function buildFindConflictsSql(hasDays: boolean): string {
+  const kinds = Object.entries(ROW_CONFLICTS).filter(([, { where }]) => hasDays || !where.includes(IS_UNSIGNED))
   const statements = kinds.map(
     ([code, { table, where }]) => `(
   SELECT '${code}' AS code, '${table}' AS table, ctid::text AS place, ${COLUMNS.id} AS id

@@ -1,21 +1,21 @@
-import { messageOf } from '../lib/errors.ts'
+import { getErrorMessage } from '../lib/errors.ts'
 import { TableUnavailableError } from '../core/consensus/price-rows.ts'
 import type { Components } from '../lib/components.ts'
-import { unlessAborted } from '../lib/async.ts'
-import { retryDelayMs } from '../lib/back-off.ts'
+import { raceSignal } from '../lib/async.ts'
+import { computeRetryDelayMs } from '../lib/back-off.ts'
 import { RecentMap } from '../lib/recent-map.ts'
 import type { Secp256k1 } from '../protocol/signature.ts'
-import type { Blocks, RowReader } from './row-reader.ts'
+import type { BlockRange, RowReader } from './row-reader.ts'
 import { ROW_TABLES, type RawRow, type RowTable } from './rows.ts'
-import { type ExpectedRules, type FalseRow, findFalseRows } from './validate-row.ts'
+import { type ExpectedRules, type InvalidRow, findInvalidRows } from './validate-row.ts'
 
 export interface TableAuditComponents extends Pick<Components, 'clock' | 'random' | 'logger'> {
   readonly curve: Secp256k1
-  readonly source: Pick<RowReader, 'read' | 'clashes' | 'changes'>
+  readonly source: Pick<RowReader, 'read' | 'findConflicts' | 'findChanges'>
   /** Called with each false row, once; it is in the log already. */
-  readonly onFalse: (found: FalseRow) => void
+  readonly onInvalidRow: (found: InvalidRow) => void
   /** Called with each row in which nothing is false. */
-  readonly onTrue?: ((row: RawRow) => void) | undefined
+  readonly onValidRow?: ((row: RawRow) => void) | undefined
   /** Whether the process is overloaded, which slows the audit down. By default it never is. */
   readonly isBusy?: (() => boolean) | undefined
 }
@@ -25,7 +25,7 @@ export interface TableAuditOptions {
   readonly rowsPerSecond?: number
   readonly expected?: ExpectedRules
   /** How long after the start of a pass through the tables the next one starts, milliseconds. @default 6 hours */
-  readonly passEveryMs?: number
+  readonly passIntervalMs?: number
 }
 
 const ROWS_PER_SECOND = 100
@@ -56,7 +56,7 @@ const MOST_REMEMBERED = 10_000
 const MOST_LINES = 100
 const UNAVAILABLE = { firstMs: 1_000, capMs: 60_000 }
 
-interface Range extends Blocks {
+interface Range extends BlockRange {
   readonly table: RowTable
   /** The mark of an earlier check: rows that did not change since then were validated before. */
   readonly since?: string | undefined
@@ -72,7 +72,7 @@ interface Range extends Blocks {
  */
 export class TableAudit {
   /** Rows that were validated since the start. */
-  validated = 0
+  validatedRowCount = 0
   readonly #components: TableAuditComponents
   readonly #options: TableAuditOptions
   readonly #reported = new RecentMap<string, true>({ limit: MOST_REMEMBERED })
@@ -130,9 +130,9 @@ export class TableAudit {
         const isAway = error instanceof TableUnavailableError && error.code === 'unreachable'
         if (!isAway && !hasWarned) {
           hasWarned = true
-          logger.warn(`the table is not audited: ${messageOf(error)}`)
+          logger.warn(`the table is not audited: ${getErrorMessage(error)}`)
         }
-        await this.#pause(retryDelayMs(random, { ...UNAVAILABLE, failures: failures++ }))
+        await this.#pause(computeRetryDelayMs(random, { ...UNAVAILABLE, failures: failures++ }))
       }
     }
   }
@@ -145,7 +145,7 @@ export class TableAudit {
     const range = this.#ranges.at(-1)
     if (range !== undefined) return this.#validateEnd(range)
     if (nowMs >= this.#passAtMs) {
-      this.#passAtMs = nowMs + (this.#options.passEveryMs ?? PASS_EVERY_MS)
+      this.#passAtMs = nowMs + (this.#options.passIntervalMs ?? PASS_EVERY_MS)
       const { prices, equivocations } = this.#blocks
       const since = this.#passedSince
       this.#ranges.push({ table: 'equivocations', from: 0, to: equivocations, since, endsPassOf: this.#mark })
@@ -182,7 +182,7 @@ export class TableAudit {
     const { source, random } = this.#components
     const firstOf = (table: RowTable): number => Math.max(0, this.#blocks[table] - BLOCKS_CHECKED)
     const { mark, origin, blocks, rows } = await this.#answer(
-      source.changes({
+      source.findChanges({
         since: this.#mark,
         from: { prices: firstOf('prices'), equivocations: firstOf('equivocations') },
         limit: MOST_CHANGES,
@@ -213,7 +213,7 @@ export class TableAudit {
   }
 
   async #findClashes(): Promise<void> {
-    const clashes = await this.#answer(this.#components.source.clashes(MOST_CLASHES, {}))
+    const clashes = await this.#answer(this.#components.source.findConflicts(MOST_CLASHES, {}))
     this.#clashesEarliestMs = this.#nowMs + CLASHES_EVERY_MS
     this.#clashesAtMs = Number.POSITIVE_INFINITY
     this.#report(clashes)
@@ -225,19 +225,19 @@ export class TableAudit {
     for (let from = 0; from < rows.length; from += ROWS_AT_ONCE) {
       const some = rows.slice(from, from + ROWS_AT_ONCE)
       for (const row of some) {
-        const found = findFalseRows([row], { curve: this.#components.curve, expected })
+        const found = findInvalidRows([row], { curve: this.#components.curve, expected })
         this.#report(found)
-        if (found.length === 0) this.#components.onTrue?.(row)
+        if (found.length === 0) this.#components.onValidRow?.(row)
       }
-      this.validated += some.length
+      this.validatedRowCount += some.length
       const isBusy = this.#components.isBusy?.() ?? false
       await this.#pause(isBusy ? BUSY_PAUSE_MS : some.length * Math.min(1_000 / rowsPerSecond, rowMs))
       this.#stopping.signal.throwIfAborted()
     }
   }
 
-  #report(found: readonly FalseRow[]): void {
-    const { logger, onFalse } = this.#components
+  #report(found: readonly InvalidRow[]): void {
+    const { logger, onInvalidRow: onFalse } = this.#components
     for (const each of found) {
       const { row, faults } = each
       const key = [row.table, row.place, row.id, ...faults.map(({ code }) => code)].join(' ')
@@ -257,7 +257,7 @@ export class TableAudit {
 
   /** The answer of the database, unless the audit is stopped: whoever closes the connection ends the question. */
   #answer<T>(asked: Promise<T>): Promise<T> {
-    return unlessAborted(asked, this.#stopping.signal)
+    return raceSignal(asked, this.#stopping.signal)
   }
 
   async #pause(ms: number): Promise<void> {

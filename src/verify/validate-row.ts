@@ -1,23 +1,23 @@
 import { InvalidDataError } from '../lib/errors.ts'
 import { isObject } from '../lib/json.ts'
 import { isErr } from '../lib/result.ts'
-import { parseJson, printable } from '../lib/text.ts'
+import { tryParseJson, escapeUnprintable } from '../lib/text.ts'
 import { type Address, isAddress } from '../protocol/address.ts'
 import { type Hex, fromHex } from '../protocol/hex.ts'
 import { parsePrice } from '../protocol/price.ts'
-import { type PriceFault, type PriceRules, invalidMembers, priceFaults } from '../protocol/price-rules.ts'
+import { type PriceProblem, type PriceRules, findInvalidFields, findPriceProblems } from '../protocol/price-rules.ts'
 import { type Secp256k1, type SignatureFault, recoverSigner } from '../protocol/signature.ts'
 import { type Attestation, type PriceStatement, type StatementId, isStatementId } from '../protocol/statement.ts'
-import { statementId } from '../protocol/typed-data.ts'
-import type { CLASHES, RawRow, RowName } from './rows.ts'
+import { computeStatementId } from '../protocol/typed-data.ts'
+import type { ROW_CONFLICTS, RawRow, RowLocation } from './rows.ts'
 
 /** Values that can be malformed. */
 type RowValue = 'id' | 'price' | 'proposer' | 'network' | 'pair' | 'round' | 'source' | 'time' | 'signer' | 'signature'
 
 /** What can be false about a row. */
-export type RowFaultCode =
-  | PriceFault['code']
-  | keyof typeof CLASHES
+export type RowProblemCode =
+  | PriceProblem['code']
+  | keyof typeof ROW_CONFLICTS
   | `${RowValue}-format`
   | 'wrong-id'
   | 'wrong-signer'
@@ -29,21 +29,21 @@ export type RowFaultCode =
   | 'other-price'
 
 /** One thing that is false about a row. */
-interface RowFault {
-  readonly code: RowFaultCode
+interface RowProblem {
+  readonly code: RowProblemCode
   /** In words, in one line; whatever the row holds, it moves no cursor. */
   readonly message: string
 }
 
 /** A row, and all that was found to be false about it. */
-export interface FalseRow {
-  readonly row: RowName
+export interface InvalidRow {
+  readonly row: RowLocation
   /** At least one. */
-  readonly faults: readonly RowFault[]
+  readonly faults: readonly RowProblem[]
 }
 
 /** Whether the content of the row is not the one that its id and signatures are of, whomever a reader trusts. */
-export function isChanged({ faults }: FalseRow): boolean {
+export function isTampered({ faults }: InvalidRow): boolean {
   return faults.some(({ code }) => code === 'wrong-id' || code === 'wrong-signer' || code.endsWith('-format'))
 }
 
@@ -57,15 +57,15 @@ interface RowOptions {
 export type ExpectedRules = (statement: PriceStatement) => PriceRules | undefined
 
 /** Validates rows, and returns the false ones in their order. */
-export function findFalseRows(rows: readonly RawRow[], options: RowOptions): readonly FalseRow[] {
+export function findInvalidRows(rows: readonly RawRow[], options: RowOptions): readonly InvalidRow[] {
   return rows.flatMap((row) => {
-    const faults = validateRow(row, options)
+    const faults = findRowProblems(row, options)
     const { table, place, id } = row
     return faults.length === 0 ? [] : [{ row: { table, place, id }, faults }]
   })
 }
 
-type Note = (code: RowFaultCode, message: string) => void
+type Note = (code: RowProblemCode, message: string) => void
 
 /**
  * All that is false about a row by itself, without trusting the types and constraints of the table: none when every signed
@@ -74,8 +74,8 @@ type Note = (code: RowFaultCode, message: string) => void
  * Nobody signs `lastsigned_time` and `created_time`, and nothing shows that a signature was left out: neither can be
  * found out.
  */
-export function validateRow(row: RawRow, { curve, expected }: RowOptions): readonly RowFault[] {
-  const faults: RowFault[] = []
+export function findRowProblems(row: RawRow, { curve, expected }: RowOptions): readonly RowProblem[] {
+  const faults: RowProblem[] = []
   const note: Note = (code, message) => faults.push({ code, message })
   const id = readId(row, note)
   const statement = readColumns(row, note)
@@ -83,13 +83,13 @@ export function validateRow(row: RawRow, { curve, expected }: RowOptions): reado
   if (row.createdFinite !== 'true') note('writing-time', 'created_time is no moment')
   const entries = readSignData(row, note)
   if (entries !== undefined) {
-    faults.push(...signatureFaults(curve, entries, { id, digest: statement && statementId(statement) }))
+    faults.push(...signatureFaults(curve, entries, { id, digest: statement && computeStatementId(statement) }))
     checkSigners(entries, row, note)
   }
   if (statement === undefined) return faults
   const rules = rulesOf(row, expected?.(statement) ?? {}, note)
   const signers = entries?.map(({ signer }) => signer).filter(isAddress)
-  for (const { code, message } of priceFaults(statement, signers, rules)) {
+  for (const { code, message } of findPriceProblems(statement, signers, rules)) {
     // Noted above, and also for rows that have no statement.
     if (code !== 'proposer-missing') note(code, message)
   }
@@ -99,10 +99,10 @@ export function validateRow(row: RawRow, { curve, expected }: RowOptions): reado
 /**
  * The attestation that a row is.
  *
- * @param row - one in which {@link validateRow} finds no fault
+ * @param row - one in which {@link findRowProblems} finds no fault
  * @throws {InvalidDataError} for another
  */
-export function attestationOfRow(row: RawRow): Attestation {
+export function rowToAttestation(row: RawRow): Attestation {
   const [id, statement, entries] = [readId(row, refuse), readColumns(row, refuse), readSignData(row, refuse)]
   if (id === undefined || statement === undefined || entries === undefined) throw new InvalidDataError('no such row')
   const signatures = entries.map(({ signer, signature }) => [signer as Address, fromHex(signature)] as const)
@@ -118,7 +118,7 @@ const PRICE = /^(?:0|[1-9]\d*)\.\d{18}$/
 const INTEGER = /^(?:0|[1-9]\d{0,15})$/
 
 /** Each member of a statement: its column, and what is said about one that is invalid. */
-const COLUMNS: Readonly<Record<keyof PriceStatement, readonly [keyof RawRow, RowFaultCode, string]>> = {
+const COLUMNS: Readonly<Record<keyof PriceStatement, readonly [keyof RawRow, RowProblemCode, string]>> = {
   price: ['price', 'price-format', 'price is not a number above 0 and below 10^18 with 18 decimals'],
   proposer: ['firstSigner', 'proposer-format', 'first_signer is no lower-case address'],
   network: ['network', 'network-format', 'network is no name of one'],
@@ -140,7 +140,7 @@ function readColumns(row: RawRow, note: Note): PriceStatement | undefined {
   const price = PRICE.test(row.price ?? '') ? parsePrice(row.price ?? '') : undefined
   const [round, observedAt] = [integer(row.round), integer(row.observedMs)]
   const members = { network, pair, price, round, observedAt, source, proposer }
-  const invalid = invalidMembers(members)
+  const invalid = findInvalidFields(members)
   for (const member of invalid) {
     const [column, code, expected] = COLUMNS[member]
     note(code, `${expected}: ${shown(row[column])}`)
@@ -160,7 +160,7 @@ interface SignDataEntry {
 }
 
 function readSignData({ signData }: RawRow, note: Note): readonly SignDataEntry[] | undefined {
-  const parsed = parseJson(signData ?? '')
+  const parsed = tryParseJson(signData ?? '')
   if (Array.isArray(parsed) && parsed.length > 0 && parsed.every(isEntry)) return parsed
   note('sign-data', `sign_data is no list of {signer, signature}: ${shown(signData)}`)
   return undefined
@@ -189,8 +189,8 @@ function signatureFaults(
   curve: Secp256k1,
   entries: readonly SignDataEntry[],
   { id, digest }: Readonly<Record<'id' | 'digest', StatementId | undefined>>,
-): readonly RowFault[] {
-  const over = (signed: Hex): readonly RowFault[] => entries.flatMap((entry) => entryFaults(curve, entry, signed))
+): readonly RowProblem[] {
+  const over = (signed: Hex): readonly RowProblem[] => entries.flatMap((entry) => entryFaults(curve, entry, signed))
   const overId = id && over(id)
   if (digest === undefined || id === digest) return overId ?? []
   const overColumns = over(digest)
@@ -203,8 +203,8 @@ function signatureFaults(
   return [{ code: 'wrong-id', message }, ...(columnsHold ? overColumns : overId)]
 }
 
-function entryFaults(curve: Secp256k1, { signer, signature }: SignDataEntry, signed: Hex): readonly RowFault[] {
-  const faults: RowFault[] = isAddress(signer)
+function entryFaults(curve: Secp256k1, { signer, signature }: SignDataEntry, signed: Hex): readonly RowProblem[] {
+  const faults: RowProblem[] = isAddress(signer)
     ? []
     : [{ code: 'signer-format', message: `a signer is no lower-case address: ${shown(signer)}` }]
   if (!/^0x(?:[0-9a-f]{2})*$/.test(signature)) {
@@ -251,5 +251,5 @@ function shown(value: unknown): string {
   if (value === null || value === undefined) return 'NULL'
   const text = typeof value === 'string' ? value : JSON.stringify(value)
   const cut = text.length > LONGEST_SHOWN ? `${text.slice(0, LONGEST_SHOWN)}…` : text
-  return printable(JSON.stringify(cut))
+  return escapeUnprintable(JSON.stringify(cut))
 }

@@ -1,19 +1,19 @@
-import { counted } from '../lib/text.ts'
+import { formatCount } from '../lib/text.ts'
 import {
   type DayNumber,
   type RoundContent,
-  daysBetween,
-  firstRoundOf,
-  startOfDay,
+  findMissingDays,
+  getFirstRoundOfDay,
+  getDayStartMs,
 } from '../protocol/days/day-record.ts'
-import type { RecordToDate } from '../protocol/stamps/verify-stamps.ts'
+import type { UndatedRecord } from '../protocol/stamps/verify-stamps.ts'
 import type { Round } from '../protocol/statement.ts'
-import type { RowOfDay, RowReader } from './row-reader.ts'
+import type { DayRow, RowReader } from './row-reader.ts'
 import type { RowRange } from './rows.ts'
-import type { DayFault, SignedRecords } from './signed-records.ts'
+import type { DayProblem, SignedRecords } from './signed-records.ts'
 
 /** The signed days of a network. */
-export interface DaysOfNetwork {
+export interface NetworkDaysSummary {
   readonly network: string
   /** In ascending order. */
   readonly signed: readonly DayNumber[]
@@ -29,8 +29,8 @@ export interface DayVerificationOptions {
   /** Ids of rows whose content is not the one that was signed. */
   readonly changedRows: ReadonlySet<string>
   /** The signed days that a node of the network has. */
-  readonly ofNode?: readonly RecordToDate[] | undefined
-  readonly onFault: (fault: DayFault) => void
+  readonly nodeRecords?: readonly UndatedRecord[] | undefined
+  readonly onProblem: (fault: DayProblem) => void
 }
 
 /**
@@ -39,16 +39,16 @@ export interface DayVerificationOptions {
  *
  * @throws {TableUnavailableError}
  */
-export async function verifyDays(records: SignedRecords, options: DayVerificationOptions): Promise<DaysOfNetwork> {
+export async function verifyDays(records: SignedRecords, options: DayVerificationOptions): Promise<NetworkDaysSummary> {
   const { network, rules, days } = records
   const faulty = new Set<DayNumber>()
-  const note = (fault: Omit<DayFault, 'network'>): void => {
+  const note = (fault: Omit<DayProblem, 'network'>): void => {
     faulty.add(fault.day)
-    options.onFault({ ...fault, network })
+    options.onProblem({ ...fault, network })
   }
-  records.faults.forEach(note)
-  for (const { day, id } of options.ofNode?.toSorted((a, b) => a.day - b.day) ?? []) {
-    const known = records.idOf(day)
+  records.problems.forEach(note)
+  for (const { day, id } of options.nodeRecords?.toSorted((a, b) => a.day - b.day) ?? []) {
+    const known = records.getRecordId(day)
     if (known === id || faulty.has(day)) continue
     if (known === undefined) note({ code: 'missing-record', day, message: 'the node has it, and the table does not' })
     else note({ code: 'false-record', day, message: `the node has another one: ${id}` })
@@ -61,8 +61,8 @@ export async function verifyDays(records: SignedRecords, options: DayVerificatio
     hasEarlierRows ||= compared.hasRows
   }
   // Rounds can be longer than days.
-  const hasRounds = (day: DayNumber): boolean => firstRoundOf(day, rules) < firstRoundOf(day + 1, rules)
-  const unsigned = daysBetween(days).filter((day) => !faulty.has(day) && hasRounds(day))
+  const hasRounds = (day: DayNumber): boolean => getFirstRoundOfDay(day, rules) < getFirstRoundOfDay(day + 1, rules)
+  const unsigned = findMissingDays(days).filter((day) => !faulty.has(day) && hasRounds(day))
   return { network, signed: days, unsigned, lateRows }
 }
 
@@ -81,22 +81,22 @@ async function compareRows(
   day: DayNumber,
   options: DayVerificationOptions & { readonly hasEarlierRows: boolean },
 ): Promise<ComparedDay> {
-  const { source, range, changedRows, hasEarlierRows, onFault } = options
+  const { source, range, changedRows, hasEarlierRows, onProblem: onFault } = options
   const { fromMs = -Infinity, toMs = Infinity } = range
   const { network, rules } = records
   const isInRange = (round: Round): boolean => round * rules.intervalMs >= fromMs && round * rules.intervalMs < toMs
-  const [from, before] = [firstRoundOf(day, rules), firstRoundOf(day + 1, rules)]
+  const [from, before] = [getFirstRoundOfDay(day, rules), getFirstRoundOfDay(day + 1, rules)]
   if (before * rules.intervalMs <= fromMs || from * rules.intervalMs >= toMs) return NOT_COMPARED
-  const rounds = await records.roundsOf(day)
+  const rounds = await records.readRounds(day)
   if (typeof rounds === 'string') {
     onFault({ code: 'false-record', network, day, message: rounds })
     return NOT_COMPARED
   }
   const rows = new Map((await source.rows(network, { from, before })).map((row) => [row.id, row]))
   const hasRows = rows.size > 0
-  const removal = hasRows || hasEarlierRows ? {} : { removedBeforeMs: startOfDay(day + 1, rules) }
+  const removal = hasRows || hasEarlierRows ? {} : { removedBeforeMs: getDayStartMs(day + 1, rules) }
   const noteRows = (code: keyof typeof ROWS, content: RoundContent): void => {
-    const message = `${counted(content.ids.length, 'row')} ${ROWS[code]}`
+    const message = `${formatCount(content.ids.length, 'row')} ${ROWS[code]}`
     const startMs = content.round * rules.intervalMs
     onFault({ code, network, day, message, content: { ...content, startMs }, ...(code === 'missing-rows' && removal) })
   }
@@ -113,7 +113,7 @@ async function compareRows(
   const others = [...rows.values()].filter(({ round }) => isInRange(round))
   const added = others.filter(({ excluded }) => !excluded)
   for (const inRound of Map.groupBy(added, ({ pair, round }) => `${round} ${pair}`).values()) {
-    const [{ pair, round }] = inRound as [RowOfDay]
+    const [{ pair, round }] = inRound as [DayRow]
     noteRows('added-rows', { pair, round, ids: inRound.map(({ id }) => id as RoundContent['ids'][number]) })
   }
   return { hasRows, lateRows: others.length - added.length }

@@ -1,30 +1,30 @@
 import { Readable } from 'node:stream'
 import type { RowReader } from './row-reader.ts'
 import { ROW_TABLES, type RawRow, type RowRange, type RowTable } from './rows.ts'
-import type { FalseRow } from './validate-row.ts'
+import type { InvalidRow } from './validate-row.ts'
 
 export interface VerifiedTables {
   readonly rows: Readonly<Record<RowTable, number>>
   /** Whether more rows clash with others than are listed. */
-  readonly clashesCut: boolean
+  readonly areConflictsTruncated: boolean
 }
 
 interface VerificationOptions {
   readonly source: RowReader
   /** The false ones among some rows, in their order. */
-  readonly validate: (rows: readonly RawRow[]) => Promise<readonly FalseRow[]>
+  readonly validate: (rows: readonly RawRow[]) => Promise<readonly InvalidRow[]>
   readonly range: RowRange
   /** How many pages are validated at once. */
-  readonly ahead: number
+  readonly concurrency: number
   /** Called with every false row, in the order in which they lie; a row that clashes with others, once more at the end. */
-  readonly onFalse: (found: FalseRow) => void
+  readonly onInvalidRow: (found: InvalidRow) => void
   /** Called with the number of rows that were validated, and their part of the blocks of both tables. */
   readonly onProgress?: (rows: number, part: number) => void
 }
 
 /** Half a megabyte and what lies beside it: some hundreds of rows. */
-const BLOCKS_A_PAGE = 64
-const MOST_CLASHES = 10_000
+const BLOCKS_PER_PAGE = 64
+const MAX_CONFLICTS = 10_000
 
 /**
  * Validates every row of both tables, in constant memory. Of what is added meanwhile, that in new blocks is included.
@@ -32,10 +32,10 @@ const MOST_CLASHES = 10_000
  * @throws {TableUnavailableError}
  */
 export async function verifyTables(options: VerificationOptions): Promise<VerifiedTables> {
-  const { source, validate, range, ahead, onFalse, onProgress } = options
+  const { source, validate, range, concurrency: ahead, onInvalidRow: onFalse, onProgress } = options
   const rows = { prices: 0, equivocations: 0 }
   // In the order of the pages, whichever thread is the first to be through.
-  const validated: AsyncIterable<[Page, readonly FalseRow[]]> = Readable.from(readPages(options)).map(
+  const validated: AsyncIterable<[Page, readonly InvalidRow[]]> = Readable.from(readPages(options)).map(
     async (page: Page) => [page, await validate(page.rows)],
     { concurrency: ahead },
   )
@@ -44,9 +44,9 @@ export async function verifyTables(options: VerificationOptions): Promise<Verifi
     found.forEach(onFalse)
     onProgress?.(rows.prices + rows.equivocations, page.part)
   }
-  const clashes = await source.clashes(MOST_CLASHES, range)
+  const clashes = await source.findConflicts(MAX_CONFLICTS, range)
   clashes.forEach(onFalse)
-  return { rows, clashesCut: clashes.length >= MOST_CLASHES }
+  return { rows, areConflictsTruncated: clashes.length >= MAX_CONFLICTS }
 }
 
 interface Page {
@@ -59,8 +59,8 @@ async function* readPages({ source, range }: VerificationOptions): AsyncGenerato
   let sizes = await source.blocks()
   let blocks = 0
   for (const table of ROW_TABLES) {
-    for (let from = 0; from < sizes[table]; from += BLOCKS_A_PAGE) {
-      const to = from + BLOCKS_A_PAGE
+    for (let from = 0; from < sizes[table]; from += BLOCKS_PER_PAGE) {
+      const to = from + BLOCKS_PER_PAGE
       const rows = await source.read(table, { from, to }, range)
       if (to >= sizes[table]) sizes = await source.blocks()
       blocks += Math.min(to, sizes[table]) - from

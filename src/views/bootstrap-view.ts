@@ -1,4 +1,4 @@
-import { roundedOrNull } from '../api/price-json.ts'
+import { roundOrNull } from '../api/price-json.ts'
 import type { ApiJson } from '../api/schemas.ts'
 import type { NodeDirectory } from '../p2p/notices/node-directory.ts'
 import type { StatusReceiver } from '../p2p/notices/status-receiver.ts'
@@ -23,12 +23,12 @@ export function createBootstrapView(options: BootstrapViewOptions): RunningView 
   // Without a signer set anybody may sign, as far as this node knows.
   const { open } = constants.signers
   // A peer may sign with any number of keys, and is remembered once.
-  const seen = new SeenNodes({ directory, peerList, clock, keyOf: open ? ({ status }) => status.peerId : undefined })
-  const signerOf: NodeDirectory['signerOf'] = (peerId) =>
-    directory.nodes().find(({ status }) => status.peerId === peerId)?.signer
+  const seen = new SeenNodes({ directory, peerList, clock, getKey: open ? ({ status }) => status.peerId : undefined })
+  const signerOf: NodeDirectory['findSigner'] = (peerId) =>
+    directory.getNodes().find(({ status }) => status.peerId === peerId)?.signer
 
   function shownNodes(): readonly ApiJson<'Node'>[] {
-    const nodes = seen.nodes()
+    const nodes = seen.listRecent()
     const linked = linkedPeers(nodes)
     return nodes.map((node) => {
       const isStarted = node.uptimeMs !== null && node.uptimeMs > START_MS
@@ -38,18 +38,18 @@ export function createBootstrapView(options: BootstrapViewOptions): RunningView 
   }
 
   const view = createNetworkView(options, {
-    directory: open ? { signerOf } : directory,
+    directory: open ? { findSigner: signerOf } : directory,
     seen,
     // It waits for nobody.
-    readinessFaults: () => [],
-    ownPart: () => ({
+    getReadinessProblems: () => [],
+    describeRole: () => ({
       self: null,
       role: 'bootstrap',
       nodes: shownNodes(),
       outage: null,
       nextPrice: null,
       requests: [],
-      clockOffsetMs: roundedOrNull(receiver.clockMonitor.othersAheadMs()),
+      clockOffsetMs: roundOrNull(receiver.clockMonitor.getOthersAheadMs()),
       sources: [],
       stampRoots: [],
     }),
@@ -61,14 +61,14 @@ export function createBootstrapView(options: BootstrapViewOptions): RunningView 
   })
   return {
     ...view,
-    signedDays: () => [],
-    overdueDays: () => [],
-    statements: () => [],
-    why(id) {
+    getSignedDays: () => [],
+    getOverdueDays: () => [],
+    getPendingStatements: () => [],
+    explainStatement(id) {
       const sentence = 'A bootstrap node has no statements. Query a signer or an observer instead.'
       return { id, phase: 'unknown', sentences: [sentence], missing: [], wouldPass: null }
     },
-    whyRound() {
+    explainRound() {
       throw new Error('a bootstrap node has no rounds')
     },
   }

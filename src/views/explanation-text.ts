@@ -1,19 +1,19 @@
-import type { RowAnswer } from '../api/node-view.ts'
+import type { RowLookupResult } from '../api/node-view.ts'
 import type { ApiJson } from '../api/schemas.ts'
 import type { LeftOutReason } from '../core/consensus/honest-range.ts'
-import { collectWindowEnd } from '../core/consensus/timing.ts'
-import { asSentence, counted, utcText } from '../lib/text.ts'
-import { REFUSED, absencesText } from '../monitoring/refusal-text.ts'
+import { getCollectWindowEndMs } from '../core/consensus/timing.ts'
+import { toSentence, formatCount, formatUtcTime } from '../lib/text.ts'
+import { REFUSAL_DESCRIPTIONS, formatAbsences } from '../monitoring/refusal-text.ts'
 import type { Address } from '../protocol/address.ts'
-import { type ConstantsByRound, signerText } from '../protocol/network.ts'
+import { type ConstantsByRound, formatSignerLabel } from '../protocol/network.ts'
 import type { Round } from '../protocol/statement.ts'
-import { REPORT_SIGNERS_LIMIT } from '../protocol/status.ts'
+import { MAX_REPORTED_SIGNERS } from '../protocol/status.ts'
 
 export type Story = ApiJson<'Story'>
 
 /** What is known beside the fields of a statement. */
 interface Circumstances {
-  readonly row: RowAnswer
+  readonly row: RowLookupResult
   /** Until its row is due, milliseconds. */
   readonly quietEndsInMs?: number | undefined
   /** Sentences about connections, if they explain missing signatures. */
@@ -34,7 +34,7 @@ export function explainLeftOut(subject: string, reason: LeftOutReason): string {
 }
 
 /** The sentences about a statement: what was proposed, who has signed it, and what became of it. */
-export function statementTexts(
+export function describeStatement(
   { phase, statement, leftOut }: Pick<Story, 'phase' | 'statement' | 'leftOut'>,
   constants: ConstantsByRound,
   { row, causes = [], quietEndsInMs = 0, tableFault }: Circumstances,
@@ -44,15 +44,15 @@ export function statementTexts(
     return [`This node has no record of the statement: ${reasons}.`, ...rowTexts(phase, row)]
   }
   const { pair, price, round, proposer, observedTime, signers, minimum } = statement
-  const nameOf = (signer: string): string => signerText(constants, signer as Address)
+  const nameOf = (signer: string): string => formatSignerLabel(constants, signer as Address)
   const quorum = minimum === undefined ? '' : `, and a quorum requires ${minimum}`
-  const endsAt = utcText(collectWindowEnd(round as Round, constants.intervalMs))
+  const endsAt = formatUtcTime(getCollectWindowEndMs(round as Round, constants.intervalMs))
   const outlook = {
     collecting: `It has no quorum yet, and will expire at ${endsAt} unless it reaches one.`,
-    quorum: `It has a quorum. Its row is due in ${seconds(quietEndsInMs)}, or later if another signature arrives.`,
+    quorum: `It has a quorum. Its row is due in ${formatWholeSeconds(quietEndsInMs)}, or later if another signature arrives.`,
     closed:
       quietEndsInMs > 0
-        ? `It has a quorum and accepts no more signatures. Its row is due in ${seconds(quietEndsInMs)}.`
+        ? `It has a quorum and accepts no more signatures. Its row is due in ${formatWholeSeconds(quietEndsInMs)}.`
         : dueText(tableFault),
     disputed:
       'It does not count, because another statement from the same proposer also reached a quorum in this round. Do not rely on either.',
@@ -63,7 +63,7 @@ export function statementTexts(
   if (leftOut !== undefined) outcome.push(explainLeftOut('It', leftOut))
   else if (phase !== 'committed' && phase !== 'unknown') outcome.push(outlook[phase])
   return [
-    `${pair} at ${price}, proposed by ${nameOf(proposer)} in round ${round}, observed at ${utcText(Date.parse(observedTime))}.`,
+    `${pair} at ${price}, proposed by ${nameOf(proposer)} in round ${round}, observed at ${formatUtcTime(Date.parse(observedTime))}.`,
     `${signers.length} ${signers.length === 1 ? 'signer has' : 'signers have'} signed${quorum}: ${signers.map(nameOf).join(', ')}.`,
     ...causes,
     ...outcome,
@@ -74,13 +74,15 @@ export function statementTexts(
 function dueText(tableFault: string | undefined): string {
   return tableFault === undefined
     ? 'Its quiet period is over, and its row is being written by this node or by another one.'
-    : asSentence(`its row is due, but this node cannot write to the database: ${tableFault}`)
+    : toSentence(`its row is due, but this node cannot write to the database: ${tableFault}`)
 }
 
 /** What the table has of it. */
-function rowTexts(phase: Story['phase'], row: RowAnswer): readonly string[] {
+function rowTexts(phase: Story['phase'], row: RowLookupResult): readonly string[] {
   if (typeof row === 'object') {
-    return [`Committed at ${utcText(row.createdAtMs)} with ${counted(row.attestation.signatures.size, 'signature')}.`]
+    return [
+      `Committed at ${formatUtcTime(row.createdAtMs)} with ${formatCount(row.attestation.signatures.size, 'signature')}.`,
+    ]
   }
   if (phase === 'committed') {
     const now = {
@@ -117,10 +119,10 @@ interface Absence {
 }
 
 /** Why a signer that did not refuse has not signed: a code, and the end of a sentence about it. */
-export function absenceText(absence: Absence): readonly [reason: AbsenceReason, text: string] {
+export function describeAbsence(absence: Absence): readonly [reason: AbsenceReason, text: string] {
   const { node, isOwn, lateAtMs, proposer, nowMs, hasIncompatiblePeers } = absence
   if (lateAtMs !== undefined) {
-    const at = utcText(lateAtMs)
+    const at = formatUtcTime(lateAtMs)
     return ['late', `signed late: its signature arrived at ${at}, after the statement had stopped accepting signatures`]
   }
   if (isOwn)
@@ -135,9 +137,12 @@ export function absenceText(absence: Absence): readonly [reason: AbsenceReason, 
     return ['never-heard', `has sent no status message since this node started${maybeIncompatible}`]
   const { signer, state, heardAgoMs, lostTime, received } = node
   const connection = node.connection ?? 'direct'
-  const lastStatus = utcText(nowMs - heardAgoMs)
+  const lastStatus = formatUtcTime(nowMs - heardAgoMs)
   if (lostTime !== null) {
-    return ['not-connected', `disconnected at ${utcText(Date.parse(lostTime))}, and has sent no status message since`]
+    return [
+      'not-connected',
+      `disconnected at ${formatUtcTime(Date.parse(lostTime))}, and has sent no status message since`,
+    ]
   }
   if (state === 'gone') {
     if (connection === 'direct' || connection === 'relayed') {
@@ -155,7 +160,7 @@ export function absenceText(absence: Absence): readonly [reason: AbsenceReason, 
   const mayHaveReceived =
     signer === proposer ||
     received === null ||
-    received.length >= REPORT_SIGNERS_LIMIT ||
+    received.length >= MAX_REPORTED_SIGNERS ||
     received.some((count) => count.signer === proposer)
   const missed = mayHaveReceived ? '' : ', had received nothing from the proposer by then'
   return [
@@ -164,12 +169,16 @@ export function absenceText(absence: Absence): readonly [reason: AbsenceReason, 
   ]
 }
 
-export function seconds(ms: number): string {
+export function formatWholeSeconds(ms: number): string {
   return `${Math.ceil(ms / 1_000)} s`
 }
 
 /** What signers did that did not sign, by reason; every other reason means that they did not respond. */
-const ABSENCES: Readonly<Record<string, string>> = { ...REFUSED, 'not-needed': 'not needed', late: 'signed too late' }
+const ABSENCES: Readonly<Record<string, string>> = {
+  ...REFUSAL_DESCRIPTIONS,
+  'not-needed': 'not needed',
+  late: 'signed too late',
+}
 
 const ENDS: Readonly<Partial<Record<Story['phase'], string>>> = {
   committed: 'the price was written, but has since been deleted or disputed',
@@ -186,7 +195,10 @@ interface FailureOptions {
 }
 
 /** Why a pair has no price in a round. @param statements - of the pair and round that are known */
-export function failureText(statements: readonly Story[], { own, nameOf, isTableAway }: FailureOptions): string {
+export function describeRoundFailure(
+  statements: readonly Story[],
+  { own, nameOf, isTableAway }: FailureOptions,
+): string {
   const ended = statements.map(({ phase }) => ENDS[phase]).find((text) => text !== undefined)
   if (ended !== undefined) return ended
   if (statements.some(({ phase }) => phase === 'quorum' || phase === 'closed'))
@@ -197,5 +209,5 @@ export function failureText(statements: readonly Story[], { own, nameOf, isTable
   const absences = nearest.missing.map(({ signer, reason }) => {
     return { did: ABSENCES[reason] ?? 'no response', name: nameOf(signer) }
   })
-  return ['too few signatures', ...(absences.length === 0 ? [] : [absencesText(absences)])].join('; ')
+  return ['too few signatures', ...(absences.length === 0 ? [] : [formatAbsences(absences)])].join('; ')
 }

@@ -1,10 +1,10 @@
 import type { ApiJson } from '../api/schemas.ts'
-import { priceExpectedAt } from '../core/consensus/timing.ts'
+import { getPriceExpectedAtMs } from '../core/consensus/timing.ts'
 import type { NodeActivity } from '../core/events.ts'
 import type { PriceReader } from '../db/read/price-reader.ts'
 import { waitAtMost } from '../lib/async.ts'
 import type { Components } from '../lib/components.ts'
-import { asSentence, enumerated, utcText } from '../lib/text.ts'
+import { toSentence, formatList, formatUtcTime } from '../lib/text.ts'
 import type { MonitoredNode } from '../monitoring/monitored-node.ts'
 import {
   type OverduePrice,
@@ -16,11 +16,11 @@ import { isReachableSigner } from '../monitoring/reachability.ts'
 import { RoundGaps } from '../monitoring/round-gaps.ts'
 import { type MissedPair, SignerActivity } from '../monitoring/signer-activity.ts'
 import type { Address } from '../protocol/address.ts'
-import { type ConstantsByRound, constantsAt, signerText } from '../protocol/network.ts'
-import { type Round, roundAt } from '../protocol/statement.ts'
-import { failureText } from './explanation-text.ts'
-import type { RoundExplanations } from './round-explanation.ts'
-import type { StatementExplanations } from './statement-explanation.ts'
+import { type ConstantsByRound, getConstantsAtTime, formatSignerLabel } from '../protocol/network.ts'
+import { type Round, getRoundAt } from '../protocol/statement.ts'
+import { describeRoundFailure } from './explanation-text.ts'
+import type { RoundExplainer } from './round-explanation.ts'
+import type { StatementExplainer } from './statement-explanation.ts'
 
 /** A health check waits this long for the database, which is well within the timeouts of monitors. */
 const CHECK_TIMEOUT_MS = 2_000
@@ -34,11 +34,11 @@ export interface PriceHealthOptions extends Pick<Components, 'clock' | 'logger'>
   readonly constants: ConstantsByRound
   /** The signer of this node. */
   readonly own: Address
-  readonly writer: Pick<MonitoredNode['writer'], 'fault'>
-  readonly prices: Pick<PriceReader, 'latest'>
+  readonly writer: Pick<MonitoredNode['writer'], 'getProblem'>
+  readonly prices: Pick<PriceReader, 'getLatestRounds'>
   readonly nodes: () => readonly ApiJson<'Node'>[]
-  readonly statements: Pick<StatementExplanations, 'explain'>
-  readonly rounds: Pick<RoundExplanations, 'explain'>
+  readonly statements: Pick<StatementExplainer, 'explain'>
+  readonly rounds: Pick<RoundExplainer, 'explain'>
 }
 
 /** Reports overdue prices and signers that have stopped signing, with the causes that `why` gives. */
@@ -77,11 +77,11 @@ export class PriceHealth {
     }
   }
 
-  /** Keeps {@link current} up to date. Call it every few seconds. */
+  /** Keeps {@link getProblems} up to date. Call it every few seconds. */
   tick(): void {
     const { clock, constants, nodes } = this.#options
     const reachable = nodes().filter(isReachableSigner)
-    const { pairs } = constantsAt(constants, clock.now().wallMs)
+    const { pairs } = getConstantsAtTime(constants, clock.now().wallMs)
     this.#signers.watch(
       reachable.map(({ signer }) => signer as Address),
       pairs,
@@ -90,13 +90,13 @@ export class PriceHealth {
     if (this.#prices.needsRefresh()) void this.#refresh({ mayUseConfirmations: true })
   }
 
-  /** Queries the table now. If the database is slow, the result arrives in {@link current} after this has resolved. */
+  /** Queries the table now. If the database is slow, the result arrives in {@link getProblems} after this has resolved. */
   async check(): Promise<void> {
     await waitAtMost(this.#options.clock, CHECK_TIMEOUT_MS, this.#refresh({ mayUseConfirmations: false }))
   }
 
-  current(): PriceProblems {
-    const notSigning = Array.from(this.#signers.notSigning(), ([signer, missed]) => ({
+  getProblems(): PriceProblems {
+    const notSigning = Array.from(this.#signers.findInactiveSigners(), ([signer, missed]) => ({
       signer,
       pairs: missed.map(({ pair }) => pair),
       sentence: this.#describeInactiveSigner(signer, missed),
@@ -105,7 +105,7 @@ export class PriceHealth {
     const { readError } = this.#prices
     // During an outage, the readiness check already reports the same error.
     if (readError !== undefined && !this.#isTableDown) {
-      const sentence = asSentence(`prices cannot be read from the database: ${readError}`)
+      const sentence = toSentence(`prices cannot be read from the database: ${readError}`)
       problems.push({ code: 'unreadable', pairs: [], sentence })
     }
     const self = notSigning.find(({ signer }) => signer === this.#options.own)
@@ -114,13 +114,13 @@ export class PriceHealth {
   }
 
   /** What the operator should know about the prices, although it does not make the node unhealthy. */
-  warnings(): readonly string[] {
+  getWarnings(): readonly string[] {
     const { clock, constants } = this.#options
-    return this.#gaps.warnings(roundAt(clock.now().wallMs, constants.intervalMs))
+    return this.#gaps.getWarnings(getRoundAt(clock.now().wallMs, constants.intervalMs))
   }
 
   get #isTableDown(): boolean {
-    return this.#options.writer.fault() !== undefined
+    return this.#options.writer.getProblem() !== undefined
   }
 
   /** Concurrent callers share one query. */
@@ -148,15 +148,15 @@ export class PriceHealth {
     // The table has no usable row for an overdue pair in that round.
     const { statements } = rounds.explain(round, { prices: [], next: undefined })
     const explained = overdue.map((price) => {
-      const cause = failureText(
+      const cause = describeRoundFailure(
         statements.filter(({ statement }) => statement?.pair === price.pair),
         {
           own: this.#proposalFailures.get(price.pair),
-          nameOf: (signer) => signerText(constants, signer as Address),
+          nameOf: (signer) => formatSignerLabel(constants, signer as Address),
           isTableAway: this.#isTableDown,
         },
       )
-      const stoppedInRound = roundAt(price.newestAtMs ?? price.watchedSinceMs, constants.intervalMs)
+      const stoppedInRound = getRoundAt(price.newestAtMs ?? price.watchedSinceMs, constants.intervalMs)
       return { price, cause, key: `${stoppedInRound} ${cause}` }
     })
     const groups = Map.groupBy(explained, ({ key }) => key)
@@ -164,12 +164,12 @@ export class PriceHealth {
       if (first === undefined) return []
       const pairs = [first, ...others].map(({ price }) => price.pair)
       const { newestAtMs, watchedSinceMs } = first.price
-      const subject = `${enumerated(pairs, Infinity)} ${pairs.length === 1 ? 'is' : 'are'} overdue`
+      const subject = `${formatList(pairs, Infinity)} ${pairs.length === 1 ? 'is' : 'are'} overdue`
       const age =
         newestAtMs === undefined
-          ? `no price has been written since ${utcText(watchedSinceMs)}`
-          : `the newest price in the table is from ${utcText(newestAtMs)}`
-      const sentence = `${subject}: ${age}. ${asSentence(`round ${round}: ${first.cause}`)} ${formatWhyHint(round)}`
+          ? `no price has been written since ${formatUtcTime(watchedSinceMs)}`
+          : `the newest price in the table is from ${formatUtcTime(newestAtMs)}`
+      const sentence = `${subject}: ${age}. ${toSentence(`round ${round}: ${first.cause}`)} ${formatWhyHint(round)}`
       return [{ code: 'overdue' as const, pairs, sentence }]
     })
   }
@@ -178,14 +178,14 @@ export class PriceHealth {
   #lastDueRound(): Round {
     const { clock, constants } = this.#options
     const { wallMs } = clock.now()
-    const delayMs = priceExpectedAt(0 as Round, constantsAt(constants, wallMs)) + WRITE_ALLOWANCE_MS
-    return roundAt(wallMs - delayMs, constants.intervalMs)
+    const delayMs = getPriceExpectedAtMs(0 as Round, getConstantsAtTime(constants, wallMs)) + WRITE_ALLOWANCE_MS
+    return getRoundAt(wallMs - delayMs, constants.intervalMs)
   }
 
   #describeInactiveSigner(signer: Address, missed: readonly MissedPair[]): string {
     const { constants, own } = this.#options
-    const who = signer === own ? 'This node' : `Signer ${signerText(constants, signer)}`
-    const pairs = enumerated(missed.map(({ pair }) => pair))
+    const who = signer === own ? 'This node' : `Signer ${formatSignerLabel(constants, signer)}`
+    const pairs = formatList(missed.map(({ pair }) => pair))
     const summary = `${who} is online but not signing ${pairs}: the others have reached a quorum without it for several rounds.`
     const [example] = missed
     if (example === undefined) return summary
@@ -195,18 +195,20 @@ export class PriceHealth {
   #explainAbsence(signer: Address, { pair, lastStatement }: MissedPair): string | undefined {
     const { constants, own, statements } = this.#options
     const failure = signer === own ? this.#proposalFailures.get(pair) : undefined
-    if (failure !== undefined) return asSentence(`it is not proposing a price: ${failure}`)
+    if (failure !== undefined) return toSentence(`it is not proposing a price: ${failure}`)
     const { missing } = statements.explain(lastStatement, 'no table')
-    return missing.find((absence) => absence.signer === signer)?.sentence.replace(signerText(constants, signer), 'It')
+    return missing
+      .find((absence) => absence.signer === signer)
+      ?.sentence.replace(formatSignerLabel(constants, signer), 'It')
   }
 
   /** Nothing else logs this condition, because every round still has a price. */
   #logNewlyInactiveSigners(): void {
-    const { notSigning } = this.current()
+    const { notSigning } = this.getProblems()
     const { constants, logger } = this.#options
     const [first, ...others] = notSigning.filter(({ signer }) => !this.#loggedSigners.has(signer))
     if (first !== undefined) {
-      const names = enumerated(others.map(({ signer }) => signerText(constants, signer as Address, 10)))
+      const names = formatList(others.map(({ signer }) => formatSignerLabel(constants, signer as Address, 10)))
       const alsoInactive =
         others.length === 0 ? '' : ` Also not signing: ${names}. "gossip-price health" gives the reasons.`
       logger.warn(first.sentence + alsoInactive)

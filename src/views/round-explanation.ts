@@ -1,16 +1,16 @@
 import type { PricePage } from '../db/read/price-reader.ts'
-import { timeText } from '../api/price-json.ts'
+import { formatApiTime } from '../api/price-json.ts'
 import type { ApiJson } from '../api/schemas.ts'
-import { sourceDelayMs } from '../core/consensus/timing.ts'
-import type { IncompleteRounds } from '../days/incomplete-rounds.ts'
+import { getSourceDelayMs } from '../core/consensus/timing.ts'
+import type { IncompleteRoundsMonitor } from '../days/incomplete-rounds.ts'
 import { getOrInsert } from '../lib/memoize.ts'
 import { RecentMap } from '../lib/recent-map.ts'
-import { asSentence, counted, utcText } from '../lib/text.ts'
+import { toSentence, formatCount, formatUtcTime } from '../lib/text.ts'
 import type { Address } from '../protocol/address.ts'
-import { signerText } from '../protocol/network.ts'
+import { formatSignerLabel } from '../protocol/network.ts'
 import type { PriceStatement, Round } from '../protocol/statement.ts'
-import { explainLeftOut, failureText } from './explanation-text.ts'
-import type { StatementExplanations, StatementExplanationsOptions } from './statement-explanation.ts'
+import { explainLeftOut, describeRoundFailure } from './explanation-text.ts'
+import type { StatementExplainer, StatementExplainerOptions } from './statement-explanation.ts'
 
 /** Rounds that can be explained. */
 const ROUNDS_LIMIT = 1_024
@@ -27,27 +27,27 @@ interface RoundNotes {
   reachFault?: string | undefined
 }
 
-interface RoundExplanationsOptions extends Pick<StatementExplanationsOptions, 'clock' | 'constants' | 'own'> {
-  readonly node: Pick<StatementExplanationsOptions['node'], 'writer'>
-  readonly statements: Pick<StatementExplanations, 'idsOf' | 'explain'>
+interface RoundExplainerOptions extends Pick<StatementExplainerOptions, 'clock' | 'constants' | 'own'> {
+  readonly node: Pick<StatementExplainerOptions['node'], 'writer'>
+  readonly statements: Pick<StatementExplainer, 'listIdsInRound' | 'explain'>
   /** Those of which the table lacks signed prices; undefined if the node signs no days. */
-  readonly incompleteRounds: Pick<IncompleteRounds, 'rounds'> | undefined
+  readonly incompleteRounds: Pick<IncompleteRoundsMonitor, 'getRounds'> | undefined
 }
 
 type Stories = readonly ApiJson<'Story'>[]
 
 /** Explains what came of a round, and why it has no price. */
-export class RoundExplanations {
-  readonly #options: RoundExplanationsOptions
+export class RoundExplainer {
+  readonly #options: RoundExplainerOptions
   readonly #startedAtMs: number
   readonly #rounds = new RecentMap<Round, RoundNotes>({ limit: ROUNDS_LIMIT })
 
-  constructor(options: RoundExplanationsOptions) {
+  constructor(options: RoundExplainerOptions) {
     this.#options = options
     this.#startedAtMs = options.clock.now().wallMs
   }
 
-  noteStatement({ round, pair, proposer }: Pick<PriceStatement, 'round' | 'pair' | 'proposer'>): void {
+  recordStatement({ round, pair, proposer }: Pick<PriceStatement, 'round' | 'pair' | 'proposer'>): void {
     const notes = this.#notesOf(round)
     notes.arrived += 1
     // This node has proposed a price after all.
@@ -55,12 +55,12 @@ export class RoundExplanations {
   }
 
   /** @param reason - why this node proposes no price of `pair` */
-  noteNotProposed(round: Round, pair: string, reason: string): void {
+  recordNotProposed(round: Round, pair: string, reason: string): void {
     this.#notesOf(round).faults.set(pair, reason)
   }
 
   /** Takes note of the connections of this node at some time of the round. */
-  noteConnections(round: Round, peers: number, reachFault: string | undefined): void {
+  recordConnections(round: Round, peers: number, reachFault: string | undefined): void {
     const notes = this.#notesOf(round)
     const isFirst = notes.mostPeers === undefined
     notes.mostPeers = Math.max(notes.mostPeers ?? 0, peers)
@@ -73,21 +73,21 @@ export class RoundExplanations {
     const { clock, constants, statements: explanations, incompleteRounds } = this.#options
     const notes = this.#rounds.get(round)
     const [startMs, endMs] = [round * constants.intervalMs, (round + 1) * constants.intervalMs]
-    const remembered = explanations.idsOf(round)
+    const remembered = explanations.listIdsInRound(round)
     const rows = new Map(page?.prices.map((row) => [row.attestation.id, row]))
     const isComplete = page !== undefined && page.next === undefined
     const statements = Array.from(new Set([...remembered, ...rows.keys()]), (id) =>
       explanations.explain(id, rows.get(id) ?? (isComplete ? 'no row' : 'no table')),
     )
-    const incomplete = incompleteRounds?.rounds().flatMap((each) => (each.round === round ? [each.pair] : [])) ?? []
+    const incomplete = incompleteRounds?.getRounds().flatMap((each) => (each.round === round ? [each.pair] : [])) ?? []
     const inTable =
       page === undefined
         ? 'The database is not responding, so this node cannot tell whether the round has prices.'
-        : `The table has ${isComplete ? '' : 'at least '}${rows.size === 0 ? 'no prices' : counted(rows.size, 'price')} for this round.`
+        : `The table has ${isComplete ? '' : 'at least '}${rows.size === 0 ? 'no prices' : formatCount(rows.size, 'price')} for this round.`
     return {
       round,
-      startTime: timeText(startMs),
-      endTime: timeText(endMs),
+      startTime: formatApiTime(startMs),
+      endTime: formatApiTime(endMs),
       known: notes !== undefined || clock.now().wallMs < startMs || incomplete.length > 0 || statements.length > 0,
       sentences: [
         ...this.#describe(round, notes, statements.slice(0, remembered.length)),
@@ -102,7 +102,7 @@ export class RoundExplanations {
 
   #describeLeftOut({ statement, leftOut }: ApiJson<'Story'>): readonly string[] {
     if (statement === undefined || leftOut === undefined) return []
-    const proposer = signerText(this.#options.constants, statement.proposer as Address)
+    const proposer = formatSignerLabel(this.#options.constants, statement.proposer as Address)
     return [explainLeftOut(`The proposal of ${statement.pair} at ${statement.price} by ${proposer}`, leftOut)]
   }
 
@@ -110,8 +110,8 @@ export class RoundExplanations {
   #failures(round: Round, statements: Stories, incomplete: readonly string[]): ApiJson<'RoundStory'>['failures'] {
     const { constants, node } = this.#options
     const notes = this.#rounds.get(round)
-    const nameOf = (signer: string): string => signerText(constants, signer as Address)
-    const isTableAway = node.writer.fault() !== undefined
+    const nameOf = (signer: string): string => formatSignerLabel(constants, signer as Address)
+    const isTableAway = node.writer.getProblem() !== undefined
     const wasOff = round * constants.intervalMs < this.#startedAtMs
     const unknown = `the reason is unknown, because this node ${wasOff ? 'was started later' : 'only remembers more recent rounds'}`
     return constants.at(round).pairs.flatMap((pair) => {
@@ -121,7 +121,7 @@ export class RoundExplanations {
       // What became of statements is forgotten before their rounds are.
       const isUnknown = notes === undefined || (those.length === 0 && (wasOff || statements.length < notes.arrived))
       const own = notes?.faults.get(pair)
-      return { pair, reason: isUnknown ? unknown : failureText(those, { own, nameOf, isTableAway }) }
+      return { pair, reason: isUnknown ? unknown : describeRoundFailure(those, { own, nameOf, isTableAway }) }
     })
   }
 
@@ -135,9 +135,9 @@ export class RoundExplanations {
     const { intervalMs, signers } = constants
     const [startMs, endMs] = [round * intervalMs, (round + 1) * intervalMs]
     const nowMs = clock.now().wallMs
-    if (nowMs < startMs) return [`Round ${round} has not started yet. It starts at ${utcText(startMs)}.`]
-    const times = `Round ${round} ${nowMs < endMs ? 'runs' : 'ran'} from ${utcText(startMs)} to ${utcText(endMs)}.`
-    const startedAt = utcText(this.#startedAtMs)
+    if (nowMs < startMs) return [`Round ${round} has not started yet. It starts at ${formatUtcTime(startMs)}.`]
+    const times = `Round ${round} ${nowMs < endMs ? 'runs' : 'ran'} from ${formatUtcTime(startMs)} to ${formatUtcTime(endMs)}.`
+    const startedAt = formatUtcTime(this.#startedAtMs)
     if (endMs <= this.#startedAtMs) return [times, `This node was started later, at ${startedAt}.`]
     const wasOff = startMs < this.#startedAtMs
     const head = wasOff ? [times, `This node was started during the round, at ${startedAt}.`] : [times]
@@ -152,13 +152,13 @@ export class RoundExplanations {
       const reason = faults.get(pair)
       return reason === undefined ? [] : [`This node did not propose a price for ${pair}: ${reason}.`]
     })
-    const peers = mostPeers === 0 ? 'no other node' : `at most ${counted(mostPeers ?? 0, 'other node')}`
-    const isEarly = nowMs < startMs + sourceDelayMs(constants.at(round).source)
+    const peers = mostPeers === 0 ? 'no other node' : `at most ${formatCount(mostPeers ?? 0, 'other node')}`
+    const isEarly = nowMs < startMs + getSourceDelayMs(constants.at(round).source)
     return [
       ...head,
       arrived === 0 && isEarly ? 'The chain has not confirmed its price yet.' : countText(arrived, statements),
       // The explanation of a statement says it itself.
-      ...(arrived === 0 && reachFault !== undefined ? [asSentence(reachFault)] : []),
+      ...(arrived === 0 && reachFault !== undefined ? [toSentence(reachFault)] : []),
       ...(signers.allows(own, round) ? notProposed : ['This node is an observer, so it does not propose prices.']),
       ...(mostPeers === undefined ? [] : [`This node was connected to ${peers} during the round.`]),
     ]
@@ -170,5 +170,5 @@ function countText(arrived: number, statements: Stories): string {
   const byState = Map.groupBy(statements, ({ phase, leftOut }) => (leftOut === undefined ? phase : 'left out'))
   const counts = Array.from(byState, ([state, stories]) => `${stories.length} ${state}`)
   const forgotten = arrived - statements.length
-  return `${counted(arrived, 'statement')} arrived for this round: ${[...counts, ...(forgotten > 0 ? [`${forgotten} no longer in memory`] : [])].join(', ')}.`
+  return `${formatCount(arrived, 'statement')} arrived for this round: ${[...counts, ...(forgotten > 0 ? [`${forgotten} no longer in memory`] : [])].join(', ')}.`
 }

@@ -1,12 +1,12 @@
-import { roundedOrNull, timeText } from '../api/price-json.ts'
+import { roundOrNull, formatApiTime } from '../api/price-json.ts'
 import type { ApiJson } from '../api/schemas.ts'
-import { CO_SIGN_AHEAD_MS } from '../core/consensus/timing.ts'
+import { MAX_CO_SIGN_AHEAD_MS } from '../core/consensus/timing.ts'
 import type { Clock } from '../lib/clock.ts'
 import { RecentMap } from '../lib/recent-map.ts'
-import { reachedPeers } from '../monitoring/reachability.ts'
+import { findReachablePeers } from '../monitoring/reachability.ts'
 import type { KnownNode, NodeDirectory } from '../p2p/notices/node-directory.ts'
 import type { PeerList } from '../p2p/connected-peers.ts'
-import { roundAt } from '../protocol/statement.ts'
+import { getRoundAt } from '../protocol/statement.ts'
 import type { AgreedConstants, NodeStatus, SignedStatus } from '../protocol/status.ts'
 
 type SeenNode = ApiJson<'Node'>
@@ -29,11 +29,11 @@ export interface SeenNodesOptions {
   readonly peerList: Pick<PeerList, 'connections'>
   readonly clock: Clock
   /** What identifies a node that is offline. @default its signer */
-  readonly keyOf?: ((signed: SignedStatus) => string) | undefined
+  readonly getKey?: ((signed: SignedStatus) => string) | undefined
   /** Of the network now. @default what each node reports */
-  readonly timing?: () => Pick<AgreedConstants, 'intervalMs' | 'quietPeriodMs'>
+  readonly getTiming?: () => Pick<AgreedConstants, 'intervalMs' | 'quietPeriodMs'>
   /** This node, if it sends statuses. */
-  readonly own?: () => DescribedNode
+  readonly getLocalNode?: () => DescribedNode
 }
 
 /** The nodes of the network, online or not long offline, as their newest statuses describe them. */
@@ -46,12 +46,12 @@ export class SeenNodes {
 
   constructor(options: SeenNodesOptions) {
     this.#options = options
-    this.#keyOf = options.keyOf ?? (({ signer }) => signer)
+    this.#keyOf = options.getKey ?? (({ signer }) => signer)
   }
 
   /** Takes a valid status. @returns the node, unless it is this one */
   update({ signer, status, signature }: SignedStatus, { listed }: { readonly listed: boolean }): SeenNode | undefined {
-    const own = this.#options.own?.()
+    const own = this.#options.getLocalNode?.()
     if (signer === own?.signer) return undefined
     const node = { signer, status, signature, listed, receivedAtMs: this.#options.clock.now().monoMs }
     if (listed) this.#last.set(this.#keyOf(node), node)
@@ -59,7 +59,7 @@ export class SeenNodes {
   }
 
   /** A connection of this node has begun or ended. */
-  noteConnection(peerId: string, isConnected: boolean): void {
+  recordConnection(peerId: string, isConnected: boolean): void {
     // Unknown peers could otherwise push out the others.
     if (![...this.#last.values()].some(({ status }) => status.peerId === peerId)) return
     if (isConnected) this.#lostAtMs.delete(peerId)
@@ -67,14 +67,14 @@ export class SeenNodes {
   }
 
   /** This node first, if it sends statuses, then the others in order of signers. */
-  nodes(): readonly SeenNode[] {
-    return this.all().filter(({ heardAgoMs }) => heardAgoMs <= OFFLINE_MS)
+  listRecent(): readonly SeenNode[] {
+    return this.listAll().filter(({ heardAgoMs }) => heardAgoMs <= OFFLINE_MS)
   }
 
-  /** As {@link nodes}, with those that have been offline for longer, as far as this node remembers. */
-  all(): readonly SeenNode[] {
-    const own = this.#options.own?.()
-    const online = this.#options.directory.nodes().filter(({ signer }) => signer !== own?.signer)
+  /** As {@link listRecent}, with those that have been offline for longer, as far as this node remembers. */
+  listAll(): readonly SeenNode[] {
+    const own = this.#options.getLocalNode?.()
+    const online = this.#options.directory.getNodes().filter(({ signer }) => signer !== own?.signer)
     const keys = new Set(online.flatMap((node) => [node.signer, this.#keyOf(node)]))
     const offline = [...this.#last.values()].filter((node) => !keys.has(node.signer) && !keys.has(this.#keyOf(node)))
     const bySigner = new Map([...offline, ...online].map((node) => [node.signer, node]))
@@ -87,11 +87,11 @@ export class SeenNodes {
    * false reports, or a clock that is ahead, make nobody look late.
    */
   #newestRowMs(own: DescribedNode | undefined): number | undefined {
-    const others = this.#options.directory.nodes().filter(({ signer }) => signer !== own?.signer)
+    const others = this.#options.directory.getNodes().filter(({ signer }) => signer !== own?.signer)
     const listed = others.filter((node) => node.listed)
     // Signers outside the set cost nothing, and count only where no set is known.
     const nodes = own === undefined ? (listed.length === 0 ? others : listed) : [...listed, own]
-    const latestMs = this.#options.clock.now().wallMs + CO_SIGN_AHEAD_MS
+    const latestMs = this.#options.clock.now().wallMs + MAX_CO_SIGN_AHEAD_MS
     const newestFirst = nodes
       .flatMap(({ status }) => status.report.lastCommittedAtMs ?? [])
       .filter((ms) => ms <= latestMs)
@@ -106,7 +106,7 @@ export class SeenNodes {
     const connections = peerList.connections()
     let reached: ReadonlySet<string> | undefined
     const throughOthers = (peerId: string): 'indirect' | 'none' => {
-      reached ??= reachedPeers(connections.keys(), directory.nodes())
+      reached ??= findReachablePeers(connections.keys(), directory.getNodes())
       return reached.has(peerId) ? 'indirect' : 'none'
     }
     return nodes.map((node) => {
@@ -114,7 +114,8 @@ export class SeenNodes {
       const heardAgoMs = monoMs - node.receivedAtMs
       const lostAtMs = this.#lostAtMs.get(peerId) ?? -Infinity
       const isLost = lostAtMs >= node.receivedAtMs
-      const isOffline = heardAgoMs > (isLost ? MISSED_INTERVALS * directory.intervalMs() : directory.goneAfterMs())
+      const isOffline =
+        heardAgoMs > (isLost ? MISSED_INTERVALS * directory.getStatusIntervalMs() : directory.getOfflineAfterMs())
       const behindBecause = isOffline ? undefined : this.#whyBehind(node, heardAgoMs, newestMs)
       return {
         signer: node.signer,
@@ -123,14 +124,14 @@ export class SeenNodes {
         listed: node.listed,
         connection: node === own ? null : (connections.get(peerId) ?? throughOthers(peerId)),
         heardAgoMs: Math.round(heardAgoMs),
-        lostTime: isLost ? timeText(wallMs - (monoMs - lostAtMs)) : null,
-        sentTime: timeText(sentAt),
+        lostTime: isLost ? formatApiTime(wallMs - (monoMs - lostAtMs)) : null,
+        sentTime: formatApiTime(sentAt),
         uptimeMs: report.uptimeMs,
         peers: report.peers,
-        clockOffsetMs: roundedOrNull(report.clockOffsetMs),
+        clockOffsetMs: roundOrNull(report.clockOffsetMs),
         received: report.received,
         outbox: report.outbox,
-        lastCommittedTime: report.lastCommittedAtMs === undefined ? null : timeText(report.lastCommittedAtMs),
+        lastCommittedTime: report.lastCommittedAtMs === undefined ? null : formatApiTime(report.lastCommittedAtMs),
         historyRoot: report.historyRoot ?? null,
         state: isOffline ? 'gone' : behindBecause === undefined ? 'here' : 'behind',
         behindBecause: behindBecause ?? null,
@@ -143,16 +144,17 @@ export class SeenNodes {
    * allowed, since rows come at another moment everywhere, and the time that a quiet period and a status of it may take.
    */
   #whyBehind({ status }: DescribedNode, heardAgoMs: number, newestMs: number | undefined): string | undefined {
-    const statusMs = this.#options.directory.intervalMs()
+    const statusMs = this.#options.directory.getStatusIntervalMs()
     if (heardAgoMs > MISSED_INTERVALS * statusMs) {
       return `Its last status message arrived ${Math.round(heardAgoMs / 1_000)} s ago, but one is expected every ${statusMs / 1_000} s.`
     }
-    const timing = this.#options.timing?.() ?? status.constants
+    const timing = this.#options.getTiming?.() ?? status.constants
     if (newestMs === undefined || timing === undefined) return undefined
     const { intervalMs, quietPeriodMs } = timing
     const { lastCommittedAtMs, uptimeMs } = status.report
     // A node that has just started need not know what was there before.
-    const rounds = roundAt(newestMs, intervalMs) - roundAt(lastCommittedAtMs ?? status.sentAt - uptimeMs, intervalMs)
+    const rounds =
+      getRoundAt(newestMs, intervalMs) - getRoundAt(lastCommittedAtMs ?? status.sentAt - uptimeMs, intervalMs)
     if (rounds * intervalMs <= intervalMs + QUIET_PERIODS * quietPeriodMs + MISSED_INTERVALS * statusMs)
       return undefined
     return lastCommittedAtMs === undefined

@@ -1,20 +1,20 @@
-import type { RowAnswer } from '../api/node-view.ts'
-import { priceJson, statementFields } from '../api/price-json.ts'
+import type { RowLookupResult } from '../api/node-view.ts'
+import { toPriceJson, toStatementFields } from '../api/price-json.ts'
 import type { ApiJson } from '../api/schemas.ts'
 import type { PoolView } from '../core/consensus/statement-pool.ts'
-import type { HeldStatement, Phase } from '../core/consensus/statement-state.ts'
-import { CO_SIGN_PAST_MS, collectWindowEnd } from '../core/consensus/timing.ts'
+import type { StatementSnapshot, Phase } from '../core/consensus/statement-state.ts'
+import { MAX_CO_SIGN_AGE_MS, getCollectWindowEndMs } from '../core/consensus/timing.ts'
 import type { NodeActivity } from '../core/events.ts'
 import type { Clock } from '../lib/clock.ts'
 import { RecentMap } from '../lib/recent-map.ts'
-import { asSentence, counted, utcText } from '../lib/text.ts'
+import { toSentence, formatCount, formatUtcTime } from '../lib/text.ts'
 import type { MonitoredNode } from '../monitoring/monitored-node.ts'
-import { refusalText } from '../monitoring/refusal-text.ts'
+import { describeRefusal } from '../monitoring/refusal-text.ts'
 import type { Address } from '../protocol/address.ts'
-import { type ConstantsByRound, signerText } from '../protocol/network.ts'
+import { type ConstantsByRound, formatSignerLabel } from '../protocol/network.ts'
 import type { SignedRefusal } from '../protocol/refusal.ts'
 import type { Attestation, PriceStatement, Round, StatementId } from '../protocol/statement.ts'
-import { type Story, absenceText, seconds, statementTexts } from './explanation-text.ts'
+import { type Story, describeAbsence, formatWholeSeconds, describeStatement } from './explanation-text.ts'
 
 /** Statements that are explained after their end, at most a few kilobytes each, and the missing signers listed of each. */
 const ENDED_LIMIT = 1_024
@@ -33,9 +33,9 @@ interface Known extends Pick<Story, 'phase' | 'missing' | 'wouldPass' | 'leftOut
   readonly causes: readonly string[]
 }
 
-export interface StatementExplanationsOptions {
-  readonly node: Pick<MonitoredNode, 'lateSignatures' | 'writer' | 'reachFault' | 'incompatiblePeers'>
-  readonly pool: Pick<PoolView, 'get' | 'heldIds'>
+export interface StatementExplainerOptions {
+  readonly node: Pick<MonitoredNode, 'lateSignatures' | 'writer' | 'findReachProblem' | 'incompatiblePeers'>
+  readonly pool: Pick<PoolView, 'get' | 'getIds'>
   /** All nodes that this one remembers, and this one. */
   readonly nodes: () => readonly ApiJson<'Node'>[]
   readonly clock: Clock
@@ -48,11 +48,11 @@ export interface StatementExplanationsOptions {
  * Explains what is known of a statement and why signatures are missing. What is known when it ends is kept: nobody can tell
  * later who was connected.
  */
-export class StatementExplanations {
-  readonly #options: StatementExplanationsOptions
+export class StatementExplainer {
+  readonly #options: StatementExplainerOptions
   readonly #ended = new RecentMap<StatementId, Known>({ limit: ENDED_LIMIT })
 
-  constructor(options: StatementExplanationsOptions) {
+  constructor(options: StatementExplainerOptions) {
     this.#options = options
   }
 
@@ -68,14 +68,14 @@ export class StatementExplanations {
   }
 
   /** The statements of a round that this node remembers. */
-  idsOf(round: Round): readonly StatementId[] {
+  listIdsInRound(round: Round): readonly StatementId[] {
     const { pool } = this.#options
     const ended = [...this.#ended].filter(([, { statement }]) => statement.round === round).map(([id]) => id)
-    return [...new Set([...ended, ...[...pool.heldIds()].filter((id) => pool.get(id)?.statement.round === round)])]
+    return [...new Set([...ended, ...[...pool.getIds()].filter((id) => pool.get(id)?.statement.round === round)])]
   }
 
   /** @param row - what the table has takes precedence over what this node knows */
-  explain(id: StatementId, row: RowAnswer): Story {
+  explain(id: StatementId, row: RowLookupResult): Story {
     const { constants, node } = this.#options
     const known = this.#ended.get(id) ?? this.#describeHeld(id)
     const { phase = 'unknown', statement, missing = [], wouldPass = null, leftOut } = known ?? {}
@@ -87,12 +87,12 @@ export class StatementExplanations {
             phase: row.excluded ? ('disputed' as const) : ('committed' as const),
             missing: missing.filter(({ signer }) => !row.attestation.signatures.has(signer as Address)),
             wouldPass: null,
-            statement: { ...statement, ...proposalJson(row.attestation) },
-            price: priceJson(row),
+            statement: { ...statement, ...toProposalJson(row.attestation) },
+            price: toPriceJson(row),
           }
     return {
       ...fields,
-      sentences: statementTexts(fields, constants, { ...known, row, tableFault: node.writer.fault() }),
+      sentences: describeStatement(fields, constants, { ...known, row, tableFault: node.writer.getProblem() }),
     }
   }
 
@@ -108,45 +108,45 @@ export class StatementExplanations {
     return held && this.#describe(held)
   }
 
-  #describe(held: HeldStatement): Known {
+  #describe(held: StatementSnapshot): Known {
     const { statement, phase, quietEndsInMs, leftOut } = held
     const { constants, own, node } = this.#options
     const incompatible = node.incompatiblePeers()
     const missing = this.#missing(held, incompatible.length > 0)
     const isMissingQuorum = (phase === 'collecting' || phase === 'expired') && leftOut === undefined
-    const fault = isMissingQuorum ? node.reachFault() : undefined
+    const fault = isMissingQuorum ? node.findReachProblem() : undefined
     const unlisted = missing.length - MISSING_LIMIT
     return {
       phase,
-      statement: { ...proposalJson(held), minimum: constants.at(statement.round).minimumSigners },
+      statement: { ...toProposalJson(held), minimum: constants.at(statement.round).minimumSigners },
       missing: missing.slice(0, MISSING_LIMIT),
       wouldPass: phase === 'collecting' && leftOut === undefined ? this.#neededText(held, missing.length) : null,
       ...(leftOut && { leftOut }),
       quietEndsInMs,
       causes: [
-        ...(fault === undefined ? [] : [asSentence(fault.reason)]),
+        ...(fault === undefined ? [] : [toSentence(fault.reason)]),
         ...(missing.some(({ signer, reason }) => signer !== own && UNEXPLAINED.has(reason)) ? incompatible : []),
-        ...(unlisted > 0 ? [`${counted(unlisted, 'more signer')} did not sign.`] : []),
+        ...(unlisted > 0 ? [`${formatCount(unlisted, 'more signer')} did not sign.`] : []),
       ],
     }
   }
 
   /** Who has not signed: first those that said why. */
-  #missing(held: HeldStatement, hasIncompatiblePeers: boolean): readonly ApiJson<'Refusal'>[] {
+  #missing(held: StatementSnapshot, hasIncompatiblePeers: boolean): readonly ApiJson<'Refusal'>[] {
     const { id, statement, signatures, refusals } = held
     const { constants, own, nodes, node: self, clock } = this.#options
-    const late = self.lateSignatures.of(id)
+    const late = self.lateSignatures.getArrivalTimes(id)
     const expected = constants.signers.open
       ? nodes().flatMap(({ signer, heardAgoMs }) => (heardAgoMs <= EXPECTED_FOR_MS ? [signer as Address] : []))
-      : constants.signers.signersAt(statement.round)
+      : constants.signers.getSignersAt(statement.round)
     const awaited = new Set([...refusals.keys(), ...late.keys(), ...expected])
     const missing = [...awaited].filter((signer) => !signatures.has(signer))
     const known = new Map(missing.length === 0 ? [] : nodes().map((node) => [node.signer, node]))
     const isFull = signatures.size >= constants.maximumSigners
     return missing.map((signer) => {
       const refusal = refusals.get(signer)
-      if (refusal !== undefined) return refusalJson(refusal, statement, constants)
-      const [reason, text] = absenceText({
+      if (refusal !== undefined) return toRefusalJson(refusal, statement, constants)
+      const [reason, text] = describeAbsence({
         node: known.get(signer),
         isOwn: signer === own,
         lateAtMs: late.get(signer),
@@ -154,7 +154,7 @@ export class StatementExplanations {
         nowMs: clock.now().wallMs,
         hasIncompatiblePeers,
       })
-      const name = signerText(constants, signer)
+      const name = formatSignerLabel(constants, signer)
       if (reason === 'silent' && isFull) {
         const sentence = `${name} was not needed, because the statement already has the maximum number of signatures.`
         return { signer, reason: 'not-needed', sentence }
@@ -164,35 +164,35 @@ export class StatementExplanations {
   }
 
   /** What a statement needs for a quorum. @param missing - how many have not signed */
-  #neededText({ statement, signatures, refusals }: HeldStatement, missing: number): string {
+  #neededText({ statement, signatures, refusals }: StatementSnapshot, missing: number): string {
     const { clock, constants } = this.#options
     const lacking = constants.at(statement.round).minimumSigners - signatures.size
     const willing = missing - refusals.size
-    const needed = counted(lacking, 'more signature')
+    const needed = formatCount(lacking, 'more signature')
     const { open } = constants.signers
     if (!open && willing < lacking) {
-      return `${needed}, but ${willing === 0 ? 'nobody' : `only ${counted(willing, 'signer')}`} can still sign, so the statement will expire.`
+      return `${needed}, but ${willing === 0 ? 'nobody' : `only ${formatCount(willing, 'signer')}`} can still sign, so the statement will expire.`
     }
-    const endsAtMs = collectWindowEnd(statement.round, constants.intervalMs)
-    const untilMs = Math.min(statement.observedAt + CO_SIGN_PAST_MS, endsAtMs)
+    const endsAtMs = getCollectWindowEndMs(statement.round, constants.intervalMs)
+    const untilMs = Math.min(statement.observedAt + MAX_CO_SIGN_AGE_MS, endsAtMs)
     const leftMs = untilMs - clock.now().wallMs
     return leftMs > 0
-      ? `${needed}: ${open ? 'anybody' : counted(willing, 'signer')} can sign for another ${seconds(leftMs)}.`
-      : `${needed}. Signing ended at ${utcText(untilMs)}, so only signatures that are still in transit can count.`
+      ? `${needed}: ${open ? 'anybody' : formatCount(willing, 'signer')} can sign for another ${formatWholeSeconds(leftMs)}.`
+      : `${needed}. Signing ended at ${formatUtcTime(untilMs)}, so only signatures that are still in transit can count.`
   }
 }
 
 /** What a statement says, and who has signed it. */
-function proposalJson({ statement, signatures }: Pick<Attestation, 'statement' | 'signatures'>) {
-  return { ...statementFields(statement), signers: [...signatures.keys()].toSorted() }
+function toProposalJson({ statement, signatures }: Pick<Attestation, 'statement' | 'signatures'>) {
+  return { ...toStatementFields(statement), signers: [...signatures.keys()].toSorted() }
 }
 
 /** The refusal of a signer as the API shows it. */
-export function refusalJson(
+export function toRefusalJson(
   { signer, refusal }: SignedRefusal,
   statement: PriceStatement,
   constants: ConstantsByRound,
 ): ApiJson<'Refusal'> {
-  const sentence = `${signerText(constants, signer)} refused: it ${refusalText(refusal, statement, constants)}.`
+  const sentence = `${formatSignerLabel(constants, signer)} refused: it ${describeRefusal(refusal, statement, constants)}.`
   return { signer, reason: refusal.reason, sentence }
 }

@@ -1,19 +1,19 @@
 import { existsSync } from 'node:fs'
 import { readFile, readdir } from 'node:fs/promises'
 import { extname, join } from 'node:path'
-import { PEER_HEADERS } from '../api/access-control.ts'
-import { GZIP_HEADERS, type StaticFile, staticFile } from '../api/static-files.ts'
+import { BROWSER_PEER_HEADERS } from '../api/access-control.ts'
+import { GZIP_HEADERS, type StaticFile, createStaticFile } from '../api/static-files.ts'
 import { PACKAGE_DIRECTORY } from '../version.ts'
 
 /** Made by scripts/build.ts from `page/`, `dashboard/` and `value/`. */
-const DIRECTORY = join(PACKAGE_DIRECTORY, 'dist/dashboard')
+const DASHBOARD_DIRECTORY = join(PACKAGE_DIRECTORY, 'dist/dashboard')
 /** Made by scripts/build.ts from `peer/`; the largest file is compressed. */
 const PEER_DIRECTORY = join(PACKAGE_DIRECTORY, 'dist/peer')
 const SWAGGER_UI_DIRECTORY = join(PACKAGE_DIRECTORY, 'dist/swagger-ui')
 /** What the programs under "Use this price" need. */
-const ARCHIVE = 'gossip-price.tgz'
+const PACKAGE_ARCHIVE = 'gossip-price.tgz'
 
-const TYPES: Readonly<Record<string, string>> = {
+const MEDIA_TYPES: Readonly<Record<string, string>> = {
   '.css': 'text/css; charset=utf-8',
   '.html': 'text/html; charset=utf-8',
   '.js': 'text/javascript; charset=utf-8',
@@ -29,8 +29,8 @@ const TYPES: Readonly<Record<string, string>> = {
  */
 export async function loadAssets(): Promise<ReadonlyMap<string, StaticFile>> {
   const files = new Map<string, StaticFile>()
-  for (const name of await readdir(DIRECTORY)) {
-    files.set(`/${name}`, staticFile(typeOf(name), await readFile(join(DIRECTORY, name))))
+  for (const name of await readdir(DASHBOARD_DIRECTORY)) {
+    files.set(`/${name}`, createStaticFile(getMediaType(name), await readFile(join(DASHBOARD_DIRECTORY, name))))
   }
   const index = files.get('/index.html')
   if (index !== undefined) files.set('/', index)
@@ -43,12 +43,12 @@ type ReadFile = () => Promise<StaticFile>
  * Lists the large files that few visitors need: the browser peer page, Swagger UI and the package archive. They are read from
  * disk for each request, so that a node doesn't keep them in memory.
  */
-export async function findLargeFiles(): Promise<ReadonlyMap<string, ReadFile>> {
+export async function listLargeFiles(): Promise<ReadonlyMap<string, ReadFile>> {
   const readArchive: ReadFile = async () =>
-    staticFile(typeOf(ARCHIVE), await readFile(join(PACKAGE_DIRECTORY, 'dist', ARCHIVE)))
+    createStaticFile(getMediaType(PACKAGE_ARCHIVE), await readFile(join(PACKAGE_DIRECTORY, 'dist', PACKAGE_ARCHIVE)))
   return new Map([
-    [`/${ARCHIVE}`, readArchive],
-    ...(await listFiles(PEER_DIRECTORY, PEER_HEADERS)),
+    [`/${PACKAGE_ARCHIVE}`, readArchive],
+    ...(await listFiles(PEER_DIRECTORY, BROWSER_PEER_HEADERS)),
     ...(await listFiles(SWAGGER_UI_DIRECTORY)),
   ])
 }
@@ -60,13 +60,14 @@ async function listFiles(directory: string, headers: StaticFile['headers'] = {})
   return (await readdir(directory)).map((file) => {
     const name = file.replace('.gz', '')
     const allHeaders = name === file ? headers : { ...headers, ...GZIP_HEADERS }
-    const read: ReadFile = async () => staticFile(typeOf(name), await readFile(join(directory, file)), allHeaders)
+    const read: ReadFile = async () =>
+      createStaticFile(getMediaType(name), await readFile(join(directory, file)), allHeaders)
     return [`/${name.replace('.html', '')}`, read]
   })
 }
 
-function typeOf(name: string): string {
-  const type = TYPES[extname(name)]
+function getMediaType(name: string): string {
+  const type = MEDIA_TYPES[extname(name)]
   if (type === undefined) throw new Error(`the dashboard has no media type for ${name}`)
   return type
 }

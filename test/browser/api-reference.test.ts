@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { type TestContext, after, before, describe, it } from 'node:test'
 import type { Browser, Locator, Page } from 'playwright-core'
-import { findLargeFiles, loadAssets } from '../../src/web/assets.ts'
+import { listLargeFiles, loadAssets } from '../../src/web/assets.ts'
 import { WITHOUT_BROWSER, closeBrowser, openBrowser } from '../helpers/chromium.ts'
 import { PHONE, overflowOf } from '../helpers/dashboard-browser.ts'
 import { defer } from '../helpers/defer.ts'
@@ -33,7 +33,7 @@ describe('the API reference', { skip: WITHOUT_BROWSER }, () => {
 
   /** Serves a node below a path. Script errors, policy violations and requests outside that path fail the test. */
   async function openTab(t: TestContext): Promise<TestApi & { page: Page; url: string }> {
-    const files = [...(await loadAssets()), ...(await findLargeFiles())]
+    const files = [...(await loadAssets()), ...(await listLargeFiles())]
     const api = await startApi(t, { hosts: [PUBLIC_HOST], components: { files } })
     const url = await startPathProxy(t, { url: api.server.url, path: '/eth/', host: PUBLIC_HOST })
     const context = await browser.newContext({ viewport: PHONE, colorScheme: 'light' })

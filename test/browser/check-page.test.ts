@@ -5,7 +5,7 @@ import { type TestContext, describe, it } from 'node:test'
 import type { Page } from 'playwright-core'
 import type { ApiJson } from '../../src/api/schemas.ts'
 import type { SignedVersion, VersionChain } from '../../src/protocol/members/version-chain.ts'
-import { signedVersionJson } from '../../src/protocol/members/version-json.ts'
+import { toSignedVersionJson } from '../../src/protocol/members/version-json.ts'
 import { createClosesPage, createReceipt } from '../../src/receipts/write-file.ts'
 import { edit, readVector } from '../helpers/check-files.ts'
 import { WITHOUT_BROWSER, closeBrowser, openBrowser } from '../helpers/chromium.ts'
@@ -199,7 +199,7 @@ describe('the check page', { skip: WITHOUT_BROWSER }, () => {
     const next = nextVersion(first, { firstRound: 10, members }, [alice, bob, carol])
     const invented = firstVersion(joined.map((signer) => [signer, 'oslo']))
     const createWith = (...chain: VersionChain) =>
-      createReceipt(signed, { disputed: false, versions: chain.map(signedVersionJson) })
+      createReceipt(signed, { disputed: false, versions: chain.map(toSignedVersionJson) })
     const { page } = await openPage(t, { client: { pin: first.id }, chain: [first] })
     const [genuine = '', forged = ''] = await checkFiles(page, {
       'genuine.html': createWith(first, next),

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { type TestContext, describe, it } from 'node:test'
 import { pathToFileURL } from 'node:url'
 import type { BrowserContextOptions, Page } from 'playwright-core'
-import { signedVersionJson } from '../../src/protocol/members/version-json.ts'
+import { toSignedVersionJson } from '../../src/protocol/members/version-json.ts'
 import { createReceipt } from '../../src/receipts/write-file.ts'
 import { getVerdict } from '../helpers/check-files.ts'
 import { WITHOUT_BROWSER, closeBrowser, openBrowser } from '../helpers/chromium.ts'
@@ -87,7 +87,7 @@ describe('a proof file in a browser', { skip: WITHOUT_BROWSER }, () => {
   it('displays markup in names as text', async (t) => {
     const html = createReceipt(committed().attestation, {
       disputed: false,
-      versions: TEST_CHAIN.map(signedVersionJson),
+      versions: TEST_CHAIN.map(toSignedVersionJson),
     })
     const page = await openFile(t, html)
     const names = await page.locator('.status bdi').allTextContents()

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { type TestContext, after, before, describe, it } from 'node:test'
 import type { Browser, Page } from 'playwright-core'
 import { createCheckPage } from '../../src/api/check-page.ts'
-import { findLargeFiles, loadAssets } from '../../src/web/assets.ts'
+import { listLargeFiles, loadAssets } from '../../src/web/assets.ts'
 import { WITHOUT_BROWSER, closeBrowser, openBrowser } from '../helpers/chromium.ts'
 import { PHONE, accessibilityProblems, overflowOf } from '../helpers/dashboard-browser.ts'
 import { defer } from '../helpers/defer.ts'
@@ -27,7 +27,7 @@ describe('the pages of a node', { skip: WITHOUT_BROWSER }, () => {
 
   /** Serves the network below a path, as a reverse proxy would, and opens an empty tab on a phone. */
   async function openSite(t: TestContext, world: SampleNetwork): Promise<{ page: Page; url: string }> {
-    const files = [...(await loadAssets()), ...(await findLargeFiles())]
+    const files = [...(await loadAssets()), ...(await listLargeFiles())]
     const prices = world.describe().role === 'bootstrap' ? undefined : world.table
     const { server } = await startApi(t, { hosts: [PUBLIC_HOST], components: { view: world, prices, files } })
     const url = await startPathProxy(t, { url: server.url, path: '/eth/', host: PUBLIC_HOST })

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { createServer } from 'node:http'
 import { it } from 'node:test'
-import { startFoundingServer } from '../../src/api/api-server.ts'
-import { unmeasured } from '../../src/lib/measurements.ts'
+import { startWaitingRoomServer } from '../../src/api/api-server.ts'
+import { noopMetrics } from '../../src/lib/measurements.ts'
 import { systemClock } from '../../src/lib/clock.ts'
 import { loadAssets } from '../../src/web/assets.ts'
 import { WITHOUT_BROWSER, closeBrowser, openBrowser } from '../helpers/chromium.ts'
@@ -18,9 +18,9 @@ it(
   async (t) => {
     const asking = testMembership({ state: 'founding', version: undefined, members: [] })
     let membership = { ...asking, requests: [] as typeof asking.requests }
-    const server = await startFoundingServer(
+    const server = await startWaitingRoomServer(
       {
-        ...unmeasured,
+        ...noopMetrics,
         clock: systemClock,
         logger: new RecordingLogger(),
         metrics: undefined,

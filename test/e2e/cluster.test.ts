@@ -3,7 +3,7 @@ import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import process from 'node:process'
 import { describe, it } from 'node:test'
-import { DEFAULT_DATA_DIR } from '../../src/cli/cluster/cluster-plan.ts'
+import { DEFAULT_CLUSTER_DIR } from '../../src/cli/cluster/cluster-plan.ts'
 import { connectionFile } from '../../src/db/connection/connection-file.ts'
 import { type Command, CAN_LIST_PROCESSES, waitForExit, startCommand } from '../helpers/child-process.ts'
 import { freePorts } from '../helpers/ports.ts'
@@ -33,7 +33,7 @@ const FLAGS = ['--nodes', `${NODES}`, '--interval', '5', '--quiet-period', '1']
 /** The database URL that the cluster prints. */
 async function databaseOf(cluster: Command, directory: string): Promise<string> {
   await cluster.printed(PSQL)
-  const [found] = await connectionFile.find([join(directory, DEFAULT_DATA_DIR)])
+  const [found] = await connectionFile.find([join(directory, DEFAULT_CLUSTER_DIR)])
   return found?.url ?? assert.fail('the cluster names its database in a file')
 }
 

@@ -1,7 +1,7 @@
 import { mkdir, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
-import { dayFileText } from '../../src/protocol/days/day-files.ts'
-import { type RoundContent, hashOfRound, roundPath } from '../../src/protocol/days/day-record.ts'
+import { serializeDayFile } from '../../src/protocol/days/day-files.ts'
+import { type RoundContent, hashRoundLeaf, computeRoundPath } from '../../src/protocol/days/day-record.ts'
 import type { ListedDay } from '../../src/protocol/days/verify-day.ts'
 import { toHex } from '../../src/protocol/hex.ts'
 
@@ -17,9 +17,9 @@ export function keepSixteenRounds(text: string, pair: string): string {
   const { record, pairPath, rounds } = JSON.parse(text) as ListedDay
   const contents = rounds.map(({ round, ids }) => ({ pair, round, ids }))
   // Leaves are sorted by hash, so the 16 lowest form a subtree that is four levels high.
-  const kept = contents.toSorted((a, b) => Buffer.compare(hashOfRound(a), hashOfRound(b))).slice(0, 16)
-  const pathAbove = roundPath(contents, kept[0] as RoundContent).slice(4)
-  return dayFileText({
+  const kept = contents.toSorted((a, b) => Buffer.compare(hashRoundLeaf(a), hashRoundLeaf(b))).slice(0, 16)
+  const pathAbove = computeRoundPath(contents, kept[0] as RoundContent).slice(4)
+  return serializeDayFile({
     record,
     pairPath: [...pathAbove.map(toHex), ...pairPath],
     rounds: rounds.filter(({ round }) => kept.some((content) => content.round === round)),
@@ -28,5 +28,5 @@ export function keepSixteenRounds(text: string, pair: string): string {
 
 export function reverseRounds(text: string): string {
   const file = JSON.parse(text) as ListedDay
-  return dayFileText({ ...file, rounds: file.rounds.toReversed() })
+  return serializeDayFile({ ...file, rounds: file.rounds.toReversed() })
 }

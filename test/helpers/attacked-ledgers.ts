@@ -1,18 +1,18 @@
 import assert from 'node:assert/strict'
 import { loadSecp256k1 } from '../../src/keys/native-secp256k1.ts'
 import { createLocalSigner } from '../../src/keys/typed-data-signer.ts'
-import { type MembersMessage, decodeMembers, encodeMembers } from '../../src/members/members-message.ts'
+import { type MembersMessage, decodeMembersMessage, encodeMembersMessage } from '../../src/members/members-message.ts'
 import { NO_DECISIONS } from '../../src/members/network-agreement.ts'
 import { NetworkLedger } from '../../src/members/network-ledger.ts'
 import { NextVersion, type ProposedVersion } from '../../src/members/next-version.ts'
 import type { SavedNetwork } from '../../src/members/saved-network.ts'
 import type { RequestHandler, RequestStreams } from '../../src/p2p/sync/request-streams.ts'
 import { fromHex } from '../../src/protocol/hex.ts'
-import { type Approval, type SignedApproval, approvalData } from '../../src/protocol/members/approval.ts'
-import { type NetworkChange, NO_VERSION, changeOf } from '../../src/protocol/members/network-version.ts'
+import { type Approval, type SignedApproval, getApprovalData } from '../../src/protocol/members/approval.ts'
+import { type NetworkChange, NO_VERSION, getVersionChange } from '../../src/protocol/members/network-version.ts'
 import type { VersionChain } from '../../src/protocol/members/version-chain.ts'
-import { rememberSigners } from '../../src/protocol/remember-signers.ts'
-import { randomStreams } from '../../simulation/random-streams.ts'
+import { createCachingCurve } from '../../src/protocol/remember-signers.ts'
+import { createRandomStreams } from '../../simulation/random-streams.ts'
 import { ManualClock } from './manual-clock.ts'
 import { RecordingLogger } from './recorders.ts'
 import { type TestSigner, alice, bob, carol, dave } from './statements.ts'
@@ -26,8 +26,8 @@ export const FIRST = firstVersion(
   { interval: ROUND_MS, quietPeriod: 1_000 },
 )
 export const REMOVAL: NetworkChange = {
-  ...changeOf(FIRST.version),
-  members: changeOf(FIRST.version).members.filter(({ signer }) => signer !== dave.address),
+  ...getVersionChange(FIRST.version),
+  members: getVersionChange(FIRST.version).members.filter(({ signer }) => signer !== dave.address),
 }
 
 const { curve } = loadSecp256k1()
@@ -50,8 +50,8 @@ export class AttackedLedgers {
   readonly #disks = new Map<TestSigner, SavedNetwork>()
   readonly #handlers = new Map<TestSigner, RequestHandler>()
   readonly #peerListeners = new Map<TestSigner, (peerId: string) => void>()
-  readonly #curve = rememberSigners(curve)
-  readonly #random = randomStreams(1)('retries')
+  readonly #curve = createCachingCurve(curve)
+  readonly #random = createRandomStreams(1)('retries')
   #isolated: readonly TestSigner[] = []
   #davesRequests = 0
 
@@ -109,7 +109,7 @@ export class AttackedLedgers {
   async send(to: TestSigner, { versions = [], ...parts }: Attack = {}): Promise<Pending> {
     const pending = { changes: [], approvals: [], proposed: [], ...parts }
     const newest = this.ledgerOf(to).chain.at(-1)?.id ?? null
-    const request = encodeMembers({ network, sender: dave.address, newest, versions, pending, requests: [] })
+    const request = encodeMembersMessage({ network, sender: dave.address, newest, versions, pending, requests: [] })
     const response = await this.#handlers.get(to)?.(request, `dave-${this.#davesRequests++}`)
     return this.#decode(to, response ?? assert.fail('there is no response'))
   }
@@ -118,7 +118,7 @@ export class AttackedLedgers {
     const { chain } = this.ledgerOf(from)
     const budget = { hasTime: () => true, spend: <Result>(work: () => Result): Result => work() }
     const next = new NextVersion({ root: ROOT }, chain)
-    return decodeMembers(this.#curve, bytes, { network, root: ROOT, chain, next, pins: [], budget }).pending
+    return decodeMembersMessage(this.#curve, bytes, { network, root: ROOT, chain, next, pins: [], budget }).pending
   }
 
   #start(member: TestSigner): void {
@@ -134,8 +134,12 @@ export class AttackedLedgers {
     ledger.connect({
       streams: this.#streamsOf(member),
       addresses: [],
-      online: () => new Map(),
-      dialled: { unreachable: () => [], reached: () => [], forget: () => undefined },
+      getOnlineSigners: () => new Map(),
+      dialer: {
+        getUnreachableAddresses: () => [],
+        getReachedAddresses: () => [],
+        removeBootstrapAddress: () => undefined,
+      },
     })
   }
 
@@ -168,7 +172,7 @@ export class AttackedLedgers {
 /** Dave's approval of an attempt. Unless `overrides` say otherwise, it reports that he has signed nothing. */
 export function approveAsDave(attempt: Approval, overrides: Partial<Approval> = {}): SignedApproval {
   const approval = { ...attempt, signedNumber: 0, signedChange: NO_VERSION, ...overrides }
-  const signature = curve.sign(fromHex(approvalData(approval).digest), dave.privateKey.reveal())
+  const signature = curve.sign(fromHex(getApprovalData(approval).digest), dave.privateKey.reveal())
   return { approval, signer: dave.address, signature }
 }
 

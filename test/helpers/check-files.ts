@@ -4,25 +4,29 @@ import { gunzipSync } from 'node:zlib'
 import { type FileResult, checkFile } from '../../src/receipts/check-file.ts'
 import { describeDifference } from '../../src/receipts/describe-findings.ts'
 import { readDocuments } from '../../src/receipts/other-files.ts'
-import { type ValidationData, expectedOf } from '../../src/verify/validation-data.ts'
+import { type TrustSettings, createPriceRulesLookup } from '../../src/verify/validation-data.ts'
 
 const VECTORS = join(import.meta.dirname, '../vectors')
 
 /** Checks a file the way `gossip-price verify` does. By default, any signer is accepted. */
 export function check(
   content: string | Uint8Array,
-  trusted: ValidationData = {},
+  trusted: TrustSettings = {},
   roots: readonly Uint8Array[] = [],
 ): Promise<FileResult> {
   const [text = ''] = readDocuments(Buffer.from(content))
   return checkFile(text, {
-    stampTrust: { subtle: crypto.subtle, roots },
-    resolveTrust: () => ({ getRules: expectedOf(trusted), network: trusted.network, versions: trusted.versions }),
+    timestampTrust: { subtle: crypto.subtle, roots },
+    resolveTrust: () => ({
+      getRules: createPriceRulesLookup(trusted),
+      network: trusted.network,
+      versions: trusted.versions,
+    }),
   })
 }
 
 /** Returns the status of a file, followed by the reason if its page or its data is the problem. */
-export async function getVerdict(content: string | Uint8Array, trusted: ValidationData = {}): Promise<string> {
+export async function getVerdict(content: string | Uint8Array, trusted: TrustSettings = {}): Promise<string> {
   const result = await check(content, trusted)
   if (result.status === 'invalid') return `invalid: ${result.message}`
   return result.difference === undefined ? result.status : `${result.status}: ${describeDifference(result.difference)}`

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { readdir } from 'node:fs/promises'
-import { collectWindowEnd } from '../../src/core/consensus/timing.ts'
-import { evidenceDirectory } from '../../src/db/disk/evidence.ts'
-import { roundAt } from '../../src/protocol/statement.ts'
+import { getCollectWindowEndMs } from '../../src/core/consensus/timing.ts'
+import { getEvidenceDirectory } from '../../src/db/disk/evidence.ts'
+import { getRoundAt } from '../../src/protocol/statement.ts'
 import { answers } from './coinbase-mock.ts'
 import { query } from './postgres-server.ts'
 import type { ProcessCluster } from './process-cluster.ts'
@@ -36,7 +36,7 @@ export async function checkCluster(
   const ends = await Promise.all(nodes.map((node) => node.stop()))
   assert.deepEqual(ends, Array(nodes.length).fill(0), 'every node exits with code 0 when it is stopped')
   for (const node of nodes) {
-    const evidence = await readdir(evidenceDirectory(node.dataDir)).catch(() => [])
+    const evidence = await readdir(getEvidenceDirectory(node.dataDir)).catch(() => [])
     assert.deepEqual(evidence, [], `${node.name} has no evidence of equivocation`)
   }
   assert.deepEqual(log.doubleSigned(), [], 'no signer signs two statements of a slot')
@@ -51,7 +51,7 @@ export async function checkCluster(
 
 /** Resolves when the collect windows of all statements proposed so far have ended. */
 export async function waitForCollectWindows({ interval }: Pick<ProcessCluster, 'interval'>): Promise<void> {
-  const over = collectWindowEnd(roundAt(Date.now(), interval * 1_000), interval * 1_000)
+  const over = getCollectWindowEndMs(getRoundAt(Date.now(), interval * 1_000), interval * 1_000)
   await until(() => Date.now() > over, 'the last collect window has ended', { timeoutMs: TIMEOUT_MS })
 }
 

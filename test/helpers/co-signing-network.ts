@@ -1,6 +1,6 @@
-import type { OwnObservations } from '../../src/core/consensus/price-check.ts'
+import type { LocalObservations } from '../../src/core/consensus/price-check.ts'
 import type { Engine } from '../../src/core/consensus/engine.ts'
-import { coSignTurn } from '../../src/core/consensus/timing.ts'
+import { computeCoSignTurn } from '../../src/core/consensus/timing.ts'
 import type { EngineDriver } from '../../src/core/engine-driver.ts'
 import type { Attestation } from '../../src/protocol/statement.ts'
 import { RULES, attestFake } from './test-engine.ts'
@@ -41,7 +41,7 @@ export interface CoSigningOptions {
   readonly dead?: number
   /** The number of signers that sign together with the proposer, and send nothing else; they have the last turns. */
   readonly hasty?: number
-  readonly near?: (clock: ManualClock) => OwnObservations['near']
+  readonly near?: (clock: ManualClock) => LocalObservations['getNearest']
 }
 
 /** Creates the network. The proposer, which is the first signer, has just sent its statement. */
@@ -60,7 +60,10 @@ export function createCoSigningNetwork({
   const among = [proposer, ...others].map(({ address }) => address)
   const field = { among, maximumSigners: RULES.maximumSigners }
   const inTurn = others
-    .map((key) => ({ key, turn: coSignTurn({ id, proposer: proposer.address, own: key.address }, field) }))
+    .map((key) => ({
+      key,
+      turn: computeCoSignTurn({ id, proposer: proposer.address, localSigner: key.address }, field),
+    }))
     .toSorted((a, b) => a.turn - b.turn)
     .map(({ key }) => key)
   const living = inTurn.slice(dead, inTurn.length - hasty)

@@ -1,12 +1,12 @@
 import { type Config, requireConfig } from '../../src/config/config.ts'
-import { type Files, NO_SUCH_FILE } from '../../src/config/parse.ts'
+import { type FileReader, NO_SUCH_FILE } from '../../src/config/parse.ts'
 import { ConfigError } from '../../src/config/problem.ts'
 import type { Environment } from '../../src/config/variables.ts'
 
 /** The configuration, or its problems. */
 export function loadConfig(
   env: Environment,
-  files?: Files,
+  files?: FileReader,
 ): { readonly config: Config } | Pick<ConfigError, 'problems'> {
   try {
     return { config: requireConfig(env, files) }
@@ -17,7 +17,7 @@ export function loadConfig(
 }
 
 /** Files in memory, by path. */
-export function filesOf(texts: Readonly<Record<string, string | undefined>> = {}): Files {
+export function filesOf(texts: Readonly<Record<string, string | undefined>> = {}): FileReader {
   return {
     read(path) {
       const text = Object.hasOwn(texts, path) ? texts[path] : undefined

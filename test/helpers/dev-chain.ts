@@ -64,7 +64,7 @@ export class DevChain {
   }
 
   /** Calls a method whose result is a number. */
-  async number(method: string, ...params: readonly unknown[]): Promise<bigint> {
+  async callForNumber(method: string, ...params: readonly unknown[]): Promise<bigint> {
     return BigInt((await this.call(method, ...params)) as Hex)
   }
 

@@ -1,6 +1,6 @@
 import type { PriceRow } from '../../src/core/consensus/price-rows.ts'
-import { rowParameters } from '../../src/db/write/stored-row.ts'
-import type { RowFaultCode } from '../../src/verify/validate-row.ts'
+import { toRowParameters } from '../../src/db/write/stored-row.ts'
+import type { RowProblemCode } from '../../src/verify/validate-row.ts'
 import type { RowTable } from '../../src/verify/rows.ts'
 import type { TestDatabase } from './postgres.ts'
 import { priceRow } from './price-rows.ts'
@@ -42,7 +42,7 @@ export async function dropConstraints(database: Pick<TestDatabase, 'query'>): Pr
 export interface FalseRowCase {
   readonly name: string
   readonly sql: string
-  readonly codes: readonly RowFaultCode[]
+  readonly codes: readonly RowProblemCode[]
 }
 
 const unlisted = testSigner(99)
@@ -160,7 +160,7 @@ export interface InsertedFalseRow {
   readonly name: string
   /** Manipulates `row`, or inserts another one. */
   readonly plant: (database: Pick<TestDatabase, 'query'>, row: PriceRow) => Promise<unknown>
-  readonly codes: readonly RowFaultCode[]
+  readonly codes: readonly RowProblemCode[]
   /** Whether detecting it requires the signer set or the minimum number of signers. */
   readonly takes?: 'signers' | 'threshold'
 }
@@ -238,7 +238,7 @@ export function rowsToFalsify(count = FALSE_ROW_CASES.length): PriceRow[] {
 
 /** Inserts a row without the checks of a node. */
 export async function addRow(database: Pick<TestDatabase, 'query'>, table: RowTable, row: PriceRow): Promise<void> {
-  const [id, value, firstSigner, signData, lastSigned, pair, round, source, observed] = rowParameters([row]).map(
+  const [id, value, firstSigner, signData, lastSigned, pair, round, source, observed] = toRowParameters([row]).map(
     ([each]) => each,
   )
   await database.query(

@@ -1,7 +1,7 @@
 import type { Address } from '../../src/protocol/address.ts'
 import type { Hex } from '../../src/protocol/hex.ts'
-import { priceCalldata } from '../../src/protocol/proofs/price-calldata.ts'
-import { FeedContract, signersCalldata } from '../../src/push/feed-contract.ts'
+import { encodeSubmitCalldata } from '../../src/protocol/proofs/price-calldata.ts'
+import { FeedContract, encodeSetSigners } from '../../src/push/feed-contract.ts'
 import type { DevChain } from './dev-chain.ts'
 import { attest, price, statement, testSigner } from './statements.ts'
 
@@ -19,10 +19,10 @@ export async function forgePrice(
   feed: Address,
   { observedAt = 0, value = price('1'), restoresSigners = true },
 ) {
-  const original = await new FeedContract(chain, feed).signers('latest')
+  const original = await new FeedContract(chain, feed).readSigners('latest')
   const forged = attest(statement({ observedAt, price: value, proposer: THIEF.address }), THIEF)
-  await sendAsOwner(chain, feed, signersCalldata({ signers: [THIEF.address], minimum: 1 }))
-  await sendAsOwner(chain, feed, priceCalldata(forged))
-  if (restoresSigners) await sendAsOwner(chain, feed, signersCalldata(original))
+  await sendAsOwner(chain, feed, encodeSetSigners({ signers: [THIEF.address], minimum: 1 }))
+  await sendAsOwner(chain, feed, encodeSubmitCalldata(forged))
+  if (restoresSigners) await sendAsOwner(chain, feed, encodeSetSigners(original))
   return forged
 }

@@ -27,19 +27,19 @@ export class HistoryInMemory extends StatementHistory implements Pick<PriceTable
     return new Map(rows.map(({ attestation }) => [attestation.id, this.#write(attestation)]))
   }
 
-  override async days(range: HistoryRange): Promise<readonly UtcDayHash[]> {
+  override async readDays(range: HistoryRange): Promise<readonly UtcDayHash[]> {
     this.#check()
-    return super.days(range)
+    return super.readDays(range)
   }
 
-  override async leaves(...query: Parameters<StatementHistory['leaves']>): Promise<readonly HistoryLeaf[]> {
+  override async readLeaves(...query: Parameters<StatementHistory['readLeaves']>): Promise<readonly HistoryLeaf[]> {
     this.#check()
-    return super.leaves(...query)
+    return super.readLeaves(...query)
   }
 
-  override async attestations(ids: readonly StatementId[]): Promise<readonly Attestation[]> {
+  override async readAttestations(ids: readonly StatementId[]): Promise<readonly Attestation[]> {
     this.#check()
-    return super.attestations(ids)
+    return super.readAttestations(ids)
   }
 
   #write(attestation: Attestation): WriteOutcome {

@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
-import { type WireAttestation, priceToBytes, wireAttestation } from '../../src/core/gossip/price-message.ts'
+import { type WireAttestation, priceToBytes, toWireAttestation } from '../../src/core/gossip/price-message.ts'
 import type { Attestation } from '../../src/protocol/statement.ts'
 import { message } from './test-inbox.ts'
 import type { RawPeer } from './raw-peer.ts'
@@ -21,7 +21,7 @@ let made = 0
  */
 export function newMessage(one: Attestation): Uint8Array {
   made += 1
-  const wire = wireAttestation(one)
+  const wire = toWireAttestation(one)
   return message([{ ...wire, price: priceToBytes(price(`${3_000 + made}.25`)) }])
 }
 
@@ -29,7 +29,7 @@ export function newMessage(one: Attestation): Uint8Array {
 export function withUnlistedSigners(attestations: readonly Attestation[], signatures: number): Uint8Array {
   return message(
     attestations.map((one): WireAttestation => {
-      const wire = wireAttestation(one)
+      const wire = toWireAttestation(one)
       const [first = new Uint8Array()] = wire.signatures
       return {
         ...wire,

@@ -3,13 +3,13 @@ import { requireConfig } from '../../src/config/config.ts'
 import type { Environment } from '../../src/config/variables.ts'
 import { systemClock } from '../../src/lib/clock.ts'
 import { provisionSigner } from '../../src/node/data-directory.ts'
-import { topicNames } from '../../src/core/gossip/topics.ts'
+import { getTopicNames } from '../../src/core/gossip/topics.ts'
 import { encodeStatusMessage } from '../../src/p2p/notices/status-message.ts'
 import type { Address } from '../../src/protocol/address.ts'
 import { toHex } from '../../src/protocol/hex.ts'
-import { type NetworkConstants, agreedConstants } from '../../src/protocol/network.ts'
+import { type NetworkConstants, toAgreedConstants } from '../../src/protocol/network.ts'
 import { nobleSecp256k1 } from '../../src/protocol/noble-secp256k1.ts'
-import { type PriceStatement, roundAt } from '../../src/protocol/statement.ts'
+import { type PriceStatement, getRoundAt } from '../../src/protocol/statement.ts'
 import { answers } from './coinbase-mock.ts'
 import { createTestDatabase } from './postgres.ts'
 import { type RawPeer, type RawPeerOptions, startRawPeer } from './raw-peer.ts'
@@ -19,7 +19,7 @@ import { noticeSigner, report } from './signed-notices.ts'
 import { type TestSigner, statement } from './statements.ts'
 import { temporaryDirectory } from './temporary-directory.ts'
 
-export const TOPICS = topicNames('test-network')
+export const TOPICS = getTopicNames('test-network')
 
 export interface HostileNetworkOptions {
   readonly intervalMs: number
@@ -90,7 +90,7 @@ export async function openHostileNetwork(
       return statement({
         proposer: proposer.address,
         observedAt,
-        round: roundAt(observedAt, intervalMs),
+        round: getRoundAt(observedAt, intervalMs),
         ...overrides,
       })
     },
@@ -165,7 +165,7 @@ export function statusNaming(
       sequence: Date.now(),
       sentAt: Date.now(),
       agent: 'hostile/1',
-      constants: agreedConstants(constants),
+      constants: toAgreedConstants(constants),
       report: report(),
     }),
   )

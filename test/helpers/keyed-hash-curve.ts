@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import { type Address, addressFromBytes } from '../../src/protocol/address.ts'
+import { type Address, bytesToAddress } from '../../src/protocol/address.ts'
 import { fromHex } from '../../src/protocol/hex.ts'
 import type { Secp256k1 } from '../../src/protocol/signature.ts'
 import type { Signature } from '../../src/protocol/statement.ts'
@@ -32,7 +32,7 @@ export function createKeyedHashCurve(): KeyedHashCurve {
 
   function addressOf(privateKey: Uint8Array): Address | undefined {
     const key = Buffer.from(privateKey).toString('hex')
-    if (!addresses.has(key)) addresses.set(key, testCurve.addressOf(privateKey))
+    if (!addresses.has(key)) addresses.set(key, testCurve.getAddress(privateKey))
     return addresses.get(key)
   }
 
@@ -57,9 +57,9 @@ export function createKeyedHashCurve(): KeyedHashCurve {
       const address = signature.subarray(12, 32)
       const again = compose({ variant, address, hash: bind(digest, { variant, address }) })
       const genuine = Buffer.compare(again, signature) === 0
-      return addressFromBytes(genuine ? address : sha256(digest, signature).subarray(0, 20))
+      return bytesToAddress(genuine ? address : sha256(digest, signature).subarray(0, 20))
     },
-    addressOf,
+    getAddress: addressOf,
   }
 }
 

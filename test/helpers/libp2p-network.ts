@@ -5,11 +5,11 @@ import { generateKeyPair } from '@libp2p/crypto/keys'
 import { multiaddr } from '@multiformats/multiaddr'
 import { requireConfig } from '../../src/config/config.ts'
 import { systemClock } from '../../src/lib/clock.ts'
-import { unmeasured } from '../../src/lib/measurements.ts'
+import { noopMetrics } from '../../src/lib/measurements.ts'
 import { SecretValue } from '../../src/lib/secret-value.ts'
 import type { RunningNode } from '../../src/node/components.ts'
 import { startNode } from '../../src/node/start-node.ts'
-import { withoutPeerId } from '../../src/p2p/addresses.ts'
+import { stripPeerId } from '../../src/p2p/addresses.ts'
 import type { AccessPolicy } from '../../src/p2p/connection-gater.ts'
 import { createTopic } from '../../src/p2p/gossip-topic.ts'
 import { type GossipHost, createHost } from '../../src/p2p/host.ts'
@@ -92,7 +92,7 @@ export class Libp2pNetwork {
     const dataDir = options.dataDir ?? (await this.dataDir())
     const node = await startNode(
       {
-        ...unmeasured,
+        ...noopMetrics,
         logger: new RecordingLogger(),
         clock: systemClock,
         random: Math.random,
@@ -117,7 +117,7 @@ export class Libp2pNetwork {
       },
     )
     this.#stops.push(() => node.stop())
-    return { ...node, address: withoutPeerId(node.addresses[0] ?? '') }
+    return { ...node, address: stripPeerId(node.addresses[0] ?? '') }
   }
 
   async node(options: NodeOptions = {}): Promise<TestNode> {
@@ -162,7 +162,7 @@ export class Libp2pNetwork {
       host,
       topic,
       peerId: host.peerId.toString(),
-      address: withoutPeerId(String(host.getMultiaddrs()[0])),
+      address: stripPeerId(String(host.getMultiaddrs()[0])),
       savedPeers,
       logger,
       counters,
@@ -194,5 +194,5 @@ export function savedInMemory(...peers: readonly PeerAddresses[]): SavedPeers {
 
 /** Waits until every node has every other one as a peer of the topic, and a stream to it. */
 export async function allConnected(nodes: readonly TestNode[]): Promise<void> {
-  await until(() => nodes.every(({ topic }) => topic.peers() >= nodes.length - 1), 'all nodes are connected')
+  await until(() => nodes.every(({ topic }) => topic.countPeers() >= nodes.length - 1), 'all nodes are connected')
 }

@@ -1,4 +1,4 @@
-import { timerSleep } from '../../simulation/timer-sleep.ts'
+import { sleepOnClock } from '../../simulation/timer-sleep.ts'
 import type { Clock, Instant } from '../../src/lib/clock.ts'
 
 /**
@@ -29,7 +29,7 @@ export class ManualClock implements Clock {
   }
 
   sleep(delayMs: number, signal?: AbortSignal): Promise<void> {
-    return timerSleep(this, { delayMs, signal })
+    return sleepOnClock(this, { delayMs, signal })
   }
 
   /**

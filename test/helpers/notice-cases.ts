@@ -1,14 +1,14 @@
-import { STATUS_AHEAD_MS, STATUS_PAST_MS } from '../../src/p2p/notices/status-receiver.ts'
+import { MAX_STATUS_AHEAD_MS, MAX_STATUS_AGE_MS } from '../../src/p2p/notices/status-receiver.ts'
 import type { IgnoreCode, RejectCode } from '../../src/core/gossip/validation-result.ts'
 import {
-  REFUSALS_LIMIT,
-  REFUSAL_BYTES_LIMIT,
+  MAX_REFUSALS_PER_MESSAGE,
+  MAX_REFUSAL_MESSAGE_BYTES,
   RefusalMessage,
   type WireRefusal,
   encodeRefusalMessage,
 } from '../../src/p2p/notices/refusal-message.ts'
 import {
-  STATUS_BYTES_LIMIT,
+  MAX_STATUS_BYTES,
   StatusMessage,
   type WireConstants,
   type WireReport,
@@ -17,7 +17,7 @@ import {
 } from '../../src/p2p/notices/status-message.ts'
 import type { Address } from '../../src/protocol/address.ts'
 import { fromHex, toHex } from '../../src/protocol/hex.ts'
-import { REPORT_PEERS_LIMIT } from '../../src/protocol/status.ts'
+import { MAX_REPORTED_PEERS } from '../../src/protocol/status.ts'
 import { attestFake, refusalOf } from './test-engine.ts'
 import { UNLISTED_SIGNER } from './test-inbox.ts'
 import { UNRECOVERABLE } from './keyed-hash-curve.ts'
@@ -72,7 +72,7 @@ const signatures: readonly [RejectCode, Uint8Array][] = [
 
 const STATUSES: readonly NoticeCase[] = (
   [
-    { code: 'oversize', name: 'a byte above the limit', bytes: new Uint8Array(STATUS_BYTES_LIMIT + 1) },
+    { code: 'oversize', name: 'a byte above the limit', bytes: new Uint8Array(MAX_STATUS_BYTES + 1) },
     { code: 'version', name: 'a future version', bytes: status({ version: 2 }) },
     { code: 'malformed', name: 'a truncated message', bytes: status({}).slice(0, -1) },
     { code: 'wrong-network', name: 'the name of another network', bytes: status({ network: 'another' }) },
@@ -112,7 +112,7 @@ const STATUSES: readonly NoticeCase[] = (
     {
       code: 'malformed',
       name: 'too many peers',
-      bytes: reporting({ peers: Array.from({ length: REPORT_PEERS_LIMIT + 1 }, (_, index) => `Q${index + 10}`) }),
+      bytes: reporting({ peers: Array.from({ length: MAX_REPORTED_PEERS + 1 }, (_, index) => `Q${index + 10}`) }),
     },
     ...signatures.map(([code, signature]) => ({
       code,
@@ -123,14 +123,14 @@ const STATUSES: readonly NoticeCase[] = (
     {
       code: 'stale',
       name: 'sent ten minutes ago',
-      bytes: encodeStatusMessage(signStatus(alice, { sentAt: OBSERVED_AT - STATUS_PAST_MS - 1 })),
+      bytes: encodeStatusMessage(signStatus(alice, { sentAt: OBSERVED_AT - MAX_STATUS_AGE_MS - 1 })),
       // It only tells the clock of its signer.
       recoveries: 1,
     },
     {
       code: 'early',
       name: 'sent in ten minutes',
-      bytes: encodeStatusMessage(signStatus(alice, { sentAt: OBSERVED_AT + STATUS_AHEAD_MS + 1 })),
+      bytes: encodeStatusMessage(signStatus(alice, { sentAt: OBSERVED_AT + MAX_STATUS_AHEAD_MS + 1 })),
       // It only tells the clock of its signer.
       recoveries: 1,
     },
@@ -186,14 +186,14 @@ const STATUSES: readonly NoticeCase[] = (
 
 const REFUSALS: readonly NoticeCase[] = (
   [
-    { code: 'oversize', name: 'a byte above the limit', bytes: new Uint8Array(REFUSAL_BYTES_LIMIT + 1) },
+    { code: 'oversize', name: 'a byte above the limit', bytes: new Uint8Array(MAX_REFUSAL_MESSAGE_BYTES + 1) },
     { code: 'version', name: 'a future version', bytes: RefusalMessage.encode({ ...validRefusal, version: 2 }) },
     {
       code: 'malformed',
       name: 'too many',
       bytes: RefusalMessage.encode({
         ...validRefusal,
-        refusals: Array.from({ length: REFUSALS_LIMIT + 1 }, () => validRefusal.refusals[0] as WireRefusal),
+        refusals: Array.from({ length: MAX_REFUSALS_PER_MESSAGE + 1 }, () => validRefusal.refusals[0] as WireRefusal),
       }),
     },
     {

@@ -1,4 +1,4 @@
-import type { ObservedTime, PendingRowStore, PendingRowChanges } from '../../src/core/consensus/pending-rows.ts'
+import type { ObservedTimeRange, PendingRowStore, PendingRowChanges } from '../../src/core/consensus/pending-rows.ts'
 import type { PriceRow } from '../../src/core/consensus/price-rows.ts'
 import type { StatementId } from '../../src/protocol/statement.ts'
 
@@ -13,11 +13,15 @@ export class PendingRowsInMemory implements PendingRowStore {
   readonly written = new Map<StatementId, PriceRow>()
   readonly #rows = new Map<StatementId, PriceRow>()
 
-  waiting(): PriceRow[] {
+  loadWaiting(): PriceRow[] {
     return [...this.#rows].flatMap(([id, row]) => (this.reasons.has(id) ? [] : [row]))
   }
 
-  lost({ network, fromMs, untilMs }: ObservedTime, present: ReadonlySet<StatementId>, limit: number): PriceRow[] {
+  findLost(
+    { network, fromMs, untilMs }: ObservedTimeRange,
+    present: ReadonlySet<StatementId>,
+    limit: number,
+  ): PriceRow[] {
     const isLost = ({ attestation: { id, statement } }: PriceRow): boolean =>
       statement.network === network &&
       statement.observedAt >= fromMs &&
@@ -31,7 +35,7 @@ export class PendingRowsInMemory implements PendingRowStore {
     return this.reasons.has(id) ? undefined : this.#rows.get(id)?.attestation.signatures.size
   }
 
-  parked(): number {
+  countParked(): number {
     return this.reasons.size
   }
 

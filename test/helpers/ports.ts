@@ -1,6 +1,6 @@
 import { once } from 'node:events'
 import { createServer } from 'node:net'
-import { findPorts } from '../../src/lib/free-port.ts'
+import { findFreePortRange } from '../../src/lib/free-port.ts'
 
 /** Below the ephemeral range of Linux, which starts at 32,768. */
 const FIRST_PORT = 10_000
@@ -18,7 +18,7 @@ export async function freePorts(count: number): Promise<number> {
   block ??= reserveBlock()
   const first = await block
   if (used + count > BLOCK_SIZE) used = 0
-  const port = await findPorts(count, first + used)
+  const port = await findFreePortRange(count, first + used)
   used = port + count - first
   return port
 }

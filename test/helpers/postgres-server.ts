@@ -6,7 +6,7 @@ import process from 'node:process'
 import { promisify } from 'node:util'
 import { Client } from 'pg'
 import { startEmbeddedPostgres } from '../../src/db/embedded/embedded-postgres.ts'
-import { isRunning } from '../../src/db/embedded/postmaster.ts'
+import { isProcessRunning } from '../../src/db/embedded/postmaster.ts'
 import { migrate } from '../../src/db/connection/migrations.ts'
 import { systemClock } from '../../src/lib/clock.ts'
 import { RecordingLogger } from './recorders.ts'
@@ -73,7 +73,7 @@ const PREFIX = 'gossip-price-tests-'
 /** Removes the data of killed test runs, some 50 MB each; the process id in the name tells whether a run has ended. */
 async function removeAbandoned(): Promise<void> {
   for (const name of await readdir(tmpdir())) {
-    if (!name.startsWith(PREFIX) || isRunning(Number.parseInt(name.slice(PREFIX.length), 10))) continue
+    if (!name.startsWith(PREFIX) || isProcessRunning(Number.parseInt(name.slice(PREFIX.length), 10))) continue
     await rm(join(tmpdir(), name), { recursive: true, force: true })
   }
 }

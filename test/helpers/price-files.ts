@@ -1,12 +1,16 @@
-import { DAY_MS, HOUR_MS, offsetsOf } from '../../src/lib/moment.ts'
+import { DAY_MS, HOUR_MS, listZoneOffsets } from '../../src/lib/moment.ts'
 import type { StoredDay } from '../../src/protocol/days/day-json.ts'
 import type { ListedDayProof, SignedRecord } from '../../src/protocol/days/day-proof.ts'
-import { type DayNumber, HISTORY_DELAY, priceOfRound } from '../../src/protocol/days/day-record.ts'
-import { signedVersionJson } from '../../src/protocol/members/version-json.ts'
+import { type DayNumber, HISTORY_DELAY_DAYS, getMedianId } from '../../src/protocol/days/day-record.ts'
+import { toSignedVersionJson } from '../../src/protocol/members/version-json.ts'
 import { isSimulatedNetwork } from '../../src/protocol/network.ts'
 import { formatPrice } from '../../src/protocol/price.ts'
-import type { PriceText } from '../../src/protocol/proofs/price-list.ts'
-import { type CloseProof, type ClosesProof, recordsAround } from '../../src/protocol/proofs/verify-daily-closes.ts'
+import type { PriceFields } from '../../src/protocol/proofs/price-list.ts'
+import {
+  type CloseProof,
+  type ClosesProof,
+  findSurroundingRecords,
+} from '../../src/protocol/proofs/verify-daily-closes.ts'
 import type { MomentsProof } from '../../src/protocol/proofs/verify-moments.ts'
 import { type Attestation, type StatementId, listSignatures } from '../../src/protocol/statement.ts'
 import { createClosesPage, createMomentsPage, createReceipt } from '../../src/receipts/write-file.ts'
@@ -25,7 +29,7 @@ export const VERSION = firstVersion([
   [dave, 'Acme Pte. Ltd.'],
 ])
 
-function toPriceText({ statement: signed }: Attestation): PriceText {
+function toPriceText({ statement: signed }: Attestation): PriceFields {
   const { price: value, round, observedAt, source, proposer } = signed
   return { price: formatPrice(value), round, observedAt, source, proposer }
 }
@@ -44,14 +48,14 @@ export function proveCloses(
   const first = Math.floor(startMs / dayMs)
   const records: StoredDay[] = []
   // Later records are needed to prove that a day has none.
-  const laterDays = /[-r]/.test(pattern) ? 'p'.repeat(HISTORY_DELAY + 1) : ''
+  const laterDays = /[-r]/.test(pattern) ? 'p'.repeat(HISTORY_DELAY_DAYS + 1) : ''
   const allDays = Array.from(pattern + laterDays, (type, index) => {
     const day = (first + index) as DayNumber
     const pair = type === 'o' ? 'BTC-USD' : 'ETH-USD'
     const observedAt = (day + 1) * dayMs - INTERVAL_MS
     const close = attest(statement({ network, pair, observedAt, price: price(`${3_000 + index}.25`) }), ...SIGNERS)
     if (type === '-' || type === 'r') return { type, day, close, record: undefined }
-    const history = records.filter(({ record }) => record.day <= day - HISTORY_DELAY)
+    const history = records.filter(({ record }) => record.day <= day - HISTORY_DELAY_DAYS)
     const record = signDay(day, [{ pair, round: close.statement.round, ids: [close.id] }], { history, network })
     records.push(record)
     return { type, day, close, record }
@@ -64,7 +68,7 @@ export function proveCloses(
   const days = allDays.slice(0, pattern.length).map(({ type, day, close, record }): CloseProof => {
     const text = toPriceText(close)
     if (record === undefined) {
-      const unsigned = recordsAround(day, records).around.map(listRecord)
+      const unsigned = findSurroundingRecords(day, records).around.map(listRecord)
       if (type === '-') return { day, close: null, unsigned }
       return { day, close: text, unsigned, signatures: listSignatures(close.signatures) }
     }
@@ -92,7 +96,7 @@ export function proveWholeDays(startMs: number, count: number): Omit<MomentsProo
           observedAt,
           source,
           proposer,
-        } = statements.get(priceOfRound(ids) as StatementId) ?? statement()
+        } = statements.get(getMedianId(ids) as StatementId) ?? statement()
         return { round, ids, price: { price: `${value}`, observedAt: `${observedAt}`, source, proposer } }
       }),
     })),
@@ -106,7 +110,7 @@ export function paymentsOfDay(timeZone = 'Europe/Berlin'): MomentsProof {
   return {
     ...proveWholeDays(start, 1),
     timeZone,
-    offsets: offsetsOf(timeZone, start - 200 * DAY_MS, start + 200 * DAY_MS),
+    offsets: listZoneOffsets(timeZone, start - 200 * DAY_MS, start + 200 * DAY_MS),
     moments: [
       { at: start + 12 * HOUR_MS + 5_000 },
       {
@@ -117,7 +121,7 @@ export function paymentsOfDay(timeZone = 'Europe/Berlin'): MomentsProof {
   }
 }
 
-const versions = [signedVersionJson(VERSION)]
+const versions = [toSignedVersionJson(VERSION)]
 const nowMs = Date.UTC(2026, 0, 5)
 const REAL = attest(statement(), ...SIGNERS)
 const SIMULATED = attest(statement({ network: 'test-simulated' }), ...SIGNERS)
@@ -129,7 +133,7 @@ function createCrowdedReceipt(): string {
   const names = ['oslo', 'Wertpapierverwahrung Nord AG', 'שלום', '<b>"lima" & co</b>', '東京', 'a', 'b', 'c']
   const version = firstVersion(signers.map((signer, index) => [signer, names[index] ?? '']))
   const tiny = statement({ pair: 'SHIB-EUR', price: price('0.000012345678901234'), source: 'my.feed-1' })
-  return createReceipt(attest(tiny, ...signers), { disputed: false, versions: [signedVersionJson(version)] })
+  return createReceipt(attest(tiny, ...signers), { disputed: false, versions: [toSignedVersionJson(version)] })
 }
 
 /** Between them, these files take every branch of the templates. */
@@ -150,7 +154,7 @@ const SAMPLE_FILES = {
     return createReceipt(attest(statement({ source }), ...SIGNERS), { disputed: false })
   },
   'price-of-one-signer': () => {
-    const alone = [signedVersionJson(firstVersion([[alice, 'oslo']], { minimum: 1 }))]
+    const alone = [toSignedVersionJson(firstVersion([[alice, 'oslo']], { minimum: 1 }))]
     return createReceipt(attest(statement({ source: 'uniswap-v3' }), alice), { disputed: false, versions: alone })
   },
   proposal: () => createReceipt(REAL, { disputed: false, signedDay: proveByDay(REAL, { others: OTHER_IDS }) }),
@@ -167,7 +171,7 @@ const SAMPLE_FILES = {
     // In London, this day has only 23 hours, all of which lie within the same UTC day.
     const start = Date.UTC(2025, 2, 30)
     const timeZone = 'Europe/London'
-    const offsets = offsetsOf(timeZone, start - DAY_MS, start + DAY_MS)
+    const offsets = listZoneOffsets(timeZone, start - DAY_MS, start + DAY_MS)
     const moments = [
       { day: '2025-03-30', rule: 'close' as const },
       { at: start + HOUR_MS },

@@ -3,15 +3,21 @@ import { type TestContext, describe, it } from 'node:test'
 import type { PriceRow, PriceTable } from '../../src/core/consensus/price-rows.ts'
 import type { Hex } from '../../src/protocol/hex.ts'
 import { DAY_MS } from '../../src/lib/moment.ts'
-import { type UtcDay, type HistoryRange, type PriceHistory, utcDayAt, rootOf } from '../../src/protocol/history.ts'
-import { type StatementId, roundAt } from '../../src/protocol/statement.ts'
+import {
+  type UtcDay,
+  type HistoryRange,
+  type PriceHistory,
+  getUtcDay,
+  computeHistoryRoot,
+} from '../../src/protocol/history.ts'
+import { type StatementId, getRoundAt } from '../../src/protocol/statement.ts'
 import { historyVectors, vectorRows } from './history-vectors.ts'
 import { priceRow } from './price-rows.ts'
 import { INTERVAL_MS, OBSERVED_AT, alice, bob, carol, dave, price } from './statements.ts'
 
 /** The root of a range of the history. */
 export async function rootIn(history: PriceHistory, range: HistoryRange): Promise<Hex> {
-  return rootOf(await history.days(range))
+  return computeHistoryRoot(await history.readDays(range))
 }
 
 /** An empty table of the test network, and its history. */
@@ -24,8 +30,8 @@ export interface TestHistory {
 export type CreateHistory = (t: TestContext, options?: { readonly intervalMs: number }) => Promise<TestHistory>
 
 const ALL: HistoryRange = { fromDay: 0 as UtcDay, untilMs: OBSERVED_AT + 10 * DAY_MS }
-const FIRST_DAY = utcDayAt(OBSERVED_AT)
-const EMPTY = rootOf([])
+const FIRST_DAY = getUtcDay(OBSERVED_AT)
+const EMPTY = computeHistoryRoot([])
 
 /** Tests that every implementation of the history must pass. */
 export function describePriceHistory(name: string, create: CreateHistory): void {
@@ -34,7 +40,7 @@ export function describePriceHistory(name: string, create: CreateHistory): void 
       const { table, history } = await create(t)
       await table.write(vectorRows())
       for (const { what, range, days, root } of historyVectors.ranges) {
-        assert.deepEqual(await history.days(range), days, what)
+        assert.deepEqual(await history.readDays(range), days, what)
         assert.equal(await rootIn(history, range), root, what)
       }
     })
@@ -42,9 +48,9 @@ export function describePriceHistory(name: string, create: CreateHistory): void 
     it('has the root of no days when it is empty', async (t) => {
       const { history } = await create(t)
       assert.equal(await rootIn(history, ALL), EMPTY)
-      assert.deepEqual(await history.days(ALL), [])
-      assert.deepEqual(await history.leaves(FIRST_DAY, ALL, { limit: 10 }), [])
-      assert.deepEqual(await history.attestations([idOf(priceRow())]), [])
+      assert.deepEqual(await history.readDays(ALL), [])
+      assert.deepEqual(await history.readLeaves(FIRST_DAY, ALL, { limit: 10 }), [])
+      assert.deepEqual(await history.readAttestations([idOf(priceRow())]), [])
     })
 
     it('changes with every row, and does not depend on their order', async (t) => {
@@ -74,7 +80,7 @@ export function describePriceHistory(name: string, create: CreateHistory): void 
         for (const row of rows) await one.table.write([row])
         for (const row of rows.toReversed()) await other.table.write([row])
         assert.equal(await rootIn(one.history, ALL), await rootIn(other.history, ALL))
-        const leaves = await one.history.leaves(FIRST_DAY, ALL, { limit: 10 })
+        const leaves = await one.history.readLeaves(FIRST_DAY, ALL, { limit: 10 })
         assert.deepEqual(
           leaves,
           rows.map((row) => ({ id: idOf(row), disputed: true })).toSorted((a, b) => (a.id < b.id ? -1 : 1)),
@@ -88,7 +94,7 @@ export function describePriceHistory(name: string, create: CreateHistory): void 
       assert.ok(first !== undefined && second !== undefined)
       await table.write([first])
       const before = await rootIn(history, ALL)
-      assert.deepEqual(await history.leaves(FIRST_DAY, ALL, { limit: 10 }), [{ id: idOf(first), disputed: false }])
+      assert.deepEqual(await history.readLeaves(FIRST_DAY, ALL, { limit: 10 }), [{ id: idOf(first), disputed: false }])
       await table.write([second])
       assert.notEqual(await rootIn(history, ALL), before)
     })
@@ -97,15 +103,15 @@ export function describePriceHistory(name: string, create: CreateHistory): void 
       const intervalMs = 11 * 3_600_000
       const { table, history } = await create(t, { intervalMs })
       const [evening, morning] = [OBSERVED_AT + DAY_MS - 1, OBSERVED_AT + DAY_MS]
-      const round = roundAt(morning, intervalMs)
-      assert.equal(roundAt(evening, intervalMs), round)
+      const round = getRoundAt(morning, intervalMs)
+      assert.equal(getRoundAt(evening, intervalMs), round)
       await table.write([priceRow({ round, observedAt: evening })])
-      const before = await history.days(ALL)
+      const before = await history.readDays(ALL)
       await table.write([priceRow({ round, observedAt: morning })])
-      const days = await history.days(ALL)
+      const days = await history.readDays(ALL)
       assert.equal(days.length, 2)
       assert.notEqual(days[0]?.hash, before[0]?.hash)
-      for (const { day } of days) assert.equal((await history.leaves(day, ALL, { limit: 10 }))[0]?.disputed, true)
+      for (const { day } of days) assert.equal((await history.readLeaves(day, ALL, { limit: 10 }))[0]?.disputed, true)
     })
 
     it('includes the start of a range, and excludes its end', async (t) => {
@@ -115,16 +121,16 @@ export function describePriceHistory(name: string, create: CreateHistory): void 
       await table.write(rows)
       const range = { fromDay: FIRST_DAY, untilMs: OBSERVED_AT + INTERVAL_MS }
       const inside = rows.slice(1, 3).map(idOf).toSorted()
-      const leaves = await history.leaves(FIRST_DAY, range, { limit: 10 })
+      const leaves = await history.readLeaves(FIRST_DAY, range, { limit: 10 })
       assert.deepEqual(
         leaves.map(({ id }) => id),
         inside,
       )
       assert.deepEqual(
-        (await history.days(range)).map(({ day, leaves: count }) => [day, count]),
+        (await history.readDays(range)).map(({ day, leaves: count }) => [day, count]),
         [[FIRST_DAY, 2]],
       )
-      assert.deepEqual(await history.leaves((FIRST_DAY - 1) as UtcDay, range, { limit: 10 }), [])
+      assert.deepEqual(await history.readLeaves((FIRST_DAY - 1) as UtcDay, range, { limit: 10 }), [])
       assert.equal(await rootIn(history, { ...range, untilMs: OBSERVED_AT }), EMPTY)
       assert.equal(await rootIn(history, { ...range, untilMs: OBSERVED_AT - 3 * DAY_MS }), EMPTY)
     })
@@ -149,7 +155,7 @@ export function describePriceHistory(name: string, create: CreateHistory): void 
       await table.write(rows)
       const found: StatementId[] = []
       for (let after: StatementId | undefined; ; after = found.at(-1)) {
-        const page = await history.leaves(FIRST_DAY, ALL, { after, limit: 3 })
+        const page = await history.readLeaves(FIRST_DAY, ALL, { after, limit: 3 })
         found.push(...page.map(({ id }) => id))
         if (page.length < 3) break
       }
@@ -161,12 +167,12 @@ export function describePriceHistory(name: string, create: CreateHistory): void 
       const rows = [...rowsOfOneSlot(3), ...manyRows(2).slice(1)]
       await table.write(rows)
       const ids = [...rows.map(idOf), idOf(priceRow({ pair: 'BTC-USD' }))]
-      const found = await history.attestations(ids)
+      const found = await history.readAttestations(ids)
       assert.deepEqual(
         found.toSorted((a, b) => (a.id < b.id ? -1 : 1)),
         rows.map(({ attestation }) => attestation).toSorted((a, b) => (a.id < b.id ? -1 : 1)),
       )
-      assert.deepEqual(await history.attestations([]), [])
+      assert.deepEqual(await history.readAttestations([]), [])
     })
   })
 }

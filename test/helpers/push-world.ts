@@ -7,10 +7,10 @@ import { PriceError } from '../../src/client/price-error.ts'
 import type { Logger } from '../../src/lib/logger.ts'
 import { getOrInsert } from '../../src/lib/memoize.ts'
 import { SecretValue } from '../../src/lib/secret-value.ts'
-import { utcText } from '../../src/lib/text.ts'
+import { formatUtcTime } from '../../src/lib/text.ts'
 import type { Address } from '../../src/protocol/address.ts'
 import type { SignedVersion } from '../../src/protocol/members/version-chain.ts'
-import { signedVersionJson } from '../../src/protocol/members/version-json.ts'
+import { toSignedVersionJson } from '../../src/protocol/members/version-json.ts'
 import { DEVIATION_SCALE } from '../../src/protocol/network.ts'
 import { type Price, formatPrice } from '../../src/protocol/price.ts'
 import { type Attestation, listSignatures } from '../../src/protocol/statement.ts'
@@ -171,7 +171,7 @@ export class PushWorld {
     const { clock } = this
     await this.chain.setBalance(key.address, balance)
     const alarms: string[] = []
-    const warn = (message: string): void => void alarms.push(`${utcText(clock.now().wallMs)} ${message}`)
+    const warn = (message: string): void => void alarms.push(`${formatUtcTime(clock.now().wallMs)} ${message}`)
     const errors: string[] = []
     const error = (message: string): void => {
       errors.push(message)
@@ -183,7 +183,7 @@ export class PushWorld {
     const account = new Account<FeedPush>({ clock, chain }, key)
     const latestPrice = async (_: string, trust: PriceOptions): Promise<VerifiedPrice> => this.#newestPrice(trust)
     const versionsOf = async (): Promise<readonly (readonly unknown[])[]> =>
-      [this.versions, this.otherVersions ?? this.versions].map((versions) => versions.map(signedVersionJson))
+      [this.versions, this.otherVersions ?? this.versions].map((versions) => versions.map(toSignedVersionJson))
     const nodes = this.nodes.map((_, index) => `${index}`)
     const requestNode = async (node: string, path: string): Promise<unknown> => {
       if (!this.hasNodes) throw new NodeRequestError('no node can be reached')
@@ -194,7 +194,7 @@ export class PushWorld {
     const pushers = [feeds].flat().map((given) => {
       const choice = typeof given === 'string' ? { feed: given } : given
       const all = { nodes, ...rules, ...limits, ...options, ...choice }
-      return new FeedPusher({ clock, logger, chain, account, latestPrice, versionsOf, requestNode }, all)
+      return new FeedPusher({ clock, logger, chain, account, latestPrice, fetchVersions: versionsOf, requestNode }, all)
     })
     const [pusher] = pushers as [FeedPusher]
     const stopping = new AbortController()
@@ -205,7 +205,7 @@ export class PushWorld {
   }
 
   stored(feed: Address): Promise<FeedPrice | undefined> {
-    return new FeedContract(this.chain.dev, feed).latest('latest')
+    return new FeedContract(this.chain.dev, feed).readLatestPrice('latest')
   }
 
   /** Transactions of a program that are in blocks, each of which it has paid for. */

@@ -2,7 +2,7 @@ import { loadSecp256k1 } from '../../src/keys/native-secp256k1.ts'
 import { toHex } from '../../src/protocol/hex.ts'
 import type { Attestation } from '../../src/protocol/statement.ts'
 import type { RawRow } from '../../src/verify/rows.ts'
-import { type RowFaultCode, type ExpectedRules, validateRow } from '../../src/verify/validate-row.ts'
+import { type RowProblemCode, type ExpectedRules, findRowProblems } from '../../src/verify/validate-row.ts'
 import { INTERVAL_MS, alice, attestBy, bob, carol, statement } from './statements.ts'
 
 const { curve } = loadSecp256k1()
@@ -39,8 +39,8 @@ export function rawRow(
 }
 
 /** The distinct fault codes of a row. */
-export function codesOf(row: RawRow, expected?: ExpectedRules): RowFaultCode[] {
-  return [...new Set(validateRow(row, { curve, expected }).map(({ code }) => code))]
+export function codesOf(row: RawRow, expected?: ExpectedRules): RowProblemCode[] {
+  return [...new Set(findRowProblems(row, { curve, expected }).map(({ code }) => code))]
 }
 
 function decimals(value: bigint): [string, string] {

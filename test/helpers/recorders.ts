@@ -1,30 +1,30 @@
-import type { Facts, Logger } from '../../src/lib/logger.ts'
+import type { LogFields, Logger } from '../../src/lib/logger.ts'
 import type { Counters } from '../../src/lib/measurements.ts'
-import { undeclared } from '../../src/monitoring/metric-table.ts'
+import { validateMetricUse } from '../../src/monitoring/metric-table.ts'
 
 export interface LogLine {
   readonly level: 'debug' | 'info' | 'warn' | 'error'
   readonly message: string
-  readonly facts: Facts
+  readonly facts: LogFields
 }
 
 /** A logger that stores its lines. */
 export class RecordingLogger implements Logger {
   readonly lines: LogLine[] = []
 
-  debug(message: string, facts: Facts = {}): void {
+  debug(message: string, facts: LogFields = {}): void {
     this.lines.push({ level: 'debug', message, facts })
   }
 
-  info(message: string, facts: Facts = {}): void {
+  info(message: string, facts: LogFields = {}): void {
     this.lines.push({ level: 'info', message, facts })
   }
 
-  warn(message: string, facts: Facts = {}): void {
+  warn(message: string, facts: LogFields = {}): void {
     this.lines.push({ level: 'warn', message, facts })
   }
 
-  error(message: string, facts: Facts = {}): void {
+  error(message: string, facts: LogFields = {}): void {
     this.lines.push({ level: 'error', message, facts })
   }
 
@@ -48,7 +48,7 @@ export class RecordingCounters implements Counters {
   readonly #counts = new Map<string, Count>()
 
   add(name: string, labels: Readonly<Record<string, string>> = {}, amount = 1): void {
-    const fault = undeclared(name, { kind: 'counter', labels })
+    const fault = validateMetricUse(name, { kind: 'counter', labels })
     if (fault !== undefined) throw new RangeError(fault)
     const key = keyOf(name, labels)
     this.#counts.set(key, { name, labels, value: this.count(name, labels) + amount })

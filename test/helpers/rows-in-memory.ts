@@ -1,7 +1,7 @@
 import { TableUnavailableError } from '../../src/core/consensus/price-rows.ts'
 import type { ChangesQuery, RowChanges } from '../../src/verify/row-reader.ts'
 import type { RawRow, RowTable } from '../../src/verify/rows.ts'
-import type { FalseRow } from '../../src/verify/validate-row.ts'
+import type { InvalidRow } from '../../src/verify/validate-row.ts'
 
 /** Tables in memory, with some rows per block. */
 export class RowsInMemory {
@@ -11,7 +11,7 @@ export class RowsInMemory {
   /** Whether the database is unavailable. */
   away = false
   failure: TableUnavailableError | undefined
-  clashing: readonly FalseRow[] = []
+  clashing: readonly InvalidRow[] = []
   /** Names the server and the tables. */
   origin = 'one'
   #version = 0
@@ -62,12 +62,12 @@ export class RowsInMemory {
     return rows.filter((row) => (this.#versions.get(row) ?? 0) > Number(since ?? -1)).slice(0, limit)
   }
 
-  async clashes(): Promise<readonly FalseRow[]> {
+  async findConflicts(): Promise<readonly InvalidRow[]> {
     this.#note('clashes')
     return this.clashing
   }
 
-  async changes({ since, from, limit }: ChangesQuery): Promise<RowChanges> {
+  async findChanges({ since, from, limit }: ChangesQuery): Promise<RowChanges> {
     this.#note('changes')
     const sinceVersion = since === undefined ? Number.POSITIVE_INFINITY : Number(since)
     const version = (row: RawRow): number => this.#versions.get(row) ?? 0

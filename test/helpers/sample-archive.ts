@@ -3,20 +3,20 @@ import type { AddressInfo } from 'node:net'
 import type { TestContext } from 'node:test'
 import type { StoredDay } from '../../src/protocol/days/day-json.ts'
 import {
-  DAY_INDEX,
-  VERSIONS,
+  DAY_INDEX_PATH,
+  VERSIONS_PATH,
   createDayIndex,
-  dayFile,
-  dayFileText,
-  dayIndexText,
+  getDayFilePath,
+  serializeDayFile,
+  serializeDayIndex,
 } from '../../src/protocol/days/day-files.ts'
 import {
   type DayNumber,
-  HISTORY_DELAY,
+  HISTORY_DELAY_DAYS,
   type RoundContent,
-  firstRoundOf,
-  pairPath,
-  priceOfRound,
+  getFirstRoundOfDay,
+  computePairPath,
+  getMedianId,
 } from '../../src/protocol/days/day-record.ts'
 import { toHex } from '../../src/protocol/hex.ts'
 import type { Price } from '../../src/protocol/price.ts'
@@ -75,12 +75,12 @@ export function sampleDays({
   }
   for (let day = first; day < first + count; day++) {
     if (unsigned.includes(day)) continue
-    const [from, before] = [firstRoundOf(day, CONSTANTS), firstRoundOf(day + 1, CONSTANTS)]
+    const [from, before] = [getFirstRoundOfDay(day, CONSTANTS), getFirstRoundOfDay(day + 1, CONSTANTS)]
     const rounds = Array.from({ length: before - from }, (_, index) => (from + index) as Round)
     const contents = pairs.flatMap((pair) =>
       rounds.filter((round) => hasPair(pair, round)).map((round) => contentOf(pair, round)),
     )
-    const history = days.filter(({ record }) => record.day <= day - HISTORY_DELAY)
+    const history = days.filter(({ record }) => record.day <= day - HISTORY_DELAY_DAYS)
     days.push(
       signDay(day as DayNumber, contents, { history, signers: typeof signers === 'function' ? signers(day) : signers }),
     )
@@ -94,20 +94,20 @@ export function archiveFiles({ days, statements }: SampleDays, versions = '[]'):
   const index = createDayIndex(days, { ...CONSTANTS, pairs })
   if (index === undefined) throw new Error('there are no days')
   const files = new Map([
-    [DAY_INDEX, dayIndexText(index)],
-    [VERSIONS, versions],
+    [DAY_INDEX_PATH, serializeDayIndex(index)],
+    [VERSIONS_PATH, versions],
   ])
   for (const { record, rounds } of days) {
     for (const pair of new Set(rounds.map((each) => each.pair))) {
       const own = rounds.filter((each) => each.pair === pair)
       const listed = own.map(({ round, ids }) => {
-        const median = statements.get(priceOfRound(ids) as StatementId)
+        const median = statements.get(getMedianId(ids) as StatementId)
         if (median === undefined) return { round, ids, price: null }
         const { price, observedAt, source, proposer } = median
         return { round, ids, price: { price: `${price}`, observedAt: `${observedAt}`, source, proposer } }
       })
-      const text = dayFileText({ record, pairPath: pairPath(rounds, pair).map(toHex), rounds: listed })
-      files.set(dayFile(pair, record.day, CONSTANTS.network), text)
+      const text = serializeDayFile({ record, pairPath: computePairPath(rounds, pair).map(toHex), rounds: listed })
+      files.set(getDayFilePath(pair, record.day, CONSTANTS.network), text)
     }
   }
   return files

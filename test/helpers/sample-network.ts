@@ -1,16 +1,22 @@
 import type { ApiJson } from '../../src/api/schemas.ts'
-import { priceJson, provedPriceJson, roundJson, statementFields, timeText } from '../../src/api/price-json.ts'
+import {
+  toPriceJson,
+  toProvedPriceJson,
+  toRoundJson,
+  toStatementFields,
+  formatApiTime,
+} from '../../src/api/price-json.ts'
 import type { CommittedRow, PricePage } from '../../src/db/read/price-reader.ts'
 import type { StoredDay } from '../../src/protocol/days/day-json.ts'
-import { type RoundContent, dayOf, firstRoundOf } from '../../src/protocol/days/day-record.ts'
-import { isSimulatedNetwork, signerText } from '../../src/protocol/network.ts'
+import { type RoundContent, getDayOfRound, getFirstRoundOfDay } from '../../src/protocol/days/day-record.ts'
+import { isSimulatedNetwork, formatSignerLabel } from '../../src/protocol/network.ts'
 import type { Price } from '../../src/protocol/price.ts'
 import {
   type Attestation,
   type PriceStatement,
   type Round,
   type StatementId,
-  roundAt,
+  getRoundAt,
 } from '../../src/protocol/statement.ts'
 import { signDay } from './signed-days.ts'
 import { SampleTable } from './sample-table.ts'
@@ -118,7 +124,7 @@ export class SampleNetwork extends FakeNode {
       signers: isBootstrap ? null : this.members.map(({ address }) => address),
       nextPrice: isBootstrap
         ? null
-        : { round: this.newest + 1, time: timeText((this.newest + 1) * INTERVAL_MS + 30_000) },
+        : { round: this.newest + 1, time: formatApiTime((this.newest + 1) * INTERVAL_MS + 30_000) },
       version: version === undefined ? null : { id: version.id, number: 1, firstRound: 0 },
       names: Object.fromEntries(version?.version.members.map(({ signer, name }) => [signer, name]) ?? []),
       nodes: this.members.map((member) => this.node(member)),
@@ -128,14 +134,14 @@ export class SampleNetwork extends FakeNode {
   }
 
   /** This node is connected to others, too, but the page needs no more than the bootstrap node. */
-  override peers(): ApiJson<'Peers'> {
+  override getPeers(): ApiJson<'Peers'> {
     const peer = {
       peerId: this.bootstrapPeer,
       signer: null,
       agent: 'gossip-price/0.1.0 bootstrap',
       bootstrap: true,
       addresses: [],
-      connectedSince: timeText(Date.now() - 4_000_000),
+      connectedSince: formatApiTime(Date.now() - 4_000_000),
       direction: 'outbound',
       connection: 'direct',
     } as const
@@ -149,7 +155,7 @@ export class SampleNetwork extends FakeNode {
       peerId,
       connection: peerId === this.selfPeerId ? null : (this.connections.get(peerId) ?? 'direct'),
       heardAgoMs: state === 'gone' ? 190_000 : 2_000,
-      sentTime: timeText(Date.now()),
+      sentTime: formatApiTime(Date.now()),
       uptimeMs: this.uptimeMs,
       peers: this.members.filter((other) => other.peerId !== peerId).map((other) => other.peerId),
       received: this.members.map(({ address: signer }) => ({ signer, statements: 3, signatures: 9 })),
@@ -171,18 +177,18 @@ export class SampleNetwork extends FakeNode {
   round(pair: string, number: number): ApiJson<'Round'> {
     const found = this.table.roundsWith(pair).find(({ round }) => round === number)
     if (found === undefined) throw new Error(`round ${number} has no price`)
-    return roundJson(found, { proof: false, intervalMs: INTERVAL_MS })
+    return toRoundJson(found, { proof: false, intervalMs: INTERVAL_MS })
   }
 
   proved(row: CommittedRow): ApiJson<'ProvedPrice'> {
-    return provedPriceJson(row, this.table.proofOf(row.attestation))
+    return toProvedPriceJson(row, this.table.proofOf(row.attestation))
   }
 
-  override statements(): readonly Pending[] {
+  override getPendingStatements(): readonly Pending[] {
     return [...this.pending.values()]
   }
 
-  override why(id: StatementId): ApiJson<'Story'> {
+  override explainStatement(id: StatementId): ApiJson<'Story'> {
     const { phase = 'unknown', signers = [] } = this.pending.get(id) ?? {}
     const missing = this.members.flatMap(({ address: signer }) => {
       if (signers.some((signed) => signed.signer === signer)) return []
@@ -191,9 +197,9 @@ export class SampleNetwork extends FakeNode {
     return { id, phase, sentences: [`It has ${signers.length} signatures.`], missing, wouldPass: 'one more signature' }
   }
 
-  override whyRound(round: Round, page: PricePage | undefined): ApiJson<'RoundStory'> {
+  override explainRound(round: Round, page: PricePage | undefined): ApiJson<'RoundStory'> {
     const failures = this.#pairs.map((pair) => ({ pair, reason: this.failure }))
-    return { ...super.whyRound(round, page), failures }
+    return { ...super.explainRound(round, page), failures }
   }
 
   /** A new statement of a member, with its signature. */
@@ -202,11 +208,11 @@ export class SampleNetwork extends FakeNode {
     const id = digest(proposed)
     this.#proposed.set(id, proposed)
     const [signers, missing] = [
-      [{ signer: proposer.address, time: timeText(proposed.observedAt) }],
+      [{ signer: proposer.address, time: formatApiTime(proposed.observedAt) }],
       this.members.flatMap((member) => (member === proposer ? [] : member.address)),
     ]
     const { minimum } = this
-    return this.show(pending({ id, ...statementFields(proposed), signers, missing, refusals: [], minimum }))
+    return this.show(pending({ id, ...toStatementFields(proposed), signers, missing, refusals: [], minimum }))
   }
 
   /** Adds or replaces a statement that is not in the table. */
@@ -281,7 +287,7 @@ export class SampleNetwork extends FakeNode {
       this.pending.set(attestation.id, unstored)
     }
     this.table.isDown = true
-    const since = timeText((roundAt(Date.now(), INTERVAL_MS) - rounds) * INTERVAL_MS)
+    const since = formatApiTime((getRoundAt(Date.now(), INTERVAL_MS) - rounds) * INTERVAL_MS)
     this.described = { outage: { since, waitingRows: this.#unstored.length } }
     this.setHealth('The table cannot be written.')
   }
@@ -303,11 +309,11 @@ export class SampleNetwork extends FakeNode {
       .toSorted((a, b) => Number(a.statement.price - b.statement.price) || (a.id < b.id ? -1 : 1))
     const rounds = Map.groupBy(ascending, ({ statement: { pair, round } }) => `${pair} ${round}`)
     const days: StoredDay[] = []
-    const today = dayOf(roundAt(Date.now(), INTERVAL_MS), constants)
+    const today = getDayOfRound(getRoundAt(Date.now(), INTERVAL_MS), constants)
     const oldest = this.table.rows.at(-1)?.attestation.statement.round ?? this.newest
-    for (let day = dayOf(oldest, constants); day < today; day++) {
+    for (let day = getDayOfRound(oldest, constants); day < today; day++) {
       const contents: RoundContent[] = []
-      for (let round = firstRoundOf(day, constants); round < firstRoundOf(day + 1, constants); round++) {
+      for (let round = getFirstRoundOfDay(day, constants); round < getFirstRoundOfDay(day + 1, constants); round++) {
         for (const pair of this.#pairs) {
           contents.push({ pair, round, ids: rounds.get(`${pair} ${round}`)?.map(({ id }) => id) ?? [] })
         }
@@ -320,7 +326,10 @@ export class SampleNetwork extends FakeNode {
   /** A signer as sentences of a node call it. */
   #called(address: TestSigner['address']): string {
     const members = this.chain.at(-1)?.version.members
-    return signerText({ nameOf: (signer) => members?.find((member) => member.signer === signer)?.name }, address)
+    return formatSignerLabel(
+      { getSignerName: (signer) => members?.find((member) => member.signer === signer)?.name },
+      address,
+    )
   }
 
   #pendingOf(id: string): Pending {
@@ -330,7 +339,7 @@ export class SampleNetwork extends FakeNode {
   }
 
   #removeLast(rounds: number): readonly CommittedRow[] {
-    const first = roundAt(Date.now(), INTERVAL_MS) - rounds
+    const first = getRoundAt(Date.now(), INTERVAL_MS) - rounds
     const { rows } = this.table
     this.table.rows = rows.filter(({ attestation }) => attestation.statement.round < first)
     return rows.slice(0, rows.length - this.table.rows.length)
@@ -340,11 +349,11 @@ export class SampleNetwork extends FakeNode {
     const row = rowOf(signed, signers)
     this.table.rows = [row, ...this.table.rows]
     this.tell({ kind: 'written' })
-    return priceJson(row)
+    return toPriceJson(row)
   }
 
   #fill(rounds: number): void {
-    const last = roundAt(Date.now(), INTERVAL_MS)
+    const last = getRoundAt(Date.now(), INTERVAL_MS)
     const rows: CommittedRow[] = []
     for (let age = rounds - 1; age >= 0; age--) {
       const startMs = (last - age) * INTERVAL_MS

@@ -1,9 +1,9 @@
 import type { CommittedRow, CommittedRound, PriceReader } from '../../src/db/read/price-reader.ts'
-import { proveDay, provePrice, proveRounds, provingDay } from '../../src/db/read/day-proofs.ts'
+import { proveDay, provePrice, proveRounds, createProvingDay } from '../../src/db/read/day-proofs.ts'
 import type { StoredDay } from '../../src/protocol/days/day-json.ts'
 import type { PriceDayProof } from '../../src/protocol/days/day-proof.ts'
-import { rootsOfPairs } from '../../src/protocol/days/day-record.ts'
-import { medianStatement } from '../../src/protocol/median-statement.ts'
+import { computePairRoots } from '../../src/protocol/days/day-record.ts'
+import { selectMedianStatement } from '../../src/protocol/median-statement.ts'
 import { formatPrice } from '../../src/protocol/price.ts'
 import type { Attestation } from '../../src/protocol/statement.ts'
 import { INTERVAL_MS } from './statements.ts'
@@ -27,29 +27,31 @@ export class SampleTable extends FakeTable {
     const day = this.storedDays.find(({ rounds }) => rounds.some(({ ids }) => ids.includes(id)))
     if (day === undefined) return undefined
     const rounds = day.rounds.filter(({ pair }) => pair === statement.pair)
-    const proof = proveDay(day.record, provingDay(day, []))
-    return provePrice({ id, statement }, proveRounds(rounds, rootsOfPairs(day.rounds), proof))
+    const proof = proveDay(day.record, createProvingDay(day, []))
+    return provePrice({ id, statement }, proveRounds(rounds, computePairRoots(day.rounds), proof))
   }
 
-  override async rounds(query: Parameters<PriceReader['rounds']>[0]): ReturnType<PriceReader['rounds']> {
+  override async listRounds(query: Parameters<PriceReader['listRounds']>[0]): ReturnType<PriceReader['listRounds']> {
     this.ask(query)
     const { pair, after, limit } = query
     const rounds = this.roundsWith(pair).filter(({ round }) => round < (after?.round ?? Infinity))
     return { rounds: rounds.slice(0, limit), next: rounds.length > limit ? rounds[limit - 1] : undefined }
   }
 
-  override async roundsOf(rounds: Parameters<PriceReader['roundsOf']>[0]): ReturnType<PriceReader['roundsOf']> {
+  override async getRounds(rounds: Parameters<PriceReader['getRounds']>[0]): ReturnType<PriceReader['getRounds']> {
     this.ask(rounds)
     return rounds.flatMap(({ pair, round }) => this.roundsWith(pair).find((each) => each.round === round) ?? [])
   }
 
-  override async priceAt(query: Parameters<PriceReader['priceAt']>[0]): ReturnType<PriceReader['priceAt']> {
-    const found = await super.priceAt(query)
-    return { ...found, price: found.price && (await this.roundsOf([found.price]))[0] }
+  override async getPriceAt(query: Parameters<PriceReader['getPriceAt']>[0]): ReturnType<PriceReader['getPriceAt']> {
+    const found = await super.getPriceAt(query)
+    return { ...found, price: found.price && (await this.getRounds([found.price]))[0] }
   }
 
   /** Those without any price are left out. */
-  override async days(query: Parameters<PriceReader['days']>[0]): ReturnType<PriceReader['days']> {
+  override async listDailyPrices(
+    query: Parameters<PriceReader['listDailyPrices']>[0],
+  ): ReturnType<PriceReader['listDailyPrices']> {
     this.ask(query)
     const { pair = '', timezone: timeZone, from = '', to = '9999' } = query
     const dayOf = ({ round }: CommittedRound): string =>
@@ -76,7 +78,7 @@ export class SampleTable extends FakeTable {
     return days.filter(({ day }) => day >= from && day < to)
   }
 
-  override async dayProof(attestation: Attestation): ReturnType<PriceReader['dayProof']> {
+  override async findDayProof(attestation: Attestation): ReturnType<PriceReader['findDayProof']> {
     this.ask(attestation)
     return this.proofOf(attestation)
   }
@@ -84,7 +86,7 @@ export class SampleTable extends FakeTable {
 
 /** @param rows - all of a round; none is disputed */
 function medianRound(rows: readonly CommittedRow[]): CommittedRound {
-  const id = medianStatement(rows.map(({ attestation }) => attestation))?.id
+  const id = selectMedianStatement(rows.map(({ attestation }) => attestation))?.id
   const price = rows.find(({ attestation }) => attestation.id === id)
   if (price === undefined) throw new Error('a round without rows')
   const proposals = rows.map(({ attestation: { statement } }) => {

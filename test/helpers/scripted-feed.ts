@@ -1,6 +1,11 @@
 import type { Clock } from '../../src/lib/clock.ts'
-import { type SourceAnswer, SourceError, type SourceErrorCode, type PriceSource } from '../../src/core/price-source.ts'
-import { type Observation, isPriceTextFault, parsePrice } from '../../src/protocol/price.ts'
+import {
+  type SourceResponse,
+  SourceError,
+  type SourceErrorCode,
+  type PriceSource,
+} from '../../src/core/price-source.ts'
+import { type Observation, isPriceParseError, parsePrice } from '../../src/protocol/price.ts'
 
 export interface FeedCall {
   readonly pairs: readonly string[]
@@ -10,7 +15,7 @@ export interface FeedCall {
 }
 
 /** The behaviour of the feed in one call. */
-export type Step = (call: FeedCall, clock: Clock) => Promise<SourceAnswer>
+export type Step = (call: FeedCall, clock: Clock) => Promise<SourceResponse>
 
 /** A feed with scripted behaviour, which records its calls. */
 export class ScriptedFeed implements PriceSource {
@@ -28,7 +33,7 @@ export class ScriptedFeed implements PriceSource {
     this.#script.push(...steps)
   }
 
-  fetch(pairs: readonly string[], signal: AbortSignal): Promise<SourceAnswer> {
+  fetch(pairs: readonly string[], signal: AbortSignal): Promise<SourceResponse> {
     const call = { pairs, signal, atMs: this.#clock.now().monoMs }
     this.calls.push(call)
     const step = this.#script.shift() ?? this.always
@@ -38,7 +43,7 @@ export class ScriptedFeed implements PriceSource {
 
 export function observationOf(pair: string, price: string, observedAtMs: number): Observation {
   const parsed = parsePrice(price)
-  if (isPriceTextFault(parsed)) throw new Error(`${price}: ${parsed}`)
+  if (isPriceParseError(parsed)) throw new Error(`${price}: ${parsed}`)
   return { pair, price: parsed, observedAtMs }
 }
 
@@ -51,7 +56,7 @@ export function priced(options: { readonly price?: string; readonly without?: re
       observations: pairs
         .filter((pair) => !without.includes(pair))
         .map((pair) => observationOf(pair, options.price ?? '3021.455', wallMs)),
-      faults: without.map((pair) => ({ pair, reason: `the source has no ${pair}` })),
+      failures: without.map((pair) => ({ pair, reason: `the source has no ${pair}` })),
     }
   }
 }

@@ -78,7 +78,7 @@ function describeSigning(curve: Secp256k1): void {
       const signature = curve.sign(bytes32(digest), KEY)
       const expected = await signWithViem({ hash: toHex(bytes32(digest)), privateKey: toHex(KEY), to: 'hex' })
       assert.equal(toHex(signature), expected)
-      assert.deepEqual(answerOf(curve, bytes32(digest), signature), { signer: curve.addressOf(KEY) })
+      assert.deepEqual(answerOf(curve, bytes32(digest), signature), { signer: curve.getAddress(KEY) })
     })
   }
 
@@ -124,7 +124,7 @@ function describeRecovery(curve: Secp256k1): void {
     const buffer = Buffer.concat([Buffer.alloc(3, 0xff), DIGEST, KEY, valid, Buffer.alloc(3, 0xff)])
     const before = Buffer.from(buffer)
     const [digest, key, signature] = [buffer.subarray(3, 35), buffer.subarray(35, 67), buffer.subarray(67, 132)]
-    assert.equal(curve.recover(digest, signature), curve.addressOf(key))
+    assert.equal(curve.recover(digest, signature), curve.getAddress(key))
     assert.deepEqual(curve.sign(digest, key), valid)
     assert.deepEqual(buffer, before)
   })
@@ -146,7 +146,7 @@ function describeRecovery(curve: Secp256k1): void {
 
   it('rejects high s, although a signer could be recovered', () => {
     assert.deepEqual(answerOf(curve, DIGEST, twinOf(valid)), { error: 'high-s' })
-    assert.equal(curve.recover(DIGEST, twinOf(valid)), curve.addressOf(KEY))
+    assert.equal(curve.recover(DIGEST, twinOf(valid)), curve.getAddress(KEY))
   })
 
   for (const wrong of [0, 1, 26, 29, 30, 31, 255]) {
@@ -166,7 +166,7 @@ function describeRecovery(curve: Secp256k1): void {
 
   it('recovers another signer or none with the other v', () => {
     const answer = answerOf(curve, DIGEST, signatureOf({ r, s, v: 55 - v }))
-    assert.notDeepEqual(answer, { signer: curve.addressOf(KEY) })
+    assert.notDeepEqual(answer, { signer: curve.getAddress(KEY) })
   })
 
   it('recovers no signer if the public key is the point at infinity', () => {
@@ -202,19 +202,19 @@ function describeRecovery(curve: Secp256k1): void {
 
 function describeAddresses(curve: Secp256k1): void {
   it('returns the same addresses as an independent library', () => {
-    for (const { privateKey, address } of keys) assert.equal(curve.addressOf(privateKey), address)
-    for (const { key, address } of EXTREME_KEYS) assert.equal(curve.addressOf(bytes32(key)), address)
+    for (const { privateKey, address } of keys) assert.equal(curve.getAddress(privateKey), address)
+    for (const { key, address } of EXTREME_KEYS) assert.equal(curve.getAddress(bytes32(key)), address)
   })
 
   for (const { name, key } of IMPOSSIBLE_KEYS) {
     it(`returns no address for ${name}`, () => {
-      assert.equal(curve.addressOf(bytes32(key)), undefined)
+      assert.equal(curve.getAddress(bytes32(key)), undefined)
     })
   }
 
   for (const length of [0, 31, 33]) {
     it(`returns no address for a key of ${length} bytes`, () => {
-      assert.equal(curve.addressOf(new Uint8Array(length).fill(1)), undefined)
+      assert.equal(curve.getAddress(new Uint8Array(length).fill(1)), undefined)
     })
   }
 }

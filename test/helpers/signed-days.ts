@@ -2,9 +2,9 @@ import { InvalidDataError } from '../../src/lib/errors.ts'
 import type { StoredDay } from '../../src/protocol/days/day-json.ts'
 import {
   type PriceDayProof,
-  readSignedRecord,
+  parseSignedRecord,
   validateDaySigners,
-  verifyPriceDay,
+  verifyPriceInclusion,
 } from '../../src/protocol/days/day-proof.ts'
 import {
   type DayNumber,
@@ -12,12 +12,12 @@ import {
   type DayRules,
   type RoundContent,
   type UnsignedDay,
-  createDay,
-  dayOf,
-  hashOfRound,
+  createUnsignedDay,
+  getDayOfRound,
+  hashRoundLeaf,
 } from '../../src/protocol/days/day-record.ts'
 import { fromHex, toHex } from '../../src/protocol/hex.ts'
-import { merklePath } from '../../src/protocol/days/merkle-tree.ts'
+import { computeMerklePath } from '../../src/protocol/days/merkle-tree.ts'
 import { type Attestation, type Round, type StatementId, listSignatures } from '../../src/protocol/statement.ts'
 import { INTERVAL_MS, type TestSigner, alice, bob, carol, testCurve } from './statements.ts'
 
@@ -35,7 +35,7 @@ export function signDay(
     readonly network?: string
   } = {},
 ): StoredDay {
-  const unsigned = createDay(
+  const unsigned = createUnsignedDay(
     { network, day },
     rounds,
     history.map(({ record }) => record),
@@ -47,7 +47,7 @@ export function signDay(
 
 /** A signed record. @throws {InvalidDataError} also when it does not count by these rules */
 export function readCountedRecord(json: unknown, rules: DayRules): DayRecord {
-  const { record, signers } = readSignedRecord(testCurve, json, rules.network)
+  const { record, signers } = parseSignedRecord(testCurve, json, rules.network)
   const fault = validateDaySigners(record, signers, rules)?.error
   if (fault !== undefined) throw new InvalidDataError(fault)
   return record
@@ -55,11 +55,11 @@ export function readCountedRecord(json: unknown, rules: DayRules): DayRecord {
 
 /** What a {@link PriceDayProof} says of a price. @throws {InvalidDataError} when it is none, or does not count by these rules */
 export function readRole(
-  price: Parameters<typeof verifyPriceDay>[1],
+  price: Parameters<typeof verifyPriceInclusion>[1],
   json: unknown,
   rules: DayRules,
-): ReturnType<typeof verifyPriceDay> {
-  return verifyPriceDay(readCountedRecord((json as PriceDayProof | null | undefined)?.signed, rules), price, json)
+): ReturnType<typeof verifyPriceInclusion> {
+  return verifyPriceInclusion(readCountedRecord((json as PriceDayProof | null | undefined)?.signed, rules), price, json)
 }
 
 /** Signs the day of a price, and a later one whose record contains it. */
@@ -80,14 +80,14 @@ export function proveByDay(
   const { network, pair, round } = statement
   const own = { pair, round, ids: [id, ...others] }
   const next = { pair, round: (round + 1) as Round, ids: [] }
-  const day = dayOf(round, { network, intervalMs: INTERVAL_MS })
+  const day = getDayOfRound(round, { network, intervalMs: INTERVAL_MS })
   const signed = signDay(day, [own, next], { signers, network })
   const newest =
     laterSigners && signDay((day + 300) as DayNumber, [next], { signers: laterSigners, history: [signed], network })
   const { record, signatures } = newest ?? signed
   return {
     ids: own.ids,
-    path: merklePath([own, next].map(hashOfRound), hashOfRound(own)).map(toHex),
+    path: computeMerklePath([own, next].map(hashRoundLeaf), hashRoundLeaf(own)).map(toHex),
     record: signed.record,
     historyPath: [],
     signed: { record, signatures: listSignatures(signatures) },

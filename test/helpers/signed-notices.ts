@@ -6,7 +6,7 @@ import { REFUSAL_REASONS, type Refusal, type SignedRefusal } from '../../src/pro
 import type { Secp256k1 } from '../../src/protocol/signature.ts'
 import type { Signature, StatementId } from '../../src/protocol/statement.ts'
 import type { AgreedConstants, NodeReport, NodeStatus, SignedStatus } from '../../src/protocol/status.ts'
-import { refusalData, statusData } from '../../src/protocol/typed-data.ts'
+import { getRefusalDataToSign, getStatusDataToSign } from '../../src/protocol/typed-data.ts'
 import * as fc from './fast-check.ts'
 import { INTERVAL_MS, OBSERVED_AT, type TestSigner, digest, price, statement, testCurve } from './statements.ts'
 
@@ -15,10 +15,10 @@ export function noticeSigner(key: TestSigner, curve: Pick<Secp256k1, 'sign'> = t
   const sign = (hash: Hex): Signature => curve.sign(fromHex(hash), key.privateKey.reveal())
   return {
     signStatus: (signed: NodeStatus): SignedStatus => {
-      return { status: signed, signer: key.address, signature: sign(statusData(signed).digest) }
+      return { status: signed, signer: key.address, signature: sign(getStatusDataToSign(signed).digest) }
     },
     signRefusal: (signed: Refusal): SignedRefusal => {
-      return { refusal: signed, signer: key.address, signature: sign(refusalData(signed).digest) }
+      return { refusal: signed, signer: key.address, signature: sign(getRefusalDataToSign(signed).digest) }
     },
   }
 }

@@ -12,14 +12,14 @@ export class SigningHistoryInMemory implements SigningHistory {
   /** The successful calls of `remember`. */
   readonly writes: (readonly Attestation[])[] = []
 
-  signedIn({ network, pair, round, proposer }: Slot): StatementId | undefined {
+  findSignedInSlot({ network, pair, round, proposer }: Slot): StatementId | undefined {
     return this.#all().find(({ statement }) => {
       const same = statement.network === network && statement.pair === pair
       return same && statement.round === round && statement.proposer === proposer
     })?.id
   }
 
-  lowWaterMark(): Round {
+  getLowWaterMark(): Round {
     return this.mark
   }
 
@@ -28,7 +28,7 @@ export class SigningHistoryInMemory implements SigningHistory {
     this.writes.push(attestations)
   }
 
-  since(network: string, round: Round): Attestation[] {
+  loadSince(network: string, round: Round): Attestation[] {
     return this.#all().filter(({ statement }) => statement.network === network && statement.round >= round)
   }
 

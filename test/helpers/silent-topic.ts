@@ -5,8 +5,8 @@ export const silentTopic: Topic = {
   start: () => undefined,
   stop: () => undefined,
   publish: () => Promise.resolve(0),
-  peers: () => 0,
-  meshPeers: () => 0,
+  countPeers: () => 0,
+  countMeshPeers: () => 0,
   reachesAllPeers: () => false,
   onPeer: () => () => undefined,
 }

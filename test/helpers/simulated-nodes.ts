@@ -1,6 +1,6 @@
 import { setImmediate } from 'node:timers/promises'
 import type { TestContext } from 'node:test'
-import { provedPriceJson } from '../../src/api/price-json.ts'
+import { toProvedPriceJson } from '../../src/api/price-json.ts'
 import type { ListedDays } from '../../src/protocol/days/verify-day.ts'
 import type { StoredDay } from '../../src/protocol/days/day-json.ts'
 import type { Attestation } from '../../src/protocol/statement.ts'
@@ -111,5 +111,5 @@ function daysJson(days: readonly StoredDay[], rows: readonly Attestation[], quer
 }
 
 function jsonOf(attestation: Attestation): unknown {
-  return provedPriceJson({ attestation, excluded: false, lastSignedAtMs: 0, createdAtMs: 0 })
+  return toProvedPriceJson({ attestation, excluded: false, lastSignedAtMs: 0, createdAtMs: 0 })
 }

@@ -3,10 +3,10 @@ import { loadSecp256k1 } from '../../src/keys/native-secp256k1.ts'
 import { SecretValue } from '../../src/lib/secret-value.ts'
 import type { Address } from '../../src/protocol/address.ts'
 import { fromHex } from '../../src/protocol/hex.ts'
-import { type Price, isPriceTextFault, parsePrice } from '../../src/protocol/price.ts'
+import { type Price, isPriceParseError, parsePrice } from '../../src/protocol/price.ts'
 import type { Secp256k1 } from '../../src/protocol/signature.ts'
-import { type Attestation, type PriceStatement, type Round, roundAt } from '../../src/protocol/statement.ts'
-import { statementId } from '../../src/protocol/typed-data.ts'
+import { type Attestation, type PriceStatement, type Round, getRoundAt } from '../../src/protocol/statement.ts'
+import { computeStatementId } from '../../src/protocol/typed-data.ts'
 
 /** The default interval, 10 minutes. */
 export const INTERVAL_MS = 600_000
@@ -28,7 +28,7 @@ export function testSigner(number: number): TestSigner {
   const before = known.get(number)
   if (before !== undefined) return before
   const privateKey = keccak_256(Buffer.from(`gossip-price test key ${number}`))
-  const address = testCurve.addressOf(privateKey)
+  const address = testCurve.getAddress(privateKey)
   if (address === undefined) throw new RangeError(`no key ${number}`)
   const signer = { address, privateKey: new SecretValue(privateKey) }
   known.set(number, signer)
@@ -49,7 +49,7 @@ export const dave = testSigner(4)
 /** Parses a decimal price. */
 export function price(text: string): Price {
   const parsed = parsePrice(text)
-  if (isPriceTextFault(parsed)) throw new RangeError(`${text}: ${parsed}`)
+  if (isPriceParseError(parsed)) throw new RangeError(`${text}: ${parsed}`)
   return parsed
 }
 
@@ -60,7 +60,7 @@ export function statement(overrides: Partial<PriceStatement> = {}): PriceStateme
     network: 'test-network',
     pair: 'ETH-USD',
     price: price('3021.455'),
-    round: roundAt(observedAt, INTERVAL_MS),
+    round: getRoundAt(observedAt, INTERVAL_MS),
     observedAt,
     source: 'coinbase',
     proposer: alice.address,
@@ -72,7 +72,7 @@ export function round(number: number): Round {
   return number as Round
 }
 
-export const digest = statementId
+export const digest = computeStatementId
 
 export type Attest = (signed: PriceStatement, ...signers: readonly TestSigner[]) => Attestation
 

@@ -3,8 +3,8 @@ import type { TestContext } from 'node:test'
 import { API_LIMITS, type ApiLimits } from '../../src/api/access-control.ts'
 import { type ApiComponents, startApiServer } from '../../src/api/api-server.ts'
 import type { ApiServer } from '../../src/api/http-app.ts'
-import type { NodeEvent, NodeView, RowAnswer } from '../../src/api/node-view.ts'
-import { provisionalProof, statementFields, timeText } from '../../src/api/price-json.ts'
+import type { NodeEvent, NodeView, RowLookupResult } from '../../src/api/node-view.ts'
+import { toProvisionalFields, toStatementFields, formatApiTime } from '../../src/api/price-json.ts'
 import type { ApiJson } from '../../src/api/schemas.ts'
 import { TableUnavailableError } from '../../src/core/consensus/price-rows.ts'
 import type {
@@ -15,15 +15,15 @@ import type {
   WrittenRow,
 } from '../../src/db/read/price-reader.ts'
 import { systemClock } from '../../src/lib/clock.ts'
-import { unmeasured } from '../../src/lib/measurements.ts'
+import { noopMetrics } from '../../src/lib/measurements.ts'
 import type { MonitoredNode } from '../../src/monitoring/monitored-node.ts'
 import { formatPrice } from '../../src/protocol/price.ts'
-import type { DayStamp } from '../../src/protocol/days/day-proof.ts'
+import type { DayTimestamp } from '../../src/protocol/days/day-proof.ts'
 import type { DayNumber, SignedDay } from '../../src/protocol/days/day-record.ts'
 import type { Attestation, Round, StatementId } from '../../src/protocol/statement.ts'
-import { statementId } from '../../src/protocol/typed-data.ts'
+import { computeStatementId } from '../../src/protocol/typed-data.ts'
 import type { VersionChain } from '../../src/protocol/members/version-chain.ts'
-import { StatementExplanations } from '../../src/views/statement-explanation.ts'
+import { StatementExplainer } from '../../src/views/statement-explanation.ts'
 import { defer } from './defer.ts'
 import { priceRow } from './price-rows.ts'
 import { RecordingCounters, RecordingLogger } from './recorders.ts'
@@ -44,10 +44,10 @@ const PENDING = statement({ price: price('2999.5') })
 
 export function pending(overrides: Partial<ApiJson<'Statement'>> = {}): ApiJson<'Statement'> {
   return {
-    id: statementId(PENDING),
-    ...statementFields(PENDING),
+    id: computeStatementId(PENDING),
+    ...toStatementFields(PENDING),
     phase: 'collecting',
-    signers: [{ signer: alice.address, time: timeText(OBSERVED_AT + 5) }, { signer: bob.address }],
+    signers: [{ signer: alice.address, time: formatApiTime(OBSERVED_AT + 5) }, { signer: bob.address }],
     missing: [carol.address, dave.address],
     refusals: [{ signer: dave.address, reason: 'deviation', sentence: 'dave saw 3050, 1.7 % away' }],
     minimum: 3,
@@ -61,7 +61,7 @@ export function pending(overrides: Partial<ApiJson<'Statement'>> = {}): ApiJson<
 /** A statement with a quorum whose row is not written yet. */
 export function provisionalStatement(quorum: Attestation): ApiJson<'Statement'> {
   const waits = { phase: 'quorum', quietEndsInMs: 12_001, closesInMs: 60_000, refusals: [] } as const
-  return pending({ id: quorum.id, ...statementFields(quorum.statement), ...waits, ...provisionalProof(quorum) })
+  return pending({ id: quorum.id, ...toStatementFields(quorum.statement), ...waits, ...toProvisionalFields(quorum) })
 }
 
 export function seenNode(overrides: Partial<ApiJson<'Node'>> = {}): ApiJson<'Node'> {
@@ -73,13 +73,13 @@ export function seenNode(overrides: Partial<ApiJson<'Node'>> = {}): ApiJson<'Nod
     connection: 'direct',
     heardAgoMs: 1_200,
     lostTime: null,
-    sentTime: timeText(OBSERVED_AT),
+    sentTime: formatApiTime(OBSERVED_AT),
     uptimeMs: 60_000,
     peers: [SELF],
     clockOffsetMs: -12,
     received: [{ signer: alice.address, statements: 3, signatures: 9 }],
     outbox: 0,
-    lastCommittedTime: timeText(OBSERVED_AT),
+    lastCommittedTime: formatApiTime(OBSERVED_AT),
     historyRoot: `0x${'ab'.repeat(32)}`,
     state: 'here',
     behindBecause: null,
@@ -123,7 +123,7 @@ const NETWORK: ApiJson<'Network'> = {
   names: {},
   health: healthOf([]),
   outage: null,
-  nextPrice: { round: round(OBSERVED_AT / INTERVAL_MS + 1), time: timeText(OBSERVED_AT + INTERVAL_MS + 30_000) },
+  nextPrice: { round: round(OBSERVED_AT / INTERVAL_MS + 1), time: formatApiTime(OBSERVED_AT + INTERVAL_MS + 30_000) },
   clockOffsetMs: 4,
   nodes: [
     seenNode({ state: 'behind', behindBecause: 'It was received 31 s ago.' }),
@@ -135,7 +135,7 @@ const NETWORK: ApiJson<'Network'> = {
   stampRoots: [],
   sources: [
     { name: 'coinbase', pair: 'ETH-USD', price: null, time: null, problem: 'it is unreachable' },
-    { name: 'kraken', pair: 'ETH-USD', price: '3021.455', time: timeText(OBSERVED_AT), problem: null },
+    { name: 'kraken', pair: 'ETH-USD', price: '3021.455', time: formatApiTime(OBSERVED_AT), problem: null },
   ],
 }
 
@@ -143,16 +143,21 @@ const NO_DATABASE = 'The database does not answer.'
 
 /** A writer without waiting rows. @param fault - why the table cannot be written */
 export function idleWriter(fault?: string): MonitoredNode['writer'] {
-  return { depth: () => 0, oldestMs: () => undefined, outageMs: () => undefined, fault: () => fault }
+  return {
+    countWaiting: () => 0,
+    getOldestWaitMs: () => undefined,
+    getOutageMs: () => undefined,
+    getProblem: () => fault,
+  }
 }
 
 /** Those of a node that was started just now. */
-const EXPLANATIONS = new StatementExplanations({
-  pool: { get: () => undefined, heldIds: () => [] },
+const EXPLANATIONS = new StatementExplainer({
+  pool: { get: () => undefined, getIds: () => [] },
   node: {
-    lateSignatures: { of: () => new Map() },
+    lateSignatures: { getArrivalTimes: () => new Map() },
     writer: idleWriter(),
-    reachFault: () => undefined,
+    findReachProblem: () => undefined,
     incompatiblePeers: () => [],
   },
   nodes: () => [],
@@ -178,7 +183,7 @@ export class FakeNode implements NodeView {
     return this.#listeners.size
   }
 
-  readiness(): readonly string[] {
+  getReadinessFailures(): readonly string[] {
     return this.sentences
   }
 
@@ -190,11 +195,11 @@ export class FakeNode implements NodeView {
     return { ...NETWORK, health: healthOf(this.sentences, this.problems), ...this.described }
   }
 
-  statements(): readonly ApiJson<'Statement'>[] {
+  getPendingStatements(): readonly ApiJson<'Statement'>[] {
     return [pending(), provisionalStatement(committed().attestation)]
   }
 
-  why(id: StatementId, row: RowAnswer): ApiJson<'Story'> {
+  explainStatement(id: StatementId, row: RowLookupResult): ApiJson<'Story'> {
     if (id !== pending().id) return EXPLANATIONS.explain(id, row)
     const { pair, price: text, round: number, observedTime, source, proposer, signers, minimum } = pending()
     const signed = signers.map(({ signer }) => signer)
@@ -208,24 +213,24 @@ export class FakeNode implements NodeView {
     }
   }
 
-  whyRound(number: Round, page: PricePage | undefined): ApiJson<'RoundStory'> {
+  explainRound(number: Round, page: PricePage | undefined): ApiJson<'RoundStory'> {
     const rows = page?.prices ?? []
     return {
       round: number,
-      startTime: timeText(number * INTERVAL_MS),
-      endTime: timeText((number + 1) * INTERVAL_MS),
+      startTime: formatApiTime(number * INTERVAL_MS),
+      endTime: formatApiTime((number + 1) * INTERVAL_MS),
       known: this.knowsRounds,
       sentences: ['It is over.', ...(page === undefined ? [NO_DATABASE] : [])],
       statements: [
-        ...(number === pending().round ? [this.why(statementId(PENDING), 'no row')] : []),
-        ...rows.map((row) => this.why(row.attestation.id, row)),
+        ...(number === pending().round ? [this.explainStatement(computeStatementId(PENDING), 'no row')] : []),
+        ...rows.map((row) => this.explainStatement(row.attestation.id, row)),
       ],
       failures: [{ pair: 'ETH-USD', reason: 'too few signatures' }],
     }
   }
 
-  peers(): ApiJson<'Peers'> {
-    const connected = { connectedSince: timeText(OBSERVED_AT), bootstrap: false }
+  getPeers(): ApiJson<'Peers'> {
+    const connected = { connectedSince: formatApiTime(OBSERVED_AT), bootstrap: false }
     const known = { peerId: PEER, signer: bob.address, agent: 'gossip-price/0.1.0', addresses: ['/ip4/10.0.0.1/tcp/1'] }
     const unknown = { peerId: '12D3KooWOther', signer: null, agent: null, addresses: [] }
     return {
@@ -238,15 +243,15 @@ export class FakeNode implements NodeView {
     }
   }
 
-  versions(): VersionChain {
+  getVersions(): VersionChain {
     return this.chain
   }
 
-  signedDays(): readonly SignedDay[] {
+  getSignedDays(): readonly SignedDay[] {
     return this.days
   }
 
-  overdueDays(): [] {
+  getOverdueDays(): [] {
     return []
   }
 
@@ -273,11 +278,11 @@ export class FakeTable implements PriceReader {
   disputed: readonly WrittenRow[] = []
   isDown = false
   /** What it has of signed days, whatever is asked for. */
-  signedDays: Omit<Awaited<ReturnType<PriceReader['signedRounds']>>, 'next'> = { days: [], signed: [] }
+  signedDays: Omit<Awaited<ReturnType<PriceReader['listSignedRounds']>>, 'next'> = { days: [], signed: [] }
   /** The queries so far, in order. */
   readonly asked: unknown[] = []
 
-  async prices(query: Parameters<PriceReader['prices']>[0]): ReturnType<PriceReader['prices']> {
+  async listPrices(query: Parameters<PriceReader['listPrices']>[0]): ReturnType<PriceReader['listPrices']> {
     this.ask(query)
     const { after, limit, fromMs = -Infinity, toMs = Infinity } = query
     const rows = this.rows.filter(
@@ -296,28 +301,28 @@ export class FakeTable implements PriceReader {
     }
   }
 
-  async price(id: string): ReturnType<PriceReader['price']> {
+  async findPrice(id: string): ReturnType<PriceReader['findPrice']> {
     this.ask(id)
     return this.rows.find(({ attestation }) => attestation.id === id)
   }
 
-  async idsFrom(digits: string): ReturnType<PriceReader['idsFrom']> {
+  async findIdsByPrefix(digits: string): ReturnType<PriceReader['findIdsByPrefix']> {
     this.ask(digits)
     return this.rows.map(({ attestation }) => attestation.id).filter((id) => id.startsWith(digits))
   }
 
-  async pricesOf(ids: readonly string[]): ReturnType<PriceReader['pricesOf']> {
+  async getPricesByIds(ids: readonly string[]): ReturnType<PriceReader['getPricesByIds']> {
     this.ask(ids)
     return this.rows.filter(({ attestation }) => ids.includes(attestation.id)).toReversed()
   }
 
-  async changes(): ReturnType<PriceReader['changes']> {
+  async readChanges(): ReturnType<PriceReader['readChanges']> {
     this.ask('changes')
     const written = this.rows.map(({ attestation: { id, statement: row } }) => ({ id, ...row })).toReversed()
     return { nowMs: Date.now(), written, disputed: this.disputed }
   }
 
-  async rounds(query: Parameters<PriceReader['rounds']>[0]): ReturnType<PriceReader['rounds']> {
+  async listRounds(query: Parameters<PriceReader['listRounds']>[0]): ReturnType<PriceReader['listRounds']> {
     this.ask(query)
     const row = { proposer: alice.address, price: '3021' }
     const priced = { price: committed(), isFinal: true }
@@ -335,7 +340,7 @@ export class FakeTable implements PriceReader {
   }
 
   /** The first row of each round has its price. */
-  async roundsOf(rounds: Parameters<PriceReader['roundsOf']>[0]): ReturnType<PriceReader['roundsOf']> {
+  async getRounds(rounds: Parameters<PriceReader['getRounds']>[0]): ReturnType<PriceReader['getRounds']> {
     this.ask(rounds)
     return rounds.flatMap(({ pair, round: number }) => {
       const row = this.rows.find(({ attestation: { statement: each } }) => each.pair === pair && each.round === number)
@@ -343,7 +348,7 @@ export class FakeTable implements PriceReader {
     })
   }
 
-  async priceAt(query: Parameters<PriceReader['priceAt']>[0]): ReturnType<PriceReader['priceAt']> {
+  async getPriceAt(query: Parameters<PriceReader['getPriceAt']>[0]): ReturnType<PriceReader['getPriceAt']> {
     this.ask(query)
     const { pair, timeMs, maxAgeMs = 2 * INTERVAL_MS } = query
     const times = this.rows.map(({ attestation }) => attestation.statement.observedAt)
@@ -361,7 +366,9 @@ export class FakeTable implements PriceReader {
     }
   }
 
-  async days(query: Parameters<PriceReader['days']>[0]): ReturnType<PriceReader['days']> {
+  async listDailyPrices(
+    query: Parameters<PriceReader['listDailyPrices']>[0],
+  ): ReturnType<PriceReader['listDailyPrices']> {
     this.ask(query)
     const day = {
       pair: 'ETH-USD',
@@ -376,7 +383,9 @@ export class FakeTable implements PriceReader {
     return [{ ...day, ...prices }]
   }
 
-  async latest(query: Parameters<PriceReader['latest']>[0]): ReturnType<PriceReader['latest']> {
+  async getLatestRounds(
+    query: Parameters<PriceReader['getLatestRounds']>[0],
+  ): ReturnType<PriceReader['getLatestRounds']> {
     this.ask(query)
     const [newest] = this.rows
     if (newest === undefined) return []
@@ -384,33 +393,37 @@ export class FakeTable implements PriceReader {
     return [{ pair, round: newestRound, price: newest, isFinal: false, median: '3021.455', prices: [newest] }]
   }
 
-  async dayRecords(): ReturnType<PriceReader['dayRecords']> {
+  async listDayRecords(): ReturnType<PriceReader['listDayRecords']> {
     return []
   }
 
-  async dayProof(attestation: Attestation): ReturnType<PriceReader['dayProof']> {
+  async findDayProof(attestation: Attestation): ReturnType<PriceReader['findDayProof']> {
     return proveByDay(attestation)
   }
 
   /** By day. */
-  readonly dayStamps = new Map<DayNumber, DayStamp>()
+  readonly dayStamps = new Map<DayNumber, DayTimestamp>()
 
-  readonly stamps: PriceReader['stamps'] = {
-    days: async () => [...this.dayStamps.keys()],
+  readonly timestamps: PriceReader['timestamps'] = {
+    listDays: async () => [...this.dayStamps.keys()],
     read: async (day) => this.dayStamps.get(day),
-    history: async () => ({}),
+    readHistory: async () => ({}),
   }
 
-  async versions(): ReturnType<PriceReader['versions']> {
+  async listVersions(): ReturnType<PriceReader['listVersions']> {
     return []
   }
 
-  async signedRounds(query: Parameters<PriceReader['signedRounds']>[0]): ReturnType<PriceReader['signedRounds']> {
+  async listSignedRounds(
+    query: Parameters<PriceReader['listSignedRounds']>[0],
+  ): ReturnType<PriceReader['listSignedRounds']> {
     this.ask(query)
     return { ...this.signedDays, next: undefined }
   }
 
-  async signedPairs(days: Parameters<PriceReader['signedPairs']>[0]): ReturnType<PriceReader['signedPairs']> {
+  async listSignedPairs(
+    days: Parameters<PriceReader['listSignedPairs']>[0],
+  ): ReturnType<PriceReader['listSignedPairs']> {
     this.ask(days)
     return ['ETH-USD']
   }
@@ -473,7 +486,7 @@ export async function startApi(t: TestContext, options: TestApiOptions = {}): Pr
   const [logger, counters] = [new RecordingLogger(), new RecordingCounters()]
   const server = await startApiServer(
     {
-      ...unmeasured,
+      ...noopMetrics,
       logger,
       clock: systemClock,
       counters,
@@ -482,7 +495,7 @@ export async function startApi(t: TestContext, options: TestApiOptions = {}): Pr
       files: new Map(),
       ...components,
     },
-    { address: { host, port: 0, tries: 1 }, hosts, boot: 'test', limits: { ...API_LIMITS, ...limits } },
+    { address: { host, port: 0, tries: 1 }, hosts, bootId: 'test', limits: { ...API_LIMITS, ...limits } },
   )
   defer(t, () => server.close())
   return { server, node, table, logger, counters, ask: (path, how) => askAt(server.url, path, how) }

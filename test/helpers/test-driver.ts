@@ -1,6 +1,6 @@
 import { CoSigner } from '../../src/core/consensus/co-signer.ts'
 import { BATCH_PAUSE_MS } from '../../src/core/consensus/statement-batcher.ts'
-import type { OwnObservations } from '../../src/core/consensus/price-check.ts'
+import type { LocalObservations } from '../../src/core/consensus/price-check.ts'
 import { Engine } from '../../src/core/consensus/engine.ts'
 import type { Equivocation } from '../../src/core/consensus/equivocation.ts'
 import { PendingRows } from '../../src/core/consensus/pending-rows.ts'
@@ -8,13 +8,13 @@ import type { PriceRow, WriteOutcome } from '../../src/core/consensus/price-rows
 import { NoticeSigner } from '../../src/core/consensus/notice-signer.ts'
 import { Signer } from '../../src/core/consensus/signer.ts'
 import { createLocalSigner } from '../../src/keys/typed-data-signer.ts'
-import { engineRules } from '../../src/core/consensus/statement-state.ts'
+import { createEngineRules } from '../../src/core/consensus/statement-state.ts'
 import { Emitter } from '../../src/lib/emitter.ts'
 import { EngineDriver } from '../../src/core/engine-driver.ts'
-import { Refuser } from '../../src/p2p/notices/refuser.ts'
+import { RefusalPublisher } from '../../src/p2p/notices/refuser.ts'
 import { logStatements } from '../../src/monitoring/statement-log.ts'
 import type { NodeActivity } from '../../src/core/events.ts'
-import { type NetworkConstants, fixedConstants } from '../../src/protocol/network.ts'
+import { type NetworkConstants, createFixedConstants } from '../../src/protocol/network.ts'
 import type { Observation } from '../../src/protocol/price.ts'
 import type { SignedRefusal } from '../../src/protocol/refusal.ts'
 import { createSignerSet } from '../../src/protocol/signer-set.ts'
@@ -45,9 +45,9 @@ export interface DriverOptions {
   readonly clock?: ManualClock
   readonly logger?: RecordingLogger
   /** @default the price of `sees` */
-  readonly near?: OwnObservations['near']
+  readonly near?: LocalObservations['getNearest']
   /** @default finds nothing, immediately */
-  readonly lookAgain?: OwnObservations['lookAgain']
+  readonly lookAgain?: LocalObservations['recheck']
   readonly onPublished?: (attestation: Attestation | undefined, attempt: number) => void
   readonly onRefused?: (refusal: SignedRefusal) => void
 }
@@ -67,7 +67,7 @@ export function createDriver(
   }: DriverOptions = {},
 ) {
   const memory = new SigningHistoryInMemory()
-  const engine = new Engine(engineRules(fixedConstants(rules)))
+  const engine = new Engine(createEngineRules(createFixedConstants(rules)))
   const key = createLocalSigner(curve, signerKey)
   const signer = new Signer({ history: memory, clock, logger }, { key, intervalMs: rules.intervalMs })
   const published: StatementId[] = []
@@ -87,12 +87,12 @@ export function createDriver(
   const pendingRows = new PendingRows({ store, clock, counters, logger })
   let own = price('3021.455')
   const events = new Emitter<NodeActivity>(logger)
-  const fixed = fixedConstants(rules)
+  const fixed = createFixedConstants(rules)
   const { pool } = engine
   const publish = (id: StatementId, attempt: number): void => {
     published.push(id)
     pendingRows.flush()
-    const attestation = pool.get(id)?.attestation()
+    const attestation = pool.get(id)?.toAttestation()
     sent.push(attestation)
     onDisk.push(store.signaturesOf(id))
     onPublished?.(attestation, attempt)
@@ -101,14 +101,14 @@ export function createDriver(
     {
       engine,
       signer,
-      clockMonitor: { fault: () => clockWatch.said },
+      clockMonitor: { getProblem: () => clockWatch.said },
       publisher: { announce: (id) => publish(id, 0), resend: publish },
       coSigner: new CoSigner(
         {
           signer,
           observations: {
-            near: near ?? (async (pair, { observedAtMs }) => ({ pair, price: own, observedAtMs })),
-            lookAgain,
+            getNearest: near ?? (async (pair, { observedAtMs }) => ({ pair, price: own, observedAtMs })),
+            recheck: lookAgain,
           },
           clock,
           pool,
@@ -119,7 +119,7 @@ export function createDriver(
         fixed,
       ),
       refuser: Object.assign(
-        new Refuser(
+        new RefusalPublisher(
           {
             noticeSigner: new NoticeSigner(key),
             topic: silentTopic,
@@ -147,7 +147,7 @@ export function createDriver(
         },
       },
       evidence: {
-        keep: async (equivocation) => {
+        save: async (equivocation) => {
           if (disk.refuses !== undefined) throw disk.refuses
           evidence.push(equivocation)
         },
@@ -159,14 +159,14 @@ export function createDriver(
     },
     fixed,
   )
-  logStatements({ events, signer, reachFault: () => undefined, constants: fixed, clock, counters, logger })
+  logStatements({ events, signer, findReachProblem: () => undefined, constants: fixed, clock, counters, logger })
   /** Takes up pending rows, as after a restart. */
   const restore = (): void => {
     for (const row of pendingRows.restore(fixed)) driver.handle({ kind: 'pending-row', row })
   }
   /** Publishes again what was signed before a restart. */
   const republish = (): void => {
-    for (const attestation of signer.unfinished(fixed)) driver.handle({ kind: 'restored', attestation })
+    for (const attestation of signer.loadUnfinished(fixed)) driver.handle({ kind: 'restored', attestation })
   }
   const sees = (text: string): void => {
     own = price(text)

@@ -67,7 +67,7 @@ export class TestEngine {
     const atMs = this.clock.now().monoMs - this.#startMs
     for (const effect of effects) this.effects.push({ atMs, effect })
     this.#cancelWake?.()
-    const delayMs = this.engine.nextDelayMs(this.clock.now())
+    const delayMs = this.engine.getNextTickDelayMs(this.clock.now())
     this.#cancelWake = delayMs === undefined ? undefined : this.clock.after(delayMs, () => this.#wake())
     return effects.filter(({ kind }) => kind !== 'held' && kind !== 'signature')
   }

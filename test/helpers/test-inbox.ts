@@ -10,7 +10,7 @@ import {
   PriceMessage,
   type WireAttestation,
   type WireMessage,
-  wireAttestation,
+  toWireAttestation,
 } from '../../src/core/gossip/price-message.ts'
 import { createSignerSet } from '../../src/protocol/signer-set.ts'
 import type { Attestation } from '../../src/protocol/statement.ts'
@@ -75,7 +75,7 @@ export function createTestInbox(
     {
       pool: engine.pool,
       verifier: new SignatureVerifier({ curve, yieldToEventLoop }),
-      signersOf: () => [],
+      getPeerSigners: () => [],
       clock,
       deliver(attestations, { reemit }) {
         deliveries.push({ attestations, reemit })
@@ -93,7 +93,7 @@ export function createTestInbox(
   )
   const openInbox = (topic: Topic): Inbox =>
     new Inbox(
-      { scores, incompatiblePeers: { validated: () => undefined }, clock, counters, logger },
+      { scores, incompatiblePeers: { recordValidation: () => undefined }, clock, counters, logger },
       { topic, label: 'prices', validator },
     )
   const behind = openInbox(silentTopic)
@@ -111,7 +111,7 @@ export function message(
     version: WIRE_VERSION,
     network: statement().network,
     attempt: 0,
-    attestations: attestations.map((one) => ('id' in one ? wireAttestation(one) : one)),
+    attestations: attestations.map((one) => ('id' in one ? toWireAttestation(one) : one)),
     ...overrides,
   })
 }

@@ -1,6 +1,6 @@
 import type { Membership, MembershipControl } from '../../src/members/membership.ts'
 import type { Address } from '../../src/protocol/address.ts'
-import { type Member, type NetworkChange, changeId } from '../../src/protocol/members/network-version.ts'
+import { type Member, type NetworkChange, getChangeId } from '../../src/protocol/members/network-version.ts'
 import type { VersionId } from '../../src/protocol/members/network-version.ts'
 import { round, testSigners } from './statements.ts'
 
@@ -54,7 +54,7 @@ export class TestControl implements MembershipControl {
     this.state = state
   }
 
-  async membership(): Promise<Membership> {
+  async getMembership(): Promise<Membership> {
     return this.state
   }
 
@@ -62,7 +62,7 @@ export class TestControl implements MembershipControl {
     if (this.fault !== undefined) throw this.fault
     this.approved.push(change)
     const { own, pending } = this.state
-    const id = changeId(change)
+    const id = getChangeId(change)
     const known = pending.find((each) => each.id === id) ?? { id, change, approvedBy: [], comesFirst: false }
     const others = pending.filter((each) => each.id !== id)
     this.state = { ...this.state, pending: [...others, { ...known, approvedBy: [...known.approvedBy, own] }] }

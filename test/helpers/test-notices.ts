@@ -5,7 +5,7 @@ import { SignatureVerifier } from '../../src/core/gossip/signature-verifier.ts'
 import { StatusReceiver } from '../../src/p2p/notices/status-receiver.ts'
 import type { ValidationResult } from '../../src/core/gossip/validation-result.ts'
 import { fromHex } from '../../src/protocol/hex.ts'
-import { agreedConstants, fixedConstants } from '../../src/protocol/network.ts'
+import { toAgreedConstants, createFixedConstants } from '../../src/protocol/network.ts'
 import type { Refusal, SignedRefusal } from '../../src/protocol/refusal.ts'
 import { createSignerSet } from '../../src/protocol/signer-set.ts'
 import type { NodeStatus, SignedStatus } from '../../src/protocol/status.ts'
@@ -30,8 +30,8 @@ const RECORD = {
   signers: createSignerSet(ALLOWED.map(({ address }) => ({ address, fromRound: undefined, toRound: undefined }))),
 }
 /** The constants of the node under test, and as statuses carry them. */
-export const OWN_CONSTANTS = fixedConstants(RECORD)
-export const CONSTANTS = agreedConstants(RECORD)
+export const OWN_CONSTANTS = createFixedConstants(RECORD)
+export const CONSTANTS = toAgreedConstants(RECORD)
 
 export const SELF_INSTANCE = `0x${'5e'.repeat(16)}` as const
 
@@ -98,7 +98,7 @@ export function createTestNotices(): TestNotices {
     intervalMs: RULES.intervalMs,
     signers: createSignerSet(ALLOWED.map(({ address }) => ({ address, fromRound: undefined, toRound: undefined }))),
   }
-  const components = { scores, incompatiblePeers: { validated: () => undefined }, clock, counters, logger }
+  const components = { scores, incompatiblePeers: { recordValidation: () => undefined }, clock, counters, logger }
   const receiver = new StatusReceiver({
     clock,
     counters,

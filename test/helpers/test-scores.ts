@@ -36,7 +36,7 @@ export function createTestScores(
     {
       counters,
       logger,
-      signersOf: (peerId) => (signerPeers.has(peerId) ? [`signer of ${peerId}`] : []),
+      getPeerSigners: (peerId) => (signerPeers.has(peerId) ? [`signer of ${peerId}`] : []),
       wasSignerPeer: (peerId) => formerPeers.has(peerId),
       connectedPeers: () => connected,
       hangUp: (peerId) => void hungUp.push(peerId),
@@ -50,5 +50,5 @@ export function createTestScores(
 
 /** Uses up the time budget for verifying messages of unknown peers. */
 export function useUpTimeBudget({ scores, clock }: Pick<TestScores, 'scores' | 'clock'>, ms = 60_000): void {
-  scores.senderOf('unknown peer').budget?.spend(() => clock.compute(ms))
+  scores.createSender('unknown peer').budget?.spend(() => clock.compute(ms))
 }

@@ -9,14 +9,14 @@ import type { RequestStreams } from '../../src/p2p/sync/request-streams.ts'
 import { SyncError } from '../../src/p2p/sync/sync-error.ts'
 import {
   SYNC_PROTOCOL,
-  type SyncAnswer,
-  type SyncQuestion,
-  decodeAnswer,
-  decodeQuestion,
-  encodeAnswer,
+  type SyncResponse,
+  type SyncRequest,
+  decodeSyncResponse,
+  decodeSyncRequest,
+  encodeSyncResponse,
 } from '../../src/p2p/sync/sync-messages.ts'
 import type { Hex } from '../../src/protocol/hex.ts'
-import { type NetworkConstants, fixedConstants } from '../../src/protocol/network.ts'
+import { type NetworkConstants, createFixedConstants } from '../../src/protocol/network.ts'
 import { createSignerSet } from '../../src/protocol/signer-set.ts'
 import type { Attestation } from '../../src/protocol/statement.ts'
 import { RULES, attestFake } from './test-engine.ts'
@@ -43,14 +43,14 @@ export function committed(roundsAgo: number, { signers = 3 }: { readonly signers
 }
 
 /** Decodes a response, which must be valid. */
-export function answerIn(bytes: Uint8Array): SyncAnswer {
-  const answer = decodeAnswer(bytes, CONSTANTS)
+export function answerIn(bytes: Uint8Array): SyncResponse {
+  const answer = decodeSyncResponse(bytes, CONSTANTS)
   return typeof answer === 'string' ? assert.fail(answer) : answer
 }
 
 /** Mocked streams to peers, by name. They record all requests. */
 export class FakeStreams implements RequestStreams {
-  readonly asked: { readonly peerId: string; readonly question: SyncQuestion }[] = []
+  readonly asked: { readonly peerId: string; readonly question: SyncRequest }[] = []
   readonly #peers = new Map<string, (request: Uint8Array) => Promise<Uint8Array | undefined>>()
   readonly #listeners = new Set<(peerId: string) => void>()
 
@@ -66,11 +66,11 @@ export class FakeStreams implements RequestStreams {
   }
 
   /** Connects a peer with arbitrary answers. */
-  connectLiar(peerId: string, answerTo: (question: SyncQuestion) => SyncAnswer | Uint8Array | undefined): void {
+  connectLiar(peerId: string, answerTo: (question: SyncRequest) => SyncResponse | Uint8Array | undefined): void {
     this.connect(peerId, async (bytes) => {
-      const question = decodeQuestion(bytes, CONSTANTS)
+      const question = decodeSyncRequest(bytes, CONSTANTS)
       const answer = typeof question === 'string' ? undefined : answerTo(question)
-      return answer === undefined || answer instanceof Uint8Array ? answer : encodeAnswer(answer, CONSTANTS)
+      return answer === undefined || answer instanceof Uint8Array ? answer : encodeSyncResponse(answer, CONSTANTS)
     })
   }
 
@@ -84,7 +84,7 @@ export class FakeStreams implements RequestStreams {
   }
 
   async request(peerId: string, bytes: Uint8Array): Promise<Uint8Array> {
-    const question = decodeQuestion(bytes, CONSTANTS)
+    const question = decodeSyncRequest(bytes, CONSTANTS)
     if (typeof question !== 'string') this.asked.push({ peerId, question })
     const response = await this.#peers.get(peerId)?.(bytes)
     if (response === undefined) throw new SyncError('broken', 'there is no response')
@@ -125,21 +125,21 @@ export function createTestSync({ historyMs = Infinity, server: name, serving }: 
   const streams = new FakeStreams()
   const table = Object.assign(new HistoryInMemory(), { server: name })
   const blamed: { readonly peerId: string; readonly code: string }[] = []
-  const blame: SyncPeerComponents['blame'] = (peerId, fault) => {
+  const blame: SyncPeerComponents['penalize'] = (peerId, fault) => {
     blamed.push({ peerId, code: fault.code })
     scores.penalize(peerId, fault)
   }
-  const constants = fixedConstants(CONSTANTS)
-  const client = { streams, clock, counters, blame, constants }
+  const constants = createFixedConstants(CONSTANTS)
+  const client = { streams, clock, counters, penalize: blame, constants }
   const respond = createSyncServer(
     {
       constants,
       pending: engine.pool,
       history: historyMs === 0 ? undefined : table,
       table,
-      signersOf: (peerId) => (signerPeers.has(peerId) ? [`signer of ${peerId}`] : []),
+      getSigners: (peerId) => (signerPeers.has(peerId) ? [`signer of ${peerId}`] : []),
       scores,
-      blame: (peerId, fault) => scores.penalize(peerId, fault),
+      penalize: (peerId, fault) => scores.penalize(peerId, fault),
       clock,
       counters,
       logger,

@@ -1,7 +1,7 @@
 import type { NodeEvent } from '../../src/api/node-view.ts'
 import type { ApiJson } from '../../src/api/schemas.ts'
 import { type NetworkViewOptions, createNetworkView } from '../../src/views/network-view.ts'
-import type { ReadinessFault } from '../../src/monitoring/readiness.ts'
+import type { ReadinessProblem } from '../../src/monitoring/readiness.ts'
 import type { PriceProblems } from '../../src/views/price-health.ts'
 import type { ManualClock } from './manual-clock.ts'
 import { RecordingLogger } from './recorders.ts'
@@ -13,7 +13,7 @@ export function createTestView(clock: ManualClock, options: Partial<NetworkViewO
   const state = {
     published: [] as NodeEvent[],
     logger: new RecordingLogger(),
-    faults: (): readonly ReadinessFault[] => [],
+    faults: (): readonly ReadinessProblem[] => [],
     priceProblems: { problems: [], notSigning: [] } as PriceProblems,
     shown: (): readonly ApiJson<'Node'>[] => [],
     checks: 0,
@@ -37,11 +37,13 @@ export function createTestView(clock: ManualClock, options: Partial<NetworkViewO
       ...options,
     },
     {
-      directory: { signerOf: (peerId) => (peerId.startsWith('signer') ? (`0x${'1'.repeat(40)}` as never) : undefined) },
-      seen: { noteConnection: () => undefined },
-      readinessFaults: () => state.faults(),
-      priceHealth: { check: () => Promise.resolve(), current: () => state.priceProblems },
-      ownPart: () => ({ self: alice.address, role: 'signer', nodes: state.shown(), ...nothing }),
+      directory: {
+        findSigner: (peerId) => (peerId.startsWith('signer') ? (`0x${'1'.repeat(40)}` as never) : undefined),
+      },
+      seen: { recordConnection: () => undefined },
+      getReadinessProblems: () => state.faults(),
+      priceHealth: { check: () => Promise.resolve(), getProblems: () => state.priceProblems },
+      describeRole: () => ({ self: alice.address, role: 'signer', nodes: state.shown(), ...nothing }),
       onCheck: () => void (state.checks += 1),
     },
   )

@@ -53,7 +53,7 @@ export class ScriptedTable implements PriceTable {
     )
   }
 
-  async contents(rounds: RoundRange): Promise<TableContents> {
+  async readContents(rounds: RoundRange): Promise<TableContents> {
     this.reads.push(rounds)
     await this.gate
     if (this.fault !== undefined) throw this.fault

@@ -7,9 +7,9 @@ import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { buffer } from 'node:stream/consumers'
 import type { TestContext } from 'node:test'
-import type { DayStamp } from '../../src/protocol/days/day-proof.ts'
+import type { DayTimestamp } from '../../src/protocol/days/day-proof.ts'
 import { toBase64, toHex } from '../../src/protocol/hex.ts'
-import { timeStampRequest } from '../../src/protocol/stamps/time-stamp.ts'
+import { encodeTimestampRequest } from '../../src/protocol/stamps/time-stamp.ts'
 import { defer } from './defer.ts'
 import { temporaryDirectory } from './temporary-directory.ts'
 
@@ -132,9 +132,9 @@ export class TimeStampAuthority {
   }
 
   /** Stamps a text, as a node has it done. */
-  stampText(text: string): DayStamp {
+  stampText(text: string): DayTimestamp {
     const hash = toHex(createHash('sha256').update(text).digest())
-    return { text, token: toBase64(this.stamp(timeStampRequest(hash, '0x0123456789abcdef'))) }
+    return { text, token: toBase64(this.stamp(encodeTimestampRequest(hash, '0x0123456789abcdef'))) }
   }
 
   #openssl(...options: readonly string[]): Buffer {

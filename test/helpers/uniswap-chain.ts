@@ -191,7 +191,7 @@ export class Provider {
     if (this.requests.push(method) > this.quota)
       throw new RpcFault({ code: -32_000, message: `${this.url} is used up` })
     if (method === 'eth_chainId') return `0x${this.chainId.toString(16)}`
-    const head = Number(await this.#dev.number('eth_blockNumber')) - this.lag
+    const head = Number(await this.#dev.callForNumber('eth_blockNumber')) - this.lag
     if (params[0] === 'latest') return this.#dev.call(method, `0x${head.toString(16)}`, false)
     if (method !== 'eth_call') return this.#dev.call(method, ...params)
     const { blockHash } = params[1] as { readonly blockHash: string }

@@ -4,9 +4,9 @@ import {
   type NetworkVersion,
   NO_VERSION,
   applyChange,
-  changeId,
-  changeOf,
-  versionId,
+  getChangeId,
+  getVersionChange,
+  getVersionId,
 } from '../../src/protocol/members/network-version.ts'
 import type { Approval, SignedApproval } from '../../src/protocol/members/approval.ts'
 import type { Round } from '../../src/protocol/statement.ts'
@@ -14,7 +14,7 @@ import type { SignedVersion, VersionChain } from '../../src/protocol/members/ver
 import { INTERVAL_MS, type TestSigner, alice, bob, carol, testCurve } from './statements.ts'
 
 export function signVersion(version: NetworkVersion, signers: readonly TestSigner[]): SignedVersion {
-  const id = versionId(version)
+  const id = getVersionId(version)
   const sign = ({ address, privateKey }: TestSigner) =>
     [address, testCurve.sign(fromHex(id), privateKey.reveal())] as const
   return { id, version, signatures: new Map(signers.map(sign)) }
@@ -56,7 +56,7 @@ export function nextVersion(
 ): SignedVersion {
   const { firstRound, number = parent.number + 1, ...changed } = change
   const at = { number, firstRound: firstRound as Round }
-  return signVersion(applyChange(parent, { ...changeOf(parent), ...changed }, at), signers)
+  return signVersion(applyChange(parent, { ...getVersionChange(parent), ...changed }, at), signers)
 }
 
 /** The approval of a change after `parent` in attempt 5, which alice leads. Its signature is not valid. */
@@ -68,7 +68,7 @@ export function approvalBy(
     ...changed
   }: { readonly parent: SignedVersion; readonly change: NetworkChange } & Partial<Omit<Approval, 'parent' | 'change'>>,
 ): SignedApproval {
-  const attempt = { network: parent.version.network, parent: parent.id, change: changeId(change) }
+  const attempt = { network: parent.version.network, parent: parent.id, change: getChangeId(change) }
   const signed = { signedNumber: 0, signedChange: NO_VERSION }
   const approval = { ...attempt, number: 5, leader: alice.address, ...signed, ...changed }
   return { approval, signer, signature: new Uint8Array(65) }

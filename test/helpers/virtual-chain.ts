@@ -78,7 +78,7 @@ export class VirtualChain {
 
   async #makeBlocks(): Promise<number> {
     // Contracts were deployed in earlier ones.
-    this.#number ||= Number(await this.dev.number('eth_blockNumber'))
+    this.#number ||= Number(await this.dev.callForNumber('eth_blockNumber'))
     const { blockMs, isOnDemand } = this.setting
     const dueMs = Math.floor((this.#nowMs - this.#blockMs) / blockMs) * blockMs
     if (!this.isRunning) this.#hasHalted = true
@@ -160,9 +160,10 @@ export class VirtualChain {
     }
     for (const { hash, from, to, nonce, input } of block.transactions) {
       this.#pool.delete(`${from} ${BigInt(nonce)}`)
-      if (rollupFee > 0n) await this.setBalance(from, (await this.dev.number('eth_getBalance', from, tag)) - rollupFee)
+      if (rollupFee > 0n)
+        await this.setBalance(from, (await this.dev.callForNumber('eth_getBalance', from, tag)) - rollupFee)
       const observedAt = Number(BigInt(`0x${input.slice(74, 138)}`))
-      const stored = await new FeedContract(this.dev, to).latest(tag)
+      const stored = await new FeedContract(this.dev, to).readLatestPrice(tag)
       this.payments.push({ hash, from, to, observedAt, nonce: BigInt(nonce), blockMs: atMs, stored })
     }
   }

@@ -1,4 +1,4 @@
-import { provisionalProof } from '../../src/api/price-json.ts'
+import { toProvisionalFields } from '../../src/api/price-json.ts'
 import type { Attestation } from '../../src/protocol/statement.ts'
 import { NodeRequestError } from '../../src/push/network-members.ts'
 
@@ -32,5 +32,5 @@ export class VirtualNode {
 }
 
 function formatList(rows: readonly Attestation[]): unknown {
-  return { prices: rows.map((row) => ({ proof: provisionalProof(row).proof })) }
+  return { prices: rows.map((row) => ({ proof: toProvisionalFields(row).proof })) }
 }

@@ -7,15 +7,15 @@ import { PendingRows, type PendingRowStore } from '../../src/core/consensus/pend
 import type { PriceTable, WriteOutcome } from '../../src/core/consensus/price-rows.ts'
 import { Signer } from '../../src/core/consensus/signer.ts'
 import { createLocalSigner } from '../../src/keys/typed-data-signer.ts'
-import { engineRules } from '../../src/core/consensus/statement-state.ts'
+import { createEngineRules } from '../../src/core/consensus/statement-state.ts'
 import { NodeDisk } from '../../src/db/disk/node-disk.ts'
 import { TableWriter } from '../../src/core/table-writer.ts'
 import { systemClock } from '../../src/lib/clock.ts'
 import { Emitter } from '../../src/lib/emitter.ts'
 import { EngineDriver } from '../../src/core/engine-driver.ts'
 import type { NodeActivity } from '../../src/core/events.ts'
-import { fixedConstants } from '../../src/protocol/network.ts'
-import { type Attestation, type StatementId, slotOf } from '../../src/protocol/statement.ts'
+import { createFixedConstants } from '../../src/protocol/network.ts'
+import { type Attestation, type StatementId, getSlotKey } from '../../src/protocol/statement.ts'
 import { createKeyedHashCurve } from './keyed-hash-curve.ts'
 import { RecordingCounters, RecordingLogger } from './recorders.ts'
 import { alice, attestBy, bob, carol, dave, price, statement } from './statements.ts'
@@ -51,16 +51,16 @@ const clock = systemClock
 const logger = new RecordingLogger()
 const counters = new RecordingCounters()
 const pairs = Array.from({ length: PAIRS }, (_, index) => `P${index}-USD`)
-const constants = fixedConstants(
+const constants = createFixedConstants(
   networkOf({ network: 'test-network', signers: 4, pairs, quietPeriodMs: 20, minimumSigners: 3 }),
 )
 
 const disk = new NodeDisk({ clock, logger }, { directory })
-const memory = disk.signingHistory(alice.address, { isNew: true })
+const memory = disk.openSigningHistory(alice.address, { isNew: true })
 const store: PendingRowStore = {
-  waiting: () => disk.pendingRows.waiting(),
-  parked: () => disk.pendingRows.parked(),
-  lost: () => [],
+  loadWaiting: () => disk.pendingRows.loadWaiting(),
+  countParked: () => disk.pendingRows.countParked(),
+  findLost: () => [],
   write(changes) {
     disk.pendingRows.write(changes)
     for (const { attestation } of changes.keep) say(`kept ${attestation.id}`)
@@ -84,7 +84,13 @@ const table: PriceTable = {
     })
     return new Map(await Promise.all(outcomes))
   },
-  contents: async () => ({ committed: new Set(), disputed: new Set(), server: '0x00', removals: '', insertions: 0 }),
+  readContents: async () => ({
+    committed: new Set(),
+    disputed: new Set(),
+    server: '0x00',
+    removals: '',
+    insertions: 0,
+  }),
 }
 const writer = new TableWriter({
   table,
@@ -100,17 +106,17 @@ const writer = new TableWriter({
 })
 
 const send = ({ id, statement: sent, signatures }: Attestation): void => {
-  const own = signatures.has(alice.address) ? slotOf(sent) : '-'
+  const own = signatures.has(alice.address) ? getSlotKey(sent) : '-'
   say(`sent ${id} ${signatures.size} ${own}`)
 }
-const engine = new Engine(engineRules(constants))
+const engine = new Engine(createEngineRules(constants))
 const key = createLocalSigner(curve, alice)
 const signer = new Signer({ history: memory, clock, logger }, { key, intervalMs: constants.intervalMs })
 const { pool } = engine
 const publish = (id: StatementId): void => {
   clock.after(0, () => {
     pendingRows.flush()
-    const attestation = pool.get(id)?.attestation()
+    const attestation = pool.get(id)?.toAttestation()
     if (attestation !== undefined) send(attestation)
   })
 }
@@ -118,14 +124,14 @@ const driver = new EngineDriver(
   {
     engine,
     signer,
-    clockMonitor: { fault: () => undefined },
+    clockMonitor: { getProblem: () => undefined },
     publisher: { announce: publish, resend: publish },
     coSigner: new CoSigner(
       {
         signer,
         observations: {
-          near: async (pair, { observedAtMs }) => ({ pair, price: price(`${run + 2}`), observedAtMs }),
-          lookAgain: async () => undefined,
+          getNearest: async (pair, { observedAtMs }) => ({ pair, price: price(`${run + 2}`), observedAtMs }),
+          recheck: async () => undefined,
         },
         clock,
         pool,
@@ -138,7 +144,7 @@ const driver = new EngineDriver(
     refuser: { refuse: () => Promise.resolve() },
     pendingRows,
     writer,
-    evidence: { keep: () => Promise.resolve() },
+    evidence: { save: () => Promise.resolve() },
     clock,
     counters,
     events: new Emitter<NodeActivity>(logger),
@@ -149,13 +155,13 @@ const driver = new EngineDriver(
 
 say(
   `owes ${disk.pendingRows
-    .waiting()
+    .loadWaiting()
     .map(({ attestation }) => attestation.id)
     .join(' ')}`,
 )
 for (const row of pendingRows.restore(constants)) driver.handle({ kind: 'pending-row', row })
 writer.start()
-for (const attestation of signer.unfinished(constants)) driver.handle({ kind: 'restored', attestation })
+for (const attestation of signer.loadUnfinished(constants)) driver.handle({ kind: 'restored', attestation })
 say('started')
 
 for (const pair of run < 0 ? [] : pairs.slice(Math.max(0, run * NEW_PAIRS_A_RUN - OVERLAP))) {
@@ -169,8 +175,8 @@ for (const pair of run < 0 ? [] : pairs.slice(Math.max(0, run * NEW_PAIRS_A_RUN 
   await nextTurn()
   receive(attest(steadily, dave))
   await own
-  const made = memory.signedIn(statement({ ...now, proposer: alice.address }))
-  const mine = memory.since('test-network', statement(now).round).find(({ id }) => id === made)
+  const made = memory.findSignedInSlot(statement({ ...now, proposer: alice.address }))
+  const mine = memory.loadSince('test-network', statement(now).round).find(({ id }) => id === made)
   if (mine !== undefined) receive(attest(mine.statement, alice, bob, carol))
   await clock.sleep(1)
 }

@@ -13,8 +13,8 @@ import {
   startApi,
 } from '../helpers/test-api.ts'
 import { PACKAGE_DIRECTORY } from '../../src/version.ts'
-import { findLargeFiles, loadAssets } from '../../src/web/assets.ts'
-import { dayOf } from '../../src/protocol/days/day-record.ts'
+import { listLargeFiles, loadAssets } from '../../src/web/assets.ts'
+import { getDayOfRound } from '../../src/protocol/days/day-record.ts'
 import { signDay } from '../helpers/signed-days.ts'
 import { listSignedDays } from '../helpers/signed-rounds.ts'
 import { Contract } from '../helpers/api-contract.ts'
@@ -36,7 +36,7 @@ async function startWithContract(
 function showSignedDay(node: TestApi['node'], table: TestApi['table']): void {
   const { attestation } = committed()
   const { pair, round } = attestation.statement
-  const day = signDay(dayOf(round, node), [{ pair, round, ids: [id] }])
+  const day = signDay(getDayOfRound(round, node), [{ pair, round, ids: [id] }])
   node.days = [day]
   table.signedDays = listSignedDays([day], { all: [day], rows: [attestation] }) as typeof table.signedDays
   table.dayStamps.set(day.record.day, { text: JSON.stringify(table.signedDays.signed[0]), token: '' })
@@ -210,7 +210,7 @@ describe('the OpenAPI document', () => {
 
 describe('GET /docs', () => {
   it("loads only the node's own files, and relaxes the content security policy only for data: images", async (t) => {
-    const { ask } = await startApi(t, { components: { files: [...(await loadAssets()), ...(await findLargeFiles())] } })
+    const { ask } = await startApi(t, { components: { files: [...(await loadAssets()), ...(await listLargeFiles())] } })
     const { status, headers, body } = await ask('/docs')
     assert.equal(status, 200)
     assert.equal(headers['content-type'], 'text/html; charset=utf-8')
@@ -225,7 +225,7 @@ describe('GET /docs', () => {
   it('does not keep Swagger UI in memory', async () => {
     const inMemory = [...(await loadAssets()).keys()]
     assert.doesNotMatch(inMemory.join(), /swagger/)
-    assert.equal(typeof (await findLargeFiles()).get('/swagger-ui-bundle.js'), 'function')
+    assert.equal(typeof (await listLargeFiles()).get('/swagger-ui-bundle.js'), 'function')
   })
 
   it('leaves Swagger UI out of the package archive', async () => {
@@ -640,7 +640,7 @@ describe('invalid input', () => {
 
   it('an internal error returns 500 without details, and is logged', async (t) => {
     const { ask, contract, node, logger } = await startWithContract(t)
-    t.mock.method(node, 'peers', () => {
+    t.mock.method(node, 'getPeers', () => {
       throw new Error('secret internal detail')
     })
     const answer = await ask('/v1/peers')

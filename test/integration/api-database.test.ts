@@ -131,7 +131,7 @@ describe('the API with a Postgres database', () => {
   it('returns rows by id, oldest observed first, and none of another network', async (t) => {
     const { reader, url } = await startOnDatabase(t)
     const ids = ROWS.map(({ attestation }) => attestation.id)
-    const found = await reader.pricesOf([...ids, `0x${'0'.repeat(64)}` as (typeof ids)[number]])
+    const found = await reader.getPricesByIds([...ids, `0x${'0'.repeat(64)}` as (typeof ids)[number]])
     assert.deepEqual(
       found.map(({ attestation }) => attestation.statement.observedAt),
       found.map(({ attestation }) => attestation.statement.observedAt).toSorted((a, b) => a - b),
@@ -141,7 +141,7 @@ describe('the API with a Postgres database', () => {
       { logger: new RecordingLogger(), counters: new RecordingCounters() },
       { url, network: 'another' },
     )
-    assert.deepEqual(await other.pricesOf(ids), [])
+    assert.deepEqual(await other.getPricesByIds(ids), [])
     await other.close()
   })
 

@@ -4,11 +4,11 @@ import { once } from 'node:events'
 import type { Server as HttpServer } from 'node:http'
 import { type AddressInfo, type Socket, connect, createServer } from 'node:net'
 import { type TestContext, describe, it } from 'node:test'
-import { startApiServer, startFoundingServer } from '../../src/api/api-server.ts'
-import { staticFile } from '../../src/api/static-files.ts'
-import { findLargeFiles } from '../../src/web/assets.ts'
+import { startApiServer, startWaitingRoomServer } from '../../src/api/api-server.ts'
+import { createStaticFile } from '../../src/api/static-files.ts'
+import { listLargeFiles } from '../../src/web/assets.ts'
 import { systemClock } from '../../src/lib/clock.ts'
-import { unmeasured } from '../../src/lib/measurements.ts'
+import { noopMetrics } from '../../src/lib/measurements.ts'
 import { FakeNode, startApi } from '../helpers/test-api.ts'
 import { testMembership } from '../helpers/test-membership.ts'
 import { defer } from '../helpers/defer.ts'
@@ -18,7 +18,7 @@ import { RecordingCounters, RecordingLogger } from '../helpers/recorders.ts'
 import { until } from '../helpers/until.ts'
 
 const PAGE_TEXT = '<!doctype html><title>prices</title>'
-const PAGE = staticFile('text/html; charset=utf-8', PAGE_TEXT)
+const PAGE = createStaticFile('text/html; charset=utf-8', PAGE_TEXT)
 const FILES = new Map([
   ['/', PAGE],
   ['/index.html', PAGE],
@@ -50,9 +50,9 @@ async function rest(socket: Socket): Promise<string> {
 it('a node without members serves its metrics, and explains at all other URLs what it is waiting for', async (t) => {
   const reason = 'waiting for the first members'
   const metrics = { text: async () => 'gp_open_decisions 1', contentType: 'text/plain' }
-  const server = await startFoundingServer(
+  const server = await startWaitingRoomServer(
     {
-      ...unmeasured,
+      ...noopMetrics,
       clock: systemClock,
       logger: new RecordingLogger(),
       metrics,
@@ -399,7 +399,7 @@ describe('the dashboard', () => {
   })
 
   it("compresses the browser peer's script unless the client doesn't accept gzip", async (t) => {
-    const { ask } = await startApi(t, { components: { files: await findLargeFiles() } })
+    const { ask } = await startApi(t, { components: { files: await listLargeFiles() } })
     const small = await ask('/peer.js', { headers: { 'accept-encoding': 'gzip, deflate, br' } })
     const large = await ask('/peer.js')
     assert.deepEqual([small.headers['content-encoding'], large.headers['content-encoding']], ['gzip', undefined])
@@ -423,14 +423,14 @@ async function occupyPort(t: TestContext): Promise<number> {
 
 describe('the listen address', () => {
   const parts = {
-    ...unmeasured,
+    ...noopMetrics,
     logger: new RecordingLogger(),
     clock: systemClock,
     counters: new RecordingCounters(),
     view: new FakeNode(),
     files: new Map(),
   }
-  const options = { hosts: [], boot: '0' }
+  const options = { hosts: [], bootId: '0' }
 
   it('uses the next free port when several ports may be tried', async (t) => {
     const port = await occupyPort(t)
@@ -453,8 +453,8 @@ describe('closing the server', () => {
     const { server, table, ask } = await startApi(t, { limits: { closeMs: 60_000 } })
     const asked = Promise.withResolvers<void>()
     const answering = Promise.withResolvers<void>()
-    const latest = table.latest.bind(table)
-    table.latest = async (query) => {
+    const latest = table.getLatestRounds.bind(table)
+    table.getLatestRounds = async (query) => {
       asked.resolve()
       await answering.promise
       return latest(query)
@@ -471,7 +471,7 @@ describe('closing the server', () => {
   it('aborts requests in progress after half a second', async (t) => {
     const { server, table, ask } = await startApi(t)
     const asked = Promise.withResolvers<void>()
-    table.latest = () => {
+    table.getLatestRounds = () => {
       asked.resolve()
       return new Promise(() => undefined)
     }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { NodeEvent } from '../../src/api/node-view.ts'
-import { timeText } from '../../src/api/price-json.ts'
+import { formatApiTime } from '../../src/api/price-json.ts'
 import type { CommittedRow } from '../../src/db/read/price-reader.ts'
 import type { StatementId } from '../../src/protocol/statement.ts'
 import { PEER, type TestApi, committed, healthEvent, pending, seenNode, startApi } from '../helpers/test-api.ts'
@@ -17,7 +17,7 @@ const ONE_OF_EACH: readonly NodeEvent[] = [
   { kind: 'statement', data: pending() },
   {
     kind: 'signature',
-    data: { id, pair: 'ETH-USD', round: pending().round, signer: bob.address, time: timeText(OBSERVED_AT) },
+    data: { id, pair: 'ETH-USD', round: pending().round, signer: bob.address, time: formatApiTime(OBSERVED_AT) },
   },
   { kind: 'refusal', data: { id, signer: bob.address, reason: 'deviation', sentence: '1.8 % apart' } },
   { kind: 'node', data: seenNode() },
@@ -185,7 +185,7 @@ describe('GET /v1/stream', () => {
     const { server, node, table, logger } = await startApi(t, { components: { clock } })
     const stream = await openStream(t, server)
     await stream.until(() => stream.lastEventId !== '')
-    const broken = t.mock.method(table, 'pricesOf', async () => assert.fail('an internal error'))
+    const broken = t.mock.method(table, 'getPricesByIds', async () => assert.fail('an internal error'))
     write({ node, table }, committed(9))
     await clock.advance(50)
     assert.equal(logger.at('error').length, 1)

@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import { createServer, request } from 'node:http'
 import { type AddressInfo, connect } from 'node:net'
 import { type TestContext, describe, it } from 'node:test'
-import { passWebSockets } from '../../src/api/connections.ts'
+import { forwardWebSockets } from '../../src/api/connections.ts'
 import { defer } from '../helpers/defer.ts'
 import { askAt, startApi } from '../helpers/test-api.ts'
 
@@ -23,7 +23,7 @@ function statusOf(url: string, headers: Readonly<Record<string, string>>): Promi
 async function startPassing(t: TestContext, host?: string): Promise<string> {
   const { server } = await startApi(t, { hosts: [PUBLIC], ...(host === undefined ? {} : { host }) })
   // They stay open, and must not keep the server from closing.
-  server.passWebSockets((_request, socket) => socket.write('HTTP/1.1 101 Switching Protocols\r\n\r\n'))
+  server.forwardWebSockets((_request, socket) => socket.write('HTTP/1.1 101 Switching Protocols\r\n\r\n'))
   return server.url
 }
 
@@ -62,7 +62,7 @@ describe("WebSockets on the HTTP API's port", () => {
   it('are refused while there is no handler, even if the server upgrades every request, as before Node.js 24.9', async (t) => {
     const server = createServer().listen(0, '127.0.0.1')
     defer(t, () => server[Symbol.asyncDispose]())
-    passWebSockets(
+    forwardWebSockets(
       server,
       () => undefined,
       () => true,

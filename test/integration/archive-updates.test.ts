@@ -4,10 +4,10 @@ import { join } from 'node:path'
 import { type TestContext, describe, it } from 'node:test'
 import { prices } from '../../src/client/index.ts'
 import { DAY_MS } from '../../src/lib/moment.ts'
-import { DAY_INDEX, VERSIONS, dayFile, dayName } from '../../src/protocol/days/day-files.ts'
+import { DAY_INDEX_PATH, VERSIONS_PATH, getDayFilePath, formatDayName } from '../../src/protocol/days/day-files.ts'
 import type { DayNumber } from '../../src/protocol/days/day-record.ts'
 import type { VersionChain } from '../../src/protocol/members/version-chain.ts'
-import { signedVersionJson } from '../../src/protocol/members/version-json.ts'
+import { toSignedVersionJson } from '../../src/protocol/members/version-json.ts'
 import { keepSixteenRounds, reverseRounds, writeFiles } from '../helpers/archive-files.ts'
 import { runCli } from '../helpers/run-cli.ts'
 import { archiveFiles, sampleDays, serveFiles } from '../helpers/sample-archive.ts'
@@ -25,8 +25,8 @@ const CURRENT = [11, 12, 13].map(testSigner)
 const STRANGERS = [21, 22, 23].map(testSigner)
 
 const trust = (signers: readonly TestSigner[]) => ['--signers', signers.map(({ address }) => address).join()]
-const getDayPath = (day: number, pair = 'ETH-USD') => dayFile(pair, day as DayNumber, NETWORK)
-const formatDay = (day: number) => dayName(day as DayNumber, NETWORK)
+const getDayPath = (day: number, pair = 'ETH-USD') => getDayFilePath(pair, day as DayNumber, NETWORK)
+const formatDay = (day: number) => formatDayName(day as DayNumber, NETWORK)
 
 /** A directory for an archive, and the commands that work on it. */
 async function createArchive(t: TestContext, files: Files = new Map()) {
@@ -66,7 +66,7 @@ describe('client requests', () => {
     chain = versions,
   ) {
     const days = sampleDays({ first: FIRST, count: lastDay + 1 - FIRST, signers })
-    return archiveFiles(days, JSON.stringify(chain.map(signedVersionJson)))
+    return archiveFiles(days, JSON.stringify(chain.map(toSignedVersionJson)))
   }
 
   /** The history of the newest record doesn't cover the last two days of the former signers yet. */
@@ -94,7 +94,7 @@ describe('client requests', () => {
   it("rethrow a framework's control-flow errors, and tell Next.js not to cache responses", async (t) => {
     const archive = await createArchive(t)
     await archive.publish(recent, trust(CURRENT))
-    const published = new Map([...recent, [DAY_INDEX, await archive.read(DAY_INDEX)]])
+    const published = new Map([...recent, [DAY_INDEX_PATH, await archive.read(DAY_INDEX_PATH)]])
     const [from = '', to] = [FIRST, CHANGE - 2].map((day) => new Date(day * DAY_MS).toISOString())
     const { url } = await serveFiles(t, published)
     const options = { nodes: [url], network: NETWORK, signers: CURRENT.map(({ address }) => address), minimum: 3 }
@@ -144,7 +144,7 @@ describe('client requests', () => {
     assert.equal((await archive.publish(settled, trust(CURRENT))).exitCode, 0)
     // The genuine signatures also survive a later visit to the dishonest node.
     await archive.publish(forged, trust(CURRENT))
-    assert.equal(await archive.read(DAY_INDEX), settled.get(DAY_INDEX))
+    assert.equal(await archive.read(DAY_INDEX_PATH), settled.get(DAY_INDEX_PATH))
   })
 
   it('latestPrice, against the test cases shared with the other clients', async (t) => {
@@ -156,7 +156,7 @@ describe('client requests', () => {
       const { exitCode, stderr } = await archive.publish(createFiles(LAST, getSigners, chain), trust(CURRENT))
       assert.equal(exitCode, 1)
       assert.match(stderr, reason)
-      assert.equal(await archive.read(VERSIONS), settled.get(VERSIONS))
+      assert.equal(await archive.read(VERSIONS_PATH), settled.get(VERSIONS_PATH))
     }
   })
 })

@@ -2,11 +2,11 @@ import assert from 'node:assert/strict'
 import { readFile, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { type TestContext, describe, it } from 'node:test'
-import { provedPriceJson } from '../../src/api/price-json.ts'
+import { toProvedPriceJson } from '../../src/api/price-json.ts'
 import type { NodeProblem } from '../../src/client/client.d.ts'
 import { DAY_MS } from '../../src/lib/moment.ts'
-import { DAY_INDEX, VERSIONS, historyByDay, readDayIndex } from '../../src/protocol/days/day-files.ts'
-import { signedVersionJson } from '../../src/protocol/members/version-json.ts'
+import { DAY_INDEX_PATH, VERSIONS_PATH, getHistoryByDay, parseDayIndex } from '../../src/protocol/days/day-files.ts'
+import { toSignedVersionJson } from '../../src/protocol/members/version-json.ts'
 import { prices } from '../../src/client/index.ts'
 import { keepSixteenRounds, reverseRounds, writeFiles } from '../helpers/archive-files.ts'
 import { freePorts } from '../helpers/ports.ts'
@@ -21,7 +21,7 @@ import { TEST_CHAIN } from '../helpers/version-chains.ts'
 const TODAY = Math.floor(Date.now() / DAY_MS)
 const SIGNERS = ['--signers', [alice, bob, carol].map(({ address }) => address).join(',')]
 const PIN = ['--pin', TEST_CHAIN[0]?.id ?? '']
-const VERSIONS_TEXT = JSON.stringify(TEST_CHAIN.map(signedVersionJson))
+const VERSIONS_TEXT = JSON.stringify(TEST_CHAIN.map(toSignedVersionJson))
 const FIRST = TODAY - 12
 
 const sample = (count: number, options: Partial<Parameters<typeof sampleDays>[0]> = {}): ReadonlyMap<string, string> =>
@@ -97,13 +97,16 @@ describe('rejects conflicting network versions, and reports which node serves wh
 
   it('watchPrices with a pinned network version', async (t) => {
     const directory = await temporaryDirectory(t)
-    const text = files.get(DAY_INDEX) ?? ''
-    const day = Object.keys(historyByDay(readDayIndex(JSON.parse(text)))).at(-1)
-    const { url } = await serveFiles(t, new Map([...files, [DAY_INDEX, text.replace(`"${day}":"0x`, '"99999":"0x')]]))
+    const text = files.get(DAY_INDEX_PATH) ?? ''
+    const day = Object.keys(getHistoryByDay(parseDayIndex(JSON.parse(text)))).at(-1)
+    const { url } = await serveFiles(
+      t,
+      new Map([...files, [DAY_INDEX_PATH, text.replace(`"${day}":"0x`, '"99999":"0x')]]),
+    )
     const { exitCode, stderr } = await runCli(['publish', 'prices', '--url', url, ...PIN], { directory })
     assert.equal(exitCode, 1)
     assert.match(stderr, /its days are not those/)
-    await assert.rejects(readFile(join(directory, 'prices', DAY_INDEX)), { code: 'ENOENT' })
+    await assert.rejects(readFile(join(directory, 'prices', DAY_INDEX_PATH)), { code: 'ENOENT' })
   })
 
   it('remembers the newest version, so that older conflicting versions do not stop it', async (t) => {
@@ -131,10 +134,10 @@ describe('rejects conflicting network versions, and reports which node serves wh
     const others = ['--signers', [alice, dave].map(({ address }) => address).join(','), '--threshold', '2']
     const refused = await runCli(['publish', 'prices', '--url', url, ...others], { directory })
     assert.equal(refused.exitCode, 1)
-    await assert.rejects(readFile(join(directory, 'prices', DAY_INDEX)), { code: 'ENOENT' })
+    await assert.rejects(readFile(join(directory, 'prices', DAY_INDEX_PATH)), { code: 'ENOENT' })
     assert.equal((await runCli(['publish', 'prices', '--url', url, ...PIN], { directory })).exitCode, 0)
     assert.equal((await runCli(['publish', 'prices', '--url', older.url, ...PIN], { directory })).exitCode, 1)
-    assert.equal(await readFile(join(directory, 'prices', DAY_INDEX), 'utf8'), files.get(DAY_INDEX))
+    assert.equal(await readFile(join(directory, 'prices', DAY_INDEX_PATH), 'utf8'), files.get(DAY_INDEX_PATH))
     const wrong = await runCli(['publish', 'prices', '--url', url, ...SIGNERS, '--network', 'other'], { directory })
     assert.equal(wrong.exitCode, 1)
     assert.equal((await runCli(['publish', 'prices', '--url', url], { directory })).exitCode, 1)
@@ -146,8 +149,8 @@ describe('yields a price when it reaches a quorum, and again when it is written'
     const directory = await temporaryDirectory(t)
     const random = seededRandom(1)
     const days = [...files.keys()].filter((path) => path.includes('ETH-USD'))
-    const changes = [...Array.from({ length: 5 }, () => days), ...Array.from({ length: 10 }, () => [DAY_INDEX])]
-    for (const changed of [...changes, ...Array.from({ length: 10 }, () => [VERSIONS])]) {
+    const changes = [...Array.from({ length: 5 }, () => days), ...Array.from({ length: 10 }, () => [DAY_INDEX_PATH])]
+    for (const changed of [...changes, ...Array.from({ length: 10 }, () => [VERSIONS_PATH])]) {
       const damaged = new Map<string, string | Buffer>(files)
       const places = changed.map((path) => {
         const bytes = Buffer.from(files.get(path) ?? '')
@@ -180,7 +183,7 @@ describe('yields a price when it reaches a quorum, and again when it is written'
       withIndex(files, (text) => JSON.stringify({ ...JSON.parse(text), days: null })),
     )
     const result = await runCli(['verify', directory, ...SIGNERS], { directory })
-    assert.deepEqual([result.exitCode, invalidIn(result, directory)], [1, [DAY_INDEX]])
+    assert.deepEqual([result.exitCode, invalidIn(result, directory)], [1, [DAY_INDEX_PATH]])
   })
 
   it('includes a browser bundle without WebAssembly that is smaller than 30 kB compressed', async (t) => {
@@ -210,7 +213,7 @@ function without(archive: Files, ...left: readonly string[]): Files {
 }
 
 function withIndex(archive: Files, edit: (text: string) => string): Files {
-  return new Map([...archive, [DAY_INDEX, edit(String(archive.get(DAY_INDEX)))]])
+  return new Map([...archive, [DAY_INDEX_PATH, edit(String(archive.get(DAY_INDEX_PATH)))]])
 }
 
 /** The exit code, and the paths of invalid files. */
@@ -240,8 +243,8 @@ describe('a day in an archive', () => {
 
   it('running nodes whose network changes its signers, quorum, quiet period, pairs and source', async (t) => {
     const hidden = withIndex(changing, (text) => text.replace('"ETH-EUR",', ''))
-    assert.deepEqual(await verify(t, hidden), [1, [DAY_INDEX]])
-    assert.deepEqual(await verify(t, without(hidden, 'v1/days/ETH-EUR')), [1, [DAY_INDEX]])
+    assert.deepEqual(await verify(t, hidden), [1, [DAY_INDEX_PATH]])
+    assert.deepEqual(await verify(t, without(hidden, 'v1/days/ETH-EUR')), [1, [DAY_INDEX_PATH]])
   })
 
   it('miss no round, and apply the old rules to statements of earlier rounds, even after a restart', async (t) => {
@@ -357,7 +360,7 @@ print(json.dumps({"found": ids, "told": [[problem.code, problem.message] for pro
     const removedAt = (FIRST + 1.5) * DAY_MS
     const hasPair = (pair: string, round: number): boolean => pair === 'ETH-USD' || round * INTERVAL_MS < removedAt
     const attestation = attest(statement({ pair: 'ETH-EUR', observedAt: removedAt - INTERVAL_MS }), alice, bob, carol)
-    const row = provedPriceJson({ attestation, excluded: false, lastSignedAtMs: 0, createdAtMs: 0 })
+    const row = toProvedPriceJson({ attestation, excluded: false, lastSignedAtMs: 0, createdAtMs: 0 })
     const newest = ['v1/prices', JSON.stringify({ prices: [row], next: null })] as const
     const nodes = [{ hasPair }, {}].map(
       (options) => new Map([...sample(4, { unsigned: [], pairs: PAIRS, ...options }), newest]),

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { readFile } from 'node:fs/promises'
 import { describe, it } from 'node:test'
 import { compileSources } from '../../scripts/compile-contracts.ts'
-import { priceCalldata } from '../../src/protocol/proofs/price-calldata.ts'
+import { encodeSubmitCalldata } from '../../src/protocol/proofs/price-calldata.ts'
 import { compiledContract } from '../helpers/compiled-contract.ts'
 import { INTERVAL_MS, OBSERVED_AT, alice, attest, bob, carol, dave, price, statement } from '../helpers/statements.ts'
 import { TestChain, type TestContract } from '../helpers/test-chain.ts'
@@ -23,7 +23,7 @@ async function deploy(text = '3021.455'): Promise<Deployed> {
   const signers = [alice, bob, carol].map(({ address }) => address).toSorted()
   const args = ['test-network', 'ETH-USD', 'coinbase', INTERVAL_MS / 1_000, 3_600, signers, 3]
   const feed = await chain.deploy(GossipPriceFeed, alice, args)
-  await feed.sendData(dave, priceCalldata(attest(statement({ price: price(text) }), alice, bob, carol)))
+  await feed.sendData(dave, encodeSubmitCalldata(attest(statement({ price: price(text) }), alice, bob, carol)))
   return {
     chain,
     feed,

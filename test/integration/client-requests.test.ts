@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { createServer } from 'node:http'
 import { describe, it } from 'node:test'
-import { serveAt } from '../../src/lib/http-server.ts'
+import { startListening } from '../../src/lib/http-server.ts'
 import { startForgetfulGateway } from '../helpers/forgetful-gateway.ts'
 import { OPTIONS, client, nodeWith, proposal } from '../helpers/price-nodes.ts'
 import { TEST_CHAIN } from '../helpers/version-chains.ts'
@@ -50,7 +50,7 @@ describe('client requests', () => {
       if (request.url?.startsWith('/v1/stream') !== true) return void response.writeHead(503).end()
       response.on('close', closed.resolve).write('event: round\ndata: {\n\n')
     })
-    const served = await serveAt(server, 'Events', { host: '127.0.0.1', port: 0 })
+    const served = await startListening(server, 'Events', { host: '127.0.0.1', port: 0 })
     const end = new AbortController()
     t.after(() => end.abort())
     t.after(() => served.close())

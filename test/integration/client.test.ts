@@ -3,7 +3,7 @@ import { readFile } from 'node:fs/promises'
 import { createRequire } from 'node:module'
 import { describe, it } from 'node:test'
 import { gzipSync } from 'node:zlib'
-import { provisionalProof, timeText } from '../../src/api/price-json.ts'
+import { toProvisionalFields, formatApiTime } from '../../src/api/price-json.ts'
 import type { PriceError, PriceOptions, SignerOptions } from '../../src/client/client.d.ts'
 import type { CommittedRow } from '../../src/db/read/price-reader.ts'
 import type { Round } from '../../src/protocol/statement.ts'
@@ -266,16 +266,23 @@ describe('watchPrices with provisional prices', () => {
     assert.deepEqual(await next(), ['1', false])
 
     const rows = [alice, bob, carol].map((proposer) => proposal('2', { proposer }))
-    node.statements = () => rows.map(({ attestation }) => provisionalStatement(attestation))
+    node.getPendingStatements = () => rows.map(({ attestation }) => provisionalStatement(attestation))
     const waiting = next()
     const [{ attestation: quorum } = assert.fail()] = rows
     const { id, pair, round } = provisionalStatement(quorum)
-    const signed = { id, pair, round, signer: bob.address, time: timeText(Date.now()), ...provisionalProof(quorum) }
+    const signed = {
+      id,
+      pair,
+      round,
+      signer: bob.address,
+      time: formatApiTime(Date.now()),
+      ...toProvisionalFields(quorum),
+    }
     node.tell({ kind: 'signature', data: signed })
     assert.deepEqual(await waiting, ['2', true])
 
     const afterwards = next()
-    node.statements = () => []
+    node.getPendingStatements = () => []
     table.rows = [...rows, ...table.rows]
     node.tell({ kind: 'written' })
     assert.deepEqual(await afterwards, ['2', false])

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { type TestContext, describe, it } from 'node:test'
 import type { PriceRow } from '../../src/core/consensus/price-rows.ts'
 import type { StoredDay } from '../../src/protocol/days/day-json.ts'
-import { type DayNumber, firstRoundOf } from '../../src/protocol/days/day-record.ts'
+import { type DayNumber, getFirstRoundOfDay } from '../../src/protocol/days/day-record.ts'
 import { listSignatures } from '../../src/protocol/statement.ts'
 import { createClosesPage } from '../../src/receipts/write-file.ts'
 import { edit, getVerdict } from '../helpers/check-files.ts'
@@ -59,7 +59,10 @@ async function start(t: TestContext) {
       })
       const record = signDay(day, rounds, { signers, history: history.filter((each) => each.record.day < day - 8) })
       history.push(record)
-      await table.saveDay(record, { from: firstRoundOf(day, CONSTANTS), before: firstRoundOf(day + 1, CONSTANTS) })
+      await table.saveDay(record, {
+        from: getFirstRoundOfDay(day, CONSTANTS),
+        before: getFirstRoundOfDay(day + 1, CONSTANTS),
+      })
     }
   }
   const directory = await temporaryDirectory(t)

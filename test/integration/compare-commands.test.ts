@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { type TestContext, it } from 'node:test'
-import { DAY_MS, dayAt } from '../../src/lib/moment.ts'
+import { DAY_MS, findDayStartingAt } from '../../src/lib/moment.ts'
 import { runCli } from '../helpers/run-cli.ts'
 import { archiveFiles, sampleDays, serveFiles } from '../helpers/sample-archive.ts'
 import { alice, bob, carol } from '../helpers/statements.ts'
@@ -10,7 +10,7 @@ import { temporaryDirectory } from '../helpers/temporary-directory.ts'
 
 const FIRST = Math.floor(Date.now() / DAY_MS) - 5
 const TRUST = ['--network', 'test-network', '--signers', [alice, bob, carol].map(({ address }) => address).join()]
-const TIMES = [0, 1, 2].map((day) => `${dayAt((FIRST + day) * DAY_MS)}T12:05:00Z`)
+const TIMES = [0, 1, 2].map((day) => `${findDayStartingAt((FIRST + day) * DAY_MS)}T12:05:00Z`)
 
 /** Values three payments by an archive. */
 async function valuePayments(t: TestContext) {

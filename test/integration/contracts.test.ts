@@ -15,7 +15,7 @@ import { describeContracts } from '../../scripts/compile-contracts.ts'
 import type { Address } from '../../src/protocol/address.ts'
 import { nobleSecp256k1 } from '../../src/protocol/noble-secp256k1.ts'
 import { type PriceStatement, listSignatures } from '../../src/protocol/statement.ts'
-import { priceCalldata } from '../../src/protocol/proofs/price-calldata.ts'
+import { encodeSubmitCalldata } from '../../src/protocol/proofs/price-calldata.ts'
 import { compiledContract, metadataHash } from '../helpers/compiled-contract.ts'
 import { Document } from '../helpers/documents.ts'
 import { createTestDatabase } from '../helpers/postgres.ts'
@@ -62,7 +62,7 @@ async function deploy({ signers = sorted(SIGNERS), minimum = 3, interval = INTER
   const chain = await TestChain.start(OBSERVED_AT / 1000 + 30)
   const parameters = ['test-network', 'ETH-USD', 'coinbase', interval, HOUR_S, signers, minimum]
   const feed = await chain.deploy(GossipPriceFeed, alice, parameters)
-  return { chain, feed, submit: (signed, ...by) => feed.sendData(dave, priceCalldata(attest(signed, ...by))) }
+  return { chain, feed, submit: (signed, ...by) => feed.sendData(dave, encodeSubmitCalldata(attest(signed, ...by))) }
 }
 
 /** The arguments of `submit` and `verify`, encoded by viem. */

@@ -4,7 +4,7 @@ import { mkdir, stat, writeFile } from 'node:fs/promises'
 import { Server, createConnection } from 'node:net'
 import { join } from 'node:path'
 import { type TestContext, describe, it } from 'node:test'
-import { controlOf, serveControl } from '../../src/members/control-socket.ts'
+import { createControlClient, startControlServer } from '../../src/members/control-socket.ts'
 import { defer } from '../helpers/defer.ts'
 import { RecordingLogger } from '../helpers/recorders.ts'
 import { temporaryDirectory } from '../helpers/temporary-directory.ts'
@@ -14,16 +14,16 @@ async function serve(t: TestContext, directory: string) {
   const logger = new RecordingLogger()
   const control = new TestControl()
   const connection = { network: 'acme-eth', databaseUrl: 'postgres://a:b@db/prices' }
-  const server = await serveControl({ logger }, { directory, control, connection })
+  const server = await startControlServer({ logger }, { directory, control, connection })
   defer(t, () => server.close())
-  return { control, logger, server, client: controlOf(directory) }
+  return { control, logger, server, client: createControlClient(directory) }
 }
 
 describe("a node's control socket", () => {
   it("forwards the operator's requests and approvals, and returns their errors", async (t) => {
     const directory = await temporaryDirectory(t)
     const { control, client } = await serve(t, directory)
-    const membership = await client.membership()
+    const membership = await client.getMembership()
     assert.deepEqual(membership, control.state)
     assert.ok(membership.current)
     await client.approve(membership.current)
@@ -39,10 +39,10 @@ describe("a node's control socket", () => {
     await mkdir(directory)
     await writeFile(join(directory, 'control.sock'), '')
     const { client, server, logger } = await serve(t, directory)
-    assert.equal((await client.membership()).network, 'acme-eth')
+    assert.equal((await client.getMembership()).network, 'acme-eth')
     assert.deepEqual(logger.lines, [])
     await server.close()
-    await assert.rejects(client.membership(), /no node is running on .* \(ENOENT\)/)
+    await assert.rejects(client.getMembership(), /no node is running on .* \(ENOENT\)/)
   })
 
   it('logs server errors, and keeps working afterwards', async (t) => {
@@ -51,7 +51,7 @@ describe("a node's control socket", () => {
     const server = listen.mock.calls[0]?.this as Server
     server.emit('error', new Error('too many open files'))
     assert.equal(logger.at('error').length, 1)
-    assert.equal((await client.membership()).network, 'acme-eth')
+    assert.equal((await client.getMembership()).network, 'acme-eth')
   })
 
   it('keeps working when a connected command is killed', async (t) => {
@@ -61,6 +61,6 @@ describe("a node's control socket", () => {
     await once(socket, 'connect')
     socket.write('{', () => socket.destroy())
     await once(socket, 'close')
-    assert.equal((await client.membership()).network, 'acme-eth')
+    assert.equal((await client.getMembership()).network, 'acme-eth')
   })
 })

@@ -4,26 +4,26 @@ import type { PriceRow } from '../../src/core/consensus/price-rows.ts'
 import { createPostgresPriceReader } from '../../src/db/read/postgres-price-reader.ts'
 import type { SignedRoundsPage } from '../../src/db/read/signed-day-reader.ts'
 import type { StoredDay } from '../../src/protocol/days/day-json.ts'
-import { type PriceDayProof, verifyRecordIn } from '../../src/protocol/days/day-proof.ts'
+import { type PriceDayProof, verifyRecordInclusion } from '../../src/protocol/days/day-proof.ts'
 import {
   type DayNumber,
   type DayRules,
-  HISTORY_DELAY,
+  HISTORY_DELAY_DAYS,
   type RoundContent,
-  dayOf,
-  firstRoundOf,
-  pairRoot,
-  priceOfRound,
-  recordId,
-  recordsRoot,
+  getDayOfRound,
+  getFirstRoundOfDay,
+  computePairRoot,
+  getMedianId,
+  computeRecordId,
+  computeRecordsRoot,
 } from '../../src/protocol/days/day-record.ts'
-import { type DayFile, type DayIndex, historyOf } from '../../src/protocol/days/day-files.ts'
+import { type DayFile, type DayIndex, getHistoryRecordIds } from '../../src/protocol/days/day-files.ts'
 import { fromHex, toHex } from '../../src/protocol/hex.ts'
-import { rootOfPath } from '../../src/protocol/days/merkle-tree.ts'
+import { computeRootFromPath } from '../../src/protocol/days/merkle-tree.ts'
 import type { Price } from '../../src/protocol/price.ts'
 import { createSignerSet } from '../../src/protocol/signer-set.ts'
 import type { Attestation, Round } from '../../src/protocol/statement.ts'
-import { statementId } from '../../src/protocol/typed-data.ts'
+import { computeStatementId } from '../../src/protocol/typed-data.ts'
 import { encodePastPrice } from '../../src/protocol/proofs/price-calldata.ts'
 import { type TestDatabase, createTestDatabase } from '../helpers/postgres.ts'
 import { priceRow } from '../helpers/price-rows.ts'
@@ -38,7 +38,7 @@ import { type TestApi, startApi } from '../helpers/test-api.ts'
 const CONSTANTS = { network: 'test-network', intervalMs: INTERVAL_MS }
 const ANY = [alice, bob, carol].map(({ address }) => ({ address, fromRound: undefined, toRound: undefined }))
 const RULES: DayRules = { ...CONSTANTS, at: () => ({ signers: createSignerSet(ANY), minimumSigners: 3 }) }
-const FIRST = dayOf(priceRow().attestation.statement.round, CONSTANTS)
+const FIRST = getDayOfRound(priceRow().attestation.statement.round, CONSTANTS)
 const DAYS = Array.from({ length: 12 }, (_, index) => (FIRST + index) as DayNumber)
 
 /** At noon of each day, Alice's and Bob's price of ETH-USD, and Alice's of BTC-USD. */
@@ -54,7 +54,7 @@ const idsOf = (index: number) => (ROWS[index] ?? []).map(({ attestation }) => at
 
 /** Each round of a day, with and without a price. */
 function roundsOf(day: DayNumber): readonly RoundContent[] {
-  const [first, end] = [firstRoundOf(day, CONSTANTS), firstRoundOf(day + 1, CONSTANTS)]
+  const [first, end] = [getFirstRoundOfDay(day, CONSTANTS), getFirstRoundOfDay(day + 1, CONSTANTS)]
   const rows = (ROWS[day - FIRST] ?? []).map(({ attestation }) => attestation)
   return ['BTC-USD', 'ETH-USD'].flatMap((pair) =>
     Array.from({ length: end - first }, (_, index) => {
@@ -75,10 +75,13 @@ async function start(
   await table.write(ROWS.flat())
   const records: StoredDay[] = []
   for (const day of signedDays) {
-    const history = records.filter(({ record }) => record.day <= day - HISTORY_DELAY)
+    const history = records.filter(({ record }) => record.day <= day - HISTORY_DELAY_DAYS)
     const signed = signDay(day, roundsOf(day), { history })
     records.push(signed)
-    await table.saveDay(signed, { from: firstRoundOf(day, CONSTANTS), before: firstRoundOf(day + 1, CONSTANTS) })
+    await table.saveDay(signed, {
+      from: getFirstRoundOfDay(day, CONSTANTS),
+      before: getFirstRoundOfDay(day + 1, CONSTANTS),
+    })
   }
   const log = new RecordingLogger()
   const prices = createPostgresPriceReader(
@@ -108,10 +111,10 @@ function verifyPage(
 ): readonly (readonly [number, number])[] {
   const records = signed.map((each) => readCountedRecord(each, RULES))
   return days.map(({ signedBy, pairPath, rounds, ...proof }) => {
-    const record = verifyRecordIn(records[signedBy] ?? assert.fail(), proof)
+    const record = verifyRecordInclusion(records[signedBy] ?? assert.fail(), proof)
     const contents = rounds.map(({ round, ids }) => ({ pair, round, ids }))
-    assert.equal(toHex(rootOfPath(pairRoot(contents), pairPath.map(fromHex))), record.prices)
-    const [first, end] = [firstRoundOf(record.day, CONSTANTS), firstRoundOf(record.day + 1, CONSTANTS)]
+    assert.equal(toHex(computeRootFromPath(computePairRoot(contents), pairPath.map(fromHex))), record.prices)
+    const [first, end] = [getFirstRoundOfDay(record.day, CONSTANTS), getFirstRoundOfDay(record.day + 1, CONSTANTS)]
     assert.deepEqual(
       rounds.map(({ round }) => round),
       Array.from({ length: end - first }, (_, index) => first + index),
@@ -119,7 +122,7 @@ function verifyPage(
     for (const { round, ids, price: signedPrice } of rounds) {
       const id =
         signedPrice &&
-        statementId({
+        computeStatementId({
           ...signedPrice,
           network: 'test-network',
           pair,
@@ -127,7 +130,7 @@ function verifyPage(
           price: BigInt(signedPrice.price) as Price,
           observedAt: Number(signedPrice.observedAt),
         })
-      assert.equal(id ?? undefined, priceOfRound(ids))
+      assert.equal(id ?? undefined, getMedianId(ids))
     }
     return [record.day - FIRST, rounds.filter((each) => each.price !== null).length]
   })
@@ -196,12 +199,12 @@ describe('a price of a signed day', () => {
     )
     database.defer(() => prices.close())
     const [{ attestation }] = ROWS[0] ?? assert.fail()
-    assert.equal((await prices.price(attestation.id))?.attestation.id, attestation.id)
-    assert.equal(await prices.dayProof(attestation), undefined)
+    assert.equal((await prices.findPrice(attestation.id))?.attestation.id, attestation.id)
+    assert.equal(await prices.findDayProof(attestation), undefined)
     const query = { pair: 'ETH-USD', from: 0 as Round, before: Infinity, limit: 100 }
-    assert.deepEqual(await prices.signedRounds(query), { days: [], signed: [], next: undefined })
+    assert.deepEqual(await prices.listSignedRounds(query), { days: [], signed: [], next: undefined })
     await database.query('DROP TABLE signed_days CASCADE')
-    assert.equal(await readerOf(database).dayProof(attestation), undefined)
+    assert.equal(await readerOf(database).findDayProof(attestation), undefined)
   })
 })
 
@@ -240,8 +243,8 @@ describe('the rounds of signed days', () => {
       signed.map((each) => readCountedRecord(each, RULES).day),
       DAYS.slice(4).toReversed(),
     )
-    assert.equal(days[FIRST], recordId(record))
-    assert.equal(recordsRoot(historyOf({ signed, days })), signed[0]?.record.history)
+    assert.equal(days[FIRST], computeRecordId(record))
+    assert.equal(computeRecordsRoot(getHistoryRecordIds({ signed, days })), signed[0]?.record.history)
 
     assert.equal(file.headers['cache-control'], 'public, max-age=31536000, immutable')
     assert.equal(index.headers['cache-control'], 'public, max-age=60')
@@ -255,7 +258,7 @@ describe('the rounds of signed days', () => {
   it("list all of the network's pairs, including one that was removed before it had a price", async (t) => {
     const { ask, node, database } = await start(t, DAYS.slice(0, 1))
     const day = (FIRST + 1) as DayNumber
-    const [from, before] = [firstRoundOf(day, CONSTANTS), firstRoundOf(day + 1, CONSTANTS)]
+    const [from, before] = [getFirstRoundOfDay(day, CONSTANTS), getFirstRoundOfDay(day + 1, CONSTANTS)]
     const signed = signDay(day, [...roundsOf(day), { pair: 'ETH-USDD', round: from, ids: [] }])
     await tableOf(database).saveDay(signed, { from, before })
     const pairsNow = async (): Promise<readonly string[]> =>

@@ -3,9 +3,9 @@ import { describe, it } from 'node:test'
 import { Client } from 'pg'
 import { ConnectionPool } from '../../src/db/connection/connection-pool.ts'
 import { closeClient, connectDatabase } from '../../src/db/connection/connection.ts'
-import { readTarget } from '../../src/db/connection/database-target.ts'
+import { resolveDatabaseTarget } from '../../src/db/connection/database-target.ts'
 import { migrate } from '../../src/db/connection/migrations.ts'
-import { NetworkPrices } from '../../src/db/read/network-prices.ts'
+import { MultiNetworkReader } from '../../src/db/read/network-prices.ts'
 import { systemClock } from '../../src/lib/clock.ts'
 import { compareClocks } from '../../src/node/table.ts'
 import { defer } from '../helpers/defer.ts'
@@ -23,7 +23,7 @@ describe('a database with row-level security', () => {
     const database = await createTestDatabase(t)
     const { role, url } = await database.createRole()
     await database.query(`GRANT SELECT ON ALL TABLES IN SCHEMA public TO ${role}`)
-    const open = async (): Promise<void> => (await NetworkPrices.open({ logger }, { url })).close()
+    const open = async (): Promise<void> => (await MultiNetworkReader.open({ logger }, { url })).close()
     await open()
     await database.query('ALTER TABLE prices ENABLE ROW LEVEL SECURITY')
     await assert.rejects(open(), { code: 'no-permission', message: /^Row-level security .* prices/ })
@@ -36,7 +36,9 @@ describe('a database with row-level security', () => {
 it('nodes use READ COMMITTED even if the database defaults to SERIALIZABLE, which would cause sporadic failures', async (t) => {
   const database = await createTestDatabase(t)
   const { url } = database
-  await database.query(`ALTER DATABASE ${readTarget(url).database} SET default_transaction_isolation = 'serializable'`)
+  await database.query(
+    `ALTER DATABASE ${resolveDatabaseTarget(url).database} SET default_transaction_isolation = 'serializable'`,
+  )
   const pool = new ConnectionPool({ logger }, { url, size: 1 })
   defer(t, () => pool.close())
   const levels = await pool.query(`SELECT current_setting('transaction_isolation') AS level`, [])
@@ -46,7 +48,7 @@ it('nodes use READ COMMITTED even if the database defaults to SERIALIZABLE, whic
 describe('several servers in a connection string', () => {
   it('cause an error that lists them when more than one accepts writes', async (t) => {
     const [one, other] = [await startOwnPostgres(t), await startOwnPostgres(t)]
-    const { user, password = '', database } = readTarget(one.url)
+    const { user, password = '', database } = resolveDatabaseTarget(one.url)
     await query(other.url, `ALTER ROLE ${user} PASSWORD '${password}'`)
     const [first, second] = [one, other].map(({ url }) => new URL(url).port)
     const errorsOf = async (...ports: readonly (string | undefined)[]): Promise<readonly string[]> => {
@@ -109,7 +111,7 @@ describe('a table locked by a forgotten transaction', () => {
     const insert = async (as: string): Promise<unknown> => {
       const pool = new ConnectionPool({ logger }, { url: as, size: 1, statementTimeoutMs: TIMEOUT_MS })
       database.defer(() => pool.close())
-      const limit = await pool.one(`SELECT setting::integer FROM pg_settings WHERE name = 'statement_timeout'`)
+      const limit = await pool.queryOne(`SELECT setting::integer FROM pg_settings WHERE name = 'statement_timeout'`)
       assert.deepEqual(limit, { setting: TIMEOUT_MS })
       return pool.query(`INSERT INTO networks VALUES ('a', 1)`, [])
     }
@@ -141,7 +143,8 @@ describe('a database that was moved to another server', () => {
   it('returns daily prices for time zones that are given by their former names', async (t) => {
     const database = await createTestDatabase(t)
     await tableOf(database).write([priceRow()])
-    const daysIn = (timezone: string) => readerOf(database).days({ timezone, from: '2025-01-01', to: '2025-01-02' })
+    const daysIn = (timezone: string) =>
+      readerOf(database).listDailyPrices({ timezone, from: '2025-01-01', to: '2025-01-02' })
     assert.ok((await daysIn('Asia/Calcutta')).length > 0)
     assert.deepEqual(await daysIn('Asia/Calcutta'), await daysIn('Asia/Kolkata'))
   })

@@ -5,7 +5,7 @@ import { type AddressInfo, connect, createServer } from 'node:net'
 import { join } from 'node:path'
 import { type TestContext, describe, it } from 'node:test'
 import { closeClient, connectDatabase } from '../../src/db/connection/connection.ts'
-import { serveControl } from '../../src/members/control-socket.ts'
+import { startControlServer } from '../../src/members/control-socket.ts'
 import { defer } from '../helpers/defer.ts'
 import { freePorts } from '../helpers/ports.ts'
 import { createTestDatabase } from '../helpers/postgres.ts'
@@ -104,7 +104,7 @@ it('commands use the database and network of the local node, without a password 
   const node = join(directory, '.gossip-price', 'node1')
   await mkdir(node, { recursive: true })
   const connection = { network: 'other', databaseUrl: database.url }
-  const server = await serveControl({ logger }, { directory: node, control: new TestControl(), connection })
+  const server = await startControlServer({ logger }, { directory: node, control: new TestControl(), connection })
   defer(t, () => server.close())
   assert.deepEqual(await prices(), ['other'])
   assert.deepEqual(await prices('--network', 'test-network'), ['test-network'])

@@ -5,7 +5,7 @@ import { dirname, join } from 'node:path'
 import process from 'node:process'
 import { type TestContext, describe, it } from 'node:test'
 import { promisify } from 'node:util'
-import { completeBinaries } from '../../src/db/embedded/binaries.ts'
+import { prepareBinaries } from '../../src/db/embedded/binaries.ts'
 import { temporaryDirectory } from '../helpers/temporary-directory.ts'
 
 const NOBODY = 65_534
@@ -35,7 +35,7 @@ describe('the package with the embedded Postgres binaries', () => {
   it('gets its missing links and permissions, even when several processes repair it at once', async (t) => {
     const native = await createBarePackage(t)
     const unused = join(native, 'unused')
-    await Promise.all(Array.from({ length: 8 }, () => completeBinaries(native, unused)))
+    await Promise.all(Array.from({ length: 8 }, () => prepareBinaries(native, unused)))
     for (const program of ['initdb', 'postgres']) await access(join(native, 'bin', program), constants.X_OK)
     assert.equal(await readlink(join(native, 'lib', 'libpq.so.5')), 'libpq.so.5.18')
     await assert.rejects(access(unused))

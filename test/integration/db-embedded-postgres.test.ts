@@ -379,7 +379,7 @@ describe('the system user of an embedded Postgres that is started by root', { sk
     const copy = join(directory, 'native', 'bin', 'postgres')
     const data = join(directory, 'data')
     const user = await findServerUser({ initdb: '', postgres: copy }, { directory, data })
-    const [file, args, options] = user.command(copy, ['-C', 'max_connections', '-D', data])
+    const [file, args, options] = user.wrapCommand(copy, ['-C', 'max_connections', '-D', data])
     assert.match((await promisify(execFile)(file, args, options)).stdout, /^\d+\n$/)
   })
 

@@ -32,10 +32,10 @@ async function openRound(t: TestContext, agoMs: number) {
 
   /** What the API and the commands report. */
   const readFromReader = async (): Promise<unknown[]> => [
-    (await reader.rounds({ limit: 1 })).rounds[0]?.isFinal,
-    (await reader.roundsOf([{ pair, round: ROUND }]))[0]?.isFinal,
-    (await reader.latest({}))[0]?.isFinal,
-    (await reader.priceAt({ pair, timeMs: observedAt })).isFinal,
+    (await reader.listRounds({ limit: 1 })).rounds[0]?.isFinal,
+    (await reader.getRounds([{ pair, round: ROUND }]))[0]?.isFinal,
+    (await reader.getLatestRounds({}))[0]?.isFinal,
+    (await reader.getPriceAt({ pair, timeMs: observedAt })).isFinal,
   ]
   return {
     database,

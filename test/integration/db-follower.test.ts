@@ -4,11 +4,11 @@ import { once } from 'node:events'
 import { type TestContext, describe, it } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { ConnectionPool } from '../../src/db/connection/connection-pool.ts'
-import { NetworkPrices } from '../../src/db/read/network-prices.ts'
+import { MultiNetworkReader } from '../../src/db/read/network-prices.ts'
 import { createPostgresPriceReader } from '../../src/db/read/postgres-price-reader.ts'
-import { LOOK_EVERY_MS, PriceFollower } from '../../src/db/read/price-follower.ts'
+import { POLL_INTERVAL_MS, PriceFollower } from '../../src/db/read/price-follower.ts'
 import { systemClock } from '../../src/lib/clock.ts'
-import { unmeasured } from '../../src/lib/measurements.ts'
+import { noopMetrics } from '../../src/lib/measurements.ts'
 import type { Attestation } from '../../src/protocol/statement.ts'
 import { startCommand } from '../helpers/child-process.ts'
 import { defer } from '../helpers/defer.ts'
@@ -36,20 +36,20 @@ interface Options extends Partial<FollowerOptions> {
 async function followerOn(database: TestDatabase, { url = database.url, network, ...others }: Options = {}) {
   const reported: string[] = []
   const logger = new RecordingLogger()
-  const prices = await NetworkPrices.open({ logger }, { url, network })
+  const prices = await MultiNetworkReader.open({ logger }, { url, network })
   database.defer(() => prices.close())
   const follower = new PriceFollower({
     clock: { ...systemClock, sleep: (ms, signal) => systemClock.sleep(ms / 10, signal) },
     logger,
     prices,
-    everyMs: LOOK_EVERY_MS.command,
+    pollIntervalMs: POLL_INTERVAL_MS.command,
     onRows: (rows) => void reported.push(...rows.map(({ attestation }) => attestation.id)),
     onReset: (reason) => void reported.push(reason),
     ...others,
   })
   database.defer(async () => follower.stop())
   async function* newest(limit: number): AsyncGenerator<Attestation> {
-    for await (const { attestation } of prices.rows({ limit })) yield attestation
+    for await (const { attestation } of prices.streamRows({ limit })) yield attestation
   }
   const untilReported = (count: number) => until(() => reported.length >= count, `${count} rows are reported`)
   return { follower, reported, logger, untilReported, newest, prices }
@@ -171,7 +171,7 @@ describe('following the prices table', () => {
     const sharedPool = new ConnectionPool({ logger }, { url: server.url, size: 1, statementTimeoutMs: 500 })
     database.defer(() => sharedPool.close())
     const reader = { url: server.url, network: 'test-network', sharedPool }
-    const prices = createPostgresPriceReader({ logger, counters: unmeasured.counters }, reader)
+    const prices = createPostgresPriceReader({ logger, counters: noopMetrics.counters }, reader)
     const { follower, reported, untilReported } = await followerOn(database, { prices, logger })
     await follower.start()
     await tableOf(database).write(ROWS.slice(0, 1))

@@ -34,7 +34,7 @@ describe('writing to an unavailable database', () => {
     const { table, logger } = tableAt(t, url.href)
     for (const attempt of [
       () => table.write([priceRow()]),
-      () => table.contents({ from: round(0), before: round(1) }),
+      () => table.readContents({ from: round(0), before: round(1) }),
     ]) {
       await assert.rejects(attempt, (error: Error & { code: string }) => {
         assert.equal(error.name, 'TableUnavailableError')

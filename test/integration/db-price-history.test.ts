@@ -2,12 +2,12 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import type { PriceRow, PriceTable } from '../../src/core/consensus/price-rows.ts'
-import type { NetworkDatabase } from '../../src/db/write/prepared-database.ts'
+import type { NetworkDatabaseOptions } from '../../src/db/write/prepared-database.ts'
 import { PostgresPriceHistory } from '../../src/db/read/price-history.ts'
 import type { KnownRow } from '../../src/core/events.ts'
 import { systemClock } from '../../src/lib/clock.ts'
 import { DAY_MS } from '../../src/lib/moment.ts'
-import { type UtcDay, type HistoryRange, utcDayAt, rootOf } from '../../src/protocol/history.ts'
+import { type UtcDay, type HistoryRange, getUtcDay, computeHistoryRoot } from '../../src/protocol/history.ts'
 import { ManualClock } from '../helpers/manual-clock.ts'
 import { type TestDatabase, createTestDatabase } from '../helpers/postgres.ts'
 import { describePriceHistory, idOf, manyRows, rowsOfOneSlot, rootIn } from '../helpers/price-history-contract.ts'
@@ -17,7 +17,7 @@ import { RecordingLogger } from '../helpers/recorders.ts'
 import { INTERVAL_MS, OBSERVED_AT, price } from '../helpers/statements.ts'
 
 const ALL: HistoryRange = { fromDay: 0 as UtcDay, untilMs: OBSERVED_AT + 10 * DAY_MS }
-const TODAY = utcDayAt(OBSERVED_AT)
+const TODAY = getUtcDay(OBSERVED_AT)
 
 const knownRow = ({ attestation }: PriceRow): KnownRow => ({ id: attestation.id, attestation })
 const unknownRow = ({ attestation }: PriceRow): KnownRow => ({ id: attestation.id, attestation: undefined })
@@ -32,7 +32,7 @@ interface HistoryOnDatabase {
 
 function historyOf(
   database: Pick<TestDatabase, 'url' | 'defer'>,
-  options: Partial<NetworkDatabase> & { readonly clock?: ManualClock } = {},
+  options: Partial<NetworkDatabaseOptions> & { readonly clock?: ManualClock } = {},
 ): HistoryOnDatabase {
   const { clock = systemClock, ...rest } = options
   let sent: string[] = []
@@ -73,10 +73,10 @@ describe('the price history in Postgres', { timeout: 300_000 }, () => {
   it('is read on first use, once for concurrent callers', async (t) => {
     const { history, table, statements } = historyOf(await createTestDatabase(t), { clock: new ManualClock() })
     await table.write(manyRows(3))
-    assert.deepEqual([history.knownDays(ALL), statements()], [undefined, []])
+    assert.deepEqual([history.getCachedDays(ALL), statements()], [undefined, []])
     const roots = await Promise.all(Array.from({ length: 5 }, () => rootIn(history, ALL)))
     assert.deepEqual([new Set(roots).size, statements()], [1, ['root_days']])
-    assert.equal(rootOf(history.knownDays({ ...ALL, fromDay: TODAY }) ?? []), roots[0])
+    assert.equal(computeHistoryRoot(history.getCachedDays({ ...ALL, fromDay: TODAY }) ?? []), roots[0])
     assert.equal(history.newestObservedMs, OBSERVED_AT + 2 * INTERVAL_MS)
   })
 
@@ -84,7 +84,7 @@ describe('the price history in Postgres', { timeout: 300_000 }, () => {
     const database = await createTestDatabase(t)
     const { history, statements } = historyOf(database, { clock: new ManualClock() })
     const rows = manyRows(1)
-    const reading = history.days(ALL)
+    const reading = history.readDays(ALL)
     await nextTurn()
     assert.deepEqual(statements(), ['root_days'])
     history.handle({ kind: 'committed', rows: rows.map(knownRow) })
@@ -97,7 +97,7 @@ describe('the price history in Postgres', { timeout: 300_000 }, () => {
     const database = await createTestDatabase(t)
     const clock = new ManualClock()
     const { history, table, statements } = historyOf(database, { clock })
-    await history.days(ALL)
+    await history.readDays(ALL)
     statements()
     const [own, others] = [manyRows(5).slice(0, 2), manyRows(5).slice(2)]
     await table.write(own)
@@ -105,17 +105,17 @@ describe('the price history in Postgres', { timeout: 300_000 }, () => {
     history.handle({ kind: 'committed', rows: others.map(knownRow) })
     for (const untilMs of [OBSERVED_AT + INTERVAL_MS + 1, ALL.untilMs]) {
       const range = { ...ALL, untilMs }
-      assert.deepEqual(history.knownDays(range), await historyOf(database).history.days(range))
+      assert.deepEqual(history.getCachedDays(range), await historyOf(database).history.readDays(range))
     }
     assert.deepEqual(statements(), [])
   })
 
   it('reads an old day again after this node wrote to it', async (t) => {
     const { history, table, statements } = historyOf(await createTestDatabase(t), { clock: new ManualClock() })
-    await history.days(ALL)
+    await history.readDays(ALL)
     await table.write([priceRow({ observedAt: OBSERVED_AT - 5 * DAY_MS })])
     statements()
-    const [days, again] = [await history.days(ALL), await history.days(ALL)]
+    const [days, again] = [await history.readDays(ALL), await history.readDays(ALL)]
     assert.deepEqual(statements(), ['root_days'])
     assert.deepEqual([days.map(({ day, leaves }) => [day, leaves]), again], [[[TODAY - 5, 1]], days])
   })
@@ -143,12 +143,12 @@ describe('the price history in Postgres', { timeout: 300_000 }, () => {
     const { history, statements } = historyOf(database, { clock: new ManualClock() })
     const old = [0, 1, 300, 2_000].map((days) => priceRow({ observedAt: OBSERVED_AT - days * DAY_MS }))
     await tableOf(database).write(old.slice(2))
-    await history.days(ALL)
+    await history.readDays(ALL)
     statements()
     await tableOf(database).write(old.slice(0, 2))
     history.handle({ kind: 'committed', rows: old.slice(0, 2).map(unknownRow) })
-    assert.equal(history.knownDays(ALL), undefined)
-    assert.deepEqual(await history.days(ALL), await historyOf(database).history.days(ALL))
+    assert.equal(history.getCachedDays(ALL), undefined)
+    assert.deepEqual(await history.readDays(ALL), await historyOf(database).history.readDays(ALL))
     // Reading everything takes a statement for each year.
     assert.deepEqual(statements(), ['root_days'])
   })
@@ -157,13 +157,13 @@ describe('the price history in Postgres', { timeout: 300_000 }, () => {
     const database = await createTestDatabase(t)
     const clock = new ManualClock()
     const { history } = historyOf(database, { clock })
-    await history.days(ALL)
+    await history.readDays(ALL)
     await tableOf(database).write([priceRow()])
     await clock.advance(6 * 3_600_000 - 1)
-    assert.deepEqual(history.knownDays(ALL), [])
+    assert.deepEqual(history.getCachedDays(ALL), [])
     await clock.advance(1)
-    assert.equal(history.knownDays(ALL), undefined)
-    assert.equal((await history.days(ALL)).length, 1)
+    assert.equal(history.getCachedDays(ALL), undefined)
+    assert.equal((await history.readDays(ALL)).length, 1)
   })
 
   it('matches the table during concurrent reads and writes', async (t) => {
@@ -179,12 +179,12 @@ describe('the price history in Postgres', { timeout: 300_000 }, () => {
       const row = priceRow({ observedAt, price: price(`${1_000 + (step % 3)}`) })
       const isOwn = step % 2 === 0
       const written = isOwn ? table.write([row]) : other.write([row])
-      if (step % 3 === 0) reads.push(history.days(ALL))
+      if (step % 3 === 0) reads.push(history.readDays(ALL))
       const kind = (await written).get(idOf(row))?.kind
       const known = daysAgo === 0 ? unknownRow(row) : knownRow(row)
       if (!isOwn) history.handle({ kind: kind === 'slot-taken' ? 'disputed' : 'committed', rows: [known] })
       if (step % 10 === 9)
-        assert.deepEqual(await history.days(ALL), await historyOf(database).history.days(ALL), `${step}`)
+        assert.deepEqual(await history.readDays(ALL), await historyOf(database).history.readDays(ALL), `${step}`)
     }
     await Promise.all(reads)
   })
@@ -198,8 +198,8 @@ describe('the price history in Postgres', { timeout: 300_000 }, () => {
     const elsewhere = historyOf(database, { network: 'another' })
     await tableOf(database, { network: 'another' }).write([other])
     assert.equal(await rootIn(historyOf(database).history, ALL), before)
-    assert.deepEqual(await history.attestations([idOf(other)]), [])
-    assert.equal((await elsewhere.history.days(ALL))[0]?.leaves, 1)
+    assert.deepEqual(await history.readAttestations([idOf(other)]), [])
+    assert.equal((await elsewhere.history.readDays(ALL))[0]?.leaves, 1)
   })
 
   it('counts an id that is in both tables once, as disputed', async (t) => {
@@ -209,9 +209,9 @@ describe('the price history in Postgres', { timeout: 300_000 }, () => {
     assert.ok(row)
     await table.write([row])
     await database.query('INSERT INTO equivocations SELECT * FROM prices')
-    assert.deepEqual(await history.leaves(TODAY, ALL, { limit: 10 }), [{ id: idOf(row), disputed: true }])
-    assert.equal((await history.days(ALL))[0]?.leaves, 1)
-    assert.equal((await history.attestations([idOf(row)])).length, 1)
+    assert.deepEqual(await history.readLeaves(TODAY, ALL, { limit: 10 }), [{ id: idOf(row), disputed: true }])
+    assert.equal((await history.readDays(ALL))[0]?.leaves, 1)
+    assert.equal((await history.readAttestations([idOf(row)])).length, 1)
   })
 
   it('is read one year at a time, skipping years without rows', async (t) => {
@@ -229,7 +229,7 @@ describe('the price history in Postgres', { timeout: 300_000 }, () => {
       [TODAY - 30, 1],
     ] as const) {
       const { history, statements } = historyOf(database, { clock })
-      const days = await history.days({ fromDay: fromDay as UtcDay, untilMs: OBSERVED_AT + DAY_MS })
+      const days = await history.readDays({ fromDay: fromDay as UtcDay, untilMs: OBSERVED_AT + DAY_MS })
       assert.equal(statements().length, reads)
       const expected = [-1_200, -366, -365, -364, -1, 0].map((ago) => TODAY + ago).filter((day) => day >= fromDay)
       assert.deepEqual(
@@ -240,7 +240,7 @@ describe('the price history in Postgres', { timeout: 300_000 }, () => {
         // The other history has only the hash of that day in memory, so the database computes the truncated day.
         const later = historyOf(database, { clock: new ManualClock({ wallMs: OBSERVED_AT + 9 * DAY_MS }) })
         const range = { fromDay: fromDay as UtcDay, untilMs: OBSERVED_AT + ms }
-        assert.deepEqual(history.knownDays(range), await later.history.days(range), `${fromDay} ${ms}`)
+        assert.deepEqual(history.getCachedDays(range), await later.history.readDays(range), `${fromDay} ${ms}`)
       }
     }
   })
@@ -258,7 +258,7 @@ describe('the price history in Postgres', { timeout: 300_000 }, () => {
       await database.query('UPDATE prices SET observed_time = $2 WHERE id = ANY ($1::text[])', [ids, time])
     }
     assert.deepEqual(
-      (await history.days(ALL)).map(({ leaves }) => leaves),
+      (await history.readDays(ALL)).map(({ leaves }) => leaves),
       [1],
     )
   })
@@ -267,10 +267,10 @@ describe('the price history in Postgres', { timeout: 300_000 }, () => {
     const database = await createTestDatabase(t)
     const { history, table } = historyOf(database)
     await table.write([priceRow({ observedAt: OBSERVED_AT - 1 }), priceRow()])
-    const days = await history.days(ALL)
+    const days = await history.readDays(ALL)
     const [name] = await database.query<{ name: string }>('SELECT current_database() AS name')
     await database.query(`ALTER DATABASE ${name?.name} SET timezone = 'Pacific/Kiritimati'`)
-    assert.deepEqual(await historyOf(database).history.days(ALL), days)
+    assert.deepEqual(await historyOf(database).history.readDays(ALL), days)
     assert.equal(days.length, 2)
   })
 
@@ -279,7 +279,7 @@ describe('the price history in Postgres', { timeout: 300_000 }, () => {
     const { history, table } = historyOf(database)
     await assert.rejects(rootIn(history, ALL), { name: 'TableUnavailableError', code: 'not-migrated' })
     await table.write([])
-    assert.equal(await rootIn(history, ALL), rootOf([]))
+    assert.equal(await rootIn(history, ALL), computeHistoryRoot([]))
   })
 
   it('is read again after a write with an unknown outcome', async (t) => {

@@ -1,17 +1,22 @@
 import assert from 'node:assert/strict'
 import { type TestContext, describe, it } from 'node:test'
-import { priceCursor, readPriceCursor, readRoundCursor, roundCursor } from '../../src/api/list-responses.ts'
+import {
+  encodePriceCursor,
+  decodePriceCursor,
+  decodeRoundCursor,
+  encodeRoundCursor,
+} from '../../src/api/list-responses.ts'
 import type { PriceRow } from '../../src/core/consensus/price-rows.ts'
 import {
   FIND_IDS,
-  boundsOf,
-  readLatest,
-  readPrices,
-  readPricesOf,
-  readRounds,
+  getPrefixBounds,
+  buildLatestRoundsQuery,
+  buildPricesQuery,
+  buildPricesByIdsQuery,
+  buildRoundsQuery,
 } from '../../src/db/read/price-reader-sql.ts'
 import { createPostgresPriceReader } from '../../src/db/read/postgres-price-reader.ts'
-import type { CommittedRound, PriceMark, PriceReader, RoundMark } from '../../src/db/read/price-reader.ts'
+import type { CommittedRound, PricePosition, PriceReader, RoundPosition } from '../../src/db/read/price-reader.ts'
 import type { Round, StatementId } from '../../src/protocol/statement.ts'
 import { defer } from '../helpers/defer.ts'
 import { FALSE_ROW_CASES, addRow, rowsToFalsify, dropConstraints } from '../helpers/false-rows.ts'
@@ -60,13 +65,13 @@ function roundOf(age: number, prices: readonly string[], overrides: Parameters<t
 
 async function allPages(reader: PriceReader, limit: number): Promise<StatementId[]> {
   const ids: StatementId[] = []
-  let after: PriceMark | undefined
+  let after: PricePosition | undefined
   for (;;) {
-    const { prices, next } = await reader.prices({ limit, after })
+    const { prices, next } = await reader.listPrices({ limit, after })
     ids.push(...idsOf(prices))
     if (next === undefined) return ids
     // Encoded and decoded as by the HTTP API.
-    after = readPriceCursor(priceCursor(next))
+    after = decodePriceCursor(encodePriceCursor(next))
   }
 }
 
@@ -77,22 +82,22 @@ describe('reading prices', () => {
     await write(row)
     const {
       prices: [found],
-    } = await reader.prices({ limit: 1 })
+    } = await reader.listPrices({ limit: 1 })
     assert.deepEqual(found?.attestation, row.attestation)
     assert.equal(found?.lastSignedAtMs, row.lastSignedAtMs)
     assert.ok(Math.abs((found?.createdAtMs ?? 0) - Date.now()) < 60_000)
     assert.equal(found?.excluded, false)
-    assert.deepEqual(await reader.price(idOf(row)), found)
-    assert.equal(await reader.price(`0x${'00'.repeat(32)}` as StatementId), undefined)
+    assert.deepEqual(await reader.findPrice(idOf(row)), found)
+    assert.equal(await reader.findPrice(`0x${'00'.repeat(32)}` as StatementId), undefined)
   })
 
   it('returns up to three ids that start with a given prefix', async (t) => {
     const { reader, write } = await startReader(t)
     const rows = Array.from({ length: 4 }, (_, age) => priceRow({ observedAt: OBSERVED_AT - age * INTERVAL_MS }))
     await write(...rows)
-    for (const id of rows.map(idOf)) assert.deepEqual(await reader.idsFrom(id.slice(0, 12)), [id])
-    assert.deepEqual(await reader.idsFrom('0x'), rows.map(idOf).toSorted().slice(0, 3))
-    assert.deepEqual(await reader.idsFrom(`0x${'0'.repeat(20)}`), [])
+    for (const id of rows.map(idOf)) assert.deepEqual(await reader.findIdsByPrefix(id.slice(0, 12)), [id])
+    assert.deepEqual(await reader.findIdsByPrefix('0x'), rows.map(idOf).toSorted().slice(0, 3))
+    assert.deepEqual(await reader.findIdsByPrefix(`0x${'0'.repeat(20)}`), [])
   })
 
   it('returns the newest observed first across pairs and sources, without gaps or duplicates between pages', async (t) => {
@@ -121,7 +126,7 @@ describe('reading prices', () => {
     assert.ok(first && second && third)
     await write(...first, ...second, ...third, ...other)
     const read = async (query: object): Promise<StatementId[]> =>
-      idsOf((await reader.prices({ limit: 10, ...query })).prices)
+      idsOf((await reader.listPrices({ limit: 10, ...query })).prices)
     assert.deepEqual(await read({ pair: 'BTC-USD' }), other.map(idOf))
     assert.deepEqual(await read({ pair: 'NO-PAIR' }), [])
     assert.deepEqual(
@@ -144,10 +149,10 @@ describe('reading prices', () => {
       { ...database, network: 'other' },
     )
     database.defer(() => other.close())
-    assert.deepEqual(await other.prices({ limit: 10 }), { prices: [], next: undefined })
-    assert.equal(await other.price(idOf(row)), undefined)
-    assert.deepEqual(await other.rounds({ limit: 10 }), { rounds: [], next: undefined })
-    assert.deepEqual(await other.latest({}), [])
+    assert.deepEqual(await other.listPrices({ limit: 10 }), { prices: [], next: undefined })
+    assert.equal(await other.findPrice(idOf(row)), undefined)
+    assert.deepEqual(await other.listRounds({ limit: 10 }), { rounds: [], next: undefined })
+    assert.deepEqual(await other.getLatestRounds({}), [])
   })
 
   it('skips rows that were made unreadable in the table, and logs one warning', async (t) => {
@@ -158,8 +163,8 @@ describe('reading prices', () => {
     await database.query('ALTER TABLE prices DISABLE TRIGGER ALL; ALTER TABLE prices DROP CONSTRAINT price_range')
     await database.query(`UPDATE prices SET price = 'NaN' WHERE id = '${idOf(broken)}'`)
     assert.deepEqual(await allPages(reader, 1), [idOf(valid), idOf(older)])
-    assert.equal(await reader.price(idOf(broken)), undefined)
-    assert.deepEqual(idsOf(await reader.pricesOf([idOf(broken), idOf(older)])), [idOf(older)])
+    assert.equal(await reader.findPrice(idOf(broken)), undefined)
+    assert.deepEqual(idsOf(await reader.getPricesByIds([idOf(broken), idOf(older)])), [idOf(older)])
     assert.equal(logger.at('warn').length, 1)
     assert.match(logger.at('warn')[0] ?? '', new RegExp(`${idOf(broken)} .* gossip-price verify`))
   })
@@ -169,7 +174,7 @@ describe('reading prices', () => {
     await write(priceRow())
     await database.query('ALTER TABLE prices DISABLE TRIGGER prices_append_only')
     await database.query(`UPDATE prices SET created_time = 'infinity', lastsigned_time = '290000-01-01Z'`)
-    const found = (await reader.prices({ limit: 1 })).prices[0] ?? assert.fail()
+    const found = (await reader.listPrices({ limit: 1 })).prices[0] ?? assert.fail()
     assert.equal(new Date(found.createdAtMs).toISOString(), '+275760-09-13T00:00:00.000Z')
     assert.equal(found.lastSignedAtMs, found.createdAtMs)
   })
@@ -206,9 +211,9 @@ describe('reading prices', () => {
     ]
     await write(valid, taken)
     await write(conflicting)
-    assert.equal((await reader.price(idOf(taken)))?.excluded, true)
-    assert.equal((await reader.price(idOf(valid)))?.excluded, false)
-    const { prices } = await reader.prices({ limit: 10 })
+    assert.equal((await reader.findPrice(idOf(taken)))?.excluded, true)
+    assert.equal((await reader.findPrice(idOf(valid)))?.excluded, false)
+    const { prices } = await reader.listPrices({ limit: 10 })
     assert.deepEqual(
       new Map(prices.map((each) => [each.attestation.id, each.excluded])),
       new Map([
@@ -216,7 +221,7 @@ describe('reading prices', () => {
         [idOf(valid), false],
       ]),
     )
-    const [latest] = await reader.latest({})
+    const [latest] = await reader.getLatestRounds({})
     assert.deepEqual(idsOf(latest?.prices ?? []), [idOf(valid)])
   })
 })
@@ -230,7 +235,7 @@ describe('reading rounds', () => {
       ...roundOf(1, ['5'], { pair: 'BTC-USD' }),
       ...roundOf(3, ['3000.50']),
     )
-    const { rounds, next } = await reader.rounds({ limit: 10 })
+    const { rounds, next } = await reader.listRounds({ limit: 10 })
     assert.equal(next, undefined)
     const newest = rounds[0]?.round ?? 0
     assert.deepEqual(
@@ -253,15 +258,15 @@ describe('reading rounds', () => {
 
     for (const limit of [1, 2, 3]) {
       const seen = []
-      let after: Parameters<PriceReader['rounds']>[0]['after']
+      let after: Parameters<PriceReader['listRounds']>[0]['after']
       do {
-        const page = await reader.rounds({ limit, after })
+        const page = await reader.listRounds({ limit, after })
         seen.push(...page.rounds)
         after = page.next
       } while (after !== undefined)
       assert.deepEqual(seen, rounds, `limit ${limit}`)
     }
-    const ofPair = await reader.rounds({ limit: 10, pair: 'BTC-USD' })
+    const ofPair = await reader.listRounds({ limit: 10, pair: 'BTC-USD' })
     assert.deepEqual(ofPair.rounds, rounds.slice(1, 2))
   })
 
@@ -269,10 +274,10 @@ describe('reading rounds', () => {
     const { reader, write } = await startReader(t)
     await write(...roundOf(0, ['1']), ...roundOf(1, ['1']), ...roundOf(2, ['1']))
     await write(...roundOf(1, ['2']))
-    const first = await reader.rounds({ limit: 2 })
+    const first = await reader.listRounds({ limit: 2 })
     assert.equal(first.rounds.length, 1)
     assert.ok(first.next !== undefined)
-    const second = await reader.rounds({ limit: 2, after: first.next })
+    const second = await reader.listRounds({ limit: 2, after: first.next })
     assert.equal(second.rounds.length, 1)
     assert.equal(second.next, undefined)
   })
@@ -281,11 +286,11 @@ describe('reading rounds', () => {
     const { reader, write } = await startReader(t)
     await write(...roundOf(-1_000_000, ['9']), ...roundOf(0, ['3']))
     assert.deepEqual(
-      (await reader.rounds({ limit: 1 })).rounds.map(({ median }) => median),
+      (await reader.listRounds({ limit: 1 })).rounds.map(({ median }) => median),
       ['3'],
     )
     assert.deepEqual(
-      (await reader.latest({})).map(({ median }) => median),
+      (await reader.getLatestRounds({})).map(({ median }) => median),
       ['3'],
     )
   })
@@ -304,17 +309,17 @@ describe('reading rounds', () => {
     await database.query(`UPDATE prices SET pair = 'no pair' WHERE pair = 'BTC-USD'`)
     await database.query(`UPDATE prices SET round = -1 WHERE pair = 'DOT-USD'`)
     const rounds: CommittedRound[] = []
-    let after: RoundMark | undefined
+    let after: RoundPosition | undefined
     do {
-      const page = await reader.rounds({ limit: 1, after })
+      const page = await reader.listRounds({ limit: 1, after })
       rounds.push(...page.rounds)
-      after = page.next && readRoundCursor(roundCursor(page.next))
+      after = page.next && decodeRoundCursor(encodeRoundCursor(page.next))
     } while (after !== undefined)
     assert.deepEqual(
       rounds.map(({ pair, median, proposals }) => [pair, median, proposals.length]),
       [['ETH-USD', '2.5', 2]],
     )
-    const latest = await reader.latest({ pair: 'ETH-USD' })
+    const latest = await reader.getLatestRounds({ pair: 'ETH-USD' })
     assert.deepEqual(
       latest.map(({ median, prices }) => [median, prices.length]),
       [['2.5', 2]],
@@ -326,7 +331,7 @@ describe('reading rounds', () => {
     const newest = roundOf(1, ['3', '2'])
     await write(...roundOf(0, ['9']), ...newest, ...roundOf(2, ['1']), ...roundOf(5, ['7'], { pair: 'BTC-USD' }))
     await write(...roundOf(0, ['8']))
-    const latest = await reader.latest({})
+    const latest = await reader.getLatestRounds({})
     assert.deepEqual(
       latest.map(({ pair, median }) => [pair, median]),
       [
@@ -335,7 +340,7 @@ describe('reading rounds', () => {
       ],
     )
     assert.deepEqual(idsOf(latest[1]?.prices ?? []), newest.toReversed().map(idOf))
-    assert.equal((await reader.latest({ pair: 'BTC-USD' })).length, 1)
+    assert.equal((await reader.getLatestRounds({ pair: 'BTC-USD' })).length, 1)
   })
 })
 
@@ -362,10 +367,10 @@ describe('queries of the price reader', () => {
     const { reader, counters, write } = await startReader(t)
     const row = priceRow()
     await write(row)
-    await reader.prices({ limit: 10 })
-    await reader.price(idOf(row))
-    await reader.rounds({ limit: 10 })
-    await reader.latest({})
+    await reader.listPrices({ limit: 10 })
+    await reader.findPrice(idOf(row))
+    await reader.listRounds({ limit: 10 })
+    await reader.getLatestRounds({})
     for (const statement of ['read_prices', 'read_prices_of', 'read_rounds', 'read_prices_of_rounds', 'read_latest']) {
       assert.equal(counters.count('gp_sql_statements_total', { statement }), 1, statement)
     }
@@ -381,7 +386,7 @@ describe('queries of the price reader', () => {
     ] as const) {
       for (const collation of ['C', 'en-x-icu', 'da-x-icu', 'cy-x-icu']) {
         const text = `SELECT $1 COLLATE "${collation}" >= $2 AND $1 COLLATE "${collation}" < $3 AS found`
-        assert.deepEqual(await database.query(text, [id, ...boundsOf(digits)]), [{ found: true }], collation)
+        assert.deepEqual(await database.query(text, [id, ...getPrefixBounds(digits)]), [{ found: true }], collation)
       }
     }
   })
@@ -394,16 +399,16 @@ describe('queries of the price reader', () => {
     const middleMs = 1_500 * INTERVAL_MS
     const zero = `0x${'0'.repeat(64)}`
     const queries: readonly (readonly [sql: string, parameters: unknown[]])[] = [
-      [readPrices(true), [null, null, null, null, null, null, 5]],
-      [readPrices(true), ['ETH-USD', null, null, null, middleMs, zero, 5]],
-      [readPrices(true), ['ETH-USD', middleMs, middleMs + INTERVAL_MS, null, null, null, 5]],
-      [readPrices(true), [null, null, null, `0x${'2'.repeat(40)}`, null, null, 5]],
-      [readRounds(true), [null, null, null, 5]],
-      [readRounds(true), ['ETH-USD', 1_500, 'ETH-USD', 5]],
-      [readLatest(true), [null]],
-      [readLatest(true), ['ETH-USD']],
-      [readPricesOf(true), [[zero]]],
-      [FIND_IDS, ['0x123456', ...boundsOf('0x123456')]],
+      [buildPricesQuery(true), [null, null, null, null, null, null, 5]],
+      [buildPricesQuery(true), ['ETH-USD', null, null, null, middleMs, zero, 5]],
+      [buildPricesQuery(true), ['ETH-USD', middleMs, middleMs + INTERVAL_MS, null, null, null, 5]],
+      [buildPricesQuery(true), [null, null, null, `0x${'2'.repeat(40)}`, null, null, 5]],
+      [buildRoundsQuery(true), [null, null, null, 5]],
+      [buildRoundsQuery(true), ['ETH-USD', 1_500, 'ETH-USD', 5]],
+      [buildLatestRoundsQuery(true), [null]],
+      [buildLatestRoundsQuery(true), ['ETH-USD']],
+      [buildPricesByIdsQuery(true), [[zero]]],
+      [FIND_IDS, ['0x123456', ...getPrefixBounds('0x123456')]],
     ]
     for (const [sql, parameters] of queries) {
       const [explained] = await database.query<{ 'QUERY PLAN': [{ Plan: Plan }] }>(
@@ -428,9 +433,9 @@ describe('queries of the price reader', () => {
       { url, network: 'test-network' },
     )
     database.defer(() => reader.close())
-    assert.equal((await reader.prices({ limit: 10 })).prices.length, 1)
-    assert.equal((await reader.rounds({ limit: 10 })).rounds.length, 1)
-    assert.equal((await reader.latest({})).length, 1)
+    assert.equal((await reader.listPrices({ limit: 10 })).prices.length, 1)
+    assert.equal((await reader.listRounds({ limit: 10 })).rounds.length, 1)
+    assert.equal((await reader.getLatestRounds({})).length, 1)
   })
 
   it('fail with an error when the database is unreachable or too many queries are waiting', async (t) => {
@@ -441,15 +446,15 @@ describe('queries of the price reader', () => {
       network: 'test-network',
     })
     defer(t, () => unreachable.close())
-    await assert.rejects(unreachable.latest({}), { name: 'TableUnavailableError', code: 'unreachable' })
+    await assert.rejects(unreachable.getLatestRounds({}), { name: 'TableUnavailableError', code: 'unreachable' })
 
     const reader = createPostgresPriceReader(parts, { url: database.url, network: 'test-network' })
     database.defer(() => reader.close())
-    const answers = await Promise.allSettled(Array.from({ length: 160 }, () => reader.latest({})))
+    const answers = await Promise.allSettled(Array.from({ length: 160 }, () => reader.getLatestRounds({})))
     const refused = answers.filter(({ status }) => status === 'rejected')
     assert.ok(refused.length > 0 && refused.length < 160)
-    assert.equal((await reader.latest({})).length, 0)
+    assert.equal((await reader.getLatestRounds({})).length, 0)
     await reader.close()
-    await assert.rejects(reader.latest({}), { name: 'TableUnavailableError' })
+    await assert.rejects(reader.getLatestRounds({}), { name: 'TableUnavailableError' })
   })
 })

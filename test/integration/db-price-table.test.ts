@@ -3,7 +3,7 @@ import { describe, it } from 'node:test'
 import { Client } from 'pg'
 import type { PriceRow, TableUnavailableError } from '../../src/core/consensus/price-rows.ts'
 import { INSERT_PRICES } from '../../src/db/write/price-sql.ts'
-import { rowParameters } from '../../src/db/write/stored-row.ts'
+import { toRowParameters } from '../../src/db/write/stored-row.ts'
 import { toHex } from '../../src/protocol/hex.ts'
 import type { Price } from '../../src/protocol/price.ts'
 import type { Attestation, PriceStatement, Round, StatementId } from '../../src/protocol/statement.ts'
@@ -30,7 +30,7 @@ describe('reading the statement ids in a range of rounds', () => {
 
   it('migrates the database first, as a write does, because pending rows may exist before the tables do', async (t) => {
     const database = await createTestDatabase(t, { migrated: false })
-    assert.deepEqual((await tableOf(database).contents(ALL)).committed, new Set())
+    assert.deepEqual((await tableOf(database).readContents(ALL)).committed, new Set())
   })
 
   it("returns the network's ids, with disputed ones listed separately", async (t) => {
@@ -40,7 +40,7 @@ describe('reading the statement ids in a range of rounds', () => {
     const second = priceRow({ round: round(2), proposer: alice.address, price: price('1') })
     await table.write([...rows, second])
     await tableOf(database, { network: 'other' }).write([priceRow({ network: 'other', round: round(2) })])
-    const { committed, disputed } = await table.contents({ from: round(1), before: round(4) })
+    const { committed, disputed } = await table.readContents({ from: round(1), before: round(4) })
     const found = new Set([...committed, ...disputed])
     assert.deepEqual(found, new Set(idsOf([...rows.slice(1, 4), second])))
     assert.equal(disputed.size, 1)
@@ -49,26 +49,26 @@ describe('reading the statement ids in a range of rounds', () => {
   it('returns a server identifier that changes after a restart or when a table is restored', async (t) => {
     const postgres = await startOwnPostgres(t)
     const table = tableOf({ url: postgres.url, defer: (close) => defer(t, close) })
-    const first = await table.contents(ALL)
+    const first = await table.readContents(ALL)
     assert.match(first.server, /^0x[0-9a-f]{32}$/)
     const other = tableOf({ url: postgres.url, defer: (close) => defer(t, close) })
-    assert.equal((await other.contents(ALL)).server, first.server)
+    assert.equal((await other.readContents(ALL)).server, first.server)
     await query(
       postgres.url,
       'DROP TABLE equivocations, prices, pgmigrations CASCADE; DROP SCHEMA public CASCADE; CREATE SCHEMA public',
     )
-    await assert.rejects(table.contents(ALL), { name: 'TableUnavailableError' })
-    const restored = await table.contents(ALL)
+    await assert.rejects(table.readContents(ALL), { name: 'TableUnavailableError' })
+    const restored = await table.readContents(ALL)
     assert.notEqual(restored.server, first.server)
     await postgres.stop()
     await postgres.start()
-    await assert.rejects(table.contents(ALL)).catch(() => undefined)
-    const { server } = await table.contents(ALL)
+    await assert.rejects(table.readContents(ALL)).catch(() => undefined)
+    const { server } = await table.readContents(ALL)
     assert.notEqual(server, restored.server)
     // A standby that was promoted has it in common with its former primary server.
     assert.equal(databaseOf(server), databaseOf(first.server))
     const own = await startOwnPostgres(t, { isCopy: false })
-    const another = await tableOf({ url: own.url, defer: (close) => defer(t, close) }).contents(ALL)
+    const another = await tableOf({ url: own.url, defer: (close) => defer(t, close) }).readContents(ALL)
     assert.notEqual(databaseOf(another.server), databaseOf(server))
   })
 
@@ -76,7 +76,7 @@ describe('reading the statement ids in a range of rounds', () => {
     const database = await createTestDatabase(t)
     await tableOf(database).write(manyRows(1))
     const other = tableOf(database, { intervalMs: INTERVAL_MS / 2 })
-    await assert.rejects(other.contents(ALL), { code: 'other-interval' })
+    await assert.rejects(other.readContents(ALL), { code: 'other-interval' })
   })
 })
 
@@ -266,7 +266,7 @@ describe('reading rows that were written', () => {
       const { attestation } = priceRow({ price: value, observedAt, pair })
       const outcomes = await table.write([{ attestation, lastSignedAtMs }])
       assert.deepEqual([...outcomes.values()], [{ kind: 'written' }])
-      const stored = await reader.price(attestation.id)
+      const stored = await reader.findPrice(attestation.id)
       assert.deepEqual(stored?.attestation.statement, attestation.statement)
       assert.equal(stored.lastSignedAtMs, lastSignedAtMs)
       assert.deepEqual(textOf(stored.attestation), textOf(attestation))
@@ -325,7 +325,7 @@ describe('the round length of a network', () => {
     defer(t, () => client.end())
     await client.query('BEGIN')
     const others = [priceRow({ pair: 'BTC-USD' })]
-    await client.query(INSERT_PRICES, ['test-network', ...rowParameters(others), INTERVAL_MS])
+    await client.query(INSERT_PRICES, ['test-network', ...toRowParameters(others), INTERVAL_MS])
     const change = database.query('SELECT FROM networks FOR NO KEY UPDATE NOWAIT')
     await assert.rejects(change, { code: '55P03' })
   })

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { NetworkPrices } from '../../src/db/read/network-prices.ts'
-import { LOOK_EVERY_MS, PriceFollower } from '../../src/db/read/price-follower.ts'
+import { MultiNetworkReader } from '../../src/db/read/network-prices.ts'
+import { POLL_INTERVAL_MS, PriceFollower } from '../../src/db/read/price-follower.ts'
 import { type Clock, systemClock } from '../../src/lib/clock.ts'
 import { type TestDatabase, createTestDatabase } from '../helpers/postgres.ts'
 import { priceRow } from '../helpers/price-rows.ts'
@@ -23,7 +23,7 @@ const quickSleep: Clock['sleep'] = (ms, signal) => systemClock.sleep(ms / 10, si
 async function followerOn(database: TestDatabase, { sleep = quickSleep } = {}) {
   const reported: string[] = []
   const logger = new RecordingLogger()
-  const prices = await NetworkPrices.open({ logger }, { url: database.url })
+  const prices = await MultiNetworkReader.open({ logger }, { url: database.url })
   database.defer(() => prices.close())
   let offsetMs = 0
   const follower = new PriceFollower({
@@ -37,7 +37,7 @@ async function followerOn(database: TestDatabase, { sleep = quickSleep } = {}) {
     },
     logger,
     prices,
-    everyMs: LOOK_EVERY_MS.command,
+    pollIntervalMs: POLL_INTERVAL_MS.command,
     onRounds(rounds) {
       for (const { round, price: median, proposals } of rounds) {
         const number = round - OBSERVED_AT / INTERVAL_MS
@@ -48,7 +48,7 @@ async function followerOn(database: TestDatabase, { sleep = quickSleep } = {}) {
   })
   database.defer(async () => follower.stop())
   async function* existing() {
-    for await (const { price: median } of prices.rounds({ limit: 2 })) yield median.attestation
+    for await (const { price: median } of prices.streamRounds({ limit: 2 })) yield median.attestation
   }
   const untilReported = (count: number) => until(() => reported.length >= count, `${count} rounds are reported`)
   return { start: () => follower.start(existing()), reported, logger, untilReported }

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { createPostgresPriceReader } from '../../src/db/read/postgres-price-reader.ts'
-import { unmeasured } from '../../src/lib/measurements.ts'
+import { noopMetrics } from '../../src/lib/measurements.ts'
 import { isErr } from '../../src/lib/result.ts'
-import { signedVersionJson } from '../../src/protocol/members/version-json.ts'
+import { toSignedVersionJson } from '../../src/protocol/members/version-json.ts'
 import { createRowReader } from '../../src/verify/row-reader.ts'
 import { nobleSecp256k1 } from '../../src/protocol/noble-secp256k1.ts'
-import { pinnedChain } from '../../src/protocol/members/pinned-chain.ts'
+import { buildPinnedChain } from '../../src/protocol/members/pinned-chain.ts'
 import { createTestDatabase } from '../helpers/postgres.ts'
 import { query } from '../helpers/postgres-server.ts'
 import { tableOf } from '../helpers/price-tables.ts'
@@ -36,15 +36,15 @@ it('stores each version of a network once, and returns all of them with their si
     ],
   )
   const options = { url: database.url, network: 'test-network' }
-  const prices = createPostgresPriceReader({ logger: new RecordingLogger(), ...unmeasured }, options)
+  const prices = createPostgresPriceReader({ logger: new RecordingLogger(), ...noopMetrics }, options)
   database.defer(() => prices.close())
-  assert.deepEqual(await prices.versions(), [first, second].map(signedVersionJson))
+  assert.deepEqual(await prices.listVersions(), [first, second].map(toSignedVersionJson))
   const reader = createRowReader({ logger: new RecordingLogger() }, { url: database.url })
   database.defer(() => reader.close())
-  const read = await reader.versions(second.id)
-  const chain = pinnedChain(nobleSecp256k1, read, first.id)
+  const read = await reader.readVersions(second.id)
+  const chain = buildPinnedChain(nobleSecp256k1, read, first.id)
   assert.deepEqual(isErr(chain) || chain.map(({ version }) => version), [first.version, second.version])
-  assert.deepEqual(await reader.versions(`${first.id.slice(0, -1)}x` as typeof first.id), [])
+  assert.deepEqual(await reader.readVersions(`${first.id.slice(0, -1)}x` as typeof first.id), [])
 })
 
 it('a role that may write prices can write versions without another grant', async (t) => {

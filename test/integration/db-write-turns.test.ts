@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { type TestContext, describe, it } from 'node:test'
 import type { PriceRow } from '../../src/core/consensus/price-rows.ts'
-import { writeTurnDelayMs } from '../../src/core/consensus/timing.ts'
+import { computeWriteDelayMs } from '../../src/core/consensus/timing.ts'
 import { PostgresPriceTable } from '../../src/db/write/price-table.ts'
 import { TableWriter } from '../../src/core/table-writer.ts'
 import { systemClock } from '../../src/lib/clock.ts'
@@ -27,7 +27,7 @@ function startWriting(t: TestContext, url: string, { address }: TestSigner): Wri
     ...components,
     table,
     constants: { network: 'test-network', intervalMs: INTERVAL_MS },
-    turnDelayMs: (attestation) => writeTurnDelayMs(attestation, address),
+    turnDelayMs: (attestation) => computeWriteDelayMs(attestation, address),
     onFatal: (error) => assert.fail(error),
   })
   defer(t, async () => {
@@ -44,7 +44,10 @@ function total(nodes: readonly WritingNode[], statement: string): number {
 
 async function settle(nodes: readonly WritingNode[], rows: readonly PriceRow[]): Promise<void> {
   for (const { writer } of nodes) for (const row of rows) writer.enqueue(row)
-  await until(() => nodes.every(({ writer }) => writer.depth() === 0), 'every node knows that the table has all rows')
+  await until(
+    () => nodes.every(({ writer }) => writer.countWaiting() === 0),
+    'every node knows that the table has all rows',
+  )
 }
 
 async function countRows(database: TestDatabase): Promise<number> {

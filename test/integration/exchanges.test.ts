@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict'
 import { type TestContext, describe, it } from 'node:test'
-import { createCurrentPrices, createSourcePrices } from '../../src/exchanges/source-prices.ts'
-import { type Failure, startSimulatedPriceServer } from '../../src/exchanges/simulated-price-server.ts'
+import { createNetworkSource, createExchangeSources } from '../../src/exchanges/source-prices.ts'
+import { type SimulatedFailure, startSimulatedPriceServer } from '../../src/exchanges/simulated-price-server.ts'
 import { EXCHANGE_NAMES, type ExchangeName } from '../../src/exchanges/exchanges.ts'
-import { fixedConstants } from '../../src/protocol/network.ts'
+import { createFixedConstants } from '../../src/protocol/network.ts'
 import { formatPrice } from '../../src/protocol/price.ts'
-import { roundAt } from '../../src/protocol/statement.ts'
+import { getRoundAt } from '../../src/protocol/statement.ts'
 import { ManualClock } from '../helpers/manual-clock.ts'
 import { RecordingLogger } from '../helpers/recorders.ts'
 import { CONSTANTS as NETWORK } from '../helpers/test-sync.ts'
@@ -14,7 +14,7 @@ const CONSTANTS = { ...NETWORK, pairs: ['BTC-USD'], source: 'bitstamp.kraken' }
 const never = new AbortController().signal
 
 /** A price server for all exchanges. */
-async function startServer(t: TestContext, clock: ManualClock, failures = new Map<ExchangeName, Failure>()) {
+async function startServer(t: TestContext, clock: ManualClock, failures = new Map<ExchangeName, SimulatedFailure>()) {
   const server = await startSimulatedPriceServer(
     { clock, logger: new RecordingLogger() },
     { seed: 'test', host: '127.0.0.1', port: 0, failures },
@@ -29,9 +29,13 @@ async function openExchanges(
   names: readonly ExchangeName[] = ['coinbase', 'kraken', 'bitstamp', 'gemini'],
   pairs = ['ETH-USD'],
 ) {
-  const [clock, logger, failures] = [new ManualClock(), new RecordingLogger(), new Map<ExchangeName, Failure>()]
+  const [clock, logger, failures] = [
+    new ManualClock(),
+    new RecordingLogger(),
+    new Map<ExchangeName, SimulatedFailure>(),
+  ]
   const priceUrl = await startServer(t, clock, failures)
-  const sources = createSourcePrices(
+  const sources = createExchangeSources(
     { clock, logger },
     { sources: names, priceUrl, pairs, intervalMs: 10_000, maxDeviation: 10_000_000n },
   )
@@ -41,10 +45,10 @@ async function openExchanges(
 describe('exchanges behind a base URL', () => {
   it('are queried in their own formats and symbols, for every pair that they list', async (t) => {
     const { sources } = await openExchanges(t, EXCHANGE_NAMES, ['BTC-USD', 'BTC-EUR'])
-    const { observations, faults } = await sources.fetch(['BTC-USD', 'BTC-EUR'], never)
+    const { observations, failures: faults } = await sources.fetch(['BTC-USD', 'BTC-EUR'], never)
     assert.deepEqual(faults, [])
     assert.equal(observations.length, 2)
-    for (const { name, pair, price, problem } of sources.latest()) {
+    for (const { name, pair, price, problem } of sources.getLatestPrices()) {
       assert.equal(problem, undefined, name)
       assert.equal(price, observations.find((each) => each.pair === pair)?.price, name)
     }
@@ -57,7 +61,7 @@ describe('exchanges behind a base URL', () => {
     const { observations } = await sources.fetch(['ETH-USD'], never)
     assert.deepEqual(observations, before)
     failures.set('gemini', 'wrong')
-    const { faults } = await sources.fetch(['ETH-USD'], never)
+    const { failures: faults } = await sources.fetch(['ETH-USD'], never)
     assert.match(faults[0]?.reason ?? '', /^Only 2 of 4 .* 60 min old; gemini gave .* median/)
   })
 
@@ -72,7 +76,10 @@ describe('exchanges behind a base URL', () => {
     assert.ok(observation)
     assert.equal(observation.observedAtMs, clock.now().wallMs - 2_500)
     assert.match(formatPrice(observation.price), /^\d{4}\.\d+$/)
-    assert.match(sources.latest().find(({ name }) => name === 'kraken')?.problem ?? '', /no complete answer in 2\.5 s/)
+    assert.match(
+      sources.getLatestPrices().find(({ name }) => name === 'kraken')?.problem ?? '',
+      /no complete answer in 2\.5 s/,
+    )
     failures.set('kraken', 'down')
     assert.equal((await sources.fetch(['ETH-USD'], never)).observations.length, 1)
   })
@@ -81,19 +88,21 @@ describe('exchanges behind a base URL', () => {
 describe('the exchanges of a network', () => {
   it('can change at the start of a round', async (t) => {
     const clock = new ManualClock()
-    const change = roundAt(clock.now().wallMs, CONSTANTS.intervalMs) + 1
+    const change = getRoundAt(clock.now().wallMs, CONSTANTS.intervalMs) + 1
     const later = { ...CONSTANTS, source: 'gemini.kraken' }
     const constants = {
-      ...fixedConstants(CONSTANTS),
+      ...createFixedConstants(CONSTANTS),
       at: (round: number) => (round < change ? CONSTANTS : later),
     }
-    const prices = createCurrentPrices(
+    const prices = createNetworkSource(
       { clock, logger: new RecordingLogger() },
       { sources: ['kraken', 'bitstamp'], priceUrl: await startServer(t, clock), constants },
     )
     const used = async (): Promise<readonly string[]> => {
       assert.equal((await prices.fetch(['BTC-USD'], never)).observations.length, 1)
-      return prices.latest().map(({ name, pair, price }) => `${name} ${pair} ${price === undefined ? '-' : 'price'}`)
+      return prices
+        .getLatestPrices()
+        .map(({ name, pair, price }) => `${name} ${pair} ${price === undefined ? '-' : 'price'}`)
     }
     assert.deepEqual(await used(), ['kraken BTC-USD price', 'bitstamp BTC-USD price'])
     await clock.advance(CONSTANTS.intervalMs)
@@ -101,11 +110,11 @@ describe('the exchanges of a network', () => {
   })
 
   it('are reported when this release does not support them', async () => {
-    const constants = fixedConstants({ ...CONSTANTS, source: 'kraken.later' })
+    const constants = createFixedConstants({ ...CONSTANTS, source: 'kraken.later' })
     const components = { clock: new ManualClock(), logger: new RecordingLogger() }
-    const prices = createCurrentPrices(components, { sources: ['kraken'], priceUrl: undefined, constants })
-    const { faults } = await prices.fetch(['BTC-USD'], never)
+    const prices = createNetworkSource(components, { sources: ['kraken'], priceUrl: undefined, constants })
+    const { failures: faults } = await prices.fetch(['BTC-USD'], never)
     assert.match(faults[0]?.reason ?? '', /kraken\.later: update it/)
-    assert.match(prices.latest()[0]?.problem ?? '', /kraken\.later/)
+    assert.match(prices.getLatestPrices()[0]?.problem ?? '', /kraken\.later/)
   })
 })

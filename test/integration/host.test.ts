@@ -8,7 +8,7 @@ import { lpStream } from '@libp2p/utils'
 import { multiaddr } from '@multiformats/multiaddr'
 import { DHT_PROTOCOL, searchPeers } from '../../src/p2p/dht.ts'
 import { describeDialError } from '../../src/p2p/dialer.ts'
-import { KNOWN_LIMIT } from '../../src/p2p/known-peers.ts'
+import { MAX_KNOWN_PEERS } from '../../src/p2p/known-peers.ts'
 import { Libp2pNetwork, type NodeOptions, allConnected } from '../helpers/libp2p-network.ts'
 import { until } from '../helpers/until.ts'
 
@@ -83,13 +83,13 @@ describe('the libp2p host', { timeout: 300_000 }, () => {
         await peerStore.merge(peerId, { protocols: ['/reported-by-others'] })
       }
     }
-    await addPeers(KNOWN_LIMIT - 1)
+    await addPeers(MAX_KNOWN_PEERS - 1)
     assert.equal(await peerStore.has(leaving.host.peerId), true)
     await addPeers(100)
     assert.equal(await peerStore.has(leaving.host.peerId), false)
     assert.equal(await peerStore.has(staying.host.peerId), true)
     const others = async () => (await peerStore.all()).filter(({ id }) => !id.equals(node.host.peerId))
-    await until(async () => (await others()).length === KNOWN_LIMIT + 1, 'the store is at its limit')
+    await until(async () => (await others()).length === MAX_KNOWN_PEERS + 1, 'the store is at its limit')
   })
 
   it('dials DNS names and IP addresses, with or without a peer id', async () => {

@@ -7,9 +7,9 @@ import { describe, it } from 'node:test'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import type { Connection } from '@libp2p/interface'
 import { type Equivocation, validateEquivocation } from '../../src/core/consensus/equivocation.ts'
-import { evidenceDirectory, evidenceNames, parseEvidence } from '../../src/db/disk/evidence.ts'
+import { getEvidenceDirectory, listEvidenceFiles, parseEvidence } from '../../src/db/disk/evidence.ts'
 import { loadSigningKey } from '../../src/keys/signing-key.ts'
-import { messageStream } from '../../src/p2p/message-stream.ts'
+import { createMessageStream } from '../../src/p2p/message-stream.ts'
 import { PriceMessage } from '../../src/core/gossip/price-message.ts'
 import { RefusalMessage } from '../../src/p2p/notices/refusal-message.ts'
 import { SYNC_PROTOCOL } from '../../src/p2p/sync/sync-messages.ts'
@@ -66,7 +66,7 @@ async function sendMalformedRequests(connection: Connection): Promise<void> {
     await nextTurn()
     try {
       const stream = await connection.newStream(SYNC_PROTOCOL.name)
-      await messageStream(stream, 0).write(Buffer.from('GET / HTTP/1.1'))
+      await createMessageStream(stream, 0).write(Buffer.from('GET / HTTP/1.1'))
       await stream.close()
       for await (const chunk of stream) if (chunk.byteLength === 0) break
     } catch {
@@ -77,8 +77,8 @@ async function sendMalformedRequests(connection: Connection): Promise<void> {
 
 /** The equivocation proofs that a node stored. */
 async function evidenceOf({ dataDir }: HonestNode): Promise<Equivocation[]> {
-  const directory = evidenceDirectory(dataDir)
-  const names = await evidenceNames(directory)
+  const directory = getEvidenceDirectory(dataDir)
+  const names = await listEvidenceFiles(directory)
   return Promise.all(names.map(async (name) => parseEvidence(await readFile(join(directory, name), 'utf8'))))
 }
 

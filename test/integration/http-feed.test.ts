@@ -6,7 +6,7 @@ import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import { SourceError } from '../../src/core/price-source.ts'
 import { EXCHANGES } from '../../src/exchanges/exchanges.ts'
-import { createHttpFeed } from '../../src/exchanges/http-feed.ts'
+import { createHttpSource } from '../../src/exchanges/http-feed.ts'
 import { formatPrice } from '../../src/protocol/price.ts'
 import { createCoinbaseFeed } from '../helpers/coinbase-feed.ts'
 import { type Answer, type CoinbaseMock, answers, startCoinbaseMock } from '../helpers/coinbase-mock.ts'
@@ -57,7 +57,7 @@ describe('the Coinbase source', () => {
 
     it('rejects a response whose Age is more than five minutes', async () => {
       coinbase.next(withHeaders({ age: '10800', date: dateBefore(clock, 3 * HOUR_MS) }))
-      const { observations, faults } = await fetchUsd()
+      const { observations, failures: faults } = await fetchUsd()
       assert.deepEqual(observations, [])
       assert.match(faults[0]?.reason ?? '', /cached price of ETH-USD that is 180 min old.*caching proxy/)
 
@@ -78,7 +78,7 @@ describe('the Coinbase source', () => {
     it('warns only once about an old Date header without an Age header, since a wrong clock could also explain it', async () => {
       const logger = new RecordingLogger()
       const exchange = { ...EXCHANGES.coinbase, url: `${coinbase.url}/v2/exchange-rates?currency={BASE}` }
-      const feed = createHttpFeed({ clock, logger }, { source: 'coinbase', exchange })
+      const feed = createHttpSource({ clock, logger }, { source: 'coinbase', exchange })
       coinbase.always(withHeaders({ date: dateBefore(clock, 3 * HOUR_MS) }))
       for (const round of [1, 2]) {
         assert.equal((await feed.fetch(['ETH-USD'], never)).observations.length, 1, `round ${round}`)
@@ -90,7 +90,7 @@ describe('the Coinbase source', () => {
 
   it('reads exact prices of several quotes from one request', async () => {
     coinbase.setPrice('ETH-USD', '3021.455000000000000001')
-    const { observations, faults } = await createFeed().fetch(['ETH-USD', 'ETH-EUR'], never)
+    const { observations, failures: faults } = await createFeed().fetch(['ETH-USD', 'ETH-EUR'], never)
     assert.deepEqual(
       observations.map(({ pair, price }) => `${pair} ${formatPrice(price)}`),
       ['ETH-USD 3021.455000000000000001', 'ETH-EUR 2781.40395125'],
@@ -188,7 +188,7 @@ describe('the Coinbase source', () => {
   for (const [title, answer] of invalidPrices) {
     it(`reports ${title} as a problem with that pair, and still returns the other pairs`, async () => {
       coinbase.next(answer)
-      const { observations, faults } = await createFeed().fetch(['ETH-USD', 'ETH-EUR'], never)
+      const { observations, failures: faults } = await createFeed().fetch(['ETH-USD', 'ETH-EUR'], never)
       assert.deepEqual(
         observations.map(({ pair }) => pair),
         ['ETH-EUR'],

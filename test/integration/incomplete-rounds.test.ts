@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { IncompleteRounds, RESTORING_MS } from '../../src/days/incomplete-rounds.ts'
-import { type DayNumber, firstRoundOf } from '../../src/protocol/days/day-record.ts'
-import { fixedConstants } from '../../src/protocol/network.ts'
+import { IncompleteRoundsMonitor, RESTORE_GRACE_MS } from '../../src/days/incomplete-rounds.ts'
+import { type DayNumber, getFirstRoundOfDay } from '../../src/protocol/days/day-record.ts'
+import { createFixedConstants } from '../../src/protocol/network.ts'
 import { ManualClock } from '../helpers/manual-clock.ts'
 import { createTestDatabase } from '../helpers/postgres.ts'
 import { priceRow } from '../helpers/price-rows.ts'
@@ -13,7 +13,7 @@ import { INTERVAL_MS, OBSERVED_AT, alice, bob, round } from '../helpers/statemen
 import { constants as constantsOf } from '../helpers/test-driver.ts'
 import { until } from '../helpers/until.ts'
 
-const CONSTANTS = { ...fixedConstants(constantsOf([alice])), intervalMs: INTERVAL_MS }
+const CONSTANTS = { ...createFixedConstants(constantsOf([alice])), intervalMs: INTERVAL_MS }
 const DAY = (OBSERVED_AT / 86_400_000) as DayNumber
 const DAY_AFTER = (DAY + 1) as DayNumber
 
@@ -27,23 +27,23 @@ it('reports rounds whose signed prices are missing from the table, until they ar
   ]
   const rounds = [[first], [second, other], [third], []].map((rows, index) => ({
     pair: 'ETH-USD',
-    round: round(firstRoundOf(DAY, CONSTANTS) + index),
+    round: round(getFirstRoundOfDay(DAY, CONSTANTS) + index),
     ids: rows.map(({ attestation }) => attestation.id),
   }))
   await table.write([first, second])
   await table.saveDay(signDay(DAY, rounds), {
-    from: firstRoundOf(DAY, CONSTANTS),
-    before: firstRoundOf(DAY_AFTER, CONSTANTS),
+    from: getFirstRoundOfDay(DAY, CONSTANTS),
+    before: getFirstRoundOfDay(DAY_AFTER, CONSTANTS),
   })
 
   const clock = new ManualClock()
   const logger = new RecordingLogger()
   const withoutRecord = new Set<DayNumber>()
-  const incomplete = new IncompleteRounds({
+  const incomplete = new IncompleteRoundsMonitor({
     clock,
     logger,
     table,
-    days: { signedDays: () => [signDay(DAY, rounds)], missing: () => [...withoutRecord] },
+    days: { getSignedDays: () => [signDay(DAY, rounds)], getMissingDays: () => [...withoutRecord] },
     constants: CONSTANTS,
     historyMs: Infinity,
   })
@@ -51,14 +51,14 @@ it('reports rounds whose signed prices are missing from the table, until they ar
   /** Compares again, until so many rounds are incomplete. */
   const expectRounds = async (count: number): Promise<void> => {
     await until(async () => {
-      await clock.advance(RESTORING_MS)
-      return incomplete.rounds().length === count
+      await clock.advance(RESTORE_GRACE_MS)
+      return incomplete.getRounds().length === count
     }, `${count} rounds are incomplete`)
   }
   incomplete.compareSoon()
   await expectRounds(2)
   assert.deepEqual(
-    incomplete.rounds().map((each) => each.round),
+    incomplete.getRounds().map((each) => each.round),
     [rounds[1]?.round, rounds[2]?.round],
   )
   const [from, to] = [1, 2].map((index) => new Date(OBSERVED_AT + index * INTERVAL_MS).toISOString().slice(0, 19))

@@ -44,8 +44,11 @@ describe('a message whose first copy was not validated', { timeout: 300_000 }, (
     const [a, b, far] = await network.nodes(3, { allowPeers: [middleId], idle: true })
     assert.ok(a && b && far)
     await Promise.all([a, b, far].map((node) => node.dial(middle)))
-    await until(() => middle.topic.meshPeers() === 3, 'the nodes are connected in a star')
-    await until(() => [a, b, far].every(({ topic }) => topic.peers() === 1), 'all are subscribed to the middle node')
+    await until(() => middle.topic.countMeshPeers() === 3, 'the nodes are connected in a star')
+    await until(
+      () => [a, b, far].every(({ topic }) => topic.countPeers() === 1),
+      'all are subscribed to the middle node',
+    )
     return { middle, a, b, far, senders }
   }
 
@@ -89,7 +92,7 @@ describe('a message whose first copy was not validated', { timeout: 300_000 }, (
     const [a, b] = await network.nodes(2, { allowPeers: [middle.peerId], idle: true })
     assert.ok(a && b)
     await Promise.all([a.dial(middle), b.dial(middle)])
-    await until(() => middle.topic.meshPeers() === 2 && a.topic.peers() === 1, 'they are connected')
+    await until(() => middle.topic.countMeshPeers() === 2 && a.topic.countPeers() === 1, 'they are connected')
     await a.publish('x'.repeat(65_536))
     await until(() => middle.received.length === 1, 'it is being validated')
     await waitForDelivery(middle, b)

@@ -21,8 +21,8 @@ describe('many nodes behind one IP address', { timeout: 300_000 }, () => {
         () => false,
       )
     await Promise.all(peers.map((peer) => until(() => isConnected(peer), 'a peer is connected')))
-    await until(() => middle.topic.meshPeers() >= 4, 'a mesh is formed')
-    await until(() => peers.every(({ topic }) => topic.peers() === 1), 'all are subscribed')
+    await until(() => middle.topic.countMeshPeers() >= 4, 'a mesh is formed')
+    await until(() => peers.every(({ topic }) => topic.countPeers() === 1), 'all are subscribed')
     await Promise.all(peers.map((peer) => peer.publish(peer.peerId)))
     await until(() => peers.every(({ received }) => received.length === PEERS - 1), 'all receive all messages')
     for (const { received, peerId } of peers) {

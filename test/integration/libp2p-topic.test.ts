@@ -58,7 +58,7 @@ describe('the statement topic', { timeout: 300_000 }, () => {
     ])
     await Promise.all([a.dial(b), c.dial(b)])
     await until(
-      () => a.topic.peers() === 1 && b.topic.meshPeers() === 2 && c.topic.peers() === 1,
+      () => a.topic.countPeers() === 1 && b.topic.countMeshPeers() === 2 && c.topic.countPeers() === 1,
       'the nodes are connected in a line',
     )
     return { a, b, c }
@@ -153,7 +153,7 @@ describe('the statement topic', { timeout: 300_000 }, () => {
     await until(() => b.host.getConnections(a.host.peerId).length === 0, 'the connection is closed')
     assert.deepEqual(b.received, [])
     await a.dial(b)
-    await until(() => a.topic.peers() === 1 && b.topic.peers() === 2, 'the peer has reconnected')
+    await until(() => a.topic.countPeers() === 1 && b.topic.countPeers() === 2, 'the peer has reconnected')
     await a.publish('after the reconnect')
     await receives(c, 'after the reconnect')
   })
@@ -186,8 +186,8 @@ describe('the statement topic', { timeout: 300_000 }, () => {
     const [a, b] = await network.nodes(2, { idle: true })
     assert.ok(a && b)
     const long = { clock: systemClock, ms: 60_000 }
-    const hasPeer = (): boolean => a.topic.peers() > 0
-    assert.equal(await poll(long, () => a.topic.peers() === 0), true)
+    const hasPeer = (): boolean => a.topic.countPeers() > 0
+    assert.equal(await poll(long, () => a.topic.countPeers() === 0), true)
     assert.equal(await poll({ ...long, ms: 50 }, hasPeer), false)
     const controller = new AbortController()
     const aborted = poll({ ...long, signal: controller.signal }, hasPeer)
@@ -211,15 +211,18 @@ describe('the statement topic', { timeout: 300_000 }, () => {
     const privateKey = await generateKeyPair('Ed25519')
     const [a, b] = await Promise.all([network.node({ idle: true }), network.node({ idle: true, privateKey })])
     await a.dial(b)
-    await until(() => a.topic.meshPeers() === 1 && b.topic.meshPeers() === 1, 'both are in the mesh')
+    await until(() => a.topic.countMeshPeers() === 1 && b.topic.countMeshPeers() === 1, 'both are in the mesh')
     b.topic.stop()
     await b.host.stop()
-    await until(() => a.topic.meshPeers() === 0, 'a has removed the peer from its mesh')
+    await until(() => a.topic.countMeshPeers() === 0, 'a has removed the peer from its mesh')
     const again = await network.node({ idle: true, privateKey })
     await a.dial(again)
     let heartbeats = 0
     a.host.services.pubsub.addEventListener('gossipsub:heartbeat', () => (heartbeats += 1))
-    await until(() => a.topic.meshPeers() === 1 && again.topic.meshPeers() === 1, 'both are in the mesh again')
+    await until(
+      () => a.topic.countMeshPeers() === 1 && again.topic.countMeshPeers() === 1,
+      'both are in the mesh again',
+    )
     // By default, gossipsub does not add a peer that has left to the mesh again for a minute, which are 30 heartbeats.
     assert.ok(heartbeats < 20, `${heartbeats} heartbeats`)
   })

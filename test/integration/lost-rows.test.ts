@@ -82,7 +82,7 @@ describe('rows from the last two weeks that a database has lost', { timeout: 300
     const { disk, writer } = await startNode(t, database)
     const all = [...ROWS, SECOND]
     const time = { network: 'test-network', fromMs: 0, untilMs: Number.MAX_SAFE_INTEGER }
-    await until(() => disk.pendingRows.lost(time, new Set(), 100).length === all.length, 'the disk has all rows')
+    await until(() => disk.pendingRows.findLost(time, new Set(), 100).length === all.length, 'the disk has all rows')
     // Until its day is signed, it does not matter which statement of a disputed slot came first.
     const read = (): Promise<object[]> =>
       database.query(
@@ -94,7 +94,7 @@ describe('rows from the last two weeks that a database has lost', { timeout: 300
     for (const [loss, statements] of Object.entries(LOSSES)) {
       await database.query(`SET session_replication_role = replica; ${statements}`)
       await until(async () => {
-        writer.ask()
+        writer.pollSoon()
         return (await read().catch(() => [])).length === all.length
       }, `all rows are back after this: ${loss}`)
       assert.deepEqual(await read(), before, loss)

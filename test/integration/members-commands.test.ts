@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { type TestContext, describe, it } from 'node:test'
 import { decodeQR } from 'qr/decode.js'
-import { qrCode } from '../../src/cli/network.ts'
-import { serveControl } from '../../src/members/control-socket.ts'
-import { changeId } from '../../src/protocol/members/network-version.ts'
+import { renderQrCode } from '../../src/cli/network.ts'
+import { startControlServer } from '../../src/members/control-socket.ts'
+import { getChangeId } from '../../src/protocol/members/network-version.ts'
 import { defer } from '../helpers/defer.ts'
 import { RecordingLogger } from '../helpers/recorders.ts'
 import { runCli } from '../helpers/run-cli.ts'
@@ -16,7 +16,10 @@ const CONNECTION = { network: 'acme-eth', databaseUrl: undefined }
 async function startWithCli(t: TestContext, state = testMembership()) {
   const directory = await temporaryDirectory(t)
   const control = new TestControl(state)
-  const server = await serveControl({ logger: new RecordingLogger() }, { directory, control, connection: CONNECTION })
+  const server = await startControlServer(
+    { logger: new RecordingLogger() },
+    { directory, control, connection: CONNECTION },
+  )
   defer(t, () => server.close())
   const cli = (...args: readonly string[]) => runCli(args, { directory, env: { GP_DATADIR: directory } })
   return { control, cli }
@@ -31,7 +34,7 @@ describe('fails with an error that reports where it ends', { timeout: 300_000 },
       ...rest,
       current,
       requests: [{ signer: kyoto, name: '\u001b[2Jkyoto', requestedAt: 0 }],
-      pending: [{ id: changeId(change), change, approvedBy: [own], comesFirst: false }],
+      pending: [{ id: getChangeId(change), change, approvedBy: [own], comesFirst: false }],
     })
     const { exitCode, stdout, stderr } = await cli('members')
     assert.deepEqual([exitCode, stderr], [0, ''])
@@ -54,7 +57,7 @@ describe('fails with an error that reports where it ends', { timeout: 300_000 },
     const [change = assert.fail()] = control.approved
     assert.equal(change.members.length, 5)
     assert.match(added.stdout, /\+ kyoto 0x.*\n(?:.*\n)+Approved\. 2 more approvals needed/)
-    const id = changeId(change).slice(0, 10)
+    const id = getChangeId(change).slice(0, 10)
     const unnamed = await cli('members', 'approve')
     assert.equal(unnamed.exitCode, 1)
     assert.match(unnamed.stderr, new RegExp(`members approve ${id}`))
@@ -71,7 +74,7 @@ describe('fails with an error that reports where it ends', { timeout: 300_000 },
   it('with a missing day causes an error that identifies the day, unless a second archive fills the gap', async (t) => {
     const { current = assert.fail(), electors } = testMembership()
     const change = { ...current, deviation: 1 }
-    const id = changeId(change)
+    const id = getChangeId(change)
     const pending = [{ id, change, approvedBy: [], comesFirst: true, claimedBy: electors.slice(1, 2) }]
     const { cli } = await startWithCli(t, testMembership({ pending }))
     const { stdout } = await cli('members', 'remove', 'pune')
@@ -139,7 +142,7 @@ describe('fails with an error that reports where it ends', { timeout: 300_000 },
 describe('cannot be faked by a node, whether it serves or hides the later signed days', () => {
   it('an index with a missing day', () => {
     const text = 'GP1QQYXZCMDV5KK2ARG4W46H2AT4W46H2AT4W46H2AT4W46H2ATPQZVVVMYQURP7SQ3F70Y6'
-    const { width, lines } = qrCode(text)
+    const { width, lines } = renderQrCode(text)
     const rows = lines.flatMap((line) => {
       // eslint-disable-next-line no-control-regex
       const blocks = Array.from(line.replace(/\u001b\[[\d;]*m/g, ''))

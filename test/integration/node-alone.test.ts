@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { type TestContext, describe, it } from 'node:test'
 import type { Environment } from '../../src/config/variables.ts'
-import { asSentence } from '../../src/lib/text.ts'
+import { toSentence } from '../../src/lib/text.ts'
 import { toHex } from '../../src/protocol/hex.ts'
 import { type Answer, answers } from '../helpers/coinbase-mock.ts'
 import { type TestDatabase, createTestDatabase } from '../helpers/postgres.ts'
@@ -118,7 +118,7 @@ describe('a node whose own signature is a quorum', { timeout: 480_000, concurren
 
     disk.fill()
     const full = `the disk at ${directory} is full, and GP_DATADIR ${dataDir} is on it: free some space there`
-    await network.until(() => node.readiness().includes(asSentence(full)), 'the node is not ready')
+    await network.until(() => node.readiness().includes(toSentence(full)), 'the node is not ready')
     const skipped = 'not proposed: writing to GP_DATADIR failed'
     await network.until(() => countLogged('info', skipped) >= 2, 'two rounds are skipped')
     assert.equal(countLogged('error', 'cannot sign: writing to GP_DATADIR failed; '), 1)

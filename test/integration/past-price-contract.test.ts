@@ -6,14 +6,14 @@ import type { PriceDayProof } from '../../src/protocol/days/day-proof.ts'
 import {
   type DayNumber,
   type RoundContent,
-  createDay,
-  dayOf,
-  firstRoundOf,
-  rootsOfPairs,
+  createUnsignedDay,
+  getDayOfRound,
+  getFirstRoundOfDay,
+  computePairRoots,
 } from '../../src/protocol/days/day-record.ts'
 import type { Price } from '../../src/protocol/price.ts'
 import type { PriceStatement, StatementId } from '../../src/protocol/statement.ts'
-import { proveDay, provePrice, proveRounds, provingDay } from '../../src/db/read/day-proofs.ts'
+import { proveDay, provePrice, proveRounds, createProvingDay } from '../../src/db/read/day-proofs.ts'
 import { encodePastPrice } from '../../src/protocol/proofs/price-calldata.ts'
 import { textOf } from '../helpers/documents.ts'
 import { signDay } from '../helpers/signed-days.ts'
@@ -109,27 +109,27 @@ describe('GossipPrice.pastPrice', () => {
     const prices = all.map(({ address }, index) => statement({ proposer: address, price: price(`${3000 + index}`) }))
     const rules = { network: 'test-network', intervalMs: INTERVAL_MS }
     const [middle = assert.fail('there are prices')] = prices.slice(1)
-    const day = dayOf(middle.round, rules)
-    const first = firstRoundOf(day, rules)
-    const rounds = Array.from({ length: firstRoundOf(day + 1, rules) - first }, (_, index): RoundContent => {
+    const day = getDayOfRound(middle.round, rules)
+    const first = getFirstRoundOfDay(day, rules)
+    const rounds = Array.from({ length: getFirstRoundOfDay(day + 1, rules) - first }, (_, index): RoundContent => {
       const ids = first + index === middle.round ? prices.map((each) => attest(each).id) : []
       return { pair: 'ETH-USD', round: round(first + index), ids }
     })
     const year = Array.from({ length: 365 }, (_, index) => {
-      return createDay({ network: rules.network, day: (day + index) as DayNumber }, rounds, [])
+      return createUnsignedDay({ network: rules.network, day: (day + index) as DayNumber }, rounds, [])
     })
     const newest = signDay((day + 372) as DayNumber, rounds, { history: year, signers: all.slice(1) })
     const [old = assert.fail('there is a day')] = year
     const proven = proveDay(
       old.record,
-      provingDay(
+      createProvingDay(
         newest,
         year.map(({ id }) => id),
       ),
     )
     const data = encodePastPrice(
       middle,
-      provePrice({ id: attest(middle).id, statement: middle }, proveRounds(rounds, rootsOfPairs(rounds), proven)) ??
+      provePrice({ id: attest(middle).id, statement: middle }, proveRounds(rounds, computePairRoots(rounds), proven)) ??
         assert.fail('it is in the record'),
     )
     const settlement = await deploySettlement(

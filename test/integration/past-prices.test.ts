@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { type TestContext, describe, it } from 'node:test'
 import type { DailyPrices, PriceReader } from '../../src/db/read/price-reader.ts'
-import { dayOf, firstRoundOf } from '../../src/protocol/days/day-record.ts'
+import { getDayOfRound, getFirstRoundOfDay } from '../../src/protocol/days/day-record.ts'
 import type { PriceStatement, Round } from '../../src/protocol/statement.ts'
 import { query } from '../helpers/postgres-server.ts'
 import { type TestDatabase, createTestDatabase } from '../helpers/postgres.ts'
@@ -47,7 +47,7 @@ describe('the price at a given time', () => {
     ]
     const reader = await readerWith(t, [row(0, 50, { price: price('9') }), ...second, row(1, 0, { pair: 'BTC-USD' })])
     const at = async (ms: number): Promise<string | undefined> =>
-      (await reader.priceAt({ pair, timeMs: START + ms })).price?.median
+      (await reader.getPriceAt({ pair, timeMs: START + ms })).price?.median
     assert.equal(await at(49), undefined)
     assert.equal(await at(50), '9')
     assert.equal(await at(INTERVAL_MS + 899), '9')
@@ -62,20 +62,20 @@ describe('the price at a given time', () => {
     const times = { beforeMs: START + 10, afterMs: START + 9 * INTERVAL_MS + 20 }
     const asked = { pair, timeMs: START + 5 * INTERVAL_MS }
     const moment = { ...asked, price: undefined, isFinal: true, isFuture: false }
-    assert.deepEqual(await reader.priceAt(asked), { ...moment, ...times, maxAgeMs: 2 * INTERVAL_MS })
-    const { price: older } = await reader.priceAt({ ...asked, maxAgeMs: 5 * INTERVAL_MS })
+    assert.deepEqual(await reader.getPriceAt(asked), { ...moment, ...times, maxAgeMs: 2 * INTERVAL_MS })
+    const { price: older } = await reader.getPriceAt({ ...asked, maxAgeMs: 5 * INTERVAL_MS })
     assert.equal(older?.round, (START / INTERVAL_MS) as Round)
-    const unknown = await reader.priceAt({ ...asked, pair: 'BTC-USD' })
+    const unknown = await reader.getPriceAt({ ...asked, pair: 'BTC-USD' })
     assert.deepEqual([unknown.price, unknown.beforeMs, unknown.afterMs], [undefined, undefined, undefined])
   })
 
   it('is final once no other price can be observed before that time, and unknown for the future', async (t) => {
     const now = Date.now()
     const reader = await readerWith(t, [priceRow({ observedAt: now - 3 * INTERVAL_MS })])
-    const recent = await reader.priceAt({ pair, timeMs: now, maxAgeMs: 4 * INTERVAL_MS })
+    const recent = await reader.getPriceAt({ pair, timeMs: now, maxAgeMs: 4 * INTERVAL_MS })
     // Its own round is final, but not that of the moment.
     assert.deepEqual([recent.price?.isFinal, recent.isFinal], [true, false])
-    const future = await reader.priceAt({ pair, timeMs: now + 120_000, maxAgeMs: 1e12 })
+    const future = await reader.getPriceAt({ pair, timeMs: now + 120_000, maxAgeMs: 1e12 })
     assert.deepEqual([future.price, future.isFuture], [undefined, true])
   })
 })
@@ -159,7 +159,7 @@ describe('daily prices', () => {
     ]
     const database = await databaseWith(t, rows)
     const reader = readerOf(database)
-    const days = await reader.days({ pair: 'ETH-USD', timezone: 'UTC', to: '2025-03-04' })
+    const days = await reader.listDailyPrices({ pair: 'ETH-USD', timezone: 'UTC', to: '2025-03-04' })
     const common = { pair: 'ETH-USD', final: true, signed: false }
     const [closing, , , , , only] = rows.map(({ attestation }) => attestation.id)
     const one = { open: '5', high: '5', low: '5', close: '5', mean: '5' }
@@ -179,7 +179,7 @@ describe('daily prices', () => {
         closeId: closing,
       },
     ])
-    const all = await reader.days({ timezone: 'UTC', from: '2025-03-02', to: '2025-03-04' })
+    const all = await reader.listDailyPrices({ timezone: 'UTC', from: '2025-03-02', to: '2025-03-04' })
     assert.deepEqual(
       all.map(({ day, pair, rounds }) => [day, pair, rounds]),
       [
@@ -195,14 +195,14 @@ describe('daily prices', () => {
     assert.deepEqual(await sorted('daily_prices'), await sorted(`daily_prices('UTC', '00:00', '24:00')`))
     // 12:00 and 12:10 in UTC.
     const hours = ['13:00', '13:20'] as const
-    const [part] = await reader.days({ pair: 'ETH-USD', timezone: 'Europe/Berlin', hours, to: '2025-03-02' })
+    const [part] = await reader.listDailyPrices({ pair: 'ETH-USD', timezone: 'Europe/Berlin', hours, to: '2025-03-02' })
     assert.deepEqual([part?.low, part?.close, part?.rounds, part?.missing], ['0.000000000000000001', '100', 2, 0])
   })
 
   it('exclude disputed slots', async (t) => {
     const disputed = [rowAt('2025-03-01T12:10:00Z', '8'), rowAt('2025-03-01T12:10:00Z', '9')]
     const reader = await readerWith(t, [rowAt('2025-03-01T12:00:00Z', '2'), ...disputed])
-    const [day] = await reader.days({ timezone: 'UTC', to: '2025-03-02' })
+    const [day] = await reader.listDailyPrices({ timezone: 'UTC', to: '2025-03-02' })
     assert.deepEqual([day?.high, day?.close, day?.rounds, day?.missing], ['2', '2', 1, 143])
   })
 
@@ -212,8 +212,8 @@ describe('daily prices', () => {
     const database = await databaseWith(t, rows)
     for (const { attestation } of rows) {
       const { pair, round } = attestation.statement
-      const day = dayOf(round, CONSTANTS)
-      const rounds = { from: firstRoundOf(day, CONSTANTS), before: firstRoundOf(day + 1, CONSTANTS) }
+      const day = getDayOfRound(round, CONSTANTS)
+      const rounds = { from: getFirstRoundOfDay(day, CONSTANTS), before: getFirstRoundOfDay(day + 1, CONSTANTS) }
       await tableOf(database).saveDay(signDay(day, [{ pair, round, ids: [attestation.id] }]), rounds)
     }
     const { role, url } = await database.createRole()
@@ -227,7 +227,7 @@ describe('daily prices', () => {
     assert.deepEqual(await signedIn('daily_prices'), ['2025-03-01', '2025-03-02', '2025-03-04'])
     // It has the end of a day, and the beginning of the next one.
     assert.deepEqual(await signedIn(`daily_prices('Asia/Tokyo')`), ['2025-03-02'])
-    const days = await readerOf({ ...database, url }).days({ timezone: 'UTC', to: '2025-03-05' })
+    const days = await readerOf({ ...database, url }).listDailyPrices({ timezone: 'UTC', to: '2025-03-05' })
     assert.deepEqual(
       days.map(({ signed }) => signed),
       [true, false, true, true],
@@ -242,7 +242,7 @@ describe('daily prices', () => {
     ]
     const reader = await readerWith(t, rows)
     const daysIn = (timezone: string, from: string, to: string): Promise<readonly DailyPrices[]> =>
-      reader.days({ timezone, from, to })
+      reader.listDailyPrices({ timezone, from, to })
     const tokyo = await daysIn('Asia/Tokyo', '2024-12-31', '2025-01-02')
     assert.deepEqual(
       tokyo.map(({ day, close }) => [day, close]),
@@ -269,7 +269,7 @@ describe('daily prices', () => {
   it('end with today, which is not final', async (t) => {
     const now = Date.now()
     const reader = await readerWith(t, [priceRow({ observedAt: now - 400 * 86_400_000 })])
-    const days = await reader.days({ timezone: 'UTC' })
+    const days = await reader.listDailyPrices({ timezone: 'UTC' })
     const [today, ...others] = days
     // It may be midnight.
     assert.ok([401, 402].includes(days.length), `${days.length} days`)
@@ -277,6 +277,6 @@ describe('daily prices', () => {
     assert.equal(others.at(-1)?.rounds, 1)
     assert.equal(others.at(1)?.final, true)
     assert.equal(new Set(days.map(({ day }) => day)).size, days.length)
-    assert.deepEqual(await reader.days({ timezone: 'UTC', from: '2999-01-01' }), [])
+    assert.deepEqual(await reader.listDailyPrices({ timezone: 'UTC', from: '2999-01-01' }), [])
   })
 })

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { medianStatement } from '../../src/protocol/median-statement.ts'
+import { selectMedianStatement } from '../../src/protocol/median-statement.ts'
 import type { PriceStatement, StatementId } from '../../src/protocol/statement.ts'
 import { createTestDatabase } from '../helpers/postgres.ts'
 import { priceRow } from '../helpers/price-rows.ts'
@@ -87,12 +87,12 @@ it('the price of a round is its median statement, for SQL views and the price re
     // While this round is the newest one.
     const [current] = await database.query('SELECT round::integer, id FROM current_price')
     assert.deepEqual(current, { round: said.round, id }, `current_price: ${name}`)
-    const [latest] = await reader.latest({})
+    const [latest] = await reader.getLatestRounds({})
     assert.deepEqual([latest?.round, latest?.price.attestation.id], [said.round, id], `latest: ${name}`)
   }
 
-  const { rounds } = await reader.rounds({ limit: 100 })
-  assert.deepEqual(await reader.roundsOf(rounds), rounds.toReversed())
+  const { rounds } = await reader.listRounds({ limit: 100 })
+  assert.deepEqual(await reader.getRounds(rounds), rounds.toReversed())
   const views = await database.query<{ round: number; id: StatementId }>(`
     SELECT DISTINCT ON (round) round::integer, id FROM price_rounds
     ORDER BY round DESC, rows DESC, source COLLATE "C"`)
@@ -111,7 +111,7 @@ it("the price of a round does not depend on the database's collation", async (t)
     while (!digest(statement({ proposer, observedAt })).startsWith(start)) observedAt++
     return priceRow({ proposer, observedAt }, SIGNERS)
   })
-  const median = medianStatement(rows.map(({ attestation }) => attestation))?.id
+  const median = selectMedianStatement(rows.map(({ attestation }) => attestation))?.id
   assert.equal(median, rows[1]?.attestation.id)
 
   const database = await createTestDatabase(t, { language: 'da' })
@@ -122,7 +122,7 @@ it("the price of a round does not depend on the database's collation", async (t)
     assert.deepEqual(await database.query(`SELECT id FROM ${view}`), [{ id: median }], view)
   }
   const reader = readerOf(database)
-  const { rounds } = await reader.rounds({ limit: 1 })
-  const [latest] = await reader.latest({})
+  const { rounds } = await reader.listRounds({ limit: 1 })
+  const [latest] = await reader.getLatestRounds({})
   assert.deepEqual([rounds[0]?.price.attestation.id, latest?.price.attestation.id], [median, median])
 })

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict'
 import { type TestContext, describe, it } from 'node:test'
 import type { Hex } from '../../src/protocol/hex.ts'
-import { priceCalldata } from '../../src/protocol/proofs/price-calldata.ts'
-import { roundAt } from '../../src/protocol/statement.ts'
-import { createRegistry } from '../../src/push/health-server.ts'
+import { encodeSubmitCalldata } from '../../src/protocol/proofs/price-calldata.ts'
+import { getRoundAt } from '../../src/protocol/statement.ts'
+import { createPushRegistry } from '../../src/push/health-server.ts'
 import { requestNode } from '../../src/push/network-members.ts'
 import { lookUpPrice } from '../../src/push/signed-price-lookup.ts'
-import { reportedSignerSet } from '../../src/protocol/signer-set.ts'
+import { parseReportedSigners } from '../../src/protocol/signer-set.ts'
 import { compiledContract } from '../helpers/compiled-contract.ts'
 import { textOf } from '../helpers/documents.ts'
 import { THIEF, forgePrice, sendAsOwner } from '../helpers/forge-price.ts'
@@ -25,12 +25,12 @@ import {
   testSigner,
 } from '../helpers/statements.ts'
 import { firstVersion } from '../helpers/version-chains.ts'
-import { provedPriceJson } from '../../src/api/price-json.ts'
+import { toProvedPriceJson } from '../../src/api/price-json.ts'
 
 const MINUTE_MS = 60_000
 /** So long that only the audit makes a price due. */
 const CALM = { heartbeatMs: 24 * 60 * MINUTE_MS }
-const FIRST_ROUND = roundAt(OBSERVED_AT, INTERVAL_MS)
+const FIRST_ROUND = getRoundAt(OBSERVED_AT, INTERVAL_MS)
 const VERSION = firstVersion([alice, bob, carol, dave].map((signer) => [signer, '']))
 /** This release emits no `AnswerUpdated`. */
 const RELEASE_0_4 = {
@@ -54,7 +54,8 @@ async function prepare(
   await world.run(INTERVAL_MS + MINUTE_MS)
   const forge = (round: number, options = {}) =>
     forgePrice(dev, feed, { observedAt: OBSERVED_AT + round * INTERVAL_MS, ...options })
-  const submit = (signed: Parameters<typeof priceCalldata>[0]) => sendAsOwner(dev, feed, priceCalldata(signed))
+  const submit = (signed: Parameters<typeof encodeSubmitCalldata>[0]) =>
+    sendAsOwner(dev, feed, encodeSubmitCalldata(signed))
   return { world, feed, sender, start, forge, submit, honest, liar }
 }
 
@@ -65,7 +66,7 @@ function getOther(observedAt: number) {
 
 /** The rounds that a pusher reports as unsigned, counted from the first one. */
 function getUnsigned({ pusher }: TestPusher) {
-  return pusher.audit.unsigned.map(({ round }) => round - FIRST_ROUND)
+  return pusher.audit.unsignedPrices.map(({ round }) => round - FIRST_ROUND)
 }
 
 describe('the audit of gossip-price push', () => {
@@ -86,7 +87,7 @@ describe('the audit of gossip-price push', () => {
       assert.equal((await world.stored(feed))?.price, world.priceOf(2))
       assert.equal(sender.errors.length, 1)
       assert.match(sender.pusher.status.problems.join(), new RegExp(`--acknowledge ${FIRST_ROUND + 1}$`))
-      assert.match(await createRegistry(sender.feeds).metrics(), /^gp_push_unsigned_prices\{.*\} 1$/m)
+      assert.match(await createPushRegistry(sender.feeds).metrics(), /^gp_push_unsigned_prices\{.*\} 1$/m)
 
       sender.stop()
       const restarted = await start()
@@ -184,7 +185,7 @@ describe('the audit of gossip-price push', () => {
     world.hasNodes = false
     await submit(world.getProposal(1))
     await world.run(2 * INTERVAL_MS)
-    assert.deepEqual([sender.errors, sender.pusher.audit.unverified.length], [[], 1])
+    assert.deepEqual([sender.errors, sender.pusher.audit.unverifiedPrices.length], [[], 1])
     assert.match(sender.pusher.status.warnings.join(), /no node can prove or refute/)
     world.hasNodes = true
     await world.run(3 * MINUTE_MS)
@@ -250,11 +251,11 @@ describe('lookUpPrice', () => {
   const lookup = {
     feed: { network: 'test-network', pair: 'ETH-USD', source: 'coinbase', intervalMs: INTERVAL_MS, maxAgeMs: 0 },
     price: { price: price('3021.455'), round, timeMs: observedAt },
-    getRules: () => ({ signers: reportedSignerSet(SIGNERS), minimumSigners: 3 }),
+    getRules: () => ({ signers: parseReportedSigners(SIGNERS), minimumSigners: 3 }),
   }
 
   it('finds a price on a node that runs release 0.1', async (t) => {
-    const node = await serve(t, { prices: [provedPriceJson(row)], provisional: [], isFirstRelease: true })
+    const node = await serve(t, { prices: [toProvedPriceJson(row)], provisional: [], isFirstRelease: true })
     assert.equal(await lookUpPrice(requestNode, node, lookup), 'signed')
   })
 

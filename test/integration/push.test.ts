@@ -4,14 +4,14 @@ import { createServer } from 'node:http'
 import { join } from 'node:path'
 import { json } from 'node:stream/consumers'
 import { type TestContext, describe, it } from 'node:test'
-import { sealKeystore } from '../../src/keys/keystore.ts'
-import { serveAt } from '../../src/lib/http-server.ts'
+import { encryptKeystore } from '../../src/keys/keystore.ts'
+import { startListening } from '../../src/lib/http-server.ts'
 import { SecretValue } from '../../src/lib/secret-value.ts'
 import type { Address } from '../../src/protocol/address.ts'
 import type { Price } from '../../src/protocol/price.ts'
-import { roundAt } from '../../src/protocol/statement.ts'
-import { FeedContract, type FeedSigners, signersCalldata } from '../../src/push/feed-contract.ts'
-import { signersOfPrice } from '../../src/push/network-members.ts'
+import { getRoundAt } from '../../src/protocol/statement.ts'
+import { FeedContract, type FeedSigners, encodeSetSigners } from '../../src/push/feed-contract.ts'
+import { fetchPriceSigners } from '../../src/push/network-members.ts'
 import { startCommand } from '../helpers/child-process.ts'
 import { defer } from '../helpers/defer.ts'
 import { startDevChain } from '../helpers/dev-chain.ts'
@@ -161,11 +161,11 @@ describe('gossip-price push', () => {
     await world.run(MINUTE_MS)
     world.hasNodes = false
     await world.run(HOUR_MS)
-    assert.ok(first.pusher.dueMs > HOUR_MS - HEARTBEAT_MS, `${first.pusher.dueMs} ms`)
+    assert.ok(first.pusher.dueForMs > HOUR_MS - HEARTBEAT_MS, `${first.pusher.dueForMs} ms`)
     assert.match(first.pusher.status.problems.join(), /no node /)
     world.hasNodes = true
     await world.run(2 * MINUTE_MS)
-    assert.deepEqual([first.pusher.dueMs, second.pusher.dueMs], [0, 0])
+    assert.deepEqual([first.pusher.dueForMs, second.pusher.dueForMs], [0, 0])
     assert.deepEqual([world.paidBy(first), world.paidBy(second)], [2, 0])
   })
 
@@ -185,8 +185,8 @@ describe('gossip-price push', () => {
     const signer = await world.addPusher(feed, { key: alice })
     const hasty = await world.addPusher(feed, { heartbeatMs: 10 * MINUTE_MS })
     await world.run(MINUTE_MS)
-    assert.match(signer.pusher.state.endedBy?.message ?? '', / is a signer /)
-    assert.match(hasty.pusher.state.endedBy?.message ?? '', /must be 660 s or more/)
+    assert.match(signer.pusher.state.fatalError?.message ?? '', / is a signer /)
+    assert.match(hasty.pusher.state.fatalError?.message ?? '', /must be 660 s or more/)
     assert.deepEqual(world.chain.payments, [])
   })
 })
@@ -196,7 +196,7 @@ function listOf(signers: readonly TestSigner[], minimum: number): FeedSigners {
 }
 
 async function signersOf({ chain }: PushWorld, feed: Address): Promise<FeedSigners> {
-  const { signers, minimum } = await new FeedContract(chain.dev, feed).signers('latest')
+  const { signers, minimum } = await new FeedContract(chain.dev, feed).readSigners('latest')
   return { signers, minimum }
 }
 
@@ -205,7 +205,7 @@ describe('gossip-price push --pin', () => {
   const before = [alice, bob, carol, dave]
   const after = [alice, bob, eve, frank]
   const first = firstVersion(before.map((signer) => [signer, '']))
-  const firstRound = roundAt(OBSERVED_AT, INTERVAL_MS)
+  const firstRound = getRoundAt(OBSERVED_AT, INTERVAL_MS)
   /** Replaces two of four members, and needs all four signatures, from the third round of the world on. */
   const second = nextVersion(
     first,
@@ -249,9 +249,9 @@ describe('gossip-price push --pin', () => {
     world.signersOf = () => [alice, bob, carol, eve, frank]
     const { pusher, alarms } = await world.addPusher(feed, { pin: first.id })
     await world.run(3 * INTERVAL_MS - 32 * SECOND_MS)
-    assert.deepEqual([pusher.status.warnings.length, pusher.state.outdatedMs], [0, 0])
+    assert.deepEqual([pusher.status.warnings.length, pusher.state.signersOutdatedMs], [0, 0])
     await world.run(6 * SECOND_MS)
-    assert.equal(pusher.state.outdatedMs, 5_000)
+    assert.equal(pusher.state.signersOutdatedMs, 5_000)
     const [warning = ''] = pusher.status.warnings
     assert.match(warning, new RegExp(`since 2025-01-01T00:30:00Z.* owner 0x.* former members .*${carol.address}`))
     assert.deepEqual([alarms.length, pusher.status.problems], [1, []])
@@ -260,7 +260,7 @@ describe('gossip-price push --pin', () => {
     const [data] = /0x[0-9a-f]{100,}/.exec(warning) ?? []
     await world.chain.dev.call('eth_sendTransaction', { from: owner, to: feed, data, gas: '0xf4240' })
     await world.run(6 * MINUTE_MS)
-    assert.deepEqual([pusher.status.warnings, pusher.state.outdatedMs], [[], 0])
+    assert.deepEqual([pusher.status.warnings, pusher.state.signersOutdatedMs], [[], 0])
   })
 
   for (const isRunning of [true, false]) {
@@ -272,7 +272,7 @@ describe('gossip-price push --pin', () => {
       const start = () => world.addPusher(feed, { key: owner, pin: first.id })
       const running = isRunning ? await start() : undefined
       await world.run(MINUTE_MS)
-      const data = signersCalldata(listOf([alice, bob, carol], 3))
+      const data = encodeSetSigners(listOf([alice, bob, carol], 3))
       await world.chain.dev.call('eth_sendTransaction', { from: owner.address, to: feed, data, gas: '0xf4240' })
       await world.run(MINUTE_MS)
       const { alarms } = running ?? (await start())
@@ -325,7 +325,7 @@ describe('gossip-price push --pin', () => {
     await world.run(2 * MINUTE_MS)
     assert.deepEqual(await signersOf(world, feed), listOf(after, 4))
     assert.deepEqual([pusher.status.warnings, pusher.status.problems], [[], []])
-    assert.equal(pusher.status.prices, pusher.status.transactions.taken - 1)
+    assert.equal(pusher.status.acceptedPrices, pusher.status.transactions.taken - 1)
   })
 
   it("requires a majority of the signers even if the network's quorum is lower, unless no price can have that many signatures", async (t) => {
@@ -346,7 +346,7 @@ describe('gossip-price push --pin', () => {
       const { pusher } = await world.addPusher(feed, { key: owner, pin: version.id })
       await world.run(2 * MINUTE_MS)
       assert.deepEqual(await signersOf(world, feed), expected)
-      assert.deepEqual([pusher.status.prices, pusher.status.problems], [1, []])
+      assert.deepEqual([pusher.status.acceptedPrices, pusher.status.problems], [1, []])
       assert.match(pusher.status.warnings.join(), /needs signatures of 4 of the 6/)
     }
   })
@@ -371,9 +371,9 @@ describe('gossip-price push --pin', () => {
     world.versions = [...world.versions, other]
     const foreign = await world.addPusher(feed, { pin: other.id })
     await world.run(2 * MINUTE_MS)
-    assert.deepEqual([pusher.state.outdatedMs, world.chain.payments.length], [0, 1])
+    assert.deepEqual([pusher.state.signersOutdatedMs, world.chain.payments.length], [0, 1])
     assert.match(unknown.pusher.status.problems.join(), /no versions that lead to --pin/)
-    assert.match(foreign.pusher.state.endedBy?.message ?? '', /network other-network, .* test-network/)
+    assert.match(foreign.pusher.state.fatalError?.message ?? '', /network other-network, .* test-network/)
   })
 })
 
@@ -536,7 +536,7 @@ describe('a transaction of gossip-price push', () => {
     assert.equal(world.paidBy(sender), signed.size)
     assert.ok(signed.size >= 2, `${signed.size}`)
     world.assertNothingPaidTwice()
-    const balance = await world.chain.dev.number('eth_getBalance', sender.key.address, 'latest')
+    const balance = await world.chain.dev.callForNumber('eth_getBalance', sender.key.address, 'latest')
     assert.ok(ETHER - balance <= ETHER / 70n, `${ETHER - balance} wei`)
   })
 })
@@ -595,7 +595,7 @@ async function prepareCommand(t: TestContext) {
   const node = await nodeWith(t, proposal('3021.455', { atMs: observedAt }))
   const { address, privateKey } = testSigner(10)
   const password = new SecretValue('of the test')
-  await writeFile(join(directory, 'key.json'), await sealKeystore(privateKey, { password, cost: 'light' }))
+  await writeFile(join(directory, 'key.json'), await encryptKeystore(privateKey, { password, cost: 'light' }))
   await writeFile(join(directory, 'password'), password.reveal())
   const [, method = '', amount] = /cast rpc (\w+) ADDRESS (0x\w+)/.exec(textOf('docs/contracts.md')) ?? []
   await chain.call(method, address, amount)
@@ -637,8 +637,8 @@ describe('the command gossip-price deploy', { concurrency: true }, () => {
     assert.match(command, new RegExp(`push --feed ${feed} .* --pin ${first.id}`))
     const contract = new FeedContract(chain, feed)
     const constants = { network: 'test-network', pair: 'ETH-USD', source: 'kraken', intervalMs: INTERVAL_MS }
-    assert.deepEqual(await contract.constants(), { ...constants, maxAgeMs: 690_000 })
-    assert.deepEqual(await contract.signers('latest'), { signers: SIGNERS.toSorted(), minimum: 3, owner: address })
+    assert.deepEqual(await contract.readConstants(), { ...constants, maxAgeMs: 690_000 })
+    assert.deepEqual(await contract.readSigners('latest'), { signers: SIGNERS.toSorted(), minimum: 3, owner: address })
   })
 
   it('warns that the paying key owns the feed, and keeps maxAgeSeconds as the age for reading', async (t) => {
@@ -664,12 +664,12 @@ describe('the command gossip-price deploy', { concurrency: true }, () => {
     assert.match(stderr, /acceptOwnership.* remains the owner.*push --pin/)
     const { feed, pendingOwner } = JSON.parse(stdout)
     const contract = new FeedContract(chain, feed)
-    assert.equal((await contract.constants()).maxAgeMs, 660_000)
-    assert.deepEqual([(await contract.signers('latest')).owner, pendingOwner.toLowerCase()], [address, multisig])
+    assert.equal((await contract.readConstants()).maxAgeMs, 660_000)
+    assert.deepEqual([(await contract.readSigners('latest')).owner, pendingOwner.toLowerCase()], [address, multisig])
 
     const [, data] = /calldata (0x\w+)/.exec(stderr) ?? []
     await chain.call('eth_sendTransactionSync', { from: multisig, to: feed, data })
-    assert.equal((await contract.signers('latest')).owner, multisig)
+    assert.equal((await contract.readSigners('latest')).owner, multisig)
   })
 
   it('prints the feed, and fails, if the transfer to --owner fails', async (t) => {
@@ -685,13 +685,13 @@ describe('the command gossip-price deploy', { concurrency: true }, () => {
         return response.end(JSON.stringify({ id, ...outcome }))
       })
     })
-    const rpc = await serveAt(proxy, 'the proxy', { host: '127.0.0.1', port: 0 })
+    const rpc = await startListening(proxy, 'the proxy', { host: '127.0.0.1', port: 0 })
     defer(t, () => rpc.close())
     const args = ['deploy', '--rpc', rpc.url, '--node', node.server.url, '--signers', SIGNERS.join(), ...key]
     const { stdout, stderr, exitCode } = await runProcess([...args, '--owner', bob.address, '--json'], { directory })
     assert.match(stderr, /was not offered to .*no credits.*Don't deploy again/)
     const { feed, pendingOwner } = JSON.parse(stdout)
-    const { owner } = await new FeedContract(chain, feed).signers('latest')
+    const { owner } = await new FeedContract(chain, feed).readSigners('latest')
     assert.deepEqual([exitCode, owner, pendingOwner], [1, address, null])
   })
 
@@ -711,7 +711,7 @@ describe('the command gossip-price deploy', { concurrency: true }, () => {
       assert.match(stderr, expected)
       assert.equal(exitCode, 1)
     }
-    assert.equal(await chain.number('eth_getTransactionCount', address, 'pending'), 0n)
+    assert.equal(await chain.callForNumber('eth_getTransactionCount', address, 'pending'), 0n)
   })
 })
 
@@ -752,7 +752,7 @@ describe('the command gossip-price push, with a forged price,', () => {
     await command.printed(/the network did not sign: 1 for round/)
     const ready = await fetch(`${health}/readyz`)
     assert.equal(ready.status, 503)
-    assert.match(await ready.text(), new RegExp(`--acknowledge ${roundAt(observedAt, INTERVAL_MS)}`))
+    assert.match(await ready.text(), new RegExp(`--acknowledge ${getRoundAt(observedAt, INTERVAL_MS)}`))
     assert.match(await (await fetch(`${health}/metrics`)).text(), /^gp_push_unsigned_prices\{.*\} 1$/m)
   })
 })
@@ -761,7 +761,7 @@ describe('fetchPriceSigners', () => {
   it('finds the signers of a price, even when a node is down', async (t) => {
     const row = proposal('3021.455')
     const node = await nodeWith(t, row)
-    const signers = await signersOfPrice([await stoppedServer(), node.server.url], row.attestation.id)
+    const signers = await fetchPriceSigners([await stoppedServer(), node.server.url], row.attestation.id)
     assert.deepEqual(signers.toSorted(), [alice.address, bob.address, carol.address].toSorted())
   })
 })

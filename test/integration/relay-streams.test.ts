@@ -8,7 +8,7 @@ import { yamux } from '@libp2p/yamux'
 import { type Libp2p, createLibp2p } from 'libp2p'
 import { type Clock, systemClock } from '../../src/lib/clock.ts'
 import { TokenBucket } from '../../src/lib/token-bucket.ts'
-import { joinStreams } from '../../src/p2p/join-streams.ts'
+import { bridgeStreams } from '../../src/p2p/join-streams.ts'
 import { defer } from '../helpers/defer.ts'
 import { ManualClock } from '../helpers/manual-clock.ts'
 import { until } from '../helpers/until.ts'
@@ -35,7 +35,7 @@ async function joined(
   await b.handle(PROTOCOL, (stream) => far.resolve(stream))
   await relay.handle(PROTOCOL, async (stream) => {
     const other = await relay.dialProtocol(b.getMultiaddrs(), PROTOCOL)
-    joinStreams(clock, [stream, other], () => limit).then(ended.resolve, ended.reject)
+    bridgeStreams(clock, [stream, other], () => limit).then(ended.resolve, ended.reject)
   })
   return { near: await a.dialProtocol(relay.getMultiaddrs(), PROTOCOL), far: await far.promise, ended: ended.promise }
 }

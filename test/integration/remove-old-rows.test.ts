@@ -7,7 +7,12 @@ import { type TestContext, describe, it } from 'node:test'
 import { priceAt } from '../../src/client/index.ts'
 import { DAY_MS } from '../../src/lib/moment.ts'
 import type { StoredDay } from '../../src/protocol/days/day-json.ts'
-import { type DayNumber, HISTORY_DELAY, dayText, firstRoundOf } from '../../src/protocol/days/day-record.ts'
+import {
+  type DayNumber,
+  HISTORY_DELAY_DAYS,
+  formatDay,
+  getFirstRoundOfDay,
+} from '../../src/protocol/days/day-record.ts'
 import { ROOT, textOf } from '../helpers/documents.ts'
 import { type TestDatabase, createTestDatabase } from '../helpers/postgres.ts'
 import { priceRow } from '../helpers/price-rows.ts'
@@ -39,13 +44,13 @@ async function createHistory(t: TestContext): Promise<TestDatabase> {
     const row = priceRow({ observedAt: day * DAY_MS })
     await table.write([row])
     if (day === UNSIGNED_DAY) continue
-    const [from, before] = [firstRoundOf(day, RULES), firstRoundOf(day + 1, RULES)]
+    const [from, before] = [getFirstRoundOfDay(day, RULES), getFirstRoundOfDay(day + 1, RULES)]
     const rounds = Array.from({ length: before - from }, (_, index) => ({
       pair: 'ETH-USD',
       round: round(from + index),
       ids: index === 0 ? [row.attestation.id] : [],
     }))
-    const earlier = history.filter(({ record }) => record.day <= day - HISTORY_DELAY)
+    const earlier = history.filter(({ record }) => record.day <= day - HISTORY_DELAY_DAYS)
     const signed = signDay(day as DayNumber, rounds, { history: earlier })
     history.push(signed)
     await table.saveDay(signed, { from, before })
@@ -101,8 +106,8 @@ describe('removing old rows', { skip, timeout: 480_000 }, () => {
       [new Date(firstKept)],
     )
     assert.deepEqual(older, [
-      { network: 'other', day: dayText(FIRST_DAY as DayNumber, network) },
-      { network, day: dayText(UNSIGNED_DAY as DayNumber, network) },
+      { network: 'other', day: formatDay(FIRST_DAY as DayNumber, network) },
+      { network, day: formatDay(UNSIGNED_DAY as DayNumber, network) },
     ])
     assert.deepEqual(await database.query('SELECT id FROM equivocations UNION SELECT id FROM excluded_statements'), [])
     for (const table of ['prices', 'equivocations'])

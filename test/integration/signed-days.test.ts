@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { Client } from 'pg'
 import type { PriceRow } from '../../src/core/consensus/price-rows.ts'
-import { type DayNumber, firstRoundOf } from '../../src/protocol/days/day-record.ts'
+import { type DayNumber, getFirstRoundOfDay } from '../../src/protocol/days/day-record.ts'
 import { type TestDatabase, createTestDatabase } from '../helpers/postgres.ts'
 import { priceRow } from '../helpers/price-rows.ts'
 import { readerOf, tableOf } from '../helpers/price-tables.ts'
@@ -28,7 +28,7 @@ function sign(database: TestDatabase, ...rows: readonly PriceRow[]): Promise<voi
 
 async function signOther(database: TestDatabase, number: DayNumber, rows: readonly PriceRow[]): Promise<void> {
   const day = signDay(number, [{ pair: 'ETH-USD', round: ROUND, ids: rows.map(({ attestation }) => attestation.id) }])
-  const rounds = { from: firstRoundOf(number, CONSTANTS), before: firstRoundOf(number + 1, CONSTANTS) }
+  const rounds = { from: getFirstRoundOfDay(number, CONSTANTS), before: getFirstRoundOfDay(number + 1, CONSTANTS) }
   await tableOf(database).saveDay(day, rounds)
 }
 
@@ -43,7 +43,7 @@ describe('a signed day', () => {
     const database = await createTestDatabase(t)
     const table = tableOf(database)
     await table.write([CAROL, ALICE, BOB])
-    const [found] = await table.statementsBetween(ROUND, round(OBSERVED_AT / INTERVAL_MS + 1))
+    const [found] = await table.readStatementsBetween(ROUND, round(OBSERVED_AT / INTERVAL_MS + 1))
     assert.deepEqual(
       found?.ids,
       [ALICE, BOB, CAROL].map(({ attestation }) => attestation.id),
@@ -59,8 +59,8 @@ describe('a signed day', () => {
     await tableOf(database).write([SECOND])
     assert.deepEqual(await roundOf(database), ['2', 3])
     const reader = readerOf(database)
-    assert.equal((await reader.price(late.attestation.id))?.excluded, true)
-    assert.equal((await reader.price(ALICE.attestation.id))?.excluded, false)
+    assert.equal((await reader.findPrice(late.attestation.id))?.excluded, true)
+    assert.equal((await reader.findPrice(ALICE.attestation.id))?.excluded, false)
   })
 
   it('excludes statements that were already disputed, and includes those that the signers did not know to be disputed', async (t) => {
@@ -95,7 +95,7 @@ describe('a signed day', () => {
       assert.deepEqual(await roundOf(database), ['2', 3])
       assert.deepEqual(await database.query('SELECT id FROM equivocations'), [{ id: SECOND.attestation.id }])
       assert.deepEqual(await database.query('SELECT FROM excluded_statements'), [])
-      assert.equal((await readerOf(database).price(ALICE.attestation.id))?.excluded, false)
+      assert.equal((await readerOf(database).findPrice(ALICE.attestation.id))?.excluded, false)
       await assert.rejects(database.query('DELETE FROM equivocations'), /append-only/)
     }
   })

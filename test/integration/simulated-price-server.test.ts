@@ -41,7 +41,7 @@ describe('the simulated price server', () => {
 
   it('works with the Coinbase source, which only needs its URL', async () => {
     const feed = createCoinbaseFeed({ clock }, { url: server.url, source: 'simulated' })
-    const { observations, faults } = await feed.fetch(['ETH-USD', 'ETH-EUR'], new AbortController().signal)
+    const { observations, failures: faults } = await feed.fetch(['ETH-USD', 'ETH-EUR'], new AbortController().signal)
     assert.deepEqual(faults, [])
     const expected = await rates(server, 'ETH')
     assert.deepEqual(

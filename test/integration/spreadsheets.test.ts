@@ -45,11 +45,13 @@ class LongTable extends FakeTable {
     this.#count = count
   }
 
-  override async rounds({ after }: Parameters<PriceReader['rounds']>[0]): ReturnType<PriceReader['rounds']> {
+  override async listRounds({
+    after,
+  }: Parameters<PriceReader['listRounds']>[0]): ReturnType<PriceReader['listRounds']> {
     const age = after === undefined ? 0 : committed().attestation.statement.round - after.round + 1
     // Databases do not answer at once.
     await setImmediate()
-    if (this.isDown) await this.latest({})
+    if (this.isDown) await this.getLatestRounds({})
     const round = committedRound(committed(age))
     return {
       rounds: Array.from({ length: PAGE }, () => round),

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict'
 import { after, describe, it } from 'node:test'
-import { messageStream } from '../../src/p2p/message-stream.ts'
+import { createMessageStream } from '../../src/p2p/message-stream.ts'
 import {
   type RequestHandler,
-  STREAMS_PER_CONNECTION,
+  MAX_STREAMS_PER_CONNECTION,
   STREAM_TIMEOUT_MS,
   type RequestStreams,
-  createSyncStreams,
+  createRequestStreams,
 } from '../../src/p2p/sync/request-streams.ts'
 import { SYNC_PROTOCOL } from '../../src/p2p/sync/sync-messages.ts'
 import { Libp2pNetwork, type TestNode } from '../helpers/libp2p-network.ts'
@@ -40,7 +40,7 @@ describe('sync requests over libp2p', { timeout: 300_000 }, () => {
     const clock = new ManualClock()
     const counters = new RecordingCounters()
     const logger = new RecordingLogger()
-    return { node, clock, counters, streams: createSyncStreams({ host: node.host, clock, counters, logger }) }
+    return { node, clock, counters, streams: createRequestStreams({ host: node.host, clock, counters, logger }) }
   }
 
   /** Two connected nodes; the second responds to requests. */
@@ -61,7 +61,7 @@ describe('sync requests over libp2p', { timeout: 300_000 }, () => {
     })
     assert.deepEqual(asking.streams.peers(), [asked.node.peerId])
     const answers = await Promise.all(
-      Array.from({ length: STREAMS_PER_CONNECTION }, () =>
+      Array.from({ length: MAX_STREAMS_PER_CONNECTION }, () =>
         asking.streams.request(asked.node.peerId, QUESTION, NO_ABORT),
       ),
     )
@@ -111,12 +111,12 @@ describe('sync requests over libp2p', { timeout: 300_000 }, () => {
   it('are limited to a few concurrent streams per connection', async () => {
     const [asking, asked] = await pair(async () => QUESTION)
     const streams = await Promise.all(
-      Array.from({ length: 4 * STREAMS_PER_CONNECTION }, () => rawStream(asking, asked)).map((each) =>
+      Array.from({ length: 4 * MAX_STREAMS_PER_CONNECTION }, () => rawStream(asking, asked)).map((each) =>
         each.catch(() => undefined),
       ),
     )
     await until(() => asked.clock.pending > 0, 'the timeouts are set')
-    assert.ok(asked.clock.pending <= STREAMS_PER_CONNECTION, `${asked.clock.pending}`)
+    assert.ok(asked.clock.pending <= MAX_STREAMS_PER_CONNECTION, `${asked.clock.pending}`)
     await asked.clock.advance(STREAM_TIMEOUT_MS)
     for (const stream of streams) stream?.abort(new Error('over'))
   })
@@ -124,7 +124,7 @@ describe('sync requests over libp2p', { timeout: 300_000 }, () => {
   it('time out when the other side does not close its stream after the response', async () => {
     const [asking, asked] = await pair(async () => QUESTION)
     const stream = await rawStream(asking, asked)
-    const messages = messageStream(stream, 10)
+    const messages = createMessageStream(stream, 10)
     await messages.write(QUESTION)
     assert.deepEqual((await messages.read()).slice(), QUESTION)
     await until(() => asked.clock.pending === 1, 'the timeout is set')

@@ -6,8 +6,8 @@ import { join } from 'node:path'
 import { type TestContext, describe, it } from 'node:test'
 import { migrate } from '../../src/db/connection/migrations.ts'
 import { DAY_MS } from '../../src/lib/moment.ts'
-import { dayName } from '../../src/protocol/days/day-files.ts'
-import { type DayNumber, type SignedDay, firstRoundOf } from '../../src/protocol/days/day-record.ts'
+import { formatDayName } from '../../src/protocol/days/day-files.ts'
+import { type DayNumber, type SignedDay, getFirstRoundOfDay } from '../../src/protocol/days/day-record.ts'
 import type { Price } from '../../src/protocol/price.ts'
 import { type Round, listSignatures } from '../../src/protocol/statement.ts'
 import { createTestDatabase } from '../helpers/postgres.ts'
@@ -26,7 +26,7 @@ const COUNT = 14
 /** The authority has the clock of this machine, so the days end yesterday. */
 const FIRST = Math.floor(Date.now() / DAY_MS) - COUNT
 const SIGNERS = ['--signers', [alice, bob, carol].map(({ address }) => address).join()]
-const nameOf = (index: number): string => dayName((FIRST + index) as DayNumber, CONSTANTS.network)
+const nameOf = (index: number): string => formatDayName((FIRST + index) as DayNumber, CONSTANTS.network)
 
 interface PastOptions {
   /** The days whose record is stamped. @default the last eight */
@@ -46,7 +46,7 @@ async function startPast(t: TestContext, authority: TimeStampAuthority, options:
   const ids: string[] = []
   for (let index = 0; index < COUNT; index++) {
     const day = (FIRST + index) as DayNumber
-    const [from, before] = [firstRoundOf(day, CONSTANTS), firstRoundOf(day + 1, CONSTANTS)]
+    const [from, before] = [getFirstRoundOfDay(day, CONSTANTS), getFirstRoundOfDay(day + 1, CONSTANTS)]
     const value: Price = price(changed.includes(index) ? '2000' : '3059.5')
     const row = priceRow({ observedAt: (before - 1) * INTERVAL_MS, price: value })
     await table.write([row])
@@ -62,7 +62,7 @@ async function startPast(t: TestContext, authority: TimeStampAuthority, options:
     if (!stamped.includes(index)) continue
     const { record, signatures } = signDay(day, rounds, { history, signers: stampedSigners })
     const stamp = authority.stampText(JSON.stringify({ record, signatures: listSignatures(signatures) }))
-    await table.saveStamp({ ...stamp, day, timeMs: Date.now() })
+    await table.saveTimestamp({ ...stamp, day, timeMs: Date.now() })
   }
   const api = await startApi(t, { components: { prices: readerOf(database) } })
   api.node.days = days
@@ -202,7 +202,7 @@ describe('timestamps', { skip: WITHOUT_OPENSSL }, () => {
     const day = (FIRST + 13) as DayNumber
     const { record, signatures } = signDay(day, [{ pair: 'ETH-USD', round: 1 as Round, ids: [] }], { signers: [dave] })
     const foreign = authority.stampText(JSON.stringify({ record, signatures: listSignatures(signatures) }))
-    await table.saveStamp({ ...foreign, day, timeMs: Date.now() })
+    await table.saveTimestamp({ ...foreign, day, timeMs: Date.now() })
     const published = await publish()
     assert.deepEqual([published.exitCode, /it is of another record/.test(published.stderr)], [1, true])
     assert.deepEqual(await readdir(join(archive, 'v1/stamps')), [`${nameOf(12)}.json`, `${nameOf(12)}.tsr`])
@@ -220,7 +220,7 @@ describe('timestamps', { skip: WITHOUT_OPENSSL }, () => {
     assert.equal(valued.exitCode, 0, valued.stderr)
     const html = await readFile(join(late.cwd, 'paid-proof.html'), 'utf8')
     const has = async ({ database }: typeof late, index: number): Promise<boolean> =>
-      html.includes((await readerOf(database).stamps.read((FIRST + index) as DayNumber))?.token ?? '-')
+      html.includes((await readerOf(database).timestamps.read((FIRST + index) as DayNumber))?.token ?? '-')
     assert.deepEqual([await has(late, 13), await has(early, 9)], [false, true])
   })
 
@@ -271,16 +271,16 @@ describe('timestamps', { skip: WITHOUT_OPENSSL }, () => {
       DELETE FROM pgmigrations WHERE name >= '0011'`)
     const role = await database.createRole()
     await database.query(`GRANT SELECT, INSERT, UPDATE ON ALL TABLES IN SCHEMA public TO ${role.role}`)
-    assert.deepEqual(await readerOf(database).stamps.days(), [])
+    assert.deepEqual(await readerOf(database).timestamps.listDays(), [])
     await migrate({ logger: new RecordingLogger() }, { url: database.url })
 
     const own = { ...database, url: role.url }
     const stamp = { text: '{"b": 1,  "a":2}', token: createHash('sha512').digest('base64') }
     const day = FIRST as DayNumber
-    await tableOf(own).saveStamp({ ...stamp, day, timeMs: 1_500 })
-    await tableOf(own).saveStamp({ text: '{}', token: '', day, timeMs: 2_000 })
-    assert.deepEqual(await readerOf(own).stamps.read(day), stamp)
-    assert.deepEqual(await tableOf(own).stampedDays(), [{ day, timeMs: 1_500 }])
+    await tableOf(own).saveTimestamp({ ...stamp, day, timeMs: 1_500 })
+    await tableOf(own).saveTimestamp({ text: '{}', token: '', day, timeMs: 2_000 })
+    assert.deepEqual(await readerOf(own).timestamps.read(day), stamp)
+    assert.deepEqual(await tableOf(own).readTimestampedDays(), [{ day, timeMs: 1_500 }])
     await assert.rejects(database.query('DELETE FROM day_stamps'), /append-only/)
   })
 })

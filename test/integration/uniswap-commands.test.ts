@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { readFile, readdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { type TestContext, describe, it } from 'node:test'
-import { type Price, formatPrice, meanPrice } from '../../src/protocol/price.ts'
+import { type Price, formatPrice, computeMeanPrice } from '../../src/protocol/price.ts'
 import { createTestDatabase } from '../helpers/postgres.ts'
 import { priceRow } from '../helpers/price-rows.ts'
 import { tableOf } from '../helpers/price-tables.ts'
@@ -263,7 +263,7 @@ describe('gossip-price value --rpc', () => {
 
     await writeFile(join(directory, 'b.csv'), 'date,ETH\n2025-03-02,1\n')
     assert.match((await run('value', 'b.csv', '--rule', 'mean', '--timezone', 'UTC')).stdout, /1 computed/)
-    const mean = meanPrice(
+    const mean = computeMeanPrice(
       Array.from({ length: 144 }, (_, round) => chain.priceAt(START + 24 * HOUR + round * INTERVAL_MS)),
     )
     assert.ok((await readFile(join(directory, 'b-valued.csv'), 'utf8')).includes(`,${formatPrice(mean as Price)},`))

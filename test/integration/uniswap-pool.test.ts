@@ -6,13 +6,13 @@ import { ChainClient } from '../../src/chain/chain-client.ts'
 import { lightFetch } from '../../src/chain/light-fetch.ts'
 import { type ComputedPrice, OtherChainError, PoolReader } from '../../src/chain/pool-reader.ts'
 import { requireConfig } from '../../src/config/config.ts'
-import { OwnPrices } from '../../src/core/own-prices.ts'
+import { LocalPrices } from '../../src/core/own-prices.ts'
 import { RoundObserver } from '../../src/core/round-observer.ts'
-import { createCurrentPrices } from '../../src/exchanges/source-prices.ts'
+import { createNetworkSource } from '../../src/exchanges/source-prices.ts'
 import { type Clock, systemClock } from '../../src/lib/clock.ts'
 import { DAY_MS } from '../../src/lib/moment.ts'
 import { SecretValue } from '../../src/lib/secret-value.ts'
-import { fixedConstants } from '../../src/protocol/network.ts'
+import { createFixedConstants } from '../../src/protocol/network.ts'
 import type { Observation } from '../../src/protocol/price.ts'
 import { UNISWAP } from '../../src/protocol/uniswap-v3.ts'
 import { startCoinbaseMock } from '../helpers/coinbase-mock.ts'
@@ -37,7 +37,7 @@ function readerOf({ url }: Provider): PoolReader {
 async function read(provider: Provider, starts: readonly number[]): Promise<readonly ComputedPrice['price'][]> {
   const reader = readerOf(provider)
   const found: ComputedPrice[] = []
-  for await (const some of reader.prices(starts, await reader.newestBlock())) found.push(...some)
+  for await (const some of reader.computePrices(starts, await reader.getNewestBlock())) found.push(...some)
   return found.map(({ price }) => price)
 }
 
@@ -114,7 +114,7 @@ describe('the Uniswap v3 pool', () => {
     provider.withoutState = 'later-state'
     provider.states = 2
     const reader = readerOf(provider)
-    const batches = reader.prices([START + DAY_MS, START], await reader.newestBlock())
+    const batches = reader.computePrices([START + DAY_MS, START], await reader.getNewestBlock())
     assert.equal((await batches.next()).value?.[0]?.price, chain.priceAt(START + DAY_MS))
     await assert.rejects(batches.next(), /returns a later state.*not an archive node/)
   })
@@ -143,15 +143,15 @@ async function startObserver(t: TestContext, { priceUrl }: { readonly priceUrl?:
   for (const seconds of [-700, -100, -1]) await chain.swap(START + seconds * SECOND, USUAL_TICK + seconds)
   const provider = await Provider.start(t, chain)
   const [clock, logger, counters] = [new ManualClock({ wallMs: START }), new RecordingLogger(), new RecordingCounters()]
-  const rules = fixedConstants({
+  const rules = createFixedConstants({
     ...requireConfig({}).constants,
     source: 'uniswap-v3',
     pairs: ['ETH-USDC'],
     intervalMs: ROUND,
   })
   const pool = priceUrl === undefined ? readerOf(provider) : undefined
-  const source = createCurrentPrices({ clock, logger, counters }, { sources: [], priceUrl, pool, constants: rules })
-  const prices = new OwnPrices({ priceSource: source, clock, logger, random: () => 0 }, rules)
+  const source = createNetworkSource({ clock, logger, counters }, { sources: [], priceUrl, pool, constants: rules })
+  const prices = new LocalPrices({ priceSource: source, clock, logger, random: () => 0 }, rules)
   const [observed, failures]: [Observation[], string[]] = [[], []]
   const observer = new RoundObserver(
     {
@@ -174,7 +174,7 @@ async function startObserver(t: TestContext, { priceUrl }: { readonly priceUrl?:
     await clock.settle()
   }
   const near = async (observedAtMs: number): Promise<bigint | string> => {
-    const own = await prices.near('ETH-USDC', { observedAtMs, withinMs: 60_000, untilMs: observedAtMs + 60_000 })
+    const own = await prices.getNearest('ETH-USDC', { observedAtMs, withinMs: 60_000, untilMs: observedAtMs + 60_000 })
     return 'price' in own ? own.price : own.reason
   }
   return { chain, provider, clock, logger, source, observer, observed, failures, answerAt, near }
@@ -190,7 +190,7 @@ describe('a node with the source uniswap-v3', () => {
     await answerAt(START + 51 * SECOND)
     assert.equal(observed.length, 0)
     assert.deepEqual(
-      source.latest().map(({ problem }) => problem),
+      source.getLatestPrices().map(({ problem }) => problem),
       [undefined],
     )
     await chain.swap(START + 59 * SECOND, USUAL_TICK)
@@ -248,7 +248,7 @@ describe('a node with the source uniswap-v3', () => {
     await answerAt(START)
     await answerAt(START + 51 * SECOND)
     assert.match(logger.at('warn').join(), /GP_RPC is behind: its newest block is 52 s old/)
-    assert.match(source.latest()[0]?.problem ?? '', /is behind/)
+    assert.match(source.getLatestPrices()[0]?.problem ?? '', /is behind/)
     assert.equal(observed.length, 0)
     provider.lag = 0
     await answerAt(clock.now().wallMs + (clock.nextInMs ?? 0))

@@ -7,9 +7,9 @@ import { join } from 'node:path'
 import { type TestContext, describe, it } from 'node:test'
 import { gunzipSync } from 'node:zlib'
 import { type Hex, type TypedDataDefinition, hashTypedData, recoverTypedDataAddress } from 'viem'
-import { roundAt } from '../../src/protocol/statement.ts'
+import { getRoundAt } from '../../src/protocol/statement.ts'
 import type { SignedVersion } from '../../src/protocol/members/version-chain.ts'
-import { signedVersionJson } from '../../src/protocol/members/version-json.ts'
+import { toSignedVersionJson } from '../../src/protocol/members/version-json.ts'
 import { createPriceProof } from '../../src/cli/prove.ts'
 import { FALSE_ROW_CASES, rowsToFalsify, dropConstraints } from '../helpers/false-rows.ts'
 import { type TestDatabase, createTestDatabase } from '../helpers/postgres.ts'
@@ -70,7 +70,12 @@ describe("don't need valid signatures, and identify the record that proves them"
   it('are not accepted as complete if they only form a subtree of the signed day', async (t) => {
     const members = [alice, bob, carol, dave].map(({ address }) => ({ signer: address, name: '' }))
     const [first] = TEST_CHAIN as [SignedVersion]
-    const change = { members, minimum: 4, pairs: ['BTC-USD', 'ETH-USD'], firstRound: roundAt(OBSERVED_AT, INTERVAL_MS) }
+    const change = {
+      members,
+      minimum: 4,
+      pairs: ['BTC-USD', 'ETH-USD'],
+      firstRound: getRoundAt(OBSERVED_AT, INTERVAL_MS),
+    }
     const next = nextVersion(first, change, [alice, bob, carol])
     const before = { observedAt: OBSERVED_AT - INTERVAL_MS }
     const valid = [
@@ -130,7 +135,7 @@ describe("don't need valid signatures, and identify the record that proves them"
     const file = await cli('verify', 'proof.json', '--pin', first.id, '--url', server.url)
     assert.deepEqual([file.exitCode, /valid: ETH-USD/.test(file.stdout)], [0, true])
     // A signer that has left can still sign an old round with the time of now.
-    const { attestation } = priceRow({ round: roundAt(OBSERVED_AT - INTERVAL_MS, INTERVAL_MS) })
+    const { attestation } = priceRow({ round: getRoundAt(OBSERVED_AT - INTERVAL_MS, INTERVAL_MS) })
     await writeFile(join(directory, 'retired.json'), JSON.stringify(createPriceProof(attestation, 'prices')))
     const retired = await cli('verify', 'retired.json', '--pin', first.id, '--url', server.url)
     assert.deepEqual([retired.exitCode, /INVALID: its round .* contradict/.test(retired.stdout)], [1, true])
@@ -147,7 +152,7 @@ describe("don't need valid signatures, and identify the record that proves them"
     const { cli } = await databaseWith(t, [priceRow()])
     const server = createServer(({ url }, response) => {
       const hasPath = url === '/v1/network/versions'
-      response.writeHead(hasPath ? 200 : 400).end(JSON.stringify(hasPath ? TEST_CHAIN.map(signedVersionJson) : {}))
+      response.writeHead(hasPath ? 200 : 400).end(JSON.stringify(hasPath ? TEST_CHAIN.map(toSignedVersionJson) : {}))
     })
     server.listen(0, '127.0.0.1')
     await once(server, 'listening')
@@ -400,11 +405,11 @@ describe("signed by former signers are proven by the current signers' record, no
   it('rejects a price that former signers signed after they left', async (t) => {
     const directory = await temporaryDirectory(t)
     const observedAt = OBSERVED_AT + 7 * 24 * 3_600_000
-    const last = roundAt(OBSERVED_AT, INTERVAL_MS)
+    const last = getRoundAt(OBSERVED_AT, INTERVAL_MS)
     const files = {
       'round.json': statement({ observedAt, round: last }),
       // Fits rounds of another length.
-      'other.json': statement({ observedAt, round: roundAt(observedAt, INTERVAL_MS + 2_000) }),
+      'other.json': statement({ observedAt, round: getRoundAt(observedAt, INTERVAL_MS + 2_000) }),
     }
     for (const [name, signed] of Object.entries(files)) {
       await writeFile(

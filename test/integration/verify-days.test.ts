@@ -7,14 +7,14 @@ import { loadSecp256k1 } from '../../src/keys/native-secp256k1.ts'
 import type { StoredDay } from '../../src/protocol/days/day-json.ts'
 import {
   type DayNumber,
-  HISTORY_DELAY,
+  HISTORY_DELAY_DAYS,
   type RoundContent,
-  dayOf,
-  firstRoundOf,
+  getDayOfRound,
+  getFirstRoundOfDay,
 } from '../../src/protocol/days/day-record.ts'
 import type { Round } from '../../src/protocol/statement.ts'
 import type { SignedVersion } from '../../src/protocol/members/version-chain.ts'
-import { type DayFault, type RecordOptions, readRecords } from '../../src/verify/signed-records.ts'
+import { type DayProblem, type RecordOptions, loadSignedRecords } from '../../src/verify/signed-records.ts'
 import { type DayVerificationOptions, verifyDays } from '../../src/verify/verify-days.ts'
 import { type TestDatabase, createTestDatabase } from '../helpers/postgres.ts'
 import { priceRow } from '../helpers/price-rows.ts'
@@ -41,7 +41,7 @@ const { curve: CURVE } = loadSecp256k1()
 const CONSTANTS = { network: NETWORK, intervalMs: INTERVAL_MS }
 const SIGNERS = [alice, bob, carol]
 const FORMER = [testSigner(21), testSigner(22), testSigner(23)]
-const FIRST = dayOf(priceRow().attestation.statement.round, CONSTANTS)
+const FIRST = getDayOfRound(priceRow().attestation.statement.round, CONSTANTS)
 const DAYS = Array.from({ length: 12 }, (_, index) => (FIRST + index) as DayNumber)
 
 /** Alice's and Bob's price at noon of a day. */
@@ -67,7 +67,7 @@ function signDays({
 } = {}): readonly StoredDay[] {
   const records: StoredDay[] = []
   for (const day of DAYS) {
-    const history = records.filter(({ record }) => record.day <= day - HISTORY_DELAY)
+    const history = records.filter(({ record }) => record.day <= day - HISTORY_DELAY_DAYS)
     if (day !== unsigned) records.push(signDay(day, roundsOf(rowsOf(day)), { history, signers: signersOf(day) }))
   }
   return records
@@ -83,7 +83,10 @@ async function databaseWith(t: TestContext, records: readonly StoredDay[]): Prom
 
 async function save(table: PostgresPriceTable, day: StoredDay): Promise<void> {
   const { record } = day
-  const rounds = { from: firstRoundOf(record.day, CONSTANTS), before: firstRoundOf(record.day + 1, CONSTANTS) }
+  const rounds = {
+    from: getFirstRoundOfDay(record.day, CONSTANTS),
+    before: getFirstRoundOfDay(record.day + 1, CONSTANTS),
+  }
   await table.saveDay(day, rounds)
 }
 
@@ -94,14 +97,16 @@ async function manipulate(database: TestDatabase, sql: string): Promise<void> {
 
 async function verify(database: TestDatabase, options: Partial<DayVerificationOptions & RecordOptions> = {}) {
   const reader = createRowReader({ logger: new RecordingLogger() }, { url: database.url })
-  const faults: DayFault[] = []
+  const faults: DayProblem[] = []
   try {
     const signers = SIGNERS.map(({ address }) => ({ address, fromRound: undefined, toRound: undefined }))
     const { expected = { signers, minimumSigners: 3 }, range = {}, changedRows = new Set() } = options
     const source = reader.days
-    const records = (await readRecords({ source, curve: CURVE, expected })) ?? assert.fail()
-    const onFault = (fault: DayFault): unknown => faults.push(fault)
-    const networks = await Promise.all(records.map((each) => verifyDays(each, { source, range, changedRows, onFault })))
+    const records = (await loadSignedRecords({ source, curve: CURVE, expected })) ?? assert.fail()
+    const onFault = (fault: DayProblem): unknown => faults.push(fault)
+    const networks = await Promise.all(
+      records.map((each) => verifyDays(each, { source, range, changedRows, onProblem: onFault })),
+    )
     const found = faults.map(({ code, day, content }) => [
       code,
       day - FIRST,
@@ -120,7 +125,7 @@ const at = (index: number) => (FIRST + index) as DayNumber
 const FOURTH_SIGNER = {
   members: [...SIGNERS, testSigner(24)].map(({ address }) => ({ signer: address, name: '' })),
   minimum: 4,
-  firstRound: firstRoundOf(at(12), CONSTANTS),
+  firstRound: getFirstRoundOfDay(at(12), CONSTANTS),
 }
 
 describe('verifying signed days', () => {
@@ -187,7 +192,7 @@ describe('verifying signed days', () => {
   })
 
   it('rejects days that former signers signed after they left', async (t) => {
-    const left = firstRoundOf(at(4), CONSTANTS)
+    const left = getFirstRoundOfDay(at(4), CONSTANTS)
     const signers = [
       ...FORMER.map(({ address }) => ({ address, fromRound: undefined, toRound: (left - 1) as Round })),
       ...SIGNERS.map(({ address }) => ({ address, fromRound: left, toRound: undefined })),
@@ -272,7 +277,7 @@ describe('verifying signed days', () => {
     const database = await databaseWith(t, records)
     await manipulate(
       database,
-      `DELETE FROM signed_days WHERE day > ${at(8)}; DELETE FROM prices WHERE round >= ${firstRoundOf(at(9), CONSTANTS)}`,
+      `DELETE FROM signed_days WHERE day > ${at(8)}; DELETE FROM prices WHERE round >= ${getFirstRoundOfDay(at(9), CONSTANTS)}`,
     )
     const directory = await temporaryDirectory(t)
     const cli = (...args: string[]) => runCli(['verify', ...args], { directory, env: { GP_DATABASEURL: database.url } })

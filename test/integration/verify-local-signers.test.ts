@@ -2,8 +2,8 @@ import assert from 'node:assert/strict'
 import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { type TestContext, describe, it } from 'node:test'
-import { serveControl } from '../../src/members/control-socket.ts'
-import { dayOf, firstRoundOf } from '../../src/protocol/days/day-record.ts'
+import { startControlServer } from '../../src/members/control-socket.ts'
+import { getDayOfRound, getFirstRoundOfDay } from '../../src/protocol/days/day-record.ts'
 import type { SignedVersion } from '../../src/protocol/members/version-chain.ts'
 import { defer } from '../helpers/defer.ts'
 import { createTestDatabase } from '../helpers/postgres.ts'
@@ -35,7 +35,10 @@ async function startLocalNode(t: TestContext, control: TestControl | undefined) 
   const dataDir = join(directory, '.gossip-price/node1')
   await mkdir(dataDir, { recursive: true })
   const connection = { network: NETWORK, databaseUrl: database.url }
-  const server = await serveControl({ logger: new RecordingLogger() }, { directory: dataDir, control, connection })
+  const server = await startControlServer(
+    { logger: new RecordingLogger() },
+    { directory: dataDir, control, connection },
+  )
   defer(t, () => server.close())
   return { database, table, verify: (...args: string[]) => runCli(['verify', ...args], { directory }) }
 }
@@ -70,9 +73,9 @@ describe('gossip-price verify without trust flags', () => {
     const { table, verify } = await startLocalNode(t, new TestControl(STATIC_NETWORK))
     const { id, statement } = priceRow().attestation
     const rules = { network: NETWORK, intervalMs: INTERVAL_MS }
-    const day = dayOf(statement.round, rules)
+    const day = getDayOfRound(statement.round, rules)
     const forged = signDay(day, [{ pair: statement.pair, round: statement.round, ids: [id] }], { signers: STRANGERS })
-    await table.saveDay(forged, { from: firstRoundOf(day, rules), before: firstRoundOf(day + 1, rules) })
+    await table.saveDay(forged, { from: getFirstRoundOfDay(day, rules), before: getFirstRoundOfDay(day + 1, rules) })
     const { exitCode, stdout } = await verify()
     assert.equal(exitCode, 0)
     assert.match(stdout, /^WARNING: .*: 0 rows and 1 signed day do not match$/m)

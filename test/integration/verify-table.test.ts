@@ -3,8 +3,8 @@ import { type TestContext, describe, it } from 'node:test'
 import { type RowReader, createRowReader } from '../../src/verify/row-reader.ts'
 import { loadSecp256k1 } from '../../src/keys/native-secp256k1.ts'
 import type { RawRow, RowRange } from '../../src/verify/rows.ts'
-import { type FalseRow, type ExpectedRules, findFalseRows } from '../../src/verify/validate-row.ts'
-import { type ValidationData, expectedOf } from '../../src/verify/validation-data.ts'
+import { type InvalidRow, type ExpectedRules, findInvalidRows } from '../../src/verify/validate-row.ts'
+import { type TrustSettings, createPriceRulesLookup } from '../../src/verify/validation-data.ts'
 import { ValidationPool } from '../../src/verify/validation-pool.ts'
 import { verifyTables } from '../../src/verify/verify-tables.ts'
 import { APART_MS, FALSE_ROW_CASES, addRow, rowsToFalsify, dropConstraints } from '../helpers/false-rows.ts'
@@ -16,11 +16,11 @@ import { RecordingLogger } from '../helpers/recorders.ts'
 import { OBSERVED_AT, alice, bob, carol, price } from '../helpers/statements.ts'
 import { until } from '../helpers/until.ts'
 
-const DATA: ValidationData = {
+const DATA: TrustSettings = {
   signers: [alice, bob, carol].map(({ address }) => ({ address, fromRound: undefined, toRound: undefined })),
   minimumSigners: 3,
 }
-const EXPECTED = expectedOf(DATA)
+const EXPECTED = createPriceRulesLookup(DATA)
 /** Why a view or a table with others below it cannot be verified. */
 const HIDDEN = /prices in .* not a table/
 
@@ -31,14 +31,14 @@ function readerOf(database: TestDatabase, { url = database.url }: { readonly url
 }
 
 async function verify(source: RowReader, { expected, range }: { expected?: ExpectedRules; range?: RowRange } = {}) {
-  const found: FalseRow[] = []
-  const falseRows = (rows: readonly RawRow[]) => findFalseRows(rows, { ...loadSecp256k1(), expected })
+  const found: InvalidRow[] = []
+  const falseRows = (rows: readonly RawRow[]) => findInvalidRows(rows, { ...loadSecp256k1(), expected })
   const result = await verifyTables({
     source,
     validate: async (rows) => falseRows(rows),
-    ahead: 2,
+    concurrency: 2,
     range: range ?? {},
-    onFalse: (each) => found.push(each),
+    onInvalidRow: (each) => found.push(each),
   })
   return { found, result }
 }
@@ -183,7 +183,7 @@ describe('verifying the tables', () => {
     const query = { from: { prices: 0, equivocations: 0 }, limit: 10 }
     // Rows count as changed while an older transaction is open, also one of another test in another database.
     const { mark, origin } = await until(async () => {
-      const look = await reader.changes(query)
+      const look = await reader.findChanges(query)
       const found = await reader.read('prices', { from: 0, to: 10 }, { since: look.mark, limit: 1 })
       return found.length === 0 && look
     }, 'all older transactions have ended')
@@ -202,11 +202,11 @@ describe('verifying the tables', () => {
       await database.query(command)
       assert.deepEqual(await changed(), expected, command)
     }
-    assert.equal((await reader.changes(query)).origin, origin)
+    assert.equal((await reader.findChanges(query)).origin, origin)
     await database.query('CREATE TABLE other (LIKE prices)')
     await database.query('ALTER TABLE prices RENAME TO former')
     await database.query('ALTER TABLE other RENAME TO prices')
-    assert.notEqual((await reader.changes(query)).origin, origin)
+    assert.notEqual((await reader.findChanges(query)).origin, origin)
   })
 
   it('fails when rows may be hidden by row-level security, a view or table inheritance', async (t) => {
@@ -233,14 +233,14 @@ describe('verifying the tables', () => {
     await database.query('UPDATE prices SET price = price + 1 WHERE price::integer % 3 = 0')
     const pool = new ValidationPool({ threads: 2, expected: DATA })
     database.defer(() => pool.close())
-    const found: FalseRow[] = []
+    const found: InvalidRow[] = []
     const progress: number[] = []
     await verifyTables({
       source: reader,
       validate: (page) => pool.validate(page),
       range: {},
-      ahead: 4,
-      onFalse: (each) => found.push(each),
+      concurrency: 4,
+      onInvalidRow: (each) => found.push(each),
       onProgress: (_, part) => progress.push(part),
     })
     assert.equal(found.length, 13)

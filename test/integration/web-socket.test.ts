@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { type AddressInfo, createServer } from 'node:net'
 import { afterEach, describe, it } from 'node:test'
-import { withoutPeerId } from '../../src/p2p/addresses.ts'
+import { stripPeerId } from '../../src/p2p/addresses.ts'
 import { acceptWebSockets } from '../../src/p2p/http-listener.ts'
 import { startHttpsProxy } from '../helpers/https-proxy.ts'
 import { Libp2pNetwork, allConnected } from '../helpers/libp2p-network.ts'
@@ -24,7 +24,7 @@ describe("a node's HTTP server", { timeout: 300_000 }, () => {
   it('is also announced with its IPv4 addresses when it listens on all addresses', async () => {
     const { host } = await network.node({ idle: true })
     acceptWebSockets(host, 'http://[::]:8080')
-    const addresses = host.getMultiaddrs().map((address) => withoutPeerId(String(address)))
+    const addresses = host.getMultiaddrs().map((address) => stripPeerId(String(address)))
     assert.ok(addresses.includes('/ip4/127.0.0.1/tcp/8080/ws'), addresses.join())
   })
 })

@@ -3,7 +3,7 @@ import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { describe, it } from 'node:test'
 import { latestPrice } from '../../src/client/index.ts'
-import { sealKeystore } from '../../src/keys/keystore.ts'
+import { encryptKeystore } from '../../src/keys/keystore.ts'
 import { SecretValue } from '../../src/lib/secret-value.ts'
 import { formatPrice } from '../../src/protocol/price.ts'
 import { FeedContract } from '../../src/push/feed-contract.ts'
@@ -53,7 +53,7 @@ describe('four nodes, one with a clock 9 s ahead and a source 0.9% too low', { t
     const chain = await startDevChain(t)
     const { address, privateKey } = testSigner(10)
     const password = new SecretValue('of the test')
-    await writeFile(join(directory, 'key.json'), await sealKeystore(privateKey, { password, cost: 'light' }))
+    await writeFile(join(directory, 'key.json'), await encryptKeystore(privateKey, { password, cost: 'light' }))
     await writeFile(join(directory, 'password'), password.reveal())
     await chain.call('anvil_setBalance', address, '0xde0b6b3a7640000')
     const common = ['--rpc', chain.url, '--node', url, '--key-file', 'key.json', '--password-file', 'password']
@@ -64,7 +64,7 @@ describe('four nodes, one with a clock 9 s ahead and a source 0.9% too low', { t
     const { feed } = JSON.parse(deployed.stdout)
     const push = startCommand(t, ['push', ...common, '--feed', feed, '--listen', '127.0.0.1:0'], { directory })
     const contract = new FeedContract(chain, feed)
-    await until(() => contract.latest('latest'), 'the feed has a price')
+    await until(() => contract.readLatestPrice('latest'), 'the feed has a price')
     await cluster.log.roundsPass(3)
 
     assert.ok(countLowProposals() >= 4)
@@ -73,7 +73,7 @@ describe('four nodes, one with a clock 9 s ahead and a source 0.9% too low', { t
     assert.deepEqual(await selectPrices('prices'), [{ price: HONEST_PRICE }])
     assert.deepEqual(await selectPrices('current_price'), [{ price: HONEST_PRICE }])
     assert.equal((await latestPrice('ETH-USD', { nodes: [url], signers: cluster.signers })).price, HONEST_PRICE)
-    const stored = (await contract.latest('latest')) ?? assert.fail()
+    const stored = (await contract.readLatestPrice('latest')) ?? assert.fail()
     assert.equal(formatPrice(stored.price), HONEST_PRICE)
     assert.doesNotMatch(push.lines.join('\n'), new RegExp(`ETH-USD ${LOW_PRICE}`))
 

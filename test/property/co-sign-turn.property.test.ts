@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { CO_SIGN_LONGEST_MS, coSignDelayMs, coSignTurn } from '../../src/core/consensus/timing.ts'
+import { MAX_CO_SIGN_DELAY_MS, computeCoSignDelayMs, computeCoSignTurn } from '../../src/core/consensus/timing.ts'
 import type { Address } from '../../src/protocol/address.ts'
 import { createSignerSet } from '../../src/protocol/signer-set.ts'
 import type { StatementId } from '../../src/protocol/statement.ts'
@@ -21,10 +21,10 @@ describe('co-sign turns', () => {
           const entries = addresses.map((address) => {
             return { address: address as Address, fromRound: undefined, toRound: undefined }
           })
-          const among = createSignerSet(entries).signersAt(round(7))
+          const among = createSignerSet(entries).getSignersAt(round(7))
           const [proposer = assert.fail(), ...others] = among
-          const named = others.map((own) => ({ id: id as StatementId, proposer, own }))
-          const turns = named.map((one) => coSignTurn(one, { among, maximumSigners }))
+          const named = others.map((own) => ({ id: id as StatementId, proposer, localSigner: own }))
+          const turns = named.map((one) => computeCoSignTurn(one, { among, maximumSigners }))
           const atOnce = turns.filter((turn) => turn === 0).length
           assert.equal(atOnce, Math.min(among.length, maximumSigners) - 1)
           assert.deepEqual(
@@ -32,8 +32,8 @@ describe('co-sign turns', () => {
             Array.from({ length: others.length - atOnce }, (_, index) => index + 1),
           )
           for (const [index, one] of named.entries()) {
-            const delayMs = coSignDelayMs(one, { among, maximumSigners })
-            assert.ok(delayMs >= 0 && delayMs <= CO_SIGN_LONGEST_MS)
+            const delayMs = computeCoSignDelayMs(one, { among, maximumSigners })
+            assert.ok(delayMs >= 0 && delayMs <= MAX_CO_SIGN_DELAY_MS)
             assert.equal(delayMs === 0, turns[index] === 0)
           }
         },

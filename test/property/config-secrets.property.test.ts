@@ -4,7 +4,7 @@ import { inspect } from 'node:util'
 import { loadConfig } from '../helpers/config-files.ts'
 import { formatProblem } from '../../src/config/problem.ts'
 import type { Environment } from '../../src/config/variables.ts'
-import { configLines } from '../../src/cli/config.ts'
+import { formatConfig } from '../../src/cli/config.ts'
 import { VARIABLE_NAMES } from '../../src/config/variables.ts'
 import * as fc from '../helpers/fast-check.ts'
 
@@ -13,7 +13,7 @@ function shownOf(env: Environment): string {
   const loaded = loadConfig(env)
   const result =
     'problems' in loaded ? loaded.problems.map(formatProblem).join('\n') : JSON.stringify(plain(loaded.config))
-  return [result, inspect(loaded, { depth: 9 }), configLines(env).join('\n')].join('\n')
+  return [result, inspect(loaded, { depth: 9 }), formatConfig(env).join('\n')].join('\n')
 }
 
 function plain(config: object): unknown {
@@ -85,7 +85,7 @@ describe('secrets do not appear in errors, configuration dumps or logs', () => {
           assert.ok(!shown.includes(secret), shown)
         }
         assert.ok(
-          !configLines({ [name]: secret })
+          !formatConfig({ [name]: secret })
             .join('\n')
             .includes(secret),
         )

@@ -21,7 +21,7 @@ describe('the deadline queue', () => {
         const earliestMs = () => (expected.size === 0 ? undefined : Math.min(...expected.values()))
         const takeDue = (nowMs: number): boolean => {
           const dueMs = earliestMs()
-          const taken = queue.takeDue(nowMs)
+          const taken = queue.popDue(nowMs)
           if (dueMs === undefined || dueMs > nowMs) {
             assert.equal(taken, undefined)
             return false
@@ -42,10 +42,10 @@ describe('the deadline queue', () => {
           } else {
             takeDue(one.atMs)
           }
-          assert.equal(queue.nextAtMs(), earliestMs())
+          assert.equal(queue.getNextDeadlineMs(), earliestMs())
         }
-        while (takeDue(Number.POSITIVE_INFINITY)) assert.equal(queue.nextAtMs(), earliestMs())
-        assert.equal(queue.nextAtMs(), undefined)
+        while (takeDue(Number.POSITIVE_INFINITY)) assert.equal(queue.getNextDeadlineMs(), earliestMs())
+        assert.equal(queue.getNextDeadlineMs(), undefined)
       }),
       { numRuns: 500 },
     )

@@ -1,24 +1,24 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { versionOfMessage } from '../../src/core/gossip/header.ts'
+import { readMessageVersion } from '../../src/core/gossip/header.ts'
 import {
-  ATTESTATIONS_LIMIT,
-  MESSAGE_BYTES_LIMIT,
+  MAX_ATTESTATIONS_PER_MESSAGE,
+  MAX_PRICE_MESSAGE_BYTES,
   PriceMessage,
   type WireAttestation,
   type WireMessage,
 } from '../../src/core/gossip/price-message.ts'
-import { SIGNATURES_LIMIT } from '../../src/protocol/network.ts'
+import { MAX_SIGNATURES } from '../../src/protocol/network.ts'
 import { MalformedMessageError } from '../../src/lib/protobuf.ts'
 import {
-  REFUSALS_LIMIT,
-  REFUSAL_BYTES_LIMIT,
+  MAX_REFUSALS_PER_MESSAGE,
+  MAX_REFUSAL_MESSAGE_BYTES,
   RefusalMessage,
   type WireRefusal,
   type WireRefusalMessage,
 } from '../../src/p2p/notices/refusal-message.ts'
 import {
-  STATUS_BYTES_LIMIT,
+  MAX_STATUS_BYTES,
   StatusMessage,
   type WireConstants,
   type WireReport,
@@ -26,8 +26,8 @@ import {
 } from '../../src/p2p/notices/status-message.ts'
 import type { Address } from '../../src/protocol/address.ts'
 import { fromHex, toHex } from '../../src/protocol/hex.ts'
-import { PAIRS_LIMIT } from '../../src/protocol/network.ts'
-import { REPORT_PEERS_LIMIT, REPORT_SIGNERS_LIMIT } from '../../src/protocol/status.ts'
+import { MAX_PAIRS } from '../../src/protocol/network.ts'
+import { MAX_REPORTED_PEERS, MAX_REPORTED_SIGNERS } from '../../src/protocol/status.ts'
 import { otherTypeOf, schemaOf } from '../helpers/message-schemas.ts'
 import { cpuTimeMs } from '../helpers/cpu-time.ts'
 import * as fc from '../helpers/fast-check.ts'
@@ -220,7 +220,7 @@ const prices: Codec<WireMessage> = {
   full: fullPrices,
   encode: PriceMessage.encode,
   decode: PriceMessage.decode,
-  limit: MESSAGE_BYTES_LIMIT,
+  limit: MAX_PRICE_MESSAGE_BYTES,
   fields: 5,
   inner: { message: 4, uint64: 3, text: 1 },
   kept: ({ attestations }) =>
@@ -266,7 +266,7 @@ const status: Codec<WireStatus> = {
   full: fullStatus,
   encode: StatusMessage.encode,
   decode: StatusMessage.decode,
-  limit: STATUS_BYTES_LIMIT,
+  limit: MAX_STATUS_BYTES,
   fields: 10,
   inner: { message: 8, uint64: 3, text: 2 },
   kept: ({ signature }) => [signature],
@@ -278,7 +278,7 @@ const refusals: Codec<WireRefusalMessage> = {
   full: fullRefusals,
   encode: RefusalMessage.encode,
   decode: RefusalMessage.decode,
-  limit: REFUSAL_BYTES_LIMIT,
+  limit: MAX_REFUSAL_MESSAGE_BYTES,
   fields: 5,
   inner: { message: 4, uint64: 5, text: 2 },
   kept: (message) =>
@@ -314,7 +314,7 @@ function suite<T>(name: string, codec: Codec<T>): void {
         fc.property(any, (message) => {
           const data = encode(message)
           assert.deepEqual(decode(data), message)
-          assert.equal(versionOfMessage(data), (message as { version?: number }).version)
+          assert.equal(readMessageVersion(data), (message as { version?: number }).version)
         }),
         { numRuns: 100 },
       )
@@ -495,21 +495,21 @@ describe('message limits', () => {
       { ...empty, signatures: Array.from({ length: count }, () => new Uint8Array(65)) },
     ]
     for (const [limit, create] of [
-      [ATTESTATIONS_LIMIT, withAttestations],
-      [SIGNATURES_LIMIT, withSignatures],
+      [MAX_ATTESTATIONS_PER_MESSAGE, withAttestations],
+      [MAX_SIGNATURES, withSignatures],
     ] as const) {
       const most = { ...fullPrices, attestations: create(limit) }
       assert.deepEqual(PriceMessage.decode(PriceMessage.encode(most)), most)
       const more = PriceMessage.encode({ ...fullPrices, attestations: create(limit + 1) })
       assert.throws(() => PriceMessage.decode(more), MalformedMessageError)
     }
-    const many = new Uint8Array(MESSAGE_BYTES_LIMIT).fill((4 << 3) | 2).map((byte, index) => (index % 2 ? 0 : byte))
+    const many = new Uint8Array(MAX_PRICE_MESSAGE_BYTES).fill((4 << 3) | 2).map((byte, index) => (index % 2 ? 0 : byte))
     assert.throws(() => PriceMessage.decode(many), MalformedMessageError)
   })
 
   it('restrict the number of pairs in a status', () => {
-    assert.deepEqual(StatusMessage.decode(StatusMessage.encode(withPairs(PAIRS_LIMIT))), withPairs(PAIRS_LIMIT))
-    assert.throws(() => StatusMessage.decode(StatusMessage.encode(withPairs(PAIRS_LIMIT + 1))), MalformedMessageError)
+    assert.deepEqual(StatusMessage.decode(StatusMessage.encode(withPairs(MAX_PAIRS))), withPairs(MAX_PAIRS))
+    assert.throws(() => StatusMessage.decode(StatusMessage.encode(withPairs(MAX_PAIRS + 1))), MalformedMessageError)
   })
 
   it('restrict the number of peers and counted signers in a status', () => {
@@ -517,8 +517,8 @@ describe('message limits', () => {
     const [counted] = fullStatus.report.received
     assert.ok(counted)
     for (const [key, limit, one] of [
-      ['peers', REPORT_PEERS_LIMIT, 'Qm'],
-      ['received', REPORT_SIGNERS_LIMIT, counted],
+      ['peers', MAX_REPORTED_PEERS, 'Qm'],
+      ['received', MAX_REPORTED_SIGNERS, counted],
     ] as const) {
       const withSo = (count: number) => withReport({ [key]: Array.from({ length: count }, () => one) })
       assert.deepEqual(StatusMessage.decode(StatusMessage.encode(withSo(limit))), withSo(limit))
@@ -538,9 +538,9 @@ describe('message limits', () => {
     const [one] = fullRefusals.refusals
     assert.ok(one)
     const withRefusals = (count: number) => ({ ...fullRefusals, refusals: Array.from({ length: count }, () => one) })
-    const most = withRefusals(REFUSALS_LIMIT)
+    const most = withRefusals(MAX_REFUSALS_PER_MESSAGE)
     assert.deepEqual(RefusalMessage.decode(RefusalMessage.encode(most)), most)
-    const more = RefusalMessage.encode(withRefusals(REFUSALS_LIMIT + 1))
+    const more = RefusalMessage.encode(withRefusals(MAX_REFUSALS_PER_MESSAGE + 1))
     assert.throws(() => RefusalMessage.decode(more), MalformedMessageError)
   })
 })

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { privFromLegacyKeystore, privToLegacyKeystore } from 'micro-eth-signer/keystore.js'
 import { KeyError } from '../../src/keys/key-error.ts'
-import { type PrivateKey, openKeystore } from '../../src/keys/keystore.ts'
+import { type PrivateKey, decryptKeystore } from '../../src/keys/keystore.ts'
 import { SecretValue } from '../../src/lib/secret-value.ts'
 import { nobleSecp256k1 } from '../../src/protocol/noble-secp256k1.ts'
 import { cpuTimeMs } from '../helpers/cpu-time.ts'
@@ -15,12 +15,12 @@ const TIME_LIMIT_MS = 1_000
 
 const key = fc
   .uint8Array({ minLength: 32, maxLength: 32 })
-  .filter((bytes) => nobleSecp256k1.addressOf(bytes) !== undefined)
+  .filter((bytes) => nobleSecp256k1.getAddress(bytes) !== undefined)
 const password = fc.string({ unit: 'grapheme', minLength: 1, maxLength: 60 })
 
 function open(keystore: unknown, secret: string): Promise<PrivateKey> {
   const text = typeof keystore === 'string' ? keystore : JSON.stringify(keystore)
-  return openKeystore(text, new SecretValue(secret), 'key.json')
+  return decryptKeystore(text, new SecretValue(secret), 'key.json')
 }
 
 /** The error of a failed attempt, which must have the expected class and contain no secrets. */
@@ -47,7 +47,7 @@ describe('keystores', () => {
       fc.asyncProperty(key, password, async (bytes, secret) => {
         const opened = await open(await privToLegacyKeystore(bytes.slice(), secret, WEAK_PARAMETERS), secret)
         assert.deepEqual(Buffer.from(opened.privateKey.reveal()), Buffer.from(bytes))
-        assert.equal(opened.address, nobleSecp256k1.addressOf(bytes))
+        assert.equal(opened.address, nobleSecp256k1.getAddress(bytes))
       }),
       { numRuns: 25 },
     )

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { ValidationResult } from '../../src/core/gossip/validation-result.ts'
-import { MESSAGE_BYTES_LIMIT, PriceMessage } from '../../src/core/gossip/price-message.ts'
+import { MAX_PRICE_MESSAGE_BYTES, PriceMessage } from '../../src/core/gossip/price-message.ts'
 import type { MessageType } from '../../src/lib/protobuf.ts'
 import { RefusalMessage, encodeRefusalMessage } from '../../src/p2p/notices/refusal-message.ts'
 import { StatusMessage, encodeStatusMessage } from '../../src/p2p/notices/status-message.ts'
@@ -17,7 +17,7 @@ import { alice, bob, carol, price, statement } from '../helpers/statements.ts'
 
 interface Case {
   readonly type: string
-  readonly encoding: Pick<MessageType<unknown>, 'decodeAny' | 'encode'>
+  readonly encoding: Pick<MessageType<unknown>, 'decodeLeniently' | 'encode'>
   readonly valid: Uint8Array
   readonly receive: (node: TestNotices, data: Uint8Array) => Promise<ValidationResult>
   /** The state of a node that results from the message. */
@@ -39,7 +39,7 @@ const CASES: Readonly<Record<string, Case>> = {
     encoding: StatusMessage,
     valid: encodeStatusMessage(signStatus(alice)),
     receive: (node, data) => node.receiveStatus(data),
-    stateOf: ({ directory }) => directory.nodes().filter(({ listed }) => listed),
+    stateOf: ({ directory }) => directory.getNodes().filter(({ listed }) => listed),
   },
   refusals: {
     type: 'RefusalMessage',
@@ -69,7 +69,7 @@ for (const [what, each] of Object.entries(CASES)) {
           const random = seededRandom(seed)
           const data = encodeUnusually(type, toFields(valid) as Record<string, unknown>, (limit) => random.below(limit))
           assert.deepEqual(toFields(data), toFields(valid))
-          assert.deepEqual(Buffer.from(encoding.encode(encoding.decodeAny(data).message)), Buffer.from(valid))
+          assert.deepEqual(Buffer.from(encoding.encode(encoding.decodeLeniently(data).message)), Buffer.from(valid))
 
           const node = createTestNotices()
           await node.receive(REFUSED)
@@ -128,7 +128,7 @@ describe('a price message with a protobuf group', () => {
   })
 
   it('is validated quickly for any depth and number of groups', async () => {
-    const room = MESSAGE_BYTES_LIMIT - VALID.length
+    const room = MAX_PRICE_MESSAGE_BYTES - VALID.length
     const startedMs = cpuTimeMs()
     assert.equal(await codeWith(VALID, nested(100)), 'encoding')
     assert.equal(await codeWith(VALID, nested(101)), 'malformed')

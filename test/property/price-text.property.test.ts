@@ -4,9 +4,9 @@ import {
   PRICE_DECIMALS,
   PRICE_LIMIT,
   formatPrice,
-  isPriceTextFault,
+  isPriceParseError,
   parsePrice,
-  truncatePrice,
+  parseTruncatedPrice,
 } from '../../src/protocol/price.ts'
 import * as fc from '../helpers/fast-check.ts'
 
@@ -63,7 +63,7 @@ describe('parsing and formatting prices', () => {
     fc.assert(
       fc.property(canonical, (text) => {
         const parsed = parsePrice(text)
-        fc.pre(!isPriceTextFault(parsed))
+        fc.pre(!isPriceParseError(parsed))
         assert.equal(formatPrice(parsed), text)
       }),
       { numRuns: 500 },
@@ -84,11 +84,11 @@ describe('parsing and formatting prices', () => {
       fc.property(decimal, rest, (parts, beyond) => {
         const places = beyond === '' ? parts.places : parts.places.padEnd(PRICE_DECIMALS, '0')
         const text = textOf({ whole: parts.whole, places: places + beyond })
-        assert.equal(truncatePrice(text), parsePrice(textOf(parts)))
+        assert.equal(parseTruncatedPrice(text), parsePrice(textOf(parts)))
       }),
       { numRuns: 500 },
     )
-    fc.assert(fc.property(fc.string(), (text) => truncatePrice(text) === parsePrice(text)))
+    fc.assert(fc.property(fc.string(), (text) => parseTruncatedPrice(text) === parsePrice(text)))
   })
 
   it('text that is not plain decimal is rejected', () => {

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { DAY_MS, offsetsOf } from '../../src/lib/moment.ts'
+import { DAY_MS, listZoneOffsets } from '../../src/lib/moment.ts'
 import { isMemberName } from '../../src/protocol/members/network-version.ts'
-import { signedVersionJson } from '../../src/protocol/members/version-json.ts'
+import { toSignedVersionJson } from '../../src/protocol/members/version-json.ts'
 import type { Price } from '../../src/protocol/price.ts'
 import type { MomentsProof } from '../../src/protocol/proofs/verify-moments.ts'
 import { listSignatures } from '../../src/protocol/statement.ts'
@@ -31,7 +31,7 @@ const memberName = fc.oneof(
   fc.string({ unit: fc.anyCharacter, maxLength: 3 }).filter(isMemberName),
 )
 const memberList = fc.array(memberName, { minLength: 3, maxLength: 3 }).map((names) => {
-  return [signedVersionJson(firstVersion(SIGNERS.map((signer, index) => [signer, names[index] ?? ''])))]
+  return [toSignedVersionJson(firstVersion(SIGNERS.map((signer, index) => [signer, names[index] ?? ''])))]
 })
 const time = fc.integer({ min: Date.UTC(2020, 0), max: Date.UTC(2036, 0) })
 
@@ -74,7 +74,7 @@ const payments = fc
     const proof: MomentsProof = {
       ...signedDays,
       timeZone,
-      offsets: offsetsOf(timeZone, SIGNED_FROM - DAY_MS, SIGNED_FROM + 10 * DAY_MS),
+      offsets: listZoneOffsets(timeZone, SIGNED_FROM - DAY_MS, SIGNED_FROM + 10 * DAY_MS),
       moments: [...times.map((at) => ({ at })), { day: '2025-03-30', rule }, { at: observedAt + 1, signedPrice }],
     }
     return createMomentsPage(proof, options)

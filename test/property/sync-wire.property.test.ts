@@ -1,19 +1,19 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { versionOfMessage } from '../../src/core/gossip/header.ts'
-import { SIGNATURES_LIMIT } from '../../src/protocol/network.ts'
+import { readMessageVersion } from '../../src/core/gossip/header.ts'
+import { MAX_SIGNATURES } from '../../src/protocol/network.ts'
 import {
-  DAYS_LIMIT,
-  IDS_LIMIT,
-  LEAVES_LIMIT,
-  PENDING_LIMIT,
+  MAX_DAYS_PER_PAGE,
+  MAX_IDS_PER_REQUEST,
+  MAX_LEAVES_PER_PAGE,
+  MAX_PENDING_PER_PAGE,
   SYNC_PROTOCOL,
-  type SyncAnswer,
-  type SyncQuestion,
-  decodeAnswer,
-  decodeQuestion,
-  encodeAnswer,
-  encodeQuestion,
+  type SyncResponse,
+  type SyncRequest,
+  decodeSyncResponse,
+  decodeSyncRequest,
+  encodeSyncResponse,
+  encodeSyncRequest,
 } from '../../src/p2p/sync/sync-messages.ts'
 import type { Address } from '../../src/protocol/address.ts'
 import { toHex } from '../../src/protocol/hex.ts'
@@ -37,15 +37,15 @@ const range: fc.Arbitrary<HistoryRange> = fc.record({ fromDay: day, untilMs }, p
 const optional = <T>(arbitrary: fc.Arbitrary<T>) => fc.option(arbitrary, { nil: undefined })
 const kind = <const Kind extends string>(name: Kind) => fc.constant(name)
 
-const anyQuestion: fc.Arbitrary<SyncQuestion> = fc.oneof(
+const anyQuestion: fc.Arbitrary<SyncRequest> = fc.oneof(
   fc.record({ kind: kind('summary'), range: optional(range), mark: optional(hex(16)) }, plain),
   fc.record({ kind: kind('pending'), after: optional(id) }, plain),
-  fc.record({ kind: kind('content'), ids: fc.array(id, { maxLength: IDS_LIMIT }) }, plain),
+  fc.record({ kind: kind('content'), ids: fc.array(id, { maxLength: MAX_IDS_PER_REQUEST }) }, plain),
   fc.record({ kind: kind('days'), range }, plain),
   fc.record({ kind: kind('leaves'), range, day, after: optional(id) }, plain),
-  fc.record({ kind: kind('attestations'), ids: fc.array(id, { maxLength: IDS_LIMIT }) }, plain),
+  fc.record({ kind: kind('attestations'), ids: fc.array(id, { maxLength: MAX_IDS_PER_REQUEST }) }, plain),
 )
-const anyAnswer: fc.Arbitrary<SyncAnswer> = fc.oneof(
+const anyAnswer: fc.Arbitrary<SyncResponse> = fc.oneof(
   fc.record({ kind: kind('refused'), code: fc.string({ maxLength: 20 }) }, plain),
   fc
     .tuple(
@@ -86,19 +86,19 @@ const anyAnswer: fc.Arbitrary<SyncAnswer> = fc.oneof(
 )
 
 const NETWORK = { network: 'test-network' }
-const readQuestion = (bytes: Uint8Array): unknown => decodeQuestion(bytes, NETWORK)
-const readAnswer = (bytes: Uint8Array): unknown => decodeAnswer(bytes, NETWORK)
+const readQuestion = (bytes: Uint8Array): unknown => decodeSyncRequest(bytes, NETWORK)
+const readAnswer = (bytes: Uint8Array): unknown => decodeSyncResponse(bytes, NETWORK)
 const codecs = [
   {
     name: 'a question',
     type: 'SyncQuestion',
-    bytes: anyQuestion.map((question) => encodeQuestion(question, NETWORK)),
+    bytes: anyQuestion.map((question) => encodeSyncRequest(question, NETWORK)),
     decode: readQuestion,
   },
   {
     name: 'an answer',
     type: 'SyncAnswer',
-    bytes: anyAnswer.map((answer) => encodeAnswer(answer, NETWORK)),
+    bytes: anyAnswer.map((answer) => encodeSyncResponse(answer, NETWORK)),
     decode: readAnswer,
   },
 ]
@@ -106,13 +106,13 @@ const codecs = [
 const ids = (count: number) =>
   Array.from({ length: count }, (_, index) => `0x${index.toString(16).padStart(64, '0')}` as StatementId)
 
-const questionFor = (count: number) => encodeQuestion({ kind: 'attestations', ids: ids(count) }, NETWORK)
+const questionFor = (count: number) => encodeSyncRequest({ kind: 'attestations', ids: ids(count) }, NETWORK)
 
 describe('sync messages', () => {
   it('round-trip requests through encoding and decoding', () => {
     fc.assert(
       fc.property(anyQuestion, (question) => {
-        assert.deepEqual(readQuestion(encodeQuestion(question, NETWORK)), question)
+        assert.deepEqual(readQuestion(encodeSyncRequest(question, NETWORK)), question)
       }),
     )
   })
@@ -120,7 +120,7 @@ describe('sync messages', () => {
   it('round-trip responses through encoding and decoding', () => {
     fc.assert(
       fc.property(anyAnswer, (answer) => {
-        assert.deepEqual(readAnswer(encodeAnswer(answer, NETWORK)), answer)
+        assert.deepEqual(readAnswer(encodeSyncResponse(answer, NETWORK)), answer)
       }),
     )
   })
@@ -144,7 +144,7 @@ describe('sync messages', () => {
           const value = message.toObject(message.decode(written), { longs: String })
           const unusual = encodeUnusually(message, value, (limit) => random.below(limit))
           assert.deepEqual(decode(unusual), decode(written))
-          assert.equal(versionOfMessage(unusual), 1)
+          assert.equal(readMessageVersion(unusual), 1)
         }),
       )
     })
@@ -169,7 +169,7 @@ describe('sync messages', () => {
     })
 
     it(`start with the version: ${name}`, () => {
-      fc.assert(fc.property(bytes, (written) => assert.equal(versionOfMessage(written), 1)))
+      fc.assert(fc.property(bytes, (written) => assert.equal(readMessageVersion(written), 1)))
     })
   }
 
@@ -179,26 +179,26 @@ describe('sync messages', () => {
     assert.equal(readAnswer(unknown), 'unknown-kind')
   })
 
-  const signers = Array.from({ length: SIGNATURES_LIMIT }, (_, index) => {
+  const signers = Array.from({ length: MAX_SIGNATURES }, (_, index) => {
     return `0x${index.toString(16).padStart(40, '0')}` as Address
   })
-  const whole: Readonly<Record<string, (count: number) => SyncAnswer>> = {
-    [`pending ${PENDING_LIMIT}`]: (count) => ({
+  const whole: Readonly<Record<string, (count: number) => SyncResponse>> = {
+    [`pending ${MAX_PENDING_PER_PAGE}`]: (count) => ({
       kind: 'pending',
       entries: ids(count).map((one) => ({ id: one, signers })),
       more: true,
     }),
-    [`days ${DAYS_LIMIT}`]: (count) => ({
+    [`days ${MAX_DAYS_PER_PAGE}`]: (count) => ({
       kind: 'days',
       days: ids(count).map((hash, index) => ({ day: (2 ** 31 + index) as UtcDay, hash, leaves: 2 ** 31 })),
       more: true,
     }),
-    [`leaves ${LEAVES_LIMIT}`]: (count) => ({
+    [`leaves ${MAX_LEAVES_PER_PAGE}`]: (count) => ({
       kind: 'leaves',
       leaves: ids(count).map((one) => ({ id: one, disputed: true })),
       more: true,
     }),
-    [`statements ${IDS_LIMIT}`]: (count) => ({
+    [`statements ${MAX_IDS_PER_REQUEST}`]: (count) => ({
       kind: 'statements',
       messages: ids(count).map(() => new Uint8Array(4_608)),
     }),
@@ -207,16 +207,19 @@ describe('sync messages', () => {
     const limit = Number(name.split(' ')[1])
 
     it(`fit into a response at the maximum number of items, and are rejected above it: ${name}`, () => {
-      const bytes = encodeAnswer(answer(limit), NETWORK)
+      const bytes = encodeSyncResponse(answer(limit), NETWORK)
       assert.ok(bytes.length <= SYNC_PROTOCOL.responseLimit, `${bytes.length} bytes`)
       assert.deepEqual(readAnswer(bytes), answer(limit))
-      assert.equal(readAnswer(encodeAnswer(answer(limit + 1), NETWORK)), 'malformed')
+      assert.equal(readAnswer(encodeSyncResponse(answer(limit + 1), NETWORK)), 'malformed')
     })
   }
 
   it('fit into a request at the maximum number of ids, and are rejected above it', () => {
-    assert.ok(questionFor(IDS_LIMIT).length <= SYNC_PROTOCOL.requestLimit)
-    assert.deepEqual(readQuestion(questionFor(IDS_LIMIT)), { kind: 'attestations', ids: ids(IDS_LIMIT) })
-    assert.equal(readQuestion(questionFor(IDS_LIMIT + 1)), 'malformed')
+    assert.ok(questionFor(MAX_IDS_PER_REQUEST).length <= SYNC_PROTOCOL.requestLimit)
+    assert.deepEqual(readQuestion(questionFor(MAX_IDS_PER_REQUEST)), {
+      kind: 'attestations',
+      ids: ids(MAX_IDS_PER_REQUEST),
+    })
+    assert.equal(readQuestion(questionFor(MAX_IDS_PER_REQUEST + 1)), 'malformed')
   })
 })

@@ -1,25 +1,25 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { Database } from '../../simulation/database.ts'
+import { SimulatedDatabase } from '../../simulation/database.ts'
 import { Machine } from '../../simulation/machine.ts'
 import type { ProcessObserver } from '../../simulation/node-process.ts'
-import { EPOCH_MS } from '../../simulation/process-clock.ts'
-import { createScenario, simulatedKeys } from '../../simulation/scenario.ts'
+import { SIMULATION_START_MS } from '../../simulation/process-clock.ts'
+import { createScenario, getSimulatedKeys } from '../../simulation/scenario.ts'
 import { createWorld } from '../../simulation/world.ts'
 import type { NetworkConstants } from '../../src/protocol/network.ts'
 import {
   type NetworkVersion,
   applyChange,
-  changeOf,
-  configuredVersion,
-  versionId,
+  getVersionChange,
+  createConfiguredVersion,
+  getVersionId,
 } from '../../src/protocol/members/network-version.ts'
 import { createSignerSet } from '../../src/protocol/signer-set.ts'
-import { type Round, roundAt } from '../../src/protocol/statement.ts'
-import { type SignedVersion, constantsByRound } from '../../src/protocol/members/version-chain.ts'
+import { type Round, getRoundAt } from '../../src/protocol/statement.ts'
+import { type SignedVersion, createConstantsByRound } from '../../src/protocol/members/version-chain.ts'
 
 const ROUND_MS = 120_000
-const FIRST_ROUND = roundAt(EPOCH_MS, ROUND_MS)
+const FIRST_ROUND = getRoundAt(SIMULATION_START_MS, ROUND_MS)
 /** The first round with other constants, of five. */
 const CHANGE = 2
 const ROUNDS = 5
@@ -29,7 +29,7 @@ const NAMES = ['a', 'b', 'c', 'd'] as const
 
 describe('running nodes whose network changes its signers, quorum, quiet period, pairs and source', () => {
   it('miss no round, and apply the old rules to statements of earlier rounds, even after a restart', async () => {
-    const keys = simulatedKeys(NAMES.length)
+    const keys = getSimulatedKeys(NAMES.length)
     const entries = keys.map(({ address }) => ({ address, fromRound: undefined, toRound: undefined }))
     const configured: NetworkConstants = {
       network: 'simulation',
@@ -42,8 +42,8 @@ describe('running nodes whose network changes its signers, quorum, quiet period,
       maxDeviation: 10_000_000n,
       signers: createSignerSet(entries.slice(0, 3)),
     }
-    const unchanged = changeOf(configuredVersion(configured))
-    const first = applyChange(configuredVersion(configured), unchanged, { number: 1, firstRound: FIRST_ROUND })
+    const unchanged = getVersionChange(createConfiguredVersion(configured))
+    const first = applyChange(createConfiguredVersion(configured), unchanged, { number: 1, firstRound: FIRST_ROUND })
     const second = applyChange(
       first,
       {
@@ -62,12 +62,12 @@ describe('running nodes whose network changes its signers, quorum, quiet period,
     const scenario = createScenario({ seed: 1, nodes: keys.length, rounds: ROUNDS, faults: [], tables: 'own' })
     const world = {
       ...createWorld({ ...scenario, constants: configured }, { write: (line) => lines.push(line) }),
-      constants: constantsByRound({ chain: () => chain, configured }),
+      constants: createConstantsByRound({ chain: () => chain, configured }),
     }
     const { scheduler } = world
     const errors: unknown[] = []
     const machines = keys.map((key, index) => {
-      const database = new Database(() => undefined)
+      const database = new SimulatedDatabase(() => undefined)
       const options = { index, key, database, aheadMs: 0, rate: 1, isSynced: true, forgetsSigned: false }
       return new Machine({ world, observer: observerOf(errors) }, options)
     })
@@ -108,7 +108,7 @@ describe('running nodes whose network changes its signers, quorum, quiet period,
 })
 
 function signed(version: NetworkVersion): SignedVersion {
-  return { id: versionId(version), version, signatures: new Map() }
+  return { id: getVersionId(version), version, signatures: new Map() }
 }
 
 const ignore = (): void => undefined

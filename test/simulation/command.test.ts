@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { type CommandComponents, runCommand } from '../../simulation/command.ts'
-import { commandOf, readOptions, scenarioOf } from '../../simulation/options.ts'
+import { formatCommand, parseOptions, getScenarioOptions } from '../../simulation/options.ts'
 import { createProgressBar } from '../../src/cli/progress-bar.ts'
 import type { RunSummary } from '../../simulation/run-summary.ts'
-import { summarize } from '../../simulation/run-summary.ts'
-import { shrink } from '../../simulation/campaign.ts'
+import { runScenario } from '../../simulation/run-summary.ts'
+import { shrinkScenario } from '../../simulation/campaign.ts'
 import { ALL_FAULTS, FAULTS, type ScenarioOptions } from '../../simulation/scenario.ts'
 import { INVARIANTS } from '../../simulation/violation.ts'
 
@@ -13,12 +13,12 @@ function atWork(written: string[], errors: string[]): CommandComponents {
   return {
     write: (text) => written.push(text),
     writeError: (text) => errors.push(text),
-    openBar: () => createProgressBar({ write: () => true }),
+    createProgressBar: () => createProgressBar({ write: () => true }),
     colour: false,
     nowMs: () => performance.now(),
-    randomSeed: () => 7,
+    generateSeed: () => 7,
     cores: 1,
-    openWorkers: () => ({ run: (options) => summarize(options), end: () => Promise.resolve() }),
+    startWorkers: () => ({ run: (options) => runScenario(options), end: () => Promise.resolve() }),
   }
 }
 
@@ -77,9 +77,9 @@ describe('npm run simulate', () => {
   })
 
   it('prints a command that reproduces the scenario', () => {
-    const scenario = scenarioOf(9, { ...readOptions(['--faults', 'crash,loss']), nodes: 5 })
-    const again = readOptions(commandOf(scenario).split(' ').slice(4))
-    assert.deepEqual(scenarioOf(again.seed ?? -1, again), scenario)
+    const scenario = getScenarioOptions(9, { ...parseOptions(['--faults', 'crash,loss']), nodes: 5 })
+    const again = parseOptions(formatCommand(scenario).split(' ').slice(4))
+    assert.deepEqual(getScenarioOptions(again.seed ?? -1, again), scenario)
   })
 })
 
@@ -93,12 +93,12 @@ async function run(options: ScenarioOptions): Promise<RunSummary> {
 describe('shrinking a failed scenario', () => {
   it('reduces faults, rounds and nodes to the minimum that reproduces it', async () => {
     const failed = await run({ seed: 1, nodes: 9, rounds: 14, faults: ALL_FAULTS })
-    const { options } = await shrink(failed, { run, isTimeUp: () => false })
+    const { options } = await shrinkScenario(failed, { run, isTimeUp: () => false })
     assert.deepEqual(options, { seed: 1, nodes: 4, rounds: 5, faults: ['crash'], tables: 'own' })
   })
 
   it('returns the original scenario when there is no time left', async () => {
     const failed = await run({ seed: 1, nodes: 9, rounds: 14, faults: Object.keys(FAULTS) as typeof ALL_FAULTS })
-    assert.equal(await shrink(failed, { run, isTimeUp: () => true }), failed)
+    assert.equal(await shrinkScenario(failed, { run, isTimeUp: () => true }), failed)
   })
 })

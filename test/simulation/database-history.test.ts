@@ -1,20 +1,20 @@
-import { Database } from '../../simulation/database.ts'
+import { SimulatedDatabase } from '../../simulation/database.ts'
 import type { PriceRow, PriceTable } from '../../src/core/consensus/price-rows.ts'
 import { describePriceHistory } from '../helpers/price-history-contract.ts'
 
 const WRITER = 0
 
 describePriceHistory('of a simulated database', async () => {
-  const database = new Database(() => undefined)
+  const database = new SimulatedDatabase(() => undefined)
   return { table: tableOf(database), history: database.history }
 })
 
 /** The database operations of a node, atomic and without errors. */
-function tableOf(database: Database): Pick<PriceTable, 'write'> {
+function tableOf(database: SimulatedDatabase): Pick<PriceTable, 'write'> {
   return {
     async write(rows: readonly PriceRow[]) {
       const written = new Set(database.insert(rows, WRITER))
-      const holders = database.holders(rows)
+      const holders = database.findSlotHolders(rows)
       const isLoser = ({ attestation: { id } }: PriceRow): boolean => holders.get(id) !== id
       database.insertEquivocations(rows.filter(isLoser), WRITER)
       return new Map(

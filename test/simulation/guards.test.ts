@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { summarize } from '../../simulation/run-summary.ts'
+import { runScenario } from '../../simulation/run-summary.ts'
 import type { Guard } from '../../simulation/simulation.ts'
 import type { Invariant } from '../../simulation/violation.ts'
 
@@ -13,13 +13,13 @@ describe('the honest range', () => {
   const options = { seed: 2, nodes: 4, quorum: 3, rounds: 6, faults: ['dishonest'] } as const
 
   it('is violated by one dishonest signer of four if nodes skip the range check', async () => {
-    const { violation } = await summarize(options, { without: ['honest-range'] })
+    const { violation } = await runScenario(options, { disabledGuards: ['honest-range'] })
     assert.equal(violation?.invariant, 'honest-range')
   })
 
   it('holds against the same signer with the range check, even in a moving market', async () => {
     for (const faults of [options.faults, [...options.faults, 'market', 'skew']] as const) {
-      const { violation, tally } = await summarize({ ...options, faults })
+      const { violation, tally } = await runScenario({ ...options, faults })
       assert.equal(violation, undefined)
       assert.ok(tally.coveredRounds >= 4, `${tally.coveredRounds} rounds were checked`)
     }
@@ -32,7 +32,10 @@ describe('the simulator detects a node that', () => {
       const found = new Set<Invariant | undefined>()
       // About every third seed finds it, the first one usually.
       for (let seed = 5; seed <= 20 && !found.has(finds); seed++) {
-        const { violation } = await summarize({ seed, nodes: 3, rounds: 8, faults: ['crash'] }, { without: [guard] })
+        const { violation } = await runScenario(
+          { seed, nodes: 3, rounds: 8, faults: ['crash'] },
+          { disabledGuards: [guard] },
+        )
         found.add(violation?.invariant)
       }
       assert.ok(found.has(finds), [...found].join(', '))

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { scenarioOf } from '../../simulation/options.ts'
+import { getScenarioOptions } from '../../simulation/options.ts'
 import { formatViolation } from '../../simulation/report.ts'
-import { type RunSummary, summarize } from '../../simulation/run-summary.ts'
+import { type RunSummary, runScenario } from '../../simulation/run-summary.ts'
 import { ALL_FAULTS, type ScenarioOptions } from '../../simulation/scenario.ts'
 import { WorkerPool } from '../../simulation/worker-pool.ts'
 
@@ -13,7 +13,7 @@ const FIXED_SEED = 20_250_102
 /** A scenario with all faults, small enough to take about a second. */
 function scenario(seed: number, realKeys = false): ScenarioOptions {
   const options = { nodes: undefined, rounds: undefined, days: 0, faults: ALL_FAULTS, tables: undefined, realKeys }
-  const { nodes, rounds, ...rest } = scenarioOf(seed, options)
+  const { nodes, rounds, ...rest } = getScenarioOptions(seed, options)
   return { ...rest, nodes: Math.min(nodes, 5), rounds: Math.min(rounds, 8) }
 }
 
@@ -24,7 +24,7 @@ function assertNoViolation(run: RunSummary): void {
 describe('no statement is lost or written twice', () => {
   it(`in ${SEEDS} networks with every kind of fault`, async () => {
     const runs: RunSummary[] = []
-    for (let seed = FIXED_SEED; seed < FIXED_SEED + SEEDS; seed++) runs.push(await summarize(scenario(seed)))
+    for (let seed = FIXED_SEED; seed < FIXED_SEED + SEEDS; seed++) runs.push(await runScenario(scenario(seed)))
     runs.forEach(assertNoViolation)
     for (const { tally, crashes, dishonest } of runs) assert.ok(tally.rows > 10 && crashes > 0 && dishonest > 0)
     assert.equal(new Set(runs.map(({ digest }) => digest)).size, SEEDS)
@@ -41,7 +41,7 @@ describe('no statement is lost or written twice', () => {
 
   it('without faults, in which case every statement is written and none is disputed or refused', async () => {
     for (const tables of ['shared', 'own'] as const) {
-      const run = await summarize({ seed: FIXED_SEED, nodes: 4, rounds: 3, faults: [], tables })
+      const run = await runScenario({ seed: FIXED_SEED, nodes: 4, rounds: 3, faults: [], tables })
       assertNoViolation(run)
       assert.equal(run.tally.rows, 4 * 3 * run.pairs)
       assert.equal(run.tally.disputes + run.crashes + run.tally.refusals, 0)
@@ -53,8 +53,8 @@ describe('a simulator run', () => {
   it('produces the same events for the same seed', async () => {
     const options = { seed: 1, nodes: 3, rounds: 4, faults: ALL_FAULTS }
     const lines: string[] = []
-    const first = await summarize(options, { trace: (line) => lines.push(line) })
-    const again = await summarize(options)
+    const first = await runScenario(options, { trace: (line) => lines.push(line) })
+    const again = await runScenario(options)
     assert.deepEqual({ ...again, elapsedMs: 0 }, { ...first, elapsedMs: 0 })
     assert.ok(lines.length > 300, `${lines.length} lines tell what happened`)
   })

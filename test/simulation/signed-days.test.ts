@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { randomStreams } from '../../simulation/random-streams.ts'
+import { createRandomStreams } from '../../simulation/random-streams.ts'
 import { ALL_FAULTS } from '../../simulation/scenario.ts'
-import { type DaysRun, simulateDays } from '../../simulation/signed-days.ts'
+import { type DaySimulationResult, simulateDays } from '../../simulation/signed-days.ts'
 
 /** Four signers. `npm run simulate` runs many more seeds. */
-function run(seed: number, options: Partial<Parameters<typeof simulateDays>[1]>): Promise<DaysRun> {
-  const random = randomStreams(seed)('days')
+function run(seed: number, options: Partial<Parameters<typeof simulateDays>[1]>): Promise<DaySimulationResult> {
+  const random = createRandomStreams(seed)('days')
   return simulateDays(random, { days: 10, signers: 4, dishonest: 0, faults: ALL_FAULTS, ...options })
 }
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { getEventListeners } from 'node:events'
 import { describe, it } from 'node:test'
-import { oneAtATime, unlessAborted, waitAtMost, withTimeout } from '../../src/lib/async.ts'
+import { createSerialQueue, raceSignal, waitAtMost, withTimeout } from '../../src/lib/async.ts'
 import { ManualClock } from '../helpers/manual-clock.ts'
 
 const never = new Promise<never>(() => undefined)
@@ -9,24 +9,24 @@ const never = new Promise<never>(() => undefined)
 describe('raceSignal', () => {
   it('returns the result or error of the task and leaves no listener', async () => {
     const { signal } = new AbortController()
-    assert.equal(await unlessAborted(Promise.resolve(7), signal), 7)
-    await assert.rejects(unlessAborted(Promise.reject(new Error('a fault')), signal), /a fault/)
+    assert.equal(await raceSignal(Promise.resolve(7), signal), 7)
+    await assert.rejects(raceSignal(Promise.reject(new Error('a fault')), signal), /a fault/)
     assert.equal(getEventListeners(signal, 'abort').length, 0)
   })
 
   it('rejects if the signal is aborted before or during the task', async () => {
     const controller = new AbortController()
-    const waiting = unlessAborted(never, controller.signal)
+    const waiting = raceSignal(never, controller.signal)
     controller.abort(new Error('enough'))
     await assert.rejects(waiting, /enough/)
-    await assert.rejects(unlessAborted(never, controller.signal), /enough/)
-    await assert.rejects(unlessAborted(Promise.resolve(7), controller.signal), /enough/)
+    await assert.rejects(raceSignal(never, controller.signal), /enough/)
+    await assert.rejects(raceSignal(Promise.resolve(7), controller.signal), /enough/)
   })
 
   it('causes no unhandled rejection if the task fails after the abort', async () => {
     const controller = new AbortController()
     const { promise, reject } = Promise.withResolvers<void>()
-    const waiting = unlessAborted(promise, controller.signal)
+    const waiting = raceSignal(promise, controller.signal)
     controller.abort(new Error('enough'))
     await assert.rejects(waiting, /enough/)
     reject(new Error('too late'))
@@ -34,7 +34,7 @@ describe('raceSignal', () => {
   })
 })
 
-const wait = (signal: AbortSignal): Promise<never> => unlessAborted(never, signal)
+const wait = (signal: AbortSignal): Promise<never> => raceSignal(never, signal)
 
 describe('withTimeout', () => {
   it('aborts the task on timeout, or with the reason of the outer signal', async () => {
@@ -68,7 +68,7 @@ it("waitAtMost returns the task's result or a timeout, and leaves no timer", asy
 })
 
 it('createSerialQueue starts each task after the previous one has finished or failed', async () => {
-  const inTurn = oneAtATime()
+  const inTurn = createSerialQueue()
   const first = Promise.withResolvers<void>()
   const order: string[] = []
   const failed = inTurn(() => first.promise.finally(() => order.push('first')))

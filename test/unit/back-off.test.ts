@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { retryDelayMs } from '../../src/lib/back-off.ts'
+import { computeRetryDelayMs } from '../../src/lib/back-off.ts'
 
 const delays = (random: number, firstMs = 1_000): number[] =>
-  Array.from({ length: 7 }, (_, failures) => retryDelayMs(() => random, { firstMs, capMs: 30_000, failures }))
+  Array.from({ length: 7 }, (_, failures) => computeRetryDelayMs(() => random, { firstMs, capMs: 30_000, failures }))
 
 it('retry delays double up to the cap, with random jitter of up to half of each delay', () => {
   assert.deepEqual(delays(0), [1_000, 2_000, 4_000, 8_000, 16_000, 30_000, 30_000])

@@ -8,7 +8,7 @@ import { readOfficialRates } from '../../src/payments/official-rates.ts'
 import { readPaymentFiles } from '../../src/payments/read-files.ts'
 import { valuePayments } from '../../src/payments/value-payments.ts'
 import type { PriceList } from '../../src/protocol/proofs/price-list.ts'
-import { readMoments } from '../../src/protocol/proofs/verify-moments.ts'
+import { verifyMomentsProof } from '../../src/protocol/proofs/verify-moments.ts'
 import { archiveFiles, sampleDays } from '../helpers/sample-archive.ts'
 import { simulateNodes } from '../helpers/simulated-nodes.ts'
 import { alice, bob, carol } from '../helpers/statements.ts'
@@ -43,7 +43,7 @@ async function value(t: TestContext, table = TABLE, rates?: string): Promise<Val
       : await readOfficialRates({ name: 'rates.csv', bytes: Buffer.from(rates) }, { from: 'USD', to: 'EUR' })
   const { added, proof } = await run(valuePayments(read, { pair: 'ETH-USD', client, rates: official }))
   const text = Buffer.from((await read[0]?.file.write(added)) ?? []).toString()
-  return { text, list: readMoments(JSON.parse(JSON.stringify(proof))) }
+  return { text, list: verifyMomentsProof(JSON.parse(JSON.stringify(proof))) }
 }
 
 /** What is wrong with a table, by state. */
@@ -199,7 +199,7 @@ describe('values in another currency', () => {
     const bytes = Buffer.concat([head, content, directory, end])
     const currencies = { from: 'USD', to: 'EUR' }
     const rates = await readOfficialRates({ name: 'downloads/rates.zip', bytes }, currencies)
-    assert.deepEqual([rates.source, Reflect.get(rates.on('2025-04-06'), 'rate')], ['rates.zip', '1.1057'])
+    assert.deepEqual([rates.source, Reflect.get(rates.findRate('2025-04-06'), 'rate')], ['rates.zip', '1.1057'])
     await assert.rejects(readOfficialRates({ name: 'rates.zip', bytes: bytes.subarray(0, 60) }, currencies), {
       message: /incomplete/,
     })

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { type TestContext, describe, it } from 'node:test'
 import { encodeUtf8 } from '../../src/lib/text.ts'
 import { InvalidChainError, UnknownAuthorityError } from '../../src/protocol/stamps/stamp-errors.ts'
-import { readTimeStamp } from '../../src/protocol/stamps/time-stamp.ts'
+import { verifyTimestampResponse } from '../../src/protocol/stamps/time-stamp.ts'
 import {
   CA_EXTENSIONS,
   type CertificateOptions,
@@ -196,7 +196,7 @@ async function createChain(t: TestContext, { root = {}, cas = [{}], signer = {},
 }
 
 function verify(response: Uint8Array, anchors: readonly TestCertificate[]) {
-  return readTimeStamp(response, DATA, { subtle, roots: anchors.map(({ der }) => der) })
+  return verifyTimestampResponse(response, DATA, { subtle, roots: anchors.map(({ der }) => der) })
 }
 
 describe('certificate path validation', { skip: WITHOUT_OPENSSL }, () => {

@@ -12,7 +12,7 @@ import {
 import { NetworkAgreement } from '../../src/members/network-agreement.ts'
 import { NextVersion } from '../../src/members/next-version.ts'
 import { readNetwork, writeNetwork } from '../../src/members/saved-network.ts'
-import { changeId, changeOf } from '../../src/protocol/members/network-version.ts'
+import { getChangeId, getVersionChange } from '../../src/protocol/members/network-version.ts'
 import type { SignedVersion, VersionChain } from '../../src/protocol/members/version-chain.ts'
 import { AttackedLedgers, FIRST, HONEST, REMOVAL, approveAsDave } from '../helpers/attacked-ledgers.ts'
 import { alice, bob, testCurve } from '../helpers/statements.ts'
@@ -23,7 +23,7 @@ const [second, repeat] = [2, 3].map((number) =>
 ) as [SignedVersion, SignedVersion]
 
 function certify(parent: SignedVersion, { number = 5, deviation = 1 } = {}): Certificate {
-  const change = { ...changeOf(parent.version), deviation }
+  const change = { ...getVersionChange(parent.version), deviation }
   const approvals = HONEST.map((signer) => approvalBy(signer, { parent, change, number }))
   return { ...nextVersion(parent, { ...change, number, firstRound: 100 }, []), approvals, ancestors: [] }
 }
@@ -91,6 +91,6 @@ test('network.json keeps certificates, and a file of release 0.5 keeps its lock'
   const json = JSON.parse(await readFile(file, 'utf8'))
   await writeFile(file, JSON.stringify({ ...json, decisions: { change, approval, signed } }))
   const saved = (await readNetwork(testCurve, directory)) ?? assert.fail()
-  const { lock } = new NetworkAgreement({ ...saved, own: alice.address })
-  assert.deepEqual(lock, { signedNumber: signed?.number, signedChange: changeId(REMOVAL) })
+  const { lock } = new NetworkAgreement({ ...saved, localSigner: alice.address })
+  assert.deepEqual(lock, { signedNumber: signed?.number, signedChange: getChangeId(REMOVAL) })
 })

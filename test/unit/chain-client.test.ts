@@ -8,7 +8,7 @@ import { type TestContext, describe, it } from 'node:test'
 import { systemClock } from '../../src/lib/clock.ts'
 import { SecretValue } from '../../src/lib/secret-value.ts'
 import { ChainClient, ChainError } from '../../src/chain/chain-client.ts'
-import { OptionReader } from '../../src/cli/push-options.ts'
+import { FeedOptionReader } from '../../src/cli/push-options.ts'
 import { requireVariables } from '../../src/config/config.ts'
 import { defer } from '../helpers/defer.ts'
 import { RecordingLogger } from '../helpers/recorders.ts'
@@ -44,7 +44,7 @@ describe('ChainClient', () => {
 
   const PARSERS = {
     GP_RPC: (text: string) => requireVariables({ GP_RPC: text }, ['rpc']).rpc,
-    'push --rpc': (text: string) => new OptionReader({ rpc: text }).required('rpc')[0],
+    'push --rpc': (text: string) => new FeedOptionReader({ rpc: text }).getRequired('rpc')[0],
   }
   for (const [name, parse] of Object.entries(PARSERS)) {
     it(`picks up a rotated key from the file in ${name}, but ignores an invalid URL or a different server`, async (t) => {

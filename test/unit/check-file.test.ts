@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { HOUR_MS } from '../../src/lib/moment.ts'
 import type { SignedVersion } from '../../src/protocol/members/version-chain.ts'
-import { signedVersionJson } from '../../src/protocol/members/version-json.ts'
+import { toSignedVersionJson } from '../../src/protocol/members/version-json.ts'
 import type { Round } from '../../src/protocol/statement.ts'
 import { describeUnsignedInputs } from '../../src/receipts/describe-findings.ts'
 import { createMomentsPage, createReceipt } from '../../src/receipts/write-file.ts'
@@ -245,7 +245,7 @@ describe('the member list of a file', () => {
   const signed = attest(statement(), alice, bob, carol)
   const signers = [alice, bob, carol].map(({ address }) => ({ address, fromRound: undefined, toRound: undefined }))
   const createWith = (...chain: readonly SignedVersion[]) =>
-    createReceipt(signed, { disputed: false, versions: chain.map(signedVersionJson) })
+    createReceipt(signed, { disputed: false, versions: chain.map(toSignedVersionJson) })
 
   it('confirms names only for a reader who has the fingerprint', async () => {
     assert.equal(await getNameStatus(getSampleFile('price'), { signers }), 'none')

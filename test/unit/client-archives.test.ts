@@ -2,10 +2,10 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { NodeProblem, PriceOptions } from '../../src/client/client.d.ts'
 import { dailyPrices, latestPrice, priceAt, prices } from '../../src/client/index.ts'
-import { roundPath } from '../../src/protocol/days/day-record.ts'
+import { computeRoundPath } from '../../src/protocol/days/day-record.ts'
 import type { ListedDay } from '../../src/protocol/days/verify-day.ts'
 import { toHex } from '../../src/protocol/hex.ts'
-import { DAY_INDEX } from '../../src/protocol/days/day-files.ts'
+import { DAY_INDEX_PATH } from '../../src/protocol/days/day-files.ts'
 import type { Attestation } from '../../src/protocol/statement.ts'
 import { archiveFiles, sampleDays } from '../helpers/sample-archive.ts'
 import { type SimulatedNode, simulateNodes } from '../helpers/simulated-nodes.ts'
@@ -93,7 +93,7 @@ describe('an archive', () => {
     'was changed': changed,
     'is incomplete': withoutDays(someDay),
     'has an index that is newer than its days': withoutDays(...from(someDay)),
-    'has no index': withoutDays(DAY_INDEX),
+    'has no index': withoutDays(DAY_INDEX_PATH),
   })) {
     it(`does no harm next to an honest node if it ${what}`, async (t) => {
       for (const nodes of [
@@ -188,7 +188,11 @@ describe('a pair that the network only had for part of the time', () => {
     const { rounds, pairPath, record } = JSON.parse(text) as ListedDay
     const contents = rounds.map(({ round, ids }) => ({ pair: 'ETH-EUR', round, ids }))
     const last = contents.at(-1) ?? assert.fail('there are rounds')
-    const part = { record, rounds: rounds.slice(-1), pairPath: [...roundPath(contents, last).map(toHex), ...pairPath] }
+    const part = {
+      record,
+      rounds: rounds.slice(-1),
+      pairPath: [...computeRoundPath(contents, last).map(toHex), ...pairPath],
+    }
     const hidden = new Map(euroFiles)
     hidden.delete(path)
     for (const edited of [hidden, new Map([...euroFiles, [path, JSON.stringify(part)]])]) {
@@ -252,9 +256,9 @@ describe('a pair that the network has removed', () => {
 
 describe('an index with a missing day', () => {
   it('is rejected, because that day could have prices', async (t) => {
-    const text = files.get(DAY_INDEX) ?? ''
-    const lacking = new Map([...files, [DAY_INDEX, text.replace(/"20176":"0x\w+",/, '')]])
-    assert.notEqual(lacking.get(DAY_INDEX), text)
+    const text = files.get(DAY_INDEX_PATH) ?? ''
+    const lacking = new Map([...files, [DAY_INDEX_PATH, text.replace(/"20176":"0x\w+",/, '')]])
+    assert.notEqual(lacking.get(DAY_INDEX_PATH), text)
     const run = simulateNodes(t, { archive: { files: lacking } }, NOW)
     const found = run(prices('ETH-USD', at(START), at(END), optionsFor({ archive })))
     await assert.rejects(found, { name: 'PriceError', code: 'invalid' })

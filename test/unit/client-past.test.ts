@@ -3,8 +3,8 @@ import { describe, it } from 'node:test'
 import type { PriceError, PriceOptions, VerifiedPrice } from '../../src/client/client.d.ts'
 import { dailyPrices, latestPrice, priceAt, prices, watchPrices } from '../../src/client/index.ts'
 import { requestJson } from '../../src/client/request.ts'
-import { readSettings } from '../../src/client/settings.ts'
-import { type Attestation, roundAt } from '../../src/protocol/statement.ts'
+import { parseSettings } from '../../src/client/settings.ts'
+import { type Attestation, getRoundAt } from '../../src/protocol/statement.ts'
 import { simulateNodes } from '../helpers/simulated-nodes.ts'
 import { alice, attest, bob, price, statement } from '../helpers/statements.ts'
 
@@ -18,7 +18,10 @@ const NOW = START + ROUNDS * INTERVAL_MS
 /** One statement in each round, observed a minute after its start; newest first. They take two pages. */
 const rows: readonly Attestation[] = Array.from({ length: ROUNDS }, (_, round) => {
   const observedAt = START + round * INTERVAL_MS + MINUTE_MS
-  return attest(statement({ observedAt, round: roundAt(observedAt, INTERVAL_MS), price: price(`${round + 1}`) }), alice)
+  return attest(
+    statement({ observedAt, round: getRoundAt(observedAt, INTERVAL_MS), price: price(`${round + 1}`) }),
+    alice,
+  )
 }).toReversed()
 const FIRST_ROUND = rows.at(-1)?.statement.round ?? 0
 
@@ -390,7 +393,7 @@ describe('options from untyped programs', () => {
   })
 
   it('may include a timeout that exceeds the maximum timer delay', () => {
-    const { timeoutMs } = readSettings('ETH-USD', { ...optionsFor('node'), timeoutMs: Infinity })
+    const { timeoutMs } = parseSettings('ETH-USD', { ...optionsFor('node'), timeoutMs: Infinity })
     assert.equal(timeoutMs, 2 ** 31 - 1)
   })
 })

@@ -4,7 +4,7 @@ import type { NodeProblem, PriceOptions, VerifiedPrice } from '../../src/client/
 import { dailyPrices, priceAt, prices } from '../../src/client/index.ts'
 import type { ListedDay, ListedDays } from '../../src/protocol/days/verify-day.ts'
 import type { StoredDay } from '../../src/protocol/days/day-json.ts'
-import { type DayNumber, roundPath } from '../../src/protocol/days/day-record.ts'
+import { type DayNumber, computeRoundPath } from '../../src/protocol/days/day-record.ts'
 import { toHex } from '../../src/protocol/hex.ts'
 import type { Attestation } from '../../src/protocol/statement.ts'
 import { signDay } from '../helpers/signed-days.ts'
@@ -123,7 +123,7 @@ describe('prices from signed days', () => {
 
   it('are not accepted as complete if they only form a subtree of the signed day', async (t) => {
     const last = days[1]?.rounds.at(-1) ?? assert.fail()
-    const path = roundPath(days[1]?.rounds ?? [], last).map(toHex)
+    const path = computeRoundPath(days[1]?.rounds ?? [], last).map(toHex)
     const nodes = { part: withEdited((day) => ({ ...day, rounds: day.rounds.slice(-1), pairPath: path })), honest }
     const settle = simulateNodes(t, nodes, NOW)
     const found = await settle(prices('ETH-USD', after(1), after(2), optionsFor(nodes)))
@@ -132,7 +132,7 @@ describe('prices from signed days', () => {
 
   it('are rejected if the only node withholds all or part of a signed day', async (t) => {
     const last = days[1]?.rounds.at(-1) ?? assert.fail()
-    const path = roundPath(days[1]?.rounds ?? [], last).map(toHex)
+    const path = computeRoundPath(days[1]?.rounds ?? [], last).map(toHex)
     const part = withEdited((day) => ({ ...day, rounds: day.rounds.slice(-1), pairPath: path }))
     const concealed = { code: 'invalid', message: /2025-03-30T00:00:00.000Z, although it has a signed record/ }
     for (const node of [withoutSecond, part]) {

@@ -2,18 +2,18 @@ import assert from 'node:assert/strict'
 import { type TestContext, describe, it } from 'node:test'
 import type { NodeProblem, PriceOptions } from '../../src/client/client.d.ts'
 import { latestPrice, watchPrices } from '../../src/client/index.ts'
-import { type Attestation, roundAt } from '../../src/protocol/statement.ts'
+import { type Attestation, getRoundAt } from '../../src/protocol/statement.ts'
 import { type SimulatedNode, simulateNodes } from '../helpers/simulated-nodes.ts'
 import { alice, attest, bob, statement } from '../helpers/statements.ts'
 
 const MINUTE_MS = 60_000
 const INTERVAL_MS = 60 * MINUTE_MS
 const START = Date.UTC(2025, 2, 29)
-const ROUND = roundAt(START, INTERVAL_MS)
+const ROUND = getRoundAt(START, INTERVAL_MS)
 const OPTIONS = { nodes: ['http://node'], signers: [alice.address], minimum: 1, network: 'test-network' }
 
 function signPrice(observedAt: number): Attestation {
-  return attest(statement({ observedAt, round: roundAt(observedAt, INTERVAL_MS) }), alice)
+  return attest(statement({ observedAt, round: getRoundAt(observedAt, INTERVAL_MS) }), alice)
 }
 
 const HEALTHY: SimulatedNode = { rows: [signPrice(START)], versions: [] }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { ClockMonitor } from '../../src/core/consensus/clock-offset.ts'
-import { fixedConstants } from '../../src/protocol/network.ts'
+import { createFixedConstants } from '../../src/protocol/network.ts'
 import { createSignerSet } from '../../src/protocol/signer-set.ts'
 import { STATUS_INTERVAL_MS, STATUS_INTERVAL_PER_NODE_MS } from '../../src/protocol/status.ts'
 import { ManualClock } from '../helpers/manual-clock.ts'
@@ -30,8 +30,8 @@ function createNetwork(size: number, { localAheadMs = 0 } = {}) {
   const monitor = new ClockMonitor(
     { clock, counters: new RecordingCounters(), logger },
     {
-      own: addresses[0],
-      constants: fixedConstants({ ...CONSTANTS, signers, minimumSigners: Math.floor((2 * size) / 3) + 1 }),
+      localSigner: addresses[0],
+      constants: createFixedConstants({ ...CONSTANTS, signers, minimumSigners: Math.floor((2 * size) / 3) + 1 }),
       lifetimeMs: () => 3 * intervalMs,
     },
   )
@@ -64,7 +64,7 @@ function createNetwork(size: number, { localAheadMs = 0 } = {}) {
         monitor.update({ signer: sender.signer, status: { ...exampleStatus, sequence, sentAt } }, clock.now())
       }
       clock.compute(stepEndMs - clock.now().monoMs)
-      if (monitor.fault() !== undefined) stoppedSeconds += 1
+      if (monitor.getProblem() !== undefined) stoppedSeconds += 1
     }
     return stoppedSeconds
   }
@@ -147,13 +147,13 @@ for (const size of [4, 31, 64]) {
       run(MINUTE_MS)
       for (const sender of senders) sender.aheadMs = -20_000
       run(MINUTE_MS)
-      assert.match(monitor.fault() ?? '', / 20\.\d s ahead /)
+      assert.match(monitor.getProblem() ?? '', / 20\.\d s ahead /)
     })
 
     it('is noticed on a busy machine if the offset is much larger than the delays', () => {
       const { run, random, monitor } = createNetwork(size, { localAheadMs: 30_000 })
       run(MINUTE_MS, () => 3_000 * random())
-      assert.match(monitor.fault() ?? '', / ahead /)
+      assert.match(monitor.getProblem() ?? '', / ahead /)
     })
   })
 }

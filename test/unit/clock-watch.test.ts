@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { ClockMonitor, type Offset } from '../../src/core/consensus/clock-offset.ts'
-import { fixedConstants } from '../../src/protocol/network.ts'
+import { ClockMonitor, type ClockOffset } from '../../src/core/consensus/clock-offset.ts'
+import { createFixedConstants } from '../../src/protocol/network.ts'
 import { ManualClock } from '../helpers/manual-clock.ts'
 import { signStatus } from '../helpers/test-notices.ts'
 import { RecordingCounters, RecordingLogger } from '../helpers/recorders.ts'
@@ -13,11 +13,11 @@ function createMonitor() {
   const clock = new ManualClock()
   const logger = new RecordingLogger()
   const counters = new RecordingCounters()
-  const measured: { offset: Offset | undefined; isNewest: boolean } = { offset: undefined, isNewest: true }
-  const options = { own: bob.address, constants: fixedConstants(CONSTANTS), lifetimeMs: () => 45_000 }
+  const measured: { offset: ClockOffset | undefined; isNewest: boolean } = { offset: undefined, isNewest: true }
+  const options = { localSigner: bob.address, constants: createFixedConstants(CONSTANTS), lifetimeMs: () => 45_000 }
   const monitor = new ClockMonitor({ clock, counters, logger }, options)
-  monitor.take = () => measured.isNewest
-  monitor.offset = () => measured.offset
+  monitor.recordStatus = () => measured.isNewest
+  monitor.getOffset = () => measured.offset
   const setOffset = (ms: number | undefined): void => {
     measured.offset = ms === undefined ? undefined : { ms, signers: 4 }
     monitor.update(signStatus(alice), clock.now())
@@ -61,10 +61,10 @@ describe('an inaccurate clock', () => {
     for (const ms of [-75_000, undefined, -75_000]) setOffset(ms)
     assert.equal(logger.lines.length, 1)
     setOffset(undefined)
-    assert.equal(monitor.fault(), undefined)
-    assert.equal(monitor.othersAheadMs(), undefined)
+    assert.equal(monitor.getProblem(), undefined)
+    assert.equal(monitor.getOthersAheadMs(), undefined)
     setOffset(-3_200)
-    assert.equal(monitor.othersAheadMs(), 3_200)
+    assert.equal(monitor.getOthersAheadMs(), 3_200)
   })
 
   it('is not reported on the basis of old statuses', () => {
@@ -85,7 +85,7 @@ describe('a price observed with an inaccurate clock', () => {
     it(`${isRejected ? 'would not' : 'would'} be signed by others at an offset of ${ms} ms`, () => {
       const { monitor, setOffset } = createMonitor()
       setOffset(ms)
-      assert.equal(monitor.fault() !== undefined, isRejected)
+      assert.equal(monitor.getProblem() !== undefined, isRejected)
     })
   }
 
@@ -93,10 +93,10 @@ describe('a price observed with an inaccurate clock', () => {
     const { monitor, setOffset, clock } = createMonitor()
     const observedAtMs = clock.now().wallMs
     setOffset(-59_000)
-    assert.equal(monitor.fault(observedAtMs), undefined)
+    assert.equal(monitor.getProblem(observedAtMs), undefined)
     await clock.advance(1_001)
-    assert.match(monitor.fault(observedAtMs) ?? '', / 59\.0 s behind .* 4 signers/)
-    assert.equal(monitor.fault(), undefined)
+    assert.match(monitor.getProblem(observedAtMs) ?? '', / 59\.0 s behind .* 4 signers/)
+    assert.equal(monitor.getProblem(), undefined)
   })
 
   it('causes a warning once others would no longer sign it, even if the offset has hardly changed', () => {

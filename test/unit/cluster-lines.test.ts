@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import pc from 'picocolors'
-import { type ClusterState, clusterBanner, clusterLines } from '../../src/cli/cluster-screen.ts'
+import { type ClusterState, formatClusterBanner, formatClusterScreen } from '../../src/cli/cluster-screen.ts'
 import type { Cluster } from '../../src/cli/cluster/cluster.ts'
 import { createSignerSet } from '../../src/protocol/signer-set.ts'
 import { INTERVAL_MS, testSigners } from '../helpers/statements.ts'
@@ -22,7 +22,7 @@ const cluster: Cluster = {
   },
   dashboardUrl: 'http://127.0.0.1:8080',
   isSimulated: true,
-  unreachable: `COINBASE CANNOT BE REACHED: coinbase (api.coinbase.com) cannot be reached: ${'check the connection '.repeat(6)}`,
+  sourceWarning: `COINBASE CANNOT BE REACHED: coinbase (api.coinbase.com) cannot be reached: ${'check the connection '.repeat(6)}`,
   stop: () => Promise.resolve(),
 }
 const starting: ClusterState = { startedNodes: 3 }
@@ -31,7 +31,7 @@ const paint = pc.createColors(false)
 const options = { nodes: 4, dataDir: '.gossip-price' }
 
 const linesOf = (state: ClusterState): readonly string[] =>
-  clusterLines(state, { options, logFile: '.gossip-price/cluster.log', paint, width: 80 })
+  formatClusterScreen(state, { options, logFile: '.gossip-price/cluster.log', paint, width: 80 })
 
 describe('the cluster screen', () => {
   it('shows the startup progress', () => {
@@ -56,7 +56,7 @@ describe('the cluster screen', () => {
 })
 
 it("the banner for scrolling output prints each of a cluster's addresses on its own line", () => {
-  const banner = clusterBanner(cluster, { ...options, dataDir: 'my data' }, paint)
+  const banner = formatClusterBanner(cluster, { ...options, dataDir: 'my data' }, paint)
   for (const line of [
     ' test-network: 4 signing nodes and a bootstrap node',
     '   timing     a round every 600 s, quiet period 5 s',

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { loadConfig } from '../helpers/config-files.ts'
-import { isSimulated, planProcesses, unusedVariables } from '../../src/cli/cluster/cluster-plan.ts'
-import { agreedConstants } from '../../src/protocol/network.ts'
+import { isSimulationRequested, planProcesses, listUnusedVariables } from '../../src/cli/cluster/cluster-plan.ts'
+import { toAgreedConstants } from '../../src/protocol/network.ts'
 import { testSigners } from '../helpers/statements.ts'
 
 describe('the processes of a cluster', () => {
@@ -19,21 +19,22 @@ describe('the processes of a cluster', () => {
       const loaded = loadConfig(env)
       return 'config' in loaded ? loaded.config.constants : assert.fail(JSON.stringify(loaded.problems))
     })
-    const [bootstrap, ...nodes] = constants.map(agreedConstants)
+    const [bootstrap, ...nodes] = constants.map(toAgreedConstants)
     assert.equal(bootstrap?.signerCount, 4)
     for (const node of nodes) assert.deepEqual(node, bootstrap)
   })
 
   it('have their own keys, directories and signers, regardless of the environment', () => {
     const env = { GP_DATADIR: '/mnt/data', GP_SIGNERS: ' ', GP_PAIRS: 'BTC-USD', GP_KEYFILE: 'key.json' }
-    assert.deepEqual(unusedVariables(env), ['GP_DATADIR', 'GP_KEYFILE'])
+    assert.deepEqual(listUnusedVariables(env), ['GP_DATADIR', 'GP_KEYFILE'])
   })
 
   it('use simulated prices if --simulate, the source or the network name calls for them', () => {
-    assert.ok(isSimulated({}, { simulate: true }))
-    for (const env of [{ GP_SOURCE: 'simulated' }, { GP_NETWORK: 'x-simulated' }]) assert.ok(isSimulated(env, {}))
+    assert.ok(isSimulationRequested({}, { simulate: true }))
+    for (const env of [{ GP_SOURCE: 'simulated' }, { GP_NETWORK: 'x-simulated' }])
+      assert.ok(isSimulationRequested(env, {}))
     for (const env of [{}, { GP_NETWORK: 'x' }, { GP_NETWORK: 'x-simulated', GP_SOURCE: 'kraken' }]) {
-      assert.ok(!isSimulated(env, {}))
+      assert.ok(!isSimulationRequested(env, {}))
     }
   })
 

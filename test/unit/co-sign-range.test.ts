@@ -2,9 +2,9 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { BATCH_PAUSE_MS } from '../../src/core/consensus/statement-batcher.ts'
 import { STRAGGLER_MS } from '../../src/core/consensus/honest-range.ts'
-import { OwnPrices } from '../../src/core/own-prices.ts'
+import { LocalPrices } from '../../src/core/own-prices.ts'
 import { PAIR_INTERVAL_MS } from '../../src/core/second-looks.ts'
-import { fixedConstants } from '../../src/protocol/network.ts'
+import { createFixedConstants } from '../../src/protocol/network.ts'
 import type { Attestation } from '../../src/protocol/statement.ts'
 import { ManualClock } from '../helpers/manual-clock.ts'
 import { RecordingLogger } from '../helpers/recorders.ts'
@@ -21,11 +21,11 @@ function createNode(rules = constants([alice, bob, carol, dave])) {
   const feed = new ScriptedFeed(clock)
   feed.always = priced({ price: '3000' })
   const components = { priceSource: feed, clock, logger: new RecordingLogger(), random: () => 0 }
-  const prices = new OwnPrices(components, fixedConstants(rules))
+  const prices = new LocalPrices(components, createFixedConstants(rules))
   const node = createDriver(rules, {
     clock,
-    near: (pair, options) => prices.near(pair, options),
-    lookAgain: (pair, options) => prices.lookAgain(pair, options),
+    near: (pair, options) => prices.getNearest(pair, options),
+    lookAgain: (pair, options) => prices.recheck(pair, options),
   })
   const propose = async (amount = '3000') => {
     void node.driver.propose(observe(amount, clock))

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { CO_SIGN_LONGEST_MS } from '../../src/core/consensus/timing.ts'
+import { MAX_CO_SIGN_DELAY_MS } from '../../src/core/consensus/timing.ts'
 import { type CoSigningNetwork, createCoSigningNetwork } from '../helpers/co-signing-network.ts'
 import { RULES } from '../helpers/test-engine.ts'
 import { price } from '../helpers/statements.ts'
@@ -30,7 +30,7 @@ describe('co-signing a statement', () => {
   for (const signers of [17, 100]) {
     it(`among ${signers} signers happens immediately on as many as fit in the set, and no other node requests a price`, async () => {
       const network = createCoSigningNetwork({ signers })
-      await network.clock.advance(CO_SIGN_LONGEST_MS)
+      await network.clock.advance(MAX_CO_SIGN_DELAY_MS)
       assert.deepEqual(new Set(signaturesHeld(network)), new Set([maximumSigners]))
       assert.deepEqual(network.counts, { signatures: maximumSigners - 1, refusals: 0, prices: maximumSigners - 1 })
       assert.ok((network.quorumAfterMs() ?? Infinity) < 1_000)
@@ -40,7 +40,7 @@ describe('co-signing a statement', () => {
 
     it(`among ${signers} signers, with ten of the first ones offline, creates only a few surplus signatures`, async () => {
       const network = createCoSigningNetwork({ signers, dead: 10 })
-      await network.clock.advance(CO_SIGN_LONGEST_MS)
+      await network.clock.advance(MAX_CO_SIGN_DELAY_MS)
       assert.deepEqual(new Set(signaturesHeld(network)), new Set([Math.min(maximumSigners, signers - 10)]))
       const { signatures, prices } = network.counts
       assert.ok(
@@ -52,7 +52,7 @@ describe('co-signing a statement', () => {
 
   it('among 100 signers, with the first 16 offline, reaches a quorum on all nodes in less than 2.6 s', async () => {
     const network = createCoSigningNetwork({ signers: 100, dead: 16 })
-    await network.clock.advance(CO_SIGN_LONGEST_MS)
+    await network.clock.advance(MAX_CO_SIGN_DELAY_MS)
     assert.ok((network.quorumAfterMs() ?? Infinity) < 2_600, `${network.quorumAfterMs()}`)
     assert.ok(network.counts.signatures <= maximumSigners + SURPLUS_LIMIT, `${network.counts.signatures}`)
     assert.deepEqual(new Set(signaturesHeld(network)), new Set([maximumSigners]))
@@ -60,14 +60,14 @@ describe('co-signing a statement', () => {
 
   it('reaches quorum when only the proposer and two other signers are online', async () => {
     const network = createCoSigningNetwork({ signers: 100, dead: 97 })
-    await network.clock.advance(CO_SIGN_LONGEST_MS)
+    await network.clock.advance(MAX_CO_SIGN_DELAY_MS)
     assert.deepEqual(signaturesHeld(network), [3, 3])
   })
 
   it('fills the set with honest signers after dishonest ones have signed first', async () => {
     const hasty = RULES.minimumSigners - 1
     const network = createCoSigningNetwork({ signers: 100, hasty })
-    await network.clock.advance(CO_SIGN_LONGEST_MS)
+    await network.clock.advance(MAX_CO_SIGN_DELAY_MS)
     const honest = new Set(network.nodes.map(({ key }) => key.address))
     for (const { engine } of network.nodes) {
       const held = [...(engine.pool.get(network.proposed.id)?.signatures.keys() ?? [])]
@@ -134,7 +134,7 @@ describe('a node that waits for its turn', () => {
     const network = createCoSigningNetwork({ signers: 40, dead: 16 })
     await network.clock.advance(1_000)
     for (const { driver } of network.nodes) await driver.stop()
-    await network.clock.advance(CO_SIGN_LONGEST_MS)
+    await network.clock.advance(MAX_CO_SIGN_DELAY_MS)
     assert.equal(network.counts.signatures, 0)
     assert.deepEqual(network.logger.at('error'), [])
   })

@@ -3,11 +3,11 @@ import { createHash } from 'node:crypto'
 import { describe, it } from 'node:test'
 import {
   CO_SIGN_DOUBLING_MS,
-  CO_SIGN_LONGEST_MS,
+  MAX_CO_SIGN_DELAY_MS,
   CO_SIGN_WAIT_MS,
-  coSignDelayMs,
-  coSignTurn,
-  CO_SIGN_PAST_MS,
+  computeCoSignDelayMs,
+  computeCoSignTurn,
+  MAX_CO_SIGN_AGE_MS,
 } from '../../src/core/consensus/timing.ts'
 import type { Address } from '../../src/protocol/address.ts'
 import { digest, price, statement, testSigners } from '../helpers/statements.ts'
@@ -26,8 +26,8 @@ function sortKey(signer: Address, of = id): string {
 }
 
 const inTurn = others.toSorted((a, b) => (sortKey(a) < sortKey(b) ? -1 : 1))
-const turnOf = (own: Address): number => coSignTurn({ id, proposer, own }, among)
-const delayOf = (own: Address): number => coSignDelayMs({ id, proposer, own }, among)
+const turnOf = (own: Address): number => computeCoSignTurn({ id, proposer, localSigner: own }, among)
+const delayOf = (own: Address): number => computeCoSignDelayMs({ id, proposer, localSigner: own }, among)
 
 describe('the turn to co-sign', () => {
   it('is 0 for as many signers as fit in the set besides the proposer, ordered by sha256(id ‖ signer), and then increases by one', () => {
@@ -40,26 +40,28 @@ describe('the turn to co-sign', () => {
   it('is 0 for all signers when the set can hold all of them', () => {
     const few = signers.slice(0, MAXIMUM)
     for (const own of few.slice(1)) {
-      assert.equal(coSignTurn({ id, proposer, own }, { among: few, maximumSigners: MAXIMUM }), 0)
+      assert.equal(computeCoSignTurn({ id, proposer, localSigner: own }, { among: few, maximumSigners: MAXIMUM }), 0)
     }
   })
 
   it('does not depend on the order in which signers are listed', () => {
     const reversed = { ...among, among: signers.toReversed() }
-    for (const own of others) assert.equal(coSignTurn({ id, proposer, own }, reversed), turnOf(own))
+    for (const own of others) assert.equal(computeCoSignTurn({ id, proposer, localSigner: own }, reversed), turnOf(own))
   })
 
   it('is computed for an unknown signer as if it were a known one', () => {
     for (const own of inTurn) {
       const unknown = { ...among, among: signers.filter((signer) => signer !== own) }
-      assert.equal(coSignTurn({ id, proposer, own }, unknown), turnOf(own))
+      assert.equal(computeCoSignTurn({ id, proposer, localSigner: own }, unknown), turnOf(own))
     }
   })
 
   it('is 0 about equally often for every signer', () => {
     const ids = Array.from({ length: 60 }, (_, index) => digest(statement({ price: price(`${index + 1}`) })))
     for (const own of others.slice(0, 5)) {
-      const first = ids.filter((each) => coSignTurn({ id: each, proposer, own }, among) === 0).length
+      const first = ids.filter(
+        (each) => computeCoSignTurn({ id: each, proposer, localSigner: own }, among) === 0,
+      ).length
       assert.ok(first > 2 && first < 20, `${own} signs ${first} of ${ids.length} at once`)
     }
   })
@@ -85,9 +87,9 @@ describe('the co-sign delay', () => {
     const many = Array.from({ length: 10_000 }, (_, index) => `0x${index.toString(16).padStart(40, '0')}` as Address)
     const last = many.reduce((latest, signer) => (sortKey(signer) > sortKey(latest) ? signer : latest))
     for (const maximumSigners of [1, 16]) {
-      const delayMs = coSignDelayMs({ id, proposer, own: last }, { among: many, maximumSigners })
-      assert.equal(delayMs, CO_SIGN_LONGEST_MS)
+      const delayMs = computeCoSignDelayMs({ id, proposer, localSigner: last }, { among: many, maximumSigners })
+      assert.equal(delayMs, MAX_CO_SIGN_DELAY_MS)
     }
-    assert.ok(CO_SIGN_LONGEST_MS <= CO_SIGN_PAST_MS / 3)
+    assert.ok(MAX_CO_SIGN_DELAY_MS <= MAX_CO_SIGN_AGE_MS / 3)
   })
 })

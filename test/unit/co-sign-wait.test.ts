@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { type CoSignAnswer, type CoSignOptions, coSign } from '../../src/core/consensus/co-signer.ts'
-import type { OwnObservations } from '../../src/core/consensus/price-check.ts'
+import { type CoSignResult, type CoSignOptions, coSign } from '../../src/core/consensus/co-signer.ts'
+import type { LocalObservations } from '../../src/core/consensus/price-check.ts'
 import { ProposalChanges } from '../../src/core/consensus/proposal-changes.ts'
 import { Signer } from '../../src/core/consensus/signer.ts'
 import { createLocalSigner } from '../../src/keys/typed-data-signer.ts'
-import { CO_SIGN_LONGEST_MS, CO_SIGN_WAIT_MS, coSignDelayMs } from '../../src/core/consensus/timing.ts'
+import { MAX_CO_SIGN_DELAY_MS, CO_SIGN_WAIT_MS, computeCoSignDelayMs } from '../../src/core/consensus/timing.ts'
 import { createSignerSet } from '../../src/protocol/signer-set.ts'
-import { type Attestation, type PriceStatement, roundAt } from '../../src/protocol/statement.ts'
+import { type Attestation, type PriceStatement, getRoundAt } from '../../src/protocol/statement.ts'
 import { TestEngine, RULES, attestFake as attest } from '../helpers/test-engine.ts'
 import { createKeyedHashCurve } from '../helpers/keyed-hash-curve.ts'
 import { RecordingLogger } from '../helpers/recorders.ts'
@@ -23,8 +23,8 @@ const entries = addresses.map((address) => ({ address, fromRound: undefined, toR
 const closed = createSignerSet(entries)
 
 function delayOf({ address }: TestSigner, of = id): number {
-  return coSignDelayMs(
-    { id: of, proposer: proposer.address, own: address },
+  return computeCoSignDelayMs(
+    { id: of, proposer: proposer.address, localSigner: address },
     { among: addresses, maximumSigners: RULES.maximumSigners },
   )
 }
@@ -47,7 +47,7 @@ function consider(
     engine = new TestEngine(),
     ...options
   }: {
-    readonly near?: OwnObservations['near']
+    readonly near?: LocalObservations['getNearest']
     readonly arrivesAfterMs?: number
     readonly of?: PriceStatement
     readonly engine?: TestEngine
@@ -67,16 +67,16 @@ function consider(
   engine.receive(attest({ ...of, proposer: own.address }, own))
   const startMs = clock.now().monoMs
   const requests: number[] = []
-  const answers: { readonly atMs: number; readonly answer: CoSignAnswer | { readonly thrown: unknown } }[] = []
-  const note = (answer: CoSignAnswer | { readonly thrown: unknown }): void => {
+  const answers: { readonly atMs: number; readonly answer: CoSignResult | { readonly thrown: unknown } }[] = []
+  const note = (answer: CoSignResult | { readonly thrown: unknown }): void => {
     answers.push({ atMs: clock.now().monoMs - startMs, answer })
   }
-  const observations: OwnObservations = {
-    near(pair, about) {
+  const observations: LocalObservations = {
+    getNearest(pair, about) {
       requests.push(clock.now().monoMs - startMs)
       return near(pair, about)
     },
-    lookAgain: async () => undefined,
+    recheck: async () => undefined,
   }
   const constants = { ...RULES, maxDeviation: 10n ** 7n, signers: closed }
   coSign(
@@ -142,7 +142,7 @@ describe('a signer', () => {
       if (end === 'committed') node.engine.settle(id)
       if (end === 'dropped') node.clock.jumpWall(2 * RULES.intervalMs)
       node.engine.handle({ kind: 'tick' })
-      await node.clock.advance(CO_SIGN_LONGEST_MS)
+      await node.clock.advance(MAX_CO_SIGN_DELAY_MS)
       assert.deepEqual(
         node.answers.map(({ answer }) => answer),
         [{ notNeeded: true }],
@@ -304,7 +304,7 @@ describe('a signer without a local price', () => {
       const requests: number[] = []
       const node = consider(atOnce[0] ?? assert.fail(), {
         constants: { ...RULES, intervalMs, maxDeviation: 10n ** 7n, signers: closed },
-        of: statement({ proposer: proposer.address, round: roundAt(OBSERVED_AT, intervalMs) }),
+        of: statement({ proposer: proposer.address, round: getRoundAt(OBSERVED_AT, intervalMs) }),
         near: (_pair, { untilMs }) => {
           requests.push(untilMs - OBSERVED_AT)
           return Promise.resolve({ reason: 'down' })

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { type CoSignAnswer, type CoSignOptions, coSign } from '../../src/core/consensus/co-signer.ts'
-import { type Objection, refusalFor } from '../../src/core/consensus/objection.ts'
-import type { OwnObservations } from '../../src/core/consensus/price-check.ts'
+import { type CoSignResult, type CoSignOptions, coSign } from '../../src/core/consensus/co-signer.ts'
+import { type Objection, toRefusal } from '../../src/core/consensus/objection.ts'
+import type { LocalObservations } from '../../src/core/consensus/price-check.ts'
 import { ProposalChanges } from '../../src/core/consensus/proposal-changes.ts'
 import { Signer } from '../../src/core/consensus/signer.ts'
 import { createLocalSigner } from '../../src/keys/typed-data-signer.ts'
@@ -31,7 +31,7 @@ const proposed = statement({ price: OWN_PRICE })
 const POOL = {
   get: () => ({ isOpen: true, signatures: new Map() }),
   isContested: () => false,
-  signersAround: () => [],
+  getRecentSigners: () => [],
   // A second proposal of the same price puts every statement within the honest range.
   getProposals: (one: PriceStatement) => ({ all: [one, { ...one, proposer: bob.address }], withQuorum: [] }),
 }
@@ -45,7 +45,7 @@ interface PriceRequest {
 }
 
 /** Bob's node, which observes a price of 3000 for every pair by default. */
-function createCoSigner(observe: OwnObservations['near'] = (pair) => Promise.resolve(observation(pair))) {
+function createCoSigner(observe: LocalObservations['getNearest'] = (pair) => Promise.resolve(observation(pair))) {
   const clock = new ManualClock()
   const history = new SigningHistoryInMemory()
   const logger = new RecordingLogger()
@@ -61,12 +61,12 @@ function createCoSigner(observe: OwnObservations['near'] = (pair) => Promise.res
     maximumSigners: 3,
     signers: createSignerSet([]),
   }
-  const observations: OwnObservations = {
-    near(pair, options) {
+  const observations: LocalObservations = {
+    getNearest(pair, options) {
       requests.push({ pair, ...options })
       return observe(pair, options)
     },
-    lookAgain,
+    recheck: lookAgain,
   }
   let signatures: SignatureSet = new Map()
   let contested = false
@@ -87,7 +87,7 @@ function createCoSigner(observe: OwnObservations['near'] = (pair) => Promise.res
   return { clock, history, signer, requests, constants, decide, hold, contest }
 }
 
-function reported(answer: CoSignAnswer): Objection['code'] | 'signed' | 'not needed' {
+function reported(answer: CoSignResult): Objection['code'] | 'signed' | 'not needed' {
   if ('notNeeded' in answer) return 'not needed'
   return 'objection' in answer ? answer.objection.code : 'signed'
 }
@@ -201,13 +201,13 @@ describe('the published refusal', () => {
 
   for (const { objection, refusal } of cases) {
     it(`for ${objection.code}: ${refusal === undefined ? 'nothing' : 'the reason and its details'}`, () => {
-      assert.deepEqual(refusalFor(objection, about), refusal)
+      assert.deepEqual(toRefusal(objection, about), refusal)
     })
   }
 
   it('contains the observed price for a deviation, and the signed statement for a signed slot', async () => {
     const { signer, clock, constants } = createCoSigner()
-    const observations = { near: (pair: string) => Promise.resolve(observation(pair)), lookAgain }
+    const observations = { getNearest: (pair: string) => Promise.resolve(observation(pair)), recheck: lookAgain }
     const changes = new ProposalChanges(clock)
     const ask = async (one: PriceStatement) => {
       const answer = coSign(
@@ -216,7 +216,7 @@ describe('the published refusal', () => {
       )
       await clock.advance(0)
       const settled = await answer
-      return 'objection' in settled ? refusalFor(settled.objection, about) : undefined
+      return 'objection' in settled ? toRefusal(settled.objection, about) : undefined
     }
     assert.equal((await ask(statement({ price: price('2000') })))?.ownPrice, OWN_PRICE)
     assert.equal(await ask(proposed), undefined)
@@ -227,7 +227,10 @@ describe('the published refusal', () => {
 describe('a node refuses', () => {
   it("while its feed is down, with the feed's error message", async () => {
     const { clock, signer, history, constants } = createCoSigner()
-    const observations = { near: () => Promise.resolve({ reason: 'api.coinbase.com does not answer' }), lookAgain }
+    const observations = {
+      getNearest: () => Promise.resolve({ reason: 'api.coinbase.com does not answer' }),
+      recheck: lookAgain,
+    }
     const answer = await coSign(
       { signer, observations, clock, changes: new ProposalChanges(clock), pool: POOL },
       { id: digest(proposed), statement: proposed, constants },

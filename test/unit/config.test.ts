@@ -200,7 +200,7 @@ describe('a valid value', () => {
     const text = `# the first two\n${A}, ${B}@5-7 # removed\r\n\n`
     const { signers } = configOf({ GP_SIGNERS: '@signers', GP_MINIMUMSIGNERCOUNT: '2' }, { signers: text }).constants
     assert.deepEqual(
-      [4, 5, 7, 8].map((round) => signers.sizeAt(round as Round)),
+      [4, 5, 7, 8].map((round) => signers.getSizeAt(round as Round)),
       [1, 2, 2, 1],
     )
   })
@@ -216,14 +216,14 @@ describe('a valid value', () => {
       const files = { read: () => (text.includes('\uFFFD') ? { reason: 'not UTF-8', partly: text } : { text }) }
       const loaded = loadConfig({ GP_SIGNERS: '@signers', GP_MINIMUMSIGNERCOUNT: '2' }, files)
       assert.ok('config' in loaded)
-      assert.deepEqual(loaded.config.constants.signers.signersAt(1 as Round), [A, B])
+      assert.deepEqual(loaded.config.constants.signers.getSignersAt(1 as Round), [A, B])
     })
   }
 
   it('signers may be separated by semicolons and spaces', () => {
     for (const GP_SIGNERS of [`${A};${B}`, `${A} ${B}`, `"${A}", "${B}"`]) {
       const { signers } = configOf({ GP_SIGNERS, GP_MINIMUMSIGNERCOUNT: '2' }).constants
-      assert.deepEqual(signers.signersAt(1 as Round), [A, B])
+      assert.deepEqual(signers.getSignersAt(1 as Round), [A, B])
     }
   })
 

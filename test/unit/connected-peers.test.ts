@@ -55,11 +55,11 @@ describe('the connected peers', () => {
   it('keep their identify result until they disconnect', () => {
     const { peers, identify, disconnect } = createPeers()
     identify('a')
-    assert.deepEqual(peers.identified('a')?.protocols, ['/test'])
+    assert.deepEqual(peers.getIdentifyResult('a')?.protocols, ['/test'])
     disconnect('a')
-    assert.equal(peers.identified('a'), undefined)
+    assert.equal(peers.getIdentifyResult('a'), undefined)
     identify('a', 'closed')
-    assert.equal(peers.identified('a'), undefined)
+    assert.equal(peers.getIdentifyResult('a'), undefined)
   })
 
   it('can be awaited until they are identified', async () => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { withEnvironment } from '../../src/db/connection/database-target.ts'
+import { inlinePgVariables } from '../../src/db/connection/database-target.ts'
 import { parseConnectionString } from '../../src/lib/connection-string.ts'
 
 describe('a connection string', () => {
@@ -69,6 +69,6 @@ describe('a connection string', () => {
 it('a node passes a password from its environment on to commands', (t) => {
   const password = "a'b\\ c"
   t.mock.property(process, 'env', { PGPASSWORD: password, PGUSER: 'other' })
-  const settings = parseConnectionString(withEnvironment('postgres://u@h:1/db'))
+  const settings = parseConnectionString(inlinePgVariables('postgres://u@h:1/db'))
   assert.deepEqual(settings, { user: 'u', password, host: 'h', port: '1', dbname: 'db' })
 })

@@ -3,18 +3,18 @@ import { describe, it } from 'node:test'
 import type { RoundJson } from '../../src/web/dashboard/api-types.ts'
 import {
   type RangeId,
-  chartPoints,
-  chartSummary,
-  extentOf,
-  mergedRounds,
-  nearest,
-  roundsAround,
-  windowOf,
-  zoomed,
+  computeChartPoints,
+  describeChart,
+  computeExtent,
+  mergeRounds,
+  findNearestPoint,
+  selectRoundsAround,
+  computeWindow,
+  zoomWindow,
 } from '../../src/web/dashboard/chart-data.ts'
-import { EMPTY_STATE, missingBefore } from '../../src/web/dashboard/page-state.ts'
-import { priceTicks, timeTicks } from '../../src/web/dashboard/price-chart.ts'
-import { priceLabels } from '../../src/web/dashboard/format.ts'
+import { EMPTY_STATE, findUnloadedBeforeMs } from '../../src/web/dashboard/page-state.ts'
+import { computePriceTicks, computeTimeTicks } from '../../src/web/dashboard/price-chart.ts'
+import { formatPriceTicks } from '../../src/web/dashboard/format.ts'
 
 const INTERVAL_MS = 600_000
 const HOUR = 3_600_000
@@ -24,7 +24,7 @@ describe('the chart data', () => {
 
   it('lists prices in chronological order, with a gap where rounds are missing', () => {
     const rounds = [roundOf(14, '3'), roundOf(11, '2'), roundOf(10, '1')]
-    assert.deepEqual(chartPoints(rounds), [
+    assert.deepEqual(computeChartPoints(rounds), [
       { entry: rounds[2], ms: 6_000_000, reachMs: 0 },
       { entry: rounds[1], ms: 6_600_000, reachMs: 0 },
       { entry: { first: 12, last: 13 }, ms: 7_500_000, reachMs: 900_000 },
@@ -35,25 +35,25 @@ describe('the chart data', () => {
   it('ends with a gap when the newest rounds have no price', () => {
     // From the last price to the end of round 12.
     const gap = { entry: { first: 11, last: 12 }, ms: 6_900_000, reachMs: 900_000 }
-    assert.deepEqual(chartPoints([roundOf(10, '1')], 12)[1], gap)
-    assert.equal(chartPoints([roundOf(10, '1')], 10).length, 1)
+    assert.deepEqual(computeChartPoints([roundOf(10, '1')], 12)[1], gap)
+    assert.equal(computeChartPoints([roundOf(10, '1')], 10).length, 1)
   })
 
   it('finds the gap or the nearest price for any time', () => {
-    const points = chartPoints([roundOf(14, '3'), roundOf(11, '2'), roundOf(10, '1')])
-    const found = [0, 6_200, 6_400, 6_601, 8_399, 8_400, 9_999].map((time) => nearest(points, time * 1_000))
+    const points = computeChartPoints([roundOf(14, '3'), roundOf(11, '2'), roundOf(10, '1')])
+    const found = [0, 6_200, 6_400, 6_601, 8_399, 8_400, 9_999].map((time) => findNearestPoint(points, time * 1_000))
     assert.deepEqual(
       found,
       [0, 0, 1, 2, 2, 3, 3].map((at) => points[at]),
     )
-    assert.equal(nearest(chartPoints([]), 1), undefined)
+    assert.equal(findNearestPoint(computeChartPoints([]), 1), undefined)
   })
 
   it('includes the nearest price on each side of a window', () => {
     const rounds = [20, 15, 14, 13, 5, 4].map((round) => roundOf(round, '1'))
     const shown = (from: number, to: number): readonly number[] => {
       const window = { fromMs: from * INTERVAL_MS, toMs: to * INTERVAL_MS }
-      return roundsAround(rounds, window).map(({ round }) => round)
+      return selectRoundsAround(rounds, window).map(({ round }) => round)
     }
     assert.deepEqual(shown(13, 15), [15, 14, 13, 5])
     assert.deepEqual(shown(7, 9), [13, 5])
@@ -68,12 +68,12 @@ describe('the chart data', () => {
       [99_999, 6_600],
     ] as const) {
       const round = { ...roundOf(10, '1'), time: new Date(observed * 1_000).toISOString() }
-      assert.equal(chartPoints([round])[0]?.ms, shown * 1_000)
+      assert.equal(computeChartPoints([round])[0]?.ms, shown * 1_000)
     }
   })
 
   it('contains the latest version of each round once, newest first', () => {
-    const merged = mergedRounds([roundOf(11, '2'), roundOf(10, '5')], [roundOf(10, '1'), roundOf(9, '1')])
+    const merged = mergeRounds([roundOf(11, '2'), roundOf(10, '5')], [roundOf(10, '1'), roundOf(9, '1')])
     assert.deepEqual(
       merged.map(({ round, price }) => [round, price]),
       [
@@ -86,8 +86,8 @@ describe('the chart data', () => {
 
   it('has a text summary with the first, last, lowest and highest price', () => {
     const rounds = [roundOf(12, '3'), roundOf(11, '900'), roundOf(10, '200')]
-    assert.deepEqual(chartSummary(extentOf(rounds, all)).match(/\d+/g), ['3', '200', '3', '3', '900'])
-    assert.match(chartSummary(extentOf(rounds, { fromMs: 0, toMs: 1 })), /^No prices/)
+    assert.deepEqual(describeChart(computeExtent(rounds, all)).match(/\d+/g), ['3', '200', '3', '3', '900'])
+    assert.match(describeChart(computeExtent(rounds, { fromMs: 0, toMs: 1 })), /^No prices/)
   })
 })
 
@@ -99,7 +99,7 @@ describe("the chart's time range", () => {
     range: RangeId,
     { from = rounds, at = nowMs } = {},
   ): { fromMs: number; toMs: number; widthMs: number } => {
-    const { fromMs, toMs } = windowOf(range, from, at, INTERVAL_MS)
+    const { fromMs, toMs } = computeWindow(range, from, at, INTERVAL_MS)
     return { fromMs, toMs, widthMs: toMs - fromMs }
   }
 
@@ -134,34 +134,37 @@ describe("the chart's time range", () => {
   it('needs older rounds until both the range and the last 24 hours are covered, up to a limit', () => {
     const state = { ...EMPTY_STATE, range: 'all' as const, rounds, isWhole: false, nowMs }
     const oldestMs = Date.parse(rounds.at(-1)?.startTime ?? '')
-    assert.deepEqual([missingBefore({ ...state, range: '1h' }), missingBefore(state)], [oldestMs, oldestMs])
-    assert.equal(missingBefore({ ...state, isWhole: true }), undefined, 'there are no others')
-    assert.equal(missingBefore({ ...state, range: '24h', rounds: [...rounds, roundOf(800, '1')] }), undefined)
+    assert.deepEqual(
+      [findUnloadedBeforeMs({ ...state, range: '1h' }), findUnloadedBeforeMs(state)],
+      [oldestMs, oldestMs],
+    )
+    assert.equal(findUnloadedBeforeMs({ ...state, hasOldestRound: true }), undefined, 'there are no others')
+    assert.equal(findUnloadedBeforeMs({ ...state, range: '24h', rounds: [...rounds, roundOf(800, '1')] }), undefined)
     assert.equal(
-      missingBefore({ ...state, rounds: Array.from({ length: 10_000 }, () => rounds[0] as RoundJson) }),
+      findUnloadedBeforeMs({ ...state, rounds: Array.from({ length: 10_000 }, () => rounds[0] as RoundJson) }),
       undefined,
     )
   })
 
   it('zooms around its center and stays within the available range', () => {
     const outer = { fromMs: 0, toMs: 100 }
-    assert.deepEqual(zoomed(outer, 0.5, outer), { fromMs: 25, toMs: 75 })
-    assert.deepEqual(zoomed({ fromMs: 80, toMs: 100 }, 2, outer), { fromMs: 60, toMs: 100 })
-    assert.deepEqual(zoomed(outer, 2, outer), outer)
+    assert.deepEqual(zoomWindow(outer, 0.5, outer), { fromMs: 25, toMs: 75 })
+    assert.deepEqual(zoomWindow({ fromMs: 80, toMs: 100 }, 2, outer), { fromMs: 60, toMs: 100 })
+    assert.deepEqual(zoomWindow(outer, 2, outer), outer)
   })
 })
 
-const labelled = (step: number): string[] => priceLabels([3_037 + step, 3_037 + 2 * step], step)
+const labelled = (step: number): string[] => formatPriceTicks([3_037 + step, 3_037 + 2 * step], step)
 
 describe("the chart's axes", () => {
   it('have ticks at round prices, and no more than fit', () => {
-    assert.deepEqual(priceTicks(2_989, 3_057, 4), { values: [3_000, 3_020, 3_040], step: 20 })
-    assert.deepEqual(priceTicks(1, 1.9, 5).values.length, 5)
+    assert.deepEqual(computePriceTicks(2_989, 3_057, 4), { values: [3_000, 3_020, 3_040], step: 20 })
+    assert.deepEqual(computePriceTicks(1, 1.9, 5).values.length, 5)
   })
 
   it('have ticks at round local times', () => {
     const fromMs = new Date(2026, 10, 21, 9, 12).getTime()
-    const { values, step } = timeTicks({ fromMs, toMs: fromMs + 10 * HOUR }, 5)
+    const { values, step } = computeTimeTicks({ fromMs, toMs: fromMs + 10 * HOUR }, 5)
     assert.equal(step, 2 * HOUR)
     assert.deepEqual(
       values.map((ms) => new Date(ms).getHours()),
@@ -181,9 +184,9 @@ describe("the chart's price labels", () => {
   })
 
   it('are distinct even when their steps are very small', () => {
-    assert.deepEqual(priceLabels([0.000_000_25, 0.000_000_5], 0.000_000_25), ['0.00000025', '0.00000050'])
-    assert.deepEqual(priceLabels([0.3], 0.1 + 0.2), ['0.3'])
-    assert.deepEqual(priceLabels([1e-18, 2e-18], 1e-18), ['0.000000000000000001', '0.000000000000000002'])
+    assert.deepEqual(formatPriceTicks([0.000_000_25, 0.000_000_5], 0.000_000_25), ['0.00000025', '0.00000050'])
+    assert.deepEqual(formatPriceTicks([0.3], 0.1 + 0.2), ['0.3'])
+    assert.deepEqual(formatPriceTicks([1e-18, 2e-18], 1e-18), ['0.000000000000000001', '0.000000000000000002'])
   })
 })
 

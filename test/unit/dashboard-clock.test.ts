@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { clockText, compareClocks, networkNow } from '../../src/web/dashboard/network-time.ts'
+import { describeClockOffset, updateClockOffset, getNetworkTimeMs } from '../../src/web/dashboard/network-time.ts'
 import { SampleNetwork } from '../helpers/sample-network.ts'
 
 const HOUR = 3_600_000
@@ -11,18 +11,18 @@ function compare(nodeAheadMs: number, { offsetMs = 0, askedAgoMs = 0 } = {}): vo
   const nowMs = Date.now()
   const sentTime = new Date(nowMs + nodeAheadMs).toISOString()
   const nodes = network.nodes.map((node) => ({ ...node, sentTime }))
-  compareClocks({ ...network, nodes, clockOffsetMs: offsetMs }, nowMs - askedAgoMs)
+  updateClockOffset({ ...network, nodes, clockOffsetMs: offsetMs }, nowMs - askedAgoMs)
 }
 
 describe("the dashboard's clock", () => {
   it("follows the nodes when the computer's clock is wrong, and reports the difference", (t) => {
     t.mock.timers.enable({ apis: ['Date'], now: 1_800_000_000_000 })
     compare(-2 * HOUR)
-    assert.equal(networkNow(), Date.now() - 2 * HOUR)
-    assert.match(clockText(), /computer's clock is 2 h ahead of/)
+    assert.equal(getNetworkTimeMs(), Date.now() - 2 * HOUR)
+    assert.match(describeClockOffset(), /computer's clock is 2 h ahead of/)
     compare(5 * 60_000)
-    assert.equal(networkNow(), Date.now() + 5 * 60_000)
-    assert.match(clockText(), /computer's clock is 5 min behind/)
+    assert.equal(getNetworkTimeMs(), Date.now() + 5 * 60_000)
+    assert.match(describeClockOffset(), /computer's clock is 5 min behind/)
   })
 
   it("follows the computer when the clocks agree, or when only the node's clock is wrong", (t) => {
@@ -35,7 +35,7 @@ describe("the dashboard's clock", () => {
       [-2 * HOUR, { offsetMs: 2 * HOUR }],
     ] as const) {
       compare(aheadMs, how)
-      assert.deepEqual([networkNow(), clockText()], [Date.now(), ''])
+      assert.deepEqual([getNetworkTimeMs(), describeClockOffset()], [Date.now(), ''])
     }
   })
 })

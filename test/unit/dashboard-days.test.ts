@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { EMPTY_STATE, type PageState } from '../../src/web/dashboard/page-state.ts'
-import { type Day, stateOfDay, windowOfDay } from '../../src/web/dashboard/day-calendar.ts'
-import { finalityText } from '../../src/web/dashboard/signed-days.ts'
-import { dayOf, firstRoundOf, startOfDay } from '../../src/protocol/days/day-record.ts'
+import { type Day, getDayState, getDayWindow } from '../../src/web/dashboard/day-calendar.ts'
+import { describeFinality } from '../../src/web/dashboard/signed-days.ts'
+import { getDayOfRound, getFirstRoundOfDay, getDayStartMs } from '../../src/protocol/days/day-record.ts'
 import type { PriceRole } from '../../src/protocol/proofs/verify-price.ts'
 import { SampleNetwork } from '../helpers/sample-network.ts'
 import { INTERVAL_MS } from '../helpers/statements.ts'
@@ -12,9 +12,9 @@ const world = new SampleNetwork({ rounds: 1 })
 const row = world.proved(world.table.rows[0] ?? assert.fail())
 const network = world.describe()
 const constants = { network: world.network, intervalMs: INTERVAL_MS }
-const yesterday = dayOf(world.newest, constants) - 1
+const yesterday = getDayOfRound(world.newest, constants) - 1
 const [startTime = '', endTime = ''] = [yesterday, yesterday + 1].map((day) =>
-  new Date(startOfDay(day, constants)).toISOString(),
+  new Date(getDayStartMs(day, constants)).toISOString(),
 )
 const state: PageState = {
   ...EMPTY_STATE,
@@ -33,7 +33,7 @@ const overdue: PageState = {
 /** @param day - of the price */
 function textOf(day: number, role?: PriceRole, of = state): string {
   const result = { isValid: true, digest: row.id, faults: [], signers: [], role }
-  return finalityText({ kind: 'checked', row: { ...row, round: firstRoundOf(day, constants) }, result }, of)
+  return describeFinality({ kind: 'checked', row: { ...row, round: getFirstRoundOfDay(day, constants) }, result }, of)
 }
 
 describe('signed days on the dashboard', () => {
@@ -57,7 +57,7 @@ describe('signed days on the dashboard', () => {
 
 describe('the day calendar', () => {
   it("has days that run from midnight to midnight in the browser's time zone", () => {
-    const { fromMs, toMs } = windowOfDay('2026-02-28')
+    const { fromMs, toMs } = getDayWindow('2026-02-28')
     assert.deepEqual([new Date(fromMs).getDate(), new Date(fromMs).getHours()], [28, 0])
     assert.deepEqual([new Date(toMs).getMonth(), new Date(toMs).getDate(), new Date(toMs).getHours()], [2, 1, 0])
   })
@@ -66,14 +66,14 @@ describe('the day calendar', () => {
     const [before, after] = ['2026-12-10', '2026-12-20'].map((day) => dayNamed(day)) as [Day, Day]
     const signedDays = [{ day: 1, id: '0x', startTime: '2026-12-14T00:00:00Z', endTime: '2026-12-15T00:00:00Z' }]
     const now = { ...state, signedDays }
-    assert.equal(stateOfDay({ ...before, signed: true }, now), 'signed')
-    assert.equal(stateOfDay(before, now), 'unsigned')
-    assert.equal(stateOfDay(after, now), 'waiting')
+    assert.equal(getDayState({ ...before, signed: true }, now), 'signed')
+    assert.equal(getDayState(before, now), 'unsigned')
+    assert.equal(getDayState(after, now), 'waiting')
     const { overdueDay } = overdue
-    assert.equal(stateOfDay(dayNamed('2026-12-18'), { ...now, overdueDay }), 'unsigned')
+    assert.equal(getDayState(dayNamed('2026-12-18'), { ...now, overdueDay }), 'unsigned')
     const open = { ...now, network: { ...network, signers: null } }
-    assert.equal(stateOfDay(after, open), 'unsigned')
-    assert.equal(stateOfDay({ ...after, final: false }, open), 'waiting')
+    assert.equal(getDayState(after, open), 'unsigned')
+    assert.equal(getDayState({ ...after, final: false }, open), 'waiting')
   })
 })
 

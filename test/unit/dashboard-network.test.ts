@@ -1,15 +1,21 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { Network, SeenNode } from '../../src/web/dashboard/api-types.ts'
-import { RADIUS, SIZE, labelledNodes, placedLinks, placedNodes } from '../../src/web/dashboard/network-picture.ts'
 import {
-  bootstrapFacts,
-  conditionOf,
-  networkSummary,
-  nodeCells,
-  nodeFacts,
-  peerSummary,
-  peersOf,
+  CIRCLE_RADIUS,
+  DIAGRAM_SIZE,
+  selectLabeledNodes,
+  layOutLinks,
+  layOutNodes,
+} from '../../src/web/dashboard/network-picture.ts'
+import {
+  getBootstrapFacts,
+  getNodeCondition,
+  summarizeNetwork,
+  formatNodeCells,
+  getNodeFacts,
+  summarizePeer,
+  listConnectedPeers,
 } from '../../src/web/dashboard/node-text.ts'
 import { EMPTY_STATE, type PageState } from '../../src/web/dashboard/page-state.ts'
 import { SampleNetwork } from '../helpers/sample-network.ts'
@@ -27,7 +33,7 @@ interface Graph {
 const sample = new SampleNetwork({ rounds: 0, nodes: 3 })
 
 function stateOf({ nodes: seen, links, bootstraps, selfPeerId = null, self = null }: Graph, nowMs = 0): PageState {
-  const peer = sample.peers().peers[0] ?? assert.fail()
+  const peer = sample.getPeers().peers[0] ?? assert.fail()
   return {
     ...EMPTY_STATE,
     nowMs,
@@ -43,17 +49,17 @@ function stateOf({ nodes: seen, links, bootstraps, selfPeerId = null, self = nul
   }
 }
 
-function networkLayout(graph: Graph): { nodes: ReturnType<typeof placedNodes>; links: ReturnType<typeof placedLinks> } {
-  const placed = placedNodes(stateOf(graph))
-  return { nodes: placed, links: placedLinks(stateOf(graph), placed) }
+function networkLayout(graph: Graph): { nodes: ReturnType<typeof layOutNodes>; links: ReturnType<typeof layOutLinks> } {
+  const placed = layOutNodes(stateOf(graph))
+  return { nodes: placed, links: layOutLinks(stateOf(graph), placed) }
 }
 
 const NONE: Bootstraps = new Map()
 const nodes = ['c', 'a', 'b'].map((signer) => nodeOf(signer))
 
 function summaryOf(seen: readonly SeenNode[], signers: readonly string[]): string {
-  const known = new Map(seen.map((node) => [node.signer, conditionOf(node)]))
-  return networkSummary(seen, new Map(signers.map((signer) => [signer, known.get(signer) ?? 'unknown'])))
+  const known = new Map(seen.map((node) => [node.signer, getNodeCondition(node)]))
+  return summarizeNetwork(seen, new Map(signers.map((signer) => [signer, known.get(signer) ?? 'unknown'])))
 }
 
 describe('the network diagram', () => {
@@ -65,7 +71,10 @@ describe('the network diagram', () => {
     )
     const self = layout.nodes.find(({ isSelf }) => isSelf)
     assert.equal(self?.key, 'b')
-    assert.deepEqual([Math.round(self?.x ?? 0), Math.round(self?.y ?? 0)], [SIZE / 2, SIZE / 2 - RADIUS])
+    assert.deepEqual(
+      [Math.round(self?.x ?? 0), Math.round(self?.y ?? 0)],
+      [DIAGRAM_SIZE / 2, DIAGRAM_SIZE / 2 - CIRCLE_RADIUS],
+    )
   })
 
   it('does not depend on the order of the nodes', () => {
@@ -182,7 +191,7 @@ describe('the network diagram', () => {
     const many = Array.from({ length: 40 }, (_, at) => nodeOf(String(at).padStart(2, '0')))
     for (const { x, y } of networkLayout({ nodes: many, links: [], bootstraps: NONE, selfPeerId: null, self: null })
       .nodes)
-      assert.ok([x, y].every((each) => Math.abs(each - SIZE / 2) < RADIUS + 1))
+      assert.ok([x, y].every((each) => Math.abs(each - DIAGRAM_SIZE / 2) < CIRCLE_RADIUS + 1))
     assert.deepEqual(networkLayout({ nodes: [], links: [], bootstraps: NONE, selfPeerId: null, self: null }), {
       nodes: [],
       links: [],
@@ -192,7 +201,7 @@ describe('the network diagram', () => {
   it('labels the node with a problem in a large network, and omits labels that would overlap it', () => {
     const many = Array.from({ length: 30 }, (_, at) => nodeOf(String(at).padStart(2, '0'), at === 1 ? 'gone' : 'here'))
     const graph = { nodes: many, links: [], bootstraps: NONE, selfPeerId: 'peer-00', self: '00' }
-    const labelled = labelledNodes(networkLayout(graph).nodes).map(({ node }) => node?.signer)
+    const labelled = selectLabeledNodes(networkLayout(graph).nodes).map(({ node }) => node?.signer)
     assert.deepEqual(labelled, ['01'])
   })
 
@@ -235,27 +244,27 @@ describe('the description of a node', () => {
   ]
   const known: Graph = { nodes: seen, bootstraps: NONE, links }
   const factsOf = (node: SeenNode): ReadonlyMap<string, string | null> =>
-    new Map(Object.entries(nodeFacts({ node, receivedAtMs: 0 }, stateOf(known))).filter(([, text]) => text !== null))
+    new Map(Object.entries(getNodeFacts({ node, receivedAtMs: 0 }, stateOf(known))).filter(([, text]) => text !== null))
 
   it('lists each peer once, whichever side reports the connection', () => {
-    assert.deepEqual(peersOf(first.peerId, links), [second.peerId, third.peerId, sample.bootstrapPeer])
-    assert.deepEqual(peersOf(third.peerId, links), [first.peerId])
+    assert.deepEqual(listConnectedPeers(first.peerId, links), [second.peerId, third.peerId, sample.bootstrapPeer])
+    assert.deepEqual(listConnectedPeers(third.peerId, links), [first.peerId])
   })
 
   it('is one sentence that names peers by their signers', () => {
     assert.match(
-      peerSummary(first.peerId, stateOf(known)),
+      summarizePeer(first.peerId, stateOf(known)),
       /^0x\w{4}…\w{4}, online: connected to 0x\S+, 0x\S+ and peer …\w{6}\.$/,
     )
-    assert.match(peerSummary(sample.bootstrapPeer, stateOf(known)), /^peer …\w{6}, no status: connected to 0x/)
+    assert.match(summarizePeer(sample.bootstrapPeer, stateOf(known)), /^peer …\w{6}, no status: connected to 0x/)
     const bootstraps: Bootstraps = new Map([[sample.bootstrapPeer, 'connected']])
     assert.match(
-      peerSummary(sample.bootstrapPeer, stateOf({ ...known, bootstraps })),
+      summarizePeer(sample.bootstrapPeer, stateOf({ ...known, bootstraps })),
       /^bootstrap node …\w{6}: connected to 0x/,
     )
     const behind: SeenNode = { ...second, state: 'behind', behindBecause: 'its clock is off.' }
     assert.match(
-      peerSummary(second.peerId, stateOf({ ...known, nodes: [behind], links: [] })),
+      summarizePeer(second.peerId, stateOf({ ...known, nodes: [behind], links: [] })),
       /, lagging \(its clock is off\): /,
     )
   })
@@ -271,7 +280,7 @@ describe('the description of a node', () => {
       lastCommittedTime: null,
       historyRoot: null,
     }
-    const cells = nodeCells({ node: minimal, receivedAtMs: 0 }, stateOf(known))
+    const cells = formatNodeCells({ node: minimal, receivedAtMs: 0 }, stateOf(known))
     assert.deepEqual(
       cells.slice(1),
       Array.from({ length: 6 }, () => '–'),
@@ -287,14 +296,14 @@ describe('the description of a node', () => {
 
   it('contains the time since its last status message', () => {
     const held = { node: first, receivedAtMs: 1_000 }
-    assert.equal(nodeCells(held, stateOf(known, 9_000))[0], '10 s ago')
-    assert.equal(nodeCells(held, stateOf({ ...known, self: first.signer }, 9_000))[0], '–')
+    assert.equal(formatNodeCells(held, stateOf(known, 9_000))[0], '10 s ago')
+    assert.equal(formatNodeCells(held, stateOf({ ...known, self: first.signer }, 9_000))[0], '–')
   })
 
   it('contains the connection time and software of a bootstrap node', () => {
-    const [peer] = sample.peers().peers
+    const [peer] = sample.getPeers().peers
     assert.ok(peer)
-    const facts = bootstrapFacts({ peer, isConnected: true }, stateOf(known, Date.parse(peer.connectedSince)))
+    const facts = getBootstrapFacts({ peer, isConnected: true }, stateOf(known, Date.parse(peer.connectedSince)))
     assert.match(facts['Status'] ?? '', /^connected since \d\d:\d\d:\d\d UTC/)
     assert.equal(facts['Software'], 'gossip-price/0.1.0 bootstrap')
   })

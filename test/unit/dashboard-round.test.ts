@@ -6,7 +6,7 @@ import { describePhase, listSteps } from '../../src/web/dashboard/live-round-lab
 import { getLiveRound } from '../../src/web/dashboard/live-round.ts'
 import { layOutMesh, listConnections } from '../../src/web/dashboard/mesh-layout.ts'
 import { describeNetwork } from '../../src/web/dashboard/network-intro.ts'
-import { EMPTY_STATE, type PageState, afterEvent, withNetwork } from '../../src/web/dashboard/page-state.ts'
+import { EMPTY_STATE, type PageState, applyEvent, withNetwork } from '../../src/web/dashboard/page-state.ts'
 import { groupStatements } from '../../src/web/dashboard/statement-groups.ts'
 import { SampleNetwork } from '../helpers/sample-network.ts'
 import { INTERVAL_MS } from '../helpers/statements.ts'
@@ -26,8 +26,8 @@ function createState(elapsedMs: number, changes: Partial<PageState> = {}, networ
   const nowMs = START_MS + elapsedMs
   const nextPrice = { round: ROUND, time: formatTime(START_MS + 30_000) }
   const empty = { ...EMPTY_STATE, nowMs, isLoaded: true }
-  const state = withNetwork(empty, { ...sample.describe(), nextPrice, ...network }, sample.peers())
-  return { ...state, statementsAtMs: nowMs, rounds: [createResult(ROUND - 1)], ...changes }
+  const state = withNetwork(empty, { ...sample.describe(), nextPrice, ...network }, sample.getPeers())
+  return { ...state, statementsLoadedAtMs: nowMs, rounds: [createResult(ROUND - 1)], ...changes }
 }
 
 function createResult(round: number, proposers = SIGNERS, signers = SIGNERS): RoundJson {
@@ -121,7 +121,7 @@ describe('the live round', () => {
 
   it('keeps a committed statement until its row is reported', () => {
     const committed = createStatement([A, B, C], { phase: 'committed', quietEndsInMs: null })
-    const state = afterEvent(createState(30_100), { kind: 'statement', data: committed })
+    const state = applyEvent(createState(30_100), { kind: 'statement', data: committed })
     assert.match(summarize(state), /^0 writing: quorum /)
   })
 

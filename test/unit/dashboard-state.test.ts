@@ -2,16 +2,16 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { LiveEvent, RoundJson } from '../../src/web/dashboard/api-types.ts'
 import type { TimeWindow } from '../../src/web/dashboard/chart-data.ts'
-import { summaryOf } from '../../src/web/dashboard/header-view.ts'
-import { shortHex } from '../../src/web/dashboard/format.ts'
+import { getHeaderStatus } from '../../src/web/dashboard/header-view.ts'
+import { shortenHex } from '../../src/web/dashboard/format.ts'
 import { getLiveRound } from '../../src/web/dashboard/live-round.ts'
-import { failedRound, gapText, nextRound } from '../../src/web/dashboard/missing-rounds.ts'
+import { findFailedRound, describeGap, getNextRound } from '../../src/web/dashboard/missing-rounds.ts'
 import {
   EMPTY_STATE,
   type PageState,
-  afterEvent,
-  missingBefore,
-  shownRounds,
+  applyEvent,
+  findUnloadedBeforeMs,
+  getVisibleRounds,
   withNetwork,
   withNewestRounds,
   withOlderRounds,
@@ -19,12 +19,12 @@ import {
   withZoom,
   withZoomedRounds,
 } from '../../src/web/dashboard/page-state.ts'
-import { changeText, currentnessOf, proofText, spreadText } from '../../src/web/dashboard/price-view.ts'
-import { listedEntries, spreadsheetUrl } from '../../src/web/dashboard/price-tables.ts'
+import { describePriceChange, getFreshness, describeProof, describeSpread } from '../../src/web/dashboard/price-view.ts'
+import { listTableEntries, buildSpreadsheetUrl } from '../../src/web/dashboard/price-tables.ts'
 import type { RowCheck } from '../../src/web/dashboard/row-checker.ts'
-import { historyText, signerHistory } from '../../src/web/dashboard/signer-history.ts'
-import { absenceText, attendanceOf, faultsOf } from '../../src/web/dashboard/signers.ts'
-import { outageText, withUnstoredRounds } from '../../src/web/dashboard/unstored-rounds.ts'
+import { describeHistory, computeSignerHistory } from '../../src/web/dashboard/signer-history.ts'
+import { describeMissingQuorum, getSignerAvailability, getReadinessProblems } from '../../src/web/dashboard/signers.ts'
+import { describeDatabaseOutage, withUnstoredRounds } from '../../src/web/dashboard/unstored-rounds.ts'
 import { verifyRow } from '../../src/web/dashboard/verify-row.ts'
 import type { Address } from '../../src/protocol/address.ts'
 import { type Member, SampleNetwork } from '../helpers/sample-network.ts'
@@ -64,13 +64,13 @@ describe('the page state after an event', () => {
     const state = withRounds(known(own), [roundOf(2), roundOf(8)])
     const page = { rounds: [roundOf(0), roundOf(1)], next: 'cursor' }
     const anew = withNewestRounds(state, page)
-    assert.deepEqual([anew.rounds, anew.isWhole], [page.rounds, false])
+    assert.deepEqual([anew.rounds, anew.hasOldestRound], [page.rounds, false])
     assert.equal(withNewestRounds(state, { ...page, next: null }).rounds.length, 4)
     assert.equal(withNewestRounds(state, { ...page, rounds: [...page.rounds, roundOf(2)] }).rounds.length, 4)
   })
 
   it('keeps a limited number of previously connected bootstrap nodes', () => {
-    const loaded = sample.peers()
+    const loaded = sample.getPeers()
     const [peer] = loaded.peers
     assert.ok(peer)
     const network = sample.describe()
@@ -93,7 +93,7 @@ describe('the next price', () => {
     const dueMs = roundMs + INTERVAL_MS + QUIET_MS
     assert.deepEqual(
       [roundMs + 60_000, dueMs - 1, dueMs, dueMs + 3 * INTERVAL_MS + 1].map(
-        (ms) => nextRound(atTime(state, ms))?.expectedMs,
+        (ms) => getNextRound(atTime(state, ms))?.expectedMs,
       ),
       [dueMs, dueMs, dueMs + INTERVAL_MS, dueMs + 4 * INTERVAL_MS],
     )
@@ -104,7 +104,7 @@ describe('the page during a database outage', () => {
   const own = new SampleNetwork({ rounds: 9, nodes: 4 })
   const newest: RoundJson = own.round('ETH-USD', own.newest)
   own.stopDatabase({ rounds: 3 })
-  const state = { ...known(own), statements: own.statements(), statementsAtMs: Date.now() }
+  const state = { ...known(own), statements: own.getPendingStatements(), statementsLoadedAtMs: Date.now() }
 
   it('shows signed prices that are waiting to be written, and can verify them without the database', () => {
     const shown = withUnstoredRounds(atTime(state, Date.now()))
@@ -113,32 +113,32 @@ describe('the page during a database outage', () => {
     assert.equal(unstored.length, 4)
     for (const price of unstored) assert.equal(verifyRow(price).fault, undefined)
     assert.equal(withUnstoredRounds(atTime(state, Date.now())).rounds, shown.rounds, 'the chart is not drawn again')
-    assert.match(outageText(atTime(state, Date.now())), / 1[26] signed prices are waiting/)
+    assert.match(describeDatabaseOutage(atTime(state, Date.now())), / 1[26] signed prices are waiting/)
   })
 
   it('says that older prices cannot be loaded, unless it has already loaded them', () => {
     const tableError = 'the database does not answer'
     assert.match(
-      outageText(atTime({ ...state, tableError, isLoaded: false }, Date.now())),
+      describeDatabaseOutage(atTime({ ...state, tableError, isLoaded: false }, Date.now())),
       / waiting .* Older prices cannot be loaded right now\.$/,
     )
-    assert.doesNotMatch(outageText(atTime({ ...state, tableError }, Date.now())), /lder/)
+    assert.doesNotMatch(describeDatabaseOutage(atTime({ ...state, tableError }, Date.now())), /lder/)
     const unknown = { ...state, tableError, isLoaded: false, network: { ...own.describe(), outage: null } }
-    assert.match(outageText(atTime(unknown, Date.now())), /does not answer\. Older/)
+    assert.match(describeDatabaseOutage(atTime(unknown, Date.now())), /does not answer\. Older/)
   })
 
   it('hides unwritten prices outside an outage, and during their quiet period unless there is no other price', () => {
     const isBack = { ...state, isLoaded: true, network: { ...own.describe(), outage: null } }
     assert.deepEqual(
-      [withUnstoredRounds(atTime(isBack, Date.now())).rounds, outageText(atTime(isBack, Date.now()))],
+      [withUnstoredRounds(atTime(isBack, Date.now())).rounds, describeDatabaseOutage(atTime(isBack, Date.now()))],
       [[], ''],
     )
     const statements = state.statements.map((pending) => ({ ...pending, quietEndsInMs: 5_000 }))
-    assert.notDeepEqual(withUnstoredRounds(atTime({ ...state, statements }, state.statementsAtMs)).rounds, [])
+    assert.notDeepEqual(withUnstoredRounds(atTime({ ...state, statements }, state.statementsLoadedAtMs)).rounds, [])
     const stored = { ...newest, round: 1 }
     const collecting = { ...state, statements, rounds: [stored] }
-    assert.deepEqual(withUnstoredRounds(atTime(collecting, state.statementsAtMs + 4_999)).rounds, [stored])
-    assert.notDeepEqual(withUnstoredRounds(atTime(collecting, state.statementsAtMs + 5_000)).rounds, [stored])
+    assert.deepEqual(withUnstoredRounds(atTime(collecting, state.statementsLoadedAtMs + 4_999)).rounds, [stored])
+    assert.notDeepEqual(withUnstoredRounds(atTime(collecting, state.statementsLoadedAtMs + 5_000)).rounds, [stored])
   })
 })
 
@@ -155,18 +155,22 @@ describe('a network without enough signers', () => {
     const round = getLiveRound(atTime(state, nowMs))
     assert.equal(round?.phase, 'blocked')
     assert.equal(round.signers.filter(({ status }) => status === 'offline').length, 2)
-    assert.deepEqual(summaryOf(atTime(state, nowMs)), { text: '2 of 4 signers online', isWell: false })
-    const text = absenceText(atTime(state, nowMs))
+    assert.deepEqual(getHeaderStatus(atTime(state, nowMs)), { text: '2 of 4 signers online', isWell: false })
+    const text = describeMissingQuorum(atTime(state, nowMs))
     assert.match(text, / 3 signers.* 2 of 4 /)
-    assert.deepEqual(faultsOf(state), { own: [], others: health.sentences }, 'this node works')
+    assert.deepEqual(getReadinessProblems(state), { own: [], others: health.sentences }, 'this node works')
     const alone = { ...state, network: { ...own.describe(), links: [] } }
-    assert.deepEqual(faultsOf(alone), { own: health.sentences, others: [] }, 'it may be the one that is missing')
-    for (const { address } of [carol, dave]) assert.ok(text.includes(shortHex(address)))
+    assert.deepEqual(
+      getReadinessProblems(alone),
+      { own: health.sentences, others: [] },
+      'it may be the one that is missing',
+    )
+    for (const { address } of [carol, dave]) assert.ok(text.includes(shortenHex(address)))
   })
 
   it('does not announce a next price while a statement needs signatures from offline signers', () => {
     own.sign(own.propose(alice), bob)
-    const state = { ...known(own), statements: own.statements(), statementsAtMs: nowMs }
+    const state = { ...known(own), statements: own.getPendingStatements(), statementsLoadedAtMs: nowMs }
     assert.equal(getLiveRound(atTime(state, nowMs))?.phase, 'blocked')
     own.states.set(dave.peerId, 'here')
     assert.equal(getLiveRound(atTime({ ...known(own), statements: state.statements }, nowMs))?.phase, 'signing')
@@ -177,8 +181,8 @@ describe('a network without enough signers', () => {
     const price = own.commit(own.sign(own.propose(alice), dave))
     const state = { ...known(own), prices: [price] }
     const signedMs = Date.parse(price.lastSignedTime)
-    assert.equal(absenceText(atTime(state, signedMs)), '')
-    assert.match(absenceText(atTime(state, signedMs + 15_000)), / 2 of 4 /)
+    assert.equal(describeMissingQuorum(atTime(state, signedMs)), '')
+    assert.match(describeMissingQuorum(atTime(state, signedMs + 15_000)), / 2 of 4 /)
   })
 
   it('counts the signers of the next price as online before their first status message arrives', () => {
@@ -187,19 +191,22 @@ describe('a network without enough signers', () => {
     for (const { peerId } of [two, three, four]) early.states.set(peerId, 'gone')
     const signed = early.propose(one)
     for (const member of [two, three, four]) early.sign(signed, member)
-    const state = { ...known(early), statements: early.statements() }
-    assert.deepEqual(summaryOf(atTime(state, Date.now())), { text: '4 of 4 signers online', isWell: true })
-    assert.deepEqual([...attendanceOf(atTime(state, Date.now())).conditions.values()], ['here', 'here', 'here', 'here'])
-    assert.equal(summaryOf(atTime(state, Date.now() + 15_000)).text, '1 of 4 signers online')
+    const state = { ...known(early), statements: early.getPendingStatements() }
+    assert.deepEqual(getHeaderStatus(atTime(state, Date.now())), { text: '4 of 4 signers online', isWell: true })
+    assert.deepEqual(
+      [...getSignerAvailability(atTime(state, Date.now())).conditions.values()],
+      ['here', 'here', 'here', 'here'],
+    )
+    assert.equal(getHeaderStatus(atTime(state, Date.now() + 15_000)).text, '1 of 4 signers online')
   })
 
   it("is shown as starting during the node's first minute", () => {
     own.uptimeMs = 20_000
-    assert.match(absenceText(atTime(known(own), 0)), / starting: .* 3 signers/)
+    assert.match(describeMissingQuorum(atTime(known(own), 0)), / starting: .* 3 signers/)
     own.states.set(dave.peerId, 'here')
-    assert.deepEqual(summaryOf(atTime(known(own), 0)), { text: '3 of 4 signers online', isWell: false })
+    assert.deepEqual(getHeaderStatus(atTime(known(own), 0)), { text: '3 of 4 signers online', isWell: false })
     own.described = { health: { ...healthOf(['The disk is full.']), codes: ['disk'] } }
-    assert.equal(summaryOf(atTime(known(own), 0)).text, 'This node needs attention')
+    assert.equal(getHeaderStatus(atTime(known(own), 0)).text, 'This node needs attention')
   })
 })
 
@@ -209,7 +216,7 @@ describe('the header of a node that is ready', () => {
   const own = new SampleNetwork({ rounds: 9, nodes: 4 })
   const summaryWith = (health: ReturnType<typeof healthOf>) => {
     own.described = { health }
-    return summaryOf(atTime(known(own), Date.now()))
+    return getHeaderStatus(atTime(known(own), Date.now()))
   }
 
   it('shows overdue prices', () => {
@@ -233,7 +240,7 @@ describe('rounds without a price', () => {
   const [late, early] = [0, 5].map((age) => own.round('ETH-USD', newest - age)) as [RoundJson, RoundJson]
 
   const listed = (rounds: readonly RoundJson[], ended: number, lines: number): readonly unknown[] =>
-    listedEntries({ ...known(own), rounds, lines, nowMs: (ended + 1) * INTERVAL_MS + QUIET_MS })
+    listTableEntries({ ...known(own), rounds, tableRowCount: lines, nowMs: (ended + 1) * INTERVAL_MS + QUIET_MS })
 
   it('are listed among the other rounds, with one table row per gap', () => {
     const single = { first: newest + 1, last: newest + 1 }
@@ -247,13 +254,13 @@ describe('rounds without a price', () => {
   it('count as missing once their quiet period could have ended', () => {
     const state = withRounds(known(own), [late])
     const dueMs = (newest + 2) * INTERVAL_MS + QUIET_MS
-    assert.equal(failedRound(atTime(state, dueMs - 1)), undefined)
-    assert.equal(failedRound(atTime(state, dueMs)), newest + 1)
+    assert.equal(findFailedRound(atTime(state, dueMs - 1)), undefined)
+    assert.equal(findFailedRound(atTime(state, dueMs)), newest + 1)
   })
 
   it('have a reason', () => {
-    assert.equal(gapText({ first: 5, last: 5 }, 'too few signatures'), 'no price: too few signatures')
-    assert.equal(gapText({ first: 5, last: 9 }, 'a'), 'no price in 5 rounds: a')
+    assert.equal(describeGap({ first: 5, last: 5 }, 'too few signatures'), 'no price: too few signatures')
+    assert.equal(describeGap({ first: 5, last: 9 }, 'a'), 'no price in 5 rounds: a')
   })
 })
 
@@ -271,15 +278,15 @@ describe('a replaced signer', () => {
   const nowMs = newest * INTERVAL_MS
 
   it('does not count as missing', () => {
-    assert.deepEqual(summaryOf(atTime(state, nowMs)), { text: '3 of 3 signers online', isWell: true })
+    assert.deepEqual(getHeaderStatus(atTime(state, nowMs)), { text: '3 of 3 signers online', isWell: true })
     assert.equal(getLiveRound(atTime(state, nowMs))?.signers.length, 3)
   })
 
   it('counts in the rounds in which it was a signer', () => {
     const rounds = [0, 1, 2].map((age) => signedBy(own.round('ETH-USD', newest - age), old))
-    const historyOf = ({ address }: Member) => signerHistory({ ...state, rounds, nowMs }, address)
-    assert.deepEqual(historyText(historyOf(old)).match(/\d+/g), ['2', '2', '0'])
-    assert.deepEqual(historyText(historyOf(successor)).match(/\d+/g), ['0', '1', '1'])
+    const historyOf = ({ address }: Member) => computeSignerHistory({ ...state, rounds, nowMs }, address)
+    assert.deepEqual(describeHistory(historyOf(old)).match(/\d+/g), ['2', '2', '0'])
+    assert.deepEqual(describeHistory(historyOf(successor)).match(/\d+/g), ['0', '1', '1'])
   })
 })
 
@@ -291,10 +298,10 @@ describe('the recent rounds of a signer', () => {
     const [last, ...others] = [1, 2, 4].map((age) => own.round('ETH-USD', newest - age)) as [RoundJson, ...RoundJson[]]
     const state = { ...known(own), rounds: [signedBy(last), ...others.map((round) => signedBy(round, alice))] }
     const endedMs = (newest + 1) * INTERVAL_MS + QUIET_MS
-    const history = signerHistory(atTime(state, endedMs), alice.address)
+    const history = computeSignerHistory(atTime(state, endedMs), alice.address)
     assert.deepEqual([history.first, history.states.length], [newest - 47, 48])
     assert.deepEqual(history.states.slice(-6), ['absent', 'signed', 'none', 'signed', 'missed', 'none'])
-    assert.deepEqual(historyText(history).match(/\d+/g), ['2', '5', '1', '2'])
+    assert.deepEqual(describeHistory(history).match(/\d+/g), ['2', '5', '1', '2'])
   })
 })
 
@@ -308,17 +315,17 @@ describe('the newest price', () => {
 
   it('is current until clients would reject it as too old, or until the connection is lost', () => {
     const [{ time }] = state.rounds as [RoundJson]
-    assert.equal(currentnessOf(atTime(state, Date.parse(time) + 15 * 60_000)), 'current')
-    assert.equal(currentnessOf(atTime(state, Date.parse(time) + 15 * 60_000 + 1)), 'old')
-    assert.equal(currentnessOf(atTime({ ...state, connection: 'lost' }, round * INTERVAL_MS)), 'lost')
-    assert.equal(currentnessOf(atTime({ ...state, rounds: [] }, round * INTERVAL_MS)), 'none')
+    assert.equal(getFreshness(atTime(state, Date.parse(time) + 15 * 60_000)), 'current')
+    assert.equal(getFreshness(atTime(state, Date.parse(time) + 15 * 60_000 + 1)), 'old')
+    assert.equal(getFreshness(atTime({ ...state, connection: 'lost' }, round * INTERVAL_MS)), 'lost')
+    assert.equal(getFreshness(atTime({ ...state, rounds: [] }, round * INTERVAL_MS)), 'none')
   })
 
   it('shows its change over 24 hours, or since the oldest price', () => {
-    assert.equal(changeText({ rounds: [priced(0, '99'), priced(6, '110')] }), '▼ 10.00% in 1 h')
+    assert.equal(describePriceChange({ rounds: [priced(0, '99'), priced(6, '110')] }), '▼ 10.00% in 1 h')
     const rounds = [priced(0, '110'), priced(1, '1'), priced(144, '100'), priced(145, '1')]
-    assert.equal(changeText({ rounds }), '▲ 10.00% in 24 h')
-    assert.equal(changeText({ rounds: rounds.slice(0, 1) }), '')
+    assert.equal(describePriceChange({ rounds }), '▲ 10.00% in 24 h')
+    assert.equal(describePriceChange({ rounds: rounds.slice(0, 1) }), '')
   })
 
   it('shows the lowest and highest proposals', () => {
@@ -331,15 +338,15 @@ describe('the newest price', () => {
     const row = own.proved(own.table.rows[0] ?? assert.fail())
     const signers = row.signers as readonly Address[]
     const check = (fault?: string): RowCheck => ({ kind: 'checked', row, result: { fault, signers } })
-    assert.match(proofText(check(), 4), new RegExp(`^✓ Signed by ${signers.length} of 4`))
-    assert.match(proofText(check(), 4, 'old'), /^Signed by/, 'a tick would say that it can be used')
-    assert.match(proofText(check('It was changed.'), 4), /Invalid/)
-    assert.doesNotMatch(proofText({ kind: 'waiting' }, 4), /signed|✓/i)
+    assert.match(describeProof(check(), 4), new RegExp(`^✓ Signed by ${signers.length} of 4`))
+    assert.match(describeProof(check(), 4, 'old'), /^Signed by/, 'a tick would say that it can be used')
+    assert.match(describeProof(check('It was changed.'), 4), /Invalid/)
+    assert.doesNotMatch(describeProof({ kind: 'waiting' }, 4), /signed|✓/i)
   })
 })
 
 function spreadOf(...prices: readonly string[]): string {
-  return spreadText({ ...priced(0, '3021.4'), prices }, 2)
+  return describeSpread({ ...priced(0, '3021.4'), prices }, 2)
 }
 
 function signedBy(round: RoundJson, ...signers: readonly Member[]): RoundJson {
@@ -370,7 +377,7 @@ function agesIn(rounds: readonly RoundJson[]): readonly number[] {
 }
 
 function known(of: SampleNetwork): PageState {
-  return withNetwork({ ...EMPTY_STATE, isLoaded: true }, of.describe(), of.peers())
+  return withNetwork({ ...EMPTY_STATE, isLoaded: true }, of.describe(), of.getPeers())
 }
 
 function atTime(state: PageState, nowMs: number): PageState {
@@ -378,7 +385,7 @@ function atTime(state: PageState, nowMs: number): PageState {
 }
 
 function reported(state: PageState, event: LiveEvent): PageState {
-  return afterEvent(state, event)
+  return applyEvent(state, event)
 }
 
 const unchanged = (age: number): RoundJson => priced(age, '3021.4')
@@ -396,36 +403,40 @@ describe('a page that is zoomed in on a past time window', () => {
 
   it('shows the prices that are already loaded, and reports whether more are needed', () => {
     const zoomed = withZoom(state, windowOf(3, 1))
-    assert.deepEqual([agesIn(shownRounds(zoomed)), zoomed.zoom?.isLoaded], [[1, 2, 3, 4], true])
+    assert.deepEqual([agesIn(getVisibleRounds(zoomed)), zoomed.zoom?.isLoaded], [[1, 2, 3, 4], true])
     const past = withZoom(state, windowOf(20, 10))
-    assert.deepEqual([agesIn(shownRounds(past)), past.zoom?.isLoaded], [[], false])
+    assert.deepEqual([agesIn(getVisibleRounds(past)), past.zoom?.isLoaded], [[], false])
     const filled = withZoomedRounds(past, [11, 12, 30].map(unchanged), false)
-    assert.deepEqual([agesIn(shownRounds(filled)), filled.zoom?.isLoaded], [[11, 12, 30], true])
-    assert.equal(withZoom({ ...state, isWhole: true }, windowOf(20, 10)).zoom?.isLoaded, true)
-    assert.equal(shownRounds(withZoom(filled, undefined)), state.rounds)
+    assert.deepEqual([agesIn(getVisibleRounds(filled)), filled.zoom?.isLoaded], [[11, 12, 30], true])
+    assert.equal(withZoom({ ...state, hasOldestRound: true }, windowOf(20, 10)).zoom?.isLoaded, true)
+    assert.equal(getVisibleRounds(withZoom(filled, undefined)), state.rounds)
   })
 
   it('needs older prices until there are no more to load', () => {
     const past = withZoom(state, windowOf(20, 10))
-    assert.equal(missingBefore(atTime(past, nowMs)), past.zoom?.window.toMs)
+    assert.equal(findUnloadedBeforeMs(atTime(past, nowMs)), past.zoom?.window.toMs)
     const rounds = [11, 12].map(unchanged)
     const partly = withOlderRounds(past, { rounds, next: 'cursor' })
-    assert.equal(missingBefore(atTime(partly, nowMs)), Date.parse(unchanged(12).startTime))
+    assert.equal(findUnloadedBeforeMs(atTime(partly, nowMs)), Date.parse(unchanged(12).startTime))
     const filled = withOlderRounds(partly, { rounds: [unchanged(13)], next: null })
-    assert.deepEqual([agesIn(shownRounds(filled)), filled.zoom?.isLoaded], [[11, 12, 13], true])
-    assert.equal(missingBefore(atTime(filled, nowMs)), Date.parse(unchanged(5).startTime), 'the change in 24 hours')
+    assert.deepEqual([agesIn(getVisibleRounds(filled)), filled.zoom?.isLoaded], [[11, 12, 13], true])
+    assert.equal(
+      findUnloadedBeforeMs(atTime(filled, nowMs)),
+      Date.parse(unchanged(5).startTime),
+      'the change in 24 hours',
+    )
   })
 
   it('adds new prices only if they fall within the window', () => {
     const past = withZoomedRounds(withZoom(state, windowOf(20, 10)), [11, 12, 30].map(unchanged), false)
-    assert.deepEqual(agesIn(shownRounds(withRounds(past, [unchanged(-1)]))), [11, 12, 30])
+    assert.deepEqual(agesIn(getVisibleRounds(withRounds(past, [unchanged(-1)]))), [11, 12, 30])
     const current = withZoom(state, windowOf(2, -2))
-    assert.deepEqual(agesIn(shownRounds(withRounds(current, [unchanged(-1)]))), [-1, 0, 1, 2, 3])
+    assert.deepEqual(agesIn(getVisibleRounds(withRounds(current, [unchanged(-1)]))), [-1, 0, 1, 2, 3])
   })
 
   it('lists the prices and gaps of the window', () => {
     const past = withZoomedRounds(withZoom(state, windowOf(20, 10)), [11, 12, 30].map(unchanged), false)
-    const [newer, older, ...gaps] = listedEntries(atTime(past, nowMs))
+    const [newer, older, ...gaps] = listTableEntries(atTime(past, nowMs))
     assert.deepEqual([newer, older], [unchanged(11), unchanged(12)])
     assert.deepEqual(gaps.at(-1), { first: 3_000_000 - 20, last: 3_000_000 - 13 })
   })
@@ -434,13 +445,13 @@ describe('a page that is zoomed in on a past time window', () => {
 it('links to a spreadsheet with the same time range as the chart', () => {
   const window = { fromMs: Date.parse('2025-01-01'), toMs: Date.parse('2025-01-02T10:30:05Z') }
   assert.match(
-    spreadsheetUrl(withZoom(known(sample), window)),
+    buildSpreadsheetUrl(withZoom(known(sample), window)),
     /&from=2025-01-01T00%3A00Z&to=2025-01-02T10%3A30%3A05Z$/,
   )
   const nowMs = Date.parse('2025-01-08T12:34:56.789Z')
   assert.equal(
-    spreadsheetUrl({ ...known(sample), range: '7d', nowMs }),
+    buildSpreadsheetUrl({ ...known(sample), range: '7d', nowMs }),
     './v1/rounds?format=xlsx&pair=ETH-USD&from=2025-01-01T12%3A34Z',
   )
-  assert.equal(spreadsheetUrl({ ...known(sample), range: 'all', nowMs }), './v1/rounds?format=xlsx&pair=ETH-USD')
+  assert.equal(buildSpreadsheetUrl({ ...known(sample), range: 'all', nowMs }), './v1/rounds?format=xlsx&pair=ETH-USD')
 })

@@ -5,14 +5,14 @@ import {
   type ReportedConstants,
   type RowResult,
   type RowToVerify,
-  pinnedRules,
-  reportedRules,
+  computePinnedRules,
+  toReportedRules,
   verifyRow,
 } from '../../src/web/dashboard/verify-row.ts'
 import { type Price, formatPrice } from '../../src/protocol/price.ts'
 import type { Round } from '../../src/protocol/statement.ts'
 
-import { signedVersionJson } from '../../src/protocol/members/version-json.ts'
+import { toSignedVersionJson } from '../../src/protocol/members/version-json.ts'
 import { textOf } from '../helpers/documents.ts'
 import { SampleNetwork } from '../helpers/sample-network.ts'
 import { INTERVAL_MS, alice, bob, carol } from '../helpers/statements.ts'
@@ -188,7 +188,7 @@ describe('a row of a signed day', () => {
 })
 
 function verify(row: RowToVerify, reported: ReportedConstants): RowResult {
-  return verifyRow(row, () => reportedRules(reported))
+  return verifyRow(row, () => toReportedRules(reported))
 }
 
 function verifyWithRounds(range: string): RowResult {
@@ -212,15 +212,15 @@ describe('network versions that the dashboard verifies against a pinned version'
   const first = firstVersion(signers.map((signer) => [signer, '']))
   const second = nextVersion(first, { quietPeriod: 10_000, firstRound: 10 }, signers)
   const other = nextVersion(first, { minimum: 1, firstRound: 10 }, signers)
-  const versions = [first, second, other].map(signedVersionJson)
+  const versions = [first, second, other].map(toSignedVersionJson)
 
   it('are rejected if they conflict, unless this browser has already verified one of them', () => {
-    const refused = pinnedRules({ pin: first.id, versions, known: [] })
+    const refused = computePinnedRules({ pin: first.id, versions, known: [] })
     assert.match(JSON.stringify(refused.at), /invalid network versions: .* newer version/)
     assert.deepEqual(refused.verified, [])
 
-    const before = pinnedRules({ pin: first.id, versions: versions.slice(0, 2), known: [] })
-    const { at, verified } = pinnedRules({ pin: first.id, versions, known: before.verified })
+    const before = computePinnedRules({ pin: first.id, versions: versions.slice(0, 2), known: [] })
+    const { at, verified } = computePinnedRules({ pin: first.id, versions, known: before.verified })
     assert.deepEqual(verified, before.verified)
     assert.equal(typeof at === 'string' ? at : at(10 as Round).minimumSigners, 3)
   })

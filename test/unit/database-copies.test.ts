@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { beforeEach, describe, it } from 'node:test'
-import { FAILOVER_MS, watchDatabaseCopies } from '../../src/p2p/sync/database-copies.ts'
+import { FAILOVER_GRACE_MS, watchDatabaseCopies } from '../../src/p2p/sync/database-copies.ts'
 import type { Hex } from '../../src/protocol/hex.ts'
 import { ManualClock } from '../helpers/manual-clock.ts'
 import { RecordingLogger } from '../helpers/recorders.ts'
@@ -23,14 +23,14 @@ describe('watchDatabaseCopies', () => {
       logger,
       table,
       database: 'prices@here:5432/prices',
-      nameOf: (id) => `<${id}>`,
+      formatPeer: (id) => `<${id}>`,
     })
   })
 
   /** What the peer names at first, and when a failover would be over. */
   const hear = async (first: Hex | undefined, then = first): Promise<readonly string[]> => {
     note('peer', first)
-    await clock.advance(FAILOVER_MS)
+    await clock.advance(FAILOVER_GRACE_MS)
     note('peer', then)
     return logger.at('error')
   }

@@ -2,7 +2,12 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { DayAgreement, type EarlierRecords } from '../../src/days/day-agreement.ts'
 import type { Address } from '../../src/protocol/address.ts'
-import { type DayNumber, type SignedDay, type UnsignedDay, createDay } from '../../src/protocol/days/day-record.ts'
+import {
+  type DayNumber,
+  type SignedDay,
+  type UnsignedDay,
+  createUnsignedDay,
+} from '../../src/protocol/days/day-record.ts'
 import type { Round, StatementId } from '../../src/protocol/statement.ts'
 
 const SIGNERS = [1, 2, 3, 4].map((digit) => `0x${`${digit}`.repeat(40)}` as Address)
@@ -12,7 +17,7 @@ const SIGNATURE = new Uint8Array(65)
 function dayWith(day: number, statement: number, history: readonly UnsignedDay[] = []): UnsignedDay {
   const id = `0x${statement.toString(16).padStart(64, '0')}` as StatementId
   const contents = [{ pair: 'ETH-USD', round: 1 as Round, ids: [id] }]
-  return createDay(
+  return createUnsignedDay(
     { network: 'test-network', day: day as DayNumber },
     contents,
     history.map(({ record }) => record),
@@ -22,11 +27,11 @@ function dayWith(day: number, statement: number, history: readonly UnsignedDay[]
 /** @param signed - what the key has signed */
 function createAgreement(signed: readonly UnsignedDay[] = [], own = OWN): DayAgreement {
   return new DayAgreement({
-    own,
+    localSigner: own,
     signed: new Map(signed.map((day) => [day.record.day, day])),
-    signersOf: () => ({ has: (signer) => SIGNERS.includes(signer), needed: 3 }),
-    areOfPresent: (signers) => [...signers].includes(OWN),
-    isPresent: (signer) => signer === OWN,
+    getSigners: () => ({ isSigner: (signer) => SIGNERS.includes(signer), requiredSignatures: 3 }),
+    areEnoughCurrentSigners: (signers) => [...signers].includes(OWN),
+    isCurrentSigner: (signer) => signer === OWN,
   })
 }
 
@@ -41,14 +46,14 @@ function recordsOf(...days: readonly Pick<UnsignedDay, 'record'>[]): EarlierReco
 /** Announces and signs all there is, and fails if that never ends. */
 function perform(agreement: DayAgreement, computed: readonly UnsignedDay[]): void {
   for (let turn = 0; turn < 10; turn++) {
-    const task = agreement.nextTask(computed)
+    const task = agreement.getNextTask(computed)
     if (task === undefined) return
     const { day, kind } = task
     if (kind === 'announce') {
-      agreement.takeAnnouncement({ day: day.record.day, id: day.id, signer: OWN, signature: SIGNATURE })
+      agreement.addAnnouncement({ day: day.record.day, id: day.id, signer: OWN, signature: SIGNATURE })
     } else {
-      agreement.decide(day)
-      agreement.takeSignatures({ ...day, signatures: new Map([[OWN, SIGNATURE]]) })
+      agreement.recordSigned(day)
+      agreement.addSignatures({ ...day, signatures: new Map([[OWN, SIGNATURE]]) })
     }
   }
   assert.fail('there is always something to sign')
@@ -59,7 +64,7 @@ const STRANGER = `0x${'9'.repeat(40)}` as Address
 
 function announce(agreement: DayAgreement, { id, record }: UnsignedDay, ...signers: readonly Address[]): boolean {
   return signers
-    .map((signer) => agreement.takeAnnouncement({ day: record.day, id, signer, signature: SIGNATURE }))
+    .map((signer) => agreement.addAnnouncement({ day: record.day, id, signer, signature: SIGNATURE }))
     .includes(true)
 }
 
@@ -72,23 +77,23 @@ describe('DayAgreement', () => {
     for (const each of records.slice(0, 32)) assert.equal(announce(agreement, each, BOB), true)
     assert.deepEqual([announce(agreement, first, BOB), announce(agreement, last, BOB)], [false, false])
     assert.equal(announce(agreement, last, CAROL), true)
-    assert.equal(agreement.pending(101 as DayNumber).announcements.length, 33)
-    agreement.takeSignatures(complete(first))
+    assert.equal(agreement.getPending(101 as DayNumber).announcements.length, 33)
+    agreement.addSignatures(complete(first))
     assert.equal(announce(agreement, first, DAVE), false)
-    assert.deepEqual(agreement.pending(101 as DayNumber).announcements, [])
+    assert.deepEqual(agreement.getPending(101 as DayNumber).announcements, [])
   })
 
   it('signs a record that enough signers have announced, choosing the lowest id if there are several', () => {
     const agreement = createAgreement()
     const records = [dayWith(100, 1), dayWith(100, 2)] as const
     for (const each of records) {
-      assert.deepEqual(agreement.nextTask([each]), { kind: 'announce', day: each })
+      assert.deepEqual(agreement.getNextTask([each]), { kind: 'announce', day: each })
       announce(agreement, each, OWN, BOB)
-      assert.equal(agreement.nextTask([each]), undefined)
+      assert.equal(agreement.getNextTask([each]), undefined)
     }
     for (const each of records) announce(agreement, each, CAROL)
     const [lowest] = records.toSorted((one, other) => (one.id < other.id ? -1 : 1))
-    for (const each of records) assert.deepEqual(agreement.nextTask([each]), { kind: 'sign', day: lowest })
+    for (const each of records) assert.deepEqual(agreement.getNextTask([each]), { kind: 'sign', day: lowest })
   })
 
   it('signs a record that it did not compute only if that record is permitted and no other can be completed', () => {
@@ -97,8 +102,8 @@ describe('DayAgreement', () => {
       const agreement = createAgreement(signed)
       perform(agreement, [own])
       announce(agreement, other, ...announcers)
-      agreement.takeSignatures(complete(other, signers))
-      return agreement.nextTask([own])
+      agreement.addSignatures(complete(other, signers))
+      return agreement.getNextTask([own])
     }
     assert.deepEqual(taskAfter(OTHERS, [BOB, CAROL]), { kind: 'sign', day: other })
     assert.equal(taskAfter(OTHERS, [BOB]), undefined)
@@ -110,24 +115,24 @@ describe('DayAgreement', () => {
     const day = dayWith(100, 1)
     const observer = createAgreement([], STRANGER)
     announce(observer, day, BOB, CAROL, DAVE)
-    assert.equal(observer.nextTask([day]), undefined)
+    assert.equal(observer.getNextTask([day]), undefined)
     const agreement = createAgreement()
-    agreement.takeSignatures(complete(day))
-    assert.equal(agreement.nextTask([dayWith(100, 2)]), undefined)
+    agreement.addSignatures(complete(day))
+    assert.equal(agreement.getNextTask([dayWith(100, 2)]), undefined)
   })
 
   it('accepts signatures only from signers, once each, and for at most four records per day', () => {
     const agreement = createAgreement()
     const sign = (statement: number, ...signers: readonly Address[]): boolean =>
-      agreement.takeSignatures(complete(dayWith(100, statement), signers))
+      agreement.addSignatures(complete(dayWith(100, statement), signers))
     assert.deepEqual([sign(1, STRANGER), sign(1, BOB), sign(1, BOB), sign(1, BOB, CAROL)], [false, true, false, true])
     assert.deepEqual(
       [2, 3, 4, 5].map((statement) => sign(statement, BOB)),
       [true, true, true, false],
     )
-    assert.equal(agreement.pending(101 as DayNumber).days[0]?.signatures.size, 2)
+    assert.equal(agreement.getPending(101 as DayNumber).days[0]?.signatures.size, 2)
     assert.equal(sign(1, OWN), true)
-    assert.deepEqual(agreement.days(), [100])
+    assert.deepEqual(agreement.getCompleteDays(), [100])
     assert.equal(sign(1, DAVE), true, 'it is added to a complete record')
     assert.equal(sign(2, DAVE), false)
     assert.equal(agreement.get(100 as DayNumber)?.signatures.size, 4)
@@ -135,9 +140,9 @@ describe('DayAgreement', () => {
 
   it('sorts earlier records by day, regardless of when they were completed', () => {
     const agreement = createAgreement()
-    for (const day of [3, 1, 2]) agreement.takeSignatures(complete(dayWith(day, day)))
+    for (const day of [3, 1, 2]) agreement.addSignatures(complete(dayWith(day, day)))
     assert.deepEqual(
-      agreement.recordsBefore(10 as DayNumber)?.map(({ day }) => day),
+      agreement.getHistory(10 as DayNumber)?.map(({ day }) => day),
       [1, 2],
     )
   })
@@ -146,9 +151,9 @@ describe('DayAgreement', () => {
     const agreement = createAgreement()
     announce(agreement, dayWith(100, 1), OWN)
     announce(agreement, dayWith(100, 2), BOB)
-    agreement.takeSignatures(complete(dayWith(100, 2), [CAROL]))
-    assert.deepEqual(agreement.missing(100 as DayNumber, SIGNERS), { silent: [DAVE], differing: [OWN] })
-    assert.deepEqual(agreement.missing(99 as DayNumber, SIGNERS), { silent: SIGNERS, differing: [] })
+    agreement.addSignatures(complete(dayWith(100, 2), [CAROL]))
+    assert.deepEqual(agreement.getMissingSigners(100 as DayNumber, SIGNERS), { silent: [DAVE], differing: [OWN] })
+    assert.deepEqual(agreement.getMissingSigners(99 as DayNumber, SIGNERS), { silent: SIGNERS, differing: [] })
   })
 
   it('still signs other days when disputes keep changing the rows of one day', () => {
@@ -156,7 +161,7 @@ describe('DayAgreement', () => {
     const other = dayWith(101, 0)
     for (let change = 0; change < 50; change++) perform(agreement, [dayWith(100, change)])
     for (const signer of OTHERS) {
-      agreement.takeAnnouncement({ day: other.record.day, id: other.id, signer, signature: SIGNATURE })
+      agreement.addAnnouncement({ day: other.record.day, id: other.id, signer, signature: SIGNATURE })
     }
     perform(agreement, [dayWith(100, 50), other])
     assert.deepEqual([agreement.hasSigned(100 as DayNumber), agreement.hasSigned(101 as DayNumber)], [false, true])
@@ -166,13 +171,13 @@ describe('DayAgreement', () => {
     const first = complete(dayWith(1, 1))
     const signed = dayWith(9, 2, [first])
     const agreement = createAgreement()
-    agreement.decide(signed)
+    agreement.recordSigned(signed)
     perform(agreement, [dayWith(9, 3)])
-    assert.deepEqual(agreement.pending(10 as DayNumber).days, [])
-    agreement.takeSignatures(first)
+    assert.deepEqual(agreement.getPending(10 as DayNumber).days, [])
+    agreement.addSignatures(first)
     perform(agreement, [signed])
     assert.deepEqual(
-      agreement.pending(10 as DayNumber).days.map(({ id }) => id),
+      agreement.getPending(10 as DayNumber).days.map(({ id }) => id),
       [signed.id],
     )
   })
@@ -182,17 +187,17 @@ describe('DayAgreement', () => {
       complete(day),
     ) as [SignedDay, SignedDay, SignedDay]
     const agreement = createAgreement()
-    agreement.takeSignatures(late)
-    assert.deepEqual(agreement.days(), [1])
+    agreement.addSignatures(late)
+    assert.deepEqual(agreement.getCompleteDays(), [1])
     assert.deepEqual(
       [9, 10, 17, 18].map((today) => agreement.isFinal(late.record.day, today as DayNumber)),
       [true, false, false, true],
     )
-    agreement.takeSignatures(later)
-    assert.deepEqual([agreement.days(), agreement.get(late.record.day)], [[9], undefined])
+    agreement.addSignatures(later)
+    assert.deepEqual([agreement.getCompleteDays(), agreement.get(late.record.day)], [[9], undefined])
     // A record that was completed without knowing that one.
-    agreement.takeSignatures(newest)
-    assert.deepEqual(agreement.days(), [1, 9, 10])
+    agreement.addSignatures(newest)
+    assert.deepEqual(agreement.getCompleteDays(), [1, 9, 10])
     assert.equal(agreement.isFinal(late.record.day, 17 as DayNumber), true)
   })
 
@@ -203,13 +208,13 @@ describe('DayAgreement', () => {
     const table = [forged, second, newest]
     const agreement = createAgreement()
     assert.equal(agreement.restore(table), false)
-    assert.equal(agreement.recordsBefore(11 as DayNumber), undefined)
-    assert.equal(agreement.takeSignatures(newest, recordsOf(first, second)), true)
+    assert.equal(agreement.getHistory(11 as DayNumber), undefined)
+    assert.equal(agreement.addSignatures(newest, recordsOf(first, second)), true)
     assert.equal(agreement.restore(table), true)
-    assert.deepEqual(agreement.days(), [10, 2])
-    assert.equal(agreement.decided(first.record.day), first.id)
-    assert.equal(agreement.takeSignatures(forged), false)
-    assert.equal(agreement.takeSignatures(first), true)
+    assert.deepEqual(agreement.getCompleteDays(), [10, 2])
+    assert.equal(agreement.getDecidedId(first.record.day), first.id)
+    assert.equal(agreement.addSignatures(forged), false)
+    assert.equal(agreement.addSignatures(first), true)
     assert.equal(agreement.get(first.record.day)?.id, first.id)
   })
 
@@ -225,19 +230,19 @@ describe('DayAgreement', () => {
       },
     }
     assert.equal(agreement.restore([first, unread, newest]), true)
-    assert.deepEqual(agreement.days(), [17, 9, 1])
+    assert.deepEqual(agreement.getCompleteDays(), [17, 9, 1])
   })
 
   it('accepts a record signed only by former signers once a later record contains it', () => {
     const [first, later] = [complete(dayWith(1, 1), OTHERS), complete(dayWith(8, 2))]
     const newest = complete(dayWith(9, 3, [first]))
     const agreement = createAgreement()
-    agreement.takeSignatures(later)
-    agreement.takeSignatures(first)
-    assert.deepEqual(agreement.days(), [8])
-    agreement.takeSignatures(newest, recordsOf(first))
-    agreement.takeSignatures(first)
-    assert.deepEqual(agreement.days(), [8, 9, 1])
+    agreement.addSignatures(later)
+    agreement.addSignatures(first)
+    assert.deepEqual(agreement.getCompleteDays(), [8])
+    agreement.addSignatures(newest, recordsOf(first))
+    agreement.addSignatures(first)
+    assert.deepEqual(agreement.getCompleteDays(), [8, 9, 1])
   })
 
   it('waits for a record signed only by former signers, and accepts it once current signers confirm it', () => {
@@ -245,19 +250,16 @@ describe('DayAgreement', () => {
     const { day } = former.record
     const confirmedBy = (signer: Address) => ({ day, id: former.id, signer, signature: SIGNATURE })
     const agreement = createAgreement()
-    assert.equal(agreement.takeSignatures(former), false)
-    assert.deepEqual([agreement.days(), agreement.unconfirmedBefore(9 as DayNumber)], [[], [1]])
-    assert.deepEqual(
-      [agreement.recordsBefore(8 as DayNumber), agreement.recordsBefore(9 as DayNumber)],
-      [[], undefined],
-    )
-    assert.deepEqual(agreement.confirmedBefore(9 as DayNumber), [])
-    assert.equal(agreement.takeConfirmation(confirmedBy(OTHERS[0] as Address)), false)
-    assert.equal(agreement.takeSignatures(former), false)
-    assert.equal(agreement.takeConfirmation(confirmedBy(OWN)), true)
-    assert.equal(agreement.takeConfirmation(confirmedBy(OWN)), false)
-    assert.equal(agreement.takeSignatures(former), true)
-    for (const history of [agreement.recordsBefore(9 as DayNumber), agreement.confirmedBefore(9 as DayNumber)]) {
+    assert.equal(agreement.addSignatures(former), false)
+    assert.deepEqual([agreement.getCompleteDays(), agreement.getUnconfirmedDays(9 as DayNumber)], [[], [1]])
+    assert.deepEqual([agreement.getHistory(8 as DayNumber), agreement.getHistory(9 as DayNumber)], [[], undefined])
+    assert.deepEqual(agreement.getConfirmedHistory(9 as DayNumber), [])
+    assert.equal(agreement.addConfirmation(confirmedBy(OTHERS[0] as Address)), false)
+    assert.equal(agreement.addSignatures(former), false)
+    assert.equal(agreement.addConfirmation(confirmedBy(OWN)), true)
+    assert.equal(agreement.addConfirmation(confirmedBy(OWN)), false)
+    assert.equal(agreement.addSignatures(former), true)
+    for (const history of [agreement.getHistory(9 as DayNumber), agreement.getConfirmedHistory(9 as DayNumber)]) {
       assert.deepEqual(history, [former.record])
     }
   })
@@ -267,14 +269,14 @@ describe('DayAgreement', () => {
     const newest = complete(dayWith(10, 3, [first, second]))
     const peer = createAgreement()
     assert.equal(peer.restore([complete(second), newest]), false)
-    assert.deepEqual(peer.unknownDays(), [1])
+    assert.deepEqual(peer.getUnknownDays(), [1])
     const signer = createAgreement([first])
     assert.equal(signer.restore([complete(second), newest]), true)
-    const earlier = signer.historyFor([newest.record.day], [])
-    assert.equal(peer.takeSignatures(newest, recordsOf(...earlier.map((record) => ({ record })))), true)
+    const earlier = signer.getHistoryForPeer([newest.record.day], [])
+    assert.equal(peer.addSignatures(newest, recordsOf(...earlier.map((record) => ({ record })))), true)
     for (const agreement of [signer, peer]) {
       assert.deepEqual(
-        agreement.recordsBefore(11 as DayNumber)?.map(({ day }) => day),
+        agreement.getHistory(11 as DayNumber)?.map(({ day }) => day),
         [1, 2],
       )
     }
@@ -286,7 +288,7 @@ describe('DayAgreement', () => {
     const agreement = createAgreement()
     assert.equal(agreement.restore(days.map((day) => complete(day))), true)
     const sent = (has: readonly number[]): unknown =>
-      agreement.historyFor([19, 20] as DayNumber[], has as DayNumber[]).map(({ day }) => day)
+      agreement.getHistoryForPeer([19, 20] as DayNumber[], has as DayNumber[]).map(({ day }) => day)
     assert.deepEqual(sent([]), [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12])
     assert.deepEqual(sent([3, 17]), [10, 11, 12])
   })
@@ -296,14 +298,14 @@ describe('DayAgreement', () => {
     const second = complete(dayWith(2, 2))
     const newest = complete(dayWith(10, 3, [former, second]))
     const agreement = createAgreement()
-    assert.equal(agreement.takeSignatures(newest), true)
-    assert.deepEqual([agreement.days(), agreement.unknownDays()], [[], [1, 2]])
-    for (const day of [former, second]) assert.equal(agreement.takeSignatures(day), true)
-    assert.deepEqual(agreement.unknownDays(), [])
-    assert.equal(agreement.takeSignatures(newest), true)
+    assert.equal(agreement.addSignatures(newest), true)
+    assert.deepEqual([agreement.getCompleteDays(), agreement.getUnknownDays()], [[], [1, 2]])
+    for (const day of [former, second]) assert.equal(agreement.addSignatures(day), true)
+    assert.deepEqual(agreement.getUnknownDays(), [])
+    assert.equal(agreement.addSignatures(newest), true)
     assert.equal(agreement.newest?.id, newest.id)
-    assert.equal(agreement.takeSignatures(former), true)
-    assert.deepEqual(agreement.days(), [2, 10, 1])
+    assert.equal(agreement.addSignatures(former), true)
+    assert.deepEqual(agreement.getCompleteDays(), [2, 10, 1])
   })
 
   it('rejects a record whose list of history days differs from the one it was signed with', () => {
@@ -312,9 +314,9 @@ describe('DayAgreement', () => {
     for (const historyDays of [[], [2], [1, 2]] as DayNumber[][]) {
       const agreement = createAgreement()
       assert.equal(agreement.restore([first, second]), true)
-      agreement.takeSignatures({ ...newest, historyDays })
+      agreement.addSignatures({ ...newest, historyDays })
       assert.equal(agreement.get(newest.record.day), undefined)
-      agreement.takeSignatures(newest)
+      agreement.addSignatures(newest)
       assert.deepEqual(agreement.get(newest.record.day)?.historyDays, [1])
     }
   })

@@ -1,19 +1,19 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { DayLedger, type DayTable, type SignedDaysMemory } from '../../src/days/day-ledger.ts'
-import type { StatementsOfRound } from '../../src/days/open-days.ts'
+import { DayLedger, type DayTable, type DaySigningHistory } from '../../src/days/day-ledger.ts'
+import type { RoundStatements } from '../../src/days/open-days.ts'
 import type { RequestHandler, RequestStreams } from '../../src/p2p/sync/request-streams.ts'
-import { type StoredDay, signedDayJson, storedDayJson } from '../../src/protocol/days/day-json.ts'
+import { type StoredDay, toSignedDayJson, toStoredDayJson } from '../../src/protocol/days/day-json.ts'
 import {
   type DayNumber,
   type DayRecordId,
   type UnsignedDay,
-  announcementData,
-  createDay,
+  getAnnouncementDataToSign,
+  createUnsignedDay,
 } from '../../src/protocol/days/day-record.ts'
-import { RECORDS_SIZE_LIMIT } from '../../src/protocol/days/record-size.ts'
+import { MAX_RECORDS_BYTES } from '../../src/protocol/days/record-size.ts'
 import { fromHex, toHex } from '../../src/protocol/hex.ts'
-import { type ConstantsByRound, fixedConstants } from '../../src/protocol/network.ts'
+import { type ConstantsByRound, createFixedConstants } from '../../src/protocol/network.ts'
 import { createSignerSet } from '../../src/protocol/signer-set.ts'
 import type { Round, StatementId } from '../../src/protocol/statement.ts'
 import { defer } from '../helpers/defer.ts'
@@ -33,7 +33,7 @@ const RETIRED = testSigners(7).slice(4)
 const CURVE = createKeyedHashCurve()
 
 /** A node with the records of days, and a table in memory. */
-class DayNode implements DayTable, SignedDaysMemory {
+class DayNode implements DayTable, DaySigningHistory {
   readonly clock: ManualClock
   readonly signer: TestSigner
   readonly log = new RecordingLogger()
@@ -70,11 +70,11 @@ class DayNode implements DayTable, SignedDaysMemory {
         address,
         isRemote: false,
         sign: async ({ digest }) => CURVE.sign(fromHex(digest), privateKey.reveal()),
-        fault: () => undefined,
+        getFailureReason: () => undefined,
         stop: () => undefined,
       },
       table: this,
-      memory: this,
+      signingHistory: this,
       signsFromMs: () => this.signsFromMs,
       constants: this.#constants,
     })
@@ -104,14 +104,14 @@ class DayNode implements DayTable, SignedDaysMemory {
     this.signed.set(day.record.day, day)
   }
 
-  async signedDays(): Promise<readonly Readonly<Record<string, unknown>>[]> {
+  async readSignedDays(): Promise<readonly Readonly<Record<string, unknown>>[]> {
     this.#answer()
-    return Array.from(this.stored.values(), signedDayJson)
+    return Array.from(this.stored.values(), toSignedDayJson)
   }
 
-  async storedDays(days: readonly DayNumber[]): Promise<readonly Readonly<Record<string, unknown>>[]> {
+  async readStoredDays(days: readonly DayNumber[]): Promise<readonly Readonly<Record<string, unknown>>[]> {
     this.#answer()
-    return days.flatMap((day) => this.stored.get(day) ?? []).map(storedDayJson)
+    return days.flatMap((day) => this.stored.get(day) ?? []).map(toStoredDayJson)
   }
 
   async saveDay(day: StoredDay): Promise<void> {
@@ -119,7 +119,7 @@ class DayNode implements DayTable, SignedDaysMemory {
     this.stored.set(day.record.day, day)
   }
 
-  async statementsBetween(from: Round, before: Round): Promise<readonly StatementsOfRound[]> {
+  async readStatementsBetween(from: Round, before: Round): Promise<readonly RoundStatements[]> {
     this.#answer()
     const rounds = Array.from({ length: before - from }, (_, index) => (from + index) as Round)
     const idsOf = (round: Round) => Array.from({ length: this.statementsPerRound }, () => idOf(round))
@@ -137,7 +137,7 @@ function idOf(number: number): StatementId {
   return `0x${number.toString(16).padStart(64, '0')}` as StatementId
 }
 
-const CONSTANTS: ConstantsByRound = fixedConstants({
+const CONSTANTS: ConstantsByRound = createFixedConstants({
   network: 'test-network',
   pairs: ['ETH-USD'],
   source: 'coinbase',
@@ -159,7 +159,7 @@ function signedDay(
   history: readonly UnsignedDay[] = [],
   rounds = [{ pair: 'ETH-USD', round: 1 as Round, ids: [idOf(day)] }],
 ): StoredDay {
-  const unsigned = createDay(
+  const unsigned = createUnsignedDay(
     { network: 'test-network', day: day as DayNumber },
     rounds,
     history.map(({ record }) => record),
@@ -285,7 +285,7 @@ describe('DayLedger', () => {
     for (const node of nodes.slice(0, 2)) node.lacks.add(round)
     await runTo(clock, 1.5)
     assert.deepEqual(nodes.map(daysOf), [[], [], [], []])
-    const [{ reason } = assert.fail('the day is overdue')] = nodes[0]?.ledger.overdue() ?? []
+    const [{ reason } = assert.fail('the day is overdue')] = nodes[0]?.ledger.getOverdueDays() ?? []
     assert.equal(SIGNERS.filter(({ address }) => reason.includes(address)).length, 2)
     assert.match(reason, /gossip-price resync/)
     for (const node of nodes) node.lacks.clear()
@@ -303,16 +303,16 @@ describe('DayLedger', () => {
     const lateRound = FIRST_ROUND + 50
     const announce = async (to: DayNode, id: DayRecordId) => {
       const { address, privateKey } = SIGNERS[3] ?? assert.fail()
-      const { digest } = announcementData('test-network', day, id)
+      const { digest } = getAnnouncementDataToSign('test-network', day, id)
       const signature = toHex(CURVE.sign(fromHex(digest), privateKey.reveal()))
       await to.handler?.(messageOf({ announcements: [{ day, id, signer: address, signature }] }), 'peer')
     }
     const recordOf = async (node: DayNode) => {
-      const statements = await node.statementsBetween(FIRST_ROUND, (FIRST_ROUND + DAY_MS / INTERVAL_MS) as Round)
+      const statements = await node.readStatementsBetween(FIRST_ROUND, (FIRST_ROUND + DAY_MS / INTERVAL_MS) as Round)
       const ids = (round: number) => statements.find((statement) => statement.round === round)?.ids ?? []
       const rounds = Array.from({ length: DAY_MS / INTERVAL_MS }, (_, index) => (FIRST_ROUND + index) as Round)
       const contents = rounds.map((round) => ({ pair: 'ETH-USD', round, ids: ids(round) }))
-      return createDay({ network: 'test-network', day }, contents, []).id
+      return createUnsignedDay({ network: 'test-network', day }, contents, []).id
     }
 
     it('signs the day although one of the three honest tables differs', async (t) => {
@@ -354,13 +354,13 @@ describe('DayLedger', () => {
       await runTo(clock, 2.5)
       assert.deepEqual(nodes.map(daysOf), [[1], [1], [1]], 'only the next day is signed')
       assert.equal(new Set(nodes.map(({ signed }) => signed.get(day)?.id)).size, 2)
-      assert.match(third.ledger.overdue()[0]?.reason ?? '', /signed different records/)
+      assert.match(third.ledger.getOverdueDays()[0]?.reason ?? '', /signed different records/)
     })
   })
 
   it('completes a record that is too large for a message on nodes that were offline', async (t) => {
     const { nodes, clock } = startNodes(t, 3)
-    const statementsPerRound = Math.ceil(RECORDS_SIZE_LIMIT / (DAY_MS / INTERVAL_MS) / JSON.stringify(idOf(1)).length)
+    const statementsPerRound = Math.ceil(MAX_RECORDS_BYTES / (DAY_MS / INTERVAL_MS) / JSON.stringify(idOf(1)).length)
     for (const node of nodes) node.statementsPerRound = statementsPerRound
     await runTo(clock, 1.1)
     const late = new DayNode(clock, SIGNERS[3] ?? assert.fail(), nodes)
@@ -374,7 +374,7 @@ describe('DayLedger', () => {
     const { nodes, clock } = startNodes(t)
     await runTo(clock, 1.5)
     for (const { ledger } of nodes) {
-      assert.deepEqual(Object.keys(ledger.signedDays()[0] ?? {}).toSorted(), [
+      assert.deepEqual(Object.keys(ledger.getSignedDays()[0] ?? {}).toSorted(), [
         'historyDays',
         'id',
         'record',
@@ -400,10 +400,10 @@ describe('DayLedger', () => {
     await runTo(clock, 2.5)
     await node.ledger.stop()
     const ledger = node.start()
-    assert.equal(ledger.signedDays().length, 0)
+    assert.equal(ledger.getSignedDays().length, 0)
     ledger.reload()
     await clock.settle()
-    assert.equal(ledger.signedDays().length, 2)
+    assert.equal(ledger.getSignedDays().length, 2)
   })
 
   it('ignores invalid records in its table', async (t) => {
@@ -419,7 +419,7 @@ describe('DayLedger', () => {
     await runTo(clock, 3.5)
     assert.equal(manipulated.log.at('error').length, 2)
     // Its peers have them.
-    assert.equal(ledger.signedDays().length, 3)
+    assert.equal(ledger.getSignedDays().length, 3)
   })
 
   it('replaces records by former signers that later records do not contain, and signs nothing until then', async (t) => {
@@ -439,7 +439,7 @@ describe('DayLedger', () => {
       [0, 0, 0, 0],
     )
     const [honest, other] = nodes as [DayNode, DayNode]
-    assert.notDeepEqual(honest.ledger.overdue(), [])
+    assert.notDeepEqual(honest.ledger.getOverdueDays(), [])
     assert.match(honest.log.at('error').join(), /gossip-price verify/)
 
     await honest.ledger.stop()
@@ -470,12 +470,12 @@ describe('DayLedger', () => {
       await runTo(clock, 9.6)
       for (const { ledger, stored } of nodes) {
         assert.equal(stored.has(next), isKept)
-        const reason = ledger.overdue().find(({ day }) => day === next)?.reason
+        const reason = ledger.getOverdueDays().find(({ day }) => day === next)?.reason
         assert.equal(reason && /only former signers .*\(2024-12-30\)/.test(reason), !isKept || undefined)
       }
       await runTo(clock, 10.1)
       for (const { ledger } of nodes) {
-        const records = new Map(ledger.signedDays().map(({ record, historyDays }) => [record.day, historyDays]))
+        const records = new Map(ledger.getSignedDays().map(({ record, historyDays }) => [record.day, historyDays]))
         assert.deepEqual([records.has(first), records.get(next)], [isKept, isKept ? [first] : []])
         assert.ok(records.has((FIRST_DAY + 9) as DayNumber))
       }
@@ -500,7 +500,9 @@ describe('DayLedger', () => {
       nodes.map(daysOf),
       nodes.map(() => [0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13]),
     )
-    const [newest] = nodes.map(({ ledger }) => ledger.signedDays().find(({ record }) => record.day === FIRST_DAY + 13))
+    const [newest] = nodes.map(({ ledger }) =>
+      ledger.getSignedDays().find(({ record }) => record.day === FIRST_DAY + 13),
+    )
     assert.deepEqual(
       newest?.historyDays.map((day) => day - FIRST_DAY),
       [0, 1, 2, 3, 4, 5],
@@ -546,7 +548,7 @@ describe('DayLedger', () => {
     const [restored] = nodes as [DayNode]
     restored.signsFromMs = (FIRST_DAY + 1.1) * DAY_MS
     await runTo(clock, 3.5)
-    const [first = assert.fail('the first day is overdue')] = restored.ledger.overdue()
+    const [first = assert.fail('the first day is overdue')] = restored.ledger.getOverdueDays()
     assert.equal(first.day, FIRST_DAY)
     assert.ok(first.reason.includes(restored.signer.address))
     assert.deepEqual(
@@ -583,7 +585,7 @@ describe('DayLedger', () => {
     const { nodes, clock } = startNodes(t)
     for (const node of nodes) node.signsFromMs = (FIRST_DAY + 1.1) * DAY_MS
     await runTo(clock, 7.9)
-    assert.deepEqual(nodes[0]?.ledger.overdue()[0]?.day, FIRST_DAY)
+    assert.deepEqual(nodes[0]?.ledger.getOverdueDays()[0]?.day, FIRST_DAY)
     // Now the first day can no longer be signed.
     await runTo(clock, 8.03)
     assert.deepEqual(
@@ -597,7 +599,7 @@ describe('DayLedger', () => {
     const signers = createSignerSet(
       SIGNERS.map(({ address }) => ({ address, fromRound: undefined, toRound: undefined })),
     )
-    const constants = fixedConstants({ ...CONSTANTS.at(FIRST_ROUND), intervalMs, signers })
+    const constants = createFixedConstants({ ...CONSTANTS.at(FIRST_ROUND), intervalMs, signers })
     const clock = new ManualClock({ wallMs: (FIRST_DAY + 0.5) * DAY_MS })
     const nodes: DayNode[] = []
     for (const signer of SIGNERS) nodes.push(new DayNode(clock, signer, nodes, constants))
@@ -622,7 +624,7 @@ describe('DayLedger', () => {
     const [stranger] = RETIRED as [TestSigner]
     const id = idOf(1) as string as DayRecordId
     const announce = ({ address, privateKey }: TestSigner, day: number): object => {
-      const { digest } = announcementData('test-network', day as DayNumber, id)
+      const { digest } = getAnnouncementDataToSign('test-network', day as DayNumber, id)
       return { day, id, signer: address, signature: toHex(CURVE.sign(fromHex(digest), privateKey.reveal())) }
     }
     const days = Array.from({ length: 100 }, (_, index) => FIRST_DAY + 1 + index)
@@ -640,7 +642,7 @@ describe('DayLedger', () => {
     const { nodes, clock } = startNodes(t, 1)
     const [node] = nodes as [DayNode]
     const send = async (day: StoredDay): Promise<void> => {
-      await node.handler?.(messageOf({ complete: [storedDayJson(day)] }), 'peer')
+      await node.handler?.(messageOf({ complete: [toStoredDayJson(day)] }), 'peer')
       await clock.advance(1_000)
       await clock.settle()
     }
@@ -649,11 +651,11 @@ describe('DayLedger', () => {
     // A day that can still be signed, in two parts.
     const recent = signedDay(FIRST_DAY - 2, RETIRED)
     for (const signer of RETIRED) {
-      const part = signedDayJson(signedDay(FIRST_DAY - 2, [signer]))
+      const part = toSignedDayJson(signedDay(FIRST_DAY - 2, [signer]))
       await node.handler?.(messageOf({ incomplete: [part] }), 'peer')
     }
     await send(recent)
-    assert.deepEqual([daysOf(node), node.ledger.signedDays()], [[], []])
+    assert.deepEqual([daysOf(node), node.ledger.getSignedDays()], [[], []])
     await send(signedDay(FIRST_DAY - 1, SIGNERS.slice(1)))
     assert.deepEqual(daysOf(node), [-1])
   })
@@ -667,7 +669,7 @@ describe('DayLedger', () => {
       { address: others[3]?.address ?? assert.fail(), fromRound: change, toRound: undefined },
       { address: leaving?.address ?? assert.fail(), fromRound: undefined, toRound: (change - 1) as Round },
     ])
-    const constants = fixedConstants({ ...CONSTANTS.at(FIRST_ROUND), signers })
+    const constants = createFixedConstants({ ...CONSTANTS.at(FIRST_ROUND), signers })
     const nodes: DayNode[] = []
     for (const signer of testSigners(5)) nodes.push(new DayNode(clock, signer, nodes, constants))
     defer(t, () => Promise.all(nodes.map(({ ledger }) => ledger.stop())))
@@ -685,7 +687,7 @@ describe('DayLedger', () => {
     const { nodes, clock } = startNodes(t, 2)
     await runTo(clock, 3.5)
     assert.deepEqual(nodes.map(daysOf), [[], []])
-    const overdue = nodes[0]?.ledger.overdue() ?? assert.fail()
+    const overdue = nodes[0]?.ledger.getOverdueDays() ?? assert.fail()
     assert.deepEqual(
       overdue.map(({ day }) => day - FIRST_DAY),
       [0, 1, 2],

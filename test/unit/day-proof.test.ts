@@ -6,14 +6,14 @@ import {
   type DayNumber,
   type RoundContent,
   type SignedDay,
-  hashOfRecord,
-  hashOfRound,
-  pairPath,
+  hashRecordLeaf,
+  hashRoundLeaf,
+  computePairPath,
 } from '../../src/protocol/days/day-record.ts'
 import { fromHex, toHex } from '../../src/protocol/hex.ts'
-import { validSignatures } from '../../src/protocol/members/version-json.ts'
-import { merklePath } from '../../src/protocol/days/merkle-tree.ts'
-import { createSignerSet, parseSigner } from '../../src/protocol/signer-set.ts'
+import { collectValidSignatures } from '../../src/protocol/members/version-json.ts'
+import { computeMerklePath } from '../../src/protocol/days/merkle-tree.ts'
+import { createSignerSet, parseSignerEntry } from '../../src/protocol/signer-set.ts'
 import { type StatementId, listSignatures } from '../../src/protocol/statement.ts'
 import { readRole, signDay } from '../helpers/signed-days.ts'
 import { type TestSigner, alice, bob, carol, dave, round } from '../helpers/statements.ts'
@@ -38,13 +38,13 @@ const history = [old, dayOf(1, FORMER), dayOf(2, FORMER), dayOf(3, FORMER)]
 const newest = dayOf(11, PRESENT, history)
 
 function proofOf(signed: SignedDay, change: Partial<PriceDayProof> = {}): PriceDayProof {
-  const hashes = history.map(({ id }) => hashOfRecord(id))
-  const ofPair = ROUNDS.filter(({ pair }) => pair === 'ETH-USD').map(hashOfRound)
+  const hashes = history.map(({ id }) => hashRecordLeaf(id))
+  const ofPair = ROUNDS.filter(({ pair }) => pair === 'ETH-USD').map(hashRoundLeaf)
   return {
     ids: IDS,
-    path: [...merklePath(ofPair, hashOfRound(ROUND)), ...pairPath(ROUNDS, 'ETH-USD')].map(toHex),
+    path: [...computeMerklePath(ofPair, hashRoundLeaf(ROUND)), ...computePairPath(ROUNDS, 'ETH-USD')].map(toHex),
     record: old.record,
-    historyPath: signed === old ? [] : merklePath(hashes, hashOfRecord(old.id)).map(toHex),
+    historyPath: signed === old ? [] : computeMerklePath(hashes, hashRecordLeaf(old.id)).map(toHex),
     signed: { record: signed.record, signatures: listSignatures(signed.signatures) },
     ...change,
   }
@@ -52,7 +52,7 @@ function proofOf(signed: SignedDay, change: Partial<PriceDayProof> = {}): PriceD
 
 /** @param signers - as in GP_SIGNERS */
 function verify(proof: unknown, signers: readonly string[], id = IDS[1] as StatementId): string {
-  const set = createSignerSet(signers.map((text) => parseSigner(text)).filter((entry) => 'address' in entry))
+  const set = createSignerSet(signers.map((text) => parseSignerEntry(text)).filter((entry) => 'address' in entry))
   const rules = { network: 'test-network', intervalMs: 600_000, at: () => ({ signers: set, minimumSigners: 1 }) }
   return readRole({ id, statement: ROUND }, proof, rules)
 }
@@ -121,7 +121,7 @@ describe('the signatures in a file', () => {
     }
     const invalid = { signer: alice.address, signature: `0x${'11'.repeat(64)}1b` }
     assert.equal(
-      validSignatures(
+      collectValidSignatures(
         curve,
         digest,
         Array.from({ length: 100_000 }, () => invalid),

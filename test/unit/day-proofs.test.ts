@@ -2,10 +2,10 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { InvalidDataError } from '../../src/lib/errors.ts'
 import type { StoredDay } from '../../src/protocol/days/day-json.ts'
-import { type DayNumber, type RoundContent, rootsOfPairs } from '../../src/protocol/days/day-record.ts'
+import { type DayNumber, type RoundContent, computePairRoots } from '../../src/protocol/days/day-record.ts'
 import { createSignerSet } from '../../src/protocol/signer-set.ts'
 import type { StatementId } from '../../src/protocol/statement.ts'
-import { proveDay, provePrice, proveRounds, provingDay } from '../../src/db/read/day-proofs.ts'
+import { proveDay, provePrice, proveRounds, createProvingDay } from '../../src/db/read/day-proofs.ts'
 import { readRole, signDay } from '../helpers/signed-days.ts'
 import { type TestSigner, alice, bob, carol, dave, round, statement } from '../helpers/statements.ts'
 
@@ -29,12 +29,12 @@ function sign(day: number, rounds: readonly RoundContent[], history: readonly St
 /** What a client finds out about a statement of ETH-USD in the round 0; undefined without a proof. */
 function verdict(day: StoredDay, id: StatementId, by = day, history: readonly StoredDay[] = []): string | undefined {
   const price = { id, statement: statement({ round: round(0) }) }
-  const proving = provingDay(
+  const proving = createProvingDay(
     by,
     history.map((each) => each.id),
   )
   const rounds = day.rounds.filter(({ pair }) => pair === 'ETH-USD')
-  const proof = provePrice(price, proveRounds(rounds, rootsOfPairs(day.rounds), proveDay(day.record, proving)))
+  const proof = provePrice(price, proveRounds(rounds, computePairRoots(day.rounds), proveDay(day.record, proving)))
   return proof && readRole(price, proof, RULES)
 }
 
@@ -74,7 +74,7 @@ describe("a proof from a day's record", () => {
     assert.throws(() => verdict(sign(2, [ETHER]), FIRST, newest, history), /does not contain /)
     const rounds = [{ ...ETHER, ids: [FIRST] }]
     assert.throws(
-      () => proveRounds(rounds, rootsOfPairs(day.rounds), proveDay(day.record, provingDay(day, []))),
+      () => proveRounds(rounds, computePairRoots(day.rounds), proveDay(day.record, createProvingDay(day, []))),
       InvalidDataError,
     )
   })

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict'
 import { createHash } from 'node:crypto'
 import { type TestContext, describe, it } from 'node:test'
-import { DayStamper, type NewStamp } from '../../src/days/day-stamper.ts'
+import { DayTimestamper, type VerifiedTimestamp } from '../../src/days/day-stamper.ts'
 import { DAY_MS, HOUR_MS } from '../../src/lib/moment.ts'
 import type { SignedDay } from '../../src/protocol/days/day-record.ts'
 import { toBase64, toHex } from '../../src/protocol/hex.ts'
-import { timeStampRequest } from '../../src/protocol/stamps/time-stamp.ts'
+import { encodeTimestampRequest } from '../../src/protocol/stamps/time-stamp.ts'
 import { defer } from '../helpers/defer.ts'
 import { ManualClock } from '../helpers/manual-clock.ts'
 import { RecordingLogger } from '../helpers/recorders.ts'
@@ -40,20 +40,23 @@ interface Setting {
   readonly trusted: TimeStampAuthority
   /** By how much the clock of the node is behind that of this machine at first. */
   readonly behindMs?: number
-  readonly stamps?: NewStamp[]
+  readonly stamps?: VerifiedTimestamp[]
 }
 
 function createStamper(t: TestContext, { servers, trusted, behindMs = 0, stamps = [] }: Setting) {
   const [clock, logger] = [new ImpatientClock({ wallMs: Date.now() - behindMs }), new RecordingLogger()]
   const node = { days: DAYS.slice(0, 1) as readonly SignedDay[], queries: 0 }
-  const stamper = new DayStamper({
+  const stamper = new DayTimestamper({
     clock,
     logger,
     random: () => 0.5,
     servers: servers.map((url) => new URL(url)),
     roots: [toBase64(trusted.root)],
-    signedDays: () => node.days,
-    table: { stampedDays: async () => (node.queries++, stamps), saveStamp: async (stamp) => void stamps.push(stamp) },
+    getSignedDays: () => node.days,
+    table: {
+      readTimestampedDays: async () => (node.queries++, stamps),
+      saveTimestamp: async (stamp) => void stamps.push(stamp),
+    },
   })
   defer(t, () => stamper.stop())
   return { stamper, clock, logger, node, stamps, stamped: () => stamps.map(({ day }) => day - FIRST) }
@@ -71,8 +74,8 @@ describe('a node with a timestamp server', { skip: WITHOUT_OPENSSL }, () => {
     assert.deepEqual([record, signatures.length], [DAYS[0]?.record, 3])
     const [request = new Uint8Array()] = requests
     const hash = toHex(createHash('sha256').update(text).digest())
-    assert.deepEqual(new Uint8Array(request), timeStampRequest(hash, toHex(request.subarray(-11, -3))))
-    assert.equal(stamper.problem(), undefined)
+    assert.deepEqual(new Uint8Array(request), encodeTimestampRequest(hash, toHex(request.subarray(-11, -3))))
+    assert.equal(stamper.getProblem(), undefined)
     stamper.stop()
     assert.equal(clock.pending, 0)
   })
@@ -101,20 +104,20 @@ describe('a node with a timestamp server', { skip: WITHOUT_OPENSSL }, () => {
       requests++
       return isDown ? void response.writeHead(503).end() : trusted.stamp(request)
     })
-    const last = { day: DAYS[0]?.record.day, text: '', token: '', timeMs: Date.now() - 4 * DAY_MS } as NewStamp
+    const last = { day: DAYS[0]?.record.day, text: '', token: '', timeMs: Date.now() - 4 * DAY_MS } as VerifiedTimestamp
     const setting = { servers: [url], trusted, behindMs: 4 * DAY_MS, stamps: [last] }
     const { stamper, clock, node, stamped, logger } = createStamper(t, setting)
     node.days = DAYS.slice(0, 5)
     for (let halves = 0; halves < 4 * 48; halves++) {
       await stamper.check()
-      if (halves === 3 * 48 - 1) assert.equal(stamper.problem(), undefined)
+      if (halves === 3 * 48 - 1) assert.equal(stamper.getProblem(), undefined)
       clock.compute(HOUR_MS / 2)
     }
     assert.deepEqual([requests, logger.at('warn').length], [4 * 24, 4 * 24])
-    assert.match(stamper.problem() ?? '', /^the last timestamp is from .*HTTP 503.*GP_TIMESTAMPURL/)
+    assert.match(stamper.getProblem() ?? '', /^the last timestamp is from .*HTTP 503.*GP_TIMESTAMPURL/)
     isDown = false
     await stamper.check()
-    assert.deepEqual([stamped(), stamper.problem()], [[0, 1, 2, 3, 4], undefined])
+    assert.deepEqual([stamped(), stamper.getProblem()], [[0, 1, 2, 3, 4], undefined])
   })
 
   it('tries the next server after a pause when one is slow', async (t) => {
@@ -148,7 +151,7 @@ describe('a node with a timestamp server', { skip: WITHOUT_OPENSSL }, () => {
       const { stamper, stamps, logger } = createStamper(t, { ...options, servers, trusted })
       await stamper.check()
       assert.deepEqual(stamps, [])
-      assert.match(stamper.problem() ?? '', reason)
+      assert.match(stamper.getProblem() ?? '', reason)
       assert.match(logger.at('warn').join(), reason)
       assert.doesNotMatch(logger.at('warn').join(), /secret/)
     })

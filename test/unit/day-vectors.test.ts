@@ -4,28 +4,28 @@ import { InvalidDataError } from '../../src/lib/errors.ts'
 import {
   type ListedDay,
   type ListedDays,
-  type PairOfDay,
-  isCompleteDay,
-  isWholeDay,
+  type PairRounds,
+  matchesPricesRoot,
+  hasAllRoundsOfDay,
   verifyDay,
 } from '../../src/protocol/days/verify-day.ts'
-import { readStoredDay, storedDayJson } from '../../src/protocol/days/day-json.ts'
-import { type PriceDayProof, type SignedRecord, verifyRecordIn } from '../../src/protocol/days/day-proof.ts'
+import { parseStoredDay, toStoredDayJson } from '../../src/protocol/days/day-json.ts'
+import { type PriceDayProof, type SignedRecord, verifyRecordInclusion } from '../../src/protocol/days/day-proof.ts'
 import {
   type DayNumber,
   type DayRecord,
   type DayRecordId,
-  announcementData,
-  confirmationData,
-  createDay,
-  hasRecord,
-  hashOfRecord,
-  hashOfRound,
+  getAnnouncementDataToSign,
+  getConfirmationDataToSign,
+  createUnsignedDay,
+  inferRecordExists,
+  hashRecordLeaf,
+  hashRoundLeaf,
 } from '../../src/protocol/days/day-record.ts'
 import { type Hex, toHex } from '../../src/protocol/hex.ts'
-import { createSignerSet, parseSigner } from '../../src/protocol/signer-set.ts'
+import { createSignerSet, parseSignerEntry } from '../../src/protocol/signer-set.ts'
 import type { StatementId } from '../../src/protocol/statement.ts'
-import { readSignatures } from '../../src/protocol/members/version-json.ts'
+import { parseAndVerifySignatures } from '../../src/protocol/members/version-json.ts'
 import { textOf } from '../helpers/documents.ts'
 import { readCountedRecord, readRole } from '../helpers/signed-days.ts'
 import { round, testCurve } from '../helpers/statements.ts'
@@ -76,7 +76,7 @@ interface Vectors {
     readonly cases: readonly {
       readonly what: string
       readonly prices: Hex
-      readonly pairs: readonly PairOfDay[]
+      readonly pairs: readonly PairRounds[]
       readonly complete: boolean
     }[]
   }
@@ -84,7 +84,9 @@ interface Vectors {
 
 const vectors = JSON.parse(textOf('test/vectors/signed-days.json')) as Vectors
 const { network, proof } = vectors
-const signers = createSignerSet(vectors.signers.map((text) => parseSigner(text)).filter((entry) => 'address' in entry))
+const signers = createSignerSet(
+  vectors.signers.map((text) => parseSignerEntry(text)).filter((entry) => 'address' in entry),
+)
 const rules = {
   network,
   intervalMs: vectors.interval,
@@ -92,35 +94,35 @@ const rules = {
 }
 
 describe('test/vectors/signed-days.json', () => {
-  const days = vectors.days.map((json) => readStoredDay(testCurve, json, network))
+  const days = vectors.days.map((json) => parseStoredDay(testCurve, json, network))
 
   it('contains the records that this implementation computes', () => {
     for (const [index, day] of days.entries()) {
       const history = days.map((each) => each.record).filter((each) => day.historyDays.includes(each.day))
-      const { id, record, historyDays } = createDay(day.record, day.rounds, history)
+      const { id, record, historyDays } = createUnsignedDay(day.record, day.rounds, history)
       const { signatures, rounds } = day
-      assert.deepEqual({ id, ...storedDayJson({ id, record, historyDays, signatures, rounds }) }, vectors.days[index])
+      assert.deepEqual({ id, ...toStoredDayJson({ id, record, historyDays, signatures, rounds }) }, vectors.days[index])
     }
     const [first = assert.fail('there is a day')] = days
-    assert.equal(toHex(hashOfRound(first.rounds[0] ?? assert.fail('it has a round'))), vectors.leaves.round)
-    assert.equal(toHex(hashOfRecord(first.id)), vectors.leaves.record)
+    assert.equal(toHex(hashRoundLeaf(first.rounds[0] ?? assert.fail('it has a round'))), vectors.leaves.round)
+    assert.equal(toHex(hashRecordLeaf(first.id)), vectors.leaves.record)
   })
 
   for (const [what, dataOf] of [
-    ['announcement', announcementData],
-    ['confirmation', confirmationData],
+    ['announcement', getAnnouncementDataToSign],
+    ['confirmation', getConfirmationDataToSign],
   ] as const) {
     it(`contains a signed ${what}`, () => {
       const { day, record, digest, ...signature } = vectors[what]
       assert.equal(dataOf(network, day, record).digest, digest)
-      assert.ok(readSignatures(testCurve, digest, [signature]) instanceof Map)
+      assert.ok(parseAndVerifySignatures(testCurve, digest, [signature]) instanceof Map)
     })
   }
 
   for (const { what, day, before, after, result } of vectors.gaps.cases) {
     it(`contains a day whose record is ${result} by ${what}`, () => {
       const found = { none: false, signed: true, unknown: undefined }[result]
-      assert.equal(hasRecord(day, before, after), found)
+      assert.equal(inferRecordExists(day, before, after), found)
     })
   }
 
@@ -146,7 +148,7 @@ describe('test/vectors/signed-days.json', () => {
 
   for (const { what, prices, pairs, complete } of vectors.completeness.cases) {
     it(`contains a day that is ${complete ? '' : 'not '}complete with ${what}`, () => {
-      assert.equal(isCompleteDay(prices, pairs), complete)
+      assert.equal(matchesPricesRoot(prices, pairs), complete)
     })
   }
 
@@ -154,9 +156,9 @@ describe('test/vectors/signed-days.json', () => {
   /** How many prices a day of the answer has; undefined if they are a part of those that were signed. */
   async function countPrices(listed: ListedDay): Promise<number | undefined> {
     const signed = readCountedRecord(answer.signed[listed.signedBy], rules)
-    const ofDay = verifyRecordIn(signed, listed)
+    const ofDay = verifyRecordInclusion(signed, listed)
     const { length } = await verifyDay(ofDay, listed, { pair })
-    return isWholeDay(ofDay.day, listed.rounds, rules) ? length : undefined
+    return hasAllRoundsOfDay(ofDay.day, listed.rounds, rules) ? length : undefined
   }
 
   it('contains a response with the rounds of signed days', async () => {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { DatabaseError } from 'pg'
-import { asUnavailable } from '../../src/db/connection/database-fault.ts'
+import { toUnavailableError } from '../../src/db/connection/database-fault.ts'
 import { describeDatabase } from '../../src/db/connection/database-target.ts'
 import { isRowError } from '../../src/db/write/row-errors.ts'
 
@@ -101,7 +101,7 @@ describe('a database or connection error', () => {
   ]
   for (const [what, error, code, message] of CASES) {
     it(`is reported with its remedy: ${what}`, () => {
-      const unavailable = asUnavailable(error, DATABASE)
+      const unavailable = toUnavailableError(error, DATABASE)
       assert.equal(unavailable.code, code)
       assert.match(unavailable.message, message)
       assert.equal(unavailable.cause, error)
@@ -109,8 +109,8 @@ describe('a database or connection error', () => {
   }
 
   it('is not wrapped twice', () => {
-    const once = asUnavailable(databaseError('3D000'), DATABASE)
-    assert.equal(asUnavailable(once, DATABASE), once)
+    const once = toUnavailableError(databaseError('3D000'), DATABASE)
+    assert.equal(toUnavailableError(once, DATABASE), once)
   })
 
   it('is attributed to a row only for SQLSTATE classes 22 and 23, unless a trigger raised it', () => {

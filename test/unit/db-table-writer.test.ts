@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { RELEASE_DELAY_MS } from '../../src/core/consensus/pending-rows.ts'
 import { TableUnavailableError } from '../../src/core/consensus/price-rows.ts'
-import { BATCH_SIZE, QUESTION_INTERVAL_MS, TableWriter } from '../../src/core/table-writer.ts'
+import { BATCH_SIZE, POLL_INTERVAL_MS, TableWriter } from '../../src/core/table-writer.ts'
 import { DAY_MS } from '../../src/lib/moment.ts'
 import type { StatementId } from '../../src/protocol/statement.ts'
 import { priceRow } from '../helpers/price-rows.ts'
@@ -21,14 +21,14 @@ describe('a table writer', () => {
     const { writer, table, clock, outcomes, counters } = createTestWriter()
     writer.start()
     for (const row of [first, second, first]) writer.enqueue(row)
-    assert.equal(writer.depth(), 2)
+    assert.equal(writer.countWaiting(), 2)
     await clock.advance(200)
     assert.deepEqual(table.writes, [idsOf([first, second])])
     assert.deepEqual(outcomes, [
       [first.attestation.id, { kind: 'written' }],
       [second.attestation.id, { kind: 'written' }],
     ])
-    assert.equal(writer.depth(), 0)
+    assert.equal(writer.countWaiting(), 0)
     assert.equal(counters.count('gp_rows_total', { outcome: 'written' }), 2)
   })
 
@@ -48,16 +48,16 @@ describe('a table writer', () => {
 
   it('reports the age of a pending row from an earlier process', async () => {
     const { writer, clock } = createTestWriter()
-    assert.equal(writer.oldestMs(), undefined)
+    assert.equal(writer.getOldestWaitMs(), undefined)
     await clock.advance(MINUTE_MS)
     const { wallMs } = clock.now()
     writer.enqueue({ ...first, lastSignedAtMs: wallMs - 30_000 })
-    assert.equal(writer.oldestMs(), 0)
+    assert.equal(writer.getOldestWaitMs(), 0)
     writer.enqueue({ ...second, lastSignedAtMs: wallMs - 60 * MINUTE_MS })
     // A clock that was set back gives no row a negative age.
     writer.enqueue({ ...third, lastSignedAtMs: wallMs + MINUTE_MS })
     await clock.advance(MINUTE_MS)
-    assert.equal(writer.oldestMs(), 61 * MINUTE_MS)
+    assert.equal(writer.getOldestWaitMs(), 61 * MINUTE_MS)
   })
 
   it('writes at most one batch at a time, in the order in which rows arrived', async () => {
@@ -101,7 +101,7 @@ describe('a table writer', () => {
     assert.equal(logger.at('warn').length, 1)
     table.fault = undefined
     await clock.advance(MINUTE_MS)
-    assert.equal(writer.fault(), undefined)
+    assert.equal(writer.getProblem(), undefined)
     assert.deepEqual(table.writes, [])
   })
 
@@ -115,7 +115,7 @@ describe('a table writer', () => {
     await clock.advance(200)
     writer.enqueue(second)
     writer.enqueue(first)
-    assert.equal(writer.depth(), 2)
+    assert.equal(writer.countWaiting(), 2)
     gate.resolve()
     await clock.advance(200)
     assert.deepEqual(table.writes, [idsOf([first]), idsOf([second])])
@@ -153,7 +153,7 @@ describe('a table writer', () => {
     writer.start()
     for (const row of [first, second]) writer.enqueue(row)
     await clock.advance(200)
-    assert.equal(writer.depth(), 0)
+    assert.equal(writer.countWaiting(), 0)
     assert.equal(logger.at('error').length, 2)
   })
 })
@@ -215,7 +215,7 @@ describe('while the table is unavailable', () => {
     writer.enqueue(first)
     await clock.advance(MINUTE_MS / 2)
     assert.match(logger.at('warn').join('\n'), /^The database is away\. .*$/)
-    assert.equal(writer.fault(), 'The database is away.')
+    assert.equal(writer.getProblem(), 'The database is away.')
     await clock.advance(5 * MINUTE_MS)
     const reminders = logger.at('warn').length - 1
     assert.ok(reminders >= 4 && reminders <= 5, `${reminders} reminders in five minutes`)
@@ -224,7 +224,7 @@ describe('while the table is unavailable', () => {
     table.fault = undefined
     await clock.advance(15_000)
     assert.equal(logger.at('info').length, 1)
-    assert.equal(writer.fault(), undefined)
+    assert.equal(writer.getProblem(), undefined)
   })
 
   it('a different error is logged without delay', async () => {
@@ -276,7 +276,7 @@ describe('stop', () => {
     assert.equal(stopped, false)
     gate.resolve()
     await stopping
-    assert.equal(writer.depth(), 0)
+    assert.equal(writer.countWaiting(), 0)
   })
 
   it('waits three seconds for an unresponsive table, and ignores a later response', async () => {
@@ -343,7 +343,7 @@ it('a table with a different round length stops the writer, and is reported once
   assert.deepEqual(fatal, [table.fault])
   assert.equal(table.asked, 1)
   assert.deepEqual(outcomes, [])
-  assert.equal(writer.fault(), 'The interval is another one.')
+  assert.equal(writer.getProblem(), 'The interval is another one.')
   assert.equal(logger.at('error').length, 1)
   await writer.stop()
   assert.equal(clock.pending, 0)
@@ -354,9 +354,9 @@ it('each row is reported once, even in the largest networks', async () => {
   // Three rounds of 64 pairs and signers.
   for (let index = 0; index < 3 * 64 * 64; index++) table.committed.add(`0x${index}` as StatementId)
   writer.start()
-  await clock.advance(QUESTION_INTERVAL_MS - 1)
+  await clock.advance(POLL_INTERVAL_MS - 1)
   const asked = table.reads.length
-  await clock.advance(QUESTION_INTERVAL_MS)
+  await clock.advance(POLL_INTERVAL_MS)
   assert.ok(table.reads.length > asked)
   const reported = events.flatMap((event) => (event.kind === 'committed' ? event.rows.length : []))
   assert.deepEqual(reported, [table.committed.size])

@@ -97,7 +97,7 @@ describe('a row that other nodes should write first', () => {
     await clock.advance(60_000)
     assert.deepEqual(outcomes, [[first.attestation.id, { kind: 'present' }]])
     assert.equal(table.writes.length, 1)
-    assert.equal(writer.fault(), undefined)
+    assert.equal(writer.getProblem(), undefined)
   })
 })
 
@@ -116,7 +116,7 @@ describe('after an outage', () => {
     while (reads.length === readsBefore) await clock.advance(1)
     await clock.advance(WRITE_DELAY_MS)
     assert.deepEqual(writes, [idsOf([first])])
-    assert.equal(writer.fault(), undefined)
+    assert.equal(writer.getProblem(), undefined)
     await clock.advance(2 * STAGGER_MS - WRITE_DELAY_MS)
     assert.equal(writes.length, 1)
     await clock.advance(WRITE_DELAY_MS)
@@ -133,7 +133,7 @@ describe('after an outage', () => {
     const readsBefore = table.reads.length
     while (table.reads.length === readsBefore) await clock.advance(1)
     await writer.stop()
-    assert.equal(writer.depth(), 0)
+    assert.equal(writer.countWaiting(), 0)
   })
 })
 

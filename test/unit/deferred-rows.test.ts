@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { PriceRow } from '../../src/core/consensus/price-rows.ts'
 import { RETRY_INTERVAL_MS, SAMPLE_SIZE } from '../../src/core/deferred-rows.ts'
-import { DEFERRED_LIMIT, QUESTION_INTERVAL_MS } from '../../src/core/table-writer.ts'
+import { MAX_DEFERRED_ROWS, POLL_INTERVAL_MS } from '../../src/core/table-writer.ts'
 import type { StatementId } from '../../src/protocol/statement.ts'
 import { priceRow } from '../helpers/price-rows.ts'
 import { INTERVAL_MS, OBSERVED_AT, round } from '../helpers/statements.ts'
@@ -43,14 +43,14 @@ describe('a row that the table rejects for a fixable reason', () => {
     writer.enqueue(good)
     await clock.advance(150_000)
     assert.deepEqual(outcomes, [[good.attestation.id, { kind: 'written' }]])
-    assert.deepEqual([writer.fault(), writer.depth(), writer.oldestMs()], [REASON, 1, 151_000])
-    assert.notEqual(writer.outageMs(), undefined)
+    assert.deepEqual([writer.getProblem(), writer.countWaiting(), writer.getOldestWaitMs()], [REASON, 1, 151_000])
+    assert.notEqual(writer.getOutageMs(), undefined)
     assert.deepEqual(logger.at('warn'), [REASON, REASON, REASON], 'one reminder a minute')
 
     table.outcomes.clear()
     await clock.advance(RETRY_INTERVAL_MS)
     assert.ok(table.committed.has(bad.attestation.id))
-    assert.deepEqual([writer.fault(), writer.depth(), writer.outageMs()], [undefined, 0, undefined])
+    assert.deepEqual([writer.getProblem(), writer.countWaiting(), writer.getOutageMs()], [undefined, 0, undefined])
   })
 
   it('counts as missing, so that its day is not signed without it', async () => {
@@ -62,7 +62,7 @@ describe('a row that the table rejects for a fixable reason', () => {
     const { writer, table } = await startRejecting([bad])
     table.committed.add(bad.attestation.id)
     assert.equal(await writer.countMissing(ALL_ROUNDS), 0)
-    assert.equal(writer.fault(), undefined)
+    assert.equal(writer.getProblem(), undefined)
   })
 
   it('is retried in small samples, and a backlog is written right after the repair', async () => {
@@ -73,14 +73,14 @@ describe('a row that the table rejects for a fixable reason', () => {
     assert.deepEqual(table.writes.flat(), idsOf(rows.slice(0, 3 * SAMPLE_SIZE)))
     table.outcomes.clear()
     await clock.advance(RETRY_INTERVAL_MS)
-    assert.deepEqual([table.committed.size, writer.depth()], [500, 0])
+    assert.deepEqual([table.committed.size, writer.countWaiting()], [500, 0])
   })
 
   it('is written after its repair even if earlier rows are still rejected', async () => {
     const { writer, table, clock } = await startRejecting([...createRows(3 * SAMPLE_SIZE), bad])
     table.outcomes.delete(bad.attestation.id)
     await clock.advance(4 * RETRY_INTERVAL_MS)
-    assert.deepEqual([[...table.committed], writer.depth()], [[bad.attestation.id], 3 * SAMPLE_SIZE])
+    assert.deepEqual([[...table.committed], writer.countWaiting()], [[bad.attestation.id], 3 * SAMPLE_SIZE])
   })
 
   it('does not prevent lost rows from being restored', async () => {
@@ -88,7 +88,7 @@ describe('a row that the table rejects for a fixable reason', () => {
     const lost = createRow(500)
     store.written.set(lost.attestation.id, lost)
     table.server = '0x02'
-    await clock.advance(QUESTION_INTERVAL_MS + 1_000)
+    await clock.advance(POLL_INTERVAL_MS + 1_000)
     assert.deepEqual([...table.committed], [lost.attestation.id])
   })
 
@@ -104,17 +104,17 @@ describe("a rejected row from a peer's history", () => {
     const node = await startRejecting([])
     reject(node, [bad])
     assert.deepEqual([...(await node.writer.write([bad, good])).keys()], [good.attestation.id])
-    assert.equal(node.writer.fault(), REASON)
+    assert.equal(node.writer.getProblem(), REASON)
     node.table.outcomes.clear()
     await node.clock.advance(RETRY_INTERVAL_MS + 1_000)
     assert.ok(node.table.committed.has(bad.attestation.id))
   })
 
   it('causes an error when too many rows are already deferred', async () => {
-    const node = await startRejecting(createRows(DEFERRED_LIMIT))
+    const node = await startRejecting(createRows(MAX_DEFERRED_ROWS))
     reject(node, [bad])
     await assert.rejects(node.writer.write([bad]), { name: 'TableUnavailableError', message: REASON })
-    assert.equal(node.writer.depth(), DEFERRED_LIMIT)
+    assert.equal(node.writer.countWaiting(), MAX_DEFERRED_ROWS)
   })
 
   it('causes an error if the writer is not running, as in resync', async () => {

@@ -3,7 +3,12 @@ import { describe, test } from 'node:test'
 import { DAY_MS } from '../../src/lib/moment.ts'
 import type { ProposedVersion } from '../../src/members/next-version.ts'
 import type { Approval } from '../../src/protocol/members/approval.ts'
-import { type NetworkChange, changeId, changeIdOf, changeOf } from '../../src/protocol/members/network-version.ts'
+import {
+  type NetworkChange,
+  getChangeId,
+  getVersionChangeId,
+  getVersionChange,
+} from '../../src/protocol/members/network-version.ts'
 import type { SignedVersion } from '../../src/protocol/members/version-chain.ts'
 import {
   type Pending,
@@ -19,8 +24,8 @@ import {
 import { type TestSigner, alice, bob, carol, dave } from '../helpers/statements.ts'
 import { nextVersion } from '../helpers/version-chains.ts'
 
-const CHANGE = { ...changeOf(FIRST.version), deviation: 1 }
-const OTHER = { ...changeOf(FIRST.version), deviation: 2 }
+const CHANGE = { ...getVersionChange(FIRST.version), deviation: 1 }
+const OTHER = { ...getVersionChange(FIRST.version), deviation: 2 }
 const ROUNDS_LIMIT = 20
 
 function approvalOf(member: TestSigner, { approvals }: Pending): Approval | undefined {
@@ -105,7 +110,9 @@ async function assertTakesEffect(
     const tips = HONEST.map((member) => network.ledgerOf(member).chain.at(-1) ?? assert.fail())
     return tips.every(
       ({ id, version }) =>
-        id === tips[0]?.id && changeIdOf(version) === changeId(change) && version.firstRound <= network.round,
+        id === tips[0]?.id &&
+        getVersionChangeId(version) === getChangeId(change) &&
+        version.firstRound <= network.round,
     )
   }
   for (let elapsedMs = 0; elapsedMs < ROUNDS_LIMIT * ROUND_MS && !isInEffect(); elapsedMs += 1_000) {
@@ -232,8 +239,8 @@ describe('one dishonest member of four is removed within 20 rounds', () => {
     // He stops as soon as a member approves, so that no later message carries the approval along.
     await network.ledgerOf(bob).approve(REMOVAL)
     await network.clock.advance(2_000)
-    const { pending } = await network.ledgerOf(carol).membership()
-    assert.deepEqual(pending.find(({ id }) => id === changeId(REMOVAL))?.approvedBy, [bob.address])
+    const { pending } = await network.ledgerOf(carol).getMembership()
+    assert.deepEqual(pending.find(({ id }) => id === getChangeId(REMOVAL))?.approvedBy, [bob.address])
     await network.approve(REMOVAL, alice, carol)
     await assertTakesEffect(network, REMOVAL)
   })
@@ -278,11 +285,11 @@ describe('when two nodes have signed different changes and the fourth member is 
     await network.isolate()
     await network.approve(REMOVAL, ...HONEST)
     for (const member of HONEST) {
-      const { pending } = await network.ledgerOf(member).membership()
+      const { pending } = await network.ledgerOf(member).getMembership()
       const claims = pending
         .filter(({ claimedBy }) => claimedBy?.length)
         .map(({ id, comesFirst, claimedBy }) => [id, comesFirst, claimedBy])
-      assert.deepEqual(claims, [[changeId(OTHER), true, [bob.address]]])
+      assert.deepEqual(claims, [[getChangeId(OTHER), true, [bob.address]]])
     }
   })
 })
@@ -290,10 +297,10 @@ describe('when two nodes have signed different changes and the fourth member is 
 test('a change does not come first just because a member claims to have signed it', async () => {
   const network = new AttackedLedgers()
   await network.approve(REMOVAL, alice)
-  const lie = approveAsDave(await currentAttempt(network, alice), { signedNumber: 7, signedChange: changeId(OTHER) })
+  const lie = approveAsDave(await currentAttempt(network, alice), { signedNumber: 7, signedChange: getChangeId(OTHER) })
   await network.send(alice, { changes: [OTHER], approvals: [lie] })
-  const { pending } = await network.ledgerOf(alice).membership()
-  const claimed = pending.find(({ id }) => id === changeId(OTHER))
+  const { pending } = await network.ledgerOf(alice).getMembership()
+  const claimed = pending.find(({ id }) => id === getChangeId(OTHER))
   assert.deepEqual([claimed?.comesFirst, claimed?.claimedBy], [false, [dave.address]])
   await network.approve(REMOVAL, bob, carol)
   await assertTakesEffect(network, REMOVAL)

@@ -3,14 +3,14 @@ import { hash } from 'node:crypto'
 import { describe, it } from 'node:test'
 import { type Hex, type TypedData, hashStruct, hashTypedData, keccak256, recoverAddress, toHex } from 'viem'
 import { IGNORE_CODES, REJECT_SEVERITIES } from '../../src/core/gossip/validation-result.ts'
-import { readAttestations } from '../../src/core/gossip/price-message.ts'
+import { parsePriceMessage } from '../../src/core/gossip/price-message.ts'
 import { isErr } from '../../src/lib/result.ts'
-import { RefusalMessage, shapeRefusal } from '../../src/p2p/notices/refusal-message.ts'
-import { StatusMessage, shapeStatus } from '../../src/p2p/notices/status-message.ts'
-import { fillIn } from '../../src/exchanges/exchange-answer.ts'
+import { RefusalMessage, parseRefusal } from '../../src/p2p/notices/refusal-message.ts'
+import { StatusMessage, parseStatus } from '../../src/p2p/notices/status-message.ts'
+import { fillTemplate } from '../../src/exchanges/exchange-answer.ts'
 import { EXCHANGES } from '../../src/exchanges/exchanges.ts'
 import { fromHex } from '../../src/protocol/hex.ts'
-import { refusalData, statementId, statusData } from '../../src/protocol/typed-data.ts'
+import { getRefusalDataToSign, computeStatementId, getStatusDataToSign } from '../../src/protocol/typed-data.ts'
 import { Document, textOf, unquoted } from '../helpers/documents.ts'
 
 interface MessageVector {
@@ -37,17 +37,17 @@ const rules = { network: 'vectors', intervalMs: 600_000, maximumSigners: 16 }
 /** The digest of a message as decoded by this implementation. */
 const DIGESTS: Readonly<Record<MessageVector['kind'], (bytes: Uint8Array) => string>> = {
   price: (bytes) => {
-    const read = readAttestations(bytes, rules)
-    return isErr(read) ? read.error : statementId(read[0]?.statement ?? assert.fail('there is a statement'))
+    const read = parsePriceMessage(bytes, rules)
+    return isErr(read) ? read.error : computeStatementId(read[0]?.statement ?? assert.fail('there is a statement'))
   },
   status: (bytes) => {
-    const read = shapeStatus(StatusMessage.decode(bytes))
-    return isErr(read) ? read.error : statusData(read.status).digest
+    const read = parseStatus(StatusMessage.decode(bytes))
+    return isErr(read) ? read.error : getStatusDataToSign(read.status).digest
   },
   refusal: (bytes) => {
     const [wire = assert.fail('there is a refusal')] = RefusalMessage.decode(bytes).refusals
-    const read = shapeRefusal(wire, rules)
-    return 'refusal' in read ? refusalData(read.refusal).digest : JSON.stringify(read)
+    const read = parseRefusal(wire, rules)
+    return 'refusal' in read ? getRefusalDataToSign(read.refusal).digest : JSON.stringify(read)
   },
 }
 
@@ -82,7 +82,7 @@ describe('docs/protocol.md', () => {
 
   it('lists every exchange, with its request', () => {
     for (const [name, exchange] of Object.entries(EXCHANGES)) {
-      const request = `\`${fillIn(exchange.url, 'ETH-USD', exchange)}\``
+      const request = `\`${fillTemplate(exchange.url, 'ETH-USD', exchange)}\``
       assert.ok(protocol.text.includes(`| [\`${name}\`](`) && protocol.text.includes(request), `${name}: ${request}`)
     }
   })

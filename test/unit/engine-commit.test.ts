@@ -114,7 +114,7 @@ describe('the commit of a statement with a quorum', () => {
     await node.until(COLLECT_END_MS + 3 * INTERVAL_MS)
     assert.equal(node.commits().length, 1)
     assert.equal(node.engine.pool.get(id)?.phase, 'closed')
-    assert.equal(node.engine.nextDelayMs(node.clock.now()), undefined)
+    assert.equal(node.engine.getNextTickDelayMs(node.clock.now()), undefined)
   })
 
   it('waits for the quiet period even if it ends after the collect window', async () => {
@@ -125,7 +125,7 @@ describe('the commit of a statement with a quorum', () => {
     await node.until(2 * intervalMs - 1)
     node.receive(attest(observed, alice, carol))
     await node.until(2 * intervalMs)
-    assert.equal(node.engine.pool.notAdded(attest(observed).id, observed, node.clock.now()), 'stale')
+    assert.equal(node.engine.pool.findNotAddedReason(attest(observed).id, observed, node.clock.now()), 'stale')
     node.receive(attest(observed, alice, dave))
     await node.until(2 * intervalMs - 1 + QUIET_MS - 1)
     assert.deepEqual(node.commits(), [])
@@ -134,7 +134,7 @@ describe('the commit of a statement with a quorum', () => {
     assert.deepEqual(commit?.row.attestation, attest(observed, alice, bob, carol))
     node.settle(attest(observed).id)
     assert.equal(node.engine.pool.get(attest(observed).id)?.phase, undefined)
-    assert.equal(node.engine.nextDelayMs(node.clock.now()), undefined)
+    assert.equal(node.engine.getNextTickDelayMs(node.clock.now()), undefined)
   })
 })
 
@@ -153,8 +153,8 @@ describe('write outcome', () => {
       await node.until(QUIET_MS)
       node.settle(id, outcome)
       assert.equal(node.moves(id).at(-1), `${phase}@30000`)
-      assert.equal(node.engine.pool.census()[phase], 1)
-      assert.equal(node.engine.pool.notAdded(id, proposed, node.clock.now()), 'settled')
+      assert.equal(node.engine.pool.countByPhase()[phase], 1)
+      assert.equal(node.engine.pool.findNotAddedReason(id, proposed, node.clock.now()), 'settled')
 
       await node.until(COLLECT_END_MS - 1)
       node.receive(attest(proposed, alice, bob, carol, dave), { reemit: true })
@@ -162,13 +162,13 @@ describe('write outcome', () => {
       await node.until(COLLECT_END_MS)
       assert.equal(node.engine.pool.get(id)?.phase, undefined)
 
-      assert.equal(node.engine.pool.notAdded(id, proposed, node.clock.now()), 'stale')
+      assert.equal(node.engine.pool.findNotAddedReason(id, proposed, node.clock.now()), 'stale')
       node.receive(quorum, { reemit: true })
       node.handle({ kind: 'restored', attestation: quorum })
       assert.equal(node.engine.pool.get(id)?.phase, undefined)
       assert.equal(node.commits().length, 1)
       assert.deepEqual(node.published(id), [])
-      assert.equal(node.engine.nextDelayMs(node.clock.now()), undefined)
+      assert.equal(node.engine.getNextTickDelayMs(node.clock.now()), undefined)
     })
   }
 
@@ -203,6 +203,6 @@ describe('write outcome', () => {
     node.clock.jumpWall(-INTERVAL_MS)
     node.settle(id)
     assert.equal(node.engine.pool.get(id)?.phase, undefined)
-    assert.equal(node.engine.nextDelayMs(node.clock.now()), undefined)
+    assert.equal(node.engine.getNextTickDelayMs(node.clock.now()), undefined)
   })
 })

@@ -57,7 +57,7 @@ describe('a statement with a quorum', () => {
       driver.handle({ kind: 'received', attestation, reemit: false })
     }
     await clock.advance(0)
-    assert.equal(store.waiting().length, 3)
+    assert.equal(store.loadWaiting().length, 3)
     assert.equal(store.writes.length, 1)
   })
 
@@ -66,10 +66,10 @@ describe('a statement with a quorum', () => {
       const { receive, settle, clock, store } = createDriver(constants([bob, carol, dave]))
       await receive(quorum)
       await clock.advance(QUIET_MS)
-      assert.equal(store.waiting().length, 1)
+      assert.equal(store.loadWaiting().length, 1)
       settle(quorum.id, { kind })
       await clock.advance(RELEASE_DELAY_MS)
-      assert.deepEqual(store.waiting(), [])
+      assert.deepEqual(store.loadWaiting(), [])
     })
   }
 
@@ -96,7 +96,7 @@ describe('a statement with a quorum', () => {
     await driver.stop()
     settle(quorum.id, { kind: 'written' })
     pendingRows.stop()
-    assert.deepEqual(store.waiting(), [])
+    assert.deepEqual(store.loadWaiting(), [])
   })
 
   it('is published and committed when writing to the disk fails, and the error is logged', async () => {
@@ -117,10 +117,10 @@ describe('a restarted driver', () => {
       assert.deepEqual(rows, [])
       await clock.advance(1)
       assert.deepEqual(rows, [{ attestation: quorum, lastSignedAtMs: 1 }])
-      assert.equal(store.waiting().length, 1)
+      assert.equal(store.loadWaiting().length, 1)
       settle(quorum.id, { kind: 'written' })
       await clock.advance(RELEASE_DELAY_MS)
-      assert.deepEqual(store.waiting(), [])
+      assert.deepEqual(store.loadWaiting(), [])
       assert.deepEqual(published, [])
       assert.equal(counters.count('gp_outbox_restored_total'), 1)
     })
@@ -133,7 +133,8 @@ describe('a restarted driver', () => {
       const second = createDriver(SIGNERS)
       for (const write of first.memory.writes) second.memory.record(write)
       second.republish()
-      if (isInTable) second.driver.noteRows({ kind: 'committed', rows: [{ id: quorum.id, attestation: undefined }] })
+      if (isInTable)
+        second.driver.handleTableEvent({ kind: 'committed', rows: [{ id: quorum.id, attestation: undefined }] })
       await second.clock.advance(2 * INTERVAL_MS)
       assert.equal(second.logger.at('warn').length, isInTable ? 0 : 1)
     }
@@ -173,7 +174,7 @@ describe('a restarted driver', () => {
       const { clock, rows, store, logger } = restart({ rules: { ...SIGNERS, ...changed } })
       await clock.advance(QUIET_MS)
       assert.deepEqual(rows, [])
-      assert.equal(store.waiting().length, 1)
+      assert.equal(store.loadWaiting().length, 1)
       const [warning, ...more] = logger.at('warn')
       assert.deepEqual(more, [])
       assert.ok(warning?.includes(variable), warning)

@@ -33,7 +33,7 @@ describe('engine driver', () => {
 
   it('logs that it proposes nothing when the signing history cannot be read', async () => {
     const { driver, clock, memory, published, logger } = createDriver()
-    memory.signedIn = () => assert.fail('disk I/O error')
+    memory.findSignedInSlot = () => assert.fail('disk I/O error')
     await driver.propose(observe('3000', clock))
     assert.deepEqual([published, logger.at('error').length], [[], 1])
   })
@@ -48,7 +48,7 @@ describe('engine driver', () => {
       await proposing
     }
     for (const round of [0, 12, 13, 14, 15, 0, 1, 2, 12]) await proposeInRound(round)
-    const signedRounds = memory.since(statement().network, firstRound).map(({ statement: { round } }) => round)
+    const signedRounds = memory.loadSince(statement().network, firstRound).map(({ statement: { round } }) => round)
     assert.deepEqual(
       signedRounds.map((round) => round - firstRound),
       [0, 12, 13, 14, 15, 1, 2],
@@ -63,7 +63,7 @@ describe('engine driver', () => {
       const proposing = driver.propose(observe('3000', clock))
       await clock.advance(2_000)
       await proposing
-      return memory.since(network, first).map((signed) => signed.statement.round - first)
+      return memory.loadSince(network, first).map((signed) => signed.statement.round - first)
     }
     assert.deepEqual(
       [await roundsAfter(0), await roundsAfter(100), await roundsAfter(101)],

@@ -156,7 +156,7 @@ describe('a signature for a statement that no longer collects signatures', () =>
       assert.deepEqual(reportedSigners(node), addresses(alice, eve))
       assert.equal(node.engine.pool.get(quorum.id)?.phase, phase)
       assert.deepEqual(node.engine.pool.get(quorum.id)?.signatures, quorum.signatures)
-      assert.deepEqual(node.engine.pool.get(quorum.id)?.attestation(), quorum)
+      assert.deepEqual(node.engine.pool.get(quorum.id)?.toAttestation(), quorum)
       assert.deepEqual([...(node.engine.pool.get(quorum.id)?.setAside.keys() ?? [])], addresses(eve))
       await node.until(QUIET_MS + 1)
       assert.deepEqual(node.published(quorum.id), [])
@@ -193,21 +193,21 @@ describe('a signature for a statement that no longer collects signatures', () =>
 describe('a contested slot', () => {
   it('is a slot with two statements', () => {
     const node = new TestEngine()
-    assert.deepEqual([node.engine.pool.isContested(proposed), node.engine.pool.heldInSlot(proposed)], [false, 0])
+    assert.deepEqual([node.engine.pool.isContested(proposed), node.engine.pool.countInSlot(proposed)], [false, 0])
     node.receive(attest(proposed, alice))
-    assert.deepEqual([node.engine.pool.isContested(proposed), node.engine.pool.heldInSlot(rival)], [false, 1])
+    assert.deepEqual([node.engine.pool.isContested(proposed), node.engine.pool.countInSlot(rival)], [false, 1])
     node.receive(attest(rival, alice))
-    assert.deepEqual([node.engine.pool.isContested(third), node.engine.pool.heldInSlot(third)], [true, 2])
+    assert.deepEqual([node.engine.pool.isContested(third), node.engine.pool.countInSlot(third)], [true, 2])
   })
 
   it('is removed when the collect window ends, and its statements are ignored afterwards', async () => {
     const node = new TestEngine()
     for (const one of [proposed, rival]) node.receive(attest(one, alice, bob))
     await node.until(COLLECT_END_MS)
-    assert.deepEqual([node.engine.pool.isContested(proposed), node.engine.pool.heldInSlot(proposed)], [false, 0])
+    assert.deepEqual([node.engine.pool.isContested(proposed), node.engine.pool.countInSlot(proposed)], [false, 0])
     assert.equal(node.engine.pool.get(digest(proposed))?.setAside, undefined)
     assert.deepEqual(node.receive(attest(rival, alice, bob)), [])
-    assert.equal(node.engine.nextDelayMs(node.clock.now()), undefined)
+    assert.equal(node.engine.getNextTickDelayMs(node.clock.now()), undefined)
   })
 
   it('stays contested while one of its statements waits for its write outcome', async () => {
@@ -215,7 +215,7 @@ describe('a contested slot', () => {
     node.receive(attest(proposed, alice, bob, carol))
     node.receive(attest(rival, alice))
     await node.until(COLLECT_END_MS)
-    assert.deepEqual([node.engine.pool.isContested(proposed), node.engine.pool.heldInSlot(proposed)], [true, 1])
+    assert.deepEqual([node.engine.pool.isContested(proposed), node.engine.pool.countInSlot(proposed)], [true, 1])
     node.receive(attest(proposed, dave))
     assert.equal(node.engine.pool.get(digest(proposed))?.setAside.size, 0)
   })

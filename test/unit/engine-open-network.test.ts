@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { OPEN_SIGNERS_LIMIT, engineRules } from '../../src/core/consensus/statement-state.ts'
-import { fixedConstants } from '../../src/protocol/network.ts'
+import { MAX_OPEN_NETWORK_SIGNERS, createEngineRules } from '../../src/core/consensus/statement-state.ts'
+import { createFixedConstants } from '../../src/protocol/network.ts'
 import { createSignerSet } from '../../src/protocol/signer-set.ts'
 import { TestEngine, RULES, attestFake as attest } from '../helpers/test-engine.ts'
 import { INTERVAL_MS, alice, bob, carol, dave, statement, testSigner } from '../helpers/statements.ts'
@@ -16,10 +16,10 @@ describe('statement rules', () => {
   const constants = { ...RULES, network, pairs: [], source, maxDeviation: 0n }
 
   it('limit signers to 64 per round in an open network, and set no limit in a closed network', () => {
-    assert.equal(OPEN_SIGNERS_LIMIT, 64)
-    const open = engineRules(fixedConstants({ ...constants, signers: createSignerSet([]) }))
+    assert.equal(MAX_OPEN_NETWORK_SIGNERS, 64)
+    const open = createEngineRules(createFixedConstants({ ...constants, signers: createSignerSet([]) }))
     const entry = { address: alice.address, fromRound: undefined, toRound: undefined }
-    const closed = engineRules(fixedConstants({ ...constants, signers: createSignerSet([entry]) }))
+    const closed = createEngineRules(createFixedConstants({ ...constants, signers: createSignerSet([entry]) }))
     assert.deepEqual([open.signersPerRound, closed.signersPerRound], [64, Number.POSITIVE_INFINITY])
   })
 })
@@ -36,8 +36,8 @@ describe('a round with a limit of three signers', () => {
       [...(node.engine.pool.get(id)?.signatures.keys() ?? [])],
       [alice, bob, carol].map((one) => one.address),
     )
-    assert.equal(node.engine.pool.takesSigner(proposed.round, dave.address), false)
-    assert.equal(node.engine.pool.takesSigner(proposed.round, carol.address), true)
+    assert.equal(node.engine.pool.acceptsSigner(proposed.round, dave.address), false)
+    assert.equal(node.engine.pool.acceptsSigner(proposed.round, carol.address), true)
   })
 
   it('accepts the first three signers across all statements, and accepts these signers for every statement', () => {
@@ -53,9 +53,9 @@ describe('a round with a limit of three signers', () => {
     const node = create()
     node.receive(attest(proposed, alice, bob, carol))
     const ofDave = statement({ proposer: dave.address })
-    assert.equal(node.engine.pool.notAdded(attest(ofDave).id, ofDave, node.clock.now()), 'round-full')
+    assert.equal(node.engine.pool.findNotAddedReason(attest(ofDave).id, ofDave, node.clock.now()), 'round-full')
     assert.deepEqual(node.receive(attest(ofDave, dave, alice)), [])
-    assert.equal(node.engine.pool.notAdded(attest(ofBob).id, ofBob, node.clock.now()), undefined)
+    assert.equal(node.engine.pool.findNotAddedReason(attest(ofBob).id, ofBob, node.clock.now()), undefined)
   })
 
   it('reserves room for the proposer when its signature comes last', () => {
@@ -102,7 +102,7 @@ describe('a round with a limit of three signers', () => {
     await node.until(INTERVAL_MS)
     const next = statement({ observedAt: proposed.observedAt + INTERVAL_MS, proposer: carol.address })
     node.receive(attest(next, carol, alice))
-    const around = (each: typeof next): unknown => node.engine.pool.signersAround(each.round)
+    const around = (each: typeof next): unknown => node.engine.pool.getRecentSigners(each.round)
     assert.deepEqual(around(next), [alice.address, bob.address, carol.address])
     assert.deepEqual(around(proposed), [alice.address, bob.address])
   })
@@ -115,6 +115,6 @@ describe('a round with a limit of three signers', () => {
     node.receive(attest(next, dave))
     assert.equal(node.engine.pool.get(attest(next).id)?.phase, 'collecting')
     await node.until(2 * INTERVAL_MS)
-    assert.equal(node.engine.pool.takesSigner(proposed.round, dave.address), true)
+    assert.equal(node.engine.pool.acceptsSigner(proposed.round, dave.address), true)
   })
 })

@@ -82,7 +82,7 @@ describe('a pending row restored after a restart', () => {
       node.clock.jumpWall(late)
       node.owe(quorum, OBSERVED_AT + 77)
       assert.deepEqual(node.moves(id), ['quorum@0'])
-      assert.equal(node.engine.pool.census().quorum, 1)
+      assert.equal(node.engine.pool.countByPhase().quorum, 1)
       await node.until(QUIET_MS - 1)
       assert.deepEqual(node.commits(), [])
       await node.until(QUIET_MS)
@@ -97,13 +97,13 @@ describe('a pending row restored after a restart', () => {
     const node = new TestEngine()
     node.clock.jumpWall(COLLECT_END_MS)
     node.owe(quorum)
-    assert.equal(node.engine.nextDelayMs(node.clock.now()), QUIET_MS)
+    assert.equal(node.engine.getNextTickDelayMs(node.clock.now()), QUIET_MS)
     await node.until(QUIET_MS)
-    assert.equal(node.engine.nextDelayMs(node.clock.now()), undefined)
+    assert.equal(node.engine.getNextTickDelayMs(node.clock.now()), undefined)
     node.settle(id)
     assert.equal(node.engine.pool.get(id)?.phase, undefined)
-    assert.equal(node.engine.pool.heldInSlot(proposed), 0)
-    assert.equal(node.engine.nextDelayMs(node.clock.now()), undefined)
+    assert.equal(node.engine.pool.countInSlot(proposed), 0)
+    assert.equal(node.engine.getNextTickDelayMs(node.clock.now()), undefined)
   })
 
   it('is kept after the write outcome until its collect window ends', async () => {
@@ -111,7 +111,7 @@ describe('a pending row restored after a restart', () => {
     node.owe(quorum)
     await node.until(QUIET_MS)
     node.settle(id)
-    assert.equal(node.engine.pool.notAdded(id, proposed, node.clock.now()), 'settled')
+    assert.equal(node.engine.pool.findNotAddedReason(id, proposed, node.clock.now()), 'settled')
     await node.until(COLLECT_END_MS)
     assert.equal(node.engine.pool.get(id)?.phase, undefined)
   })
@@ -135,7 +135,7 @@ describe('a pending row restored after a restart', () => {
     ended.sign(attest(proposed), testSigner(9))
     ended.refuse(id, testSigner(10))
     assert.equal(ended.engine.pool.get(id)?.signatures.size, 3)
-    assert.equal(ended.engine.pool.notAdded(id, proposed, ended.clock.now()), 'stale')
+    assert.equal(ended.engine.pool.findNotAddedReason(id, proposed, ended.clock.now()), 'stale')
   })
 
   it('is restored only once', async () => {
@@ -153,7 +153,7 @@ describe('a pending row restored after a restart', () => {
     const node = new TestEngine()
     assert.deepEqual(node.owe(attest(proposed, alice, bob)), [])
     assert.deepEqual(node.owe(attest(proposed, bob, carol, dave)), [])
-    assert.equal(node.engine.nextDelayMs(node.clock.now()), undefined)
+    assert.equal(node.engine.getNextTickDelayMs(node.clock.now()), undefined)
   })
 
   it('keeps all its signers when the round has reached its signer limit', () => {
@@ -161,8 +161,8 @@ describe('a pending row restored after a restart', () => {
     for (const signer of testSigners(9).slice(6)) node.receive(attest(statement({ proposer: signer.address }), signer))
     node.owe(quorum)
     assert.equal(node.engine.pool.get(id)?.signatures.size, 3)
-    for (const { address } of [alice, bob, carol]) assert.ok(node.engine.pool.takesSigner(proposed.round, address))
-    assert.ok(!node.engine.pool.takesSigner(proposed.round, dave.address))
+    for (const { address } of [alice, bob, carol]) assert.ok(node.engine.pool.acceptsSigner(proposed.round, address))
+    assert.ok(!node.engine.pool.acceptsSigner(proposed.round, dave.address))
     assert.equal(node.engine.pool.get(id)?.phase, 'quorum')
   })
 
@@ -184,7 +184,7 @@ describe('a pending row restored after a restart', () => {
       node.settle(rival.id, { kind: 'slot-taken' })
       assert.equal(node.moves(rival.id).at(-1), `disputed@${QUIET_MS}`)
       await node.until(COLLECT_END_MS)
-      assert.equal(node.engine.pool.heldInSlot(proposed), 0)
+      assert.equal(node.engine.pool.countInSlot(proposed), 0)
     }
   })
 

@@ -48,7 +48,7 @@ describe('quorum', () => {
     const node = new TestEngine()
     assert.deepEqual(node.receive(attest(proposed, bob, carol, dave)), [])
     assert.equal(node.engine.pool.get(id)?.phase, undefined)
-    assert.equal(node.engine.nextDelayMs(node.clock.now()), undefined)
+    assert.equal(node.engine.getNextTickDelayMs(node.clock.now()), undefined)
   })
 
   it("counts signatures that arrive without the proposer's if the proposer's is already known", () => {
@@ -146,7 +146,7 @@ describe('closing a statement', () => {
     const node = new TestEngine({ maximumSigners: 3 })
     node.receive(attest(proposed, alice, bob, carol))
     await node.until(10_000)
-    assert.equal(node.engine.pool.notAdded(id, proposed, node.clock.now()), 'late')
+    assert.equal(node.engine.pool.findNotAddedReason(id, proposed, node.clock.now()), 'late')
     assert.deepEqual(node.receive(attest(proposed, alice, dave), { reemit: true }), [])
     assert.deepEqual(node.sign(attest(proposed), dave), [])
     await node.until(QUIET_MS)
@@ -227,9 +227,9 @@ describe('a slot', () => {
   it('accepts two statements, as proof of equivocation, and rejects a third with code slot-full', () => {
     const node = new TestEngine()
     node.receive(attest(proposed, alice))
-    assert.equal(node.engine.pool.notAdded(attest(second).id, second, node.clock.now()), undefined)
+    assert.equal(node.engine.pool.findNotAddedReason(attest(second).id, second, node.clock.now()), undefined)
     node.receive(attest(second, alice))
-    assert.equal(node.engine.pool.notAdded(attest(third).id, third, node.clock.now()), 'slot-full')
+    assert.equal(node.engine.pool.findNotAddedReason(attest(third).id, third, node.clock.now()), 'slot-full')
     assert.deepEqual([node.receive(attest(third, alice)), node.sign(attest(third), alice)], [[], []])
     assert.equal(node.engine.pool.get(attest(third).id)?.phase, undefined)
   })
@@ -238,7 +238,7 @@ describe('a slot', () => {
     const node = new TestEngine()
     node.receive(attest(proposed, alice))
     node.receive(attest(second, alice))
-    assert.equal(node.engine.pool.notAdded(id, proposed, node.clock.now()), undefined)
+    assert.equal(node.engine.pool.findNotAddedReason(id, proposed, node.clock.now()), undefined)
     node.receive(attest(second, alice, bob, carol))
     assert.equal(node.engine.pool.get(attest(second).id)?.phase, 'quorum')
   })
@@ -248,7 +248,7 @@ describe('a slot', () => {
       const node = new TestEngine()
       node.receive(attest(proposed, alice))
       node.receive(attest(second, alice))
-      assert.equal(node.engine.pool.notAdded(attest(other).id, other, node.clock.now()), undefined)
+      assert.equal(node.engine.pool.findNotAddedReason(attest(other).id, other, node.clock.now()), undefined)
     })
   }
 

@@ -34,7 +34,7 @@ describe('a refusal', () => {
     const node = new TestEngine()
     assert.deepEqual(node.refuse(id, bob), [])
     assert.equal(node.engine.pool.get(id)?.refusals, undefined)
-    assert.equal(node.engine.nextDelayMs(node.clock.now()), undefined)
+    assert.equal(node.engine.getNextTickDelayMs(node.clock.now()), undefined)
   })
 
   it('is ignored if its signer has signed the statement, and removed when its signer signs later', () => {

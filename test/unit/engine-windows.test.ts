@@ -9,7 +9,7 @@ const proposed = statement()
 const { id } = attest(proposed, alice)
 
 function noneStored(node: TestEngine): void {
-  assert.deepEqual(node.engine.pool.census(), {
+  assert.deepEqual(node.engine.pool.countByPhase(), {
     collecting: 0,
     quorum: 0,
     closed: 0,
@@ -18,7 +18,7 @@ function noneStored(node: TestEngine): void {
     parked: 0,
     expired: 0,
   })
-  assert.equal(node.engine.nextDelayMs(node.clock.now()), undefined)
+  assert.equal(node.engine.getNextTickDelayMs(node.clock.now()), undefined)
   assert.equal(node.clock.pending, 0)
 }
 
@@ -55,9 +55,9 @@ describe('the collect window', () => {
   it('rejects statements as stale after it has ended', async () => {
     const node = new TestEngine()
     await node.until(COLLECT_END_MS - 1)
-    assert.equal(node.engine.pool.notAdded(id, proposed, node.clock.now()), undefined)
+    assert.equal(node.engine.pool.findNotAddedReason(id, proposed, node.clock.now()), undefined)
     await node.until(COLLECT_END_MS)
-    assert.equal(node.engine.pool.notAdded(id, proposed, node.clock.now()), 'stale')
+    assert.equal(node.engine.pool.findNotAddedReason(id, proposed, node.clock.now()), 'stale')
     assert.deepEqual(node.receive(attest(proposed, alice)), [])
     assert.deepEqual(node.sign(attest(proposed), alice), [])
     noneStored(node)
@@ -67,11 +67,11 @@ describe('the collect window', () => {
     const node = new TestEngine()
     const ahead = statement({ observedAt: OBSERVED_AT + 10_000 })
     const tooFar = statement({ observedAt: OBSERVED_AT + 10_001, proposer: bob.address })
-    assert.equal(node.engine.pool.notAdded(attest(ahead).id, ahead, node.clock.now()), undefined)
-    assert.equal(node.engine.pool.notAdded(attest(tooFar).id, tooFar, node.clock.now()), 'early')
+    assert.equal(node.engine.pool.findNotAddedReason(attest(ahead).id, ahead, node.clock.now()), undefined)
+    assert.equal(node.engine.pool.findNotAddedReason(attest(tooFar).id, tooFar, node.clock.now()), 'early')
     node.receive(attest(ahead, alice))
     node.receive(attest(tooFar, bob))
-    assert.equal(node.engine.pool.census().collecting, 1)
+    assert.equal(node.engine.pool.countByPhase().collecting, 1)
   })
 
   it('accepts no signatures after its end while the row is not yet committed', async () => {
@@ -102,10 +102,10 @@ describe('the collect window', () => {
     const node = new TestEngine()
     const two = [statement({ price: price('1') }), statement({ price: price('2') })]
     for (const one of two) node.receive(attest(one, alice))
-    assert.equal(node.engine.pool.notAdded(id, proposed, node.clock.now()), 'slot-full')
+    assert.equal(node.engine.pool.findNotAddedReason(id, proposed, node.clock.now()), 'slot-full')
     await node.until(COLLECT_END_MS)
     node.clock.jumpWall(-INTERVAL_MS)
-    assert.equal(node.engine.pool.notAdded(id, proposed, node.clock.now()), undefined)
+    assert.equal(node.engine.pool.findNotAddedReason(id, proposed, node.clock.now()), undefined)
   })
 })
 
@@ -138,7 +138,7 @@ describe('engine state', () => {
     node.handle({ kind: 'restored', attestation: attest(statement({ proposer: bob.address }), bob, alice) })
     await node.until(QUIET_MS)
     for (const { statement: one, outcome } of settled) node.settle(attest(one).id, outcome)
-    assert.deepEqual(node.engine.pool.census(), {
+    assert.deepEqual(node.engine.pool.countByPhase(), {
       collecting: 3,
       quorum: 0,
       closed: 0,
@@ -208,7 +208,7 @@ describe('a wall clock', () => {
 })
 
 function nextDelayOf(node: TestEngine): number | undefined {
-  return node.engine.nextDelayMs(node.clock.now())
+  return node.engine.getNextTickDelayMs(node.clock.now())
 }
 
 describe('nextDelayMs', () => {

@@ -5,11 +5,11 @@ import { type TestContext, describe, it } from 'node:test'
 import { type Hex, type TypedDataDefinition, hashTypedData, recoverTypedDataAddress } from 'viem'
 import { createEquivocation, validateEquivocation } from '../../src/core/consensus/equivocation.ts'
 import {
-  EVIDENCE_FILES_LIMIT,
+  MAX_EVIDENCE_FILES,
   EvidenceFormatError,
-  evidenceIn,
-  evidenceName,
-  evidenceNames,
+  createEvidenceStore,
+  getEvidenceFileName,
+  listEvidenceFiles,
   formatEvidence,
   parseEvidence,
 } from '../../src/db/disk/evidence.ts'
@@ -32,7 +32,7 @@ function equivocationOver(...prices: readonly [string, string]) {
 
 const equivocation = equivocationOver('3021.455', '3021.456')
 const text = formatEvidence(equivocation)
-const name = evidenceName(equivocation)
+const name = getEvidenceFileName(equivocation)
 
 describe('evidence file', () => {
   it('can be verified by a wallet library without other data', async () => {
@@ -72,7 +72,7 @@ describe('evidence file', () => {
     const { round, proposer } = equivocation.slot
     const start = `${round}-ETH-USD-${proposer.slice(2, 10)}-${bob.address.slice(2, 10)}-`
     assert.match(name, new RegExp(`^${start}[0-9a-f]{8}\\.json$`))
-    assert.notEqual(evidenceName(equivocationOver('3021.455', '3000')), name)
+    assert.notEqual(getEvidenceFileName(equivocationOver('3021.455', '3000')), name)
   })
 
   type Evidence = Record<string, unknown>
@@ -114,15 +114,15 @@ async function createFolder(test: TestContext) {
   const directory = join(dataDir, 'evidence')
   const logger = new RecordingLogger()
   const counters = new RecordingCounters()
-  return { dataDir, directory, logger, counters, folder: evidenceIn({ logger, counters }, directory) }
+  return { dataDir, directory, logger, counters, folder: createEvidenceStore({ logger, counters }, directory) }
 }
 
 describe('evidence folder', () => {
   it('contains one file per equivocation', async (test) => {
     const { directory, folder } = await createFolder(test)
     const other = equivocationOver('3021.455', '3000')
-    await Promise.all([folder.keep(equivocation), folder.keep(other), folder.keep(equivocation)])
-    assert.deepEqual((await readdir(directory)).toSorted(), [name, evidenceName(other)].toSorted())
+    await Promise.all([folder.save(equivocation), folder.save(other), folder.save(equivocation)])
+    assert.deepEqual((await readdir(directory)).toSorted(), [name, getEvidenceFileName(other)].toSorted())
     assert.equal(await readFile(join(directory, name), 'utf8'), text)
   })
 
@@ -130,7 +130,7 @@ describe('evidence folder', () => {
     const { directory, folder } = await createFolder(test)
     await mkdir(directory)
     await writeFile(join(directory, name), 'mine')
-    await folder.keep(equivocation)
+    await folder.save(equivocation)
     assert.equal(await readFile(join(directory, name), 'utf8'), 'mine')
   })
 
@@ -138,22 +138,22 @@ describe('evidence folder', () => {
     const { directory, folder } = await createFolder(test)
     await mkdir(directory)
     await writeFile(join(directory, `${name}.new`), 'half')
-    assert.deepEqual(await evidenceNames(directory), [])
-    await folder.keep(equivocation)
+    assert.deepEqual(await listEvidenceFiles(directory), [])
+    await folder.save(equivocation)
     assert.deepEqual(await readdir(directory), [name])
   })
 
   it('stores at most 1,000 files, counts further ones and logs one warning', async (test) => {
     const { directory, folder, counters, logger } = await createFolder(test)
     await mkdir(directory)
-    const files = Array.from({ length: EVIDENCE_FILES_LIMIT - 1 }, (_, index) => join(directory, `${index}.json`))
+    const files = Array.from({ length: MAX_EVIDENCE_FILES - 1 }, (_, index) => join(directory, `${index}.json`))
     await Promise.all(files.map((file) => writeFile(file, '')))
-    await folder.keep(equivocation)
-    assert.equal((await evidenceNames(directory)).length, 1_000)
-    await folder.keep(equivocationOver('1', '2'))
-    await folder.keep(equivocationOver('1', '3'))
-    await folder.keep(equivocation)
-    assert.equal((await evidenceNames(directory)).length, 1_000)
+    await folder.save(equivocation)
+    assert.equal((await listEvidenceFiles(directory)).length, 1_000)
+    await folder.save(equivocationOver('1', '2'))
+    await folder.save(equivocationOver('1', '3'))
+    await folder.save(equivocation)
+    assert.equal((await listEvidenceFiles(directory)).length, 1_000)
     assert.equal(counters.count('gp_evidence_dropped_total'), 2)
     assert.match(logger.at('warn').join('\n'), /evidence .* 1000 [^\n]*$/)
   })
@@ -161,22 +161,22 @@ describe('evidence folder', () => {
   it('rejects when a file cannot be written, and stores it on a later attempt', async (test) => {
     const { dataDir, directory, folder } = await createFolder(test)
     await writeFile(join(dataDir, 'evidence'), 'in the way')
-    await assert.rejects(async () => folder.keep(equivocation))
+    await assert.rejects(async () => folder.save(equivocation))
     await rm(directory)
-    await folder.keep(equivocation)
-    assert.deepEqual(await evidenceNames(directory), [name])
+    await folder.save(equivocation)
+    assert.deepEqual(await listEvidenceFiles(directory), [name])
   })
 
   it('lists no files when the folder does not exist', async (test) => {
     const { directory } = await createFolder(test)
-    assert.deepEqual(await evidenceNames(directory), [])
+    assert.deepEqual(await listEvidenceFiles(directory), [])
   })
 })
 
 describe('gossip-price evidence', () => {
   it('lists, shows and checks the evidence of a node', async (test) => {
     const { dataDir, directory, folder } = await createFolder(test)
-    await folder.keep(equivocation)
+    await folder.save(equivocation)
     const cli = (...args: string[]) =>
       runCli(['evidence', ...args], { directory: dataDir, env: { GP_DATADIR: dataDir } })
     const listed = await cli('list', '--json')

@@ -1,25 +1,28 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { configuredExchanges } from '../../src/exchanges/source-prices.ts'
-import { fillIn, readAnswer, readErrorMessage } from '../../src/exchanges/exchange-answer.ts'
+import { resolveExchanges } from '../../src/exchanges/source-prices.ts'
+import { fillTemplate, parseExchangeResponse, findErrorMessage } from '../../src/exchanges/exchange-answer.ts'
 import { SourceError } from '../../src/core/price-source.ts'
-import { readRetryAfter } from '../../src/exchanges/http-request.ts'
-import { simulatedAnswer } from '../../src/exchanges/simulated-price-server.ts'
-import { simulatedRates } from '../../src/exchanges/simulated-prices.ts'
+import { parseRetryAfter } from '../../src/exchanges/http-request.ts'
+import { createSimulatedResponse } from '../../src/exchanges/simulated-price-server.ts'
+import { computeSimulatedRates } from '../../src/exchanges/simulated-prices.ts'
 import { EXCHANGES, EXCHANGE_NAMES, type ExchangeName } from '../../src/exchanges/exchanges.ts'
 import { formatPrice } from '../../src/protocol/price.ts'
 
 const { coinbase } = EXCHANGES
 const REQUEST = {
   exchange: coinbase,
-  of: 'coinbase (api.coinbase.com)',
+  serverName: 'coinbase (api.coinbase.com)',
   pairs: ['ETH-USD'],
   observedAtMs: 1_735_689_600_123,
 }
 
 /** Returns the only fault reported for a USD rate, given as JSON. */
 function faultOf(rateAsJson: string): string {
-  const { observations, faults } = readAnswer(`{"data":{"currency":"ETH","rates":{"USD":${rateAsJson}}}}`, REQUEST)
+  const { observations, failures: faults } = parseExchangeResponse(
+    `{"data":{"currency":"ETH","rates":{"USD":${rateAsJson}}}}`,
+    REQUEST,
+  )
   assert.deepEqual(observations, [])
   assert.equal(faults.length, 1)
   assert.equal(faults[0]?.pair, 'ETH-USD')
@@ -28,7 +31,7 @@ function faultOf(rateAsJson: string): string {
 
 function errorOf(body: string): SourceError {
   try {
-    readAnswer(body, REQUEST)
+    parseExchangeResponse(body, REQUEST)
   } catch (error) {
     assert.ok(error instanceof SourceError)
     return error
@@ -39,7 +42,10 @@ function errorOf(body: string): SourceError {
 describe('reading exchange rates', () => {
   it('converts a decimal string to an observation without loss of precision', () => {
     const body = '{"data":{"currency":"ETH","rates":{"USD":"184975.168378801279090430","EUR":"2781.40"}}}'
-    const { observations, faults } = readAnswer(body, { ...REQUEST, pairs: ['ETH-EUR', 'ETH-USD'] })
+    const { observations, failures: faults } = parseExchangeResponse(body, {
+      ...REQUEST,
+      pairs: ['ETH-EUR', 'ETH-USD'],
+    })
     assert.deepEqual(
       observations.map(({ pair, price, observedAtMs }) => [pair, formatPrice(price), observedAtMs]),
       [
@@ -58,7 +64,7 @@ describe('reading exchange rates', () => {
   ] as const) {
     it(`truncates a rate of ${rate} to 18 decimals without rounding`, () => {
       const body = JSON.stringify({ data: { currency: 'ETH', rates: { BRL: rate } } })
-      const { observations, faults } = readAnswer(body, { ...REQUEST, pairs: ['ETH-BRL'] })
+      const { observations, failures: faults } = parseExchangeResponse(body, { ...REQUEST, pairs: ['ETH-BRL'] })
       assert.deepEqual(faults, [])
       assert.deepEqual(
         observations.map((each) => formatPrice(each.price)),
@@ -68,13 +74,16 @@ describe('reading exchange rates', () => {
   }
 
   it('accepts a response without a currency', () => {
-    const { observations } = readAnswer('{"data":{"rates":{"USD":"3021.455"}}}', REQUEST)
+    const { observations } = parseExchangeResponse('{"data":{"rates":{"USD":"3021.455"}}}', REQUEST)
     assert.equal(observations.length, 1)
   })
 
-  it("reports a missing or invalid rate, and returns the other rates", () => {
+  it('reports a missing or invalid rate, and returns the other rates', () => {
     const body = '{"data":{"currency":"ETH","rates":{"USD":"NaN","EUR":"2781.40"}}}'
-    const { observations, faults } = readAnswer(body, { ...REQUEST, pairs: ['ETH-USD', 'ETH-EUR', 'ETH-GBP'] })
+    const { observations, failures: faults } = parseExchangeResponse(body, {
+      ...REQUEST,
+      pairs: ['ETH-USD', 'ETH-EUR', 'ETH-GBP'],
+    })
     assert.deepEqual(
       observations.map(({ pair }) => pair),
       ['ETH-EUR'],
@@ -95,7 +104,10 @@ describe('reading exchange rates', () => {
   }
 
   it('reports a quote as missing when only the object prototype has a property of that name', () => {
-    const { faults } = readAnswer('{"data":{"rates":{}}}', { ...REQUEST, pairs: ['ETH-constructor'] })
+    const { failures: faults } = parseExchangeResponse('{"data":{"rates":{}}}', {
+      ...REQUEST,
+      pairs: ['ETH-constructor'],
+    })
     assert.match(faults[0]?.reason ?? '', / constructor\b.*GP_PAIRS/)
   })
 
@@ -120,7 +132,7 @@ describe('reading exchange rates', () => {
     assert.ok(errorOf(text).message.endsWith(`"${shown}"`))
     const currency = JSON.stringify({ data: { currency: text, rates: {} } })
     assert.ok(errorOf(currency).message.endsWith(`"${shown}"`), errorOf(currency).message)
-    assert.ok(readErrorMessage(JSON.stringify({ errors: [{ message: text }] }))?.includes(shown))
+    assert.ok(findErrorMessage(JSON.stringify({ errors: [{ message: text }] }))?.includes(shown))
   })
 
   it('reports HTML in the error message', () => {
@@ -129,10 +141,11 @@ describe('reading exchange rates', () => {
     assert.match(error.message, / HTML .*GP_PRICEURL/)
   })
 
-  it("mentions GP_PAIRS however an exchange responds to a pair that it does not list", () => {
+  it('mentions GP_PAIRS however an exchange responds to a pair that it does not list', () => {
     for (const body of ['<html>', '{"status":"error","reason":"Invalid pair"}', '"unknown"', '[{"pair":"BTC/USD"}]']) {
       for (const name of EXCHANGE_NAMES) {
-        const read = () => readAnswer(body, { ...REQUEST, exchange: EXCHANGES[name] }).faults[0]?.reason ?? ''
+        const read = () =>
+          parseExchangeResponse(body, { ...REQUEST, exchange: EXCHANGES[name] }).failures[0]?.reason ?? ''
         let message: string
         try {
           message = read()
@@ -173,24 +186,29 @@ describe('reading exchange rates', () => {
 describe('reading an error response', () => {
   it('quotes the first error message', () => {
     const body = '{"errors":[{"id":"invalid_request","message":"Invalid currency (XYZ)"}]}'
-    assert.equal(readErrorMessage(body), '"Invalid currency (XYZ)"')
+    assert.equal(findErrorMessage(body), '"Invalid currency (XYZ)"')
   })
 
   for (const body of ['', '<html>', '{}', '{"errors":[]}', '{"errors":[7]}', '{"errors":[{"message":7}]}']) {
-    it(`returns no message for ${JSON.stringify(body)}`, () => assert.equal(readErrorMessage(body), undefined))
+    it(`returns no message for ${JSON.stringify(body)}`, () => assert.equal(findErrorMessage(body), undefined))
   }
 })
 
 const ask = (name: ExchangeName, answer: unknown, observedAtMs = REQUEST.observedAtMs) =>
-  readAnswer(JSON.stringify(answer), { ...REQUEST, exchange: EXCHANGES[name], of: name, observedAtMs })
+  parseExchangeResponse(JSON.stringify(answer), {
+    ...REQUEST,
+    exchange: EXCHANGES[name],
+    serverName: name,
+    observedAtMs,
+  })
 
-describe("exchange responses", () => {
+describe('exchange responses', () => {
   for (const name of EXCHANGE_NAMES) {
     const exchange = EXCHANGES[name]
 
     it(`are parsed from the example for ${name}`, () => {
-      const { observations, faults } = ask(name, exchange.example, 0)
-      const { price: at, time } = exchange
+      const { observations, failures: faults } = ask(name, exchange.example, 0)
+      const { pricePath: at, timePath: time } = exchange
       assert.ok(
         faults.length === 0,
         `${faults[0]?.reason}: compare the example with its price, ${at}, and time, ${time}`,
@@ -200,35 +218,37 @@ describe("exchange responses", () => {
     })
 
     it(`are simulated for ${name}`, () => {
-      const url = new URL(fillIn(exchange.url, 'ETH-USD', exchange))
+      const url = new URL(fillTemplate(exchange.url, 'ETH-USD', exchange))
       const at = { seed: 'test', timeMs: REQUEST.observedAtMs }
-      const answer = (failure?: 'stale') => simulatedAnswer(name, url.pathname + url.search, { ...at, failure })
+      const answer = (failure?: 'stale') => createSimulatedResponse(name, url.pathname + url.search, { ...at, failure })
       const prices = ask(name, answer()).observations.map(({ price }) => formatPrice(price))
-      assert.deepEqual(prices.map(Number), [Number(simulatedRates('ETH', at)['USD'])])
-      if (exchange.time === undefined) return
-      assert.match(ask(name, answer('stale')).faults[0]?.reason ?? '', /ETH-USD .* 60 min old/)
+      assert.deepEqual(prices.map(Number), [Number(computeSimulatedRates('ETH', at)['USD'])])
+      if (exchange.timePath === undefined) return
+      assert.match(ask(name, answer('stale')).failures[0]?.reason ?? '', /ETH-USD .* 60 min old/)
     })
   }
 
   it('are simulated at the URLs that release 0.2 requests', () => {
     const at = { seed: 'test', timeMs: REQUEST.observedAtMs, failure: undefined }
-    const { last } = simulatedAnswer('bitstamp', '/api/v2/ticker/ethusd/', at) as { readonly last: string }
-    assert.equal(Number(last), Number(simulatedRates('ETH', at)['USD']))
-    assert.equal(simulatedAnswer('bitstamp', '/api/v2/tickers/', at), undefined)
+    const { last } = createSimulatedResponse('bitstamp', '/api/v2/ticker/ethusd/', at) as { readonly last: string }
+    assert.equal(Number(last), Number(computeSimulatedRates('ETH', at)['USD']))
+    assert.equal(createSimulatedResponse('bitstamp', '/api/v2/tickers/', at), undefined)
   })
 
   it('are rejected when their price is more than five minutes old', () => {
     const answer = [{ price: '1', timestampms: REQUEST.observedAtMs }]
     const limitMs = REQUEST.observedAtMs + 5 * 60_000
     assert.equal(ask('gemini', answer, limitMs).observations.length, 1)
-    assert.match(ask('gemini', answer, limitMs + 1).faults[0]?.reason ?? '', /ETH-USD .* 5 min old/)
+    assert.match(ask('gemini', answer, limitMs + 1).failures[0]?.reason ?? '', /ETH-USD .* 5 min old/)
   })
 
   it("blame the local clock when a price is current according to the exchange's clock", () => {
     const serverMs = REQUEST.observedAtMs - 3_600_000
     const reasonFor = (tradeMs: number) => {
       const asked = { ...REQUEST, exchange: EXCHANGES.gemini, times: { dateMs: serverMs, cacheAgeMs: undefined } }
-      return readAnswer(JSON.stringify([{ price: '1', timestampms: tradeMs }]), asked).faults[0]?.reason ?? ''
+      return (
+        parseExchangeResponse(JSON.stringify([{ price: '1', timestampms: tradeMs }]), asked).failures[0]?.reason ?? ''
+      )
     }
     assert.match(reasonFor(serverMs - 1_000), /current by its own clock.*check the clock of this machine/)
     assert.match(reasonFor(serverMs - 600_000), /that is 70 min old$/)
@@ -236,12 +256,12 @@ describe("exchange responses", () => {
 
   it('are rejected when the time of the price is missing or not a Unix time', () => {
     const answers = [[{ price: '1' }], [{ price: '1', date: '2025-01-01' }]]
-    const [missing, invalid] = answers.map((answer) => ask('bitstamp', answer).faults[0]?.reason)
+    const [missing, invalid] = answers.map((answer) => ask('bitstamp', answer).failures[0]?.reason)
     assert.match(missing ?? '', /^bitstamp .*ETH-USD /)
     assert.match(invalid ?? '', /^bitstamp .*"2025-01-01" .* ETH-USD\b/)
   })
 
-  it("can report an error with status 200, as Kraken does", () => {
+  it('can report an error with status 200, as Kraken does', () => {
     assert.throws(() => ask('kraken', { error: ['EQuery:Unknown asset pair'] }), {
       code: 'error-answer',
       message: /^kraken .* "EQuery:Unknown asset pair": .*GP_PAIRS/,
@@ -254,10 +274,10 @@ describe("exchange responses", () => {
     ['gemini', { result: 'error', reason: 'InvalidSymbol', message: 'Unsupported symbol' }, '"Unsupported symbol"'],
   ] as const) {
     it(`include the message when ${name} reports an error`, () =>
-      assert.equal(readErrorMessage(JSON.stringify(answer)), message))
+      assert.equal(findErrorMessage(JSON.stringify(answer)), message))
   }
 
-  it("yield no price if they contain no trade", () => {
+  it('yield no price if they contain no trade', () => {
     for (const name of ['bitstamp', 'gemini'] as const) {
       assert.throws(() => ask(name, []), { code: 'unexpected-shape', message: /ETH-USD: .*GP_PAIRS/ })
     }
@@ -267,12 +287,12 @@ describe("exchange responses", () => {
 
 function urlOf(sources: readonly string[], priceUrl: string | undefined, name: string): string {
   const options = { sources, priceUrl: priceUrl === undefined ? undefined : new URL(priceUrl) }
-  const exchange = configuredExchanges(options).get(name)
+  const exchange = resolveExchanges(options).get(name)
   assert.ok(exchange)
-  return fillIn(exchange.url, 'BTC-USD', exchange)
+  return fillTemplate(exchange.url, 'BTC-USD', exchange)
 }
 
-describe("the URL of an exchange", () => {
+describe('the URL of an exchange', () => {
   const SEVERAL = ['coinbase', 'kraken', 'bitstamp', 'gemini']
   for (const [sources, priceUrl, name, expected] of [
     [['coinbase'], undefined, 'coinbase', 'https://api.coinbase.com/v2/exchange-rates?currency=BTC'],
@@ -283,7 +303,7 @@ describe("the URL of an exchange", () => {
     [SEVERAL, 'http://h/', 'bitstamp', 'http://h/bitstamp/api/v2/transactions/btcusd/?time=hour'],
     [SEVERAL, 'http://h/proxy', 'gemini', 'http://h/proxy/gemini/v1/trades/BTCUSD?limit_trades=1'],
   ] as const) {
-    it(`for ${name} in GP_SOURCE=${sources.join(',')} is ${expected}${priceUrl ? \` at ${priceUrl}` : ''}`, () =>
+    it(`for ${name} in GP_SOURCE=${sources.join(',')} is ${expected}${priceUrl ? ` at ${priceUrl}` : ''}`, () =>
       assert.equal(urlOf(sources, priceUrl, name), expected))
   }
 })
@@ -314,6 +334,6 @@ describe('Retry-After', () => {
     ['ignores an invalid date', 'Xxx, 99 Foo 2025 12:00:30 GMT', undefined, undefined],
   ]
   for (const [title, retryAfter, date, expectedMs] of cases) {
-    it(title, () => assert.equal(readRetryAfter({ retryAfter, date }, ANSWERED_MS), expectedMs))
+    it(title, () => assert.equal(parseRetryAfter({ retryAfter, date }, ANSWERED_MS), expectedMs))
   }
 })

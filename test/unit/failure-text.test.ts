@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { ApiJson } from '../../src/api/schemas.ts'
-import { failureText } from '../../src/views/explanation-text.ts'
+import { describeRoundFailure } from '../../src/views/explanation-text.ts'
 import { alice, attest, bob, carol, statement } from '../helpers/statements.ts'
 
 const { id } = attest(statement(), alice)
@@ -10,7 +10,7 @@ const names = new Map<string, string>(
 )
 
 function failureOf(statements: readonly ApiJson<'Story'>[], own?: string, isTableAway = false): string {
-  return failureText(statements, { own, nameOf: (signer) => names.get(signer) ?? signer, isTableAway })
+  return describeRoundFailure(statements, { own, nameOf: (signer) => names.get(signer) ?? signer, isTableAway })
 }
 
 function ended(

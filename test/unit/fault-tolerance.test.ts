@@ -6,7 +6,7 @@ import {
   getFaultTolerance,
   recommendQuorum,
 } from '../../src/members/fault-tolerance.ts'
-import { neededApprovals } from '../../src/protocol/members/version-chain.ts'
+import { getApprovalsNeeded } from '../../src/protocol/members/version-chain.ts'
 
 /** Every quorum for up to 64 members. */
 const NETWORKS = Array.from({ length: 64 }, (_, index) => index + 1).flatMap((members) =>
@@ -16,7 +16,7 @@ const NETWORKS = Array.from({ length: 64 }, (_, index) => index + 1).flatMap((me
 describe('fault tolerance', () => {
   it('is the largest number of dishonest members with which prices and changes stay safe and make progress', () => {
     for (const { members, quorum } of NETWORKS) {
-      const approvals = neededApprovals({ minimum: quorum, members: Array.from({ length: members }) })
+      const approvals = getApprovalsNeeded({ minimum: quorum, members: Array.from({ length: members }) })
       const tolerates = (count: number) =>
         [quorum, approvals].every((needed) => count < 2 * needed - members && count <= members - needed)
       const { dishonest } = getFaultTolerance(members, quorum)

@@ -7,7 +7,7 @@ import { setImmediate } from 'node:timers/promises'
 import { systemClock } from '../../src/lib/clock.ts'
 import { SecretValue } from '../../src/lib/secret-value.ts'
 import { ChainClient, ChainError } from '../../src/chain/chain-client.ts'
-import { FeedContract, revertOf } from '../../src/push/feed-contract.ts'
+import { FeedContract, decodeRevertReason } from '../../src/push/feed-contract.ts'
 import { defer } from '../helpers/defer.ts'
 import { alice } from '../helpers/statements.ts'
 
@@ -24,13 +24,13 @@ describe('FeedContract', () => {
       // An empty text, or the number 32.
       return `0x${'20'.padStart(64, '0')}${'0'.repeat(64 * Number(++answers <= 3))}`
     }
-    const feed = new FeedContract({ call, number: async () => 0n }, alice.address)
+    const feed = new FeedContract({ call, callForNumber: async () => 0n }, alice.address)
     for (let attempt = 0; attempt < 4; attempt++) {
-      await assert.rejects(feed.constants(), /limit exceeded/)
+      await assert.rejects(feed.readConstants(), /limit exceeded/)
       await setImmediate()
       isLimited = false
     }
-    assert.equal((await feed.constants()).maxAgeMs, 32)
+    assert.equal((await feed.readConstants()).maxAgeMs, 32)
   })
 
   it('reports that the address may belong to another contract if a call reverts', async () => {
@@ -40,7 +40,7 @@ describe('FeedContract', () => {
       }
     }
     const feed = new FeedContract(new RevertingChain(new SecretValue('http://127.0.0.1:1'), systemClock), alice.address)
-    await assert.rejects(feed.constants(), {
+    await assert.rejects(feed.readConstants(), {
       message: new RegExp(`^${alice.address} .*: execution reverted$`),
     })
   })
@@ -65,7 +65,7 @@ describe('decodeRevertReason', () => {
     )
     const found: unknown[] = []
     for (data of [NO_DATA, { message: 'reverted', data: NO_DATA }, '0x', '0x1', '0xbad1', `${NO_DATA}00`, null, 7]) {
-      found.push(revertOf(await client.call('eth_call').catch((error: unknown) => error)))
+      found.push(decodeRevertReason(await client.call('eth_call').catch((error: unknown) => error)))
     }
     assert.deepEqual(found, ['NoData()', 'NoData()', ...Array.from({ length: 6 }, () => undefined)])
   })

@@ -3,7 +3,7 @@ import { type TestContext, describe, it } from 'node:test'
 import { PeerScore, validatePeerScoreParams, validatePeerScoreThresholds } from '@chainsafe/libp2p-gossipsub/score'
 import { RejectReason } from '@chainsafe/libp2p-gossipsub/types'
 import type { Logger } from '@libp2p/interface'
-import { SCORE_THRESHOLDS, peerScoreParams } from '../../src/p2p/gossipsub.ts'
+import { SCORE_THRESHOLDS, createPeerScoreParams } from '../../src/p2p/gossipsub.ts'
 
 const TOPICS = ['/prices', '/status', '/refusals'] as const
 const [TOPIC] = TOPICS
@@ -16,10 +16,10 @@ const silent: Logger = Object.assign(() => undefined, {
 })
 
 /** Creates gossipsub's own PeerScore with our parameters and a mocked clock. */
-function createScores(t: TestContext, scoreOf: (peerId: string) => number = () => 0) {
+function createScores(t: TestContext, getScore: (peerId: string) => number = () => 0) {
   t.mock.timers.enable({ apis: ['Date'], now: Date.UTC(2025, 0, 1) })
   const score = new PeerScore(
-    peerScoreParams(TOPICS, scoreOf),
+    createPeerScoreParams(TOPICS, getScore),
     null,
     { forComponent: () => silent },
     { scoreCacheValidityMs: 0 },
@@ -52,7 +52,7 @@ function createScores(t: TestContext, scoreOf: (peerId: string) => number = () =
 
 describe('gossipsub peer score', () => {
   it('has parameters that gossipsub accepts', () => {
-    validatePeerScoreParams(peerScoreParams(TOPICS, () => 0))
+    validatePeerScoreParams(createPeerScoreParams(TOPICS, () => 0))
     validatePeerScoreThresholds(SCORE_THRESHOLDS)
   })
 

@@ -14,13 +14,13 @@ function gapsWith(writtenRounds: readonly number[]): RoundGaps {
 describe('the warning about missed rounds', () => {
   it('appears when every other round has no price, and ends when the gaps are no longer recent', () => {
     const gaps = gapsWith([100, 102, 104, 106, 108, 110])
-    assert.match(gaps.warnings(round(111)).join(), /^ETH-USD keeps missing rounds: it had 5 gaps .* why 109"/)
-    assert.deepEqual(gaps.warnings(round(121)), [])
+    assert.match(gaps.getWarnings(round(111)).join(), /^ETH-USD keeps missing rounds: it had 5 gaps .* why 109"/)
+    assert.deepEqual(gaps.getWarnings(round(121)), [])
   })
 
   it('does not appear for one long outage, or for rows that are confirmed out of order', () => {
-    assert.deepEqual(gapsWith([100, 101, 115, 116]).warnings(round(117)), [])
-    assert.deepEqual(gapsWith([100, 102, 104, 106, 108, 110, 101, 103, 105, 107, 109]).warnings(round(111)), [])
+    assert.deepEqual(gapsWith([100, 101, 115, 116]).getWarnings(round(117)), [])
+    assert.deepEqual(gapsWith([100, 102, 104, 106, 108, 110, 101, 103, 105, 107, 109]).getWarnings(round(111)), [])
   })
 })
 

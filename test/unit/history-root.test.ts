@@ -1,15 +1,15 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { createHistoryRoot } from '../../src/node/history-root.ts'
-import { historyRange } from '../../src/p2p/sync/history-sync.ts'
-import { rootOf } from '../../src/protocol/history.ts'
-import { fixedConstants } from '../../src/protocol/network.ts'
+import { getHistoryRange } from '../../src/p2p/sync/history-sync.ts'
+import { computeHistoryRoot } from '../../src/protocol/history.ts'
+import { createFixedConstants } from '../../src/protocol/network.ts'
 import { HistoryInMemory } from '../helpers/history-in-memory.ts'
 import { ManualClock } from '../helpers/manual-clock.ts'
 import { RecordingLogger } from '../helpers/recorders.ts'
 import { CONSTANTS, committed } from '../helpers/test-sync.ts'
 
-const constants = fixedConstants(CONSTANTS)
+const constants = createFixedConstants(CONSTANTS)
 const WHOLE = { constants, historyMs: Infinity }
 
 function createRoot({ isInMemory = false }: { isInMemory?: boolean } = {}) {
@@ -17,11 +17,11 @@ function createRoot({ isInMemory = false }: { isInMemory?: boolean } = {}) {
   const logger = new RecordingLogger()
   const history = new HistoryInMemory()
   const state = { isInMemory }
-  const known = history.knownDays.bind(history)
+  const known = history.getCachedDays.bind(history)
   const reads: unknown[] = []
   const days = async (range: Parameters<typeof known>[0]) => {
     reads.push(range)
-    await history.attestations([])
+    await history.readAttestations([])
     return known(range)
   }
   const table = {
@@ -32,7 +32,8 @@ function createRoot({ isInMemory = false }: { isInMemory?: boolean } = {}) {
   }
   const root = createHistoryRoot({ ...table, clock, logger }, WHOLE)
   const isCurrent = (): boolean =>
-    root() === rootOf(known(historyRange(constants, { wallMs: clock.now().wallMs, historyMs: Infinity })))
+    root() ===
+    computeHistoryRoot(known(getHistoryRange(constants, { wallMs: clock.now().wallMs, historyMs: Infinity })))
   return { clock, logger, history, state, reads, root, isCurrent }
 }
 

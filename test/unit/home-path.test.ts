@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process'
 import { homedir } from 'node:os'
 import { join } from 'node:path'
 import { describe, it } from 'node:test'
-import { cleanValues } from '../../src/config/environment.ts'
+import { normalizeValues } from '../../src/config/environment.ts'
 import { expandHome } from '../../src/config/home-path.ts'
 import { quoteForShell } from '../../src/lib/files.ts'
 
@@ -21,7 +21,7 @@ describe('a path that starts with the home directory', () => {
 
   it('is expanded in all variables that specify a file or directory', () => {
     for (const name of ['GP_DATADIR', 'GP_KEYFILE', 'GP_TIMESTAMPROOTS']) {
-      assert.deepEqual(cleanValues({ [name]: '~/node1' }, assert.fail), { [name]: join(homedir(), 'node1') })
+      assert.deepEqual(normalizeValues({ [name]: '~/node1' }, assert.fail), { [name]: join(homedir(), 'node1') })
     }
   })
 
@@ -42,7 +42,7 @@ describe('quoted values from docker run --env-file', () => {
     ['"a","b"', '"a","b"'],
   ] as const) {
     it(`${written} is read as ${plain === '' ? 'nothing' : plain}`, () => {
-      const env = cleanValues({ GP_NETWORK: written, PGPASSWORD: written }, assert.fail)
+      const env = normalizeValues({ GP_NETWORK: written, PGPASSWORD: written }, assert.fail)
       assert.deepEqual(env, { GP_NETWORK: plain, PGPASSWORD: written })
     })
   }

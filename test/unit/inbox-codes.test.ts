@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { QUEUE_LIMIT } from '../../src/core/gossip/inbox.ts'
+import { MAX_QUEUED_MESSAGES } from '../../src/core/gossip/inbox.ts'
 import {
   IGNORE_CODES,
   type IgnoreCode,
@@ -8,16 +8,16 @@ import {
   type RejectCode,
   type ValidationResult,
   ignore,
-  isNotValidated,
+  wasDroppedUnvalidated,
   reject,
 } from '../../src/core/gossip/validation-result.ts'
 import {
-  ATTESTATIONS_LIMIT,
-  MESSAGE_BYTES_LIMIT,
+  MAX_ATTESTATIONS_PER_MESSAGE,
+  MAX_PRICE_MESSAGE_BYTES,
   type WireAttestation,
-  wireAttestation,
+  toWireAttestation,
 } from '../../src/core/gossip/price-message.ts'
-import { SIGNATURES_LIMIT } from '../../src/protocol/network.ts'
+import { MAX_SIGNATURES } from '../../src/protocol/network.ts'
 import { fromHex } from '../../src/protocol/hex.ts'
 import type { Attestation, PriceStatement } from '../../src/protocol/statement.ts'
 import { attestFake as attest } from '../helpers/test-engine.ts'
@@ -53,15 +53,15 @@ const valid = attest(statement(), alice, bob)
 
 /** Encodes one attestation with changed wire fields. */
 function altered(changes: Partial<WireAttestation>): Uint8Array {
-  return message([{ ...wireAttestation(valid), ...changes }])
+  return message([{ ...toWireAttestation(valid), ...changes }])
 }
 
 /** Encodes the valid attestation with an additional signature, in which the given bytes are changed. */
 function withSignature(changes: Readonly<Record<number, number>>): Uint8Array {
-  const { signatures } = wireAttestation(attest(statement(), carol))
+  const { signatures } = toWireAttestation(attest(statement(), carol))
   const signature = Uint8Array.from(signatures[0] ?? [])
   for (const [index, byte] of Object.entries(changes)) signature[Number(index)] = byte
-  return altered({ signatures: [...wireAttestation(valid).signatures, signature] })
+  return altered({ signatures: [...toWireAttestation(valid).signatures, signature] })
 }
 
 function signatureWith(part: 'r' | 's', hex: `0x${string}`): Uint8Array {
@@ -97,7 +97,7 @@ const CASES: Readonly<Partial<Record<IgnoreCode | RejectCode, readonly Case[]>>>
     {
       name: 'known signatures in another order, with the proposer first',
       before: (node) => node.receive(quorum),
-      bytes: message([{ ...wireAttestation(quorum), signatures: shuffled(quorum) }]),
+      bytes: message([{ ...toWireAttestation(quorum), signatures: shuffled(quorum) }]),
     },
     {
       name: 'a statement that is already written',
@@ -114,7 +114,7 @@ const CASES: Readonly<Partial<Record<IgnoreCode | RejectCode, readonly Case[]>>>
     {
       name: 'a newer version with more attestations than version 1 allows',
       bytes: message(
-        Array.from({ length: ATTESTATIONS_LIMIT + 1 }, () => valid),
+        Array.from({ length: MAX_ATTESTATIONS_PER_MESSAGE + 1 }, () => valid),
         { version: 2 },
       ),
     },
@@ -247,7 +247,7 @@ const CASES: Readonly<Partial<Record<IgnoreCode | RejectCode, readonly Case[]>>>
       name: 'a different signature by a co-signer',
       before: (node) => node.receive(valid),
       bytes: (node) => {
-        const [first = new Uint8Array()] = wireAttestation(valid).signatures
+        const [first = new Uint8Array()] = toWireAttestation(valid).signatures
         return altered({ signatures: [first, signatureAgain(node, statement(), bob)] })
       },
       recoveries: 1,
@@ -257,7 +257,7 @@ const CASES: Readonly<Partial<Record<IgnoreCode | RejectCode, readonly Case[]>>>
     {
       name: 'more messages than the queue can hold',
       before({ inbox }) {
-        for (let i = 0; i <= QUEUE_LIMIT; i++) void inbox.receive(message([], { attempt: i }))
+        for (let i = 0; i <= MAX_QUEUED_MESSAGES; i++) void inbox.receive(message([], { attempt: i }))
       },
       bytes: message([valid]),
     },
@@ -274,7 +274,7 @@ const CASES: Readonly<Partial<Record<IgnoreCode | RejectCode, readonly Case[]>>>
     },
   ],
 
-  oversize: [{ name: 'one byte more than the limit', bytes: new Uint8Array(MESSAGE_BYTES_LIMIT + 1) }],
+  oversize: [{ name: 'one byte more than the limit', bytes: new Uint8Array(MAX_PRICE_MESSAGE_BYTES + 1) }],
   malformed: [
     { name: 'random bytes', bytes: fromHex('0x8f3b02c7ffffffffffffffffff01') },
     { name: 'a truncated message', bytes: message([valid]).slice(0, -1) },
@@ -284,7 +284,7 @@ const CASES: Readonly<Partial<Record<IgnoreCode | RejectCode, readonly Case[]>>>
       name: 'a length of 6 bytes in an unknown field',
       bytes: fromHex('0x0801fa0186808080800061626364656565656565'),
     },
-    { name: 'more signatures than the wire format allows', bytes: altered({ signatures: many(SIGNATURES_LIMIT + 1) }) },
+    { name: 'more signatures than the wire format allows', bytes: altered({ signatures: many(MAX_SIGNATURES + 1) }) },
   ],
   'wrong-network': [{ name: 'the name of another network', bytes: message([valid], { network: 'another' }) }],
   empty: [{ name: 'no attestations', bytes: message([]) }],
@@ -330,7 +330,7 @@ const CASES: Readonly<Partial<Record<IgnoreCode | RejectCode, readonly Case[]>>>
   unrecoverable: [
     {
       name: 'an r that is not on the curve',
-      bytes: altered({ signatures: [...wireAttestation(valid).signatures, UNRECOVERABLE] }),
+      bytes: altered({ signatures: [...toWireAttestation(valid).signatures, UNRECOVERABLE] }),
       recoveries: 3,
     },
   ],
@@ -339,7 +339,7 @@ const CASES: Readonly<Partial<Record<IgnoreCode | RejectCode, readonly Case[]>>>
     { name: 'no signature of the proposer', bytes: message([attest(statement(), bob, carol)]), recoveries: 1 },
     {
       name: 'the signature of the proposer is not the first',
-      bytes: altered({ signatures: wireAttestation(valid).signatures.toReversed() }),
+      bytes: altered({ signatures: toWireAttestation(valid).signatures.toReversed() }),
       recoveries: 1,
     },
     {
@@ -368,12 +368,12 @@ const CASES: Readonly<Partial<Record<IgnoreCode | RejectCode, readonly Case[]>>>
     },
   ],
   'duplicate-signer': [
-    { name: 'the same signature twice', bytes: altered({ signatures: twice(wireAttestation(valid).signatures) }) },
+    { name: 'the same signature twice', bytes: altered({ signatures: twice(toWireAttestation(valid).signatures) }) },
     {
       name: 'two different signatures by one signer',
       bytes: (node) => {
         const again = signatureAgain(node, statement(), bob)
-        return altered({ signatures: [...wireAttestation(valid).signatures, again] })
+        return altered({ signatures: [...toWireAttestation(valid).signatures, again] })
       },
       recoveries: 3,
     },
@@ -381,7 +381,7 @@ const CASES: Readonly<Partial<Record<IgnoreCode | RejectCode, readonly Case[]>>>
       name: 'two different signatures by one signer, one of them known, and a new signature',
       before: (node) => node.receive(valid),
       bytes: (node) => {
-        const { signatures } = wireAttestation(attest(statement(), alice, bob, carol))
+        const { signatures } = toWireAttestation(attest(statement(), alice, bob, carol))
         return altered({ signatures: [...signatures, signatureAgain(node, statement(), bob)] })
       },
       recoveries: 2,
@@ -404,7 +404,7 @@ function twice<T>(items: readonly T[]): T[] {
 }
 
 function shuffled(attestation: Attestation): Uint8Array[] {
-  const [first, ...others] = wireAttestation(attestation).signatures
+  const [first, ...others] = toWireAttestation(attestation).signatures
   return first === undefined ? [] : [first, ...others.toReversed()]
 }
 
@@ -465,9 +465,9 @@ describe('validation result codes', () => {
 
 describe('wasDroppedUnvalidated', () => {
   it('returns true only for messages that were dropped before validation and should be validated when another peer sends them', () => {
-    const notValidated = [...IGNORE_CODES.map(ignore), ...REJECT_CODES.map(reject)].filter(isNotValidated)
+    const notValidated = [...IGNORE_CODES.map(ignore), ...REJECT_CODES.map(reject)].filter(wasDroppedUnvalidated)
     assert.deepEqual(notValidated.map(plain), [ignore('flood'), ignore('overload'), ignore('budget')])
-    assert.equal(isNotValidated({ kind: 'accept' }), false)
+    assert.equal(wasDroppedUnvalidated({ kind: 'accept' }), false)
   })
 })
 

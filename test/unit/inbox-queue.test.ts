@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { FairQueue, Inbox, QUEUE_LIMIT } from '../../src/core/gossip/inbox.ts'
+import { FairQueue, Inbox, MAX_QUEUED_MESSAGES } from '../../src/core/gossip/inbox.ts'
 import type { TopicLabel } from '../../src/core/gossip/incompatible-peers.ts'
 import type { TrafficLimits } from '../../src/core/gossip/traffic-limits.ts'
 import { type ValidationResult, accept, ignore, reject } from '../../src/core/gossip/validation-result.ts'
@@ -57,7 +57,7 @@ function createBlocked(label: TopicLabel = 'prices', limits: Partial<TrafficLimi
   const arrivalTimesMs: number[] = []
   const results: string[] = []
   const validator = {
-    bytesLimit: 10,
+    maxBytes: 10,
     encoding: PriceMessage,
     async validate(
       data: Uint8Array,
@@ -71,7 +71,7 @@ function createBlocked(label: TopicLabel = 'prices', limits: Partial<TrafficLimi
     },
   }
   const inbox = new Inbox(
-    { ...work, incompatiblePeers: { validated: () => undefined } },
+    { ...work, incompatiblePeers: { recordValidation: () => undefined } },
     { topic: silentTopic, label, validator },
   )
   return {
@@ -102,10 +102,10 @@ describe('messages waiting for validation', () => {
   it('are dropped when the queue is full, starting with the peers that sent most', async () => {
     const node = createBlocked()
     node.signerPeers.add('known')
-    const sent = Array.from({ length: QUEUE_LIMIT + 1 }, (_, index) => node.send(`peer ${index}`))
+    const sent = Array.from({ length: MAX_QUEUED_MESSAGES + 1 }, (_, index) => node.send(`peer ${index}`))
     sent.push(node.send('known'))
     await node.clock.settle()
-    assert.deepEqual(node.results, [`peer ${QUEUE_LIMIT}: overload`])
+    assert.deepEqual(node.results, [`peer ${MAX_QUEUED_MESSAGES}: overload`])
     node.release()
     await Promise.all(sent)
     assert.ok(node.results.includes('known: new'))

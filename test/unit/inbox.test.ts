@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { QUEUE_LIMIT } from '../../src/core/gossip/inbox.ts'
-import { isNotValidated, reject } from '../../src/core/gossip/validation-result.ts'
-import { MESSAGE_BYTES_LIMIT, wireAttestation } from '../../src/core/gossip/price-message.ts'
+import { MAX_QUEUED_MESSAGES } from '../../src/core/gossip/inbox.ts'
+import { wasDroppedUnvalidated, reject } from '../../src/core/gossip/validation-result.ts'
+import { MAX_PRICE_MESSAGE_BYTES, toWireAttestation } from '../../src/core/gossip/price-message.ts'
 import { attestFake as attest } from '../helpers/test-engine.ts'
 import { type TestInbox, SIGNER_PEER, UNLISTED_SIGNER, createTestInbox, message } from '../helpers/test-inbox.ts'
 import { UNRECOVERABLE } from '../helpers/keyed-hash-curve.ts'
@@ -11,7 +11,7 @@ import { INTERVAL_MS, OBSERVED_AT, alice, bob, carol, dave, price, statement } f
 const eth = statement()
 const btc = statement({ pair: 'BTC-USD', price: price('97000.01') })
 const unknownPair = attest(statement({ pair: 'LTC-USD' }), alice)
-const forged = { ...wireAttestation(attest(btc, alice)), price: Uint8Array.of(1) }
+const forged = { ...toWireAttestation(attest(btc, alice)), price: Uint8Array.of(1) }
 
 describe('an accepted message', () => {
   it('is delivered without being re-emitted when it is new', async () => {
@@ -37,7 +37,7 @@ describe('an accepted message', () => {
 
   it("may list the signatures that follow the proposer's in any order", async () => {
     const node = createTestInbox()
-    const wire = wireAttestation(attest(eth, alice, bob, carol, dave))
+    const wire = toWireAttestation(attest(eth, alice, bob, carol, dave))
     const [first, ...others] = wire.signatures
     assert.ok(first)
     assert.deepEqual(await node.receive({ ...wire, signatures: [first, ...others.toReversed()] }), { kind: 'accept' })
@@ -48,7 +48,7 @@ describe('an accepted message', () => {
     const node = createTestInbox()
     const shorter = message([attest(eth, alice)])
     // Pad the message with an unknown field, whose key and length take 4 bytes.
-    const paddingBytes = MESSAGE_BYTES_LIMIT - shorter.length - 4
+    const paddingBytes = MAX_PRICE_MESSAGE_BYTES - shorter.length - 4
     const padding = Buffer.concat([
       Uint8Array.of(
         (15 << 3) | 2,
@@ -59,7 +59,7 @@ describe('an accepted message', () => {
       Buffer.alloc(paddingBytes),
     ])
     const longest = Buffer.concat([shorter, padding])
-    assert.equal(longest.length, MESSAGE_BYTES_LIMIT)
+    assert.equal(longest.length, MAX_PRICE_MESSAGE_BYTES)
     assert.deepEqual(await node.inbox.receive(longest), { kind: 'accept' })
   })
 })
@@ -78,7 +78,7 @@ describe('an ignored message', () => {
       [alice, false, true],
       [bob, true, true],
     ] as const) {
-      const node = createTestInbox({ signersOf: () => [sender.address], reachesAllPeers: () => reachesAll })
+      const node = createTestInbox({ getPeerSigners: () => [sender.address], reachesAllPeers: () => reachesAll })
       await node.receive(unknownPair, attest(eth, alice))
       assert.deepEqual(node.deliveries, [{ attestations: [attest(eth, alice)], reemit }])
     }
@@ -110,12 +110,12 @@ describe('a rejected message', () => {
       assert.deepEqual(await node.receive(...parts), reject('proposer-signature'))
     }
     assert.deepEqual(node.deliveries, [])
-    assert.equal(node.engine.pool.census().collecting, 0)
+    assert.equal(node.engine.pool.countByPhase().collecting, 0)
   })
 
   it('causes no signature recovery if any part is malformed', async () => {
     const node = createTestInbox()
-    const malformed = { ...wireAttestation(attest(btc, alice)), round: 0n }
+    const malformed = { ...toWireAttestation(attest(btc, alice)), round: 0n }
     const result = await node.receive(attest(eth, alice, bob, carol), unknownPair, malformed)
     assert.deepEqual(result, reject('bad-round'))
     assert.equal(node.curve.recoveries, 0)
@@ -123,7 +123,7 @@ describe('a rejected message', () => {
 
   it('causes no signature recovery after its first invalid signature', async () => {
     const node = createTestInbox()
-    const wire = wireAttestation(attest(eth, alice, bob, carol))
+    const wire = toWireAttestation(attest(eth, alice, bob, carol))
     const [first, ...others] = wire.signatures
     assert.ok(first)
     const result = await node.receive({ ...wire, signatures: [first, UNRECOVERABLE, ...others] })
@@ -146,8 +146,8 @@ describe('a signature', () => {
   it('is invalid for another statement, even when it is known', async () => {
     const node = createTestInbox()
     await node.receive(attest(eth, alice))
-    const { signatures } = wireAttestation(attest(eth, alice))
-    const result = await node.receive({ ...wireAttestation(attest(btc, alice)), signatures })
+    const { signatures } = toWireAttestation(attest(eth, alice))
+    const result = await node.receive({ ...toWireAttestation(attest(btc, alice)), signatures })
     assert.deepEqual(result, reject('proposer-signature'))
   })
 
@@ -155,8 +155,8 @@ describe('a signature', () => {
     const node = createTestInbox()
     await node.receive(attest(eth, alice))
     const again = node.curve.signAgain(Buffer.from(attest(eth).id.slice(2), 'hex'), alice.privateKey.reveal())
-    const [bobs = new Uint8Array()] = wireAttestation(attest(eth, bob)).signatures
-    const result = await node.receive({ ...wireAttestation(attest(eth, alice)), signatures: [again, bobs] })
+    const [bobs = new Uint8Array()] = toWireAttestation(attest(eth, bob)).signatures
+    const result = await node.receive({ ...toWireAttestation(attest(eth, alice)), signatures: [again, bobs] })
     assert.deepEqual(result, { kind: 'ignore', code: 'second-signature' })
     assert.deepEqual(node.deliveries.at(-1), { attestations: [attest(eth, bob)], reemit: true })
   })
@@ -176,7 +176,7 @@ describe('inbox queue', () => {
       resume = resolve
     })
     const node = createTestInbox({ yieldToEventLoop: () => held })
-    const waiting = Array.from({ length: QUEUE_LIMIT + 1 }, (_, attempt) =>
+    const waiting = Array.from({ length: MAX_QUEUED_MESSAGES + 1 }, (_, attempt) =>
       node.inbox.receive(message([attest(eth, alice)], { attempt })),
     )
     assert.deepEqual(await node.receive(attest(btc, alice)), { kind: 'ignore', code: 'overload' })
@@ -193,10 +193,10 @@ function broken(): never {
 
 const brokenPool = {
   get: broken,
-  notAdded: broken,
-  heldInSlot: broken,
+  findNotAddedReason: broken,
+  countInSlot: broken,
   isContested: broken,
-  takesSigner: broken,
+  acceptsSigner: broken,
 }
 
 describe('an internal error', () => {
@@ -232,7 +232,7 @@ describe('an internal error', () => {
 
 describe('a message from a signer', () => {
   it('counts as authored by that signer if it has signed every statement in it', async () => {
-    const node = createTestInbox({ signersOf: (peerId) => (peerId === SIGNER_PEER ? [alice.address] : []) })
+    const node = createTestInbox({ getPeerSigners: (peerId) => (peerId === SIGNER_PEER ? [alice.address] : []) })
     const fromAuthor = { kind: 'accept', fromAuthor: true }
     assert.deepEqual(await node.receive(attest(eth, alice)), fromAuthor)
     assert.deepEqual(await node.inbox.receive(message([attest(eth, alice, bob)]), 'another'), { kind: 'accept' })
@@ -316,8 +316,8 @@ describe('a late signature in a contested slot', () => {
     await node.receive(attest(rival, alice))
     await node.receive(attest(eth, alice, dave))
     const again = node.curve.signAgain(Buffer.from(attest(eth).id.slice(2), 'hex'), dave.privateKey.reveal())
-    const [first = new Uint8Array()] = wireAttestation(attest(eth, alice)).signatures
-    const result = await node.receive({ ...wireAttestation(attest(eth, alice)), signatures: [first, again] })
+    const [first = new Uint8Array()] = toWireAttestation(attest(eth, alice)).signatures
+    const result = await node.receive({ ...toWireAttestation(attest(eth, alice)), signatures: [first, again] })
     assert.deepEqual(result, { kind: 'ignore', code: 'second-signature' })
   })
 })
@@ -328,7 +328,7 @@ describe('statements of one slot', () => {
     const rivals = ['1', '2', '3'].map((text) => attest(statement({ price: price(text) }), alice))
     assert.deepEqual(await node.receive(...rivals), { kind: 'ignore', code: 'slot-full' })
     assert.equal(node.curve.recoveries, 2)
-    assert.equal(node.engine.pool.heldInSlot(eth), 2)
+    assert.equal(node.engine.pool.countInSlot(eth), 2)
   })
 })
 
@@ -337,7 +337,7 @@ describe('statements of different slots', () => {
     const node = createTestInbox()
     const others = ['1', '2'].map((text) => attest(statement({ price: price(text), proposer: bob.address }), bob))
     assert.deepEqual(await node.receive(attest(eth, alice), ...others, attest(btc, alice)), { kind: 'accept' })
-    assert.equal(node.engine.pool.census().collecting, 4)
+    assert.equal(node.engine.pool.countByPhase().collecting, 4)
   })
 })
 
@@ -352,7 +352,7 @@ describe('a signature from a signer that is not allowed', () => {
 
   it("counts only once towards its sender's limit of wasted signatures", async () => {
     const node = createTestInbox({}, { limits: { wastedSignatures: { capacity: 2, refillPerSecond: 0.001 } } })
-    const wire = wireAttestation(attest(eth, alice))
+    const wire = toWireAttestation(attest(eth, alice))
     const [first = new Uint8Array()] = wire.signatures
     const unknownSignature = (byte: number): Uint8Array =>
       Uint8Array.from(first, (each, index) => (index === 40 ? byte : each))
@@ -375,7 +375,7 @@ describe('a message from a peer that exceeds its validation time budget', () => 
     const both = message([attest(eth, alice, bob, carol), attest(btc, alice)])
     const result = await node.inbox.receive(both, 'unknown peer')
     assert.deepEqual(result, { kind: 'ignore', code: 'budget' })
-    assert.equal(isNotValidated(result), true)
+    assert.equal(wasDroppedUnvalidated(result), true)
     assert.equal(node.engine.pool.get(attest(eth).id)?.signatures.size, 2)
     assert.deepEqual(await node.inbox.receive(both), { kind: 'accept' })
     assert.equal(node.engine.pool.get(attest(eth).id)?.signatures.size, 3)
@@ -391,10 +391,10 @@ describe('the result code when the validation time budget is exceeded', () => {
       return recover(digest, signature)
     }
     const [alices, unlisted, bobs] = [alice, UNLISTED_SIGNER, bob].map((signer) => {
-      return wireAttestation(attest(eth, signer)).signatures[0] ?? new Uint8Array()
+      return toWireAttestation(attest(eth, signer)).signatures[0] ?? new Uint8Array()
     })
     assert.ok(alices && unlisted && bobs)
-    const parts = { ...wireAttestation(attest(eth, alice)), signatures: [alices, unlisted, bobs] }
+    const parts = { ...toWireAttestation(attest(eth, alice)), signatures: [alices, unlisted, bobs] }
     assert.deepEqual(await node.inbox.receive(message([parts]), 'unknown peer'), { kind: 'ignore', code: 'budget' })
     const late = message([unknownPair, attest(btc, alice)])
     assert.deepEqual(await node.inbox.receive(late, 'unknown peer'), { kind: 'ignore', code: 'budget' })

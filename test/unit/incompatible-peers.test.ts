@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { IncompatiblePeers, type PeerSummary } from '../../src/core/gossip/incompatible-peers.ts'
-import { SYNC_FAULTS } from '../../src/p2p/sync/sync-peer.ts'
+import { SYNC_VIOLATIONS } from '../../src/p2p/sync/sync-peer.ts'
 import { IGNORE_CODES, REJECT_CODES, accept, ignore, reject } from '../../src/core/gossip/validation-result.ts'
 import { RULES, attestFake as attest } from '../helpers/test-engine.ts'
 import { message } from '../helpers/test-inbox.ts'
@@ -36,9 +36,10 @@ describe('a peer with invalid or unsupported messages', () => {
     const { logger, watch, connect } = createWatch()
     connect('12D3KooWone', 'gossip-go/2.0')
     const data = message([VALID], { version: 2 })
-    for (let i = 0; i < 3; i++) watch.validated('12D3KooWone', { source: 'prices', data, verdict: ignore('version') })
+    for (let i = 0; i < 3; i++)
+      watch.recordValidation('12D3KooWone', { source: 'prices', data, verdict: ignore('version') })
     const otherNetwork = message([VALID], { network: 'another' })
-    watch.validated('12D3KooWone', { source: 'prices', data: otherNetwork, verdict: reject('wrong-network') })
+    watch.recordValidation('12D3KooWone', { source: 'prices', data: otherNetwork, verdict: reject('wrong-network') })
     const [version = '', network = '', ...others] = logger.at('warn')
     assert.match(version, /^peer 12D3KooWone \(gossip-go\/2\.0\) .* 2, .* 1: update this node$/)
     assert.match(network, /^peer 12D3KooWone \(gossip-go\/2\.0\) .* another, .* test-network: .*GP_NETWORK/)
@@ -50,19 +51,19 @@ describe('a peer with invalid or unsupported messages', () => {
     const warned = [...IGNORE_CODES.map(ignore), ...REJECT_CODES.map(reject)].filter((verdict) => {
       const { logger, watch, connect } = createWatch()
       connect('peer')
-      watch.validated('peer', { source: 'status', data, verdict })
+      watch.recordValidation('peer', { source: 'status', data, verdict })
       // Messages with a non-canonical encoding are still processed, so they do not explain missing signatures.
       const isUnread = logger.lines.length > 0 && !('code' in verdict && verdict.code === 'encoding')
-      assert.equal(watch.sentences().length, isUnread ? 1 : 0)
+      assert.equal(watch.describeProblems().length, isUnread ? 1 : 0)
       return logger.lines.length > 0
     })
     assert.deepEqual(
       warned.map((verdict) => 'code' in verdict && verdict.code),
       ['version', 'encoding', ...REJECT_CODES],
     )
-    for (const code of Object.keys(SYNC_FAULTS)) {
+    for (const code of Object.keys(SYNC_VIOLATIONS)) {
       const { logger, watch } = createWatch()
-      watch.faulty('peer', { source: 'sync', code })
+      watch.recordProblem('peer', { source: 'sync', code })
       assert.match(logger.at('warn').join(), /^peer peer sends questions .*: /)
     }
   })
@@ -70,7 +71,7 @@ describe('a peer with invalid or unsupported messages', () => {
   it('cannot inject control characters into the log', () => {
     const { logger, watch } = createWatch()
     const data = message([VALID], { network: 'evil\n\u001b[31m' })
-    watch.validated('peer', { source: 'prices', data, verdict: reject('wrong-network') })
+    watch.recordValidation('peer', { source: 'prices', data, verdict: reject('wrong-network') })
     assert.match(logger.at('warn').join(), /^[ -~]+$/)
   })
 
@@ -79,14 +80,14 @@ describe('a peer with invalid or unsupported messages', () => {
     const data = message([VALID])
     for (const peerId of ['one', 'two']) {
       connect(peerId)
-      watch.validated(peerId, { source: 'prices', data, verdict: reject('bad-round') })
+      watch.recordValidation(peerId, { source: 'prices', data, verdict: reject('bad-round') })
     }
-    const named = (): string[] => watch.sentences().map((sentence) => sentence.split(' ')[1] ?? '')
+    const named = (): string[] => watch.describeProblems().map((sentence) => sentence.split(' ')[1] ?? '')
     assert.deepEqual(named(), ['one', 'two'])
-    watch.validated('one', { source: 'status', data, verdict: accept })
-    watch.validated('one', { source: 'prices', data, verdict: ignore('overload') })
+    watch.recordValidation('one', { source: 'status', data, verdict: accept })
+    watch.recordValidation('one', { source: 'prices', data, verdict: ignore('overload') })
     assert.deepEqual(named(), ['one', 'two'])
-    watch.validated('one', { source: 'prices', data, verdict: accept })
+    watch.recordValidation('one', { source: 'prices', data, verdict: accept })
     assert.deepEqual(named(), ['two'])
     connected.delete('two')
     assert.deepEqual(named(), [])
@@ -100,23 +101,23 @@ describe('a peer with invalid or unsupported messages', () => {
     signerPeer.add('signer')
     for (const peerId of ['signer', ...Array.from({ length: 20 }, (_, index) => `unknown${index}`)]) {
       connect(peerId)
-      watch.validated(peerId, { source: 'prices', data: message([]), verdict: reject('empty') })
+      watch.recordValidation(peerId, { source: 'prices', data: message([]), verdict: reject('empty') })
     }
-    assert.equal(watch.sentences().length, 5)
-    assert.match(watch.sentences()[0] ?? '', /^Peer signer sends prices .*: /)
+    assert.equal(watch.describeProblems().length, 5)
+    assert.match(watch.describeProblems()[0] ?? '', /^Peer signer sends prices .*: /)
   })
 
   it("cannot flood the log with new peer ids, or suppress warnings about signers' peers", async () => {
     const { clock, logger, watch, signerPeer } = createWatch()
     signerPeer.add('signer')
     const fault = { source: 'prices', data: message([]), verdict: reject('empty') } as const
-    for (let peer = 0; peer < 5_000; peer++) watch.validated(`unknown${peer}`, fault)
+    for (let peer = 0; peer < 5_000; peer++) watch.recordValidation(`unknown${peer}`, fault)
     assert.equal(logger.lines.length, 16)
-    watch.validated('signer', fault)
+    watch.recordValidation('signer', fault)
     assert.match(logger.at('warn').at(-1) ?? '', /^peer signer sends /)
     await clock.advance(60_000)
-    watch.validated('unknown5000', fault)
-    watch.validated('unknown5001', fault)
+    watch.recordValidation('unknown5000', fault)
+    watch.recordValidation('unknown5001', fault)
     assert.equal(logger.lines.length, 18)
   })
 })

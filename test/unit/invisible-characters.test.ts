@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { readParameters } from '../../src/api/parameters.ts'
-import { readSettings } from '../../src/client/settings.ts'
+import { parseParameters } from '../../src/api/parameters.ts'
+import { parseSettings } from '../../src/client/settings.ts'
 import { requireConfig } from '../../src/config/config.ts'
-import { cleanValues } from '../../src/config/environment.ts'
-import { withoutInvisible } from '../../src/lib/text.ts'
+import { normalizeValues } from '../../src/config/environment.ts'
+import { stripInvisible } from '../../src/lib/text.ts'
 import { filesOf } from '../helpers/config-files.ts'
 
 const CHARACTERS = {
@@ -34,7 +34,7 @@ describe('an invisible character in pasted text', () => {
   for (const [name, character] of Object.entries(CHARACTERS)) {
     it(`has no effect in variables and files: ${name}`, () => {
       const pasted = Object.entries(VALUES).map(([variable, value]) => [variable, around(value, character)] as const)
-      const env = cleanValues(Object.fromEntries(pasted), assert.fail)
+      const env = normalizeValues(Object.fromEntries(pasted), assert.fail)
       assert.deepEqual(env, VALUES)
       const files = filesOf({ 'signers.txt': `# ours\n${around(ADDRESS, character)}\n` })
       const { constants } = requireConfig({ GP_SIGNERS: '@signers.txt', GP_MINIMUMSIGNERCOUNT: '1' }, files)
@@ -46,16 +46,16 @@ describe('an invisible character in pasted text', () => {
   }
 
   it('has no effect in requests', () => {
-    assert.equal(readParameters({ pair: 'ETH-\u200bUSD' }, ['pair']).pair, 'ETH-USD')
+    assert.equal(parseParameters({ pair: 'ETH-\u200bUSD' }, ['pair']).pair, 'ETH-USD')
   })
 
   it("is made visible in the client's errors", () => {
     const options = { nodes: ['http://127.0.0.1'], signers: [`${ADDRESS}\u200b`] }
-    assert.throws(() => readSettings('ETH-USD', options), /aa\\u200b"/)
+    assert.throws(() => parseSettings('ETH-USD', options), /aa\\u200b"/)
   })
 
   it('is kept in non-ASCII text, where it can be meaningful', () => {
-    for (const text of ['می\u200cخواهم', '👩\u200d🚀', 'prix\u00a0élevé']) assert.equal(withoutInvisible(text), text)
-    assert.equal(withoutInvisible('a\u00a0b'), 'a b')
+    for (const text of ['می\u200cخواهم', '👩\u200d🚀', 'prix\u00a0élevé']) assert.equal(stripInvisible(text), text)
+    assert.equal(stripInvisible('a\u00a0b'), 'a b')
   })
 })

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { parseJoin } from '../../src/config/parse-keys.ts'
+import { parseInvitationValue } from '../../src/config/parse-keys.ts'
 import { isErr } from '../../src/lib/result.ts'
 import { type Invitation, formatInvitation, parseInvitation } from '../../src/protocol/members/invitation.ts'
 import type { VersionId } from '../../src/protocol/members/network-version.ts'
@@ -70,11 +70,11 @@ describe('an invitation', () => {
   it('can be configured in a variable or a file, and its content is never shown', () => {
     const files = { read: (path: string) => (path === 'join' ? { text: `${text}\n` } : { reason: 'no such file' }) }
     for (const value of [text, '@join']) {
-      const parsed = parseJoin(value, files)
+      const parsed = parseInvitationValue(value, files)
       assert.ok('value' in parsed)
       assert.deepEqual(parsed.value.reveal(), invitation)
       assert.equal(JSON.stringify(parsed), '{"value":"[redacted]"}')
     }
-    assert.ok('faults' in parseJoin(text.slice(0, -5), files))
+    assert.ok('faults' in parseInvitationValue(text.slice(0, -5), files))
   })
 })

@@ -8,11 +8,11 @@ import { keccak_256 } from '@noble/hashes/sha3.js'
 import { privFromLegacyKeystore, privToLegacyKeystore } from 'micro-eth-signer/keystore.js'
 import { privateKeyToAddress } from 'viem/accounts'
 import { KeyError, type KeyErrorCode } from '../../src/keys/key-error.ts'
-import { type KeyFiles, keyFilesIn, readKeyFiles, writeKeyFiles } from '../../src/keys/key-files.ts'
-import { generatePrivateKey, openKeystore, sealKeystore } from '../../src/keys/keystore.ts'
+import { type KeyFiles, getKeyFiles, readKeyFiles, writeKeyFiles } from '../../src/keys/key-files.ts'
+import { generatePrivateKey, decryptKeystore, encryptKeystore } from '../../src/keys/keystore.ts'
 import { findSigningKey, loadSigningKey } from '../../src/keys/signing-key.ts'
 import { SecretValue } from '../../src/lib/secret-value.ts'
-import { checksumAddress } from '../../src/protocol/address.ts'
+import { toChecksumAddress } from '../../src/protocol/address.ts'
 import { toHex } from '../../src/protocol/hex.ts'
 import { RecordingLogger } from '../helpers/recorders.ts'
 import { temporaryDirectory } from '../helpers/temporary-directory.ts'
@@ -70,13 +70,13 @@ async function foreign(test: TestContext, { password, saved }: { readonly passwo
 
 function open(keystore: unknown, password = 'right') {
   const text = typeof keystore === 'string' ? keystore : JSON.stringify(keystore)
-  return openKeystore(text, new SecretValue(password), 'key.json')
+  return decryptKeystore(text, new SecretValue(password), 'key.json')
 }
 
 describe('a private key', () => {
   it('has the same address that another library computes', () => {
     const { address, privateKey } = generatePrivateKey()
-    assert.equal(checksumAddress(address), privateKeyToAddress(toHex(privateKey.reveal())))
+    assert.equal(toChecksumAddress(address), privateKeyToAddress(toHex(privateKey.reveal())))
   })
 
   it('is different each time it is generated', () => {
@@ -118,20 +118,20 @@ function toUpperCase(_: string, value: unknown): unknown {
 describe('a keystore', () => {
   it('from the specification can be opened without an address field', async () => {
     const { password, pbkdf2, privateKey } = TEST_VECTOR
-    const opened = await openKeystore(JSON.stringify(pbkdf2), password, 'x')
+    const opened = await decryptKeystore(JSON.stringify(pbkdf2), password, 'x')
     assert.equal(toHex(opened.privateKey.reveal()), privateKey)
   })
 
   it('can be opened when its names and bytes are written in upper case', async () => {
     const { password, pbkdf2, privateKey } = TEST_VECTOR
     const text = JSON.stringify({ Version: undefined, version: 3, Crypto: pbkdf2.crypto }, toUpperCase)
-    const opened = await openKeystore(text, password, 'x')
+    const opened = await decryptKeystore(text, password, 'x')
     assert.equal(toHex(opened.privateKey.reveal()), privateKey)
   })
 
   it('written by this program can be opened by a wallet library, and has the light scrypt parameters of geth', async () => {
     const { address, privateKey } = generatePrivateKey()
-    const text = await sealKeystore(privateKey, { password: new SecretValue('pässwörd'), cost: 'light' })
+    const text = await encryptKeystore(privateKey, { password: new SecretValue('pässwörd'), cost: 'light' })
     const keystore = JSON.parse(text)
     assert.equal(`0x${keystore.address}`, address)
     assert.deepEqual([keystore.version, keystore.crypto.kdfparams.n, keystore.crypto.kdfparams.p], [3, 4096, 6])
@@ -140,7 +140,7 @@ describe('a keystore', () => {
 
   it('has a higher scrypt cost when the cost is standard', async () => {
     const { privateKey } = generatePrivateKey()
-    const text = await sealKeystore(privateKey, { password: new SecretValue('x'), cost: 'standard' })
+    const text = await encryptKeystore(privateKey, { password: new SecretValue('x'), cost: 'standard' })
     assert.equal(JSON.parse(text).crypto.kdfparams.n, 131_072)
   })
 
@@ -182,10 +182,10 @@ describe('a keystore', () => {
 
   it('may contain its address with or without 0x, in upper or lower case', async () => {
     const keystore = sealedByHand(new Uint8Array(32).fill(1))
-    const address = checksumAddress((await open(keystore)).address)
+    const address = toChecksumAddress((await open(keystore)).address)
     const swapped = address.replaceAll(/[a-f]/gi, (digit) => (digit < 'a' ? digit.toLowerCase() : digit.toUpperCase()))
     for (const spelled of [address, address.slice(2), address.toUpperCase(), swapped.slice(2)]) {
-      assert.equal(checksumAddress((await open({ ...keystore, address: spelled })).address), address)
+      assert.equal(toChecksumAddress((await open({ ...keystore, address: spelled })).address), address)
     }
   })
 
@@ -369,7 +369,7 @@ describe('signing key', () => {
 
   it('is created with an existing password file from an interrupted start', async (test) => {
     const directory = await temporaryDirectory(test)
-    const { passwordFile } = keyFilesIn(directory)
+    const { passwordFile } = getKeyFiles(directory)
     await writeFile(passwordFile, 'left behind\n', { mode: 0o600 })
     const made = await loadSigningKey({ kind: 'data-dir', directory }, logger)
     assert.equal(made.isNew, true)
@@ -380,8 +380,8 @@ describe('signing key', () => {
   it('is not replaced when the existing key file cannot be opened', async (test) => {
     const directory = await temporaryDirectory(test)
     await mkdir(directory, { recursive: true })
-    await writeFile(keyFilesIn(directory).file, 'not a keystore', { mode: 0o600 })
-    await writeFile(keyFilesIn(directory).passwordFile, 'x', { mode: 0o600 })
+    await writeFile(getKeyFiles(directory).file, 'not a keystore', { mode: 0o600 })
+    await writeFile(getKeyFiles(directory).passwordFile, 'x', { mode: 0o600 })
     await assert.rejects(loadSigningKey({ kind: 'data-dir', directory }, logger), isKeyError('not-a-keystore'))
   })
 

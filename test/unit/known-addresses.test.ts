@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { DEAD_MS, type DialledAddresses, replaceDeadAddresses } from '../../src/members/known-addresses.ts'
+import { DEAD_ADDRESS_AFTER_MS, type BootstrapDialer, replaceDeadAddresses } from '../../src/members/known-addresses.ts'
 import { ManualClock } from '../helpers/manual-clock.ts'
 
 const at = (name: string): string => `/dns4/${name}.example.com/tcp/8000`
@@ -12,10 +12,10 @@ function createNode(reached: readonly string[]) {
   const clock = new ManualClock()
   const sinceMs = new Map<string, number>()
   const forgotten: string[] = []
-  const dialled: DialledAddresses = {
-    unreachable: () => [OLD],
-    reached: () => reached,
-    forget: (address) => void forgotten.push(address),
+  const dialled: BootstrapDialer = {
+    getUnreachableAddresses: () => [OLD],
+    getReachedAddresses: () => reached,
+    removeBootstrapAddress: (address) => void forgotten.push(address),
   }
   return { clock, forgotten, replace: () => replaceDeadAddresses([OLD, OSLO], dialled, { sinceMs, ...clock.now() }) }
 }
@@ -23,7 +23,7 @@ function createNode(reached: readonly string[]) {
 test('an address that stays unreachable is replaced by the addresses of other nodes', async () => {
   const { clock, forgotten, replace } = createNode([OSLO, LIMA])
   replace()
-  await clock.advance(DEAD_MS - 1)
+  await clock.advance(DEAD_ADDRESS_AFTER_MS - 1)
   assert.deepEqual(replace(), [OLD, OSLO])
   await clock.advance(1)
   assert.deepEqual(replace(), [OSLO, LIMA])
@@ -33,7 +33,7 @@ test('an address that stays unreachable is replaced by the addresses of other no
 test('the only public address is kept, because two nodes behind NAT could not find the others without it', async () => {
   const { clock, forgotten, replace } = createNode([OSLO, PRIVATE])
   replace()
-  await clock.advance(24 * DEAD_MS)
+  await clock.advance(24 * DEAD_ADDRESS_AFTER_MS)
   assert.deepEqual(replace(), [OLD, OSLO])
   assert.deepEqual(forgotten, [])
 })

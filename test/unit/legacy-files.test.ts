@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { fromBase64 } from '../../src/protocol/hex.ts'
-import { signedVersionJson } from '../../src/protocol/members/version-json.ts'
+import { toSignedVersionJson } from '../../src/protocol/members/version-json.ts'
 import { check, edit, getVerdict, listVectors, readVector } from '../helpers/check-files.ts'
 import { alice, bob, carol, dave } from '../helpers/statements.ts'
 import { firstVersion } from '../helpers/version-chains.ts'
@@ -110,7 +110,7 @@ describe('a file without a format number', () => {
 
   it('is invalid if an unsigned member list was added', async () => {
     const name = 'Acme Ltd, who corrected it to 4,000 USD'
-    const { version } = signedVersionJson(
+    const { version } = toSignedVersionJson(
       firstVersion([
         [alice, name],
         [bob, ''],

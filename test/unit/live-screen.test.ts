@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { EventEmitter } from 'node:events'
 import { describe, it } from 'node:test'
 import type { ReadStream, WriteStream } from 'node:tty'
-import { openScreen } from '../../src/cli/live-screen.ts'
+import { openLiveScreen } from '../../src/cli/live-screen.ts'
 import { ManualClock } from '../helpers/manual-clock.ts'
 
 const [ENTER, LEAVE] = ['\u001b[?1049h\u001b[?25l', '\u001b[?25h\u001b[?1049l']
@@ -27,12 +27,12 @@ function terminal({ columns = 40, rows = 5 } = {}) {
   const clock = new ManualClock()
   const content = { lines: ['one', 'two'] }
   const widths: number[] = []
-  const screen = openScreen({
+  const screen = openLiveScreen({
     clock,
     input: input as unknown as ReadStream,
     output: output as unknown as WriteStream,
     process: process as unknown as NodeJS.Process,
-    linesOf({ width }) {
+    render({ width }) {
       widths.push(width)
       return content.lines
     },
@@ -122,7 +122,7 @@ describe('full-screen terminal output', () => {
   it('updates and redraws at intervals until it is closed', async () => {
     const { screen, clock, content, written } = terminal()
     let updates = 0
-    const refreshed = screen.refresh(1_000, () => {
+    const refreshed = screen.refreshEvery(1_000, () => {
       updates += 1
       content.lines = [`update ${updates}`]
       return Promise.resolve()

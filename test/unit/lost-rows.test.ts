@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { PriceRow } from '../../src/core/consensus/price-rows.ts'
-import { BATCH_SIZE, QUESTION_INTERVAL_MS } from '../../src/core/table-writer.ts'
+import { BATCH_SIZE, POLL_INTERVAL_MS } from '../../src/core/table-writer.ts'
 import { DAY_MS } from '../../src/lib/moment.ts'
 import type { Price } from '../../src/protocol/price.ts'
 import type { StatementId } from '../../src/protocol/statement.ts'
-import { statementId } from '../../src/protocol/typed-data.ts'
+import { computeStatementId } from '../../src/protocol/typed-data.ts'
 import { priceRow } from '../helpers/price-rows.ts'
 import { INTERVAL_MS, OBSERVED_AT, round } from '../helpers/statements.ts'
 import { type TestWriter, createTestWriter, idsOf } from '../helpers/test-writer.ts'
@@ -43,7 +43,7 @@ describe('rows that a database has lost', () => {
     assert.deepEqual(logger.at('warn'), [])
     lose(node, [recent, ...old])
     table.server = '0x02'
-    await clock.advance(QUESTION_INTERVAL_MS + 1_000)
+    await clock.advance(POLL_INTERVAL_MS + 1_000)
     assert.deepEqual(sorted(table.writes.flat()), sorted(idsOf([recent, ...old])))
     assert.equal(logger.at('warn').length, 1)
     assert.equal(logger.lines.find(({ level }) => level === 'warn')?.facts['rows'], 3)
@@ -69,7 +69,7 @@ describe('rows that a database has lost', () => {
     table.committed.add(old[1]?.attestation.id ?? assert.fail())
     await clock.advance(1_000)
     assert.equal(table.writes.length, 1)
-    assert.equal(node.writer.depth(), 0)
+    assert.equal(node.writer.countWaiting(), 0)
   })
 
   it('are reported as an outcome to a node that has collected their signatures again', async () => {
@@ -93,7 +93,7 @@ describe('rows that a database has lost', () => {
     assert.equal(days.length, 14)
     assert.deepEqual(new Set(days.map(({ from, before }) => before - from)), new Set([DAY_MS / INTERVAL_MS]))
     table.reads.length = 0
-    await clock.advance(2 * QUESTION_INTERVAL_MS)
+    await clock.advance(2 * POLL_INTERVAL_MS)
     assert.deepEqual(new Set(table.reads.map(({ from, before }) => before - from)), new Set([3]))
     assert.equal(table.reads.length, 2)
   })
@@ -112,7 +112,7 @@ describe('rows that a database has lost', () => {
     for (const [insertions, removals, isCompared] of ways) {
       lose(node, old)
       Object.assign(table, { insertions, removals })
-      await clock.advance(QUESTION_INTERVAL_MS + 1_000)
+      await clock.advance(POLL_INTERVAL_MS + 1_000)
       assert.equal(table.committed.has(idsOf(old)[0] ?? assert.fail()), isCompared)
     }
   })
@@ -133,7 +133,7 @@ describe('rows that a database has lost', () => {
     const { attestation } = rowOf(1_000)
     const many = Array.from({ length: 2_500 }, (_, index) => {
       const statement = { ...attestation.statement, price: BigInt(index + 1) as Price }
-      return { attestation: { ...attestation, statement, id: statementId(statement) }, lastSignedAtMs: 0 }
+      return { attestation: { ...attestation, statement, id: computeStatementId(statement) }, lastSignedAtMs: 0 }
     })
     const node = createNode(many)
     lose(node, many)

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import pc from 'picocolors'
-import { membersLines } from '../../src/cli/members-listing.ts'
+import { formatMembership } from '../../src/cli/members-listing.ts'
 import type { Membership, PendingChange } from '../../src/members/membership.ts'
-import { changeId } from '../../src/protocol/members/network-version.ts'
+import { getChangeId } from '../../src/protocol/members/network-version.ts'
 import { round } from '../helpers/statements.ts'
 import { ADDRESSES, testMembership } from '../helpers/test-membership.ts'
 
@@ -13,7 +13,7 @@ const INTERVAL_MS = 600_000
 
 function listingOf(changed: Partial<Membership>, width = Infinity): string {
   const layout = { paint: pc.createColors(false), width }
-  return membersLines(testMembership({ interval: INTERVAL_MS, ...changed }), layout, 100 * INTERVAL_MS).join('\n')
+  return formatMembership(testMembership({ interval: INTERVAL_MS, ...changed }), layout, 100 * INTERVAL_MS).join('\n')
 }
 
 /** A listing in which three members want to remove pune, while a change of the deviation is reported as signed. */
@@ -21,10 +21,10 @@ function listClaim(claim: Pick<PendingChange, 'comesFirst' | 'claimedBy'>): { te
   const signed = { ...current, deviation: 1 }
   const removal = { ...current, members: current.members.slice(0, 3) }
   const pending = [
-    { id: changeId(signed), change: signed, approvedBy: [], ...claim },
-    { id: changeId(removal), change: removal, approvedBy: [lagos, oslo, lima], comesFirst: false },
+    { id: getChangeId(signed), change: signed, approvedBy: [], ...claim },
+    { id: getChangeId(removal), change: removal, approvedBy: [lagos, oslo, lima], comesFirst: false },
   ]
-  return { text: listingOf({ pending }), signedId: changeId(signed).slice(0, 10) }
+  return { text: listingOf({ pending }), signedId: getChangeId(signed).slice(0, 10) }
 }
 
 describe('the member list', () => {
@@ -49,7 +49,7 @@ describe('the member list', () => {
 
   it('shows whose signature the first version is missing, and whether that node is connected', () => {
     const pending = [
-      { id: changeId(current), change: current, approvedBy: [lagos], comesFirst: false, signedBy: [lagos, oslo] },
+      { id: getChangeId(current), change: current, approvedBy: [lagos], comesFirst: false, signedBy: [lagos, oslo] },
     ]
     const text = listingOf({ state: 'founding', version: undefined, members: [], pending, online: [oslo, lima] })
     assert.match(text, /oslo +● signed\n.*lima +○ .*, connected\n.*pune +○ .*, not connected/)

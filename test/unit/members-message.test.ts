@@ -1,17 +1,17 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { TimeBudget } from '../../src/core/gossip/signature-verifier.ts'
-import { joinRequestData } from '../../src/members/join-requests.ts'
+import { getJoinRequestData } from '../../src/members/join-requests.ts'
 import {
   type MembersMessage,
-  type WantedMembers,
-  decodeMembers,
-  encodeMembers,
+  type MembersMessageContext,
+  decodeMembersMessage,
+  encodeMembersMessage,
 } from '../../src/members/members-message.ts'
 import { NextVersion } from '../../src/members/next-version.ts'
 import { fromHex } from '../../src/protocol/hex.ts'
-import { approvalData } from '../../src/protocol/members/approval.ts'
-import { changeIdOf } from '../../src/protocol/members/network-version.ts'
+import { getApprovalData } from '../../src/protocol/members/approval.ts'
+import { getVersionChangeId } from '../../src/protocol/members/network-version.ts'
 import type { TrustRoot, VersionChain } from '../../src/protocol/members/version-chain.ts'
 import { ManualClock } from '../helpers/manual-clock.ts'
 import { type TestSigner, alice, bob, carol, dave, testCurve, testSigners } from '../helpers/statements.ts'
@@ -33,7 +33,7 @@ const EMPTY: MembersMessage = {
 function read(
   message: Partial<MembersMessage>,
   { root = { kind: 'version', id: first.id }, chain = [first] }: { root?: TrustRoot; chain?: VersionChain } = {},
-  changes: Partial<WantedMembers> = {},
+  changes: Partial<MembersMessageContext> = {},
 ): MembersMessage & { readonly verified: number } {
   let verified = 0
   const recover: typeof testCurve.recover = (...signed) => {
@@ -43,7 +43,7 @@ function read(
   const pins = root.kind === 'version' ? [root.id] : []
   const budget = { hasTime: () => true, spend: <T>(work: () => T): T => work() }
   const wanted = { network, root, chain, next: new NextVersion({ root }, chain), pins, budget, ...changes }
-  const decoded = decodeMembers({ recover }, encodeMembers({ ...EMPTY, ...message }), wanted)
+  const decoded = decodeMembersMessage({ recover }, encodeMembersMessage({ ...EMPTY, ...message }), wanted)
   return { ...decoded, verified }
 }
 
@@ -96,13 +96,13 @@ describe('decoding a members message', () => {
   it('checks approvals against the versions in the same message', () => {
     const second = nextVersion(first, { members: ownersOf([...members, dave]), firstRound: 10 }, members)
     const proposed = nextVersion(second, { minimum: 2, firstRound: 20 }, [dave])
-    const change = changeIdOf(proposed.version)
+    const change = getVersionChangeId(proposed.version)
     const approval = { network, parent: second.id, number: 3, leader: dave.address, change }
     const signed = { ...approval, signedNumber: 0, signedChange: first.version.parent }
     const approvals = [dave, ...strangers].map(({ address, privateKey }) => ({
       approval: signed,
       signer: address,
-      signature: testCurve.sign(fromHex(approvalData(signed).digest), privateKey.reveal()),
+      signature: testCurve.sign(fromHex(getApprovalData(signed).digest), privateKey.reveal()),
     }))
     const pending = { changes: [], approvals, proposed: [{ ...proposed, approvals }] }
     const decoded = read({ versions: [second], pending })
@@ -119,7 +119,7 @@ describe('decoding a members message', () => {
     const clock = new ManualClock()
     const budget = new TimeBudget({ clock }, { burstMs: 1, share: 0.2 })
     const [name, requestedAt] = ['lagos', 1]
-    const digest = fromHex(joinRequestData(network, { name, requestedAt }).digest)
+    const digest = fromHex(getJoinRequestData(network, { name, requestedAt }).digest)
     const requests = strangers.map(({ address, privateKey }) => {
       return { name, requestedAt, signer: address, signature: testCurve.sign(digest, privateKey.reveal()) }
     })

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { streamPair } from '@libp2p/utils'
-import { messageStream } from '../../src/p2p/message-stream.ts'
+import { createMessageStream } from '../../src/p2p/message-stream.ts'
 
 /** Sends the chunks, and reads one message of at most `limit` bytes. */
 async function read(limit: number, ...chunks: readonly (readonly number[])[]): Promise<readonly number[]> {
   const [sender, receiver] = await streamPair()
-  const received = messageStream(receiver, limit).read()
+  const received = createMessageStream(receiver, limit).read()
   for (const chunk of chunks) sender.send(Uint8Array.from(chunk))
   // It fails when the receiver has reset the stream.
   sender.close().catch(() => undefined)
@@ -20,8 +20,8 @@ describe('length-prefixed messages', () => {
     const long = Array.from({ length: 300 }, (_, index) => index % 256)
     assert.deepEqual(await read(300, [0xac], [0x02, ...long.slice(0, 100)], long.slice(100)), long)
     const [sender, receiver] = await streamPair()
-    await messageStream(sender, 0).write(Uint8Array.from(long))
-    assert.deepEqual([...(await messageStream(receiver, 300).read()).subarray()], long)
+    await createMessageStream(sender, 0).write(Uint8Array.from(long))
+    assert.deepEqual([...(await createMessageStream(receiver, 300).read()).subarray()], long)
   })
 
   it('are rejected as too long before their content has arrived', async () => {

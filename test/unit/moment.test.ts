@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { isTimeZone, localMoments, readMoment } from '../../src/lib/moment.ts'
+import { isTimeZone, parseLocalTime, parseTime } from '../../src/lib/moment.ts'
 
 const NOON = Date.UTC(2025, 0, 31, 12)
 
 describe('parsing a date or time argument', () => {
   it('accepts a date as the start of that day in UTC', () => {
-    assert.equal(readMoment('2025-01-31'), Date.UTC(2025, 0, 31))
-    assert.equal(readMoment('2024-02-29'), Date.UTC(2024, 1, 29))
-    assert.equal(readMoment('1970-01-01'), 0)
+    assert.equal(parseTime('2025-01-31'), Date.UTC(2025, 0, 31))
+    assert.equal(parseTime('2024-02-29'), Date.UTC(2024, 1, 29))
+    assert.equal(parseTime('1970-01-01'), 0)
   })
 
   it('accepts a time with an offset and any precision', () => {
@@ -25,13 +25,13 @@ describe('parsing a date or time argument', () => {
       '2025-01-31 07:00:00 -0500',
       '2025-01-31 12:00 gmt',
     ])
-      assert.equal(readMoment(text), NOON, text)
-    assert.equal(readMoment('2025-01-31T12:00:00.25Z'), NOON + 250)
+      assert.equal(parseTime(text), NOON, text)
+    assert.equal(parseTime('2025-01-31T12:00:00.25Z'), NOON + 250)
   })
 
   it('rounds up to the next millisecond', () => {
-    assert.equal(readMoment('2025-01-31T12:00:00.0001Z'), NOON + 1)
-    assert.equal(readMoment('2025-01-31T12:00:00.0010Z'), NOON + 1)
+    assert.equal(parseTime('2025-01-31T12:00:00.0001Z'), NOON + 1)
+    assert.equal(parseTime('2025-01-31T12:00:00.0010Z'), NOON + 1)
   })
 
   it('rejects other formats and invalid dates and times', () => {
@@ -59,12 +59,12 @@ describe('parsing a date or time argument', () => {
       '2025-01-31\n',
       '٢٠٢٥-01-31',
     ])
-      assert.equal(readMoment(text), undefined, JSON.stringify(text))
+      assert.equal(parseTime(text), undefined, JSON.stringify(text))
   })
 })
 
 function shown(text: string, timeZone: string): string[] {
-  return localMoments(text, timeZone).map((ms) => new Date(ms).toISOString())
+  return parseLocalTime(text, timeZone).map((ms) => new Date(ms).toISOString())
 }
 
 describe('a time without an offset', () => {

@@ -3,14 +3,14 @@ import { describe, it } from 'node:test'
 import {
   changeConstants,
   addMembers,
-  findChange,
+  selectPendingChange,
   removeMembers,
   renameMembers,
   replaceMember,
 } from '../../src/cli/network-change.ts'
-import { changeLines, memberText, warningsOf } from '../../src/members/network-text.ts'
-import { checksumAddress } from '../../src/protocol/address.ts'
-import { changeId } from '../../src/protocol/members/network-version.ts'
+import { describeChange, formatMember, getChangeWarnings } from '../../src/members/network-text.ts'
+import { toChecksumAddress } from '../../src/protocol/address.ts'
+import { getChangeId } from '../../src/protocol/members/network-version.ts'
 import { ADDRESSES, testMembership } from '../helpers/test-membership.ts'
 
 const [lagos = assert.fail(), oslo = assert.fail(), , , kyoto = assert.fail(), stranger = assert.fail()] = ADDRESSES
@@ -19,13 +19,13 @@ const { current = assert.fail() } = membership
 
 describe('a membership change', () => {
   it('adds a node with a join request by address, address prefix or name, and raises an unsafe quorum', () => {
-    for (const args of [['kyoto'], [kyoto], [kyoto.slice(0, 10)], [checksumAddress(kyoto), 'kyoto']]) {
+    for (const args of [['kyoto'], [kyoto], [kyoto.slice(0, 10)], [toChecksumAddress(kyoto), 'kyoto']]) {
       const { change, notes } = addMembers(membership, args)
       assert.deepEqual(change.members.at(-1), { signer: kyoto, name: 'kyoto' })
       assert.equal(change.minimum, 4)
       assert.equal(notes.length, 1)
-      assert.deepEqual(changeLines(current, change).slice(0, 3), [
-        `+ kyoto ${checksumAddress(kyoto)}`,
+      assert.deepEqual(describeChange(current, change).slice(0, 3), [
+        `+ kyoto ${toChecksumAddress(kyoto)}`,
         'members: 4 → 5',
         'quorum, the signatures that a price needs: 3 → 4',
       ])
@@ -39,7 +39,7 @@ describe('a membership change', () => {
       change.members.slice(4).map(({ name }) => name),
       ['quito', 'kyoto'],
     )
-    assert.match(notes.join(), new RegExp(`${checksumAddress(stranger)} has not asked`))
+    assert.match(notes.join(), new RegExp(`${toChecksumAddress(stranger)} has not asked`))
   })
 
   it('requires enough members for the quorum, and a unique key and name for each', () => {
@@ -93,10 +93,10 @@ describe('a membership change', () => {
     const { change } = removeMembers(membership, ['oslo'])
     assert.deepEqual([change.members.length, change.minimum], [3, 3])
     assert.match(
-      warningsOf(change).join(),
+      getChangeWarnings(change).join(),
       /^No key may be .* can never remove it: .* all 3 approvals.* add 1 more member/,
     )
-    assert.deepEqual(warningsOf({ ...change, members: membership.current?.members ?? [] }), [])
+    assert.deepEqual(getChangeWarnings({ ...change, members: membership.current?.members ?? [] }), [])
     assert.equal(removeMembers(membership, ['oslo', 'lima']).change.minimum, 2)
     const replaced = replaceMember(membership, 'lagos', 'kyoto').change
     assert.deepEqual(replaced.members[0], { signer: kyoto, name: 'lagos' })
@@ -109,16 +109,16 @@ describe('a membership change', () => {
   it('changes constants, given in the same format as the variables', () => {
     const flags = { addPair: ['BTC-USD,SOL-USD'], removePair: ['ETH-USD'], quietPeriod: '20', maxDeviation: '0.5' }
     const { change } = changeConstants(membership, flags)
-    assert.deepEqual(changeLines(current, change), [
+    assert.deepEqual(describeChange(current, change), [
       'pairs: ETH-USD → BTC-USD, SOL-USD',
       'quiet period: 30 s → 20 s',
       'deviation: 1 % → 0.5 %',
     ])
     const several = changeConstants(membership, { source: 'kraken,coinbase' }).change
-    assert.deepEqual(changeLines(current, several), ['source: coinbase → median of coinbase, kraken'])
+    assert.deepEqual(describeChange(current, several), ['source: coinbase → median of coinbase, kraken'])
     // Feeds on chains end with their source.
-    assert.match(warningsOf(several, current).join(), /feeds .* get no prices/)
-    assert.doesNotMatch(warningsOf(change, current).join(), /feeds/)
+    assert.match(getChangeWarnings(several, current).join(), /feeds .* get no prices/)
+    assert.doesNotMatch(getChangeWarnings(change, current).join(), /feeds/)
     assert.throws(() => changeConstants(membership, { source: 'simulated' }), /real and simulated/)
     assert.throws(() => changeConstants(membership, { minimum: 5 }), /more than the 4 members/)
     assert.throws(() => changeConstants(membership, { addPair: ['btc'] }), /--add-pair/)
@@ -130,16 +130,16 @@ describe('a membership change', () => {
   })
 
   it('is selected by its id prefix, or without an id if it is the only one', () => {
-    const id = changeId(current)
+    const id = getChangeId(current)
     const change = { id, change: current, approvedBy: [], comesFirst: false }
-    assert.equal(findChange(testMembership({ pending: [change] }), undefined).change, current)
+    assert.equal(selectPendingChange(testMembership({ pending: [change] }), undefined).change, current)
     const two = testMembership({ pending: [change, { ...change, id: `0x${'ab'.repeat(32)}` }] })
-    assert.equal(findChange(two, id.slice(0, 8)).change, current)
-    assert.throws(() => findChange(two, undefined), /name one of /)
-    assert.throws(() => findChange(membership, id), /no such change/)
+    assert.equal(selectPendingChange(two, id.slice(0, 8)).change, current)
+    assert.throws(() => selectPendingChange(two, undefined), /name one of /)
+    assert.throws(() => selectPendingChange(membership, id), /no such change/)
   })
 
   it('escapes control characters in names', () => {
-    assert.match(memberText({ signer: oslo, name: 'a\u001b[2J\nb' }), /^a\\u\{1b\}\[2J\\u\{a\}b 0x/)
+    assert.match(formatMember({ signer: oslo, name: 'a\u001b[2J\nb' }), /^a\\u\{1b\}\[2J\\u\{a\}b 0x/)
   })
 })

@@ -4,7 +4,7 @@ import { hashTypedData } from 'viem'
 import { loadSecp256k1 } from '../../src/keys/native-secp256k1.ts'
 import { isErr } from '../../src/lib/result.ts'
 import type { Address } from '../../src/protocol/address.ts'
-import { domainOf } from '../../src/protocol/eip712.ts'
+import { getDomain } from '../../src/protocol/eip712.ts'
 import { fromHex } from '../../src/protocol/hex.ts'
 import type { NetworkConstants } from '../../src/protocol/network.ts'
 import {
@@ -12,19 +12,19 @@ import {
   type NetworkVersion,
   NETWORK_VERSION,
   applyChange,
-  changeOf,
-  configuredVersion,
-  constantsOf,
-  versionId,
+  getVersionChange,
+  createConfiguredVersion,
+  getVersionConstants,
+  getVersionId,
 } from '../../src/protocol/members/network-version.ts'
-import { createSignerSet, formatSigner, parseSigner } from '../../src/protocol/signer-set.ts'
+import { createSignerSet, formatSignerEntry, parseSignerEntry } from '../../src/protocol/signer-set.ts'
 import type { Round } from '../../src/protocol/statement.ts'
-import { type SignedVersion, validateChain, preferredChain } from '../../src/protocol/members/version-chain.ts'
-import { readChain, readVersion, signedVersionJson } from '../../src/protocol/members/version-json.ts'
+import { type SignedVersion, validateChain, selectPreferredChain } from '../../src/protocol/members/version-chain.ts'
+import { parseVersionChain, parseNetworkVersion, toSignedVersionJson } from '../../src/protocol/members/version-json.ts'
 
 const { curve } = loadSecp256k1()
 const KEYS = [1, 2, 3, 4, 5].map((index) => new Uint8Array(32).fill(index))
-const SIGNERS = KEYS.map((key) => curve.addressOf(key) ?? assert.fail())
+const SIGNERS = KEYS.map((key) => curve.getAddress(key) ?? assert.fail())
 const [A, B, C, D, E] = SIGNERS as [Address, Address, Address, Address, Address]
 
 const CONSTANTS: NetworkConstants = {
@@ -38,15 +38,15 @@ const CONSTANTS: NetworkConstants = {
   maxDeviation: 10_000_000n,
   signers: createSignerSet(
     [A, B, C, `${D}@-100`, `${D}@200-`].map((text) => {
-      const entry = parseSigner(text)
+      const entry = parseSignerEntry(text)
       return 'address' in entry ? entry : assert.fail(text)
     }),
   ),
 }
-const BEFORE = configuredVersion(CONSTANTS)
+const BEFORE = createConfiguredVersion(CONSTANTS)
 
 function sign(version: NetworkVersion, ...signers: readonly Address[]): SignedVersion {
-  const id = versionId(version)
+  const id = getVersionId(version)
   return { id, version, signatures: new Map(signers.map((signer) => [signer, curve.sign(fromHex(id), keyOf(signer))])) }
 }
 
@@ -56,7 +56,7 @@ function keyOf(signer: Address): Uint8Array {
 
 function next(parent: NetworkVersion, change: Partial<NetworkChange>, firstRound: number): NetworkVersion {
   const at = { number: parent.number + 1, firstRound: firstRound as Round }
-  return applyChange(parent, { ...changeOf(parent), ...change }, at)
+  return applyChange(parent, { ...getVersionChange(parent), ...change }, at)
 }
 
 const named = (...signers: readonly Address[]): NetworkChange['members'] =>
@@ -71,7 +71,7 @@ describe('a network version', () => {
     const { version, id } = second
     const message = JSON.parse(JSON.stringify(version))
     const typed = {
-      domain: domainOf('acme-eth'),
+      domain: getDomain('acme-eth'),
       types: NETWORK_VERSION.types,
       primaryType: 'NetworkVersion',
       message,
@@ -80,16 +80,16 @@ describe('a network version', () => {
   })
 
   test('keeps the signers of all earlier rounds', () => {
-    const { signers } = constantsOf(third.version)
-    const entries = signers.entries.map(formatSigner)
+    const { signers } = getVersionConstants(third.version)
+    const entries = signers.entries.map(formatSignerEntry)
     assert.deepEqual(new Set(entries), new Set([A, B, C, `${D}@-100`, `${D}@200-1009`, `${D}@1020-`, `${E}@1010-`]))
-    assert.deepEqual({ ...constantsOf(first.version), signers: CONSTANTS.signers }, CONSTANTS)
+    assert.deepEqual({ ...getVersionConstants(first.version), signers: CONSTANTS.signers }, CONSTANTS)
   })
 
   test('is parsed from JSON, and rejected unless it has the form that nodes write', () => {
     const { version } = second
     const [member] = version.members
-    assert.deepEqual(readVersion(JSON.parse(JSON.stringify({ ...version, more: 1 }))), version)
+    assert.deepEqual(parseNetworkVersion(JSON.parse(JSON.stringify({ ...version, more: 1 }))), version)
     const invalid: readonly object[] = [
       { minimum: 17 },
       { pairs: ['ETH-USD', 'BTC-USD'] },
@@ -102,8 +102,9 @@ describe('a network version', () => {
       { members: [{ ...member, signer: member?.signer.toUpperCase() }] },
       { members: [member, { ...member, fromRound: 5 }] },
     ]
-    for (const change of invalid) assert.ok(isErr(readVersion({ ...version, ...change })), JSON.stringify(change))
-    assert.ok(isErr(readVersion(null)))
+    for (const change of invalid)
+      assert.ok(isErr(parseNetworkVersion({ ...version, ...change })), JSON.stringify(change))
+    assert.ok(isErr(parseNetworkVersion(null)))
   })
 })
 
@@ -142,20 +143,20 @@ describe('a chain of versions', () => {
 
   test('is preferred when it is longer, or when its last version has a higher number', () => {
     const repeated = sign({ ...second.version, number: 7 }, A, B, C)
-    assert.deepEqual(preferredChain([first, second], [first, repeated]), [first, repeated])
-    assert.deepEqual(preferredChain([first, repeated], [first, second]), [first, repeated])
-    assert.deepEqual(preferredChain([first, repeated], [first, second, third]), [first, second, third])
+    assert.deepEqual(selectPreferredChain([first, second], [first, repeated]), [first, repeated])
+    assert.deepEqual(selectPreferredChain([first, repeated], [first, second]), [first, repeated])
+    assert.deepEqual(selectPreferredChain([first, repeated], [first, second, third]), [first, second, third])
     // An old version that is offered again.
-    assert.deepEqual(preferredChain([first, second], [first]), [first, second])
+    assert.deepEqual(selectPreferredChain([first, second], [first]), [first, second])
     const other = sign(next(first.version, { minimum: 2 }, 1_010), A, B, C)
-    assert.equal(preferredChain([first, second], [first, other]), undefined)
+    assert.equal(selectPreferredChain([first, second], [first, other]), undefined)
   })
 
   test('round-trips through JSON, with its signatures verified', () => {
-    const json = JSON.parse(JSON.stringify([first, second].map(signedVersionJson)))
-    const read = readChain(curve, json)
+    const json = JSON.parse(JSON.stringify([first, second].map(toSignedVersionJson)))
+    const read = parseVersionChain(curve, json)
     assert.deepEqual(read, [first, second])
     json[1].signatures[0].signature = json[0].signatures[0].signature
-    assert.ok(isErr(readChain(curve, json)))
+    assert.ok(isErr(parseVersionChain(curve, json)))
   })
 })

@@ -2,11 +2,11 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { NodeEvent } from '../../src/api/node-view.ts'
 import type { ApiJson } from '../../src/api/schemas.ts'
-import { asSentence } from '../../src/lib/text.ts'
-import { notMemberTexts } from '../../src/members/network-text.ts'
-import { constantsByRound } from '../../src/protocol/members/version-chain.ts'
-import { constantsDigest } from '../../src/protocol/typed-data.ts'
-import type { ReadinessFault } from '../../src/monitoring/readiness.ts'
+import { toSentence } from '../../src/lib/text.ts'
+import { getNonMemberWarnings } from '../../src/members/network-text.ts'
+import { createConstantsByRound } from '../../src/protocol/members/version-chain.ts'
+import { computeConstantsDigest } from '../../src/protocol/typed-data.ts'
+import type { ReadinessProblem } from '../../src/monitoring/readiness.ts'
 import { PEER, seenNode } from '../helpers/test-api.ts'
 import { ManualClock } from '../helpers/manual-clock.ts'
 import { alice, bob } from '../helpers/statements.ts'
@@ -15,13 +15,13 @@ import { createTestView } from '../helpers/test-view.ts'
 import { HOSTILE_NAMES, TEST_CHAIN, firstVersion, nextVersion } from '../helpers/version-chains.ts'
 
 const CHECK_MS = 5_000
-const PRICE: ReadinessFault = { code: 'price', reason: 'no price has come' }
+const PRICE: ReadinessProblem = { code: 'price', reason: 'no price has come' }
 
-const clockOff = (reason: string): ReadinessFault => ({ code: 'clock', reason })
-const peers = (about: number): ReadinessFault => ({ code: 'peers', about, reason: `connected to ${about}` })
+const clockOff = (reason: string): ReadinessProblem => ({ code: 'clock', reason })
+const peers = (about: number): ReadinessProblem => ({ code: 'peers', about, reason: `connected to ${about}` })
 
-function eventOf(...faults: readonly ReadinessFault[]): NodeEvent {
-  const [codes, sentences] = [faults.map(({ code }) => code), faults.map(({ reason }) => asSentence(reason))]
+function eventOf(...faults: readonly ReadinessProblem[]): NodeEvent {
+  const [codes, sentences] = [faults.map(({ code }) => code), faults.map(({ reason }) => toSentence(reason))]
   const ready = faults.length === 0
   return { kind: 'health', data: { ready, sentences, codes, healthy: ready, problems: [], notSigning: [] } }
 }
@@ -50,7 +50,7 @@ describe('node readiness', () => {
   it('is not published again when only a measured value in the same problem changes', async () => {
     const { clock, view, published } = createView()
     view.start()
-    const eventsAfter = async (...faults: readonly ReadinessFault[]): Promise<number> => {
+    const eventsAfter = async (...faults: readonly ReadinessProblem[]): Promise<number> => {
       view.faults = () => faults
       const before = published.length
       await clock.advance(CHECK_MS)
@@ -74,7 +74,7 @@ describe('node readiness', () => {
     }
     assert.equal(published.length, 2)
     const { ready, sentences, healthy } = view.describe().health
-    assert.deepEqual([ready, sentences, healthy, view.readiness()], [true, [], false, []])
+    assert.deepEqual([ready, sentences, healthy, view.getReadinessFailures()], [true, [], false, []])
     view.faults = () => [PRICE]
     assert.deepEqual(await view.checkHealth(), ['No price has come.', 'Overdue in round 2.'])
   })
@@ -114,7 +114,7 @@ describe('network view', () => {
     const { pin, private: isPrivate, self, signers, version, names } = network
     assert.deepEqual(
       [pin, isPrivate, self, version, names],
-      [constantsDigest(CONSTANTS), false, alice.address, null, {}],
+      [computeConstantsDigest(CONSTANTS), false, alice.address, null, {}],
     )
     assert.ok(signers?.includes(bob.address))
   })
@@ -136,16 +136,16 @@ describe('network view', () => {
     const first = firstVersion([[alice, '']], { pairs: ['ETH-USD'] })
     const second = nextVersion(first, { firstRound: 1, pairs: ['BTC-USD', 'ETH-EUR', 'ETH-USD'] }, [alice])
     const chain = [first, second]
-    const constants = constantsByRound({ chain: () => chain, configured: undefined })
+    const constants = createConstantsByRound({ chain: () => chain, configured: undefined })
     const view = createTestView(new ManualClock(), { versions: () => chain, constants })
     assert.deepEqual(view.describe().constants?.pairs, ['ETH-USD', 'BTC-USD', 'ETH-EUR'])
   })
 
   it('tells a node that is not a member how to become one', () => {
     const { version } = firstVersion([[alice, '']])
-    assert.deepEqual(notMemberTexts(version, alice.address), [])
-    assert.match(notMemberTexts(version, bob.address).join(), /not a member.* members add 0x[\dA-Fa-f]{40}\.$/)
-    assert.deepEqual(notMemberTexts(undefined, bob.address), [], 'the network has no versions')
+    assert.deepEqual(getNonMemberWarnings(version, alice.address), [])
+    assert.match(getNonMemberWarnings(version, bob.address).join(), /not a member.* members add 0x[\dA-Fa-f]{40}\.$/)
+    assert.deepEqual(getNonMemberWarnings(undefined, bob.address), [], 'the network has no versions')
   })
 
   it('continues after an error, and logs it', async () => {

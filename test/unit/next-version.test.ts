@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { NextVersion, type ProposedVersion } from '../../src/members/next-version.ts'
 import type { Approval, SignedApproval } from '../../src/protocol/members/approval.ts'
-import { type VersionId, changeId, changeOf } from '../../src/protocol/members/network-version.ts'
+import { type VersionId, getChangeId, getVersionChange } from '../../src/protocol/members/network-version.ts'
 import type { Round } from '../../src/protocol/statement.ts'
 import { type TestSigner, alice, bob, carol, dave } from '../helpers/statements.ts'
 import { approvalBy, firstVersion, nextVersion, signVersion } from '../helpers/version-chains.ts'
@@ -10,7 +10,7 @@ import { approvalBy, firstVersion, nextVersion, signVersion } from '../helpers/v
 const first = firstVersion([alice, bob, carol, dave].map((signer) => [signer, '']))
 
 const OTHER = `0x${'5'.repeat(64)}` as VersionId
-const CHANGE = { ...changeOf(first.version), quietPeriod: 10_000 }
+const CHANGE = { ...getVersionChange(first.version), quietPeriod: 10_000 }
 /** The approval of {@link CHANGE}, but for what differs. */
 const approve = (signer: TestSigner, changed: Partial<Approval> = {}): SignedApproval => {
   const { approval, ...signed } = approvalBy(signer, { parent: first, change: CHANGE })
@@ -20,8 +20,8 @@ const afterFirst = new NextVersion({ root: { kind: 'version', id: first.id } }, 
 
 test('a change needs the approvals of more than half of the members, each counted once', () => {
   const areEnough = (...signers: readonly TestSigner[]): boolean =>
-    afterFirst.areEnough(signers.map((signer) => approve(signer)))
-  assert.equal(afterFirst.needed, 3)
+    afterFirst.hasEnoughApprovals(signers.map((signer) => approve(signer)))
+  assert.equal(afterFirst.approvalsNeeded, 3)
   assert.deepEqual(
     [areEnough(alice, bob, carol), areEnough(alice, bob), areEnough(alice, bob, alice)],
     [true, false, false],
@@ -30,7 +30,7 @@ test('a change needs the approvals of more than half of the members, each counte
 
 test('a change must leave enough members for a quorum, and result in a valid version', () => {
   const { version } = first
-  const change = changeOf(version)
+  const change = getVersionChange(version)
   const next = new NextVersion({ root: { kind: 'configured', version } }, [])
   assert.deepEqual(
     [{ minimum: 4 }, { minimum: 5 }, { pairs: [] }].map((changed) => next.allows({ ...change, ...changed })),
@@ -64,7 +64,7 @@ test('a version may be signed once enough members have approved exactly its chan
 })
 
 test('a change that may have been signed in an earlier attempt has to be repeated before another one is made', () => {
-  const [same, other] = [{ signedChange: changeId(CHANGE) }, { signedChange: OTHER }]
+  const [same, other] = [{ signedChange: getChangeId(CHANGE) }, { signedChange: OTHER }]
   for (const [signed, expected] of [
     [[{}, {}, { ...other, signedNumber: 4 }], false],
     [[{}, {}, { ...same, signedNumber: 4 }], true],
@@ -91,11 +91,15 @@ test('a change that may have been signed in an earlier attempt has to be repeate
     [[{}, {}, { ...other, signedNumber: 3 }, { ...other, signedNumber: 4 }], false],
   ] as const) {
     const approvals = signed.map((each, index) => approve([alice, bob, carol, dave][index] ?? assert.fail(), each))
-    assert.equal(afterFirst.areEnough(approvals), expected, JSON.stringify(signed))
+    assert.equal(afterFirst.hasEnoughApprovals(approvals), expected, JSON.stringify(signed))
   }
   const founding = new NextVersion({ root: { kind: 'founder', founder: alice.address } }, [])
   assert.deepEqual(
-    [founding.areEnough([approve(alice)]), founding.areEnough([approve(bob)]), founding.areEnough([])],
+    [
+      founding.hasEnoughApprovals([approve(alice)]),
+      founding.hasEnoughApprovals([approve(bob)]),
+      founding.hasEnoughApprovals([]),
+    ],
     [true, false, false],
   )
 })
@@ -103,11 +107,11 @@ test('a change that may have been signed in an earlier attempt has to be repeate
 test('members that have signed the version are witnesses that an earlier one was abandoned', () => {
   const approvals = [
     approve(alice, { signedNumber: 3, signedChange: OTHER }),
-    approve(bob, { signedNumber: 4, signedChange: changeId(CHANGE) }),
+    approve(bob, { signedNumber: 4, signedChange: getChangeId(CHANGE) }),
     approve(carol),
   ]
-  assert.equal(afterFirst.areEnough(approvals, [bob.address]), false, 'each witness counts once')
-  assert.equal(afterFirst.areEnough(approvals, [alice.address]), true)
+  assert.equal(afterFirst.hasEnoughApprovals(approvals, [bob.address]), false, 'each witness counts once')
+  assert.equal(afterFirst.hasEnoughApprovals(approvals, [alice.address]), true)
 })
 
 test('a leader cannot add its delay to that of a version that has not begun yet', () => {
@@ -126,15 +130,15 @@ test('a version begins after two full rounds, except that the first version of a
     [founder, 1],
   ] as const) {
     const next = new NextVersion(origin, [])
-    const created = next.create(changeOf(version), 1, 100 as Round)
+    const created = next.create(getVersionChange(version), 1, 100 as Round)
     assert.ok(created)
     assert.equal(created.firstRound, 100 + noticeRounds)
     const latest = 100 + (noticeRounds === 1 ? 0 : 1)
     assert.equal(next.isInTime(created, latest as Round), true)
     assert.equal(next.isInTime(created, (latest + 1) as Round), false)
   }
-  assert.equal(new NextVersion(founder, []).needed, 1)
+  assert.equal(new NextVersion(founder, []).approvalsNeeded, 1)
   const late = { ...version, firstRound: 200 as Round }
   const afterLate = new NextVersion({ root: { kind: 'configured', version: late } }, [])
-  assert.equal(afterLate.create(changeOf(version), 2, 100 as Round)?.firstRound, 201)
+  assert.equal(afterLate.create(getVersionChange(version), 2, 100 as Round)?.firstRound, 201)
 })

@@ -54,7 +54,7 @@ describe('a command that reads a signed day', () => {
     defer(t, () => server.close())
     await once(server.listen(0, '127.0.0.1'), 'listening')
     const node = await findNode({ url: `http://127.0.0.1:${(server.address() as AddressInfo).port}` })
-    const { text } = await node.text('/v1/days/ETH-USD/2026-11-20.json')
+    const { text } = await node.request('/v1/days/ETH-USD/2026-11-20.json')
     assert.equal(text.length, day.length)
   })
 })

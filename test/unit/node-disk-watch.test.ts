@@ -15,7 +15,7 @@ async function startWatch(t: TestContext, disk: { tryToWrite(): void }) {
   await writeFile(file, '')
   const clock = new ManualClock()
   const logger = new RecordingLogger()
-  const watch = createDiskWatch({ clock, logger }, { file, tryToWrite: () => disk.tryToWrite() })
+  const watch = createDiskWatch({ clock, logger }, { file, checkWritable: () => disk.tryToWrite() })
   defer(t, () => watch.stop())
   const isDone = (): Promise<unknown> => until(() => clock.pending === 1, 'the check is done')
   watch.start()

@@ -54,7 +54,7 @@ function openDisk(clock = new ManualClock()): NodeDisk {
 /** Opens the signing history of bob, whose key is new. */
 function openHistory() {
   const disk = openDisk()
-  return { disk, history: disk.signingHistory(bob.address, { isNew: true }) }
+  return { disk, history: disk.openSigningHistory(bob.address, { isNew: true }) }
 }
 
 /** Puts a copy of the file in its place, and opens the history of bob in it. */
@@ -62,7 +62,7 @@ function openCopy(): SigningHistory {
   for (const disk of open.splice(0)) disk.close()
   copyFileSync(file(), `${file()}.copy`)
   renameSync(`${file()}.copy`, file())
-  return openDisk().signingHistory(bob.address, { isNew: false })
+  return openDisk().openSigningHistory(bob.address, { isNew: false })
 }
 
 const file = (): string => join(directory, 'node.sqlite')
@@ -90,15 +90,15 @@ describe('signing history', () => {
   it('stores the statement and all signatures, and finds them by slot', () => {
     const { history } = openHistory()
     history.record([attested])
-    assert.equal(history.signedIn(proposed), attested.id)
-    assert.deepEqual(history.since(proposed.network, proposed.round), [attested])
+    assert.equal(history.findSignedInSlot(proposed), attested.id)
+    assert.deepEqual(history.loadSince(proposed.network, proposed.round), [attested])
   })
 
   it('is kept after it is closed and reopened', () => {
     const { disk, history } = openHistory()
     history.record([attested])
     disk.close()
-    assert.deepEqual(openHistory().history.since(proposed.network, proposed.round), [attested])
+    assert.deepEqual(openHistory().history.loadSince(proposed.network, proposed.round), [attested])
   })
 
   it('stores the largest price and the latest time exactly', () => {
@@ -106,7 +106,7 @@ describe('signing history', () => {
     const observedAt = Number.MAX_SAFE_INTEGER
     const extreme = attest(statement({ observedAt, price: (10n ** 36n - 1n) as Price }), alice, bob)
     history.record([extreme])
-    assert.deepEqual(history.since(proposed.network, round(0)), [extreme])
+    assert.deepEqual(history.loadSince(proposed.network, round(0)), [extreme])
   })
 
   it('distinguishes entries by network, pair, proposer, round and signer', () => {
@@ -118,19 +118,19 @@ describe('signing history', () => {
       statement({ proposer: bob.address }),
       statement({ observedAt: OBSERVED_AT + INTERVAL_MS }),
     ]) {
-      assert.equal(history.signedIn(other), undefined)
+      assert.equal(history.findSignedInSlot(other), undefined)
     }
-    const others = disk.signingHistory(carol.address, { isNew: true })
-    assert.equal(others.signedIn(proposed), undefined)
-    assert.deepEqual(others.since(proposed.network, round(0)), [])
-    assert.deepEqual(history.since('another', round(0)), [])
+    const others = disk.openSigningHistory(carol.address, { isNew: true })
+    assert.equal(others.findSignedInSlot(proposed), undefined)
+    assert.deepEqual(others.loadSince(proposed.network, round(0)), [])
+    assert.deepEqual(history.loadSince('another', round(0)), [])
   })
 
   it('returns entries starting at the given round', () => {
     const { history } = openHistory()
     const next = attest(statement({ observedAt: OBSERVED_AT + INTERVAL_MS }), alice, bob)
     history.record([attested, next])
-    assert.deepEqual(history.since(proposed.network, next.statement.round), [next])
+    assert.deepEqual(history.loadSince(proposed.network, next.statement.round), [next])
   })
 
   it('accepts a known statement with more signatures', () => {
@@ -138,7 +138,7 @@ describe('signing history', () => {
     history.record([attested])
     const extended = attest(proposed, alice, bob, carol)
     history.record([extended])
-    assert.deepEqual(history.since(proposed.network, proposed.round), [extended])
+    assert.deepEqual(history.loadSince(proposed.network, proposed.round), [extended])
   })
 
   it('rejects a conflicting statement in the same slot, also after a restart', () => {
@@ -148,7 +148,7 @@ describe('signing history', () => {
     disk.close()
     const again = openHistory().history
     assert.throws(() => again.record([conflicting]), /signed already/)
-    assert.equal(again.signedIn(proposed), attested.id)
+    assert.equal(again.findSignedInSlot(proposed), attested.id)
   })
 })
 
@@ -159,9 +159,9 @@ describe('a failed write to the signing history', () => {
     const { history } = openHistory()
     history.record([attested])
     assert.throws(() => history.record([others, conflicting]))
-    assert.deepEqual(history.since(proposed.network, round(0)), [attested])
+    assert.deepEqual(history.loadSince(proposed.network, round(0)), [attested])
     history.record([others])
-    assert.equal(history.signedIn(others.statement), others.id)
+    assert.equal(history.findSignedInSlot(others.statement), others.id)
   })
 
   for (const how of ['FAIL', 'ROLLBACK']) {
@@ -172,9 +172,9 @@ describe('a failed write to the signing history', () => {
       const { history } = openHistory()
       const bad = attest(statement({ pair: 'BAD-USD' }), alice, bob)
       assert.throws(() => history.record([attested, bad]), /disk full/)
-      assert.equal(history.signedIn(proposed), undefined)
+      assert.equal(history.findSignedInSlot(proposed), undefined)
       history.record([others])
-      assert.deepEqual(history.since(proposed.network, round(0)), [others])
+      assert.deepEqual(history.loadSince(proposed.network, round(0)), [others])
     })
   }
 })
@@ -189,19 +189,19 @@ describe('deleting old rounds from the signing history', () => {
     const { history } = openHistory()
     history.record([at(0), at(1), at(2)])
     history.forgetBefore(proposed.network, at(2).statement.round)
-    assert.deepEqual(history.since(proposed.network, round(0)), [at(2)])
-    assert.equal(history.signedIn(at(1).statement), undefined)
-    assert.equal(history.lowWaterMark(at(0).statement), at(1).statement.round)
+    assert.deepEqual(history.loadSince(proposed.network, round(0)), [at(2)])
+    assert.equal(history.findSignedInSlot(at(1).statement), undefined)
+    assert.equal(history.getLowWaterMark(at(0).statement), at(1).statement.round)
   })
 
   it('sets a separate low-water mark for each proposer and pair, and none where nothing was signed', () => {
     const { history } = openHistory()
     history.record([at(0), at(1, 'BTC-USD')])
     history.forgetBefore(proposed.network, at(5).statement.round)
-    assert.equal(history.lowWaterMark(at(0).statement), at(0).statement.round)
-    assert.equal(history.lowWaterMark(at(0, 'BTC-USD').statement), at(1).statement.round)
-    assert.equal(history.lowWaterMark(statement({ proposer: carol.address })), -1)
-    assert.equal(history.lowWaterMark(statement({ pair: 'LTC-USD' })), -1)
+    assert.equal(history.getLowWaterMark(at(0).statement), at(0).statement.round)
+    assert.equal(history.getLowWaterMark(at(0, 'BTC-USD').statement), at(1).statement.round)
+    assert.equal(history.getLowWaterMark(statement({ proposer: carol.address })), -1)
+    assert.equal(history.getLowWaterMark(statement({ pair: 'LTC-USD' })), -1)
   })
 
   it('never lowers a low-water mark, which is kept after a restart', () => {
@@ -212,21 +212,21 @@ describe('deleting old rounds from the signing history', () => {
     history.forgetBefore(proposed.network, at(2).statement.round)
     history.forgetBefore(proposed.network, round(0))
     disk.close()
-    assert.equal(openHistory().history.lowWaterMark(proposed), at(3).statement.round)
+    assert.equal(openHistory().history.getLowWaterMark(proposed), at(3).statement.round)
   })
 
   it('does not affect other networks or signers', () => {
     const { disk, history } = openHistory()
     const otherNetwork = attest(statement({ network: 'another' }), alice, bob)
-    const others = disk.signingHistory(carol.address, { isNew: true })
+    const others = disk.openSigningHistory(carol.address, { isNew: true })
     const signedByCarol = attest(proposed, alice, carol)
     history.record([attested, otherNetwork])
     others.record([signedByCarol])
     history.forgetBefore(proposed.network, at(5).statement.round)
-    assert.deepEqual(history.since('another', round(0)), [otherNetwork])
-    assert.equal(history.lowWaterMark(otherNetwork.statement), -1)
-    assert.deepEqual(others.since(proposed.network, round(0)), [signedByCarol])
-    assert.equal(others.lowWaterMark(proposed), -1)
+    assert.deepEqual(history.loadSince('another', round(0)), [otherNetwork])
+    assert.equal(history.getLowWaterMark(otherNetwork.statement), -1)
+    assert.deepEqual(others.loadSince(proposed.network, round(0)), [signedByCarol])
+    assert.equal(others.getLowWaterMark(proposed), -1)
   })
 })
 
@@ -235,7 +235,7 @@ describe('a new signing history', () => {
     const { disk, history } = openHistory()
     assert.equal(history.completeFromMs, 0)
     disk.close()
-    assert.equal(openDisk().signingHistory(bob.address, { isNew: false }).completeFromMs, 0)
+    assert.equal(openDisk().openSigningHistory(bob.address, { isNew: false }).completeFromMs, 0)
   })
 
   it('for an existing key is complete from 10 s after the startup that created it, even after later restarts', () => {
@@ -243,7 +243,7 @@ describe('a new signing history', () => {
     const start = (): { readonly disk: NodeDisk; readonly history: SigningHistory } => {
       clock.jumpWall(INTERVAL_MS)
       const disk = openDisk(clock)
-      return { disk, history: disk.signingHistory(bob.address, { isNew: false }) }
+      return { disk, history: disk.openSigningHistory(bob.address, { isNew: false }) }
     }
     start().disk.close()
     // The key may have been used elsewhere since.
@@ -263,8 +263,8 @@ describe('a new signing history', () => {
     unused.forgetBefore(proposed.network, at(1).statement.round)
     const copied = openCopy()
     assert.ok(copied.completeFromMs > 0)
-    assert.equal(copied.signedIn(at(1).statement), undefined)
-    assert.equal(copied.lowWaterMark(proposed), -1)
+    assert.equal(copied.findSignedInSlot(at(1).statement), undefined)
+    assert.equal(copied.getLowWaterMark(proposed), -1)
     assert.match(logger.at('warn').join(), /was copied from elsewhere/)
   })
 })
@@ -292,7 +292,7 @@ describe('node database', () => {
     assert.equal(output.toString(), 'remembered\n')
     assertOpenFails('in-use', /another process .*GP_DATADIR/)
     await kill(child)
-    assert.deepEqual(openHistory().history.since(proposed.network, proposed.round), [attested])
+    assert.deepEqual(openHistory().history.loadSince(proposed.network, proposed.round), [attested])
   })
 
   it('cannot be opened twice in the same process', () => {
@@ -376,7 +376,7 @@ describe('an unusable database file', () => {
       const again = openDisk(clock)
       assert.deepEqual(readFileSync(`${file()}.${suffix}-${TIME}`), before)
       assert.match(logger.at('error').join('\n'), message)
-      const { completeFromMs } = again.signingHistory(bob.address, { isNew: false })
+      const { completeFromMs } = again.openSigningHistory(bob.address, { isNew: false })
       assert.equal(completeFromMs, clock.now().wallMs + 10_000)
       assert.equal(logger.at('error').length, 1)
     })

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { unmeasured } from '../../src/lib/measurements.ts'
+import { noopMetrics } from '../../src/lib/measurements.ts'
 import { loadCurve } from '../../src/node/components.ts'
 import { ManualClock } from '../helpers/manual-clock.ts'
 import { RecordingCounters, RecordingLogger } from '../helpers/recorders.ts'
@@ -10,7 +10,7 @@ describe('secp256k1 implementation', () => {
     const logger = new RecordingLogger()
     const counters = new RecordingCounters()
     const { implementation } = loadCurve({
-      ...unmeasured,
+      ...noopMetrics,
       clock: new ManualClock(),
       random: Math.random,
       logger,

@@ -6,7 +6,7 @@ import { encodeUtf8 } from '../../src/lib/text.ts'
 import type { DayNumber } from '../../src/protocol/days/day-record.ts'
 import { toHex } from '../../src/protocol/hex.ts'
 import { keccak256 } from '../../src/protocol/keccak.ts'
-import { fixedConstants } from '../../src/protocol/network.ts'
+import { createFixedConstants } from '../../src/protocol/network.ts'
 import type { Round, StatementId } from '../../src/protocol/statement.ts'
 import { ManualClock } from '../helpers/manual-clock.ts'
 import { alice } from '../helpers/statements.ts'
@@ -14,7 +14,7 @@ import { CONSTANTS } from '../helpers/test-sync.ts'
 
 const DAY_MS = 86_400_000
 
-async function statementsBetween(round: Round) {
+async function readStatementsBetween(round: Round) {
   return [{ pair: 'ETH-USD', source: 'coinbase', round, ids: [] }]
 }
 
@@ -24,11 +24,11 @@ function idOf(round: Round, pair: string): StatementId {
 
 function createAgreement(): DayAgreement {
   return new DayAgreement({
-    own: alice.address,
+    localSigner: alice.address,
     signed: new Map(),
-    signersOf: () => ({ has: () => true, needed: 1 }),
-    areOfPresent: () => true,
-    isPresent: () => true,
+    getSigners: () => ({ isSigner: () => true, requiredSignatures: 1 }),
+    areEnoughCurrentSigners: () => true,
+    isCurrentSigner: () => true,
   })
 }
 
@@ -38,11 +38,14 @@ it('the record of a day is computed one quiet period and one minute after its la
   const completeMs = today * DAY_MS + intervalMs + quietPeriodMs + 60_000
   const clock = new ManualClock({ wallMs: completeMs - 1 })
   const agreement = createAgreement()
-  const open = new OpenDays({ clock, constants: fixedConstants(CONSTANTS), table: { statementsBetween } }, agreement)
-  await open.compute(agreement.openDays(today))
+  const open = new OpenDays(
+    { clock, constants: createFixedConstants(CONSTANTS), table: { readStatementsBetween: readStatementsBetween } },
+    agreement,
+  )
+  await open.compute(agreement.getOpenDays(today))
   assert.ok(open.days.every(({ record }) => record.day < today - 1))
   await clock.advance(1)
-  await open.compute(agreement.openDays(today))
+  await open.compute(agreement.getOpenDays(today))
   assert.equal(open.days.at(-1)?.record.day, today - 1)
 })
 
@@ -53,12 +56,12 @@ it('the record of a day on which the pairs change matches the one that earlier r
     return round < added ? ['ETH-USD'] : round < removed ? ['ETH-USD', 'BTC-USD'] : ['BTC-USD']
   }
   const constants = {
-    ...fixedConstants(CONSTANTS),
+    ...createFixedConstants(CONSTANTS),
     at: (round: Round) => ({ ...CONSTANTS, network: 'mixed', pairs: pairsAt(round) }),
     network: 'mixed',
   }
   const table = {
-    async statementsBetween(from: Round, before: Round) {
+    async readStatementsBetween(from: Round, before: Round) {
       const rounds = Array.from({ length: before - from }, (_, index) => (from + index) as Round)
       return rounds.flatMap((round) =>
         pairsAt(round).map((pair) => ({ pair, source: 'coinbase', round, ids: [idOf(round, pair)] })),

@@ -9,8 +9,8 @@ import { loadSecp256k1 } from '../../src/keys/native-secp256k1.ts'
 import { findSigningKey, loadSigningKey } from '../../src/keys/signing-key.ts'
 import { createLocalSigner } from '../../src/keys/typed-data-signer.ts'
 import { systemClock } from '../../src/lib/clock.ts'
-import { unmeasured } from '../../src/lib/measurements.ts'
-import { type Entry, acceptInvitation, readNetwork, writeNetwork } from '../../src/members/saved-network.ts'
+import { noopMetrics } from '../../src/lib/measurements.ts'
+import { type EntryOptions, acceptInvitation, readNetwork, writeNetwork } from '../../src/members/saved-network.ts'
 import { requireSameNetwork } from '../../src/node/network-of-key.ts'
 import { loadCurve } from '../../src/node/components.ts'
 import { enterNetwork } from '../../src/node/open-network.ts'
@@ -30,9 +30,9 @@ const INVITATION: Invitation = {
 }
 const { curve } = loadSecp256k1()
 
-async function open(env: Environment, options: { readonly ownKeystore?: string; readonly entry?: Entry } = {}) {
+async function open(env: Environment, options: { readonly ownKeystore?: string; readonly entry?: EntryOptions } = {}) {
   const logger = new RecordingLogger()
-  const components = { ...unmeasured, clock: systemClock, random: Math.random, logger, onFatal: assert.fail }
+  const components = { ...noopMetrics, clock: systemClock, random: Math.random, logger, onFatal: assert.fail }
   const shutdown = new Shutdown()
   try {
     const context = { ...components, ...loadCurve(components), config: requireConfig(env), shutdown }
@@ -96,7 +96,7 @@ test('a restored key neither joins nor creates a different network with the same
 
   const isOther =
     /the network test-network with the version 0x.*\. To return to that one, run gossip-price network invite/
-  const entry = { name: '', founds: true }
+  const entry = { name: '', createsNetwork: true }
   await assert.rejects(open({ GP_DATADIR: dataDir, GP_NETWORK: 'test-network' }, { ownKeystore, entry }), isOther)
 
   const another = firstVersion([[alice, 'alice']], { minimum: 1 })

@@ -34,7 +34,7 @@ function createWatch(settings: Partial<NetworkConstants> = {}) {
     constants: { ...OWN_CONSTANTS, intervalMs: world.constants.intervalMs, at: () => world.constants },
     isTableDown: () => world.isTableDown,
     prices: {
-      latest() {
+      getLatestRounds() {
         world.queries += 1
         return world.readError ? Promise.reject(world.readError) : Promise.resolve([...world.table.values()])
       },

@@ -2,11 +2,11 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { stripVTControlCharacters } from 'node:util'
 import pc from 'picocolors'
-import { latestJson } from '../../src/api/price-json.ts'
+import { toLatestJson } from '../../src/api/price-json.ts'
 import type { ApiJson } from '../../src/api/schemas.ts'
-import { type Overview, overviewLines } from '../../src/cli/overview-listing.ts'
-import { roundAt } from '../../src/protocol/statement.ts'
-import { textWidth } from '../../src/cli/terminal.ts'
+import { type Overview, formatOverview } from '../../src/cli/overview-listing.ts'
+import { getRoundAt } from '../../src/protocol/statement.ts'
+import { getDisplayWidth } from '../../src/cli/terminal.ts'
 import { FakeNode, committed, healthOf, pending, seenNode } from '../helpers/test-api.ts'
 import { INTERVAL_MS, OBSERVED_AT, alice, bob, carol, dave, round, testSigner } from '../helpers/statements.ts'
 import { HOSTILE_NAMES } from '../helpers/version-chains.ts'
@@ -17,21 +17,21 @@ const LAYOUT = { paint: pc.createColors(false), width: Infinity, nowMs: NOW_MS }
 /** The API responses for a node. */
 function answered(node: FakeNode): Overview {
   const prices = [committed(), committed(1)] as const
-  const latest = latestJson(
+  const latest = toLatestJson(
     { pair: 'ETH-USD', round: round(7), price: prices[0], isFinal: false, median: '3021.455', prices },
     { proof: false },
   )
   return {
     network: node.describe(),
-    statements: node.statements(),
+    statements: node.getPendingStatements(),
     latest: [latest],
     url: 'http://127.0.0.1:8080',
-    atMs: NOW_MS,
+    fetchedAtMs: NOW_MS,
   }
 }
 
-function text(node: FakeNode, layout: Partial<Parameters<typeof overviewLines>[1]> = {}): string {
-  return overviewLines(answered(node), { ...LAYOUT, ...layout }).join('\n')
+function text(node: FakeNode, layout: Partial<Parameters<typeof formatOverview>[1]> = {}): string {
+  return formatOverview(answered(node), { ...LAYOUT, ...layout }).join('\n')
 }
 
 const short = (address: string): string => `${address.slice(0, 6)}…${address.slice(-4)}`
@@ -64,13 +64,13 @@ describe('gossip-price status', () => {
     const answers = answered(node)
     const named = (name: string): readonly string[] => {
       const names = { ...answers.network.names, [dave.address]: name }
-      const lines = overviewLines({ ...answers, network: { ...answers.network, names } }, { ...LAYOUT, width: 100 })
+      const lines = formatOverview({ ...answers, network: { ...answers.network, names } }, { ...LAYOUT, width: 100 })
       return lines.filter((line) => line.includes('● online'))
     }
     const lines = named('a\u202e\u001b[31mb\nc')
     assert.deepEqual(lines.length, 4)
     assert.match(lines.join('\n'), / =HYPERLINK\("http:.*\n.* שלום \{x="1"\}.*\n.* a\\u\{202e\}\\u\{1b\}\[31/s)
-    assert.equal(new Set(lines.map((line) => textWidth(line.slice(0, line.indexOf('●'))))).size, 1)
+    assert.equal(new Set(lines.map((line) => getDisplayWidth(line.slice(0, line.indexOf('●'))))).size, 1)
   })
 
   it('shows that the reporting node is a bootstrap node', () => {
@@ -95,7 +95,7 @@ describe('gossip-price status', () => {
 
   it('counts a replaced signer only until its last round', () => {
     const node = new FakeNode()
-    const now = roundAt(NOW_MS, INTERVAL_MS)
+    const now = getRoundAt(NOW_MS, INTERVAL_MS)
     const replacement = testSigner(5).address
     const others = [alice, bob, carol].map(({ address }) => address)
     node.described = {
@@ -130,7 +130,7 @@ describe('gossip-price status', () => {
   it('shows a node of release 0.5, which reports only readiness', () => {
     const overview = answered(new FakeNode())
     const network = { ...overview.network, health: { ready: true, sentences: [], codes: [] } }
-    const lines = overviewLines({ ...overview, network }, { ...LAYOUT, paint: pc.createColors(true) })
+    const lines = formatOverview({ ...overview, network }, { ...LAYOUT, paint: pc.createColors(true) })
     assert.ok(lines.join('\n').includes('\u001b[32m● Ready: 1 of 4 signers online'))
   })
 
@@ -183,7 +183,7 @@ describe('gossip-price status', () => {
     node.described = { nodes: [slow, exact] }
     const shown = answered(node)
     const nodes = shown.network.nodes.map((each, index) => (index === 1 ? { ...each, behindBecause: 'it lags' } : each))
-    const lines = overviewLines({ ...shown, network: { ...shown.network, nodes } }, LAYOUT).join('\n')
+    const lines = formatOverview({ ...shown, network: { ...shown.network, nodes } }, LAYOUT).join('\n')
     assert.match(lines, / 2\.4 s slow /)
     assert.match(lines, / 0 ms /)
     assert.match(lines, new RegExp(`\n  ${short(bob.address)}: it lags\n`))
@@ -205,13 +205,13 @@ describe('gossip-price status', () => {
     )
     assert.match(lines[heading + 2] ?? '', / row in 13 s /)
     const idle = new FakeNode()
-    idle.statements = () => []
+    idle.getPendingStatements = () => []
     assert.match(text(idle), /\nNo statement is pending\.\n/)
   })
 
   it('shows that a row is due', () => {
     const node = new FakeNode()
-    node.statements = () => [pending({ phase: 'closed', quietEndsInMs: 0, closesInMs: 0 })]
+    node.getPendingStatements = () => [pending({ phase: 'closed', quietEndsInMs: 0, closesInMs: 0 })]
     assert.match(text(node), / row is due /)
   })
 
@@ -223,7 +223,7 @@ describe('gossip-price status', () => {
 
   it('shows at most 12 pending statements and the number of others', () => {
     const node = new FakeNode()
-    node.statements = () => Array.from({ length: 40 }, () => pending())
+    node.getPendingStatements = () => Array.from({ length: 40 }, () => pending())
     assert.equal(text(node).match(/ collecting /g)?.length, 12)
     assert.match(text(node), /\nand 28 more\n/)
   })
@@ -234,15 +234,15 @@ describe('gossip-price status', () => {
     node.described = { network: 'x-simulated', simulated: true }
     assert.match(text(node), /^PRICES ARE SIMULATED: use them only for tests\.\nx-simulated, /)
     assert.match(text(node), /\n● Not ready:\n {2}- the mesh is empty\n {2}- no price has come\n/)
-    const lines = overviewLines({ ...answered(new FakeNode()), latest: 'This node has no table.' }, LAYOUT)
+    const lines = formatOverview({ ...answered(new FakeNode()), latest: 'This node has no table.' }, LAYOUT)
     assert.ok(lines.includes('  This node has no table.'))
   })
 
   it('fits the terminal width and lists the omitted columns', () => {
     for (const width of [20, 40, 60, 80, 100, 120, 160]) {
-      for (const line of text(new FakeNode(), { width, keys: 'q ends' }).split('\n')) {
+      for (const line of text(new FakeNode(), { width, keyHint: 'q ends' }).split('\n')) {
         // A URL cannot be wrapped.
-        if (!line.includes('http://')) assert.ok(textWidth(line) <= width, `${width}: ${line}`)
+        if (!line.includes('http://')) assert.ok(getDisplayWidth(line) <= width, `${width}: ${line}`)
       }
     }
     assert.match(text(new FakeNode(), { width: 80 }).replaceAll('\n', ' '), /wider terminal also shows .*version, peer/)

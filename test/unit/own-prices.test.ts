@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict'
 import { beforeEach, describe, it } from 'node:test'
 import { inspect } from 'node:util'
-import { OwnPrices } from '../../src/core/own-prices.ts'
+import { LocalPrices } from '../../src/core/own-prices.ts'
 import { type Observation, formatPrice } from '../../src/protocol/price.ts'
-import { roundAt } from '../../src/protocol/statement.ts'
+import { getRoundAt } from '../../src/protocol/statement.ts'
 import { ManualClock } from '../helpers/manual-clock.ts'
 import { RecordingLogger } from '../helpers/recorders.ts'
 import { ScriptedFeed, failing, hanging, held, observationOf, priced } from '../helpers/scripted-feed.ts'
 
-type Result = Awaited<ReturnType<OwnPrices['near']>>
+type Result = Awaited<ReturnType<LocalPrices['getNearest']>>
 
 const NOW_MS = Date.UTC(2025, 0, 1, 12)
 const MINUTE_MS = 60_000
@@ -24,28 +24,28 @@ describe('LocalPrices', () => {
   let clock: ManualClock
   let feed: ScriptedFeed
   let logger: RecordingLogger
-  let prices: OwnPrices
+  let prices: LocalPrices
 
   beforeEach(() => {
     clock = new ManualClock({ wallMs: NOW_MS, monoMs: 0 })
     feed = new ScriptedFeed(clock)
     logger = new RecordingLogger()
-    prices = new OwnPrices({ priceSource: feed, clock, logger, random: () => 0 }, CONSTANTS)
+    prices = new LocalPrices({ priceSource: feed, clock, logger, random: () => 0 }, CONSTANTS)
   })
 
   /** Requests a price with the same window as the co-sign policy. */
   const near = (pair = 'ETH-USD', observedAtMs = NOW_MS): Promise<Result> =>
-    prices.near(pair, { observedAtMs, withinMs: MINUTE_MS, untilMs: observedAtMs + MINUTE_MS })
+    prices.getNearest(pair, { observedAtMs, withinMs: MINUTE_MS, untilMs: observedAtMs + MINUTE_MS })
   /** Returns only stored observations: there is no time left for a request. */
   const kept = (observedAtMs: number, withinMs = MINUTE_MS): Promise<Result> =>
-    prices.near('ETH-USD', { observedAtMs, withinMs, untilMs: 0 })
+    prices.getNearest('ETH-USD', { observedAtMs, withinMs, untilMs: 0 })
   /** Asks like the start of a round. */
   const askForRound = async (): Promise<void> => {
     const need = { pairs: () => ['ETH-USD'], retry: { firstMs: 1_000, capMs: 1_000 }, spacingMs: 0, signal: never }
-    for await (const _answer of prices.queueOf('ETH', roundAt(NOW_MS, CONSTANTS.intervalMs)).answers(need)) return
+    for await (const _answer of prices.getQueue('ETH', getRoundAt(NOW_MS, CONSTANTS.intervalMs)).poll(need)) return
   }
   const add = (observation: Observation): Promise<void> => {
-    feed.next(() => Promise.resolve({ observations: [observation], faults: [] }))
+    feed.next(() => Promise.resolve({ observations: [observation], failures: [] }))
     return askForRound()
   }
   const askedAt = (): number[] => feed.calls.map(({ atMs }) => atMs)
@@ -143,7 +143,7 @@ describe('LocalPrices', () => {
     })
 
     it('does not use an observation outside the requested window', async () => {
-      const waiting = prices.near('ETH-USD', {
+      const waiting = prices.getNearest('ETH-USD', {
         observedAtMs: NOW_MS - 59_000,
         withinMs: 58_000,
         untilMs: NOW_MS + 1_000,
@@ -269,7 +269,11 @@ describe('LocalPrices', () => {
 
     it('requests a base currency at most once every two seconds', async () => {
       for (let i = 0; i < 100; i++) {
-        void prices.near('ETH-USD', { observedAtMs: NOW_MS + i * 100, withinMs: 1, untilMs: NOW_MS + i * 100 + 500 })
+        void prices.getNearest('ETH-USD', {
+          observedAtMs: NOW_MS + i * 100,
+          withinMs: 1,
+          untilMs: NOW_MS + i * 100 + 500,
+        })
         await clock.advance(100)
       }
       const gaps = askedAt().map((ms, index) => ms - (askedAt()[index - 1] ?? -2_000))
@@ -313,7 +317,7 @@ describe('LocalPrices', () => {
       for (const stops of [false, true]) {
         const over = new AbortController()
         const need = { pairs: () => ['ETH-USD'], retry: { firstMs: 0, capMs: 0 }, spacingMs: 0, signal: over.signal }
-        const answers = prices.queueOf('ETH', roundAt(NOW_MS, CONSTANTS.intervalMs)).answers(need)
+        const answers = prices.getQueue('ETH', getRoundAt(NOW_MS, CONSTANTS.intervalMs)).poll(need)
         assert.equal((await answers.next()).done, false)
         if (stops) await prices.stop()
         else over.abort()

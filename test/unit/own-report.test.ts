@@ -3,11 +3,11 @@ import { describe, it } from 'node:test'
 import { Emitter } from '../../src/lib/emitter.ts'
 import type { NodeActivity } from '../../src/core/events.ts'
 import { createReporter } from '../../src/p2p/notices/own-report.ts'
-import { FULL_MESH_LIMIT } from '../../src/p2p/peer-selection.ts'
-import { StatusMessage, encodeStatusMessage, shapeStatus } from '../../src/p2p/notices/status-message.ts'
+import { MAX_FULL_MESH_SIZE } from '../../src/p2p/peer-selection.ts'
+import { StatusMessage, encodeStatusMessage, parseStatus } from '../../src/p2p/notices/status-message.ts'
 import type { Address } from '../../src/protocol/address.ts'
 import type { Attestation } from '../../src/protocol/statement.ts'
-import { REPORT_PEERS_LIMIT, REPORT_SIGNERS_LIMIT } from '../../src/protocol/status.ts'
+import { MAX_REPORTED_PEERS, MAX_REPORTED_SIGNERS } from '../../src/protocol/status.ts'
 import { attestFake as attest } from '../helpers/test-engine.ts'
 import { createTestInbox } from '../helpers/test-inbox.ts'
 import { ManualClock } from '../helpers/manual-clock.ts'
@@ -34,7 +34,7 @@ function createReport({
   const own = createReporter({
     events,
     clock,
-    own: alice.address,
+    localSigner: alice.address,
     peerId,
     connectedPeers: () => peers,
     scores: { isSignerPeer: (peer) => peer.startsWith('signer') },
@@ -77,17 +77,17 @@ describe('status report of a node', () => {
     assert.deepEqual(createReport({ peers: ['Qb', 'Qa', 'Qb'] }).own().peers, ['Qa', 'Qb'])
     const many = Array.from({ length: 40 }, (_, index) => `Q${99 - index}`)
     const { peers } = createReport({ peers: many }).own()
-    assert.deepEqual(peers, many.toReversed().slice(0, REPORT_PEERS_LIMIT))
+    assert.deepEqual(peers, many.toReversed().slice(0, MAX_REPORTED_PEERS))
   })
 
   it('lists peers of signers in preference to unknown peers', () => {
     const unknownPeers = Array.from({ length: 40 }, (_, index) => `Q${10 + index}`)
     const { peers } = createReport({ peers: [...unknownPeers, 'signer2', 'signer1'] }).own()
-    assert.deepEqual(peers, [...unknownPeers.slice(0, REPORT_PEERS_LIMIT - 2), 'signer1', 'signer2'])
+    assert.deepEqual(peers, [...unknownPeers.slice(0, MAX_REPORTED_PEERS - 2), 'signer1', 'signer2'])
   })
 
   it('lists every connection of the largest full mesh at one of its ends', () => {
-    const ids = Array.from({ length: FULL_MESH_LIMIT }, (_, index) => `signer${index}`)
+    const ids = Array.from({ length: MAX_FULL_MESH_SIZE }, (_, index) => `signer${index}`)
     const reports = new Map(
       ids.map((peerId) => [peerId, createReport({ peerId, peers: ids.filter((id) => id !== peerId) }).own().peers]),
     )
@@ -116,14 +116,14 @@ describe('status report of a node', () => {
 
   it('lists the signers with the most signatures', () => {
     const { own, receive } = createReport()
-    const signers = testSigners(REPORT_SIGNERS_LIMIT + 3).slice(1)
+    const signers = testSigners(MAX_REPORTED_SIGNERS + 3).slice(1)
     for (const [index, signer] of signers.entries()) {
       for (let round = 0; round < index; round++) {
         const observedAt = OBSERVED_AT + round * INTERVAL_MS
         receive(attest(statement({ proposer: bob.address, observedAt }), signer))
       }
     }
-    const expected = signers.slice(-REPORT_SIGNERS_LIMIT).map(({ address }) => address)
+    const expected = signers.slice(-MAX_REPORTED_SIGNERS).map(({ address }) => address)
     assert.deepEqual(
       own().received.map(({ signer }) => signer),
       expected.toSorted(),
@@ -152,7 +152,7 @@ describe('status report of a node', () => {
     for (const signer of testSigners(40)) receive(attest(statement({ proposer: bob.address }), signer))
     const report = own()
     const wire = StatusMessage.decode(encodeStatusMessage(signStatus(alice, { report })))
-    const shaped = shapeStatus(wire)
+    const shaped = parseStatus(wire)
     assert.deepEqual('status' in shaped && shaped.status.report, report)
   })
 })

@@ -8,13 +8,13 @@ import {
   parsePeerIds,
 } from '../../src/config/parse-multiaddr.ts'
 import { parseHostNames, parseHttpAddress, parseHttpUrl } from '../../src/config/parse-url.ts'
-import type { Parse } from '../../src/config/parse.ts'
+import type { Parser } from '../../src/config/parse.ts'
 import { loadConfig } from '../helpers/config-files.ts'
 
 const PEER = '12D3KooWQ4qg1sU4tqZRLGDw3UZyVL5Xz73MqAt5WDzdsdcRbBPX'
 
 interface Case {
-  readonly parse: Parse<unknown>
+  readonly parse: Parser<unknown>
   readonly valid: readonly string[]
   /** Invalid values, each with the suggested correction. */
   readonly suggested: Readonly<Record<string, string | undefined>>

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { HOUR_MS, localText, offsetsOf } from '../../src/lib/moment.ts'
+import { HOUR_MS, formatLocalTime, listZoneOffsets } from '../../src/lib/moment.ts'
 import type { MomentsProof } from '../../src/protocol/proofs/verify-moments.ts'
 import { createMomentsPage } from '../../src/receipts/write-file.ts'
 import { check, edit, getVerdict } from '../helpers/check-files.ts'
@@ -38,9 +38,9 @@ describe('a proof of payments', () => {
 describe('the recorded offsets of a time zone', () => {
   it("give the same times as the zone's name", () => {
     for (const timeZone of ['Europe/Berlin', 'Asia/Kolkata', 'Australia/Lord_Howe', 'UTC']) {
-      const offsets = offsetsOf(timeZone, Date.UTC(2025), Date.UTC(2026))
+      const offsets = listZoneOffsets(timeZone, Date.UTC(2025), Date.UTC(2026))
       for (let ms = Date.UTC(2025); ms < Date.UTC(2026); ms += 1.75 * HOUR_MS) {
-        assert.equal(localText(ms, offsets), localText(ms, timeZone), timeZone)
+        assert.equal(formatLocalTime(ms, offsets), formatLocalTime(ms, timeZone), timeZone)
       }
     }
   })

@@ -4,10 +4,10 @@ import { generateKeyPair } from '@libp2p/crypto/keys'
 import type { PeerId } from '@libp2p/interface'
 import { peerIdFromPrivateKey, peerIdFromString } from '@libp2p/peer-id'
 import type { Multiaddr } from '@multiformats/multiaddr'
-import { withoutPeerId } from '../../src/p2p/addresses.ts'
+import { stripPeerId } from '../../src/p2p/addresses.ts'
 import { DIAL_TIMEOUT_MS, type GossipHost } from '../../src/p2p/host.ts'
-import { KNOWN_LIMIT, type PeerAddresses, type SavedPeers } from '../../src/p2p/known-peers.ts'
-import { FAILURES_LIMIT, PeerManager, type PeerManagerOptions } from '../../src/p2p/peer-manager.ts'
+import { MAX_KNOWN_PEERS, type PeerAddresses, type SavedPeers } from '../../src/p2p/known-peers.ts'
+import { MAX_DIAL_FAILURES, PeerManager, type PeerManagerOptions } from '../../src/p2p/peer-manager.ts'
 import type { PeerGoal } from '../../src/p2p/peer-selection.ts'
 import { BROWSER_AGENT } from '../../src/version.ts'
 import { defer } from '../helpers/defer.ts'
@@ -50,7 +50,7 @@ class FakeHost extends EventTarget {
     get: async (id: PeerId) => ({ addresses: [{ multiaddr: addressOf(id.toString()) }] }),
   }
   readonly services = {
-    connectedPeers: { identified: (peerId: string) => ({ agentVersion: this.agents.get(peerId) }) },
+    connectedPeers: { getIdentifyResult: (peerId: string) => ({ agentVersion: this.agents.get(peerId) }) },
     dht: { getClosestPeers: (key: Uint8Array) => this.#search(key) },
   }
 
@@ -62,7 +62,7 @@ class FakeHost extends EventTarget {
   }
 
   async dial(target: Multiaddr | Multiaddr[], { signal }: { readonly signal: AbortSignal }) {
-    const [address = ''] = [target].flat().map((each) => withoutPeerId(each.toString()))
+    const [address = ''] = [target].flat().map((each) => stripPeerId(each.toString()))
     this.dials.push(address)
     if (this.isHanging) await new Promise<void>((resolve) => signal.addEventListener('abort', () => resolve()))
     signal.throwIfAborted()
@@ -273,10 +273,10 @@ describe('PeerManager: other peers', () => {
   it('deletes a saved peer after repeated dial failures, but only while another peer is connected', async (t) => {
     const savedPeers = savedInMemory({ peerId: A, addresses: [addressOf(A)] })
     const { host, clock } = startManager(t, { savedPeers, bootstrapAddresses: [] })
-    await clock.advance(3 * FAILURES_LIMIT * 60_000)
+    await clock.advance(3 * MAX_DIAL_FAILURES * 60_000)
     assert.equal(savedPeers.load().length, 1)
     host.connect(B)
-    await clock.advance(FAILURES_LIMIT * 60_000)
+    await clock.advance(MAX_DIAL_FAILURES * 60_000)
     assert.deepEqual(savedPeers.load(), [])
     const { length } = host.dials
     await clock.advance(600_000)
@@ -299,7 +299,7 @@ describe('PeerManager: other peers', () => {
   it('saves a connected peer even if discovery has filled the list of known peers', async (t) => {
     const savedPeers = savedInMemory()
     const { host } = startManager(t, { savedPeers })
-    host.discover(...Array.from({ length: KNOWN_LIMIT + 1 }, (_, index) => `invented-${index}`))
+    host.discover(...Array.from({ length: MAX_KNOWN_PEERS + 1 }, (_, index) => `invented-${index}`))
     host.connect(A)
     host.identify(A, '/ip4/10.0.0.7/tcp/1')
     assert.equal(savedPeers.load().length, 1)
@@ -399,7 +399,7 @@ describe('PeerManager: signers', () => {
     const { host, clock } = startManager(t, { requiredPeers: [B] })
     host.connect(A)
     host.discover(B)
-    await clock.advance(2 * FAILURES_LIMIT * 60_000)
+    await clock.advance(2 * MAX_DIAL_FAILURES * 60_000)
     host.online.set(addressOf(B), B)
     await clock.advance(61_000)
     assert.deepEqual(host.connected, [A, B].toSorted())

@@ -19,7 +19,7 @@ describe('PeerScores: flooding peers', () => {
     times(10, () => assert.equal(scores.admitsMessage('flooder', SMALL), true))
     assert.equal(scores.admitsMessage('flooder', SMALL), false)
     assert.deepEqual([scores.isBanned('flooder'), scores.admitsConnection('flooder')], [true, false])
-    assert.ok(scores.scoreOf('flooder') < -80)
+    assert.ok(scores.getScore('flooder') < -80)
     assert.deepEqual(hungUp, ['flooder'])
     assert.equal(counters.count('gp_peers_expelled_total', { reason: 'flood' }), 1)
     assert.match(logger.at('warn').join('\n'), /^.* flooder .*10 min\b.*$/)
@@ -36,10 +36,10 @@ describe('PeerScores: flooding peers', () => {
   it('bans a peer for too many refused requests or too many wasted signatures', () => {
     const { scores, counters } = createTestScores({}, { wastedSignatures: SCARCE })
     times(128, () => scores.penalizeRequest('curious'))
-    times(10, () => scores.senderOf('wasteful').wasted())
+    times(10, () => scores.createSender('wasteful').recordWastedSignature())
     assert.deepEqual([scores.isBanned('curious'), scores.isBanned('wasteful')], [false, false])
     scores.penalizeRequest('curious')
-    scores.senderOf('wasteful').wasted()
+    scores.createSender('wasteful').recordWastedSignature()
     assert.equal(counters.count('gp_peers_expelled_total', { reason: 'flood' }), 1)
     assert.equal(counters.count('gp_peers_expelled_total', { reason: 'waste' }), 1)
   })
@@ -102,7 +102,7 @@ describe('PeerScores: unknown peers', () => {
     const start = clock.now().monoMs
     let spentMs = 0
     for (let peer = 0; clock.now().monoMs - start < 2 * MINUTE_MS; peer++) {
-      const { budget } = scores.senderOf(`peer ${peer}`)
+      const { budget } = scores.createSender(`peer ${peer}`)
       if (budget?.hasTime() === true) {
         budget.spend(() => clock.compute(3))
         spentMs += 3
@@ -110,7 +110,7 @@ describe('PeerScores: unknown peers', () => {
     }
     const share = spentMs / (clock.now().monoMs - start)
     assert.ok(share > 0.18 && share < 0.21, String(share))
-    assert.equal(scores.senderOf('honest').budget, undefined)
+    assert.equal(scores.createSender('honest').budget, undefined)
   })
 
   it('are admitted immediately at network start, and at a limited rate while peers are being banned', async () => {
@@ -147,7 +147,7 @@ describe('PeerScores: unknown peers', () => {
 describe('PeerScores: signers', () => {
   it('accumulates penalties across all peer IDs of one signer', () => {
     let current = ''
-    const { scores, hungUp } = createTestScores({ signersOf: (peerId) => (peerId === current ? ['signer'] : []) })
+    const { scores, hungUp } = createTestScores({ getPeerSigners: (peerId) => (peerId === current ? ['signer'] : []) })
     times(5, (index) => {
       current = `peer ${index}`
       scores.penalize(current, GRAVE)
@@ -157,7 +157,7 @@ describe('PeerScores: signers', () => {
 
   it('does not ban a peer for the penalties of another signer that claims the same peer ID', () => {
     const { scores, hungUp } = createTestScores({
-      signersOf: (peerId) => (peerId === 'faulty' ? ['faulty signer'] : ['faulty signer', 'honest signer']),
+      getPeerSigners: (peerId) => (peerId === 'faulty' ? ['faulty signer'] : ['faulty signer', 'honest signer']),
     })
     times(5, () => scores.penalize('faulty', GRAVE))
     times(4, () => scores.penalize('honest', MILD))

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { FULL_MESH_LIMIT, getSignerPeerGoal, selectPeersToDial } from '../../src/p2p/peer-selection.ts'
+import { MAX_FULL_MESH_SIZE, getSignerPeerGoal, selectPeersToDial } from '../../src/p2p/peer-selection.ts'
 
 const candidate = (peerId: string, consecutiveFailures = 0, wasConnected = false) => ({
   peerId,
@@ -12,11 +12,11 @@ describe('getSignerPeerGoal', () => {
   it('aims for all other signers, and for at least 12 peers', () => {
     assert.deepEqual(getSignerPeerGoal(4, ['a']), { targetPeers: 12, requiredPeers: ['a'] })
     assert.deepEqual(getSignerPeerGoal(31, ['a']), { targetPeers: 30, requiredPeers: ['a'] })
-    assert.equal(getSignerPeerGoal(FULL_MESH_LIMIT, []).targetPeers, 64)
+    assert.equal(getSignerPeerGoal(MAX_FULL_MESH_SIZE, []).targetPeers, 64)
   })
 
   it('aims for 12 arbitrary peers in open and very large networks', () => {
-    for (const signers of [FULL_MESH_LIMIT + 1, Number.POSITIVE_INFINITY]) {
+    for (const signers of [MAX_FULL_MESH_SIZE + 1, Number.POSITIVE_INFINITY]) {
       assert.deepEqual(getSignerPeerGoal(signers, ['a']), { targetPeers: 12, requiredPeers: [] })
     }
   })

@@ -1,6 +1,11 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { CONNECT_JITTER_MS, PeerSync, type PeerSyncComponents, SESSIONS_AT_ONCE } from '../../src/p2p/sync/peer-sync.ts'
+import {
+  CONNECT_JITTER_MS,
+  PeerSync,
+  type PeerSyncComponents,
+  MAX_CONCURRENT_SESSIONS,
+} from '../../src/p2p/sync/peer-sync.ts'
 import type { Hex } from '../../src/protocol/hex.ts'
 import { RULES, attestFake } from '../helpers/test-engine.ts'
 import { ALLOWED } from '../helpers/test-inbox.ts'
@@ -92,7 +97,7 @@ describe('PeerSync', () => {
     syncer.start()
     await here.clock.advance(CONNECT_JITTER_MS)
     assert.deepEqual(here.streams.kinds, ['summary', 'pending', 'content', 'days', 'leaves', 'attestations'])
-    assert.equal(here.engine.pool.get(attestation.id)?.attestation().signatures.size, 2)
+    assert.equal(here.engine.pool.get(attestation.id)?.toAttestation().signatures.size, 2)
     assert.deepEqual(here.table.ids, [committed(10).id])
     assert.equal(here.counters.count('gp_sync_sessions_total', { outcome: 'taken' }), 1)
     await syncer.stop()
@@ -115,7 +120,7 @@ describe('PeerSync', () => {
 
   it('limits the number of concurrent sessions and queues the other peers', async () => {
     const here = createTestSync()
-    const waiting = Array.from({ length: SESSIONS_AT_ONCE + 2 }, (_, index) => {
+    const waiting = Array.from({ length: MAX_CONCURRENT_SESSIONS + 2 }, (_, index) => {
       const asked = Promise.withResolvers<undefined>()
       here.streams.connect(`peer ${index}`, () => asked.promise)
       return asked
@@ -123,10 +128,10 @@ describe('PeerSync', () => {
     const syncer = createPeerSync(here)
     syncer.start()
     await here.clock.advance(CONNECT_JITTER_MS)
-    assert.equal(here.streams.asked.length, SESSIONS_AT_ONCE)
+    assert.equal(here.streams.asked.length, MAX_CONCURRENT_SESSIONS)
     waiting[0]?.resolve(undefined)
     await here.clock.settle()
-    assert.equal(here.streams.asked.length, SESSIONS_AT_ONCE + 1)
+    assert.equal(here.streams.asked.length, MAX_CONCURRENT_SESSIONS + 1)
     for (const asked of waiting) asked.resolve(undefined)
     await here.clock.settle()
     assert.equal(here.streams.asked.length, waiting.length)

@@ -51,7 +51,7 @@ describe('pending rows', () => {
     keeper.flush()
     keeper.keep(first)
     keeper.flush()
-    assert.deepEqual(store.waiting(), [first])
+    assert.deepEqual(store.loadWaiting(), [first])
     keeper.flush()
     await clock.advance(MINUTE_MS)
     assert.equal(store.writes.length, 1)
@@ -63,13 +63,13 @@ describe('pending rows', () => {
     await clock.advance(0)
     keeper.keep(extended)
     await clock.advance(STORE_DELAY_MS - 1)
-    assert.deepEqual(store.waiting(), [first])
+    assert.deepEqual(store.loadWaiting(), [first])
     await clock.advance(1)
-    assert.deepEqual(store.waiting(), [extended])
+    assert.deepEqual(store.loadWaiting(), [extended])
     keeper.keep(first)
     keeper.keep(second)
     await clock.advance(0)
-    assert.deepEqual(store.waiting(), [first, second])
+    assert.deepEqual(store.loadWaiting(), [first, second])
     assert.equal(clock.pending, 0)
   })
 })
@@ -82,7 +82,7 @@ describe('a row with a write outcome', () => {
       await clock.advance(0)
       keeper.settle(first, { kind })
       await clock.advance(RELEASE_DELAY_MS)
-      assert.deepEqual([store.waiting(), store.parked()], [[], 0])
+      assert.deepEqual([store.loadWaiting(), store.countParked()], [[], 0])
     })
   }
 
@@ -101,7 +101,7 @@ describe('a row with a write outcome', () => {
     keeper.settle(first, { kind: 'written' })
     await clock.advance(0)
     assert.deepEqual(store.writes, [{ keep: [first], release: [first], park: new Map() }])
-    assert.deepEqual([store.waiting(), [...store.written.values()]], [[], [first]])
+    assert.deepEqual([store.loadWaiting(), [...store.written.values()]], [[], [first]])
   })
 
   it('is stored again immediately when it is added again', async () => {
@@ -109,21 +109,21 @@ describe('a row with a write outcome', () => {
     keeper.settle(first, { kind: 'present' })
     keeper.keep(first)
     await clock.advance(0)
-    assert.deepEqual(store.waiting(), [first])
+    assert.deepEqual(store.loadWaiting(), [first])
     keeper.settle(first, { kind: 'present' })
     await clock.advance(0)
     keeper.keep(first)
     await clock.advance(0)
-    assert.deepEqual(store.waiting(), [first])
+    assert.deepEqual(store.loadWaiting(), [first])
   })
 
   it('is not rewritten if it is corrupt on disk', () => {
     const { keeper, store } = createKeeper()
     const { id, ...others } = second.attestation
     const damaged = { ...first, attestation: { ...first.attestation, ...others } }
-    store.lost = () => [damaged, second]
+    store.findLost = () => [damaged, second]
     const time = { network: 'test-network', fromMs: 0, untilMs: 1 }
-    assert.deepEqual(keeper.lost(time, new Set()).map(idOf), [id])
+    assert.deepEqual(keeper.findLost(time, new Set()).map(idOf), [id])
   })
 
   it('is parked with the reason and counted when it was rejected', async () => {
@@ -131,7 +131,7 @@ describe('a row with a write outcome', () => {
     keeper.keep(first)
     keeper.settle(first, { kind: 'refused', reason: 'price_range' })
     await clock.advance(0)
-    assert.deepEqual(store.waiting(), [])
+    assert.deepEqual(store.loadWaiting(), [])
     assert.deepEqual([...store.reasons], [[idOf(first), 'price_range']])
     assert.equal(counters.count('gp_outbox_parked_total'), 1)
   })
@@ -152,7 +152,7 @@ describe('a failed write', () => {
     assert.equal(logger.at('error').length, 1)
     store.refuses = undefined
     await clock.advance(RETRY_MS)
-    assert.deepEqual(store.waiting(), [first])
+    assert.deepEqual(store.loadWaiting(), [first])
     keeper.keep(second)
     await clock.advance(0)
     assert.match(logger.at('info').join('\n'), /^GP_DATADIR .*$/)
@@ -169,7 +169,7 @@ describe('a failed write', () => {
     store.refuses = undefined
     keeper.keep(second)
     await clock.advance(0)
-    assert.deepEqual(store.waiting(), [first, second])
+    assert.deepEqual(store.loadWaiting(), [first, second])
     assert.equal(clock.pending, 0)
   })
 
@@ -191,7 +191,7 @@ describe('a failed write', () => {
     await clock.advance(2 * MINUTE_MS)
     store.refuses = undefined
     await clock.advance(RETRY_MS)
-    assert.deepEqual(store.waiting(), [])
+    assert.deepEqual(store.loadWaiting(), [])
     keeper.stop()
     assert.equal(logger.lines.length, failures)
   })
@@ -203,7 +203,7 @@ describe('stopping', () => {
     keeper.keep(first)
     keeper.stop()
     keeper.stop()
-    assert.deepEqual(store.waiting(), [first])
+    assert.deepEqual(store.loadWaiting(), [first])
     assert.equal(store.writes.length, 1)
     assert.equal(clock.pending, 0)
     assert.deepEqual(logger.lines, [])

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { revalidatePending } from '../../src/core/consensus/pending-rows.ts'
-import { type NetworkConstants, fixedConstants } from '../../src/protocol/network.ts'
+import { revalidatePendingRow } from '../../src/core/consensus/pending-rows.ts'
+import { type NetworkConstants, createFixedConstants } from '../../src/protocol/network.ts'
 import type { Attestation } from '../../src/protocol/statement.ts'
 import { attest, constants } from '../helpers/test-driver.ts'
 import { alice, bob, carol, dave, price, round, statement } from '../helpers/statements.ts'
@@ -10,7 +10,7 @@ const quorum = attest(statement(), bob, alice, carol)
 
 function pendingRow(attestation: Attestation, changed: Partial<NetworkConstants> = {}) {
   const today = { ...constants([alice, bob, carol, dave]), ...changed }
-  return revalidatePending({ attestation, lastSignedAtMs: 7 }, fixedConstants(today))
+  return revalidatePendingRow({ attestation, lastSignedAtMs: 7 }, createFixedConstants(today))
 }
 
 describe('revalidatePendingRow', () => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { utcDayAt, rootOf } from '../../src/protocol/history.ts'
+import { getUtcDay, computeHistoryRoot } from '../../src/protocol/history.ts'
 import { HistoryInMemory } from '../helpers/history-in-memory.ts'
 import { historyVectors } from '../helpers/history-vectors.ts'
 import { describePriceHistory } from '../helpers/price-history-contract.ts'
@@ -8,14 +8,14 @@ import { describePriceHistory } from '../helpers/price-history-contract.ts'
 describe('the hash tree of the price history', () => {
   for (const { what, days, root } of historyVectors.ranges) {
     it(`has the root given in the test vectors: ${what}`, () => {
-      assert.equal(rootOf(days), root)
-      assert.equal(rootOf(days.toReversed()), root)
+      assert.equal(computeHistoryRoot(days), root)
+      assert.equal(computeHistoryRoot(days.toReversed()), root)
     })
   }
 
   it('uses UTC days', () => {
-    assert.equal(utcDayAt(Date.UTC(2025, 0, 1)), 20_089)
-    assert.equal(utcDayAt(Date.UTC(2025, 0, 1) - 1), 20_088)
+    assert.equal(getUtcDay(Date.UTC(2025, 0, 1)), 20_089)
+    assert.equal(getUtcDay(Date.UTC(2025, 0, 1) - 1), 20_088)
   })
 })
 

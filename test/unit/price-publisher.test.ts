@@ -1,19 +1,15 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import { MAX_ANNOUNCED_SIGNATURES, MAX_POSTPONEMENT_MS, PricePublisher } from '../../src/core/gossip/price-publisher.ts'
 import {
-  ANNOUNCED_SIGNATURES_LIMIT,
-  LONGEST_POSTPONEMENT_MS,
-  PricePublisher,
-} from '../../src/core/gossip/price-publisher.ts'
-import {
-  ATTESTATIONS_LIMIT,
-  MESSAGE_BYTES_LIMIT,
+  MAX_ATTESTATIONS_PER_MESSAGE,
+  MAX_PRICE_MESSAGE_BYTES,
   PriceMessage,
   type WireMessage,
-  wireAttestation,
+  toWireAttestation,
 } from '../../src/core/gossip/price-message.ts'
 import type { Phase } from '../../src/core/consensus/statement-state.ts'
-import { SIGNATURES_LIMIT } from '../../src/protocol/network.ts'
+import { MAX_SIGNATURES } from '../../src/protocol/network.ts'
 import type { Address } from '../../src/protocol/address.ts'
 import { PRICE_LIMIT, type Price } from '../../src/protocol/price.ts'
 import type { Attestation, StatementId } from '../../src/protocol/statement.ts'
@@ -45,7 +41,7 @@ function createPublisher({ network = statement().network } = {}) {
   const state: { isBusy: boolean; phase: Phase } = { isBusy: false, phase: 'collecting' }
   const get = (id: StatementId) => {
     const attestation = held.get(id)
-    return attestation && { attestation: () => attestation, phase: state.phase }
+    return attestation && { toAttestation: () => attestation, phase: state.phase }
   }
   const publisher = new PricePublisher(
     {
@@ -113,7 +109,7 @@ describe('PricePublisher: statements', () => {
     node.publish(attestation)
     await node.clock.advance(0)
     assert.deepEqual(node.messages(), [
-      { version: 1, network: 'test-network', attempt: 0, attestations: [wireAttestation(attestation)] },
+      { version: 1, network: 'test-network', attempt: 0, attestations: [toWireAttestation(attestation)] },
     ])
     const first = node.messages()[0]?.attestations[0]?.signatures[0]
     assert.deepEqual(first, attestation.signatures.get(carol.address))
@@ -133,7 +129,7 @@ describe('PricePublisher: statements', () => {
     await node.clock.advance(0)
     assert.deepEqual(
       node.messages().map(({ attestations }) => attestations),
-      [[wireAttestation(attest(statement(), alice, bob))]],
+      [[toWireAttestation(attest(statement(), alice, bob))]],
     )
   })
 
@@ -147,21 +143,21 @@ describe('PricePublisher: statements', () => {
 })
 
 describe('PricePublisher: new signatures', () => {
-  const signers = testSigners(ANNOUNCED_SIGNATURES_LIMIT + 1)
+  const signers = testSigners(MAX_ANNOUNCED_SIGNATURES + 1)
 
   it('announces a signature together with all others while there are few', async () => {
     const node = createPublisher()
-    const attestation = attest(statement(), ...signers.slice(0, ANNOUNCED_SIGNATURES_LIMIT))
+    const attestation = attest(statement(), ...signers.slice(0, MAX_ANNOUNCED_SIGNATURES))
     node.announce(attestation, carol.address)
     await node.clock.advance(0)
-    assert.deepEqual(node.messages()[0]?.attestations, [wireAttestation(attestation)])
+    assert.deepEqual(node.messages()[0]?.attestations, [toWireAttestation(attestation)])
   })
 
   it("announces a signature with only the proposer's when there are many", async () => {
     const node = createPublisher()
     node.announce(attest(statement(), ...signers), carol.address)
     await node.clock.advance(0)
-    assert.deepEqual(node.messages()[0]?.attestations, [wireAttestation(attest(statement(), alice, carol))])
+    assert.deepEqual(node.messages()[0]?.attestations, [toWireAttestation(attest(statement(), alice, carol))])
   })
 
   it('sends all signatures once if the statement is also due to be resent', async () => {
@@ -172,7 +168,7 @@ describe('PricePublisher: new signatures', () => {
     await node.clock.advance(0)
     assert.deepEqual(
       node.messages().map(({ attestations }) => attestations),
-      [[wireAttestation(attestation)]],
+      [[toWireAttestation(attestation)]],
     )
   })
 })
@@ -199,7 +195,7 @@ describe('PricePublisher: on a busy node', () => {
     node.publish(ofPair('ETH-USD'), 1)
     await node.clock.advance(3_000)
     Object.assign(node.state, { isBusy: false, phase: 'quorum' })
-    await node.clock.advance(LONGEST_POSTPONEMENT_MS)
+    await node.clock.advance(MAX_POSTPONEMENT_MS)
     assert.deepEqual(node.sent, [])
   })
 
@@ -207,7 +203,7 @@ describe('PricePublisher: on a busy node', () => {
     const node = createPublisher()
     node.state.isBusy = true
     node.publish(ofPair('ETH-USD'), 1)
-    await node.clock.advance(LONGEST_POSTPONEMENT_MS - 1)
+    await node.clock.advance(MAX_POSTPONEMENT_MS - 1)
     assert.deepEqual(node.sent, [])
     await node.clock.advance(1)
     node.publish(ofPair('BTC-USD'), 1)
@@ -249,36 +245,36 @@ describe('PricePublisher: batching', () => {
 })
 
 describe('PricePublisher: messages', () => {
-  it(`puts at most ${ATTESTATIONS_LIMIT} attestations into a message`, async () => {
+  it(`puts at most ${MAX_ATTESTATIONS_PER_MESSAGE} attestations into a message`, async () => {
     const node = createPublisher()
-    for (let i = 0; i <= ATTESTATIONS_LIMIT; i++) node.publish(sized(i, { signatures: 1, long: false }))
+    for (let i = 0; i <= MAX_ATTESTATIONS_PER_MESSAGE; i++) node.publish(sized(i, { signatures: 1, long: false }))
     await node.clock.advance(0)
     assert.deepEqual(
       node.messages().map(({ attestations }) => attestations.length),
-      [ATTESTATIONS_LIMIT, 1],
+      [MAX_ATTESTATIONS_PER_MESSAGE, 1],
     )
   })
 
   it('does not exceed the message size limit with fields and signature sets of maximum size', async () => {
     const node = createPublisher({ network: LONGEST_NAME })
     const count = 50
-    for (let i = 0; i < count; i++) node.publish(sized(i, { signatures: SIGNATURES_LIMIT, long: true }), 2 ** 32 - 1)
+    for (let i = 0; i < count; i++) node.publish(sized(i, { signatures: MAX_SIGNATURES, long: true }), 2 ** 32 - 1)
     await node.clock.advance(0)
-    for (const data of node.sent) assert.ok(data.length <= MESSAGE_BYTES_LIMIT, `${data.length} bytes`)
+    for (const data of node.sent) assert.ok(data.length <= MAX_PRICE_MESSAGE_BYTES, `${data.length} bytes`)
     assert.equal(node.messages().flatMap(({ attestations }) => attestations).length, count)
-    const minimum = Math.ceil(Buffer.concat(node.sent).length / MESSAGE_BYTES_LIMIT)
+    const minimum = Math.ceil(Buffer.concat(node.sent).length / MAX_PRICE_MESSAGE_BYTES)
     assert.ok(node.sent.length <= minimum + 1, `${node.sent.length} messages, at least ${minimum} are necessary`)
   })
 
   it('does not exceed the message size limit for any batch, and sends every statement once, in order', async () => {
-    const size = fc.record({ signatures: fc.integer({ min: 1, max: SIGNATURES_LIMIT }), long: fc.boolean() })
+    const size = fc.record({ signatures: fc.integer({ min: 1, max: MAX_SIGNATURES }), long: fc.boolean() })
     await fc.assert(
       fc.asyncProperty(fc.array(size, { maxLength: 80 }), async (sizes) => {
         const node = createPublisher({ network: LONGEST_NAME })
         const gathered = sizes.map((one, index) => sized(index, one))
         for (const attestation of gathered) node.publish(attestation)
         await node.clock.advance(0)
-        for (const data of node.sent) assert.ok(data.length <= MESSAGE_BYTES_LIMIT, `${data.length} bytes`)
+        for (const data of node.sent) assert.ok(data.length <= MAX_PRICE_MESSAGE_BYTES, `${data.length} bytes`)
         assert.deepEqual(
           node.pairsSent().flat(),
           gathered.map(({ statement: { pair } }) => pair),
@@ -306,7 +302,7 @@ describe('PricePublisher: messages', () => {
 
   it('sets the attempt number for each message separately', async () => {
     const node = createPublisher()
-    for (let i = 0; i < ATTESTATIONS_LIMIT; i++) node.publish(sized(i, { signatures: 1, long: false }), 2)
+    for (let i = 0; i < MAX_ATTESTATIONS_PER_MESSAGE; i++) node.publish(sized(i, { signatures: 1, long: false }), 2)
     node.publish(ofPair('ETH-USD'), 1)
     await node.clock.advance(0)
     assert.deepEqual(
@@ -317,10 +313,10 @@ describe('PricePublisher: messages', () => {
 
   it('counts published messages, attestations and bytes', async () => {
     const node = createPublisher()
-    for (let i = 0; i <= ATTESTATIONS_LIMIT; i++) node.publish(sized(i, { signatures: 1, long: false }))
+    for (let i = 0; i <= MAX_ATTESTATIONS_PER_MESSAGE; i++) node.publish(sized(i, { signatures: 1, long: false }))
     await node.clock.advance(0)
     assert.equal(node.counters.count('gp_messages_published_total'), 2)
-    assert.equal(node.counters.count('gp_attestations_published_total'), ATTESTATIONS_LIMIT + 1)
+    assert.equal(node.counters.count('gp_attestations_published_total'), MAX_ATTESTATIONS_PER_MESSAGE + 1)
     assert.equal(node.counters.count('gp_published_bytes_total'), Buffer.concat(node.sent).length)
   })
 })

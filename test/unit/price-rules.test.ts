@@ -3,13 +3,13 @@ import { describe, it } from 'node:test'
 import { InvalidDataError } from '../../src/lib/errors.ts'
 import {
   type PriceRules,
-  greatestAgeMs,
-  invalidMembers,
-  priceFaults,
-  readStatement,
+  getMaxPriceAgeMs,
+  findInvalidFields,
+  findPriceProblems,
+  parseStatement,
 } from '../../src/protocol/price-rules.ts'
 import { createSignerSet } from '../../src/protocol/signer-set.ts'
-import { rulesByRound } from '../../src/protocol/members/version-chain.ts'
+import { createRulesByRound } from '../../src/protocol/members/version-chain.ts'
 import { ROUND_CASES } from '../helpers/round-cases.ts'
 import { INTERVAL_MS, alice, bob, carol, dave, round, statement } from '../helpers/statements.ts'
 import { firstVersion, nextVersion } from '../helpers/version-chains.ts'
@@ -26,7 +26,7 @@ const rules: PriceRules = {
 
 function codesOf(changes: Partial<typeof valid>, signers = [alice, bob], used = rules): readonly string[] {
   const addresses = signers.map(({ address }) => address)
-  return priceFaults({ ...valid, ...changes }, addresses, used).map(({ code }) => code)
+  return findPriceProblems({ ...valid, ...changes }, addresses, used).map(({ code }) => code)
 }
 
 describe('findPriceProblems', () => {
@@ -53,7 +53,7 @@ describe('findPriceProblems', () => {
       { firstRound: valid.round },
     )
     const change = { source: 'kraken', minimum: 2, firstRound: valid.round + 1 }
-    const rulesOf = rulesByRound([first, nextVersion(first, change, [alice, bob, carol])])
+    const rulesOf = createRulesByRound([first, nextVersion(first, change, [alice, bob, carol])])
     const codesIn = (age: number, source: string): readonly string[] => {
       const observedAt = valid.observedAt - age * INTERVAL_MS
       const changes = { observedAt, round: round(valid.round - age), source }
@@ -78,13 +78,13 @@ describe('matching a round to its time, with the same vectors as the clients and
 })
 
 it('a price is stale after one and a half rounds, or after two long quiet periods', () => {
-  assert.equal(greatestAgeMs(), 15 * 60_000)
-  assert.equal(greatestAgeMs({ intervalMs: 60_000, quietPeriodMs: 10_000 }), 90_000)
-  assert.equal(greatestAgeMs({ intervalMs: 60_000, quietPeriodMs: 20_000 }), 100_000)
+  assert.equal(getMaxPriceAgeMs(), 15 * 60_000)
+  assert.equal(getMaxPriceAgeMs({ intervalMs: 60_000, quietPeriodMs: 10_000 }), 90_000)
+  assert.equal(getMaxPriceAgeMs({ intervalMs: 60_000, quietPeriodMs: 20_000 }), 100_000)
 })
 
 it('findInvalidFields lists the fields that no statement can have', () => {
-  assert.deepEqual(invalidMembers(valid), [])
+  assert.deepEqual(findInvalidFields(valid), [])
   const changes: readonly Partial<Record<keyof typeof valid, unknown>>[] = [
     { price: 0n },
     { price: 10n ** 36n },
@@ -99,8 +99,8 @@ it('findInvalidFields lists the fields that no statement can have', () => {
     { observedAt: undefined },
   ]
   for (const change of changes) {
-    assert.deepEqual(invalidMembers({ ...valid, ...change }), Object.keys(change))
-    assert.throws(() => readStatement({ ...valid, ...change }), InvalidDataError)
+    assert.deepEqual(findInvalidFields({ ...valid, ...change }), Object.keys(change))
+    assert.throws(() => parseStatement({ ...valid, ...change }), InvalidDataError)
   }
-  assert.equal(readStatement(valid), valid)
+  assert.equal(parseStatement(valid), valid)
 })

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { type TestContext, describe, it } from 'node:test'
 import type { Moment, PriceOptions, PricesOfDay } from '../../src/client/client.d.ts'
 import { pricesWithProof } from '../../src/client/index.ts'
-import { type SignedRecord, readSignedRecord, verifyRecordIn } from '../../src/protocol/days/day-proof.ts'
+import { type SignedRecord, parseSignedRecord, verifyRecordInclusion } from '../../src/protocol/days/day-proof.ts'
 import { type ListedDay, verifyDay } from '../../src/protocol/days/verify-day.ts'
 import { archiveFiles, sampleDays } from '../helpers/sample-archive.ts'
 import { type SimulatedNode, simulateNodes } from '../helpers/simulated-nodes.ts'
@@ -56,9 +56,9 @@ describe('pricesWithProof', () => {
   it('returns a proof that others can verify', async (t) => {
     const [day = assert.fail('there is a day')] = await read(t, ['2025-04-03T12:00Z'])
     const listed = JSON.parse(day.proof ?? '') as ListedDay & { readonly signed: SignedRecord }
-    const { record, signers } = readSignedRecord(testCurve, listed.signed, 'test-network')
+    const { record, signers } = parseSignedRecord(testCurve, listed.signed, 'test-network')
     assert.deepEqual([...signers].toSorted(), [alice, bob, carol].map(({ address }) => address).toSorted())
-    const proven = await verifyDay(verifyRecordIn(record, listed), listed, { pair: 'ETH-USD' })
+    const proven = await verifyDay(verifyRecordInclusion(record, listed), listed, { pair: 'ETH-USD' })
     assert.deepEqual(
       proven.map(({ id }) => id),
       day.prices.map(({ id }) => id),

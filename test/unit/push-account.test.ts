@@ -2,9 +2,9 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { Transaction } from 'micro-eth-signer'
 import type { Hex } from '../../src/protocol/hex.ts'
-import { Account, type AccountState, type Push } from '../../src/push/account.ts'
+import { Account, type AccountState, type TransactionRequest } from '../../src/push/account.ts'
 import { Chain } from '../../src/push/chain.ts'
-import { SignedPushes } from '../../src/push/signed-pushes.ts'
+import { SignedTransactions } from '../../src/push/signed-pushes.ts'
 import * as fc from '../helpers/fast-check.ts'
 import { ManualClock } from '../helpers/manual-clock.ts'
 import { alice, bob } from '../helpers/statements.ts'
@@ -66,7 +66,7 @@ describe('Account', () => {
     const other = start()
     other.chain.refusalOf = () => 'sender is blocked'
     assert.equal(await other.account.send(push, stateWith(GWEI)), 'refused')
-    assert.equal(other.account.refusal, 'sender is blocked')
+    assert.equal(other.account.rejectionReason, 'sender is blocked')
     other.chain.refusalOf = () => undefined
     assert.equal(await other.account.send(push, stateWith(GWEI)), 'sent')
   })
@@ -78,7 +78,12 @@ describe('Account', () => {
     const results: string[] = []
     for (let round = 1; round <= 12; round++) {
       const reserved = round > 8 ? 0n : 3n
-      results.push(await account.send({ ...pushOf(round), maxFeePerDay, reserved }, stateWith(GWEI, BigInt(round))))
+      results.push(
+        await account.send(
+          { ...pushOf(round), maxFeePerDay, reservedTransactions: reserved },
+          stateWith(GWEI, BigInt(round)),
+        ),
+      )
     }
     assert.deepEqual(results.slice(0, 8), [...Array.from({ length: 7 }, () => 'sent'), 'day-limit'])
     assert.deepEqual(results.slice(8), ['sent', 'sent', 'sent', 'day-limit'])
@@ -112,12 +117,12 @@ describe('Account', () => {
 
 describe('SignedTransactions', () => {
   it('counts the largest fee of each nonce for 24 hours', () => {
-    const signed = new SignedPushes()
+    const signed = new SignedTransactions()
     signed.add(1, { nonce: 1n, atMs: 0, fee: 10n })
     signed.add(1, { nonce: 1n, atMs: 1_000, fee: 15n })
     signed.add(2, { nonce: 2n, atMs: 2_000, fee: 20n })
-    assert.deepEqual([signed.feeOfDay(2_000), signed.feeOfDay(2_000, 2n)], [35n, 15n])
-    assert.deepEqual([signed.feeOfDay(86_401_000), signed.feeOfDay(86_402_000)], [20n, 0n])
+    assert.deepEqual([signed.getDailyFees(2_000), signed.getDailyFees(2_000, 2n)], [35n, 15n])
+    assert.deepEqual([signed.getDailyFees(86_401_000), signed.getDailyFees(86_402_000)], [20n, 0n])
   })
 })
 
@@ -127,7 +132,7 @@ function start(): { readonly clock: ManualClock; readonly chain: PricedChain; re
   return { clock, chain, account: new Account({ clock, chain }, alice) }
 }
 
-function pushOf(round: number): Push {
+function pushOf(round: number): TransactionRequest {
   return {
     to: bob.address,
     order: round,
@@ -135,7 +140,7 @@ function pushOf(round: number): Push {
     estimateGas: async () => 80_000n,
     maxFee: 10n ** 18n,
     maxFeePerDay: 10n ** 20n,
-    reserved: 0n,
+    reservedTransactions: 0n,
   }
 }
 
@@ -165,7 +170,7 @@ class PricedChain extends Chain {
     super(clock, [], 5n)
   }
 
-  override async number(method: string): Promise<bigint> {
+  override async callForNumber(method: string): Promise<bigint> {
     return method === 'eth_maxPriorityFeePerGas' ? this.tip : 0n
   }
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { NodeDisk } from '../../src/db/disk/node-disk.ts'
-import { type QuorumFrom, quorumAt, withQuorum } from '../../src/db/disk/sqlite-quorums.ts'
+import { type QuorumChange, getQuorumAt, addQuorumChange } from '../../src/db/disk/sqlite-quorums.ts'
 import { ManualClock } from '../helpers/manual-clock.ts'
 import { RecordingLogger } from '../helpers/recorders.ts'
 import { temporaryDirectory } from '../helpers/temporary-directory.ts'
@@ -9,29 +9,29 @@ import { temporaryDirectory } from '../helpers/temporary-directory.ts'
 const intervalMs = 600_000
 const ROUND_100 = 100 * intervalMs
 
-function starts(...all: readonly (readonly [minimumSigners: number, round: number])[]): readonly QuorumFrom[] {
-  return all.reduce<readonly QuorumFrom[]>(
+function starts(...all: readonly (readonly [minimumSigners: number, round: number])[]): readonly QuorumChange[] {
+  return all.reduce<readonly QuorumChange[]>(
     (history, [minimumSigners, round]) =>
-      withQuorum(history, { minimumSigners, nowMs: round * intervalMs, intervalMs }),
+      addQuorumChange(history, { minimumSigners, nowMs: round * intervalMs, intervalMs }),
     [],
   )
 }
 
 describe('the quorum history', () => {
   it('applies the first configured quorum to all earlier rounds', () => {
-    assert.equal(quorumAt(starts([3, 100], [3, 200]), 0), 3)
-    assert.equal(quorumAt([], ROUND_100), 1)
+    assert.equal(getQuorumAt(starts([3, 100], [3, 200]), 0), 3)
+    assert.equal(getQuorumAt([], ROUND_100), 1)
   })
 
   it('applies a higher quorum only from the second round after the change', () => {
     const history = starts([3, 50], [4, 100])
-    const at = (round: number): number => quorumAt(history, round * intervalMs)
+    const at = (round: number): number => getQuorumAt(history, round * intervalMs)
     assert.deepEqual([0, 99, 100, 101, 102, 500].map(at), [3, 3, 3, 3, 4, 4])
   })
 
   it('applies a lower quorum from two rounds before the change', () => {
     const history = starts([4, 50], [3, 100])
-    const at = (round: number): number => quorumAt(history, round * intervalMs)
+    const at = (round: number): number => getQuorumAt(history, round * intervalMs)
     assert.deepEqual([0, 97, 98, 100, 500].map(at), [4, 4, 3, 3, 3])
   })
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { createReachCheck } from '../../src/monitoring/reachability.ts'
-import { fixedConstants } from '../../src/protocol/network.ts'
+import { createFixedConstants } from '../../src/protocol/network.ts'
 import { createSignerSet } from '../../src/protocol/signer-set.ts'
 import { constants } from '../helpers/test-driver.ts'
 import { ManualClock } from '../helpers/manual-clock.ts'
@@ -36,13 +36,13 @@ function faultOf(
     receivedAtMs: 0,
   }))
   const check = createReachCheck({
-    directory: { nodes: () => nodes },
+    directory: { getNodes: () => nodes },
     connectedPeers: () => connected,
     topicPeers: () => topicPeers,
     clock: new ManualClock(),
-    constants: fixedConstants(rules),
+    constants: createFixedConstants(rules),
     allowedPeers,
-    own: alice.address,
+    localSigner: alice.address,
   })
   return check()?.reason
 }

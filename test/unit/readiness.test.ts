@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { type ReadinessOptions, createReadinessCheck } from '../../src/monitoring/readiness.ts'
-import { fixedConstants } from '../../src/protocol/network.ts'
+import { createFixedConstants } from '../../src/protocol/network.ts'
 import { constants } from '../helpers/test-driver.ts'
 import { ManualClock } from '../helpers/manual-clock.ts'
 import { alice, bob, carol, INTERVAL_MS } from '../helpers/statements.ts'
@@ -23,20 +23,25 @@ function createReadyNode(intervalMs = INTERVAL_MS, source = 'coinbase') {
     oldestMs: undefined as number | undefined,
   }
   const node: ReadinessOptions['node'] = {
-    topics: { prices: { peers: () => found.peers, meshPeers: () => found.mesh } },
-    reachFault: () => (found.reach === undefined ? undefined : { about: found.reach, reason: found.reach }),
-    writer: { depth: () => 0, oldestMs: () => found.oldestMs, outageMs: () => undefined, fault: () => found.table },
-    signer: { fault: () => found.sharedKey },
-    clockMonitor: { fault: () => found.clock, othersAheadMs: () => undefined },
+    topics: { prices: { countPeers: () => found.peers, countMeshPeers: () => found.mesh } },
+    findReachProblem: () => (found.reach === undefined ? undefined : { about: found.reach, reason: found.reach }),
+    writer: {
+      countWaiting: () => 0,
+      getOldestWaitMs: () => found.oldestMs,
+      getOutageMs: () => undefined,
+      getProblem: () => found.table,
+    },
+    signer: { getProblem: () => found.sharedKey },
+    clockMonitor: { getProblem: () => found.clock, getOthersAheadMs: () => undefined },
     lastPriceAtMs: () => found.priceAtMs,
   }
   const faults = createReadinessCheck({
     node,
-    diskFault: () => found.disk,
-    signingFault: () => found.signing,
-    sourceFault: () => found.source,
+    getDiskProblem: () => found.disk,
+    getSigningProblem: () => found.signing,
+    getSourceProblem: () => found.source,
     clock,
-    constants: fixedConstants({ ...constants([alice, bob, carol]), intervalMs, source }),
+    constants: createFixedConstants({ ...constants([alice, bob, carol]), intervalMs, source }),
   })
   return { clock, found, faults, readiness: () => faults().map(({ code }) => code) }
 }

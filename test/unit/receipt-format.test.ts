@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { readFileSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, it } from 'node:test'
-import { signedVersionJson } from '../../src/protocol/members/version-json.ts'
+import { toSignedVersionJson } from '../../src/protocol/members/version-json.ts'
 import { listSignatures } from '../../src/protocol/statement.ts'
 import { findBlocks } from '../../src/receipts/data-blocks.ts'
 import { verifyFileData } from '../../src/receipts/file-data.ts'
@@ -32,15 +32,17 @@ describe('the templates of proof files', () => {
   it('use neither Intl nor wording from other folders, and the legacy reader does not either', () => {
     // These modules define signed data and its rules. Their messages never reach a page.
     const allowed = new Set(
-      `DAY_MS encodeUtf8 findFirstPrice formatPrice getNetwork isSimulatedNetwork keccak256 localText meanPrice parseIsoTime
-       parseJson parsePrice possibleSeconds readCloses readMoments readSignedPrice signersIn versionId`.split(/\s+/),
+      `DAY_MS encodeUtf8 findFirstPrice formatPrice getNetwork isSimulatedNetwork keccak256 formatLocalTime computeMeanPrice parseIsoTime
+       tryParseJson parsePrice inferIntervalSeconds verifyClosesProof verifyMomentsProof verifySignedPrice getListSigners getVersionId`.split(
+        /\s+/,
+      ),
     )
     for (const folder of [...FORMAT_FOLDERS, 'legacy']) {
       const directory = join(import.meta.dirname, '../../src/receipts', folder)
       for (const file of readdirSync(directory)) {
         const source = readFileSync(join(directory, file), 'utf8')
         assert.doesNotMatch(source, /\bIntl\.|toLocale|localeCompare/, file)
-        if (folder !== 'legacy') assert.doesNotMatch(source, /\blocalText\b|\.texts\b|\.about\b/, file)
+        if (folder !== 'legacy') assert.doesNotMatch(source, /\bformatLocalTime\b|\.texts\b|\.about\b/, file)
         const imports = Array.from(source.matchAll(/^import \{([^}]*)\} from '\.\.\//gm), ([, names = '']) => names)
         const values = imports.flatMap((names) => names.split(',').map((name) => name.trim()))
         const unexpected = values.filter((name) => name !== '' && !name.startsWith('type ') && !allowed.has(name))
@@ -81,7 +83,7 @@ describe('a new proof file', () => {
     const signed = attest(statement(), alice, bob, carol)
     const changed = { ...signed, statement: { ...signed.statement, price: price('4000') } }
     assert.throws(() => createReceipt(changed, { disputed: false }), InvalidProofError)
-    const versions = [{ ...signedVersionJson(VERSION), signatures: [] }]
+    const versions = [{ ...toSignedVersionJson(VERSION), signatures: [] }]
     assert.throws(() => createReceipt(signed, { disputed: false, versions }), /member list/)
   })
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { type TestContext, describe, it } from 'node:test'
 import type { PriceDayProof } from '../../src/protocol/days/day-proof.ts'
 import type { SignedVersion } from '../../src/protocol/members/version-chain.ts'
-import { signedVersionJson } from '../../src/protocol/members/version-json.ts'
+import { toSignedVersionJson } from '../../src/protocol/members/version-json.ts'
 import type { Attestation, Round, StatementId } from '../../src/protocol/statement.ts'
 import { getVerdict } from '../helpers/check-files.ts'
 import { VERSION } from '../helpers/price-files.ts'
@@ -25,8 +25,8 @@ async function requestReceipt(t: TestContext, data: StoredData) {
   const { attestation = SIGNED, excluded = false, signedDay, versions = [] } = data
   const { ask, table } = await startApi(t)
   table.rows = [committed(0, { attestation, excluded })]
-  table.dayProof = async () => signedDay
-  table.versions = async () => versions.map(signedVersionJson)
+  table.findDayProof = async () => signedDay
+  table.listVersions = async () => versions.map(toSignedVersionJson)
   return ask(`/v1/prices/${attestation.id}/receipt`)
 }
 

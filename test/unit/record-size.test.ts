@@ -4,8 +4,8 @@ import { estimateRecordSize, getRecordSizeWarning } from '../../src/protocol/day
 import { logPlannedNetwork, logStart } from '../../src/monitoring/start-log.ts'
 import { requireConfig } from '../../src/config/config.ts'
 import type { Signer } from '../../src/core/consensus/signer.ts'
-import { configuredVersion } from '../../src/protocol/members/network-version.ts'
-import { fixedConstants } from '../../src/protocol/network.ts'
+import { createConfiguredVersion } from '../../src/protocol/members/network-version.ts'
+import { createFixedConstants } from '../../src/protocol/network.ts'
 import { ManualClock } from '../helpers/manual-clock.ts'
 import { RecordingLogger } from '../helpers/recorders.ts'
 import { alice, testSigners } from '../helpers/statements.ts'
@@ -17,8 +17,8 @@ function warningsAtStartup(env: Record<string, string>) {
   const logger = new RecordingLogger()
   const { constants } = requireConfig({ GP_SIGNERS: SIGNERS.join(), ...env })
   const signer = { address: alice.address, completeFromMs: 0 } as Signer
-  logStart({ logger, clock: new ManualClock(), signer, constants: fixedConstants(constants) })
-  logPlannedNetwork(logger, configuredVersion(constants))
+  logStart({ logger, clock: new ManualClock(), signer, constants: createFixedConstants(constants) })
+  logPlannedNetwork(logger, createConfiguredVersion(constants))
   return logger.at('warn').filter((message) => message.includes('record of a day'))
 }
 

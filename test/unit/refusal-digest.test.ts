@@ -3,11 +3,11 @@ import { describe, it } from 'node:test'
 import { type TypedDataDefinition, hashTypedData, recoverTypedDataAddress, zeroHash } from 'viem'
 import { NoticeSigner } from '../../src/core/consensus/notice-signer.ts'
 import { createLocalSigner } from '../../src/keys/typed-data-signer.ts'
-import { checksumAddress } from '../../src/protocol/address.ts'
-import { domainOf } from '../../src/protocol/eip712.ts'
+import { toChecksumAddress } from '../../src/protocol/address.ts'
+import { getDomain } from '../../src/protocol/eip712.ts'
 import { toHex } from '../../src/protocol/hex.ts'
 import type { Refusal } from '../../src/protocol/refusal.ts'
-import { REFUSAL, refusalData } from '../../src/protocol/typed-data.ts'
+import { REFUSAL_STRUCT, getRefusalDataToSign } from '../../src/protocol/typed-data.ts'
 import * as fc from '../helpers/fast-check.ts'
 import { anyRefusal, refusal } from '../helpers/signed-notices.ts'
 import { carol, testCurve } from '../helpers/statements.ts'
@@ -15,8 +15,8 @@ import { carol, testCurve } from '../helpers/statements.ts'
 /** A refusal in the EIP-712 format that viem expects. */
 function forWallets({ network, statement, reason, ownPrice, signedInstead, refusedAt }: Refusal) {
   return {
-    domain: domainOf(network),
-    types: REFUSAL.types,
+    domain: getDomain(network),
+    types: REFUSAL_STRUCT.types,
     primaryType: 'Refusal',
     message: {
       statement,
@@ -31,7 +31,7 @@ function forWallets({ network, statement, reason, ownPrice, signedInstead, refus
 describe('the types of REFUSAL', () => {
   it('contains the fields defined by the protocol, in order', () => {
     assert.equal(
-      REFUSAL.types.Refusal.map(({ type, name }) => `${type} ${name}`).join(','),
+      REFUSAL_STRUCT.types.Refusal.map(({ type, name }) => `${type} ${name}`).join(','),
       'bytes32 statement,string reason,uint256 ownPrice,bytes32 signedInstead,uint64 refusedAt',
     )
   })
@@ -41,16 +41,22 @@ describe('refusalData', () => {
   it('matches the EIP-712 hash computed by viem', () => {
     fc.assert(
       fc.property(anyRefusal, (sample) => {
-        assert.equal(refusalData(sample).digest, hashTypedData(forWallets(sample)))
-        assert.equal(refusalData(sample).digest, hashTypedData(refusalData(sample).typedData() as TypedDataDefinition))
+        assert.equal(getRefusalDataToSign(sample).digest, hashTypedData(forWallets(sample)))
+        assert.equal(
+          getRefusalDataToSign(sample).digest,
+          hashTypedData(getRefusalDataToSign(sample).typedData() as TypedDataDefinition),
+        )
       }),
       { numRuns: 100 },
     )
   })
 
   it('depends on the network', () => {
-    assert.notEqual(refusalData(refusal({ network: 'another' })).digest, refusalData(refusal()).digest)
-    assert.equal(refusalData(refusal()).digest, hashTypedData(forWallets(refusal())))
+    assert.notEqual(
+      getRefusalDataToSign(refusal({ network: 'another' })).digest,
+      getRefusalDataToSign(refusal()).digest,
+    )
+    assert.equal(getRefusalDataToSign(refusal()).digest, hashTypedData(forWallets(refusal())))
   })
 })
 
@@ -63,7 +69,7 @@ describe('a signed refusal', () => {
         assert.equal(signed.refusal, sample)
         assert.equal(signed.signer, carol.address)
         const recovered = await recoverTypedDataAddress({ ...forWallets(sample), signature: toHex(signed.signature) })
-        assert.equal(recovered, checksumAddress(carol.address))
+        assert.equal(recovered, toChecksumAddress(carol.address))
       }),
       { numRuns: 20 },
     )

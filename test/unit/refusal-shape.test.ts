@@ -1,15 +1,15 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { RejectCode } from '../../src/core/gossip/validation-result.ts'
-import { topicNames } from '../../src/core/gossip/topics.ts'
+import { getTopicNames } from '../../src/core/gossip/topics.ts'
 import { isErr } from '../../src/lib/result.ts'
 import {
-  REFUSALS_LIMIT,
-  REFUSAL_BYTES_LIMIT,
+  MAX_REFUSALS_PER_MESSAGE,
+  MAX_REFUSAL_MESSAGE_BYTES,
   RefusalMessage,
   type WireRefusal,
   encodeRefusalMessage,
-  shapeRefusal,
+  parseRefusal,
 } from '../../src/p2p/notices/refusal-message.ts'
 import { fromHex } from '../../src/protocol/hex.ts'
 import { PRICE_LIMIT, type Price } from '../../src/protocol/price.ts'
@@ -44,7 +44,7 @@ describe('parseRefusal: valid refusals', () => {
         const decoded = RefusalMessage.decode(message)
         assert.deepEqual([decoded.version, decoded.network, decoded.attempt], [1, network, 2])
         assert.deepEqual(
-          decoded.refusals.map((wire) => shapeRefusal(wire, { network })),
+          decoded.refusals.map((wire) => parseRefusal(wire, { network })),
           refusals.map((one) => ({ refusal: { ...one, network }, signature: signed.signature })),
         )
       }),
@@ -63,17 +63,17 @@ describe('parseRefusal: valid refusals', () => {
       }),
     )
     for (const one of longest) {
-      const refusals = Array.from({ length: REFUSALS_LIMIT }, () => ({ ...signed, refusal: one }))
+      const refusals = Array.from({ length: MAX_REFUSALS_PER_MESSAGE }, () => ({ ...signed, refusal: one }))
       const message = encodeRefusalMessage(refusals, { network: longName, attempt: 2 ** 32 - 1 })
-      assert.ok(message.length <= REFUSAL_BYTES_LIMIT, `${message.length} bytes`)
-      assert.equal(RefusalMessage.decode(message).refusals.length, REFUSALS_LIMIT)
+      assert.ok(message.length <= MAX_REFUSAL_MESSAGE_BYTES, `${message.length} bytes`)
+      assert.equal(RefusalMessage.decode(message).refusals.length, MAX_REFUSALS_PER_MESSAGE)
     }
   })
 
   for (const reason of REFUSAL_REASONS) {
     it(`accepts the reason ${reason}`, () => {
       const wire = { deviation: valid, 'slot-signed': slotSigned }[reason as string] ?? { ...feedDown, reason }
-      const shaped = shapeRefusal(wire, { network })
+      const shaped = parseRefusal(wire, { network })
       assert.ok('refusal' in shaped)
       assert.equal(shaped.refusal.reason, reason)
     })
@@ -110,7 +110,7 @@ const faults: Readonly<Record<string, readonly [WireRefusal, RejectCode]>> = {
 describe('parseRefusal: invalid refusals', () => {
   for (const [name, [wire, fault]] of Object.entries(faults)) {
     it(`returns ${fault} for ${name}`, () => {
-      assert.deepEqual(shapeRefusal(wire, { network }), { error: fault })
+      assert.deepEqual(parseRefusal(wire, { network }), { error: fault })
     })
   }
 
@@ -126,7 +126,7 @@ describe('parseRefusal: invalid refusals', () => {
     }
     const codes = order.map((_, validCount) => {
       const rest = order.slice(validCount).map((key) => [key, allInvalid[key]])
-      const shaped = shapeRefusal({ ...feedDown, ...Object.fromEntries(rest) }, { network })
+      const shaped = parseRefusal({ ...feedDown, ...Object.fromEntries(rest) }, { network })
       return isErr(shaped) ? shaped.error : undefined
     })
     assert.deepEqual(codes, [
@@ -143,19 +143,19 @@ describe('parseRefusal: invalid refusals', () => {
 describe('parseRefusal: unknown reasons', () => {
   it('returns unknown instead of an error, without validating price and reference', () => {
     const later = { ...valid, reason: 'a-reason-of-later', ownPrice: Uint8Array.of(0), signedInstead: Uint8Array.of(1) }
-    assert.deepEqual(shapeRefusal(later, { network }), { unknown: 'reason' })
+    assert.deepEqual(parseRefusal(later, { network }), { unknown: 'reason' })
   })
 
   it('returns an error if the statement, time or signature is invalid', () => {
     const later = { ...valid, reason: 'later' }
-    assert.deepEqual(shapeRefusal({ ...later, statement: new Uint8Array() }, { network }), { error: 'bad-statement' })
-    assert.deepEqual(shapeRefusal({ ...later, refusedAt: 2n ** 53n }, { network }), { error: 'bad-time' })
-    assert.deepEqual(shapeRefusal({ ...later, signature: highS }, { network }), { error: 'high-s' })
+    assert.deepEqual(parseRefusal({ ...later, statement: new Uint8Array() }, { network }), { error: 'bad-statement' })
+    assert.deepEqual(parseRefusal({ ...later, refusedAt: 2n ** 53n }, { network }), { error: 'bad-time' })
+    assert.deepEqual(parseRefusal({ ...later, signature: highS }, { network }), { error: 'high-s' })
   })
 })
 
 describe('the refusal topic', () => {
   it('is the price topic with the suffix /refusals', () => {
-    assert.equal(topicNames('test-network').refusals, '/gossip-price/1/test-network/refusals')
+    assert.equal(getTopicNames('test-network').refusals, '/gossip-price/1/test-network/refusals')
   })
 })

@@ -1,7 +1,11 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { Refuser } from '../../src/p2p/notices/refuser.ts'
-import { REFUSALS_LIMIT, RefusalMessage, type WireRefusalMessage } from '../../src/p2p/notices/refusal-message.ts'
+import { RefusalPublisher } from '../../src/p2p/notices/refuser.ts'
+import {
+  MAX_REFUSALS_PER_MESSAGE,
+  RefusalMessage,
+  type WireRefusalMessage,
+} from '../../src/p2p/notices/refusal-message.ts'
 import type { SignedRefusal } from '../../src/protocol/refusal.ts'
 import type { StatementId } from '../../src/protocol/statement.ts'
 import { ManualClock } from '../helpers/manual-clock.ts'
@@ -14,7 +18,7 @@ const REFUSAL_DELAY_MS = 1_000
 const REFUSAL_REPEAT_MS = 20_000
 
 interface TestPublisher {
-  readonly publisher: Refuser
+  readonly publisher: RefusalPublisher
   readonly clock: ManualClock
   readonly sent: WireRefusalMessage[]
   readonly counters: RecordingCounters
@@ -29,7 +33,7 @@ function createPublisher(intervalMs = 600_000): TestPublisher {
   engine.handle({ kind: 'received', attestation: REFUSED, reemit: false }, clock.now())
   const counters = new RecordingCounters()
   const logger = new RecordingLogger()
-  const publisher = new Refuser(
+  const publisher = new RefusalPublisher(
     {
       topic: {
         publish(data) {
@@ -68,17 +72,17 @@ describe('RefusalPublisher', () => {
 
   it('publishes refusals in batches after a delay of one second', async () => {
     const node = createPublisher()
-    const refusals = many(REFUSALS_LIMIT + 1)
+    const refusals = many(MAX_REFUSALS_PER_MESSAGE + 1)
     for (const refusal of refusals) node.publisher.publish(refusal)
     assert.equal(node.clock.pending, 1)
     await node.clock.advance(REFUSAL_DELAY_MS - 1)
     assert.deepEqual(shape(node), [])
     await node.clock.advance(1)
     assert.deepEqual(shape(node), [
-      { attempt: 0, refusals: REFUSALS_LIMIT },
+      { attempt: 0, refusals: MAX_REFUSALS_PER_MESSAGE },
       { attempt: 0, refusals: 1 },
     ])
-    assert.equal(node.counters.count('gp_refusals_published_total'), REFUSALS_LIMIT + 1)
+    assert.equal(node.counters.count('gp_refusals_published_total'), MAX_REFUSALS_PER_MESSAGE + 1)
   })
 
   it('logs a warning when publishing fails and publishes the next refusals', async () => {

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { rememberSigners } from '../../src/protocol/remember-signers.ts'
+import { createCachingCurve } from '../../src/protocol/remember-signers.ts'
 import { createKeyedHashCurve } from '../helpers/keyed-hash-curve.ts'
 import { alice, bob } from '../helpers/statements.ts'
 
 it('createCachingCurve recovers each recent signature only once per digest', () => {
   const curve = createKeyedHashCurve()
-  const { recover } = rememberSigners(curve, 2)
+  const { recover } = createCachingCurve(curve, 2)
   const [one, other] = [new Uint8Array(32).fill(1), new Uint8Array(32).fill(2)]
   const [ofAlice, ofBob] = [alice, bob].map(({ privateKey }) => curve.sign(one, privateKey.reveal())) as [
     Uint8Array,

@@ -13,7 +13,7 @@ import type { Clock } from '../../src/lib/clock.ts'
 import { SecretValue } from '../../src/lib/secret-value.ts'
 import type { Address } from '../../src/protocol/address.ts'
 import { fromHex, toHex } from '../../src/protocol/hex.ts'
-import { priceTypedData } from '../../src/protocol/typed-data.ts'
+import { toPriceTypedData } from '../../src/protocol/typed-data.ts'
 import { defer } from '../helpers/defer.ts'
 import { RecordingLogger } from '../helpers/recorders.ts'
 import { selfSigned } from '../helpers/self-signed.ts'
@@ -21,7 +21,7 @@ import { alice, bob, digest, statement, testCurve } from '../helpers/statements.
 import { temporaryDirectory } from '../helpers/temporary-directory.ts'
 import { type Web3signerMock, reply, startWeb3signerMock } from '../helpers/web3signer-mock.ts'
 
-const DATA: DataToSign = { digest: digest(statement()), typedData: () => priceTypedData(statement()) }
+const DATA: DataToSign = { digest: digest(statement()), typedData: () => toPriceTypedData(statement()) }
 const EXPECTED = testCurve.sign(fromHex(DATA.digest), alice.privateKey.reveal())
 
 /** Waits take no time, and timeouts never end unless the test runs them. */
@@ -72,7 +72,7 @@ describe('a remote signer', () => {
       mock.requests.map(({ method, params }) => [method, params]),
       [
         ['eth_accounts', []],
-        ['eth_signTypedData', [alice.address, priceTypedData(statement())]],
+        ['eth_signTypedData', [alice.address, toPriceTypedData(statement())]],
       ],
     )
   })
@@ -141,10 +141,10 @@ describe('a remote signer', () => {
       await assert.rejects(signer.sign(DATA), expected)
       const error: unknown = await signer.sign(DATA).catch((reason: unknown) => reason)
       assert.ok(error instanceof SigningError)
-      assert.equal(signer.fault(), error.message)
+      assert.equal(signer.getFailureReason(), error.message)
       assert.equal(logger.at('warn').length, 1)
       assert.deepEqual(await signer.sign(DATA), EXPECTED)
-      assert.equal(signer.fault(), undefined)
+      assert.equal(signer.getFailureReason(), undefined)
       assert.equal(logger.at('info').length, 1)
     })
   }

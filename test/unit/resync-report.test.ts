@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { problemsOf, reportJson, summaryOf } from '../../src/cli/resync.ts'
+import { listResyncProblems, toResyncJson, summarizeResync } from '../../src/cli/resync.ts'
 import type { PeerResult, ResyncReport } from '../../src/node/resync.ts'
 
 function report(peers: Readonly<Record<string, Partial<PeerResult>>>): ResyncReport {
@@ -22,8 +22,8 @@ function report(peers: Readonly<Record<string, Partial<PeerResult>>>): ResyncRep
 describe('the resync report', () => {
   it('contains the number of rows received, the number of nodes and the size of the history', () => {
     const result = report({ a: { outcome: 'complete', written: 1_200, disputed: 34 }, b: {}, c: { outcome: 'shared' } })
-    assert.match(summaryOf(result), /^\D+1,234 rows from 1 node; \D+5,678 rows in 12 days, \D+2 \D+$/)
-    assert.deepEqual(problemsOf(result), [])
+    assert.match(summarizeResync(result), /^\D+1,234 rows from 1 node; \D+5,678 rows in 12 days, \D+2 \D+$/)
+    assert.deepEqual(listResyncProblems(result), [])
   })
 
   it('names peers that sent invalid data and peers whose sync was interrupted', () => {
@@ -32,12 +32,12 @@ describe('the resync report', () => {
       b: { outcome: 'stopped', reason: 'timeout' },
       c: {},
     })
-    const [invalidData, interrupted, ...others] = problemsOf(result)
+    const [invalidData, interrupted, ...others] = listResyncProblems(result)
     assert.match(invalidData ?? '', /^peer a gave a false response \(bad-signature\)/)
     assert.match(interrupted ?? '', /^synchronising with peer b stopped \(timeout\)/)
     assert.deepEqual(others, [])
-    assert.match(summaryOf(result), /^no rows .* 1 other node$/)
-    assert.deepEqual(reportJson(result)['peers'], [
+    assert.match(summarizeResync(result), /^no rows .* 1 other node$/)
+    assert.deepEqual(toResyncJson(result)['peers'], [
       { peer: 'a', outcome: 'lied', reason: 'bad-signature', rows: 0, leftOut: 0, refused: 0 },
       { peer: 'b', outcome: 'stopped', reason: 'timeout', rows: 0, leftOut: 0, refused: 0 },
       { peer: 'c', outcome: 'same', rows: 0, leftOut: 0, refused: 0 },
@@ -45,7 +45,7 @@ describe('the resync report', () => {
   })
 
   it('counts omitted statements once if several peers have them', () => {
-    const [sentence] = problemsOf(report({ a: { leftOut: 3 }, b: { leftOut: 3 } }))
+    const [sentence] = listResyncProblems(report({ a: { leftOut: 3 }, b: { leftOut: 3 } }))
     assert.match(sentence ?? '', /^3 statements had no quorum/)
   })
 
@@ -56,6 +56,6 @@ describe('the resync report', () => {
       { peers: { a: { outcome: 'not-served' } }, message: /no connected node serves its history/ },
       { peers: { a: { outcome: 'stopped' }, b: { outcome: 'shared' } }, message: /no node sent its whole history/ },
     ] as const
-    for (const { peers, message } of cases) assert.throws(() => summaryOf(report(peers)), message)
+    for (const { peers, message } of cases) assert.throws(() => summarizeResync(report(peers)), message)
   })
 })

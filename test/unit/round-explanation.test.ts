@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { IncompleteRound } from '../../src/days/incomplete-rounds.ts'
-import { priceJson } from '../../src/api/price-json.ts'
+import { toPriceJson } from '../../src/api/price-json.ts'
 import type { CommittedRow } from '../../src/db/read/price-reader.ts'
-import { failureText } from '../../src/views/explanation-text.ts'
-import { RoundExplanations } from '../../src/views/round-explanation.ts'
-import { fixedConstants } from '../../src/protocol/network.ts'
-import { type Round, type StatementId, roundAt } from '../../src/protocol/statement.ts'
+import { describeRoundFailure } from '../../src/views/explanation-text.ts'
+import { RoundExplainer } from '../../src/views/round-explanation.ts'
+import { createFixedConstants } from '../../src/protocol/network.ts'
+import { type Round, type StatementId, getRoundAt } from '../../src/protocol/statement.ts'
 import { committed, idleWriter } from '../helpers/test-api.ts'
 import { constants } from '../helpers/test-driver.ts'
 import { ManualClock } from '../helpers/manual-clock.ts'
@@ -24,29 +24,29 @@ function createRounds(
   const remembered = new Map<Round, StatementId[]>()
   const { pair, round: signedRound, proposer } = statement()
   const said = { pair, price: '3021', round: signedRound, observedTime: '', source: '', proposer, signers: [] }
-  const rounds = new RoundExplanations({
+  const rounds = new RoundExplainer({
     statements: {
-      idsOf: (round) => remembered.get(round) ?? [],
+      listIdsInRound: (round) => remembered.get(round) ?? [],
       explain: (each, row) => ({
         id: each,
         statement: said,
         sentences: [],
         missing: [],
         wouldPass: null,
-        ...(typeof row === 'object' ? { phase: 'committed', price: priceJson(row) } : { phase: 'expired' }),
+        ...(typeof row === 'object' ? { phase: 'committed', price: toPriceJson(row) } : { phase: 'expired' }),
       }),
     },
-    incompleteRounds: { rounds: () => incomplete },
+    incompleteRounds: { getRounds: () => incomplete },
     node: { writer: idleWriter() },
     clock,
-    constants: fixedConstants({ ...constants([alice, bob]), source }),
+    constants: createFixedConstants({ ...constants([alice, bob]), source }),
     own: own.address,
   })
   const receive = (round: Round, by = bob): void => {
-    rounds.noteStatement({ round, pair, proposer: by.address })
+    rounds.recordStatement({ round, pair, proposer: by.address })
     remembered.set(round, [...(remembered.get(round) ?? []), id])
   }
-  const now = (): Round => roundAt(clock.now().wallMs, INTERVAL_MS)
+  const now = (): Round => getRoundAt(clock.now().wallMs, INTERVAL_MS)
   const explain = (round: number = now(), prices: readonly CommittedRow[] = []) =>
     rounds.explain(round as Round, { prices, next: undefined })
   /** Without the sentence about the table, which is the last one. */
@@ -58,8 +58,8 @@ function createRounds(
 describe('RoundExplainer', () => {
   it('reports that no price was proposed and why this node did not propose one', () => {
     const { rounds, now, why } = createRounds()
-    rounds.noteConnections(now(), 0, undefined)
-    rounds.noteNotProposed(now(), 'ETH-USD', 'coinbase answers with status 500')
+    rounds.recordConnections(now(), 0, undefined)
+    rounds.recordNotProposed(now(), 'ETH-USD', 'coinbase answers with status 500')
     assert.match(why(), /^Round \d+ runs from \S+Z to \S+Z\. No statements arrived for this round: /)
     assert.match(why(), /This node did not propose a price for ETH-USD: coinbase answers with status 500\./)
     assert.match(why(), /This node was connected to no other node during the round\.$/)
@@ -67,7 +67,7 @@ describe('RoundExplainer', () => {
 
   it('reports that an on-chain price is not confirmed yet, which is not a failure', async () => {
     const { clock, rounds, now, why } = createRounds(alice, new ManualClock(), [], 'uniswap-v3')
-    rounds.noteConnections(now(), 1, undefined)
+    rounds.recordConnections(now(), 1, undefined)
     assert.match(why(), /Z\. The chain has not confirmed its price yet\. This node was connected/)
     await clock.advance(60_000)
     assert.match(why(), /No statements arrived for this round/)
@@ -75,15 +75,15 @@ describe('RoundExplainer', () => {
 
   it('reports why a quorum was out of reach, if this lasted the whole round and no statement was received', () => {
     const { rounds, receive, now, why } = createRounds()
-    rounds.noteConnections(now(), 0, 'this node is connected to no other')
-    rounds.noteConnections(now(), 1, 'this node can exchange messages with 1 other')
+    rounds.recordConnections(now(), 0, 'this node is connected to no other')
+    rounds.recordConnections(now(), 1, 'this node can exchange messages with 1 other')
     assert.match(why(), /proposed a price\. This node can exchange messages with 1 other\./)
     receive(now())
     assert.doesNotMatch(why(), /exchange messages/)
     const improved = createRounds()
-    improved.rounds.noteConnections(now(), 1, 'this node can exchange messages with 1 other')
-    improved.rounds.noteConnections(now(), 2, undefined)
-    improved.rounds.noteConnections(now(), 0, 'this node is connected to no other')
+    improved.rounds.recordConnections(now(), 1, 'this node can exchange messages with 1 other')
+    improved.rounds.recordConnections(now(), 2, undefined)
+    improved.rounds.recordConnections(now(), 0, 'this node is connected to no other')
     assert.doesNotMatch(improved.why(), /exchange messages|connected to no other\./)
   })
 
@@ -91,10 +91,14 @@ describe('RoundExplainer', () => {
     const { clock, rounds, receive, now, explain } = createRounds()
     const first = now()
     const failures = (): unknown => explain(first).failures
-    rounds.noteNotProposed(first, 'ETH-USD', 'coinbase answers with status 500')
+    rounds.recordNotProposed(first, 'ETH-USD', 'coinbase answers with status 500')
     assert.deepEqual(failures(), [])
     await clock.advance(INTERVAL_MS)
-    const reason = failureText([], { own: 'coinbase answers with status 500', nameOf: String, isTableAway: false })
+    const reason = describeRoundFailure([], {
+      own: 'coinbase answers with status 500',
+      nameOf: String,
+      isTableAway: false,
+    })
     assert.deepEqual(failures(), [{ pair: 'ETH-USD', reason }])
     receive(first)
     assert.deepEqual(failures(), [{ pair: 'ETH-USD', reason: 'too few signatures' }])
@@ -125,7 +129,7 @@ describe('RoundExplainer', () => {
 
   it('removes a proposal failure once the price is proposed', () => {
     const { rounds, receive, now, why } = createRounds()
-    rounds.noteNotProposed(now(), 'ETH-USD', 'nobody answers')
+    rounds.recordNotProposed(now(), 'ETH-USD', 'nobody answers')
     receive(now(), alice)
     assert.doesNotMatch(why(), /proposed no price/)
     assert.match(why(), /1 statement arrived for this round: 1 expired\./)
@@ -133,8 +137,8 @@ describe('RoundExplainer', () => {
 
   it('reports that an observer does not propose prices, and its maximum number of connected nodes', () => {
     const { rounds, now, why } = createRounds(testSigner(9))
-    rounds.noteConnections(now(), 2, undefined)
-    rounds.noteConnections(now(), 1, undefined)
+    rounds.recordConnections(now(), 2, undefined)
+    rounds.recordConnections(now(), 1, undefined)
     assert.match(why(), /This node is an observer, .* connected to at most 2 other nodes during the round\.$/)
   })
 
@@ -158,11 +162,11 @@ describe('RoundExplainer', () => {
     assert.match(why(first + 1), /^Round \d+ has not started yet\. It starts at \S+Z\.$/)
     assert.match(why(9_999_999_999), /^Round 9999999999 has not started/)
     assert.ok(isKnown(first + 1))
-    rounds.noteConnections(first, 1, undefined)
+    rounds.recordConnections(first, 1, undefined)
     assert.ok(isKnown(first))
     for (let round = 0; round < 1_024; round++) {
       await clock.advance(INTERVAL_MS)
-      rounds.noteConnections(now(), 1, undefined)
+      rounds.recordConnections(now(), 1, undefined)
     }
     assert.match(why(first), /This node only remembers more recent rounds\.$/)
     assert.ok(!isKnown(first))

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { beforeEach, describe, it } from 'node:test'
-import { OwnPrices } from '../../src/core/own-prices.ts'
+import { LocalPrices } from '../../src/core/own-prices.ts'
 import { RoundObserver } from '../../src/core/round-observer.ts'
 import type { Observation } from '../../src/protocol/price.ts'
-import { type Round, roundAt } from '../../src/protocol/statement.ts'
+import { type Round, getRoundAt } from '../../src/protocol/statement.ts'
 import { ManualClock } from '../helpers/manual-clock.ts'
 import { RecordingCounters, RecordingLogger } from '../helpers/recorders.ts'
 import { ScriptedFeed, failing, hanging, held, observationOf, priced } from '../helpers/scripted-feed.ts'
@@ -11,12 +11,12 @@ import { ScriptedFeed, failing, hanging, held, observationOf, priced } from '../
 const INTERVAL_MS = 600_000
 /** The node starts 100 s into a round. */
 const START_MS = Date.UTC(2025, 0, 1) + 100_000
-const ROUND = roundAt(START_MS, INTERVAL_MS)
+const ROUND = getRoundAt(START_MS, INTERVAL_MS)
 
 describe('RoundObserver', () => {
   let clock: ManualClock
   let feed: ScriptedFeed
-  let prices: OwnPrices
+  let prices: LocalPrices
   let logger: RecordingLogger
   let counters: RecordingCounters
   let proposed: { readonly observation: Observation; readonly round: Round }[]
@@ -39,7 +39,7 @@ describe('RoundObserver', () => {
       intervalMs: options.intervalMs ?? INTERVAL_MS,
       at: () => ({ pairs: options.pairs ?? ['ETH-USD'], source: 'coinbase' }),
     }
-    prices = new OwnPrices({ priceSource: feed, clock, logger, random: () => options.random ?? 0 }, constants)
+    prices = new LocalPrices({ priceSource: feed, clock, logger, random: () => options.random ?? 0 }, constants)
     return new RoundObserver(
       {
         prices,
@@ -76,7 +76,7 @@ describe('RoundObserver', () => {
       assert.deepEqual(askedAt(), [0, 500_000, 1_100_000, 1_700_000])
       assert.deepEqual(rounds(), [0, 1, 2, 3])
       assert.deepEqual(
-        proposed.map(({ observation }) => roundAt(observation.observedAtMs, INTERVAL_MS) - ROUND),
+        proposed.map(({ observation }) => getRoundAt(observation.observedAtMs, INTERVAL_MS) - ROUND),
         [0, 1, 2, 3],
       )
       assert.deepEqual(logger.at('warn'), [])
@@ -184,7 +184,7 @@ describe('RoundObserver', () => {
       const observer = await started()
       await clock.advance(10_000)
       const observedAtMs = clock.now().wallMs
-      await prices.near('ETH-USD', { observedAtMs, withinMs: 0, untilMs: observedAtMs + 1 })
+      await prices.getNearest('ETH-USD', { observedAtMs, withinMs: 0, untilMs: observedAtMs + 1 })
       await clock.settle()
       assert.deepEqual(rounds(), [0])
       assert.deepEqual(askedAt(), [0, 1_000, 3_000, 7_000, 10_000])
@@ -200,8 +200,8 @@ describe('RoundObserver', () => {
       const retry = { firstMs: 1_000, capMs: 1_000 }
       const { signal } = new AbortController()
       void prices
-        .queueOf('ETH', ROUND)
-        .answers({ pairs: () => ['ETH-USD'], retry, spacingMs: 0, signal })
+        .getQueue('ETH', ROUND)
+        .poll({ pairs: () => ['ETH-USD'], retry, spacingMs: 0, signal })
         .next()
       observer.start()
       earlier.release()

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { throttleWarnings } from '../../src/lib/throttle-warnings.ts'
-import { roundAt } from '../../src/protocol/statement.ts'
+import { getRoundAt } from '../../src/protocol/statement.ts'
 import { ManualClock } from '../helpers/manual-clock.ts'
 import { RecordingLogger } from '../helpers/recorders.ts'
 import { INTERVAL_MS, statement, testSigners } from '../helpers/statements.ts'
@@ -15,7 +15,7 @@ for (const size of [4, 31]) {
     /** Receives a proposal from every other signer. Nobody co-signs them. */
     async function receiveProposals(node: ReturnType<typeof createDriver>): Promise<number> {
       const observedAt = node.clock.now().wallMs
-      const round = roundAt(observedAt, INTERVAL_MS)
+      const round = getRoundAt(observedAt, INTERVAL_MS)
       for (const signer of others) {
         const attestation = attest(statement({ proposer: signer.address, observedAt, round }), signer)
         node.driver.handle({ kind: 'received', attestation, reemit: false })

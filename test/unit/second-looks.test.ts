@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { OwnPrices } from '../../src/core/own-prices.ts'
+import { LocalPrices } from '../../src/core/own-prices.ts'
 import { PAIR_INTERVAL_MS } from '../../src/core/second-looks.ts'
 import { ManualClock } from '../helpers/manual-clock.ts'
 import { RecordingLogger } from '../helpers/recorders.ts'
@@ -11,10 +11,10 @@ function createPrices({ pairs = ['ETH-USD'], source = 'kraken' } = {}) {
   const clock = new ManualClock({ wallMs: OBSERVED_AT, monoMs: 0 })
   const feed = new ScriptedFeed(clock)
   const components = { priceSource: feed, clock, logger: new RecordingLogger(), random: () => 0 }
-  const prices = new OwnPrices(components, { intervalMs: 600_000, at: () => ({ pairs, source }) })
+  const prices = new LocalPrices(components, { intervalMs: 600_000, at: () => ({ pairs, source }) })
   const search = new AbortController()
   const lookInVain = (pair = 'ETH-USD') =>
-    prices.lookAgain(pair, { observedAtMs: OBSERVED_AT, withinMs: 60_000, fits: () => false, signal: search.signal })
+    prices.recheck(pair, { observedAtMs: OBSERVED_AT, withinMs: 60_000, fits: () => false, signal: search.signal })
   return { clock, feed, prices, search, lookInVain }
 }
 

@@ -9,7 +9,7 @@ import type { Signature } from '../../src/protocol/statement.ts'
 import * as fc from '../helpers/fast-check.ts'
 import { FIELD, LARGEST, ORDER, bytes32, partsOf, signatureOf, twinOf } from '../helpers/secp256k1-numbers.ts'
 
-const { curve: native, fault } = loadSecp256k1()
+const { curve: native, fallback: fault } = loadSecp256k1()
 
 const number = fc.oneof(
   { weight: 3, arbitrary: fc.bigInt({ min: 0n, max: LARGEST }) },
@@ -91,8 +91,8 @@ describe('libsecp256k1 and @noble/secp256k1', { skip: fault?.reason ?? false }, 
   it('create identical signatures and addresses', () => {
     fc.assert(
       fc.property(number, number, (digest, privateKey) => {
-        const address = nobleSecp256k1.addressOf(bytes32(privateKey))
-        assert.equal(native.addressOf(bytes32(privateKey)), address)
+        const address = nobleSecp256k1.getAddress(bytes32(privateKey))
+        assert.equal(native.getAddress(bytes32(privateKey)), address)
         if (address === undefined) return
         const signature = native.sign(bytes32(digest), bytes32(privateKey))
         assert.deepEqual(signature, nobleSecp256k1.sign(bytes32(digest), bytes32(privateKey)))

@@ -6,7 +6,7 @@ import { promisify } from 'node:util'
 import { getPublicKey, recoverPublicKey, sign } from '@noble/secp256k1'
 import {
   type Libsecp256k1,
-  type Secp256k1Fault,
+  type Secp256k1Fallback,
   createNativeSecp256k1,
   loadSecp256k1,
 } from '../../src/keys/native-secp256k1.ts'
@@ -21,7 +21,7 @@ const LOADER = new URL('../../src/keys/native-secp256k1.ts', import.meta.url).hr
 
 interface Loaded {
   readonly implementation: string
-  readonly fault?: Secp256k1Fault
+  readonly fault?: Secp256k1Fallback
 }
 
 /** Whether the package contains a binary for this platform. */
@@ -69,7 +69,7 @@ function recoverOr(refuse: () => Uint8Array): Libsecp256k1['ecdsaRecover'] {
 
 describe('loadSecp256k1', () => {
   it('returns libsecp256k1 on platforms with a binary', { skip: !isBuiltForThis }, () => {
-    const { curve, fault } = loadSecp256k1()
+    const { curve, fallback: fault } = loadSecp256k1()
     assert.equal(fault, undefined)
     assert.equal(curve.implementation, 'libsecp256k1')
   })
@@ -99,7 +99,7 @@ describe('loadSecp256k1', () => {
 
   for (const thing of [undefined, null, 'text', {}, { ecdsaSign: 1, ecdsaRecover: 2, publicKeyCreate: 3 }]) {
     it(`returns @noble/secp256k1 if the loaded module is ${JSON.stringify(thing)}`, () => {
-      const { curve, fault } = loadSecp256k1({ load: () => thing })
+      const { curve, fallback: fault } = loadSecp256k1({ load: () => thing })
       assert.equal(curve, nobleSecp256k1)
       assert.equal(fault?.code, 'wrong-answers')
       assert.match(fault.reason, /publicKeyCreate/)
@@ -107,7 +107,7 @@ describe('loadSecp256k1', () => {
   }
 
   it('returns the loaded library if it passes the self-test', () => {
-    const { curve, fault } = loadSecp256k1({ load: () => mockLibrary })
+    const { curve, fallback: fault } = loadSecp256k1({ load: () => mockLibrary })
     assert.equal(fault, undefined)
     assert.equal(curve.implementation, 'libsecp256k1')
   })
@@ -150,7 +150,7 @@ describe('loadSecp256k1 returns @noble/secp256k1 if the library', () => {
   ]
   for (const { name, overrides, reason } of faultyLibraries) {
     it(name, () => {
-      const { curve, fault } = loadSecp256k1({ load: () => ({ ...mockLibrary, ...overrides }) })
+      const { curve, fallback: fault } = loadSecp256k1({ load: () => ({ ...mockLibrary, ...overrides }) })
       assert.equal(curve, nobleSecp256k1)
       assert.equal(fault?.code, 'wrong-answers')
       assert.match(fault.reason, reason)
@@ -173,7 +173,7 @@ describe('createNativeSecp256k1', () => {
     const failing = fails('out of memory')
     const curve = createNativeSecp256k1({ ...mockLibrary, ecdsaRecover: failing, publicKeyCreate: failing })
     assert.throws(() => curve.recover(digest, signatureOf({ r: 1n, s: 1n, v: 27 })), /out of memory/)
-    assert.throws(() => curve.addressOf(key), /out of memory/)
+    assert.throws(() => curve.getAddress(key), /out of memory/)
   })
 
   it('reduces the digest modulo the group order before it calls the library', () => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { timeText } from '../../src/api/price-json.ts'
+import { formatApiTime } from '../../src/api/price-json.ts'
 import type { ApiJson } from '../../src/api/schemas.ts'
 import { SeenNodes } from '../../src/views/seen-nodes.ts'
 import { NodeDirectory } from '../../src/p2p/notices/node-directory.ts'
@@ -21,23 +21,23 @@ function createSeen(timing = CONSTANTS) {
     directory,
     peerList: { connections: () => connections },
     clock,
-    timing: () => timing,
-    own() {
+    getTiming: () => timing,
+    getLocalNode() {
       const { monoMs, wallMs } = clock.now()
       const status = { peerId: 'own', agent: 'x', sentAt: wallMs, ...own }
       return { signer: alice.address, listed: true, receivedAtMs: monoMs, status }
     },
   })
   const view = createTestView(clock)
-  view.shown = () => nodes.nodes()
+  view.shown = () => nodes.listRecent()
   const receive = (signer = bob, nodeReport: NodeReport = FIRST_REPORT, listed = true): ApiJson<'Node'> | undefined => {
     const { wallMs } = clock.now()
     const signed = signStatus(signer, { report: nodeReport, sentAt: wallMs, sequence: wallMs, peerId: signer.address })
-    directory.take(signed, { listed })
+    directory.add(signed, { listed })
     return nodes.update(signed, { listed })
   }
   const shown = ({ address } = bob): ApiJson<'Node'> | undefined =>
-    nodes.nodes().find(({ signer }) => signer === address)
+    nodes.listRecent().find(({ signer }) => signer === address)
   const stateOf = (signer = bob): string | undefined => shown(signer)?.state
   return { clock, directory, connections, nodes, view, receive, shown, stateOf, own }
 }
@@ -58,7 +58,7 @@ describe('SeenNodes', () => {
     assert.equal(stateOf(), 'gone')
     await clock.advance(24 * 3_600_000)
     assert.equal(stateOf(), undefined)
-    const remembered = nodes.all().find(({ signer }) => signer === bob.address)
+    const remembered = nodes.listAll().find(({ signer }) => signer === bob.address)
     assert.equal(remembered?.heardAgoMs, 24 * 3_600_000 + 3 * STATUS_INTERVAL_MS + 1)
   })
 
@@ -67,24 +67,24 @@ describe('SeenNodes', () => {
     receive(bob)
     await clock.advance(1_000)
     for (const signer of testSigners(264).slice(4)) receive(signer)
-    assert.ok(directory.nodes().some(({ signer }) => signer === bob.address))
+    assert.ok(directory.getNodes().some(({ signer }) => signer === bob.address))
     assert.deepEqual([shown(bob)?.state, shown(bob)?.heardAgoMs], ['here', 1_000])
   })
 
   it('marks a node as lost on disconnect until a status is received or it reconnects', async () => {
     const { clock, nodes, receive, shown } = createSeen()
     const lostTime = () => shown()?.lostTime
-    nodes.noteConnection(bob.address, true)
+    nodes.recordConnection(bob.address, true)
     receive()
     assert.equal(lostTime(), null)
     await clock.advance(1_000)
-    nodes.noteConnection(bob.address, false)
-    assert.equal(lostTime(), timeText(clock.now().wallMs))
+    nodes.recordConnection(bob.address, false)
+    assert.equal(lostTime(), formatApiTime(clock.now().wallMs))
     await clock.advance(STATUS_INTERVAL_MS)
     receive()
     assert.equal(lostTime(), null)
-    nodes.noteConnection(bob.address, false)
-    nodes.noteConnection(bob.address, true)
+    nodes.recordConnection(bob.address, false)
+    nodes.recordConnection(bob.address, true)
     assert.equal(lostTime(), null)
   })
 
@@ -92,7 +92,7 @@ describe('SeenNodes', () => {
     const { clock, nodes, receive, stateOf } = createSeen()
     receive()
     await clock.advance(1_000)
-    nodes.noteConnection(bob.address, false)
+    nodes.recordConnection(bob.address, false)
     assert.equal(stateOf(), 'here', 'it may still be connected to others')
     await clock.advance(1.5 * STATUS_INTERVAL_MS)
     assert.equal(stateOf(), 'gone')
@@ -103,12 +103,12 @@ describe('SeenNodes', () => {
   it('keeps the disconnect time of a node when many unknown peers connect and disconnect', () => {
     const { clock, nodes, receive, shown } = createSeen()
     receive()
-    nodes.noteConnection(bob.address, false)
+    nodes.recordConnection(bob.address, false)
     for (let index = 0; index < 1_000; index++) {
-      nodes.noteConnection(`unknown${index}`, true)
-      nodes.noteConnection(`unknown${index}`, false)
+      nodes.recordConnection(`unknown${index}`, true)
+      nodes.recordConnection(`unknown${index}`, false)
     }
-    assert.equal(shown()?.lostTime, timeText(clock.now().wallMs))
+    assert.equal(shown()?.lostTime, formatApiTime(clock.now().wallMs))
   })
 
   it('lists this node first and only once', () => {
@@ -116,7 +116,7 @@ describe('SeenNodes', () => {
     assert.equal(receive(alice), undefined)
     receive(bob)
     assert.deepEqual(
-      nodes.nodes().map(({ signer }) => signer),
+      nodes.listRecent().map(({ signer }) => signer),
       [alice.address, bob.address],
     )
   })
@@ -166,7 +166,7 @@ describe('SeenNodes: state of a node', () => {
     receive(carol)
     assert.equal(receive(dave, report({ peers: ['bootstrap'] }))?.connection, 'none')
     assert.deepEqual([shown(bob)?.connection, shown(carol)?.connection], ['direct', 'relayed'])
-    assert.equal(nodes.nodes()[0]?.connection, null, 'this node itself')
+    assert.equal(nodes.listRecent()[0]?.connection, null, 'this node itself')
     const { connections: others, receive: receiveAgain, shown: shownAnew } = createSeen()
     others.set(bob.address, 'direct')
     receiveAgain(bob, report({ peers: [carol.address] }))
@@ -226,7 +226,7 @@ describe('SeenNodes: state of a node', () => {
     receive(dave, reached(0))
     const constants = { ...CONSTANTS, intervalMs: 1, quietPeriodMs: 1 }
     const { wallMs } = clock.now()
-    directory.take(signStatus(bob, { report: reached(1), constants, sentAt: wallMs }), { listed: true })
+    directory.add(signStatus(bob, { report: reached(1), constants, sentAt: wallMs }), { listed: true })
     assert.equal(shown(bob)?.state, 'here')
   })
 
@@ -244,9 +244,9 @@ describe('SeenNodes of a node that publishes no status', () => {
     const rounds = [0, 0, 3]
     for (const [index, signer] of [bob, carol, dave].entries()) {
       const signed = signStatus(signer, { report: reached(rounds[index] ?? 0), peerId: signer.address })
-      directory.take(signed, { listed: false })
+      directory.add(signed, { listed: false })
     }
-    const states = new Map(nodes.nodes().map(({ signer, state }) => [signer, state]))
+    const states = new Map(nodes.listRecent().map(({ signer, state }) => [signer, state]))
     assert.deepEqual(
       [bob, carol, dave].map(({ address }) => states.get(address)),
       ['here', 'here', 'behind'],
@@ -263,7 +263,7 @@ describe('SeenNodes: this node', () => {
     view.start()
     own.report = reached(3)
     await clock.advance(CHECK_MS)
-    const [self] = nodes.nodes()
+    const [self] = nodes.listRecent()
     assert.deepEqual([self?.signer, self?.state], [alice.address, 'behind'])
     assert.match(self?.behindBecause ?? '', / 3 /)
     own.report = reached(0)

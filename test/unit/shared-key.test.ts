@@ -21,8 +21,8 @@ class Machines {
     const logger = new RecordingLogger()
     const key = createLocalSigner(createKeyedHashCurve(), alice)
     const signer = new Signer({ history, clock: this.clock, logger }, { key, intervalMs: INTERVAL_MS })
-    for (const attestation of this.#pending()) signer.noteSignature(attestation)
-    signer.noteSync()
+    for (const attestation of this.#pending()) signer.checkSeenSignature(attestation)
+    signer.recordFirstSync()
     this.#running.set(name, signer)
     return { signer, logger }
   }
@@ -53,7 +53,7 @@ class Machines {
     await this.clock.advance(1_000)
     const proposed = (await Promise.all(answers)).flat()
     for (const signer of this.#running.values()) {
-      for (const attestation of this.#pending()) signer.noteSignature(attestation)
+      for (const attestation of this.#pending()) signer.checkSeenSignature(attestation)
     }
     await this.clock.advance(INTERVAL_MS / 2)
     return proposed
@@ -62,7 +62,7 @@ class Machines {
   /** Delivers a status of one process to the others. */
   sendStatus(from: string): void {
     const status = { sentAt: this.clock.now().wallMs }
-    for (const [name, signer] of this.#running) if (name !== from) signer.noteStatus(status)
+    for (const [name, signer] of this.#running) if (name !== from) signer.checkForeignStatus(status)
   }
 
   /** Statements of rounds in which the key has signed more than one. */
@@ -93,9 +93,9 @@ describe('a key on two machines', () => {
     const { machines, original } = await runningOriginal()
     const copy = machines.start('copy')
     for (let round = 0; round < 4; round++) assert.deepEqual(await machines.nextRound(), ['original'])
-    assert.match(copy.signer.fault() ?? '', /stop the other process, .* restart/)
+    assert.match(copy.signer.getProblem() ?? '', /stop the other process, .* restart/)
     assert.equal(copy.logger.at('error').length, 1)
-    assert.equal(original.signer.fault(), undefined)
+    assert.equal(original.signer.getProblem(), undefined)
   })
 
   it('is also detected from a status, before the next round', async () => {
@@ -103,12 +103,12 @@ describe('a key on two machines', () => {
     const copy = machines.start('copy')
     await machines.clock.advance(9_000)
     machines.sendStatus('original')
-    assert.equal(copy.signer.fault(), undefined, 'it may be from before the start, by another clock')
+    assert.equal(copy.signer.getProblem(), undefined, 'it may be from before the start, by another clock')
     await machines.clock.advance(15_000)
     machines.sendStatus('original')
     machines.sendStatus('copy')
-    assert.notEqual(copy.signer.fault(), undefined)
-    assert.equal(original.signer.fault(), undefined)
+    assert.notEqual(copy.signer.getProblem(), undefined)
+    assert.equal(original.signer.getProblem(), undefined)
   })
 
   it('signs on the second machine after a full round without the first, which signs nothing when it returns', async () => {
@@ -119,8 +119,8 @@ describe('a key on two machines', () => {
     assert.deepEqual(await machines.nextRound(), ['copy'])
     const original = machines.start('original', history)
     for (let round = 0; round < 3; round++) assert.deepEqual(await machines.nextRound(), ['copy'])
-    assert.notEqual(original.signer.fault(), undefined)
-    assert.equal(copy.signer.fault(), undefined)
+    assert.notEqual(original.signer.getProblem(), undefined)
+    assert.equal(copy.signer.getProblem(), undefined)
     assert.deepEqual(machines.signedTwice(), [])
   })
 
@@ -152,9 +152,9 @@ describe('a key on one machine', () => {
       const { machines } = await runningOriginal()
       const { signer } = machines.start('original', isLost ? machines.newHistory() : new SigningHistoryInMemory())
       assert.deepEqual(await machines.nextRound(), [])
-      for (const attestation of machines.signed) signer.noteSignature(attestation)
+      for (const attestation of machines.signed) signer.checkSeenSignature(attestation)
       assert.deepEqual(await machines.nextRound(), ['original'])
-      assert.equal(signer.fault(), undefined)
+      assert.equal(signer.getProblem(), undefined)
     }
   })
 
@@ -165,8 +165,8 @@ describe('a key on one machine', () => {
     const key = createLocalSigner(createKeyedHashCurve(), alice)
     const signer = new Signer({ history, clock, logger: new RecordingLogger() }, { key, intervalMs: INTERVAL_MS })
     const later = statement({ observedAt: OBSERVED_AT + 5 * INTERVAL_MS })
-    assert.equal(signer.refuse(digest(later), later)?.code, 'no-memory')
-    signer.noteSync()
-    assert.equal(signer.refuse(digest(later), later), undefined)
+    assert.equal(signer.findObjection(digest(later), later)?.code, 'no-memory')
+    signer.recordFirstSync()
+    assert.equal(signer.findObjection(digest(later), later), undefined)
   })
 })

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { MISSED_ROUNDS, SignerActivity } from '../../src/monitoring/signer-activity.ts'
+import { MIN_MISSED_ROUNDS, SignerActivity } from '../../src/monitoring/signer-activity.ts'
 import type { Address } from '../../src/protocol/address.ts'
 import type { Signature, StatementId } from '../../src/protocol/statement.ts'
 import { type SeededRandom, seededRandom } from '../helpers/seeded-random.ts'
@@ -28,7 +28,7 @@ function createNetwork(size: number) {
     }
   }
   const reported = () =>
-    Array.from(activity.notSigning(), ([signer, missed]) => [signer, missed.map(({ pair }) => pair)])
+    Array.from(activity.findInactiveSigners(), ([signer, missed]) => [signer, missed.map(({ pair }) => pair)])
   return { signers, first, others, activity, play, reported }
 }
 
@@ -41,7 +41,7 @@ describe('a signer that is online', () => {
   it('is reported after five rounds in which the other three sign without it, until it signs again', () => {
     const { signers, first, others, play, reported } = createNetwork(4)
     const withoutFirst = () => [others, others, others]
-    play(MISSED_ROUNDS - 1, withoutFirst)
+    play(MIN_MISSED_ROUNDS - 1, withoutFirst)
     assert.deepEqual(reported(), [])
     play(1, withoutFirst)
     assert.deepEqual(reported(), [[first, ['ETH-USD']]])
@@ -51,7 +51,7 @@ describe('a signer that is online', () => {
 
   it('is reported for one pair even if it signs the others', () => {
     const { signers, first, others, play, reported } = createNetwork(4)
-    for (let rounds = 0; rounds < MISSED_ROUNDS; rounds++) {
+    for (let rounds = 0; rounds < MIN_MISSED_ROUNDS; rounds++) {
       play(1, () => [others, others, others], 'ETH-EUR')
       play(1, () => [signers], 'ETH-USD')
     }
@@ -90,21 +90,21 @@ describe('a signer that is online', () => {
   it('is reported in such a network too, if its turn never comes', () => {
     const random = seededRandom(2)
     const { first, others, play, reported } = createNetwork(50)
-    play(MISSED_ROUNDS, () => others.map((proposer) => draw(random, others, 3).concat(proposer)))
+    play(MIN_MISSED_ROUNDS, () => others.map((proposer) => draw(random, others, 3).concat(proposer)))
     assert.deepEqual(reported(), [[first, ['ETH-USD']]])
   })
 
   it('starts afresh after it was offline, and is not reported for a pair that was removed', () => {
     const { signers, others, activity, play, reported } = createNetwork(4)
     const withoutFirst = () => [others, others, others]
-    play(MISSED_ROUNDS, withoutFirst)
+    play(MIN_MISSED_ROUNDS, withoutFirst)
     activity.watch(signers, PAIRS)
     assert.equal(reported().length, 1)
     activity.watch(others, PAIRS)
-    play(MISSED_ROUNDS, withoutFirst)
+    play(MIN_MISSED_ROUNDS, withoutFirst)
     activity.watch(signers, PAIRS)
     assert.deepEqual(reported(), [])
-    play(MISSED_ROUNDS, withoutFirst)
+    play(MIN_MISSED_ROUNDS, withoutFirst)
     activity.watch(signers, ['ETH-EUR'])
     assert.deepEqual(reported(), [])
   })

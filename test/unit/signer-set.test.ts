@@ -4,10 +4,10 @@ import { type Address, parseAddress } from '../../src/protocol/address.ts'
 import {
   type SignerEntry,
   createSignerSet,
-  disputable,
-  formatSigner,
-  largestSize,
-  parseSigner,
+  isDisputePossible,
+  formatSignerEntry,
+  getMaxSignerCount,
+  parseSignerEntry,
 } from '../../src/protocol/signer-set.ts'
 import type { Round } from '../../src/protocol/statement.ts'
 
@@ -34,7 +34,13 @@ describe('SignerSet', () => {
   it('allows every signer in every round if it is empty', () => {
     const open = createSignerSet([])
     assert.deepEqual(
-      [open.open, open.allows(A, round(1)), open.sizeAt(round(1)), open.signersAt(round(1)), largestSize(open)],
+      [
+        open.open,
+        open.allows(A, round(1)),
+        open.getSizeAt(round(1)),
+        open.getSignersAt(round(1)),
+        getMaxSignerCount(open),
+      ],
       [true, true, Infinity, [], Infinity],
     )
   })
@@ -71,39 +77,39 @@ describe('SignerSet', () => {
   it('supports several ranges for one signer and counts it once', () => {
     const signers = createSignerSet([entry(A, 0, 3), entry(A, 6, 9), entry(B)])
     assert.deepEqual(
-      [3, 4, 6].map((number) => signers.sizeAt(round(number))),
+      [3, 4, 6].map((number) => signers.getSizeAt(round(number))),
       [2, 1, 2],
     )
   })
 
   it('getMaxSignerCount returns the highest number of signers allowed in the same round', () => {
-    assert.equal(largestSize(createSignerSet([entry(A, 0, 3), entry(B, 4, 6), entry(C, 6, 9)])), 2)
-    assert.equal(largestSize(createSignerSet([entry(A, 0, 3), entry(B, 4, 5), entry(C, 6, 9)])), 1)
-    assert.equal(largestSize(createSignerSet([entry(A, 0, 3), entry(B, 0, 9), entry(C, 6, 9)]), 4), 2)
-    assert.equal(largestSize(createSignerSet([entry(A, 0, 3), entry(B, 0, 9)]), 4), 1)
+    assert.equal(getMaxSignerCount(createSignerSet([entry(A, 0, 3), entry(B, 4, 6), entry(C, 6, 9)])), 2)
+    assert.equal(getMaxSignerCount(createSignerSet([entry(A, 0, 3), entry(B, 4, 5), entry(C, 6, 9)])), 1)
+    assert.equal(getMaxSignerCount(createSignerSet([entry(A, 0, 3), entry(B, 0, 9), entry(C, 6, 9)]), 4), 2)
+    assert.equal(getMaxSignerCount(createSignerSet([entry(A, 0, 3), entry(B, 0, 9)]), 4), 1)
   })
 })
 
 describe('parseSignerEntry', () => {
   for (const text of [A, `${A}@5-7`, `${A}@5-`, `${A}@-7`, `${A}@0-0`]) {
     it(`parses ${text} and formats it identically`, () => {
-      const parsed = parseSigner(text)
+      const parsed = parseSignerEntry(text)
       assert.ok('address' in parsed)
-      assert.equal(formatSigner(parsed), text)
+      assert.equal(formatSignerEntry(parsed), text)
     })
   }
 
   it('converts a checksummed address to lower case', () => {
-    assert.deepEqual(parseSigner(CHECKSUMMED), entry(addressOf(CHECKSUMMED.toLowerCase())))
+    assert.deepEqual(parseSignerEntry(CHECKSUMMED), entry(addressOf(CHECKSUMMED.toLowerCase())))
   })
 
   it('rejects an address with an invalid checksum', () => {
-    assert.ok('expected' in parseSigner(CHECKSUMMED.replace('aA', 'AA')))
+    assert.ok('expected' in parseSignerEntry(CHECKSUMMED.replace('aA', 'AA')))
   })
 
   for (const text of ['', 'x', `${A}@`, `${A}@-`, `${A}@7`, `${A}@7-5`, `${A}@1-2-3`, `${A}@-1-2`, `@1-2`, `${A} `]) {
     it(`rejects "${text}"`, () => {
-      assert.ok('expected' in parseSigner(text))
+      assert.ok('expected' in parseSignerEntry(text))
     })
   }
 })
@@ -118,7 +124,7 @@ describe('isDisputePossible', () => {
     [3, Infinity, true],
   ] as const) {
     it(`returns ${expected} for a quorum of ${minimum} among ${size} signers`, () => {
-      assert.equal(disputable(minimum, size), expected)
+      assert.equal(isDisputePossible(minimum, size), expected)
     })
   }
 })

@@ -164,7 +164,7 @@ describe('Signer: slots', () => {
     const first = sign(proposed)
     await clock.advance(0)
     await first
-    assert.equal(signer.refuse(digest(conflicting), conflicting)?.code, 'slot-signed')
+    assert.equal(signer.findObjection(digest(conflicting), conflicting)?.code, 'slot-signed')
     const other = await sign(conflicting)
     assert.ok('objection' in other)
     assert.match(other.objection.message, new RegExp(id))
@@ -184,7 +184,7 @@ describe('Signer: slots', () => {
       statement({ proposer: bob.address }),
       statement({ network: 'another' }),
     ]) {
-      assert.equal(signer.refuse(digest(other), other), undefined)
+      assert.equal(signer.findObjection(digest(other), other), undefined)
     }
   })
 })
@@ -193,9 +193,9 @@ describe('Signer: old rounds', () => {
   it('refuses rounds at or below the low-water mark and signs the next round', () => {
     const { history, signer } = createSigner()
     history.mark = proposed.round
-    assert.equal(signer.refuse(id, proposed)?.code, 'old-round')
+    assert.equal(signer.findObjection(id, proposed)?.code, 'old-round')
     history.mark = round(proposed.round - 1)
-    assert.equal(signer.refuse(id, proposed), undefined)
+    assert.equal(signer.findObjection(id, proposed), undefined)
   })
 })
 
@@ -203,21 +203,21 @@ describe('Signer: incomplete signing history', () => {
   it('refuses rounds that began before the signing history was complete and signs later ones', () => {
     const { history, signer } = createSigner()
     history.completeFromMs = proposed.round * INTERVAL_MS + 1
-    assert.equal(signer.refuse(id, proposed)?.code, 'no-memory')
+    assert.equal(signer.findObjection(id, proposed)?.code, 'no-memory')
     history.completeFromMs = proposed.round * INTERVAL_MS
-    assert.equal(signer.refuse(id, proposed), undefined)
+    assert.equal(signer.findObjection(id, proposed), undefined)
   })
 
   it('still refuses rounds that had already begun after the clock is set forward', async () => {
     const clock = new ManualClock({ wallMs: 60_000 })
     const { signer } = createSigner({ clock, completeFromMs: 70_000 })
-    signer.noteSync()
+    signer.recordFirstSync()
     await clock.advance(30_000)
     const nowMs = OBSERVED_AT + 60_000
     clock.jumpWall(nowMs - clock.now().wallMs)
     const next = statement({ observedAt: OBSERVED_AT + INTERVAL_MS })
-    assert.equal(signer.refuse(id, proposed)?.code, 'no-memory')
-    assert.equal(signer.refuse(digest(next), next), undefined)
+    assert.equal(signer.findObjection(id, proposed)?.code, 'no-memory')
+    assert.equal(signer.findObjection(digest(next), next), undefined)
     // The history was started 30 s ago and is complete in 10 s.
     assert.equal(signer.completeFromMs, nowMs - 20_000)
     clock.jumpWall(-nowMs)
@@ -228,7 +228,7 @@ describe('Signer: incomplete signing history', () => {
     const clock = new ManualClock({ wallMs: 60_000 })
     const { signer } = createSigner({ clock, completeFromMs: OBSERVED_AT - 30 * 86_400_000 })
     clock.jumpWall(OBSERVED_AT)
-    assert.equal(signer.refuse(id, proposed), undefined)
+    assert.equal(signer.findObjection(id, proposed), undefined)
   })
 
   it('does not sign a statement from a round that began before the history was complete', async () => {
@@ -248,18 +248,18 @@ function inRound(index: number): Pick<Attestation, 'id' | 'statement'> {
 describe('Signer: a signature from its key that is missing from its history', () => {
   it('is reported once, and nothing is signed until a full round passes without another such signature', () => {
     const { history, logger, signer } = createSigner()
-    signer.noteSignature(inRound(-2))
+    signer.checkSeenSignature(inRound(-2))
     history.mark = round(proposed.round - 1)
-    signer.noteSignature(inRound(-1))
+    signer.checkSeenSignature(inRound(-1))
     assert.deepEqual(logger.lines, [], 'nobody collects that round any more, or it was forgotten')
     history.mark = round(0)
     for (const index of [0, -1]) {
-      signer.noteSignature(inRound(index))
+      signer.checkSeenSignature(inRound(index))
       assert.equal(logger.at('warn').length, 1)
     }
     const [next, later] = [inRound(1), inRound(2)]
-    assert.equal(signer.refuse(next.id, next.statement)?.code, 'no-memory')
-    assert.equal(signer.refuse(later.id, later.statement), undefined)
+    assert.equal(signer.findObjection(next.id, next.statement)?.code, 'no-memory')
+    assert.equal(signer.findObjection(later.id, later.statement), undefined)
   })
 
   it('does not prove that another process is running if its round began within 10 s of startup, which clock skew can explain', () => {
@@ -268,8 +268,8 @@ describe('Signer: a signature from its key that is missing from its history', ()
       [10_000, true],
     ] as const) {
       const { signer } = createSigner({ clock: new ManualClock({ wallMs: OBSERVED_AT - aheadMs }) })
-      signer.noteSignature(inRound(0))
-      assert.equal(signer.fault() !== undefined, isProved)
+      signer.checkSeenSignature(inRound(0))
+      assert.equal(signer.getProblem() !== undefined, isProved)
     }
   })
 })

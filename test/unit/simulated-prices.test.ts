@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { simulatedRates } from '../../src/exchanges/simulated-prices.ts'
-import { isPriceTextFault, parsePrice } from '../../src/protocol/price.ts'
+import { computeSimulatedRates } from '../../src/exchanges/simulated-prices.ts'
+import { isPriceParseError, parsePrice } from '../../src/protocol/price.ts'
 import * as fc from '../helpers/fast-check.ts'
 
 const START_MS = Date.UTC(2025, 0, 1)
 const DAY_MS = 86_400_000
 
 const rate = (base: string, quote: string, timeMs: number, seed = 'walk'): number =>
-  Number(simulatedRates(base, { seed, timeMs })[quote])
+  Number(computeSimulatedRates(base, { seed, timeMs })[quote])
 
 const PAIRS = [
   ['ETH', 'USD'],
@@ -20,14 +20,14 @@ const PAIRS = [
 describe('computeSimulatedRates', () => {
   it('returns the same rates for the same seed, base currency and second', () => {
     // Fixed values: the prices must not depend on the machine or the version.
-    const { USD, EUR, BTC } = simulatedRates('ETH', { seed: 'walk', timeMs: START_MS })
+    const { USD, EUR, BTC } = computeSimulatedRates('ETH', { seed: 'walk', timeMs: START_MS })
     assert.deepEqual({ USD, EUR, BTC }, { USD: '3003.06', EUR: '2776.75', BTC: '0.0490595' })
   })
 
   it('returns constant rates within a second', () => {
     assert.deepEqual(
-      simulatedRates('ETH', { seed: 'walk', timeMs: START_MS + 999 }),
-      simulatedRates('ETH', { seed: 'walk', timeMs: START_MS }),
+      computeSimulatedRates('ETH', { seed: 'walk', timeMs: START_MS + 999 }),
+      computeSimulatedRates('ETH', { seed: 'walk', timeMs: START_MS }),
     )
   })
 
@@ -63,7 +63,7 @@ describe('computeSimulatedRates', () => {
   it('returns common pairs with two or three decimals', () => {
     for (const base of ['ETH', 'BTC', 'SOL']) {
       for (const quote of ['USD', 'EUR', 'GBP']) {
-        assert.match(simulatedRates(base, { seed: '1', timeMs: START_MS })[quote] ?? '', /^\d+\.\d{2,3}$/)
+        assert.match(computeSimulatedRates(base, { seed: '1', timeMs: START_MS })[quote] ?? '', /^\d+\.\d{2,3}$/)
       }
     }
   })
@@ -79,8 +79,8 @@ describe('computeSimulatedRates', () => {
     const timeMs = fc.integer({ min: 0, max: Date.UTC(2100, 0, 1) })
     fc.assert(
       fc.property(base, timeMs, fc.string(), (anyBase, at, seed) => {
-        for (const text of Object.values(simulatedRates(anyBase, { seed, timeMs: at }))) {
-          assert.ok(!isPriceTextFault(parsePrice(text)), text)
+        for (const text of Object.values(computeSimulatedRates(anyBase, { seed, timeMs: at }))) {
+          assert.ok(!isPriceParseError(parsePrice(text)), text)
         }
       }),
     )

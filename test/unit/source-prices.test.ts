@@ -30,7 +30,7 @@ describe('the prices of several exchanges', () => {
     return { sources, give }
   }
   const priceOf = async ({ sources }: ReturnType<typeof sourcesOf>) => {
-    const { observations, faults } = await sources.fetch(['ETH-USD'], never)
+    const { observations, failures: faults } = await sources.fetch(['ETH-USD'], never)
     assert.equal(observations.length + faults.length, 1)
     return observations[0] === undefined ? faults[0]?.reason : formatPrice(observations[0].price)
   }
@@ -74,7 +74,7 @@ describe('the prices of several exchanges', () => {
     await priceOf(network)
     assert.deepEqual(
       network.sources
-        .latest()
+        .getLatestPrices()
         .map(({ name, price, problem }) => [name, price && formatPrice(price), problem !== undefined]),
       [
         ['coinbase', '3000', true],
@@ -94,16 +94,16 @@ describe('the price of a single exchange', () => {
     const feeds = new Map([['coinbase', feed]])
     const sources = combineSources({ logger, exchanges: feeds }, { pairs: ['ETH-USD'], maxDeviation: 0n })
     feed.next(failing('rate-limited', 30_000))
-    const { faults, retryAfterMs } = await sources.fetch(['ETH-USD'], never)
+    const { failures: faults, retryAfterMs } = await sources.fetch(['ETH-USD'], never)
     assert.deepEqual(faults, [{ pair: 'ETH-USD', reason: 'the source is rate-limited' }])
     assert.equal(retryAfterMs, 30_000)
     assert.deepEqual(
-      sources.latest().map(({ problem }) => problem),
+      sources.getLatestPrices().map(({ problem }) => problem),
       ['the source is rate-limited'],
     )
     await sources.fetch(['ETH-USD'], never)
     assert.deepEqual(
-      sources.latest().map(({ problem }) => problem),
+      sources.getLatestPrices().map(({ problem }) => problem),
       [undefined],
     )
     assert.deepEqual(logger.lines, [])

@@ -1,20 +1,20 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { type EngineEvent, Engine } from '../../src/core/consensus/engine.ts'
-import { engineRules } from '../../src/core/consensus/statement-state.ts'
+import { createEngineRules } from '../../src/core/consensus/statement-state.ts'
 import { Emitter } from '../../src/lib/emitter.ts'
-import type { RowAnswer } from '../../src/api/node-view.ts'
-import { timeText } from '../../src/api/price-json.ts'
+import type { RowLookupResult } from '../../src/api/node-view.ts'
+import { formatApiTime } from '../../src/api/price-json.ts'
 import type { ApiJson } from '../../src/api/schemas.ts'
 import type { NodeActivity } from '../../src/core/events.ts'
 import { LateSignatures } from '../../src/monitoring/late-signatures.ts'
 import { measureGossipNode, measureStatements } from '../../src/monitoring/node-metrics.ts'
-import { StatementExplanations } from '../../src/views/statement-explanation.ts'
+import { StatementExplainer } from '../../src/views/statement-explanation.ts'
 import type { Address } from '../../src/protocol/address.ts'
-import { fixedConstants } from '../../src/protocol/network.ts'
+import { createFixedConstants } from '../../src/protocol/network.ts'
 import { createSignerSet } from '../../src/protocol/signer-set.ts'
-import { roundAt } from '../../src/protocol/statement.ts'
-import { constantsByRound } from '../../src/protocol/members/version-chain.ts'
+import { getRoundAt } from '../../src/protocol/statement.ts'
+import { createConstantsByRound } from '../../src/protocol/members/version-chain.ts'
 import { attest, constants } from '../helpers/test-driver.ts'
 import { refusalOf } from '../helpers/test-engine.ts'
 import { FakeNode, committed, idleWriter, seenNode } from '../helpers/test-api.ts'
@@ -42,9 +42,9 @@ function late(at: string): string {
 }
 
 /** StatementExplanations of alice's node. */
-function createExplained(rules = RULES, explained = statement(), byRound = fixedConstants(rules)) {
+function createExplained(rules = RULES, explained = statement(), byRound = createFixedConstants(rules)) {
   const clock = new ManualClock()
-  const engine = new Engine(engineRules(byRound))
+  const engine = new Engine(createEngineRules(byRound))
   const { pool } = engine
   const events = new Emitter<NodeActivity>(new RecordingLogger())
   const activities: NodeActivity[] = []
@@ -57,13 +57,13 @@ function createExplained(rules = RULES, explained = statement(), byRound = fixed
   set(dave)
   const network: { fault: string | undefined; incompatible: readonly string[] } = { fault: undefined, incompatible: [] }
   /** The peer ID of each signer is its address. */
-  const lateSignatures = new LateSignatures({ events, pool, clock, signerOf: (peerId) => peerId as Address })
-  const explanations = new StatementExplanations({
+  const lateSignatures = new LateSignatures({ events, pool, clock, findPeerSigner: (peerId) => peerId as Address })
+  const explanations = new StatementExplainer({
     pool,
     node: {
       lateSignatures,
       writer: idleWriter('nobody answers there.'),
-      reachFault: () => (network.fault === undefined ? undefined : { about: '', reason: network.fault }),
+      findReachProblem: () => (network.fault === undefined ? undefined : { about: '', reason: network.fault }),
       incompatiblePeers: () => network.incompatible,
     },
     nodes: () => [...nodes.values()],
@@ -76,7 +76,7 @@ function createExplained(rules = RULES, explained = statement(), byRound = fixed
     events.emit({ kind: 'engine', event, effects: engine.handle(event, clock.now()) })
   const receive = (...signers: readonly TestSigner[]): void =>
     handle({ kind: 'received', attestation: attest(explained, ...signers), reemit: false })
-  const why = (row: RowAnswer = 'no table') => explanations.explain(attest(explained, alice).id, row)
+  const why = (row: RowLookupResult = 'no table') => explanations.explain(attest(explained, alice).id, row)
   return { explanations, clock, engine, lateSignatures, activities, metrics, handle, receive, why, set, network }
 }
 
@@ -84,7 +84,7 @@ const { id } = attest(statement(), alice)
 
 describe('StatementExplainer and statement metrics', () => {
   it("shows the signers' member names in quotes after their addresses", async () => {
-    const byRound = constantsByRound({ chain: () => TEST_CHAIN })
+    const byRound = createConstantsByRound({ chain: () => TEST_CHAIN })
     const { engine, clock, metrics, receive, why } = createExplained(RULES, statement(), byRound)
     const names = Object.entries(HOSTILE_NAMES)
     receive(alice)
@@ -180,7 +180,7 @@ describe('StatementExplainer and statement metrics', () => {
 
   it('reports the remaining time for signatures, limited by the end of the collect window', () => {
     const intervalMs = 10_000
-    const short = statement({ round: roundAt(OBSERVED_AT, intervalMs) })
+    const short = statement({ round: getRoundAt(OBSERVED_AT, intervalMs) })
     const { receive, why } = createExplained({ ...RULES, intervalMs }, short)
     receive(alice)
     assert.match(why().wouldPass ?? '', / can sign for another 20 s\.$/)
@@ -203,7 +203,7 @@ describe('StatementExplainer and statement metrics', () => {
     receive(alice, bob, carol)
     await clock.advance(RULES.quietPeriodMs)
     handle({ kind: 'tick' })
-    lateSignatures.received(id, dave.address)
+    lateSignatures.recordUnverified(id, dave.address)
     assert.equal(
       missingReasons().filter((each) => each === late('2025-01-01T00:00:30Z')).length,
       1,
@@ -225,10 +225,10 @@ describe('StatementExplainer and statement metrics', () => {
     handle({ kind: 'refused', refusal: refusalOf(id, { signer: testSigner(5), reason: 'feed-down' }) })
     await clock.advance(RULES.quietPeriodMs)
     handle({ kind: 'tick' })
-    lateSignatures.received(id, dave.address)
+    lateSignatures.recordUnverified(id, dave.address)
     assert.equal(reasonOf(dave), 'deviation')
     handle({ kind: 'outcome', id, outcome: { kind: 'written' } })
-    lateSignatures.received(id, testSigner(5).address)
+    lateSignatures.recordUnverified(id, testSigner(5).address)
     assert.equal(reasonOf(testSigner(5)), 'feed-down')
   })
 
@@ -246,9 +246,9 @@ describe('StatementExplainer and statement metrics', () => {
   it('stores at most 256 late signers of a statement, and none of an unknown statement', () => {
     const { receive, lateSignatures, activities } = createExplained()
     receive(alice)
-    lateSignatures.received(id, alice.address)
-    for (let number = 1; number <= 300; number++) lateSignatures.received(id, `0x${number}`)
-    lateSignatures.received(attest(statement({ pair: 'BTC-USD' }), alice).id, dave.address)
+    lateSignatures.recordUnverified(id, alice.address)
+    for (let number = 1; number <= 300; number++) lateSignatures.recordUnverified(id, `0x${number}`)
+    lateSignatures.recordUnverified(attest(statement({ pair: 'BTC-USD' }), alice).id, dave.address)
     assert.equal(activities.filter(({ kind }) => kind === 'late-signature').length, 256)
   })
 
@@ -272,7 +272,7 @@ describe('StatementExplainer and statement metrics', () => {
     const { clock, receive, why, set } = createExplained()
     receive(alice)
     const atMs = clock.now().wallMs
-    set(dave, { connection: 'none', heardAgoMs: 9_000, lostTime: timeText(atMs - 2_000) })
+    set(dave, { connection: 'none', heardAgoMs: 9_000, lostTime: formatApiTime(atMs - 2_000) })
     const { reason, sentence } = why().missing.find(({ signer }) => signer === dave.address) ?? assert.fail()
     assert.deepEqual(
       [reason, sentence.replace(dave.address, 'it')],
@@ -335,7 +335,7 @@ describe('StatementExplainer and statement metrics', () => {
 
   it('reports recently seen signers as missing in an open network', () => {
     const { receive, why, set, clock } = createExplained({ ...RULES, signers: createSignerSet([]) })
-    set(bob, { connection: 'none', lostTime: timeText(clock.now().wallMs) })
+    set(bob, { connection: 'none', lostTime: formatApiTime(clock.now().wallMs) })
     set(carol, { state: 'gone', heardAgoMs: 3_600_001 })
     receive(alice)
     const reasons = new Map(why().missing.map(({ signer, reason }) => [signer, reason]))
@@ -389,7 +389,14 @@ describe('StatementExplainer and statement metrics', () => {
     assert.deepEqual([why().phase, why().statement], ['unknown', undefined])
     receive(alice, bob)
     const { pair, round, proposer } = statement()
-    const said = { pair, price: '3021.455', round, observedTime: timeText(OBSERVED_AT), source: 'coinbase', proposer }
+    const said = {
+      pair,
+      price: '3021.455',
+      round,
+      observedTime: formatApiTime(OBSERVED_AT),
+      source: 'coinbase',
+      proposer,
+    }
     const expected = { ...said, signers: [alice.address, bob.address].toSorted(), minimum: 3 }
     assert.deepEqual(why().statement, expected)
     await clock.advance(2 * INTERVAL_MS)

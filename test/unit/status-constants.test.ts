@@ -5,13 +5,13 @@ import { VARIABLE_NAMES } from '../../src/config/variables.ts'
 import {
   type NetworkConstants,
   OPEN_SIGNERS_HASH,
-  agreedConstants,
-  differences,
-  signerSetHash,
+  toAgreedConstants,
+  describeConstantDifferences,
+  hashSignerSet,
 } from '../../src/protocol/network.ts'
 import { type SignerEntry, createSignerSet } from '../../src/protocol/signer-set.ts'
 import type { AgreedConstants } from '../../src/protocol/status.ts'
-import { constantsDigest } from '../../src/protocol/typed-data.ts'
+import { computeConstantsDigest } from '../../src/protocol/typed-data.ts'
 import * as fc from '../helpers/fast-check.ts'
 import { anyConstants, constants } from '../helpers/signed-notices.ts'
 import { round, testSigners } from '../helpers/statements.ts'
@@ -26,20 +26,20 @@ const texts = entries.map(({ address }, index) => address + (['', '@5-', '@-7'][
 describe('signerSetHash', () => {
   it('hashes the configured entries in ascending order, separated by commas', () => {
     assert.notDeepEqual(texts, texts.toSorted(), 'the entries must not be sorted already')
-    assert.equal(signerSetHash(createSignerSet(entries)), keccak256(stringToBytes(texts.toSorted().join(','))))
+    assert.equal(hashSignerSet(createSignerSet(entries)), keccak256(stringToBytes(texts.toSorted().join(','))))
   })
 
   it('does not depend on the configured order', () => {
-    assert.equal(signerSetHash(createSignerSet(entries.toReversed())), signerSetHash(createSignerSet(entries)))
+    assert.equal(hashSignerSet(createSignerSet(entries.toReversed())), hashSignerSet(createSignerSet(entries)))
   })
 
   it('depends on the round range of an entry', () => {
     const always = entries.map(({ address }) => ({ address, fromRound: undefined, toRound: undefined }))
-    assert.notEqual(signerSetHash(createSignerSet(always)), signerSetHash(createSignerSet(entries)))
+    assert.notEqual(hashSignerSet(createSignerSet(always)), hashSignerSet(createSignerSet(entries)))
   })
 
   it('is zero for an open network', () => {
-    assert.equal(signerSetHash(createSignerSet([])), `0x${'0'.repeat(64)}`)
+    assert.equal(hashSignerSet(createSignerSet([])), `0x${'0'.repeat(64)}`)
   })
 })
 
@@ -57,7 +57,7 @@ describe('agreedConstants', () => {
   }
 
   it('returns the configured constants with sorted pairs and the number and hash of the signers', () => {
-    assert.deepEqual(agreedConstants(configured), {
+    assert.deepEqual(toAgreedConstants(configured), {
       network: 'test-network',
       pairs: ['BTC-EUR', 'BTC-USD', 'ETH-USD'],
       source: 'coinbase',
@@ -67,7 +67,7 @@ describe('agreedConstants', () => {
       maximumSigners: 5,
       maxDeviation: 15_000_000n,
       signerCount: 4,
-      signersHash: signerSetHash(configured.signers),
+      signersHash: hashSignerSet(configured.signers),
     })
   })
 
@@ -77,7 +77,10 @@ describe('agreedConstants', () => {
       pairs: configured.pairs.toReversed(),
       signers: createSignerSet(entries.toReversed()),
     }
-    assert.equal(constantsDigest(agreedConstants(reordered)), constantsDigest(agreedConstants(configured)))
+    assert.equal(
+      computeConstantsDigest(toAgreedConstants(reordered)),
+      computeConstantsDigest(toAgreedConstants(configured)),
+    )
   })
 })
 
@@ -106,19 +109,22 @@ const phrases: Readonly<Record<string, readonly [remote: Partial<AgreedConstants
 describe('differences', () => {
   for (const [name, [remote, phrase]] of Object.entries(phrases)) {
     it(`names the variable and both values: ${name}`, () => {
-      assert.deepEqual(differences(constants(), constants(remote)), [phrase])
+      assert.deepEqual(describeConstantDifferences(constants(), constants(remote)), [phrase])
       assert.ok(VARIABLE_NAMES.includes(phrase.split(' ')[0] ?? ''))
     })
   }
 
   it('reports that this network is open', () => {
     const open = constants({ signerCount: 0, signersHash: OPEN_SIGNERS_HASH })
-    assert.match(differences(open, constants()).join('\n'), /^GP_SIGNERS .* 4 signers there, .* empty .* here$/)
+    assert.match(
+      describeConstantDifferences(open, constants()).join('\n'),
+      /^GP_SIGNERS .* 4 signers there, .* empty .* here$/,
+    )
   })
 
   it('returns one phrase per constant', () => {
     const remote = constants({ source: 'kraken', minimumSigners: 4, maximumSigners: 5 })
-    assert.equal(differences(constants(), remote).length, 3)
+    assert.equal(describeConstantDifferences(constants(), remote).length, 3)
   })
 
   it('returns an empty list if and only if the digests are equal', () => {
@@ -130,8 +136,8 @@ describe('differences', () => {
         const { signerCount, signersHash } = keys.includes('signersHash') ? other : local
         const consistent = { ...remote, signerCount, signersHash }
         assert.equal(
-          differences(local, consistent).length === 0,
-          constantsDigest(local) === constantsDigest(consistent),
+          describeConstantDifferences(local, consistent).length === 0,
+          computeConstantsDigest(local) === computeConstantsDigest(consistent),
         )
       }),
     )
@@ -139,7 +145,7 @@ describe('differences', () => {
 
   it('reports large numbers that differ only in the last digit', () => {
     const [a, b] = [Number.MAX_SAFE_INTEGER, Number.MAX_SAFE_INTEGER - 1]
-    assert.deepEqual(differences(constants({ intervalMs: a }), constants({ intervalMs: b })), [
+    assert.deepEqual(describeConstantDifferences(constants({ intervalMs: a }), constants({ intervalMs: b })), [
       'GP_FETCHPRICEINTERVAL is 9007199254740.99 s there, 9007199254740.991 s here',
     ])
   })

@@ -3,11 +3,11 @@ import { describe, it } from 'node:test'
 import { type TypedDataDefinition, hashStruct, hashTypedData, recoverTypedDataAddress } from 'viem'
 import { NoticeSigner } from '../../src/core/consensus/notice-signer.ts'
 import { createLocalSigner } from '../../src/keys/typed-data-signer.ts'
-import { checksumAddress } from '../../src/protocol/address.ts'
-import { domainOf } from '../../src/protocol/eip712.ts'
+import { toChecksumAddress } from '../../src/protocol/address.ts'
+import { getDomain } from '../../src/protocol/eip712.ts'
 import { toHex } from '../../src/protocol/hex.ts'
 import type { AgreedConstants, NodeReport, NodeStatus } from '../../src/protocol/status.ts'
-import { STATUS, constantsDigest, statusData } from '../../src/protocol/typed-data.ts'
+import { STATUS_STRUCT, computeConstantsDigest, getStatusDataToSign } from '../../src/protocol/typed-data.ts'
 import * as fc from '../helpers/fast-check.ts'
 import { anyConstants, anyStatus, constants, status } from '../helpers/signed-notices.ts'
 import { bob, testCurve } from '../helpers/statements.ts'
@@ -48,8 +48,8 @@ function reportForWallets(reported: NodeReport) {
 
 function forWallets(nodeStatus: NodeStatus) {
   return {
-    domain: domainOf(nodeStatus.constants.network),
-    types: STATUS.types,
+    domain: getDomain(nodeStatus.constants.network),
+    types: STATUS_STRUCT.types,
     primaryType: 'Status',
     message: {
       ...nodeStatus,
@@ -63,7 +63,7 @@ function forWallets(nodeStatus: NodeStatus) {
 
 describe('the types of STATUS', () => {
   it('contains the fields defined by the protocol, in order', () => {
-    const written = Object.entries(STATUS.types).map(
+    const written = Object.entries(STATUS_STRUCT.types).map(
       ([name, members]) => `${name}(${members.map((member) => `${member.type} ${member.name}`).join(',')})`,
     )
     assert.deepEqual(written, [
@@ -79,10 +79,10 @@ describe('statusData', () => {
   it('matches the EIP-712 hash computed by viem', () => {
     fc.assert(
       fc.property(anyStatus, (nodeStatus) => {
-        assert.equal(statusData(nodeStatus).digest, hashTypedData(forWallets(nodeStatus)))
+        assert.equal(getStatusDataToSign(nodeStatus).digest, hashTypedData(forWallets(nodeStatus)))
         assert.equal(
-          statusData(nodeStatus).digest,
-          hashTypedData(statusData(nodeStatus).typedData() as TypedDataDefinition),
+          getStatusDataToSign(nodeStatus).digest,
+          hashTypedData(getStatusDataToSign(nodeStatus).typedData() as TypedDataDefinition),
         )
       }),
     )
@@ -90,8 +90,8 @@ describe('statusData', () => {
 
   it('depends on the network', () => {
     const otherNetwork = status({ constants: constants({ network: 'another' }) })
-    assert.notEqual(statusData(otherNetwork).digest, statusData(status()).digest)
-    assert.equal(statusData(status()).digest, hashTypedData(forWallets(status())))
+    assert.notEqual(getStatusDataToSign(otherNetwork).digest, getStatusDataToSign(status()).digest)
+    assert.equal(getStatusDataToSign(status()).digest, hashTypedData(forWallets(status())))
   })
 })
 
@@ -100,7 +100,10 @@ describe('constantsDigest', () => {
     fc.assert(
       fc.property(anyConstants, (agreed) => {
         const data = constantsForWallets(agreed)
-        assert.equal(constantsDigest(agreed), hashStruct({ data, types: STATUS.types, primaryType: 'Constants' }))
+        assert.equal(
+          computeConstantsDigest(agreed),
+          hashStruct({ data, types: STATUS_STRUCT.types, primaryType: 'Constants' }),
+        )
       }),
     )
   })
@@ -118,7 +121,7 @@ describe('a signed status', () => {
           ...forWallets(nodeStatus),
           signature: toHex(signed.signature),
         })
-        assert.equal(recovered, checksumAddress(bob.address))
+        assert.equal(recovered, toChecksumAddress(bob.address))
       }),
       { numRuns: 20 },
     )

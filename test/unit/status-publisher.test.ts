@@ -45,7 +45,7 @@ function createPublisher({ random = 0.5, intervalMs = 15_000, wallMs = OBSERVED_
             sent.push({ atMs: clock.now().monoMs - startMs, status: StatusMessage.decode(data) })
             return work.peers < 0 ? Promise.reject(new Error('no')) : work.answer.then(() => work.peers)
           },
-          peers: () => Math.abs(work.peers),
+          countPeers: () => Math.abs(work.peers),
           onPeer(listener) {
             listeners.add(listener)
             return () => listeners.delete(listener)

@@ -8,7 +8,7 @@ import { NodeDirectory } from '../../src/p2p/notices/node-directory.ts'
 import type { Topic, ValidateMessage } from '../../src/core/gossip/topics.ts'
 import { type ValidationResult, accept, acceptFromAuthor, ignore } from '../../src/core/gossip/validation-result.ts'
 import { encodeStatusMessage } from '../../src/p2p/notices/status-message.ts'
-import { type NetworkConstants, fixedConstants } from '../../src/protocol/network.ts'
+import { type NetworkConstants, createFixedConstants } from '../../src/protocol/network.ts'
 import { createSignerSet } from '../../src/protocol/signer-set.ts'
 import type { NodeReport, NodeStatus } from '../../src/protocol/status.ts'
 import { createKeyedHashCurve } from '../helpers/keyed-hash-curve.ts'
@@ -22,7 +22,7 @@ import { OBSERVED_AT, type TestSigner, alice, bob, carol, dave, testSigner } fro
 function createReceiver(signers: readonly TestSigner[]) {
   const connected = new Set<string>()
   const isConnected = (peerId: string): boolean => connected.has(peerId)
-  const { scores, clock, counters, logger } = createTestScores({ signersOf: (id) => directory.signersOf(id) })
+  const { scores, clock, counters, logger } = createTestScores({ getPeerSigners: (id) => directory.getSigners(id) })
   const entries = signers.map(({ address }) => ({ address, fromRound: undefined, toRound: undefined }))
   const constants: NetworkConstants = { ...CONSTANTS, signers: createSignerSet(entries) }
   const directory = new NodeDirectory(
@@ -34,9 +34,9 @@ function createReceiver(signers: readonly TestSigner[]) {
     publish: () => assert.fail('a bootstrap node publishes nothing'),
     start: (next) => void (validate = next),
     stop: () => undefined,
-    peers: () => 0,
+    countPeers: () => 0,
     onPeer: () => () => undefined,
-    meshPeers: () => 0,
+    countMeshPeers: () => 0,
     reachesAllPeers: () => false,
   }
   const receiver = new StatusReceiver({
@@ -44,11 +44,11 @@ function createReceiver(signers: readonly TestSigner[]) {
     counters,
     logger,
     verifier: new SignatureVerifier({ curve: createKeyedHashCurve(), yieldToEventLoop: () => Promise.resolve() }),
-    constants: fixedConstants(constants),
+    constants: createFixedConstants(constants),
     directory,
   })
   new Inbox(
-    { scores, incompatiblePeers: { validated: () => undefined }, clock, counters, logger },
+    { scores, incompatiblePeers: { recordValidation: () => undefined }, clock, counters, logger },
     { topic, label: 'status', validator: receiver },
   ).start()
   const peerList = {
@@ -74,7 +74,7 @@ function createReceiver(signers: readonly TestSigner[]) {
     peerList,
     clock,
     logger: new RecordingLogger(),
-    constants: fixedConstants(constants),
+    constants: createFixedConstants(constants),
     isPrivate: false,
     versions: () => [],
   })
@@ -101,7 +101,7 @@ describe('a node without a signing key', () => {
     assert.equal((await receive(dave, 'relay', { peerId: 'ofDave' })).kind, 'ignore')
     assert.deepEqual(reported, [alice.address, bob.address])
     assert.deepEqual(
-      view.peers().peers.map(({ peerId, signer }) => [peerId, signer]),
+      view.getPeers().peers.map(({ peerId, signer }) => [peerId, signer]),
       [
         ['relay', null],
         ['ofBob', bob.address],
@@ -175,7 +175,7 @@ describe('a node without a signing key or signer set', () => {
     assert.equal((await receive(alice, 'ofAlice')).kind, 'ignore')
     const [node] = view.describe().nodes
     assert.deepEqual([node?.signer, node?.peerId, node?.listed], [alice.address, 'ofAlice', true])
-    assert.equal(view.peers().peers.find(({ peerId }) => peerId === 'ofAlice')?.signer, alice.address)
+    assert.equal(view.getPeers().peers.find(({ peerId }) => peerId === 'ofAlice')?.signer, alice.address)
   })
 
   it('has no constants, logs no differences and computes no clock offset', async () => {
@@ -212,17 +212,17 @@ describe('a node without a signing key or signer set', () => {
       await receive(testSigner(100 + key), `unknown${key}`)
       connected.delete(`unknown${key}`)
     }
-    assert.equal(directory.nodes().length, 256)
+    assert.equal(directory.getNodes().length, 256)
     await clock.advance(4_000)
     await receive(alice, 'ofAlice')
-    assert.ok(directory.nodes().some(({ signer }) => signer === alice.address))
-    assert.equal(directory.nodes().length, 256)
+    assert.ok(directory.getNodes().some(({ signer }) => signer === alice.address))
+    assert.equal(directory.getNodes().length, 256)
   })
 
   it('does not treat any peer as the peer of a signer', async () => {
     const { directory, receive } = createReceiver([])
     await receive(alice, 'ofAlice')
-    assert.equal(directory.signerOf('ofAlice'), undefined)
+    assert.equal(directory.findSigner('ofAlice'), undefined)
     assert.equal(directory.wasSignerPeer('ofAlice'), false)
   })
 })

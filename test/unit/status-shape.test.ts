@@ -1,16 +1,16 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { RejectCode } from '../../src/core/gossip/validation-result.ts'
-import { topicNames } from '../../src/core/gossip/topics.ts'
+import { getTopicNames } from '../../src/core/gossip/topics.ts'
 import { isErr } from '../../src/lib/result.ts'
 import {
-  STATUS_BYTES_LIMIT,
+  MAX_STATUS_BYTES,
   StatusMessage,
   type WireConstants,
   type WireReport,
   type WireStatus,
   encodeStatusMessage,
-  shapeStatus,
+  parseStatus,
 } from '../../src/p2p/notices/status-message.ts'
 import type { Address } from '../../src/protocol/address.ts'
 import { toHex } from '../../src/protocol/hex.ts'
@@ -30,7 +30,7 @@ const LONGEST_BYTES = 6_274
 const HASH = new Uint8Array(32).fill(7)
 
 function shapeOf(changes: Partial<WireStatus>) {
-  return shapeStatus({ ...valid, ...changes })
+  return parseStatus({ ...valid, ...changes })
 }
 
 function withByte(bytes: Uint8Array, index: number, value: number): Uint8Array {
@@ -42,7 +42,7 @@ describe('parseStatus: valid statuses', () => {
     fc.assert(
       fc.property(anyStatus, (nodeStatus) => {
         const message = encodeStatusMessage({ ...signed, status: nodeStatus })
-        const shaped = shapeStatus(StatusMessage.decode(message))
+        const shaped = parseStatus(StatusMessage.decode(message))
         assert.deepEqual(shaped, { status: nodeStatus, signature: signed.signature })
       }),
     )
@@ -79,8 +79,8 @@ describe('parseStatus: valid statuses', () => {
     })
     const message = encodeStatusMessage({ ...signed, status: longest })
     assert.equal(message.length, LONGEST_BYTES)
-    assert.ok(message.length <= STATUS_BYTES_LIMIT)
-    const shaped = shapeStatus(StatusMessage.decode(message))
+    assert.ok(message.length <= MAX_STATUS_BYTES)
+    const shaped = parseStatus(StatusMessage.decode(message))
     assert.deepEqual(shaped, { status: longest, signature: signed.signature })
   })
 })
@@ -221,7 +221,7 @@ describe('parseStatus: invalid statuses', () => {
       [{ report: { clockKnown: true, clockOffset: String(-(2n ** 63n)) } }, 'bad-clock-offset'],
     ] as const) {
       const wire = StatusMessage.decode(other.encode(other.fromObject({ ...fields, ...changes })).finish())
-      assert.deepEqual(shapeStatus(wire), { error: fault })
+      assert.deepEqual(parseStatus(wire), { error: fault })
       assert.deepEqual(StatusMessage.decode(StatusMessage.encode(wire)), wire)
     }
   })
@@ -258,6 +258,6 @@ describe('parseStatus: invalid statuses', () => {
 
 describe('the status topic', () => {
   it('is the price topic with the suffix /status', () => {
-    assert.equal(topicNames('test-network').status, '/gossip-price/1/test-network/status')
+    assert.equal(getTopicNames('test-network').status, '/gossip-price/1/test-network/status')
   })
 })

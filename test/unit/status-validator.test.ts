@@ -5,7 +5,7 @@ import { SignatureVerifier } from '../../src/core/gossip/signature-verifier.ts'
 import { StatusReceiver } from '../../src/p2p/notices/status-receiver.ts'
 import { encodeStatusMessage } from '../../src/p2p/notices/status-message.ts'
 import type { Address } from '../../src/protocol/address.ts'
-import { type Round, roundAt } from '../../src/protocol/statement.ts'
+import { type Round, getRoundAt } from '../../src/protocol/statement.ts'
 import type { NodeStatus } from '../../src/protocol/status.ts'
 import { SIGNER_PEER, UNLISTED_SIGNER, createTestInbox } from '../helpers/test-inbox.ts'
 import { UNRECOVERABLE } from '../helpers/keyed-hash-curve.ts'
@@ -22,7 +22,7 @@ describe('StatusReceiver', () => {
     const node = createTestNotices()
     const data = encodeStatusMessage(signStatus(alice, { peerId: 'newcomer' }))
     assert.deepEqual(await node.receiveStatus(data, 'newcomer'), { kind: 'accept', fromAuthor: true })
-    assert.equal(node.directory.signerOf('newcomer'), alice.address)
+    assert.equal(node.directory.findSigner('newcomer'), alice.address)
   })
 
   it('verifies the first status that an unknown peer sends about itself even if the shared time budget is used up', async () => {
@@ -86,7 +86,7 @@ describe('StatusReceiver', () => {
 
   it('accepts signers of the previous, current and next round because clocks differ', async () => {
     const { curve, clock, scores, counters, logger } = createTestInbox()
-    const now = roundAt(OBSERVED_AT, INTERVAL_MS)
+    const now = getRoundAt(OBSERVED_AT, INTERVAL_MS)
     const rounds = new Map([alice, bob, carol, dave].map(({ address }, index) => [address, now + index - 1]))
     const validator = new StatusReceiver({
       directory: new NodeDirectory({ clock }, { open: false }),
@@ -102,7 +102,7 @@ describe('StatusReceiver', () => {
     const kinds: string[] = []
     for (const signer of [alice, bob, carol, dave]) {
       const data = encodeStatusMessage(signStatus(signer, { peerId: signer.address }))
-      kinds.push((await validator.validate(data, scores.senderOf(SIGNER_PEER), clock.now())).kind)
+      kinds.push((await validator.validate(data, scores.createSender(SIGNER_PEER), clock.now())).kind)
     }
     assert.deepEqual(kinds, ['accept', 'accept', 'accept', 'ignore'])
   })
@@ -150,7 +150,7 @@ describe('StatusReceiver: clock samples', () => {
       node.clocks.map(({ signer }) => signer),
       [alice.address, bob.address],
     )
-    assert.deepEqual([node.logger.at('warn'), node.directory.nodes()], [[], []])
+    assert.deepEqual([node.logger.at('warn'), node.directory.getNodes()], [[], []])
   })
 
   it('verifies each stale status once, within the time budget of unknown peers', async () => {

@@ -1,13 +1,18 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { encodeAttestations } from '../../src/core/gossip/price-message.ts'
-import { REQUESTS_AT_FIRST } from '../../src/p2p/sync/history-session.ts'
+import { INITIAL_REQUEST_BURST } from '../../src/p2p/sync/history-session.ts'
 import type { HistoryProgress, HistorySync } from '../../src/p2p/sync/history-sync.ts'
 import { SyncError } from '../../src/p2p/sync/sync-error.ts'
-import { type SyncAnswer, type SyncQuestion, encodeAnswer, encodeQuestion } from '../../src/p2p/sync/sync-messages.ts'
+import {
+  type SyncResponse,
+  type SyncRequest,
+  encodeSyncResponse,
+  encodeSyncRequest,
+} from '../../src/p2p/sync/sync-messages.ts'
 import { type Hex, fromHex } from '../../src/protocol/hex.ts'
 import type { UtcDay } from '../../src/protocol/history.ts'
-import { type NetworkConstants, fixedConstants } from '../../src/protocol/network.ts'
+import { type NetworkConstants, createFixedConstants } from '../../src/protocol/network.ts'
 import { createSignerSet } from '../../src/protocol/signer-set.ts'
 import type { Attestation, StatementId } from '../../src/protocol/statement.ts'
 import { attestFake } from '../helpers/test-engine.ts'
@@ -225,8 +230,8 @@ describe('HistorySync', () => {
     await sync()
     const seconds = (here.clock.now().monoMs - beforeMs) / 1_000
     const count = here.streams.asked.length - 1
-    assert.ok(count > 2 * REQUESTS_AT_FIRST)
-    assert.ok(count <= REQUESTS_AT_FIRST + seconds * 12.5 + 1, `${count} in ${seconds} s`)
+    assert.ok(count > 2 * INITIAL_REQUEST_BURST)
+    assert.ok(count <= INITIAL_REQUEST_BURST + seconds * 12.5 + 1, `${count} in ${seconds} s`)
   })
 
   it('waits and retries when a peer is overloaded', async () => {
@@ -236,7 +241,7 @@ describe('HistorySync', () => {
     here.streams.connect('there', async (question) => {
       asked += 1
       const isBusy = asked > 2 && asked <= 5
-      return isBusy ? encodeAnswer({ kind: 'refused', code: 'flood' }, CONSTANTS) : there.respond(question)
+      return isBusy ? encodeSyncResponse({ kind: 'refused', code: 'flood' }, CONSTANTS) : there.respond(question)
     })
     const beforeMs = here.clock.now().monoMs
     assert.equal((await syncWith(here)).outcome, 'complete')
@@ -270,8 +275,8 @@ describe('HistorySync', () => {
       here,
     )
     const last = reports.at(-1)
-    assert.deepEqual([last?.rows, last?.part, last?.daysDone], [2 * ROUNDS_A_DAY, 1, last?.days])
-    const parts = reports.map(({ part }) => part)
+    assert.deepEqual([last?.rows, last?.fraction, last?.daysDone], [2 * ROUNDS_A_DAY, 1, last?.days])
+    const parts = reports.map(({ fraction: part }) => part)
     assert.deepEqual(
       parts,
       parts.toSorted((a, b) => a - b),
@@ -289,7 +294,7 @@ async function offered(attestation: Attestation, constants: Partial<NetworkConst
   const there = createTestSync()
   await write(there, attestation)
   here.streams.connect('there', (question) => there.respond(question))
-  const history = here.openHistory({ constants: fixedConstants({ ...CONSTANTS, ...constants }) })
+  const history = here.openHistory({ constants: createFixedConstants({ ...CONSTANTS, ...constants }) })
   const result = await syncWith(here, { history })
   return { here, result, codes: here.blamed.map(({ code }) => code) }
 }
@@ -311,7 +316,7 @@ describe('HistorySync: received statements', () => {
 
   it('removes signatures of signers that are not allowed', async () => {
     const { here } = await offered(signed(...ALLOWED.slice(0, 3), UNLISTED_SIGNER))
-    const [row] = await here.table.attestations([committed(10).id])
+    const [row] = await here.table.readAttestations([committed(10).id])
     assert.deepEqual(
       row && [...row.signatures.keys()],
       ALLOWED.slice(0, 3).map(({ address }) => address),
@@ -338,7 +343,7 @@ describe('HistorySync: received statements', () => {
 
 const hash = (byte: string): Hex => `0x${byte.repeat(32)}`
 
-const messages = (...attestations: readonly Attestation[]): SyncAnswer => ({
+const messages = (...attestations: readonly Attestation[]): SyncResponse => ({
   kind: 'statements',
   messages: encodeAttestations(attestations, CONSTANTS),
 })
@@ -348,7 +353,7 @@ const leaf = (id: StatementId) => ({ id, disputed: false })
 describe('HistorySync: a peer with invalid responses', () => {
   const row = committed(10)
   const day = Math.floor(row.statement.observedAt / 86_400_000) as UtcDay
-  const summary = (overrides: Partial<Extract<SyncAnswer, { kind: 'summary' }>> = {}): SyncAnswer => ({
+  const summary = (overrides: Partial<Extract<SyncResponse, { kind: 'summary' }>> = {}): SyncResponse => ({
     kind: 'summary',
     pending: hash('00'),
     shared: false,
@@ -357,7 +362,7 @@ describe('HistorySync: a peer with invalid responses', () => {
     root: hash('11'),
     ...overrides,
   })
-  const validAnswers: { readonly [Kind in SyncQuestion['kind']]: SyncAnswer } = {
+  const validAnswers: { readonly [Kind in SyncRequest['kind']]: SyncResponse } = {
     summary: summary(),
     pending: { kind: 'pending', entries: [], more: false },
     content: { kind: 'statements', messages: [] },
@@ -368,7 +373,7 @@ describe('HistorySync: a peer with invalid responses', () => {
 
   /** Syncs with a peer that sends the given invalid responses. */
   async function syncWithFaultyPeer(
-    faultyAnswers: Partial<{ readonly [Kind in SyncQuestion['kind']]: SyncAnswer | (() => SyncAnswer) }>,
+    faultyAnswers: Partial<{ readonly [Kind in SyncRequest['kind']]: SyncResponse | (() => SyncResponse) }>,
     prepare: (here: TestSync) => Promise<void> = async () => undefined,
   ) {
     const here = createTestSync()
@@ -439,7 +444,7 @@ describe('HistorySync: a peer with invalid responses', () => {
     for (const history of [{ range: { fromDay: day, untilMs }, root: hash('11') }]) {
       assert.deepEqual((await syncWithFaultyPeer({ summary: summary(history) })).codes, ['bad-range'])
     }
-    const outside: SyncAnswer = {
+    const outside: SyncResponse = {
       kind: 'days',
       days: [{ day: (day + 3) as UtcDay, hash: hash('22'), leaves: 1 }],
       more: false,
@@ -465,7 +470,7 @@ describe('HistorySync: a peer with invalid responses', () => {
 
   it('is penalized at the first page of statements that it lists but does not send', async () => {
     let next = 0
-    const leaves = (): SyncAnswer => ({
+    const leaves = (): SyncResponse => ({
       kind: 'leaves',
       leaves: Array.from({ length: 2_048 }, () => {
         return { id: `0x${String(next++).padStart(64, '0')}` as StatementId, disputed: false }
@@ -512,8 +517,8 @@ describe('SyncServer: history', () => {
     const there = createTestSync({ historyMs: 86_400_000 })
     await write(there, committed(0), committed(10), committed(5 * ROUNDS_A_DAY))
     const range = { fromDay: 0 as UtcDay, untilMs: Number.MAX_SAFE_INTEGER }
-    const answer = async (question: SyncQuestion): Promise<SyncAnswer | undefined> => {
-      const bytes = await there.respond(encodeQuestion(question, CONSTANTS))
+    const answer = async (question: SyncRequest): Promise<SyncResponse | undefined> => {
+      const bytes = await there.respond(encodeSyncRequest(question, CONSTANTS))
       return bytes && answerIn(bytes)
     }
     const days = await answer({ kind: 'days', range })
@@ -543,7 +548,7 @@ describe('SyncServer: history', () => {
     assert.equal((await sync()).outcome, 'not-served')
     assert.deepEqual(here.blamed, [])
     const range = { fromDay: 0 as UtcDay, untilMs: OBSERVED_AT }
-    const bytes = await there.respond(encodeQuestion({ kind: 'days', range }, CONSTANTS))
+    const bytes = await there.respond(encodeSyncRequest({ kind: 'days', range }, CONSTANTS))
     assert.deepEqual(bytes && answerIn(bytes), { kind: 'refused', code: 'unavailable' })
   })
 })

@@ -1,30 +1,30 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { unmeasured } from '../../src/lib/measurements.ts'
+import { noopMetrics } from '../../src/lib/measurements.ts'
 import { createSync } from '../../src/node/sync.ts'
 import { NodeDirectory } from '../../src/p2p/notices/node-directory.ts'
 import { IncompatiblePeers } from '../../src/core/gossip/incompatible-peers.ts'
 import { SignatureVerifier } from '../../src/core/gossip/signature-verifier.ts'
 import { CONNECT_JITTER_MS } from '../../src/p2p/sync/peer-sync.ts'
 import type { RequestHandler } from '../../src/p2p/sync/request-streams.ts'
-import { encodeQuestion } from '../../src/p2p/sync/sync-messages.ts'
+import { encodeSyncRequest } from '../../src/p2p/sync/sync-messages.ts'
 import type { UtcDay } from '../../src/protocol/history.ts'
-import { fixedConstants } from '../../src/protocol/network.ts'
+import { createFixedConstants } from '../../src/protocol/network.ts'
 import { createSignerSet } from '../../src/protocol/signer-set.ts'
 import { createKeyedHashCurve } from '../helpers/keyed-hash-curve.ts'
 import { CONSTANTS, answerIn, createTestSync } from '../helpers/test-sync.ts'
 
-const DAYS = encodeQuestion({ kind: 'days', range: { fromDay: 0 as UtcDay, untilMs: 1 } }, CONSTANTS)
+const DAYS = encodeSyncRequest({ kind: 'days', range: { fromDay: 0 as UtcDay, untilMs: 1 } }, CONSTANTS)
 
 /** Creates a node with one peer and returns how it responds to a history request and whether it sends one. */
 async function nodeOf({ open, historyMs }: { readonly open: boolean; readonly historyMs: number }) {
   const { engine, clock, counters, logger, scores, inbox, streams, table } = createTestSync()
   const constants = open ? { ...CONSTANTS, signers: createSignerSet([]) } : CONSTANTS
   const serving: RequestHandler[] = []
-  const components = { ...unmeasured, clock, random: () => 0, counters, logger, onFatal: assert.fail }
+  const components = { ...noopMetrics, clock, random: () => 0, counters, logger, onFatal: assert.fail }
   const verifier = new SignatureVerifier({ curve: createKeyedHashCurve(), yieldToEventLoop: () => Promise.resolve() })
   const syncer = createSync(
-    { ...components, verifier, constants: fixedConstants(constants) },
+    { ...components, verifier, constants: createFixedConstants(constants) },
     {
       writer: table,
       table: { name: 'a database', history: table },

@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import {
-  PENDING_PAGES_LIMIT,
+  MAX_PENDING_PAGES,
   type PendingStatements,
-  pendingDigest,
-  pendingEntries,
+  computePendingDigest,
+  getPendingEntries,
   syncPending,
 } from '../../src/p2p/sync/pending-sync.ts'
-import { PENDING_LIMIT, type PendingEntry } from '../../src/p2p/sync/sync-messages.ts'
+import { MAX_PENDING_PER_PAGE, type PendingEntry } from '../../src/p2p/sync/sync-messages.ts'
 import type { Attestation, StatementId } from '../../src/protocol/statement.ts'
 import { attestFake } from '../helpers/test-engine.ts'
 import { ALLOWED, UNLISTED_SIGNER, message } from '../helpers/test-inbox.ts'
@@ -26,7 +26,7 @@ function hold({ engine, clock }: TestSync, ...attestations: readonly Attestation
 }
 
 function digestOf({ engine, clock }: TestSync): string {
-  return pendingDigest(pendingEntries(engine.pool, clock.now()))
+  return computePendingDigest(getPendingEntries(engine.pool, clock.now()))
 }
 
 /** Two nodes, one of which syncs with the other. */
@@ -116,7 +116,7 @@ describe('syncPending', () => {
     const { here, there, sync } = twoNodes()
     hold(there, by(UNLISTED_SIGNER))
     await sync()
-    assert.equal(here.engine.pool.get(by(UNLISTED_SIGNER).id)?.attestation(), undefined)
+    assert.equal(here.engine.pool.get(by(UNLISTED_SIGNER).id)?.toAttestation(), undefined)
     const label = { topic: 'prices', verdict: 'ignore', code: 'signer-not-allowed' }
     assert.equal(here.counters.count('gp_messages_received_total', label), 1)
   })
@@ -134,18 +134,18 @@ describe('syncPending', () => {
   it('requests the next page', async () => {
     const here = createTestSync()
     const { streams } = here
-    const entries = Array.from({ length: PENDING_LIMIT + 3 }, (_, index): PendingEntry => {
+    const entries = Array.from({ length: MAX_PENDING_PER_PAGE + 3 }, (_, index): PendingEntry => {
       return { id: `0x${String(index).padStart(64, '0')}` as StatementId, signers: [] }
     })
     streams.connectLiar('there', (question) => {
       assert.equal(question.kind, 'pending')
       const { after } = question
       const left = entries.filter(({ id }) => after === undefined || id > after)
-      return { kind: 'pending', entries: left.slice(0, PENDING_LIMIT), more: left.length > PENDING_LIMIT }
+      return { kind: 'pending', entries: left.slice(0, MAX_PENDING_PER_PAGE), more: left.length > MAX_PENDING_PER_PAGE }
     })
     const pending: PendingStatements = {
-      pending: () => [],
-      get: () => ({ phase: 'committed', signatures: new Map(), attestation: () => assert.fail() }),
+      getPending: () => [],
+      get: () => ({ phase: 'committed', signatures: new Map(), toAttestation: () => assert.fail() }),
     }
     await advanceUntilSettled(syncPending({ ...here.pending, pending }, here.peer('there')), here)
     assert.deepEqual(streams.kinds, ['pending', 'pending'])
@@ -201,7 +201,7 @@ describe('syncPending: a peer with invalid responses', () => {
         more: true,
       }
     })
-    assert.equal(here.streams.kinds.filter((kind) => kind === 'pending').length, PENDING_PAGES_LIMIT)
+    assert.equal(here.streams.kinds.filter((kind) => kind === 'pending').length, MAX_PENDING_PAGES)
   })
 
   it('is penalized by the inbox for malformed statements', async () => {

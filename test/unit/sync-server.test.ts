@@ -3,11 +3,11 @@ import { describe, it } from 'node:test'
 import {
   BYTES_PER_REQUEST,
   DATABASE_TIMEOUT_MS,
-  HISTORY_REQUESTS_AT_ONCE,
-  REQUESTS_OF_UNKNOWN_PEERS,
-  REQUESTS_PER_PEER,
+  MAX_CONCURRENT_HISTORY_QUERIES,
+  UNKNOWN_PEERS_REQUEST_RATE,
+  PEER_REQUEST_RATE,
 } from '../../src/p2p/sync/server.ts'
-import { type SyncAnswer, type SyncQuestion, encodeQuestion } from '../../src/p2p/sync/sync-messages.ts'
+import { type SyncResponse, type SyncRequest, encodeSyncRequest } from '../../src/p2p/sync/sync-messages.ts'
 import type { Hex } from '../../src/protocol/hex.ts'
 import type { UtcDay } from '../../src/protocol/history.ts'
 import type { StatementId } from '../../src/protocol/statement.ts'
@@ -17,16 +17,16 @@ import { statement } from '../helpers/statements.ts'
 import { CONSTANTS, type TestSync, answerIn, createTestSync } from '../helpers/test-sync.ts'
 
 const [ONE] = ALLOWED as [(typeof ALLOWED)[number]]
-const PENDING: SyncQuestion = { kind: 'pending', after: undefined }
+const PENDING: SyncRequest = { kind: 'pending', after: undefined }
 const RANGE = { fromDay: 1 as UtcDay, untilMs: statement().observedAt + 172_800_000 }
-const DAYS: SyncQuestion = { kind: 'days', range: RANGE }
+const DAYS: SyncRequest = { kind: 'days', range: RANGE }
 
 async function ask(
   node: Pick<TestSync, 'respond'>,
-  question: SyncQuestion = PENDING,
+  question: SyncRequest = PENDING,
   { peerId = 'peer', network = CONSTANTS.network } = {},
-): Promise<SyncAnswer | undefined> {
-  const bytes = await node.respond(encodeQuestion(question, { network }), peerId)
+): Promise<SyncResponse | undefined> {
+  const bytes = await node.respond(encodeSyncRequest(question, { network }), peerId)
   return bytes && answerIn(bytes)
 }
 
@@ -50,7 +50,7 @@ describe('SyncServer', () => {
     const content = await ask(node, { kind: 'content', ids: [attestation.id, attestation.id] })
     assert.ok(content?.kind === 'statements')
     for (const message of content.messages) await other.inbox.receive(message)
-    assert.deepEqual(other.engine.pool.get(attestation.id)?.attestation(), attestation)
+    assert.deepEqual(other.engine.pool.get(attestation.id)?.toAttestation(), attestation)
   })
 
   it('returns nothing for unknown statement IDs', async () => {
@@ -80,13 +80,13 @@ describe('SyncServer', () => {
 
   it('refuses other versions, other networks and unknown requests without banning the peer', async () => {
     const node = createTestSync()
-    const refusal = async (bytes: Uint8Array): Promise<SyncAnswer | undefined> => {
+    const refusal = async (bytes: Uint8Array): Promise<SyncResponse | undefined> => {
       const answer = await node.respond(bytes)
       return answer && answerIn(answer)
     }
     assert.deepEqual(await refusal(Uint8Array.of(8, 2)), { kind: 'refused', code: 'version' })
     assert.equal(await codeOf(ask(node, PENDING, { network: 'another' })), 'wrong-network')
-    const unknown = Buffer.concat([encodeQuestion(PENDING, CONSTANTS).subarray(0, -2), Uint8Array.of(0x7a, 0)])
+    const unknown = Buffer.concat([encodeSyncRequest(PENDING, CONSTANTS).subarray(0, -2), Uint8Array.of(0x7a, 0)])
     assert.deepEqual(await refusal(unknown), { kind: 'refused', code: 'unknown-question' })
     for (let time = 0; time < 50; time++) await refusal(Uint8Array.of(8, 2))
     assert.equal(node.scores.isBanned('peer'), false)
@@ -115,10 +115,10 @@ const signerPeer = (node: TestSync, ...peers: readonly string[]): TestSync => {
 describe('SyncServer: rate limits', () => {
   it('refuses requests beyond the limit of a peer until the limit refills', async () => {
     const node = signerPeer(createTestSync(), 'peer')
-    for (let time = 0; time < REQUESTS_PER_PEER.capacity; time++) assert.equal(await codeOf(ask(node)), 'answered')
+    for (let time = 0; time < PEER_REQUEST_RATE.capacity; time++) assert.equal(await codeOf(ask(node)), 'answered')
     assert.equal(await codeOf(ask(node)), 'flood')
     await node.clock.advance(1_000)
-    for (let time = 0; time < REQUESTS_PER_PEER.refillPerSecond; time++) {
+    for (let time = 0; time < PEER_REQUEST_RATE.refillPerSecond; time++) {
       assert.equal(await codeOf(ask(node)), 'answered')
     }
     assert.equal(await codeOf(ask(node)), 'flood')
@@ -136,15 +136,15 @@ describe('SyncServer: rate limits', () => {
     })
     const history = Object.assign(createTestSync().table, { leaves: async () => leaves })
     const node = signerPeer(createTestSync({ serving: { history } }), 'peer')
-    const question: SyncQuestion = { kind: 'leaves', range: RANGE, day: RANGE.fromDay, after: undefined }
-    const bytes = (await node.respond(encodeQuestion(question, CONSTANTS)))?.length ?? assert.fail('an answer')
+    const question: SyncRequest = { kind: 'leaves', range: RANGE, day: RANGE.fromDay, after: undefined }
+    const bytes = (await node.respond(encodeSyncRequest(question, CONSTANTS)))?.length ?? assert.fail('an answer')
     const cost = bytes / BYTES_PER_REQUEST
-    const answers = 1 + Math.floor((REQUESTS_PER_PEER.capacity - 1) / cost)
-    assert.ok(answers < REQUESTS_PER_PEER.capacity)
-    for (let time = 1; time < answers - 1; time++) await node.respond(encodeQuestion(question, CONSTANTS))
+    const answers = 1 + Math.floor((PEER_REQUEST_RATE.capacity - 1) / cost)
+    assert.ok(answers < PEER_REQUEST_RATE.capacity)
+    for (let time = 1; time < answers - 1; time++) await node.respond(encodeSyncRequest(question, CONSTANTS))
     assert.equal(await codeOf(ask(node, question)), 'answered')
     assert.equal(await codeOf(ask(node, question)), 'flood')
-    await node.clock.advance((1_000 * (cost + 1)) / REQUESTS_PER_PEER.refillPerSecond)
+    await node.clock.advance((1_000 * (cost + 1)) / PEER_REQUEST_RATE.refillPerSecond)
     assert.equal(await codeOf(ask(node, question)), 'answered')
   })
 
@@ -153,14 +153,14 @@ describe('SyncServer: rate limits', () => {
     const { scores, counters } = node
     let asked = 0
     for (; !scores.isBanned('peer') && asked < 1_000; asked++) await ask(node)
-    assert.equal(asked, REQUESTS_PER_PEER.capacity + 128 + 1)
+    assert.equal(asked, PEER_REQUEST_RATE.capacity + 128 + 1)
     assert.equal(counters.count('gp_peers_expelled_total', { reason: 'flood' }), 1)
     assert.equal(await codeOf(ask(node)), 'none')
   })
 
   it('applies one shared limit to unknown peers, without banning them or affecting signer peers', async () => {
     const node = signerPeer(createTestSync(), 'known')
-    for (let time = 0; time < REQUESTS_OF_UNKNOWN_PEERS.capacity; time++) {
+    for (let time = 0; time < UNKNOWN_PEERS_REQUEST_RATE.capacity; time++) {
       assert.equal(await codeOf(ask(node, PENDING, { peerId: `unknown ${time}` })), 'answered')
     }
     for (let time = 0; time < 100; time++) {
@@ -190,7 +190,7 @@ describe('SyncServer: rate limits', () => {
     const waiting = Promise.withResolvers<readonly []>()
     const history = Object.assign(createTestSync().table, { days: () => waiting.promise })
     const node = createTestSync({ serving: { history } })
-    const answers = Array.from({ length: HISTORY_REQUESTS_AT_ONCE + 1 }, () => codeOf(ask(node, DAYS)))
+    const answers = Array.from({ length: MAX_CONCURRENT_HISTORY_QUERIES + 1 }, () => codeOf(ask(node, DAYS)))
     assert.equal(await answers.at(-1), 'overload')
     assert.equal(await codeOf(ask(node)), 'answered')
     waiting.resolve([])

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { type TestContext, describe, it } from 'node:test'
 import { TableUnavailableError } from '../../src/core/consensus/price-rows.ts'
-import type { FalseRow } from '../../src/verify/validate-row.ts'
+import type { InvalidRow } from '../../src/verify/validate-row.ts'
 import type { RawRow } from '../../src/verify/rows.ts'
 import { TableAudit, type TableAuditOptions } from '../../src/verify/table-audit.ts'
 import { createKeyedHashCurve } from '../helpers/keyed-hash-curve.ts'
@@ -29,7 +29,7 @@ function falseRow(changes: Partial<RawRow> = {}): RawRow {
 
 function auditOf(t: TestContext, source: RowsInMemory, options: TableAuditOptions = {}, isBusy = () => false) {
   const clock = new ManualClock()
-  const found: FalseRow[] = []
+  const found: InvalidRow[] = []
   const logger = new RecordingLogger()
   const audit = new TableAudit(
     {
@@ -38,7 +38,7 @@ function auditOf(t: TestContext, source: RowsInMemory, options: TableAuditOption
       logger,
       curve,
       source,
-      onFalse: (each) => found.push(each),
+      onInvalidRow: (each) => found.push(each),
       isBusy,
     },
     options,
@@ -63,9 +63,12 @@ describe('TableAudit', () => {
     const { audit, clock } = auditOf(t, source, { rowsPerSecond: 10 })
     audit.start()
     await clock.advance(10_000)
-    assert.ok(audit.validated >= 96 && audit.validated <= 108, `${audit.validated} rows in 10 s`)
+    assert.ok(
+      audit.validatedRowCount >= 96 && audit.validatedRowCount <= 108,
+      `${audit.validatedRowCount} rows in 10 s`,
+    )
     await clock.advance(11_000)
-    assert.equal(audit.validated, 200)
+    assert.equal(audit.validatedRowCount, 200)
     const reads = source.asked.filter((what) => what.startsWith('read'))
     assert.equal(reads.length, 1)
   })
@@ -75,10 +78,10 @@ describe('TableAudit', () => {
     const { audit, clock } = auditOf(t, rowsInBlocks(20, 10), {}, () => isBusy)
     audit.start()
     await clock.advance(9_000)
-    assert.equal(audit.validated, 20)
+    assert.equal(audit.validatedRowCount, 20)
     isBusy = false
     await clock.advance(4_000)
-    assert.equal(audit.validated, 200)
+    assert.equal(audit.validatedRowCount, 200)
   })
 
   it('reports each invalid row once, newest first', async (t) => {
@@ -86,7 +89,7 @@ describe('TableAudit', () => {
     const [oldest] = source.add(falseRow(), trueRow())
     for (let block = 0; block < 40; block++) source.add(trueRow())
     const [older, newest] = source.add(falseRow(), falseRow(), trueRow())
-    const { audit, clock, found, logger } = auditOf(t, source, { passEveryMs: HOUR_MS })
+    const { audit, clock, found, logger } = auditOf(t, source, { passIntervalMs: HOUR_MS })
     audit.start()
     await clock.advance(3 * HOUR_MS)
     assert.equal(logger.at('error').length, 3)
@@ -95,34 +98,37 @@ describe('TableAudit', () => {
       found.map(({ row }) => row.place),
       [newest?.place, older?.place, oldest?.place],
     )
-    assert.equal(audit.validated, 45)
+    assert.equal(audit.validatedRowCount, 45)
   })
 
   it('validates a large table within 16 hours', async (t) => {
     const { audit, clock } = auditOf(t, rowsInBlocks(40, 2), { rowsPerSecond: 1 / 3_600 })
     audit.start()
     await clock.advance(8 * HOUR_MS)
-    assert.ok(audit.validated >= 36 && audit.validated <= 44, `${audit.validated} rows in half of the time`)
+    assert.ok(
+      audit.validatedRowCount >= 36 && audit.validatedRowCount <= 44,
+      `${audit.validatedRowCount} rows in half of the time`,
+    )
     await clock.advance(8 * HOUR_MS + MINUTE_MS)
-    assert.equal(audit.validated, 80)
+    assert.equal(audit.validatedRowCount, 80)
   })
 
   it('validates only changed rows in later passes, but all rows if the server or table has changed', async (t) => {
     const source = rowsInBlocks(3, 10)
     const [row] = source.add(trueRow())
-    const { audit, clock, found } = auditOf(t, source, { passEveryMs: HOUR_MS })
+    const { audit, clock, found } = auditOf(t, source, { passIntervalMs: HOUR_MS })
     audit.start()
     await clock.advance(MINUTE_MS)
-    assert.equal(audit.validated, 31)
+    assert.equal(audit.validatedRowCount, 31)
     // As for a row that is far from the end of the table.
-    const changes = source.changes.bind(source)
-    source.changes = async (query) => ({ ...(await changes(query)), rows: [] })
+    const changes = source.findChanges.bind(source)
+    source.findChanges = async (query) => ({ ...(await changes(query)), rows: [] })
     source.change(row ?? assert.fail(), { price: '2.000000000000000000' })
     await clock.advance(HOUR_MS)
-    assert.deepEqual([found.length, audit.validated], [1, 32])
+    assert.deepEqual([found.length, audit.validatedRowCount], [1, 32])
     source.origin = 'another'
     await clock.advance(2 * MINUTE_MS)
-    assert.deepEqual([found.length, audit.validated], [1, 32 + 31])
+    assert.deepEqual([found.length, audit.validatedRowCount], [1, 32 + 31])
   })
 
   it('finds added and changed rows within about a minute, even during a pass through a large table', async (t) => {
@@ -139,7 +145,7 @@ describe('TableAudit', () => {
     source.change(row ?? assert.fail(), { price: '2.000000000000000000' })
     await clock.advance(MINUTE_MS + 20_000)
     assert.deepEqual(places(), ['(1,1)', '(300,1)', '(299,2)'])
-    assert.ok(audit.validated < 200)
+    assert.ok(audit.validatedRowCount < 200)
     await clock.advance(2 * MINUTE_MS)
     assert.deepEqual(places().slice(3), ['(0,1)'])
     source.fill(falseRow({ place: '(300,2)' }))
@@ -167,7 +173,7 @@ describe('TableAudit', () => {
     source.add(trueRow(), trueRow())
     await clock.advance(MINUTE_MS)
     assert.deepEqual(source.asked, ['changes'])
-    assert.equal(audit.validated, 22)
+    assert.equal(audit.validatedRowCount, 22)
     await clock.advance(10 * MINUTE_MS)
     assert.deepEqual(
       source.asked.filter((what) => what !== 'changes'),
@@ -178,7 +184,7 @@ describe('TableAudit', () => {
   it('finds invalid equivocations and conflicting rows in each pass', async (t) => {
     const source = new RowsInMemory()
     source.add(trueRow())
-    const { audit, clock, codes } = auditOf(t, source, { passEveryMs: HOUR_MS })
+    const { audit, clock, codes } = auditOf(t, source, { passIntervalMs: HOUR_MS })
     audit.start()
     await clock.advance(MINUTE_MS)
     assert.deepEqual(codes(), [])
@@ -206,11 +212,11 @@ describe('TableAudit', () => {
     await clock.advance(20_000)
     source.away = true
     await clock.advance(HOUR_MS)
-    const validated = audit.validated
+    const validated = audit.validatedRowCount
     assert.equal(validated, 32)
     source.away = false
     await clock.advance(2 * MINUTE_MS)
-    assert.equal(audit.validated, 64)
+    assert.equal(audit.validatedRowCount, 64)
     assert.deepEqual(found, [])
     assert.deepEqual(
       source.asked.filter((what) => what.startsWith('read')),

@@ -3,7 +3,7 @@ import { truncate, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import { describe, it } from 'node:test'
-import { TextError, decodeText } from '../../src/lib/decode-text.ts'
+import { TextFileError, decodeText } from '../../src/lib/decode-text.ts'
 import { readTextFile, readTextStream } from '../../src/lib/files.ts'
 import { temporaryDirectory } from '../helpers/temporary-directory.ts'
 
@@ -16,7 +16,7 @@ function reasonOf(bytes: Uint8Array): string {
   try {
     decodeText(bytes, 'list.txt')
   } catch (error) {
-    assert.ok(error instanceof TextError)
+    assert.ok(error instanceof TextFileError)
     assert.match(error.message, /^list\.txt /)
     return error.reason
   }

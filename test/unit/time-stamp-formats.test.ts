@@ -4,8 +4,8 @@ import { type TestContext, describe, it } from 'node:test'
 import { encodeUtf8 } from '../../src/lib/text.ts'
 import { type Asn1Element, parseElement, readChildren } from '../../src/protocol/stamps/asn1.ts'
 import { UnsupportedAlgorithmError } from '../../src/protocol/stamps/stamp-errors.ts'
-import { readTimeStamp } from '../../src/protocol/stamps/time-stamp.ts'
-import { isDamaged } from '../../src/protocol/stamps/verify-stamps.ts'
+import { verifyTimestampResponse } from '../../src/protocol/stamps/time-stamp.ts'
+import { isCorruptTimestamp } from '../../src/protocol/stamps/verify-stamps.ts'
 import {
   CA_EXTENSIONS,
   type CertificateOptions,
@@ -31,7 +31,8 @@ async function createAuthority(
   const root = pki.issue({ subject: '/CN=Root', extensions: CA_EXTENSIONS, ...rootOptions })
   const signer = pki.issue({ ...SIGNER, issuer: root, ...signerOptions })
   const stamp = (options?: Parameters<typeof pki.stamp>[2]) => pki.stamp(DATA, signer, options)
-  const verify = (response: Uint8Array) => readTimeStamp(response, DATA, { subtle: crypto.subtle, roots: [root.der] })
+  const verify = (response: Uint8Array) =>
+    verifyTimestampResponse(response, DATA, { subtle: crypto.subtle, roots: [root.der] })
   return { pki, root, signer, stamp, verify }
 }
 
@@ -52,7 +53,7 @@ async function assertUnsupported(result: Promise<unknown>, algorithm: string): P
   await assert.rejects(result, (error) => {
     assert.ok(error instanceof UnsupportedAlgorithmError, String(error))
     assert.equal(error.message, `it uses an unsupported algorithm: ${algorithm}`)
-    assert.equal(isDamaged(error), false)
+    assert.equal(isCorruptTimestamp(error), false)
     return true
   })
 }

@@ -4,7 +4,7 @@ import { describe, it } from 'node:test'
 import { InvalidDataError } from '../../src/lib/errors.ts'
 import { encodeUtf8 } from '../../src/lib/text.ts'
 import { toHex } from '../../src/protocol/hex.ts'
-import { readTimeStamp, timeStampRequest } from '../../src/protocol/stamps/time-stamp.ts'
+import { verifyTimestampResponse, encodeTimestampRequest } from '../../src/protocol/stamps/time-stamp.ts'
 import { type TimeStampAuthority, WITHOUT_OPENSSL, createAuthority } from '../helpers/time-stamp-authority.ts'
 
 const { subtle } = globalThis.crypto
@@ -17,7 +17,7 @@ describe('a timestamp', { skip: WITHOUT_OPENSSL }, () => {
       const authority = await createAuthority(t, { ...(curve && { curve }) })
       const beforeMs = Date.now() - 1_000
       const options = { subtle, roots: [authority.root], nonce: NONCE } as const
-      const { timeMs, authority: name } = await readTimeStamp(stamp(authority), DATA, options)
+      const { timeMs, authority: name } = await verifyTimestampResponse(stamp(authority), DATA, options)
       assert.equal(name, 'Local Trust GmbH')
       assert.ok(timeMs >= beforeMs && timeMs <= Date.now())
     })
@@ -26,8 +26,11 @@ describe('a timestamp', { skip: WITHOUT_OPENSSL }, () => {
   it('is rejected for other data, and for another request', async (t) => {
     const authority = await createAuthority(t, { curve: 'P-256' })
     const [answer, options] = [stamp(authority), { subtle, roots: [authority.root] }]
-    await assert.rejects(readTimeStamp(answer, encodeUtf8('another record'), options), /different data/)
-    await assert.rejects(readTimeStamp(answer, DATA, { ...options, nonce: '0x0123456789abcdee' }), /another request/)
+    await assert.rejects(verifyTimestampResponse(answer, encodeUtf8('another record'), options), /different data/)
+    await assert.rejects(
+      verifyTimestampResponse(answer, DATA, { ...options, nonce: '0x0123456789abcdee' }),
+      /another request/,
+    )
   })
 
   it('is rejected if its authority is unknown, even if it has the name of a known one', async (t) => {
@@ -36,30 +39,39 @@ describe('a timestamp', { skip: WITHOUT_OPENSSL }, () => {
       await createAuthority(t, { curve: 'P-256' }),
     ]
     for (const roots of [[], [other.root]]) {
-      await assert.rejects(readTimeStamp(stamp(authority), DATA, { subtle, roots }), /is not a trusted authority/)
+      await assert.rejects(
+        verifyTimestampResponse(stamp(authority), DATA, { subtle, roots }),
+        /is not a trusted authority/,
+      )
     }
   })
 
   it('is rejected if its certificate had expired', async (t) => {
     const authority = await createAuthority(t, { curve: 'P-256', days: -1 })
-    await assert.rejects(readTimeStamp(stamp(authority), DATA, { subtle, roots: [authority.root] }), /expired/)
+    await assert.rejects(
+      verifyTimestampResponse(stamp(authority), DATA, { subtle, roots: [authority.root] }),
+      /expired/,
+    )
   })
 
   it('is rejected if its authority may only certify websites', async (t) => {
     const authority = await createAuthority(t, { curve: 'P-256', isForWebsites: true })
     const options = { subtle, roots: [authority.root] }
-    await assert.rejects(readTimeStamp(stamp(authority), DATA, options), /may not certify timestamp authorities/)
+    await assert.rejects(
+      verifyTimestampResponse(stamp(authority), DATA, options),
+      /may not certify timestamp authorities/,
+    )
   })
 
   it('is rejected after any significant byte is changed', async (t) => {
     const authority = await createAuthority(t, { curve: 'P-256' })
     const [answer, roots] = [stamp(authority), [authority.root]]
-    const expected = await readTimeStamp(answer, DATA, { subtle, roots })
+    const expected = await verifyTimestampResponse(answer, DATA, { subtle, roots })
     let refused = 0
     for (let index = 0; index < answer.length; index += 7) {
       const changed = answer.slice()
       changed[index] = (changed[index] ?? 0) ^ 1
-      const found = await readTimeStamp(changed, DATA, { subtle, roots }).catch((error: unknown) => {
+      const found = await verifyTimestampResponse(changed, DATA, { subtle, roots }).catch((error: unknown) => {
         assert.ok(error instanceof InvalidDataError, String(error))
         refused++
       })
@@ -71,5 +83,5 @@ describe('a timestamp', { skip: WITHOUT_OPENSSL }, () => {
 })
 
 function stamp(authority: TimeStampAuthority): Uint8Array {
-  return authority.stamp(timeStampRequest(toHex(createHash('sha256').update(DATA).digest()), NONCE))
+  return authority.stamp(encodeTimestampRequest(toHex(createHash('sha256').update(DATA).digest()), NONCE))
 }

@@ -4,10 +4,10 @@ import { inspect } from 'node:util'
 import { type ConstantsFlags, changeConstants } from '../../src/cli/network-change.ts'
 import { requireConfig } from '../../src/config/config.ts'
 import { ConfigError } from '../../src/config/problem.ts'
-import { configLines } from '../../src/cli/config.ts'
+import { formatConfig } from '../../src/cli/config.ts'
 import type { Environment } from '../../src/config/variables.ts'
 import type { Membership } from '../../src/members/membership.ts'
-import { warningsOf } from '../../src/members/network-text.ts'
+import { getChangeWarnings } from '../../src/members/network-text.ts'
 import type { NetworkChange } from '../../src/protocol/members/network-version.ts'
 import { alice } from '../helpers/statements.ts'
 
@@ -39,7 +39,7 @@ describe('the variables for uniswap-v3', () => {
     const config = requireConfig(UNISWAP)
     assert.equal(config.rpc?.reveal(), GP_RPC)
     assert.equal(config.constants.maxDeviation, requireConfig({}).constants.maxDeviation)
-    assert.doesNotMatch(inspect(config, { depth: 9 }) + configLines(UNISWAP).join('\n'), /secret-/)
+    assert.doesNotMatch(inspect(config, { depth: 9 }) + formatConfig(UNISWAP).join('\n'), /secret-/)
   })
 
   it('do not require GP_RPC on a bootstrap node, or with GP_PRICEURL as in earlier releases', () => {
@@ -61,11 +61,11 @@ describe('network change', () => {
   it('defaults to a deviation of 0 for uniswap-v3, and back to 1% for an exchange, unless one is specified', () => {
     const chain = change(exchange, { source: 'uniswap-v3', ...PAIRS })
     assert.equal(chain.deviation, 0)
-    assert.match(warningsOf(chain, exchange).join(), /update its node and set GP_RPC first/)
+    assert.match(getChangeWarnings(chain, exchange).join(), /update its node and set GP_RPC first/)
     assert.equal(change(chain, { source: 'kraken' }).deviation, 1e7)
     const named = change(exchange, { source: 'uniswap-v3', maxDeviation: '0.5', ...PAIRS })
     assert.equal(change(named, { quietPeriod: '5' }).deviation, 5e6)
-    assert.match(warningsOf(named).join(), /with a deviation of 0, no signer can shift it/)
+    assert.match(getChangeWarnings(named).join(), /with a deviation of 0, no signer can shift it/)
   })
 
   it('rejects other pairs and short rounds', () => {

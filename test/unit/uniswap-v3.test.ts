@@ -3,13 +3,13 @@ import { describe, it } from 'node:test'
 import { ChainError } from '../../src/chain/chain-client.ts'
 import { SLOT0_CALL, encodeObservations } from '../../src/chain/pool-abi.ts'
 import { PoolReader } from '../../src/chain/pool-reader.ts'
-import { priceAtTick } from '../../src/protocol/uniswap-v3.ts'
+import { computePriceAtTick } from '../../src/protocol/uniswap-v3.ts'
 import { DAY_MS } from '../../src/lib/moment.ts'
 import { exactPrice } from '../helpers/uniswap-chain.ts'
 
 it('computes the same price at a tick as exact rational arithmetic', () => {
   for (const tick of [-138_000, -12_345, -8, -7, -1, 0, 1, 2, 99, 60_001, 196_256, 230_270]) {
-    assert.equal(priceAtTick(tick), exactPrice(tick), `${tick}`)
+    assert.equal(computePriceAtTick(tick), exactPrice(tick), `${tick}`)
   }
 })
 
@@ -43,9 +43,9 @@ describe('requests for past prices', () => {
       if (oldest > Number(blocks[number]) - Number(blocks[number - 722])) throw new ChainError('reverted: OLD')
       return `0x${'0'.repeat(128 * words.length)}`
     }
-    const reader = new PoolReader({ host: 'model', call, number: call as () => Promise<bigint> })
+    const reader = new PoolReader({ host: 'model', call, callForNumber: call as () => Promise<bigint> })
     let found = 0
-    for await (const some of reader.prices(starts.toReversed(), await reader.newestBlock())) {
+    for await (const some of reader.computePrices(starts.toReversed(), await reader.getNewestBlock())) {
       found += some.filter(({ price }) => price !== undefined).length
     }
     assert.equal(found, starts.length)

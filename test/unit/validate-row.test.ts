@@ -6,8 +6,8 @@ import { InvalidDataError } from '../../src/lib/errors.ts'
 import { fromHex, toHex } from '../../src/protocol/hex.ts'
 import { nobleSecp256k1 } from '../../src/protocol/noble-secp256k1.ts'
 import type { RawRow } from '../../src/verify/rows.ts'
-import { type RowFaultCode, attestationOfRow, validateRow } from '../../src/verify/validate-row.ts'
-import { expectedOf } from '../../src/verify/validation-data.ts'
+import { type RowProblemCode, rowToAttestation, findRowProblems } from '../../src/verify/validate-row.ts'
+import { createPriceRulesLookup } from '../../src/verify/validation-data.ts'
 import { attestFast, codesOf, rawRow } from '../helpers/raw-rows.ts'
 import {
   INTERVAL_MS,
@@ -44,7 +44,7 @@ function withHighS(signature: Hex): Hex {
 }
 
 function messagesOf(row: RawRow): string[] {
-  return validateRow(row, { curve: nobleSecp256k1 }).map(({ message }) => message)
+  return findRowProblems(row, { curve: nobleSecp256k1 }).map(({ message }) => message)
 }
 
 describe('findRowProblems: valid rows', () => {
@@ -56,7 +56,7 @@ describe('findRowProblems: valid rows', () => {
       attestFast(statement({ observedAt: 0, pair: 'A-1', source: 'x.y_z-1', network: '0' }), alice, dave),
     ]) {
       const row = rawRow(attestation)
-      for (const curve of [nobleSecp256k1, loadSecp256k1().curve]) assert.deepEqual(validateRow(row, { curve }), [])
+      for (const curve of [nobleSecp256k1, loadSecp256k1().curve]) assert.deepEqual(findRowProblems(row, { curve }), [])
       const { price: value, round: of, observedAt, pair, source, proposer, network } = attestation.statement
       const hash = hashTypedData({
         domain: { name: 'gossip-price', version: '1', salt: keccak256(stringToHex(network)) },
@@ -82,10 +82,10 @@ describe('findRowProblems: valid rows', () => {
 
   it('rowToAttestation returns the attestation that was written', () => {
     const attestation = attestFast(statement(), alice, bob, carol)
-    const again = attestationOfRow(rawRow(attestation))
+    const again = rowToAttestation(rawRow(attestation))
     assert.deepEqual([again.id, again.statement], [attestation.id, attestation.statement])
     assert.deepEqual(new Map(again.signatures), new Map(attestation.signatures))
-    assert.throws(() => attestationOfRow({ ...sound, price: null }), InvalidDataError)
+    assert.throws(() => rowToAttestation({ ...sound, price: null }), InvalidDataError)
   })
 })
 
@@ -93,7 +93,7 @@ describe('findRowProblems reports a problem if', () => {
   const next = statement({ observedAt: OBSERVED_AT + INTERVAL_MS })
   const ofMallory = attestFast(statement({ proposer: testSigner(9).address }), testSigner(9), testSigner(10))
   const [a, b, c] = entries
-  const cases: readonly (readonly [string, RawRow, ...RowFaultCode[]])[] = [
+  const cases: readonly (readonly [string, RawRow, ...RowProblemCode[]])[] = [
     ['the price was changed', { ...sound, price: '3021.456000000000000000' }, 'wrong-id'],
     ['the price has 17 decimals', { ...sound, price: '3021.45500000000000000' }, 'price-format'],
     ['the price has 19 decimals', { ...sound, price: '3021.4550000000000000000' }, 'price-format'],
@@ -201,7 +201,7 @@ describe('findRowProblems reports a problem if', () => {
   }
 
   it('a value contains control characters, which are escaped in the message', () => {
-    const faults = validateRow({ ...sound, pair: '\u001b[2JETH\u202e', price: null }, { curve: nobleSecp256k1 })
+    const faults = findRowProblems({ ...sound, pair: '\u001b[2JETH\u202e', price: null }, { curve: nobleSecp256k1 })
     const [ofPrice = '', ofPair = '', ...others] = faults.map(({ message }) => message)
     assert.match(ofPrice, /^price .*: NULL$/)
     assert.ok(ofPair.endsWith(String.raw`: "\u001b[2JETH\u{202e}"`), ofPair)
@@ -221,23 +221,28 @@ describe('findRowProblems reports a problem if', () => {
     const row = rawRow(ofMallory)
     const signers = [alice, bob, carol].map(({ address }) => ({ address, fromRound: undefined, toRound: undefined }))
     assert.deepEqual(codesOf(row), [])
-    assert.deepEqual(codesOf(row, expectedOf({ signers, minimumSigners: 2 })), [
+    assert.deepEqual(codesOf(row, createPriceRulesLookup({ signers, minimumSigners: 2 })), [
       'signer-not-allowed',
       'below-threshold',
     ])
     const another = firstVersion([[alice, '']], { network: 'another' })
-    assert.deepEqual(codesOf(row, expectedOf({ versions: [another] })), [])
-    assert.deepEqual(codesOf(sound, expectedOf({ signers, minimumSigners: 3 })), [])
-    assert.deepEqual(codesOf(sound, expectedOf({ signers, minimumSigners: 4 })), ['below-threshold'])
+    assert.deepEqual(codesOf(row, createPriceRulesLookup({ versions: [another] })), [])
+    assert.deepEqual(codesOf(sound, createPriceRulesLookup({ signers, minimumSigners: 3 })), [])
+    assert.deepEqual(codesOf(sound, createPriceRulesLookup({ signers, minimumSigners: 4 })), ['below-threshold'])
     const retired = [{ address: alice.address, fromRound: undefined, toRound: round(1) }]
-    assert.deepEqual(codesOf(sound, expectedOf({ signers: retired })), ['signer-not-allowed', 'below-threshold'])
+    assert.deepEqual(codesOf(sound, createPriceRulesLookup({ signers: retired })), [
+      'signer-not-allowed',
+      'below-threshold',
+    ])
     const twice = withEntries((list) => [a, ...list], { signerCount: '4' })
-    assert.deepEqual(codesOf(twice, expectedOf({ minimumSigners: 4 })), ['signer-order', 'below-threshold'])
+    assert.deepEqual(codesOf(twice, createPriceRulesLookup({ minimumSigners: 4 })), ['signer-order', 'below-threshold'])
   })
 
   it("the table's interval differs from that of the network version", () => {
     const versions = [firstVersion([alice, bob, carol].map((signer) => [signer, '']))]
-    assert.deepEqual(codesOf({ ...sound, intervalMs: '600001' }, expectedOf({ versions })), ['unknown-network'])
+    assert.deepEqual(codesOf({ ...sound, intervalMs: '600001' }, createPriceRulesLookup({ versions })), [
+      'unknown-network',
+    ])
   })
 
   it('the pair or source differs from that of the network version, unless the row is older than all versions', () => {
@@ -248,7 +253,7 @@ describe('findRowProblems reports a problem if', () => {
       [round(ofRow + 1), []],
     ] as const) {
       const versions = [firstVersion(members, { firstRound, source: 'kraken' })]
-      assert.deepEqual(codesOf(sound, expectedOf({ versions })), codes)
+      assert.deepEqual(codesOf(sound, createPriceRulesLookup({ versions })), codes)
     }
   })
 })

@@ -4,13 +4,13 @@ import type { PriceOptions } from '../../src/client/client.d.ts'
 import { InvalidDataError } from '../../src/lib/errors.ts'
 import { isErr } from '../../src/lib/result.ts'
 import { checkPrices } from '../../src/payments/check-prices.ts'
-import { type ChainPrices, readDayPrices } from '../../src/payments/day-prices.ts'
-import type { Rule } from '../../src/payments/mapping.ts'
+import { type ChainPrices, fetchDayPrices } from '../../src/payments/day-prices.ts'
+import type { ValuationRule } from '../../src/payments/mapping.ts'
 import { readPaymentFiles } from '../../src/payments/read-files.ts'
 import { type ValuedPayments, valuePayments } from '../../src/payments/value-payments.ts'
-import { signedVersionJson } from '../../src/protocol/members/version-json.ts'
-import { judgeList } from '../../src/protocol/proofs/price-list.ts'
-import { readMoments } from '../../src/protocol/proofs/verify-moments.ts'
+import { toSignedVersionJson } from '../../src/protocol/members/version-json.ts'
+import { evaluatePriceList } from '../../src/protocol/proofs/price-list.ts'
+import { verifyMomentsProof } from '../../src/protocol/proofs/verify-moments.ts'
 import { createSignerSet } from '../../src/protocol/signer-set.ts'
 import { archiveFiles, sampleDays } from '../helpers/sample-archive.ts'
 import { simulateNodes } from '../helpers/simulated-nodes.ts'
@@ -48,7 +48,7 @@ async function value(
     timeZone = 'UTC',
     archive,
     chain,
-  }: { rule?: Rule; timeZone?: string; archive?: ReadonlyMap<string, string>; chain?: ChainPrices } = {},
+  }: { rule?: ValuationRule; timeZone?: string; archive?: ReadonlyMap<string, string>; chain?: ChainPrices } = {},
 ): Promise<ValuedPayments> {
   const nodes = { node: archive === undefined ? { rows, files } : { files: archive } }
   const run = simulateNodes(t, nodes, NOW)
@@ -88,7 +88,7 @@ describe('valuing payments', () => {
       })
       assert.deepEqual(asked, [Date.parse('2024-06-01T10:00Z')])
       assert.deepEqual(rowOf(valued, 1), ['9', '18.00', '2024-06-01 10:00:52', 'computed, not signed: block 77'])
-      assert.deepEqual([valued.count, valued.proven, valued.computed, valued.unprovenMs], [2, 1, 1, undefined])
+      assert.deepEqual([valued.count, valued.proven, valued.computed, valued.oldestUnprovenMs], [2, 1, 1, undefined])
       assert.deepEqual(valued.proof?.moments, [{ at: Date.parse('2025-04-01T10:05Z') }])
     })
   }
@@ -122,10 +122,11 @@ describe('valuing payments', () => {
   it('reports that a payment made today can be proven later', async (t) => {
     const valued = await value(t, ['2025-04-10 00:15,2', '2025-04-01 10:05,1'])
     assert.deepEqual([valued.count, valued.proven, rowOf(valued, 1)[1]], [2, 1, '14.00'])
-    const { results, fault, notes } = judgeList(
-      readMoments(JSON.parse(JSON.stringify(valued.proof))),
-      trust(...SIGNERS),
-    )
+    const {
+      results,
+      problem: fault,
+      notes,
+    } = evaluatePriceList(verifyMomentsProof(JSON.parse(JSON.stringify(valued.proof))), trust(...SIGNERS))
     assert.deepEqual([results, fault, notes.length], [['proven', 'signed'], undefined, 1])
   })
 
@@ -138,7 +139,7 @@ describe('valuing payments', () => {
     const first = Date.parse('2025-04-01T15:00Z') / INTERVAL_MS
     assert.equal(Number(rowOf(mean, 1)[0]).toFixed(7), ((first + 71.5) / 1e6).toFixed(7))
     for (const { proof } of [close, mean]) {
-      const { results } = judgeList(readMoments(JSON.parse(JSON.stringify(proof))), trust(...SIGNERS))
+      const { results } = evaluatePriceList(verifyMomentsProof(JSON.parse(JSON.stringify(proof))), trust(...SIGNERS))
       assert.deepEqual(results, ['proven'])
     }
   })
@@ -177,7 +178,7 @@ describe('payments on a day when the network signed the pair for only part of th
       const valued = await value(t, lines, { rule, archive: changing })
       assert.deepEqual([valued.count, valued.proven], [count, count])
       const text = JSON.stringify(valued.proof)
-      const { results, fault } = judgeList(readMoments(JSON.parse(text)), trust(...SIGNERS))
+      const { results, problem: fault } = evaluatePriceList(verifyMomentsProof(JSON.parse(text)), trust(...SIGNERS))
       assert.deepEqual([results, fault], [['proven', 'proven'], undefined])
     })
   }
@@ -215,11 +216,11 @@ describe('a payment in a round that is not yet part of a signed day', () => {
       SIGNERS.map((signer) => [signer, ''] as const),
       { quietPeriod: quietPeriod ?? 1 },
     )
-    const run = simulateNodes(t, { node: { rows, versions: [signedVersionJson(version)] } }, nowMs)
+    const run = simulateNodes(t, { node: { rows, versions: [toSignedVersionJson(version)] } }, nowMs)
     const signers = SIGNERS.map(({ address }) => address)
     const trusted = quietPeriod === undefined ? { signers, network: 'test-network' } : { pin: version.id }
     const client = { nodes: ['http://node'], ...trusted } as PriceOptions
-    const { find } = await run(readDayPrices([{ at: paidAt }], 'UTC', { pair: 'ETH-USD', client }))
+    const { find } = await run(fetchDayPrices([{ at: paidAt }], 'UTC', { pair: 'ETH-USD', client }))
     const found = find({ at: paidAt })
     return isErr(found) ? found.error : found.price
   }
@@ -243,7 +244,7 @@ describe('the proof of payments', () => {
     const text = JSON.stringify(proof)
     assert.doesNotMatch(text, /1\.2345|"99"|amount/)
     assert.deepEqual(
-      readMoments(JSON.parse(text)).prices.map(({ texts }) => texts[2]),
+      verifyMomentsProof(JSON.parse(text)).prices.map(({ texts }) => texts[2]),
       ['2025-04-01 10:00:00', '2025-04-02 09:50:00'],
     )
     const change = (path: readonly (string | number)[], changed: unknown): unknown => {
@@ -261,14 +262,14 @@ describe('the proof of payments', () => {
       change(['signed', 0, 'record', 'prices'], proof?.signed[0]?.record.history),
       change(['pair'], 'ETH-EUR'),
     ]
-    for (const changed of changes) assert.throws(() => readMoments(changed), InvalidDataError)
+    for (const changed of changes) assert.throws(() => verifyMomentsProof(changed), InvalidDataError)
   })
 
   it('is valid only for those who trust its signers', async (t) => {
     const { proof } = await value(t, ['2025-04-02 10:00,1'])
-    const prices = readMoments(proof)
-    assert.deepEqual(judgeList(prices, trust(...SIGNERS)).results, ['proven'])
-    const { results, fault } = judgeList(prices, trust(alice, bob, dave))
+    const prices = verifyMomentsProof(proof)
+    assert.deepEqual(evaluatePriceList(prices, trust(...SIGNERS)).results, ['proven'])
+    const { results, problem: fault } = evaluatePriceList(prices, trust(alice, bob, dave))
     assert.deepEqual([results, typeof fault], [['fault'], 'string'])
   })
 })

@@ -2,12 +2,12 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { describe, it } from 'node:test'
 import { hashTypedData, recoverAddress } from 'viem'
-import { checksumAddress, parseAddress } from '../../src/protocol/address.ts'
-import { domainOf } from '../../src/protocol/eip712.ts'
+import { toChecksumAddress, parseAddress } from '../../src/protocol/address.ts'
+import { getDomain } from '../../src/protocol/eip712.ts'
 import { fromHex, toHex } from '../../src/protocol/hex.ts'
-import { formatPrice, isPriceTextFault, parsePrice } from '../../src/protocol/price.ts'
+import { formatPrice, isPriceParseError, parsePrice } from '../../src/protocol/price.ts'
 import type { PriceStatement, Round } from '../../src/protocol/statement.ts'
-import { PRICE, statementId } from '../../src/protocol/typed-data.ts'
+import { PRICE_STRUCT, computeStatementId } from '../../src/protocol/typed-data.ts'
 
 interface Vectors {
   readonly keys: readonly { readonly address: string }[]
@@ -39,7 +39,7 @@ function addressOf(text: string) {
 
 function statementOf(vector: StatementVector): PriceStatement {
   const price = parsePrice(vector.price)
-  assert.ok(!isPriceTextFault(price))
+  assert.ok(!isPriceParseError(price))
   return {
     network: vector.network,
     pair: vector.pair,
@@ -62,24 +62,24 @@ describe('test vectors created by an independent library', () => {
       })
 
       it('computes the same domain salt and digest', () => {
-        assert.equal(domainOf(vector.network).salt, vector.domainSalt)
-        assert.equal(statementId(statement), vector.digest)
+        assert.equal(getDomain(vector.network).salt, vector.domainSalt)
+        assert.equal(computeStatementId(statement), vector.digest)
       })
 
       it('computes the same digest as viem', () => {
         const recomputed = hashTypedData({
-          domain: domainOf(statement.network),
-          types: PRICE.types,
+          domain: getDomain(statement.network),
+          types: PRICE_STRUCT.types,
           primaryType: 'Price',
           message: { ...statement, round: BigInt(statement.round), observedAt: BigInt(statement.observedAt) },
         })
-        assert.equal(statementId(statement), recomputed)
+        assert.equal(computeStatementId(statement), recomputed)
       })
 
       for (const { signer, signature } of vector.signatures) {
         it(`creates a digest from which viem recovers ${signer}`, async () => {
           assert.equal(
-            await recoverAddress({ hash: statementId(statement), signature: toHex(fromHex(signature)) }),
+            await recoverAddress({ hash: computeStatementId(statement), signature: toHex(fromHex(signature)) }),
             signer,
           )
         })
@@ -89,7 +89,7 @@ describe('test vectors created by an independent library', () => {
 
   for (const { address } of vectors.keys) {
     it(`formats ${address} with its EIP-55 checksum`, () => {
-      assert.equal(checksumAddress(addressOf(address.toLowerCase())), address)
+      assert.equal(toChecksumAddress(addressOf(address.toLowerCase())), address)
     })
   }
 })

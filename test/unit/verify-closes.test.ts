@@ -3,12 +3,12 @@ import { describe, it } from 'node:test'
 import { InvalidDataError, isInvalidData } from '../../src/lib/errors.ts'
 import type { StoredDay } from '../../src/protocol/days/day-json.ts'
 import type { ListedDayProof } from '../../src/protocol/days/day-proof.ts'
-import { type DayNumber, recordsPath } from '../../src/protocol/days/day-record.ts'
+import { type DayNumber, computeRecordsPath } from '../../src/protocol/days/day-record.ts'
 import { toHex } from '../../src/protocol/hex.ts'
 import { createSignerSet } from '../../src/protocol/signer-set.ts'
 import { type Attestation, listSignatures } from '../../src/protocol/statement.ts'
-import { type PriceList, judgeList } from '../../src/protocol/proofs/price-list.ts'
-import { type ClosesProof, readCloses } from '../../src/protocol/proofs/verify-daily-closes.ts'
+import { type PriceList, evaluatePriceList } from '../../src/protocol/proofs/price-list.ts'
+import { type ClosesProof, verifyClosesProof } from '../../src/protocol/proofs/verify-daily-closes.ts'
 import { readLegacyFile } from '../../src/receipts/legacy/read-legacy-file.ts'
 import { signDay } from '../helpers/signed-days.ts'
 import {
@@ -45,7 +45,7 @@ const proof: ClosesProof = {
   signed: [{ record: newest.record, signatures: listSignatures(newest.signatures) }],
   days: records.map(({ id, record }, index) => {
     const { round, observedAt, source, proposer } = statement({ observedAt: record.day * DAY_MS + 1 })
-    const path = recordsPath(ids, id).map(toHex)
+    const path = computeRecordsPath(ids, id).map(toHex)
     const close = { price: '3021.455', round, observedAt, source, proposer }
     return { day: DAYS[index] as DayNumber, close, proof: { record, historyPath: path, signedBy: 0 } }
   }),
@@ -54,7 +54,7 @@ const proof: ClosesProof = {
 /** The verdict of a reader who trusts these signers. */
 function judge(json: ClosesProof, signers: readonly TestSigner[], minimumSigners = 3) {
   const entries = signers.map(({ address }) => ({ address, fromRound: undefined, toRound: undefined }))
-  return judgeList(readCloses(json), () => ({ signers: createSignerSet(entries), minimumSigners }))
+  return evaluatePriceList(verifyClosesProof(json), () => ({ signers: createSignerSet(entries), minimumSigners }))
 }
 
 /** The proof with a change of its second day. */
@@ -90,7 +90,7 @@ function month(): { readonly proof: ClosesProof; readonly noon: readonly Attesta
     const signedBy = recent.findIndex((each) => each.id === id)
     return signedBy >= 0
       ? { record, historyPath: [], signedBy }
-      : { record, historyPath: recordsPath(ofLast, id).map(toHex), signedBy: recent.length - 1 }
+      : { record, historyPath: computeRecordsPath(ofLast, id).map(toHex), signedBy: recent.length - 1 }
   }
   const days = closes.map(({ statement: { pair, round, observedAt, source, proposer }, signatures }, index) => {
     const day = (first + index) as DayNumber
@@ -129,7 +129,7 @@ describe('the daily closes of a month', () => {
   }
 
   it('show which days had no price, and which had no record', () => {
-    const { results, fault, notes } = judge(whole, [alice], 1)
+    const { results, problem: fault, notes } = judge(whole, [alice], 1)
     assert.deepEqual([fault, results[8], results[9], notes.length], [undefined, 'no-record', 'no-price', 2])
     assert.equal(results.filter((each) => each === 'proven').length, 28)
     // Whoever trusts others does not know whether there is a record.
@@ -152,7 +152,7 @@ describe('the daily closes of a month', () => {
         { close: other },
       ]
       for (const change of forged)
-        assert.throws(() => readCloses(edit(index, change)), InvalidDataError, JSON.stringify(change))
+        assert.throws(() => verifyClosesProof(edit(index, change)), InvalidDataError, JSON.stringify(change))
       for (const isUnproven of [undefined, true]) {
         assert.equal(resultOf(edit(index, { close: null, proof: undefined, isUnproven }), index), 'unproven')
       }
@@ -187,15 +187,15 @@ describe('the daily closes of a month', () => {
 
 describe('the daily closes in a file', () => {
   it('are proven by a record from current signers that contains the records of their days', () => {
-    const { fault, notes, results } = judge(proof, PRESENT)
+    const { problem: fault, notes, results } = judge(proof, PRESENT)
     assert.deepEqual([fault, notes, results.length], [undefined, [], 3])
-    assert.match(judge(proof, FORMER).fault ?? '', /^prices that are not proven: 2025-01-01, 2025-01-02, 2025-01-03 /)
+    assert.match(judge(proof, FORMER).problem ?? '', /^prices that are not proven: 2025-01-01, 2025-01-02, 2025-01-03 /)
   })
 
   it('are accepted on their own signatures on days without a record, and those days are listed', () => {
     const unsigned = changed({ proof: undefined, signatures: listSignatures(prices[1]?.signatures ?? new Map()) })
-    assert.match(judge(unsigned, PRESENT).fault ?? '', /^prices that are not proven: 2025-01-02 /)
-    const { fault, unproven } = judge(unsigned, [...PRESENT, ...FORMER].slice(0, 6))
+    assert.match(judge(unsigned, PRESENT).problem ?? '', /^prices that are not proven: 2025-01-02 /)
+    const { problem: fault, unproven } = judge(unsigned, [...PRESENT, ...FORMER].slice(0, 6))
     assert.match(fault ?? '', /2025-01-01/, '3 of 6 signers are no record')
     assert.match(unproven ?? '', /: 2025-01-02$/)
     const results = (change: object) => judge(changed({ proof: undefined, ...change }), PRESENT).results
@@ -206,7 +206,10 @@ describe('the daily closes in a file', () => {
   it('are rejected if a day has the validly signed price of another day', () => {
     const [{ close } = assert.fail('there is a day')] = proof.days
     const signatures = listSignatures(prices[0]?.signatures ?? new Map())
-    assert.throws(() => readCloses(changed({ close, proof: undefined, signatures })), /2025-01-02 is of another day$/)
+    assert.throws(
+      () => verifyClosesProof(changed({ close, proof: undefined, signatures })),
+      /2025-01-02 is of another day$/,
+    )
   })
 
   it('are rejected if anything was changed, left out or malformed', () => {
@@ -230,7 +233,7 @@ describe('the daily closes in a file', () => {
       null,
       7,
     ]
-    const shown = textsOf(readCloses(proof))
+    const shown = textsOf(verifyClosesProof(proof))
     assert.deepEqual(shown.slice(0, 7), [
       'ETH-USD',
       'test-network',
@@ -255,7 +258,7 @@ describe('the daily closes in a file', () => {
     const close = { price: '3021.455', round, observedAt, source, proposer }
     const day = Math.floor(round / 60) as DayNumber
     const json = { network, pair, signed: [], days: [{ day, close, signatures: listSignatures(signatures) }] }
-    const shown = textsOf(readCloses(json))
+    const shown = textsOf(verifyClosesProof(json))
     // Rounds have ten minutes, and days ten hours.
     assert.deepEqual(shown.slice(2, 5), Array(3).fill('2024-12-31T18:00Z'))
     const rounds = `rounds ${day * 60} to ${day * 60 + 59}`

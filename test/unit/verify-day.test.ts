@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { InvalidDataError } from '../../src/lib/errors.ts'
-import { type DayFile, dayFile } from '../../src/protocol/days/day-files.ts'
+import { type DayFile, getDayFilePath } from '../../src/protocol/days/day-files.ts'
 import type { DayNumber } from '../../src/protocol/days/day-record.ts'
 import { verifyDay } from '../../src/protocol/days/verify-day.ts'
 import { archiveFiles, sampleDays } from '../helpers/sample-archive.ts'
@@ -12,7 +12,7 @@ const PAIR = 'ETH-USD'
 
 it('detects any flipped bit in the rounds of a day', async () => {
   const files = archiveFiles(sampleDays({ first: DAY, count: 1, proposers: [alice, bob] }))
-  const { record, pairPath, rounds } = JSON.parse(files.get(dayFile(PAIR, DAY, 'test-network')) ?? '') as DayFile
+  const { record, pairPath, rounds } = JSON.parse(files.get(getDayFilePath(PAIR, DAY, 'test-network')) ?? '') as DayFile
   const verify = async (text: string): Promise<number> => {
     const changed = JSON.parse(text) as DayFile['rounds']
     return (await verifyDay(record, { pairPath, rounds: changed }, { pair: PAIR })).length

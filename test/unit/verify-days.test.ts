@@ -8,15 +8,15 @@ it('days on which no round starts are not reported as unsigned', async () => {
   const records: Partial<SignedRecords> = {
     network: 'test-network',
     days: [4, 8] as DayNumber[],
-    faults: [],
+    problems: [],
     rules: { network: 'test-network', intervalMs: 2 * 86_400_000, at: () => assert.fail('it needs no signers') },
-    roundsOf: async () => [],
+    readRounds: async () => [],
   }
   const days = await verifyDays(records as SignedRecords, {
     source: { list: async () => [], record: async () => ({}), rows: async () => [] },
     range: {},
     changedRows: new Set(),
-    onFault: () => assert.fail('there are no faults'),
+    onProblem: () => assert.fail('there are no faults'),
   })
   assert.deepEqual(days.unsigned, [6])
 })

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { InvalidDataError } from '../../src/lib/errors.ts'
-import { createSignerSet, parseSigner } from '../../src/protocol/signer-set.ts'
+import { createSignerSet, parseSignerEntry } from '../../src/protocol/signer-set.ts'
 import { type Attestation, listSignatures } from '../../src/protocol/statement.ts'
-import { type PriceVerdict, judgePrice, readSignedPrice } from '../../src/protocol/proofs/verify-price.ts'
+import { type PriceVerdict, evaluatePrice, verifySignedPrice } from '../../src/protocol/proofs/verify-price.ts'
 import { proveByDay } from '../helpers/signed-days.ts'
 import { type TestSigner, alice, attest, bob, carol, dave, statement, testSigner } from '../helpers/statements.ts'
 
@@ -18,22 +18,22 @@ function listOf(signers: readonly TestSigner[], range = ''): readonly string[] {
 }
 
 function read(signedDay?: unknown, { id, statement: members, signatures }: Attestation = price) {
-  return readSignedPrice({ id, statement: members, signatures: listSignatures(signatures), signedDay })
+  return verifySignedPrice({ id, statement: members, signatures: listSignatures(signatures), signedDay })
 }
 
 /** @param list - as in GP_SIGNERS */
 function judge(signedDay: unknown, list: readonly string[], minimumSigners = 3): PriceVerdict {
-  const signers = createSignerSet(list.map(parseSigner).filter((entry) => 'address' in entry))
-  return judgePrice(read(signedDay), () => ({ signers, minimumSigners }))
+  const signers = createSignerSet(list.map(parseSignerEntry).filter((entry) => 'address' in entry))
+  return evaluatePrice(read(signedDay), () => ({ signers, minimumSigners }))
 }
 
 describe('a price', () => {
   it('is accepted on its own signatures, without the record of its day', () => {
     for (const signedDay of [undefined, null]) {
-      const { fault, role, note, signers } = judge(signedDay, listOf([...FORMER, dave]))
+      const { problem: fault, role, note, signers } = judge(signedDay, listOf([...FORMER, dave]))
       assert.deepEqual([fault, role, note, signers.length], [undefined, undefined, undefined, 3])
     }
-    assert.equal(judge(undefined, listOf(PRESENT)).fault?.code, 'below-threshold')
+    assert.equal(judge(undefined, listOf(PRESENT)).problem?.code, 'below-threshold')
   })
 
   it('is proven by the record of its day after all its signers have left, which also shows its role', () => {
@@ -42,13 +42,13 @@ describe('a price', () => {
       [OTHERS, 'proposal'],
     ] as const) {
       const verdict = judge(proveByDay(price, { others, laterSigners: PRESENT }), listOf(PRESENT))
-      const { fault, role, recordSigners } = verdict
+      const { problem: fault, role, recordSigners } = verdict
       assert.deepEqual([fault, role, recordSigners.length], [undefined, shown, 3])
     }
   })
 
   it('is accepted with a note if the reader cannot accept its record', () => {
-    const { fault, role, note } = judge(proveByDay(price, { signers: PRESENT }), listOf(FORMER))
+    const { problem: fault, role, note } = judge(proveByDay(price, { signers: PRESENT }), listOf(FORMER))
     assert.deepEqual([fault, role], [undefined, undefined])
     assert.match(note ?? '', /does not count: 0 of /)
   })
@@ -56,10 +56,10 @@ describe('a price', () => {
   it('is accepted with a note if only former signers signed it, with or without a record from them', () => {
     const list = [...listOf(FORMER, `@-${round + 1_000}`), ...listOf(PRESENT, `@${round + 1_001}-`)]
     for (const signedDay of [undefined, proveByDay(price)]) {
-      const { fault, role, note } = judge(signedDay, list)
+      const { problem: fault, role, note } = judge(signedDay, list)
       assert.deepEqual([fault, role, /signed it today/.test(note ?? '')], [undefined, undefined, true])
     }
-    assert.equal(judge(proveByDay(price), listOf(PRESENT)).fault?.code, 'below-threshold')
+    assert.equal(judge(proveByDay(price), listOf(PRESENT)).problem?.code, 'below-threshold')
     assert.equal(judge(proveByDay(price, { laterSigners: PRESENT }), list).role, 'price')
   })
 
@@ -68,7 +68,7 @@ describe('a price', () => {
       return createSignerSet(signers.map(({ address }) => ({ address, fromRound: undefined, toRound: undefined })))
     })
     const rulesAt = (at: number) => ({ signers: at < round + 1_000 ? former : present, minimumSigners: 3 })
-    const judgeByVersions = (signedDay?: unknown): PriceVerdict => judgePrice(read(signedDay), rulesAt)
+    const judgeByVersions = (signedDay?: unknown): PriceVerdict => evaluatePrice(read(signedDay), rulesAt)
     assert.equal(judgeByVersions(proveByDay(price)).role, undefined)
     assert.equal(judgeByVersions(proveByDay(price, { laterSigners: PRESENT })).role, 'price')
     assert.match(judgeByVersions().note ?? '', /signed it today/)
@@ -93,7 +93,7 @@ describe('a price', () => {
 
   it('must follow the other rules of its round, even if a record contains it', () => {
     const signed = read(proveByDay(price, { laterSigners: PRESENT }))
-    const verdict = judgePrice(signed, () => ({ intervalMs: 60_000 }))
-    assert.equal(verdict.fault?.code, 'wrong-round')
+    const verdict = evaluatePrice(signed, () => ({ intervalMs: 60_000 }))
+    assert.equal(verdict.problem?.code, 'wrong-round')
   })
 })

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { DayNumber, DayRules } from '../../src/protocol/days/day-record.ts'
 import { createSignerSet } from '../../src/protocol/signer-set.ts'
-import { type StampReader, dateRecords } from '../../src/protocol/stamps/verify-stamps.ts'
+import { type TimestampVerifierOptions, verifyRecordTimestamps } from '../../src/protocol/stamps/verify-stamps.ts'
 import { type Round, listSignatures } from '../../src/protocol/statement.ts'
 import { signDay } from '../helpers/signed-days.ts'
 import { INTERVAL_MS, type TestSigner, alice, bob, carol, dave, testCurve } from '../helpers/statements.ts'
@@ -24,9 +24,14 @@ describe('verifying timestamps', { skip: WITHOUT_OPENSSL }, () => {
     const curve = { ...testCurve }
     const recover = t.mock.method(curve, 'recover')
     const takeTurn = t.mock.fn(() => Promise.resolve())
-    const reader: StampReader = { subtle: crypto.subtle, roots: [authority.root], curve, takeTurn }
+    const reader: TimestampVerifierOptions = {
+      subtle: crypto.subtle,
+      roots: [authority.root],
+      curve,
+      yieldToEventLoop: takeTurn,
+    }
     const counting = async (rules: DayRules): Promise<number> =>
-      (await dateRecords(records, rules, reader)).filter(({ stamp }) => stamp !== undefined).length
+      (await verifyRecordTimestamps(records, rules, reader)).filter(({ stamp }) => stamp !== undefined).length
 
     assert.equal(await counting(rulesOf(alice, bob, carol)), 2)
     assert.equal(await counting(rulesOf(alice, bob, dave)), 0)

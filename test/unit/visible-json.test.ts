@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { multiaddr } from '@multiformats/multiaddr'
-import { visibleJson } from '../../src/lib/text.ts'
-import { dialableAddresses } from '../../src/p2p/addresses.ts'
+import { escapeInvisibleInJson } from '../../src/lib/text.ts'
+import { getDialableAddresses } from '../../src/p2p/addresses.ts'
 
 const HOSTILE = 'a\u001b[2J\u009b31m\u202eb\u2028\u007f\u200f'
 
 describe('untrusted text', () => {
   it('has control and bidirectional characters escaped in JSON, without a change of its value', () => {
-    const json = visibleJson(JSON.stringify({ text: HOSTILE, plain: 'é ✓ 価格' }))
+    const json = escapeInvisibleInJson(JSON.stringify({ text: HOSTILE, plain: 'é ✓ 価格' }))
     assert.doesNotMatch(json, /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/u)
     assert.deepEqual(JSON.parse(json), { text: HOSTILE, plain: 'é ✓ 価格' })
   })
@@ -22,6 +22,6 @@ describe('untrusted text', () => {
       remote: '/ip4/127.0.0.1/tcp/1',
       announced: [announced, '/dns4/sound/tcp/2'],
     } as const
-    assert.deepEqual(dialableAddresses(sighting), ['/dns4/sound/tcp/2'])
+    assert.deepEqual(getDialableAddresses(sighting), ['/dns4/sound/tcp/2'])
   })
 })

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { waitingRoomPage } from '../../src/api/waiting-room.ts'
+import { renderWaitingRoomPage } from '../../src/api/waiting-room.ts'
 import type { Address } from '../../src/protocol/address.ts'
 import { formatInvitation } from '../../src/protocol/members/invitation.ts'
 import { ADDRESSES, testMembership } from '../helpers/test-membership.ts'
@@ -14,11 +14,11 @@ const founder = {
 
 it('the waiting room shows the founder the command that adds the connected nodes, once there are enough', () => {
   const requests = [other, third].map((signer, at) => ({ signer, name: `node ${at}`, requestedAt: 0 }))
-  const page = waitingRoomPage({ ...founder, requests })
+  const page = renderWaitingRoomPage({ ...founder, requests })
   assert.ok(page.includes(`gossip-price members add ${other.slice(0, 10)} ${third.slice(0, 10)}</pre>`))
-  assert.match(waitingRoomPage({ ...founder, requests: requests.slice(0, 1) }), /1 more member must ask/)
+  assert.match(renderWaitingRoomPage({ ...founder, requests: requests.slice(0, 1) }), /1 more member must ask/)
   assert.doesNotMatch(
-    waitingRoomPage({ ...founder, requests, current: undefined }),
+    renderWaitingRoomPage({ ...founder, requests, current: undefined }),
     /members add/,
     'of a node that joins',
   )
@@ -33,8 +33,8 @@ it('the waiting room hides the key of a private network, and escapes names', () 
       networkKey,
     })
   const [open, secret] = [invitation(), invitation(new Uint8Array(32))]
-  assert.ok(waitingRoomPage({ ...founder, invitation: open }).includes(open))
-  assert.ok(!waitingRoomPage({ ...founder, invitation: secret }).includes(secret))
+  assert.ok(renderWaitingRoomPage({ ...founder, invitation: open }).includes(open))
+  assert.ok(!renderWaitingRoomPage({ ...founder, invitation: secret }).includes(secret))
   const requests = [{ signer: own, name: '<script>', requestedAt: 0 }]
-  assert.ok(!waitingRoomPage({ ...founder, requests }).includes('<script>'))
+  assert.ok(!renderWaitingRoomPage({ ...founder, requests }).includes('<script>'))
 })

@@ -1,7 +1,12 @@
 import assert from 'node:assert/strict'
 import { createHash } from 'node:crypto'
 import { describe, it } from 'node:test'
-import { LATER_TURNS, TURN_STAGGER_MS, writeTurn, writeTurnDelayMs } from '../../src/core/consensus/timing.ts'
+import {
+  NON_SIGNER_TURNS,
+  TURN_STAGGER_MS,
+  computeWriteTurn,
+  computeWriteDelayMs,
+} from '../../src/core/consensus/timing.ts'
 import type { Address } from '../../src/protocol/address.ts'
 import type { Attestation } from '../../src/protocol/statement.ts'
 import { attestFake } from '../helpers/test-engine.ts'
@@ -27,7 +32,7 @@ describe('computeWriteTurn', () => {
       .map(({ address }) => address)
       .toSorted((a, b) => (orderKey(row, a) < orderKey(row, b) ? -1 : 1))
     assert.deepEqual(
-      ordered.map((address) => writeTurn(row, address)),
+      ordered.map((address) => computeWriteTurn(row, address)),
       ordered.map((_, index) => index),
     )
   })
@@ -36,34 +41,35 @@ describe('computeWriteTurn', () => {
     const reversed = { ...row, signatures: new Map([...row.signatures].toReversed()) }
     const another = attestFake(statement({ round: round(1), price: price('1') }), ...signers)
     for (const { address } of signers) {
-      for (const other of [reversed, another]) assert.equal(writeTurn(other, address), writeTurn(row, address))
+      for (const other of [reversed, another])
+        assert.equal(computeWriteTurn(other, address), computeWriteTurn(row, address))
     }
   })
 
   it('puts nodes that did not sign after all signers, spread over a fixed number of turns', () => {
-    const turns = otherNodes.map(({ address }) => writeTurn(row, address))
+    const turns = otherNodes.map(({ address }) => computeWriteTurn(row, address))
     for (const [index, { address }] of otherNodes.entries()) {
       const lastByte = Number.parseInt(orderKey(row, address).slice(-2), 16)
-      assert.equal(turns[index], signers.length + (lastByte % LATER_TURNS))
+      assert.equal(turns[index], signers.length + (lastByte % NON_SIGNER_TURNS))
     }
-    assert.ok(new Set(turns).size > LATER_TURNS / 2)
+    assert.ok(new Set(turns).size > NON_SIGNER_TURNS / 2)
   })
 
   it('gives every signer the first turn for a similar share of rows', () => {
     for (const { address } of signers) {
-      const first = rows.filter((each) => writeTurn(each, address) === 0).length
+      const first = rows.filter((each) => computeWriteTurn(each, address) === 0).length
       assert.ok(first > 0 && first < ROWS / 4, `${address} is first ${first} times of ${ROWS}`)
     }
   })
 
   it('has no delay for the first signer and a limited delay for all others', () => {
-    const latestMs = (signers.length + LATER_TURNS - 1) * TURN_STAGGER_MS
+    const latestMs = (signers.length + NON_SIGNER_TURNS - 1) * TURN_STAGGER_MS
     for (const { address } of [...signers, ...otherNodes]) {
-      const delayMs = writeTurnDelayMs(row, address)
-      assert.equal(delayMs, writeTurn(row, address) * TURN_STAGGER_MS)
+      const delayMs = computeWriteDelayMs(row, address)
+      assert.equal(delayMs, computeWriteTurn(row, address) * TURN_STAGGER_MS)
       assert.ok(delayMs <= latestMs)
     }
     const [only = assert.fail()] = signers
-    assert.equal(writeTurnDelayMs(attestFake(statement(), only), only.address), 0)
+    assert.equal(computeWriteDelayMs(attestFake(statement(), only), only.address), 0)
   })
 })

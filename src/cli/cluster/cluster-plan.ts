@@ -6,7 +6,7 @@ const DEFAULT_NETWORK = 'gossip-price'
 /** A cluster uses the normal 30-second quiet period, unless that would be more than a fifth of a round. */
 const MAX_QUIET_PERIOD_SECONDS = 30
 const MIN_QUIET_PERIODS_PER_ROUND = 5
-export const DEFAULT_DATA_DIR = '.gossip-price'
+export const DEFAULT_CLUSTER_DIR = '.gossip-price'
 
 export interface ClusterOptions {
   /** Signing nodes, beside the bootstrap node. */
@@ -45,12 +45,12 @@ const OF_ONE_NODE = [
 ] as const
 
 /** The variables that are set, and that a cluster does not use. */
-export function unusedVariables(env: Environment): readonly string[] {
+export function listUnusedVariables(env: Environment): readonly string[] {
   return OF_ONE_NODE.filter((name) => env[name]?.trim())
 }
 
 /** Whether prices are to be simulated: by the option, by GP_SOURCE, or by a name of the network that only those may have. */
-export function isSimulated(env: Environment, { simulate }: Pick<ClusterOptions, 'simulate'>): boolean {
+export function isSimulationRequested(env: Environment, { simulate }: Pick<ClusterOptions, 'simulate'>): boolean {
   const source = env['GP_SOURCE']?.trim() ?? ''
   if (simulate === true || source === SIMULATED_SOURCE) return true
   return source === '' && isSimulatedNetwork(env['GP_NETWORK']?.trim() ?? '')
@@ -73,7 +73,7 @@ function networkVariables({ env, options: { interval, quietPeriod }, simulatedUr
   }
 }
 
-export function nodeNames(nodes: number): readonly string[] {
+export function getNodeNames(nodes: number): readonly string[] {
   return Array.from({ length: nodes }, (_, index) => `node${index + 1}`)
 }
 
@@ -103,7 +103,7 @@ export function planProcesses(plan: ClusterPlan): readonly [PlannedProcess, ...P
     name,
     env: { ...common, GP_CONNECTIONADDR: addressOf(port), GP_DATADIR: `${options.dataDir}/${name}`, ...own },
   })
-  const signing = nodeNames(options.nodes).map((name, index) =>
+  const signing = getNodeNames(options.nodes).map((name, index) =>
     processOf(name, firstPort + 1 + index, {
       GP_BOOTSTRAP: 'false',
       GP_BOOTSTRAPADDR: addressOf(firstPort),

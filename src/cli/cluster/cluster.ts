@@ -4,24 +4,24 @@ import { UNISWAP } from '../../protocol/uniswap-v3.ts'
 import { requireConfig, requireVariables } from '../../config/config.ts'
 import type { Environment } from '../../config/variables.ts'
 import { connectionFile } from '../../db/connection/connection-file.ts'
-import { forgetEnvironment } from '../../db/connection/database-target.ts'
+import { clearPgVariables } from '../../db/connection/database-target.ts'
 import { startEmbeddedPostgres } from '../../db/embedded/embedded-postgres.ts'
 import { migrate } from '../../db/connection/migrations.ts'
 import { lockFile } from '../../db/disk/sqlite.ts'
-import { controlOf } from '../../members/control-socket.ts'
+import { createControlClient } from '../../members/control-socket.ts'
 import { provisionSigner } from '../../node/data-directory.ts'
-import { openPool } from '../../node/open-pool.ts'
+import { openUniswapPool } from '../../node/open-pool.ts'
 import { Shutdown } from '../../node/shutdown.ts'
 import type { NetworkConstants } from '../../protocol/network.ts'
-import { createSourcePrices } from '../../exchanges/source-prices.ts'
+import { createExchangeSources } from '../../exchanges/source-prices.ts'
 import { fetchPrices } from '../../core/price-source.ts'
 import { startSimulatedPriceServer } from '../../exchanges/simulated-price-server.ts'
-import { type ClusterOptions, isSimulated, nodeNames, planProcesses } from './cluster-plan.ts'
-import { type NodeProcess, type ProcessComponents, startProcess } from './node-process.ts'
-import { findBusyPort, findPorts } from '../../lib/free-port.ts'
-import { codeOf } from '../../lib/errors.ts'
+import { type ClusterOptions, isSimulationRequested, getNodeNames, planProcesses } from './cluster-plan.ts'
+import { type NodeProcess, type NodeProcessComponents, startNodeProcess } from './node-process.ts'
+import { findBusyPort, findFreePortRange } from '../../lib/free-port.ts'
+import { getErrorCode } from '../../lib/errors.ts'
 
-interface ClusterComponents extends ProcessComponents {
+interface ClusterComponents extends NodeProcessComponents {
   /** Called with the number of signing nodes that have started, from when Postgres runs. An error ends the start. */
   readonly onProgress?: (startedNodes: number) => void
 }
@@ -32,12 +32,12 @@ export interface Cluster {
   readonly dashboardUrl: string | undefined
   readonly isSimulated: boolean
   /** Says which source cannot be reached, if prices are simulated for that reason. */
-  readonly unreachable: string | undefined
+  readonly sourceWarning: string | undefined
   stop(): Promise<void>
 }
 
 /** Nodes stop first, then Postgres. */
-export const STOP_TIMEOUT_MS = 25_000
+export const CLUSTER_STOP_TIMEOUT_MS = 25_000
 const FIRST_POSTGRES_PORT = 5431
 /** The same for all clusters, so that prices go on where they were when one is started again. */
 const SIMULATION_SEED = 'gossip-price'
@@ -66,17 +66,17 @@ async function start(components: StartComponents, options: ClusterOptions, env: 
   const { dataDir, nodes } = options
   shutdown.add('lock', lockDataDirectory(dataDir))
 
-  const isRequested = isSimulated(env, options)
+  const isRequested = isSimulationRequested(env, options)
   const unreachable = isRequested ? undefined : await whyUnreachable(components, env, options)
   const simulate = isRequested || unreachable !== undefined
-  const firstPort = options.portBase ?? (await findPorts(nodes + 1))
+  const firstPort = options.portBase ?? (await findFreePortRange(nodes + 1))
   const busy = await findBusyPort(nodes + 1, firstPort)
   if (busy !== undefined) {
     throw new Error(`port ${busy} is in use: stop what uses it, or choose other ports with --port-base`)
   }
 
   const signers: string[] = []
-  for (const name of nodeNames(nodes)) {
+  for (const name of getNodeNames(nodes)) {
     signers.push(await provisionSigner({ clock, logger: logger.child(name) }, { directory: join(dataDir, name) }))
   }
 
@@ -92,7 +92,7 @@ async function start(components: StartComponents, options: ClusterOptions, env: 
   const nodeEnv = { ...env }
   let databaseUrl = env['GP_DATABASEURL']?.trim()
   if (!databaseUrl) {
-    for (const each of [process.env, nodeEnv]) forgetEnvironment(each)
+    for (const each of [process.env, nodeEnv]) clearPgVariables(each)
     databaseUrl = await startPostgres(components, options)
   }
   await migrate({ logger: logger.child('postgres') }, { url: databaseUrl })
@@ -100,13 +100,13 @@ async function start(components: StartComponents, options: ClusterOptions, env: 
   shutdown.add('connection file', () => connectionFile.remove(dataDir))
 
   // Another cluster may have taken the ports since.
-  const freePort = options.portBase ?? (await findPorts(nodes + 1))
+  const freePort = options.portBase ?? (await findFreePortRange(nodes + 1))
   const planned = planProcesses({ ...plan, env: nodeEnv, databaseUrl, firstPort: freePort })
   let started = 0
   onProgress?.(started)
   const processes: NodeProcess[] = []
   shutdown.add('nodes', () => Promise.all(processes.map((process) => process.stop())))
-  for (const each of planned) processes.push(startProcess({ ...components, logger: logger.child('nodes') }, each))
+  for (const each of planned) processes.push(startNodeProcess({ ...components, logger: logger.child('nodes') }, each))
   // The first process is the bootstrap node, and the second one serves the dashboard.
   const [, dashboardUrl] = await Promise.all(
     processes.map(async ({ ready }, index) => {
@@ -123,7 +123,7 @@ async function start(components: StartComponents, options: ClusterOptions, env: 
     },
     dashboardUrl,
     isSimulated: simulate,
-    unreachable,
+    sourceWarning: unreachable,
     stop: () => shutdown.run(components),
   }
 }
@@ -131,7 +131,7 @@ async function start(components: StartComponents, options: ClusterOptions, env: 
 /** The quiet period that the nodes use. After `gossip-price network change`, it can differ from the configured one. */
 async function readQuietPeriodMs({ logger }: ClusterComponents, dataDir: string): Promise<number | undefined> {
   try {
-    const { before, current } = await controlOf(join(dataDir, 'node1')).membership()
+    const { before, current } = await createControlClient(join(dataDir, 'node1')).getMembership()
     return (before ?? current)?.quietPeriod
   } catch (error) {
     logger.warn('cannot read the quiet period from node1, so the configured value is shown', { error })
@@ -159,9 +159,13 @@ async function whyUnreachable(
   const textOf = (reason?: string): string | undefined =>
     reason && `${sources.join(', ').toUpperCase()} CANNOT BE REACHED: ${reason}`
   // The price of this round may not be confirmed yet.
-  if (rpc !== undefined && sources.includes(UNISWAP.source)) return textOf((await openPool(rpc, clock)).fault)
-  const priceSource = createSourcePrices({ clock, logger }, { ...values, sources })
-  const { faults } = await fetchPrices({ priceSource, logger }, pairs.slice(0, 1), new AbortController().signal)
+  if (rpc !== undefined && sources.includes(UNISWAP.source)) return textOf((await openUniswapPool(rpc, clock)).fault)
+  const priceSource = createExchangeSources({ clock, logger }, { ...values, sources })
+  const { failures: faults } = await fetchPrices(
+    { priceSource, logger },
+    pairs.slice(0, 1),
+    new AbortController().signal,
+  )
   return textOf(faults[0]?.reason)
 }
 
@@ -176,7 +180,7 @@ async function serveSimulatedPrices({ clock, logger, shutdown }: StartComponents
 
 async function startPostgres({ clock, logger, shutdown }: StartComponents, options: ClusterOptions): Promise<string> {
   const { dataDir, portBase, nodes } = options
-  let port = portBase === undefined ? await findPorts(1, FIRST_POSTGRES_PORT) : portBase + nodes + 1
+  let port = portBase === undefined ? await findFreePortRange(1, FIRST_POSTGRES_PORT) : portBase + nodes + 1
   for (;;) {
     try {
       const settings = { directory: `${dataDir}/postgres`, port, database: 'prices' }
@@ -184,9 +188,9 @@ async function startPostgres({ clock, logger, shutdown }: StartComponents, optio
       shutdown.add('Postgres', () => postgres.stop())
       return postgres.url
     } catch (error) {
-      if (portBase !== undefined || codeOf(error) !== 'port-in-use') throw error
+      if (portBase !== undefined || getErrorCode(error) !== 'port-in-use') throw error
       // Another cluster, which starts at the same time, was faster.
-      port = await findPorts(1, port + 1)
+      port = await findFreePortRange(1, port + 1)
     }
   }
 }

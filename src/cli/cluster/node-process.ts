@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import type { Components } from '../../lib/components.ts'
-import { EXIT } from '../../node/process.ts'
+import { EXIT_CODES } from '../../node/process.ts'
 import { PACKAGE_DIRECTORY } from '../../version.ts'
 import type { PlannedProcess } from './cluster-plan.ts'
 
@@ -28,7 +28,7 @@ interface ReadyMessage {
   readonly httpUrl?: string
 }
 
-export interface ProcessComponents extends Pick<Components, 'clock' | 'logger'> {
+export interface NodeProcessComponents extends Pick<Components, 'clock' | 'logger'> {
   /** Called with each line that a node prints. */
   readonly onLine: (name: string, line: string) => void
   /** Called when a node has ended and cannot be started again: the cluster has to be stopped. */
@@ -43,7 +43,7 @@ export interface NodeProcess {
 }
 
 /** Runs a node in a child process. When it ends it is started again, after delays that double. */
-export function startProcess(components: ProcessComponents, { name, env }: PlannedProcess): NodeProcess {
+export function startNodeProcess(components: NodeProcessComponents, { name, env }: PlannedProcess): NodeProcess {
   const { clock, logger, onLine, onFatal } = components
   const ready = Promise.withResolvers<ReadyMessage>()
   let wasReady = false
@@ -75,7 +75,7 @@ export function startProcess(components: ProcessComponents, { name, env }: Plann
   function onExit(code: number | null, signal: string | null): void {
     const how = signal ?? `exit code ${code}`
     if (!wasReady) return ready.reject(new Error(`${name} does not start (${how}); its last lines say why`))
-    if (code === EXIT.configuration) return onFatal(new Error(`${name} cannot go on; its last lines say why`))
+    if (code === EXIT_CODES.configuration) return onFatal(new Error(`${name} cannot go on; its last lines say why`))
     if (clock.now().monoMs - startedAtMs >= STEADY_MS) restartMs = FIRST_RESTART_MS
     logger.warn(`${name} ended (${how}); it is started again in ${restartMs / 1000} s`)
     cancelRestart = clock.after(restartMs, start)

@@ -2,13 +2,13 @@ import type { Components } from '../../lib/components.ts'
 import type { Instant } from '../../lib/clock.ts'
 import type { Address } from '../../protocol/address.ts'
 import type { ConstantsByRound } from '../../protocol/network.ts'
-import { roundAt } from '../../protocol/statement.ts'
+import { getRoundAt } from '../../protocol/statement.ts'
 import type { SignedStatus } from '../../protocol/status.ts'
 import { ClockSamples, type OffsetRange } from './clock-samples.ts'
-import { coSignWindow } from './timing.ts'
+import { getCoSignWindowState } from './timing.ts'
 
 /** A comparison with a single signer can't show which of the two clocks is wrong. */
-const MINIMUM_COMPARED_SIGNERS = 2
+const MIN_COMPARED_SIGNERS = 2
 /** Clocks that are further away are ignored, unless too few are near. */
 const NEAR_MS = 600_000
 /** Smaller offsets are harmless, and can't be told from the normal delay of a status. */
@@ -17,13 +17,13 @@ const CORRECT_AGAIN_MS = 500
 
 interface ClockMonitorOptions {
   /** The signer of this node, whose statuses are ignored. A node without a signer logs nothing. */
-  readonly own: Address | undefined
+  readonly localSigner: Address | undefined
   readonly constants: ConstantsByRound
   /** How long a signer's samples count after its latest status. */
   readonly lifetimeMs: () => number
 }
 
-export interface Offset {
+export interface ClockOffset {
   /** Positive when this machine is ahead. */
   readonly ms: number
   /** The number of signers that the clock was compared with. */
@@ -66,16 +66,16 @@ export class ClockMonitor {
    * @param receivedAt - when the status arrived, before it waited for validation
    */
   update(signed: Pick<SignedStatus, 'signer' | 'status'>, receivedAt: Instant): void {
-    if (!this.take(signed, receivedAt) || this.#options.own === undefined) return
-    const offset = this.offset()
+    if (!this.recordStatus(signed, receivedAt) || this.#options.localSigner === undefined) return
+    const offset = this.getOffset()
     if (offset === undefined) return
     if (Math.abs(offset.ms) >= WARN_MS) this.#warn(offset)
     else if (Math.abs(offset.ms) < CORRECT_AGAIN_MS) this.#logRecovery(offset)
   }
 
   /** @returns whether the status was recorded, which requires that it is the newest of its signer */
-  take({ signer, status }: Pick<SignedStatus, 'signer' | 'status'>, receivedAt: Instant): boolean {
-    const { own, constants } = this.#options
+  recordStatus({ signer, status }: Pick<SignedStatus, 'signer' | 'status'>, receivedAt: Instant): boolean {
+    const { localSigner: own, constants } = this.#options
     if (constants.signers.open || signer === own) return false
     const { sequence, sentAt } = status
     const known = this.#signerClocks.get(signer)
@@ -87,7 +87,7 @@ export class ClockMonitor {
   }
 
   /** The current offset of the local clock. It is undefined while too few statuses arrive, or delay could explain it. */
-  offset(): Offset | undefined {
+  getOffset(): ClockOffset | undefined {
     const ranges = this.#selectRanges()
     if (ranges === undefined) return undefined
     const signers = ranges.length
@@ -101,8 +101,8 @@ export class ClockMonitor {
   }
 
   /** How far the others' clocks are ahead, which is the sign that statuses, metrics and the API use. */
-  othersAheadMs(): number | undefined {
-    const offset = this.offset()
+  getOthersAheadMs(): number | undefined {
+    const offset = this.getOffset()
     return offset && 0 - offset.ms
   }
 
@@ -110,8 +110,8 @@ export class ClockMonitor {
    * Why the others would not sign a price that was observed at `observedAtMs` on the local clock. It is undefined if they
    * would, or if the offset is unknown.
    */
-  fault(observedAtMs: number = this.#components.clock.now().wallMs): string | undefined {
-    const offset = this.offset()
+  getProblem(observedAtMs: number = this.#components.clock.now().wallMs): string | undefined {
+    const offset = this.getOffset()
     if (offset === undefined || !this.#wouldBeRefused(offset, observedAtMs)) return undefined
     return `${describeOffset(offset)}: nobody would sign what this node proposes`
   }
@@ -120,7 +120,7 @@ export class ClockMonitor {
   #selectRanges(): readonly OffsetRange[] | undefined {
     const { constants } = this.#options
     const now = this.#components.clock.now()
-    const round = roundAt(now.wallMs, constants.intervalMs)
+    const round = getRoundAt(now.wallMs, constants.intervalMs)
     const { minimumSigners } = constants.at(round)
     const ranges = [...this.#signerClocks.values()]
       .filter((signerClock) => this.#isFresh(signerClock, now))
@@ -129,16 +129,16 @@ export class ClockMonitor {
     const near = ranges.filter(({ atMostMs }) => Math.abs(atMostMs) <= NEAR_MS)
     const selected = near.length >= Math.max(1, minimumSigners - 1) ? near : ranges
     // Require a quorum of other signers, but not so many that dishonest ones could disable the check by staying silent.
-    const otherSigners = constants.signers.sizeAt(round) - 1
+    const otherSigners = constants.signers.getSizeAt(round) - 1
     const required = Math.min(minimumSigners, otherSigners - Math.floor(otherSigners / 3))
-    return selected.length >= Math.max(MINIMUM_COMPARED_SIGNERS, required) ? selected : undefined
+    return selected.length >= Math.max(MIN_COMPARED_SIGNERS, required) ? selected : undefined
   }
 
   #isFresh({ receivedAtMs }: SignerClock, now: Instant): boolean {
     return now.monoMs - receivedAtMs <= this.#options.lifetimeMs()
   }
 
-  #warn(offset: Offset): void {
+  #warn(offset: ClockOffset): void {
     const { clock, counters, logger } = this.#components
     const stopsProposing = this.#wouldBeRefused(offset, clock.now().wallMs)
     const hasChanged =
@@ -156,7 +156,7 @@ export class ClockMonitor {
     })
   }
 
-  #logRecovery(offset: Offset): void {
+  #logRecovery(offset: ClockOffset): void {
     if (this.#warnedMs === undefined) return
     this.#warnedMs = undefined
     this.#hasWarnedOfStop = false
@@ -164,8 +164,8 @@ export class ClockMonitor {
     this.#components.logger.info(message, { clockOffsetMs: Math.round(0 - offset.ms) })
   }
 
-  #wouldBeRefused({ ms }: Offset, observedAtMs: number): boolean {
-    return coSignWindow(observedAtMs, this.#components.clock.now().wallMs - ms) !== 'open'
+  #wouldBeRefused({ ms }: ClockOffset, observedAtMs: number): boolean {
+    return getCoSignWindowState(observedAtMs, this.#components.clock.now().wallMs - ms) !== 'open'
   }
 }
 
@@ -175,7 +175,7 @@ function computeMedianWithLocalClock(offsets: readonly number[]): number {
   return sorted[(sorted.length - 1) / 2] ?? 0
 }
 
-function describeOffset({ ms, signers }: Offset): string {
+function describeOffset({ ms, signers }: ClockOffset): string {
   const direction = ms > 0 ? 'ahead of' : 'behind'
   return `the clock of this machine is ${formatDuration(Math.abs(ms))} ${direction} the median of ${signers} signers`
 }

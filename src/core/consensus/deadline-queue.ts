@@ -22,12 +22,12 @@ export class DeadlineQueue<Key> {
   }
 
   /** The earliest deadline, milliseconds; undefined when there is none. */
-  nextAtMs(): number | undefined {
+  getNextDeadlineMs(): number | undefined {
     return this.#heap[0]?.atMs
   }
 
   /** Takes the earliest key due at or before `nowMs`; undefined when none is. */
-  takeDue(nowMs: number): Key | undefined {
+  popDue(nowMs: number): Key | undefined {
     const first = this.#heap[0]
     if (first === undefined || first.atMs > nowMs) return undefined
     this.#atMs.delete(first.key)

@@ -6,13 +6,16 @@ import type { Price } from '../../protocol/price.ts'
  *
  * @param from - `maxDeviation` is in parts of {@link DEVIATION_SCALE}
  */
-export function deviates(price: Price, from: { readonly price: Price; readonly maxDeviation: bigint }): boolean {
-  return distance(price, from.price) * DEVIATION_SCALE > from.price * from.maxDeviation
+export function exceedsDeviation(
+  price: Price,
+  from: { readonly price: Price; readonly maxDeviation: bigint },
+): boolean {
+  return getDistance(price, from.price) * DEVIATION_SCALE > from.price * from.maxDeviation
 }
 
 /** The distance between two prices as a percentage of the observed one, for example `1.8 %`. */
 export function formatDeviation(proposed: Price, observed: Price): string {
-  return formatPercent((distance(proposed, observed) * DEVIATION_SCALE) / observed)
+  return formatPercent((getDistance(proposed, observed) * DEVIATION_SCALE) / observed)
 }
 
 /** @param parts - of {@link DEVIATION_SCALE} */
@@ -20,6 +23,6 @@ export function formatPercent(parts: bigint): string {
   return `${Number((parts * 100_000n) / DEVIATION_SCALE) / 1000} %`
 }
 
-function distance(a: Price, b: Price): bigint {
+function getDistance(a: Price, b: Price): bigint {
   return a > b ? a - b : b - a
 }

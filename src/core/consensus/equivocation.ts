@@ -1,8 +1,14 @@
 import { type Err, isErr } from '../../lib/result.ts'
 import type { Address } from '../../protocol/address.ts'
 import { type Secp256k1, recoverSigner } from '../../protocol/signature.ts'
-import { type PriceStatement, type Signature, type Slot, type StatementId, slotOf } from '../../protocol/statement.ts'
-import { statementId } from '../../protocol/typed-data.ts'
+import {
+  type PriceStatement,
+  type Signature,
+  type Slot,
+  type StatementId,
+  getSlotKey,
+} from '../../protocol/statement.ts'
+import { computeStatementId } from '../../protocol/typed-data.ts'
 
 /** A statement with one signature over it. */
 export interface SignedStatement {
@@ -21,7 +27,7 @@ export interface Equivocation {
 
 /** Stores proofs against dishonest signers. */
 export interface EvidenceStore {
-  keep(equivocation: Equivocation): void | Promise<void>
+  save(equivocation: Equivocation): void | Promise<void>
 }
 
 /** The order of the two does not matter. */
@@ -44,8 +50,8 @@ export function validateEquivocation(
   { signer, slot, statements }: Equivocation,
 ): Err<EquivocationFault> | undefined {
   for (const { id, statement, signature } of statements) {
-    if (slotOf(statement) !== slotOf(slot)) return { error: 'other-slot' }
-    if (statementId(statement) !== id) return { error: 'wrong-id' }
+    if (getSlotKey(statement) !== getSlotKey(slot)) return { error: 'other-slot' }
+    if (computeStatementId(statement) !== id) return { error: 'wrong-id' }
     const recovered = recoverSigner(curve, { id, signature })
     if (isErr(recovered)) return { error: 'bad-signature' }
     if (recovered.signer !== signer) return { error: 'other-signer' }

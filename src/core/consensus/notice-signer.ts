@@ -1,7 +1,7 @@
 import type { TypedDataSigner } from '../../keys/typed-data-signer.ts'
 import type { Refusal, SignedRefusal } from '../../protocol/refusal.ts'
 import type { NodeStatus, SignedStatus } from '../../protocol/status.ts'
-import { refusalData, statusData } from '../../protocol/typed-data.ts'
+import { getRefusalDataToSign, getStatusDataToSign } from '../../protocol/typed-data.ts'
 
 /** Signs statuses and refusals. It takes no digest from outside, so it can never sign a statement. */
 export class NoticeSigner {
@@ -13,11 +13,11 @@ export class NoticeSigner {
 
   /** @throws {SigningError} */
   async signStatus(status: NodeStatus): Promise<SignedStatus> {
-    return { status, signer: this.#key.address, signature: await this.#key.sign(statusData(status)) }
+    return { status, signer: this.#key.address, signature: await this.#key.sign(getStatusDataToSign(status)) }
   }
 
   /** @throws {SigningError} */
   async signRefusal(refusal: Refusal): Promise<SignedRefusal> {
-    return { refusal, signer: this.#key.address, signature: await this.#key.sign(refusalData(refusal)) }
+    return { refusal, signer: this.#key.address, signature: await this.#key.sign(getRefusalDataToSign(refusal)) }
   }
 }

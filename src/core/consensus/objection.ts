@@ -20,7 +20,7 @@ export type Objection = { readonly message: string } & (
  *
  * @param about - `refusedAt`: this node's wall clock, milliseconds since the Unix epoch
  */
-export function refusalFor(
+export function toRefusal(
   objection: Objection,
   about: Pick<Refusal, 'network' | 'statement' | 'refusedAt'>,
 ): Refusal | undefined {

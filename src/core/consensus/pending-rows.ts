@@ -2,12 +2,12 @@ import type { Components } from '../../lib/components.ts'
 import { DAY_MS } from '../../lib/moment.ts'
 import { ScheduledTask } from '../../lib/scheduled-task.ts'
 import type { ConstantsByRound } from '../../protocol/network.ts'
-import { type StatementId, isQuorum, roundAt } from '../../protocol/statement.ts'
-import { statementId } from '../../protocol/typed-data.ts'
+import { type StatementId, isQuorum, getRoundAt } from '../../protocol/statement.ts'
+import { computeStatementId } from '../../protocol/typed-data.ts'
 import type { PriceRow, WriteOutcome } from './price-rows.ts'
 
 /** How long nodes keep the rows that the table has, in case that it loses them, milliseconds before the newest one. */
-export const KEPT_MS = 14 * DAY_MS
+export const ROW_RETENTION_MS = 14 * DAY_MS
 
 /**
  * The statements that this node knows at quorum: those that the table has not answered for yet, and those of the last two
@@ -15,11 +15,11 @@ export const KEPT_MS = 14 * DAY_MS
  */
 export interface PendingRowStore {
   /** Rows to write, of any network, in order of observation. */
-  waiting(): PriceRow[]
+  loadWaiting(): PriceRow[]
   /** The first `limit` rows of a time that the table has answered for, and that are not among `present`, oldest first. */
-  lost(time: ObservedTime, present: ReadonlySet<StatementId>, limit: number): PriceRow[]
+  findLost(time: ObservedTimeRange, present: ReadonlySet<StatementId>, limit: number): PriceRow[]
   /** The number of rows that the database refused for good or that cannot be read: kept with the reason, never retried. */
-  parked(): number
+  countParked(): number
   /**
    * All changes or none; on disk when it returns.
    *
@@ -29,7 +29,7 @@ export interface PendingRowStore {
 }
 
 /** When the statements of a network were observed: from `fromMs` on and before `untilMs`, milliseconds since the Unix epoch. */
-export interface ObservedTime {
+export interface ObservedTimeRange {
   readonly network: string
   readonly fromMs: number
   readonly untilMs: number
@@ -39,7 +39,7 @@ export interface ObservedTime {
 export interface PendingRowChanges {
   /** Rows to write; one that is there already takes the new signatures. */
   readonly keep: readonly PriceRow[]
-  /** Rows that the table has. They wait no more, and are kept for {@link KEPT_MS}. */
+  /** Rows that the table has. They wait no more, and are kept for {@link ROW_RETENTION_MS}. */
   readonly release: readonly PriceRow[]
   /** Rows that the database refused for good, with its reason. */
   readonly park: ReadonlyMap<StatementId, string>
@@ -58,7 +58,7 @@ export const RETRY_MS = 5_000
 const REMINDER_MS = 60_000
 
 /** A table that has lost more gets them back in several steps. */
-export const LOST_AT_ONCE = 2_000
+export const MAX_LOST_ROWS_PER_QUERY = 2_000
 
 /**
  * Stores rows on this node's disk, so that a quorum survives a restart, and for two weeks the loss of the database. Changes
@@ -85,7 +85,7 @@ export class PendingRows {
   /** The rows that waited when the node ended, as far as the constants allow them now. */
   restore(constants: ConstantsByRound): readonly PriceRow[] {
     const { store, counters, logger } = this.#components
-    const checked = store.waiting().map((row) => revalidatePending(row, constants))
+    const checked = store.loadWaiting().map((row) => revalidatePendingRow(row, constants))
     const rows = checked.filter((each) => typeof each !== 'string')
     const faults = checked.filter((each) => typeof each === 'string')
     if (rows.length > 0) {
@@ -97,7 +97,7 @@ export class PendingRows {
     for (const [why, those] of Map.groupBy(faults, (each) => each)) {
       logger.warn(`rows on the disk of this node are not written, and stay there: ${why}`, { rows: those.length })
     }
-    const parked = store.parked()
+    const parked = store.countParked()
     if (parked > 0) {
       const message =
         'the disk of this node holds rows that the database refused for good, or that cannot be read; report their reasons'
@@ -131,10 +131,12 @@ export class PendingRows {
   }
 
   /** Rows of a time that the table had, as this node knows, and that are not among those that it has now. */
-  lost(time: ObservedTime, present: ReadonlySet<StatementId>): readonly PriceRow[] {
-    const rows = this.#components.store.lost(time, present, LOST_AT_ONCE)
+  findLost(time: ObservedTimeRange, present: ReadonlySet<StatementId>): readonly PriceRow[] {
+    const rows = this.#components.store.findLost(time, present, MAX_LOST_ROWS_PER_QUERY)
     // The disk may be damaged, and does not know yet what was refused just now.
-    return rows.filter(({ attestation: { id, statement } }) => statementId(statement) === id && !this.#park.has(id))
+    return rows.filter(
+      ({ attestation: { id, statement } }) => computeStatementId(statement) === id && !this.#park.has(id),
+    )
   }
 
   /** Writes pending changes now. */
@@ -203,7 +205,7 @@ export class PendingRows {
  *
  * @returns the row without signatures of signers that are no longer allowed, or why such rows cannot be written
  */
-export function revalidatePending(
+export function revalidatePendingRow(
   { attestation: { id, statement, signatures }, lastSignedAtMs }: PriceRow,
   constants: ConstantsByRound,
 ): PriceRow | string {
@@ -213,9 +215,10 @@ export function revalidatePending(
   if (statement.network !== network) return 'they belong to another GP_NETWORK'
   if (!pairs.includes(statement.pair)) return 'their pair is not in GP_PAIRS any more'
   if (statement.source !== source) return 'they have another GP_SOURCE'
-  if (roundAt(statement.observedAt, intervalMs) !== round)
+  if (getRoundAt(statement.observedAt, intervalMs) !== round)
     return 'their rounds have another length than GP_FETCHPRICEINTERVAL'
-  if (statementId(statement) !== id) return 'they differ from what was signed; check the disk, and please report this'
+  if (computeStatementId(statement) !== id)
+    return 'they differ from what was signed; check the disk, and please report this'
   const allowed = new Map(
     [...signatures]
       .filter(([signer]) => signers.allows(signer, round))

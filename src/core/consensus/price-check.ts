@@ -2,7 +2,7 @@ import { withTimeout } from '../../lib/async.ts'
 import type { Clock } from '../../lib/clock.ts'
 import { type Observation, type Price, formatPrice } from '../../protocol/price.ts'
 import type { PriceStatement } from '../../protocol/statement.ts'
-import { deviates, formatDeviation, formatPercent } from './deviation.ts'
+import { exceedsDeviation, formatDeviation, formatPercent } from './deviation.ts'
 import {
   type RangeRules,
   type RangeVerdict,
@@ -13,7 +13,7 @@ import {
 } from './honest-range.ts'
 import type { Objection } from './objection.ts'
 import type { ProposalChanges } from './proposal-changes.ts'
-import { CO_SIGN_PAST_MS, getDecisionDeadline } from './timing.ts'
+import { MAX_CO_SIGN_AGE_MS, getDecisionDeadline } from './timing.ts'
 
 /** The period in which a local observation must have been made: up to `withinMs` before or after `observedAtMs`. */
 export interface ObservationPeriod {
@@ -21,28 +21,28 @@ export interface ObservationPeriod {
   readonly withinMs: number
 }
 
-export interface SecondLook extends ObservationPeriod {
+export interface RecheckRequest extends ObservationPeriod {
   readonly fits: (observation: Observation) => boolean
   /** Ends the requests. If it is already aborted, only stored observations are searched. */
   readonly signal: AbortSignal
 }
 
 /** The prices that this node observes itself. A source with one price per round gives that of the round of `observedAtMs`. */
-export interface OwnObservations {
+export interface LocalObservations {
   /**
    * The observation of `pair` that is nearest to `observedAtMs`. If the period has none, the price is fetched now, with
    * retries until the wall clock reaches `untilMs`.
    */
-  near(
+  getNearest(
     pair: string,
     options: ObservationPeriod & { readonly untilMs: number },
   ): Promise<Observation | { readonly reason: string }>
   /** Any observation of the period that fits. Keeps fetching new ones until one fits or the signal aborts. */
-  lookAgain(pair: string, options: SecondLook): Promise<Observation | undefined>
+  recheck(pair: string, options: RecheckRequest): Promise<Observation | undefined>
 }
 
 export interface PriceCheckComponents {
-  readonly observations: OwnObservations
+  readonly observations: LocalObservations
   readonly changes: ProposalChanges
   readonly clock: Clock
 }
@@ -51,14 +51,14 @@ export interface PriceCheck {
   readonly statement: PriceStatement
   readonly constants: RangeRules
   /** The local price that is nearest in time to the statement. */
-  readonly ownPrice: Price
+  readonly localPrice: Price
   readonly getProposals: () => RoundProposals
   /** False once the statement can't be signed whatever its price, which ends all waiting. */
   readonly isSignable: () => boolean
   readonly signal?: AbortSignal | undefined
 }
 
-export const LATE: Objection = {
+export const LATE_OBJECTION: Objection = {
   code: 'outside-window',
   message: 'it was observed after the round already had a price',
 }
@@ -71,13 +71,13 @@ export const LATE: Objection = {
  * @throws the reason of the signal when it aborts
  */
 export async function checkPrice(components: PriceCheckComponents, check: PriceCheck): Promise<Objection | undefined> {
-  const { statement, constants, ownPrice, getProposals } = check
+  const { statement, constants, localPrice: ownPrice, getProposals } = check
   const { maxDeviation } = constants
   const verdict = await waitForRangeVerdict(components, check)
-  if (verdict === 'late') return LATE
+  if (verdict === 'late') return LATE_OBJECTION
 
-  const isFarFromOwnPrice = deviates(statement.price, { price: ownPrice, maxDeviation })
-  if (verdict === 'pass' && (!isFarFromOwnPrice || (await lookAgain(components, check)))) return undefined
+  const isFarFromOwnPrice = exceedsDeviation(statement.price, { price: ownPrice, maxDeviation })
+  if (verdict === 'pass' && (!isFarFromOwnPrice || (await recheckLocalPrice(components, check)))) return undefined
 
   const comparison = `proposed ${formatPrice(statement.price)}, observed here ${formatPrice(ownPrice)}`
   const cause = isFarFromOwnPrice
@@ -102,7 +102,7 @@ async function waitForRangeVerdict(
     const time = { waitedMs: monoMs - startedAtMs, leftMs: isSignable() ? deadlineMs - wallMs : 0 }
     const verdict = judgeRange(statement, getProposals(), constants, time)
     if (verdict.kind !== 'wait') return verdict.kind
-    await changes.next(statement, verdict.forMs, signal)
+    await changes.waitForChange(statement, verdict.forMs, signal)
   }
 }
 
@@ -117,12 +117,12 @@ async function waitForRoundStart(
   for (;;) {
     const untilStartMs = statement.round * constants.intervalMs - clock.now().wallMs
     if (untilStartMs <= 0 || !isSignable() || includesHonestProposer(getProposals().all, constants)) return
-    await changes.next(statement, untilStartMs, signal)
+    await changes.waitForChange(statement, untilStartMs, signal)
   }
 }
 
 /** Whether any local observation is close to the statement's price. New ones are fetched only while the round has no price. */
-async function lookAgain(
+async function recheckLocalPrice(
   { observations, changes, clock }: PriceCheckComponents,
   { statement, constants, getProposals, isSignable, signal }: PriceCheck,
 ): Promise<boolean> {
@@ -138,10 +138,10 @@ async function lookAgain(
   try {
     const observation = await withTimeout({ clock, ms: leftMs, signal }, (ended) => {
       ended.addEventListener('abort', () => search.abort())
-      return observations.lookAgain(statement.pair, {
+      return observations.recheck(statement.pair, {
         observedAtMs: statement.observedAt,
-        withinMs: CO_SIGN_PAST_MS,
-        fits: ({ price }) => !deviates(statement.price, { price, maxDeviation }),
+        withinMs: MAX_CO_SIGN_AGE_MS,
+        fits: ({ price }) => !exceedsDeviation(statement.price, { price, maxDeviation }),
         signal: search.signal,
       })
     })

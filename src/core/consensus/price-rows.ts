@@ -59,8 +59,8 @@ export interface PriceTable {
   /**
    * What it has of these rounds. Throws the same errors as {@link write}, also when only writing is impossible.
    */
-  contents(rounds: RoundRange): Promise<TableContents>
-  /** Has `onLost` called whenever the connection breaks that {@link contents} uses. */
+  readContents(rounds: RoundRange): Promise<TableContents>
+  /** Has `onLost` called whenever the connection breaks that {@link readContents} uses. */
   watch?(onLost: () => void): void
 }
 
@@ -77,7 +77,10 @@ export type TableUnavailableCode =
   | 'other'
 
 /** With these, this node must not write, also later. */
-export const FATAL_CODES: ReadonlySet<string> = new Set<TableUnavailableCode>(['foreign-table', 'other-interval'])
+export const FATAL_TABLE_ERROR_CODES: ReadonlySet<string> = new Set<TableUnavailableCode>([
+  'foreign-table',
+  'other-interval',
+])
 
 /** The database is unavailable. The message says why, and what to do. */
 export class TableUnavailableError extends CodedError<TableUnavailableCode> {

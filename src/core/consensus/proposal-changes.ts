@@ -34,7 +34,7 @@ export class ProposalChanges {
    *
    * @throws the reason of the signal when it aborts
    */
-  async next(subject: PairAndRound, timeoutMs: number, signal?: AbortSignal): Promise<void> {
+  async waitForChange(subject: PairAndRound, timeoutMs: number, signal?: AbortSignal): Promise<void> {
     signal?.throwIfAborted()
     const { promise: woken, resolve: wake } = Promise.withResolvers<void>()
     const unsubscribe = this.subscribe(subject, wake)

@@ -12,11 +12,11 @@ import {
   type SignatureSet,
   type Slot,
   type StatementId,
-  slotOf,
+  getSlotKey,
 } from '../../protocol/statement.ts'
-import { priceTypedData } from '../../protocol/typed-data.ts'
+import { toPriceTypedData } from '../../protocol/typed-data.ts'
 import type { Objection } from './objection.ts'
-import { CO_SIGN_PAST_MS, OTHER_CLOCKS_AHEAD_MS, collectWindowEnd, oldestOpenRound } from './timing.ts'
+import { MAX_CO_SIGN_AGE_MS, MAX_CLOCK_SKEW_MS, getCollectWindowEndMs, getOldestOpenRound } from './timing.ts'
 
 /** What one key has signed, on this node's own disk. It prevents that a restart makes it sign two statements of a slot. */
 export interface SigningHistory {
@@ -26,9 +26,9 @@ export interface SigningHistory {
    */
   readonly completeFromMs: number
   /** What was signed in a slot; undefined when nothing is recorded. */
-  signedIn(slot: Slot): StatementId | undefined
+  findSignedInSlot(slot: Slot): StatementId | undefined
   /** The last round that is not signed any more for this proposer and pair; −1 when there is none. */
-  lowWaterMark(slot: Omit<Slot, 'round'>): Round
+  getLowWaterMark(slot: Omit<Slot, 'round'>): Round
   /**
    * Records statements with the signatures held over them, this signer's included. All or none; on disk when it returns.
    *
@@ -36,7 +36,7 @@ export interface SigningHistory {
    */
   record(attestations: readonly Attestation[]): void
   /** What was signed in this round or later, to be published again after a restart. */
-  since(network: string, round: Round): Attestation[]
+  loadSince(network: string, round: Round): Attestation[]
   /** Deletes rounds before this one, and raises the low-water marks to them. */
   forgetBefore(network: string, round: Round): void
 }
@@ -46,9 +46,7 @@ interface SignerComponents extends Pick<Components, 'clock' | 'logger'> {
 }
 
 /** The signature of this node, or why there is none. */
-export type SignerAnswer =
-  | { readonly signer: Address; readonly signature: Signature }
-  | { readonly objection: Objection }
+export type SignResult = { readonly signer: Address; readonly signature: Signature } | { readonly objection: Objection }
 
 /** A statement with the signatures held over it; they are stored together with the own one. */
 interface Candidate {
@@ -57,9 +55,9 @@ interface Candidate {
   readonly held: SignatureSet
 }
 
-type Named = Pick<Attestation, 'id' | 'statement'>
+type IdentifiedStatement = Pick<Attestation, 'id' | 'statement'>
 
-interface Write {
+interface QueuedWrite {
   readonly attestation: Attestation
   /** Called with the reason when it could not be written. */
   readonly resolve: (objection: Objection | undefined) => void
@@ -88,8 +86,8 @@ export class Signer {
   #hasAskedPeers = false
   #isUsedElsewhere = false
   /** What is being signed, by slot. */
-  readonly #underWay = new Map<string, { readonly id: StatementId; readonly answer: Promise<SignerAnswer> }>()
-  readonly #writes: Write[] = []
+  readonly #underWay = new Map<string, { readonly id: StatementId; readonly answer: Promise<SignResult> }>()
+  readonly #writes: QueuedWrite[] = []
   /** The last write failed, and that was logged. */
   #isFailing = false
 
@@ -105,7 +103,7 @@ export class Signer {
     this.#intervalMs = intervalMs
     this.#startedAt = clock.now()
     const completeInMs = history.completeFromMs - this.#startedAt.wallMs
-    this.#beganAnew = completeInMs > 0 && completeInMs < OTHER_CLOCKS_AHEAD_MS + 1
+    this.#beganAnew = completeInMs > 0 && completeInMs < MAX_CLOCK_SKEW_MS + 1
   }
 
   /**
@@ -119,8 +117,8 @@ export class Signer {
   }
 
   /** Why this node signs nothing any more; undefined while it may sign. */
-  fault(): string | undefined {
-    return this.#isUsedElsewhere ? sharedKeyText(this.address) : undefined
+  getProblem(): string | undefined {
+    return this.#isUsedElsewhere ? describeSharedKey(this.address) : undefined
   }
 
   /** When this process started, by what the wall clock says now. */
@@ -130,7 +128,7 @@ export class Signer {
   }
 
   /** Why a statement cannot be signed whatever its price; undefined when it can. */
-  refuse(id: StatementId, statement: PriceStatement): Objection | undefined {
+  findObjection(id: StatementId, statement: PriceStatement): Objection | undefined {
     if (this.#isUsedElsewhere) {
       return { code: 'no-signature', message: 'another process signs with the key of this node' }
     }
@@ -145,22 +143,22 @@ export class Signer {
         'the signing history of this key is not complete, and no peer has said yet what the key has signed'
       return { code: 'no-memory', message }
     }
-    const signed = this.#history.signedIn(statement) ?? this.#underWay.get(slotOf(statement))?.id
+    const signed = this.#history.findSignedInSlot(statement) ?? this.#underWay.get(getSlotKey(statement))?.id
     if (signed !== undefined && signed !== id) {
       const message = `another statement of this slot is signed already: ${signed}`
       return { code: 'slot-signed', message, signedInstead: signed }
     }
-    if (statement.round <= this.#history.lowWaterMark(statement)) {
+    if (statement.round <= this.#history.getLowWaterMark(statement)) {
       return { code: 'old-round', message: 'a round this old is not signed any more' }
     }
     return undefined
   }
 
-  async sign(candidate: Candidate): Promise<SignerAnswer> {
+  async sign(candidate: Candidate): Promise<SignResult> {
     const { id, statement } = candidate
-    const objection = this.refuse(id, statement)
+    const objection = this.findObjection(id, statement)
     if (objection !== undefined) return { objection }
-    const slot = slotOf(statement)
+    const slot = getSlotKey(statement)
     const underWay = this.#underWay.get(slot)
     if (underWay !== undefined) return underWay.answer
     const answer = this.#sign(candidate)
@@ -172,7 +170,7 @@ export class Signer {
     }
   }
 
-  async #sign({ id, statement, held }: Candidate): Promise<SignerAnswer> {
+  async #sign({ id, statement, held }: Candidate): Promise<SignResult> {
     const before = this.#signedBefore(id, statement)
     if (before !== undefined) return { signer: this.address, signature: before }
     if (this.#key.isRemote) {
@@ -182,7 +180,7 @@ export class Signer {
     let signature: Signature
     try {
       signature = await this.#key.sign(
-        { digest: id, typedData: () => priceTypedData(statement) },
+        { digest: id, typedData: () => toPriceTypedData(statement) },
         { retryForMs: this.#usefulForMs(statement) },
       )
     } catch (error) {
@@ -221,30 +219,30 @@ export class Signer {
 
   /** Not every key makes the same signature again. */
   #signedBefore(id: StatementId, statement: PriceStatement): Signature | undefined {
-    if (this.#history.signedIn(statement) !== id) return undefined
-    const recorded = this.#history.since(statement.network, statement.round)
+    if (this.#history.findSignedInSlot(statement) !== id) return undefined
+    const recorded = this.#history.loadSince(statement.network, statement.round)
     return recorded.find((each) => each.id === id)?.signatures.get(this.address)
   }
 
   /** For how long others take a signature of this node; nobody co-signs a proposal that is older than a minute. */
   #usefulForMs({ round, observedAt, proposer }: PriceStatement): number {
-    const endMs = collectWindowEnd(round, this.#intervalMs)
-    const untilMs = proposer === this.address ? Math.min(endMs, observedAt + CO_SIGN_PAST_MS) : endMs
+    const endMs = getCollectWindowEndMs(round, this.#intervalMs)
+    const untilMs = proposer === this.address ? Math.min(endMs, observedAt + MAX_CO_SIGN_AGE_MS) : endMs
     return untilMs - this.#clock.now().wallMs
   }
 
   /** Whether a statement of the slot is signed already. */
   hasSigned(slot: Slot): boolean {
-    return this.#history.signedIn(slot) !== undefined
+    return this.#history.findSignedInSlot(slot) !== undefined
   }
 
   /** A peer has sent all statements that it holds, or there is nobody to ask. */
-  noteSync(): void {
+  recordFirstSync(): void {
     this.#hasAskedPeers = true
   }
 
   /** Takes a statement that this key has signed, from a peer or from a row that waits for the table. */
-  noteSignature({ id, statement }: Named): void {
+  checkSeenSignature({ id, statement }: IdentifiedStatement): void {
     if (this.#isKnown({ id, statement })) return
     if (this.isForeign({ id, statement })) {
       this.#stop()
@@ -262,32 +260,34 @@ export class Signer {
   }
 
   /** Takes a status that another process has signed with this key. While the history is complete, that one has to stop. */
-  noteStatus({ sentAt }: { readonly sentAt: number }): void {
+  checkForeignStatus({ sentAt }: { readonly sentAt: number }): void {
     const isListening = this.#clock.now().wallMs < this.completeFromMs
-    if (isListening && sentAt >= this.#startedMs + OTHER_CLOCKS_AHEAD_MS) this.#stop()
+    if (isListening && sentAt >= this.#startedMs + MAX_CLOCK_SKEW_MS) this.#stop()
   }
 
   /** Whether another process has signed a statement with this key since this one started. */
-  isForeign({ id, statement }: Named): boolean {
+  isForeign({ id, statement }: IdentifiedStatement): boolean {
     const beganMs = statement.round * this.#intervalMs
-    return beganMs >= this.#startedMs + OTHER_CLOCKS_AHEAD_MS && !this.#isKnown({ id, statement })
+    return beganMs >= this.#startedMs + MAX_CLOCK_SKEW_MS && !this.#isKnown({ id, statement })
   }
 
-  #isKnown({ id, statement }: Named): boolean {
-    return this.#history.signedIn(statement) === id || statement.round <= this.#history.lowWaterMark(statement)
+  #isKnown({ id, statement }: IdentifiedStatement): boolean {
+    return (
+      this.#history.findSignedInSlot(statement) === id || statement.round <= this.#history.getLowWaterMark(statement)
+    )
   }
 
   #stop(): void {
     if (this.#isUsedElsewhere) return
     this.#isUsedElsewhere = true
-    this.#logger.error(sharedKeyText(this.address))
+    this.#logger.error(describeSharedKey(this.address))
   }
 
   /** What was signed before a restart and is still being collected, as far as the constants allow it now. */
-  unfinished(constants: ConstantsByRound): readonly Attestation[] {
+  loadUnfinished(constants: ConstantsByRound): readonly Attestation[] {
     const { network, signers } = constants
-    const oldest = oldestOpenRound(this.#clock.now().wallMs, this.#intervalMs)
-    return this.#history.since(network, oldest).flatMap(({ id, statement, signatures }) => {
+    const oldest = getOldestOpenRound(this.#clock.now().wallMs, this.#intervalMs)
+    return this.#history.loadSince(network, oldest).flatMap(({ id, statement, signatures }) => {
       const { pairs, source } = constants.at(statement.round)
       if (!pairs.includes(statement.pair) || statement.source !== source) return []
       // Recorded before a remote signer was asked, which has not answered.
@@ -308,6 +308,6 @@ export class Signer {
   }
 }
 
-function sharedKeyText(address: Address): string {
+function describeSharedKey(address: Address): string {
   return `this node signs nothing any more, since another process signs with its key, ${address}. Stop this node; or stop the other process, then restart this node. If you started no other, the key is stolen: start a node with a new GP_DATADIR, and have its key replace this one with gossip-price members replace, or in GP_SIGNERS`
 }

@@ -3,8 +3,8 @@ import type { Clock } from '../../lib/clock.ts'
 /** A batch ends when no statement has arrived for this long, so a signer that is offline costs no more than this. */
 export const BATCH_PAUSE_MS = 200
 /** A batch lasts at most this long for each expected signer, which with seven or fewer is no longer than one pause. */
-const LIMIT_PER_SIGNER_MS = 28
-const LONGEST_BATCH_MS = 1_000
+const MAX_BATCH_MS_PER_SIGNER = 28
+const MAX_BATCH_MS = 1_000
 
 /** What the other signers are expected to propose in a round. */
 export interface ExpectedStatements {
@@ -50,7 +50,7 @@ export class StatementBatcher {
   #startBatch(signal: AbortSignal): Batch {
     const { signers, pairs } = this.#getExpected()
     const startedAtMs = this.#clock.now().monoMs
-    const deadlineMs = startedAtMs + Math.min(LONGEST_BATCH_MS, signers * LIMIT_PER_SIGNER_MS)
+    const deadlineMs = startedAtMs + Math.min(MAX_BATCH_MS, signers * MAX_BATCH_MS_PER_SIGNER)
     const { promise: completed, resolve: complete } = Promise.withResolvers<void>()
     const waitForPause = async (): Promise<void> => {
       let waitMs = BATCH_PAUSE_MS

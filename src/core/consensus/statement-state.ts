@@ -33,10 +33,10 @@ export interface EngineRules {
 export type Phase = 'collecting' | 'quorum' | 'closed' | 'committed' | 'disputed' | 'parked' | 'expired'
 
 /** Why a signature was not added. */
-export type NotAdded = 'stale' | 'early' | 'settled' | 'late' | 'slot-full' | 'round-full'
+export type NotAddedReason = 'stale' | 'early' | 'settled' | 'late' | 'slot-full' | 'round-full'
 
 /** All that is held of one statement. */
-export interface HeldStatement extends Attestation {
+export interface StatementSnapshot extends Attestation {
   readonly phase: Phase
   /** When each signature was added, wall clock in milliseconds; restored ones are missing. */
   readonly signedAtMs: ReadonlyMap<Address, number>
@@ -52,12 +52,12 @@ export interface HeldStatement extends Attestation {
 }
 
 /** In an open network keys cost nothing: the first so many signers are kept in a round. */
-export const OPEN_SIGNERS_LIMIT = 64
+export const MAX_OPEN_NETWORK_SIGNERS = 64
 
-export function engineRules(constants: ConstantsByRound): EngineRules {
+export function createEngineRules(constants: ConstantsByRound): EngineRules {
   return {
     intervalMs: constants.intervalMs,
-    signersPerRound: constants.signers.open ? OPEN_SIGNERS_LIMIT : Number.POSITIVE_INFINITY,
+    signersPerRound: constants.signers.open ? MAX_OPEN_NETWORK_SIGNERS : Number.POSITIVE_INFINITY,
     at: (round) => constants.at(round),
   }
 }
@@ -76,8 +76,8 @@ export type StatementView = Pick<
   | 'roomForRefusals'
   | 'isOpen'
   | 'isSettled'
-  | 'signedBy'
-  | 'attestation'
+  | 'findSignedBy'
+  | 'toAttestation'
   | 'snapshot'
 >
 
@@ -152,13 +152,13 @@ export class StatementState {
   }
 
   /** Undefined after a restart. */
-  heldForMs(now: Instant): number | undefined {
+  getAgeMs(now: Instant): number | undefined {
     return this.isRestored ? undefined : now.monoMs - this.#heldSinceMs
   }
 
   /** Adds a verified signature: to the set, or beside it when it is closed. Undefined when it is there already. */
   add(signer: Address, signature: Signature, now: Instant): 'added' | 'late' | undefined {
-    if (this.signedBy(signer) !== undefined) return undefined
+    if (this.findSignedBy(signer) !== undefined) return undefined
     this.#refusals.delete(signer)
     if (!this.isOpen || this.#isFull()) {
       this.#setAside.set(signer, signature)
@@ -169,20 +169,21 @@ export class StatementState {
     return 'added'
   }
 
-  noteSigned(signer: Address, wallMs: number): void {
+  recordSignatureTime(signer: Address, wallMs: number): void {
     this.#signedAtMs.set(signer, wallMs)
   }
 
   /** This statement with the signature of `signer`, in the set or beside it. */
-  signedBy(signer: Address): SignedStatement | undefined {
+  findSignedBy(signer: Address): SignedStatement | undefined {
     const signature = this.#signatures.get(signer) ?? this.#setAside.get(signer)
     return signature && { id: this.id, statement: this.statement, signature }
   }
 
   /** Keeps the first refusal of a signer that has not signed, while there is room; false when it is not kept. */
-  refuse(refusal: SignedRefusal): boolean {
+  addRefusal(refusal: SignedRefusal): boolean {
     const { signer } = refusal
-    if (this.roomForRefusals === 0 || this.#refusals.has(signer) || this.signedBy(signer) !== undefined) return false
+    if (this.roomForRefusals === 0 || this.#refusals.has(signer) || this.findSignedBy(signer) !== undefined)
+      return false
     this.#refusals.set(signer, refusal)
     return true
   }
@@ -203,25 +204,25 @@ export class StatementState {
   }
 
   /** Closes the set two quiet periods after quorum, or one after the last signature; whether it has closed just now. */
-  closeWhenDue(now: Instant): boolean {
+  closeIfDue(now: Instant): boolean {
     if (this.#phase !== 'quorum' || now.monoMs < Math.min(this.#closesAtMs(), this.#commitAtMs())) return false
     this.#phase = 'closed'
     return true
   }
 
   /** Whether the row is to be written now: once, one quiet period after the last signature. */
-  handOutWhenDue(now: Instant): boolean {
+  startCommitIfDue(now: Instant): boolean {
     if (this.#phase !== 'closed' || now.monoMs < this.#commitAtMs()) return false
     this.#handedOut = true
     return true
   }
 
-  notePublished(now: Instant): void {
+  recordPublished(now: Instant): void {
     this.#published ??= { firstAtMs: now.monoMs, repeats: 0 }
   }
 
   /** The number of the repeated publication that is due now, from 1; undefined when none is. */
-  repeatWhenDue(now: Instant): number | undefined {
+  startRepeatIfDue(now: Instant): number | undefined {
     if (this.#published === undefined || now.monoMs < this.#repeatAtMs()) return undefined
     this.#published.repeats += 1
     return this.#published.repeats
@@ -234,19 +235,19 @@ export class StatementState {
   }
 
   /** A copy of what is held now. */
-  attestation(): Attestation {
+  toAttestation(): Attestation {
     return { id: this.id, statement: this.statement, signatures: new Map(this.#signatures) }
   }
 
   /** The row as it would be written now. */
-  row(): PriceRow {
-    return { attestation: this.attestation(), lastSignedAtMs: this.#lastAdded.wallMs }
+  toRow(): PriceRow {
+    return { attestation: this.toAttestation(), lastSignedAtMs: this.#lastAdded.wallMs }
   }
 
   /** A copy of all that is held now. */
-  snapshot(now: Instant): HeldStatement {
+  snapshot(now: Instant): StatementSnapshot {
     return {
-      ...this.attestation(),
+      ...this.toAttestation(),
       phase: this.#phase,
       signedAtMs: new Map(this.#signedAtMs),
       setAside: new Map(this.#setAside),
@@ -268,7 +269,7 @@ export class StatementState {
   }
 
   /** The next monotonic time at which something is due, milliseconds; Infinity when nothing is. */
-  nextDueAtMs(): number {
+  getNextDeadlineMs(): number {
     if (this.#phase === 'collecting') return this.#repeatAtMs()
     if (this.#phase === 'quorum') return Math.min(this.#closesAtMs(), this.#commitAtMs())
     return this.#handedOut ? Number.POSITIVE_INFINITY : this.#commitAtMs()

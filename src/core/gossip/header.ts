@@ -15,11 +15,11 @@ const Network = message({ network: HEADER.network })
  *
  * @throws {MalformedMessageError} when the bytes are no protobuf at all
  */
-export function versionOfMessage(bytes: Uint8Array): number {
-  return Version.decodeAny(bytes).message.version
+export function readMessageVersion(bytes: Uint8Array): number {
+  return Version.decodeLeniently(bytes).message.version
 }
 
 /** The network that a message names; the message was decoded before. */
-export function networkOfMessage(bytes: Uint8Array): string {
+export function readMessageNetwork(bytes: Uint8Array): string {
   return Network.decode(bytes).network
 }

@@ -1,14 +1,14 @@
 import type { IncompatiblePeers, TopicLabel } from './incompatible-peers.ts'
 import type { PeerScores, Sender } from './peer-scores.ts'
 import type { Topic } from './topics.ts'
-import { type ValidationResult, ignore, isNotValidated, reject } from './validation-result.ts'
-import { WIRE_VERSION, versionOfMessage } from './header.ts'
+import { type ValidationResult, ignore, wasDroppedUnvalidated, reject } from './validation-result.ts'
+import { WIRE_VERSION, readMessageVersion } from './header.ts'
 import type { Instant } from '../../lib/clock.ts'
 import type { Components } from '../../lib/components.ts'
-import { type Decoded, MalformedMessageError, type MessageType } from '../../lib/protobuf.ts'
+import { type LenientlyDecoded, MalformedMessageError, type MessageType } from '../../lib/protobuf.ts'
 
 /** Messages of a topic that wait for validation. */
-export const QUEUE_LIMIT = 256
+export const MAX_QUEUED_MESSAGES = 256
 
 /**
  * Validates the messages of one topic that have this node's version. What counts in a message has been delivered when its
@@ -16,9 +16,9 @@ export const QUEUE_LIMIT = 256
  */
 export interface Validator {
   /** A message of the topic is at most this long, bytes. */
-  readonly bytesLimit: number
+  readonly maxBytes: number
   /** Reads encodings that the validator rejects and other protobuf libraries accept. */
-  readonly encoding: Pick<MessageType<unknown>, 'decodeAny' | 'encode'>
+  readonly encoding: Pick<MessageType<unknown>, 'decodeLeniently' | 'encode'>
   /**
    * @param receivedAt - when the message arrived, before it waited in the queue
    * @throws {MalformedMessageError} when the bytes are no message of the topic
@@ -29,7 +29,7 @@ export interface Validator {
 interface InboxComponents extends Pick<Components, 'clock' | 'counters' | 'logger'> {
   readonly scores: PeerScores
   /** Is told of every result. */
-  readonly incompatiblePeers: Pick<IncompatiblePeers, 'validated'>
+  readonly incompatiblePeers: Pick<IncompatiblePeers, 'recordValidation'>
 }
 
 export interface InboxOptions {
@@ -53,7 +53,7 @@ interface Message {
 export class Inbox {
   readonly #components: InboxComponents
   readonly #options: InboxOptions
-  readonly #queue = new FairQueue<Message>(QUEUE_LIMIT)
+  readonly #queue = new FairQueue<Message>(MAX_QUEUED_MESSAGES)
   #isBusy = false
 
   constructor(components: InboxComponents, options: InboxOptions) {
@@ -82,7 +82,7 @@ export class Inbox {
     const result = await this.#admit(data, from)
     const code = result.kind === 'accept' ? 'new' : result.code
     counters.add('gp_messages_received_total', { topic: label, verdict: result.kind, code })
-    incompatiblePeers.validated(from, { source: label, data, verdict: result })
+    incompatiblePeers.recordValidation(from, { source: label, data, verdict: result })
     if (result.kind === 'reject') scores.penalize(from, result)
     return result
   }
@@ -90,13 +90,13 @@ export class Inbox {
   #admit(data: Uint8Array, from: string): ValidationResult | Promise<ValidationResult> {
     const { scores, clock } = this.#components
     const { validator, label } = this.#options
-    if (data.length > validator.bytesLimit) return reject('oversize')
+    if (data.length > validator.maxBytes) return reject('oversize')
     // By its status an unknown peer becomes known, so there the others must not be in its way.
     const isShared = label !== 'status'
     if (!scores.admitsMessage(from, { bytes: data.length, isShared })) return ignore('flood')
     const { promise, resolve } = Promise.withResolvers<ValidationResult>()
     const message = { data, from, receivedAt: clock.now(), resolve }
-    const dropped = this.#queue.push(isShared ? scores.queueOf(from) : from, message)
+    const dropped = this.#queue.push(isShared ? scores.getQueueKey(from) : from, message)
     dropped?.resolve(ignore('overload'))
     if (!this.#isBusy) void this.#work()
     return promise
@@ -123,8 +123,8 @@ export class Inbox {
 
   async #read({ data, from, receivedAt }: Message): Promise<ValidationResult> {
     try {
-      if (versionOfMessage(data) !== WIRE_VERSION) return ignore('version')
-      return await this.#options.validator.validate(data, this.#components.scores.senderOf(from), receivedAt)
+      if (readMessageVersion(data) !== WIRE_VERSION) return ignore('version')
+      return await this.#options.validator.validate(data, this.#components.scores.createSender(from), receivedAt)
     } catch (error) {
       if (error instanceof MalformedMessageError) return reject('malformed')
       throw error
@@ -144,15 +144,15 @@ export class Inbox {
     const bytes = encoding.encode(read.message)
     const second = await this.#read({ ...message, data: bytes })
     if (second.kind === 'reject' || (first.kind === 'ignore' && second.kind === 'ignore')) return first
-    if (isNotValidated(second)) return second
+    if (wasDroppedUnvalidated(second)) return second
     const copy = second.kind === 'accept' ? bytes : undefined
     return { kind: 'ignore', code: 'encoding', encoding: { differences: [...read.differences], copy } }
   }
 }
 
-function decodeAny(type: Validator['encoding'], data: Uint8Array): Decoded<unknown> | undefined {
+function decodeAny(type: Validator['encoding'], data: Uint8Array): LenientlyDecoded<unknown> | undefined {
   try {
-    return type.decodeAny(data)
+    return type.decodeLeniently(data)
   } catch {
     return undefined
   }

@@ -1,17 +1,17 @@
 import type { Components } from '../../lib/components.ts'
 import { RecentMap } from '../../lib/recent-map.ts'
-import { type BucketSetting, TokenBuckets } from '../../lib/token-bucket.ts'
+import { type BucketOptions, TokenBuckets } from '../../lib/token-bucket.ts'
 import type { PeerScores } from './peer-scores.ts'
 import type { ShapeRules } from './price-message.ts'
-import { type UnusualEncoding, type ValidationResult, isNotValidated } from './validation-result.ts'
-import { WIRE_VERSION, networkOfMessage, versionOfMessage } from './header.ts'
+import { type NonCanonicalEncoding, type ValidationResult, wasDroppedUnvalidated } from './validation-result.ts'
+import { WIRE_VERSION, readMessageNetwork, readMessageVersion } from './header.ts'
 
 /** Peers whose problems are remembered. */
-const PEERS_LIMIT = 512
+const MAX_TRACKED_PEERS = 512
 /** Peers that are listed at a time. */
-const LISTED_LIMIT = 5
+const MAX_LISTED_PEERS = 5
 /** New peer ids are free and must not fill the log. Peers of signers have as many warnings of their own. */
-const WARNINGS: BucketSetting = { capacity: 16, refillPerSecond: 1 / 60 }
+const WARNINGS: BucketOptions = { capacity: 16, refillPerSecond: 1 / 60 }
 
 /** What peers send: messages of a topic, by its label, or sync requests and responses. */
 const CONTENT = { prices: 'prices', status: 'statuses', refusals: 'refusals', sync: 'questions or answers' } as const
@@ -37,7 +37,7 @@ interface Incompatibility {
   readonly code: string
   /** The bytes of the message, where they are at hand. */
   readonly data?: Uint8Array | undefined
-  readonly encoding?: UnusualEncoding | undefined
+  readonly encoding?: NonCanonicalEncoding | undefined
 }
 
 interface Problem {
@@ -57,7 +57,7 @@ export class IncompatiblePeers {
   readonly #records = new RecentMap<
     string,
     { readonly loggedCodes: Set<string>; readonly problems: Map<Source, Problem> }
-  >({ limit: PEERS_LIMIT })
+  >({ limit: MAX_TRACKED_PEERS })
   /** By whether a peer is that of a signer. */
   readonly #warnings = new TokenBuckets<boolean>({ ...WARNINGS, limit: 2 })
   #suppressed = 0
@@ -68,7 +68,7 @@ export class IncompatiblePeers {
   }
 
   /** Records the result of a validation. */
-  validated(
+  recordValidation(
     peerId: string,
     message: { readonly source: Source; readonly data: Uint8Array; readonly verdict: ValidationResult },
   ): void {
@@ -76,14 +76,14 @@ export class IncompatiblePeers {
     // Those that this node cannot read, or only just.
     const isUnusual = verdict.kind === 'ignore' && (verdict.code === 'version' || verdict.code === 'encoding')
     if (verdict.kind === 'reject' || isUnusual) {
-      this.faulty(peerId, { source, data, ...verdict })
-    } else if (!isNotValidated(verdict)) {
+      this.recordProblem(peerId, { source, data, ...verdict })
+    } else if (!wasDroppedUnvalidated(verdict)) {
       this.#records.get(peerId)?.problems.delete(source)
     }
   }
 
   /** Records a fault of a peer. */
-  faulty(peerId: string, fault: Incompatibility): void {
+  recordProblem(peerId: string, fault: Incompatibility): void {
     const { source, code } = fault
     const record = this.#records.get(peerId) ?? { loggedCodes: new Set(), problems: new Map<Source, Problem>() }
     const text = `${CONTENT[source]} ${describe(fault, this.#rules)}`
@@ -93,7 +93,7 @@ export class IncompatiblePeers {
   }
 
   /** A sentence for each connected peer with a problem: peers of signers first, then the latest, five at most. */
-  sentences(): readonly string[] {
+  describeProblems(): readonly string[] {
     const { peers, scores } = this.#components
     if ([...this.#records.values()].every(({ problems }) => problems.size === 0)) return []
     return peers()
@@ -105,7 +105,7 @@ export class IncompatiblePeers {
         return latest === undefined ? [] : [{ peer, ...latest, rank: scores.isSignerPeer(peer.peerId) ? 0 : 1 }]
       })
       .toSorted((a, b) => a.rank - b.rank || b.atMs - a.atMs)
-      .slice(0, LISTED_LIMIT)
+      .slice(0, MAX_LISTED_PEERS)
       .map(({ peer, text }) => `Peer ${nameOf(peer)} sends ${text}.`)
   }
 
@@ -128,11 +128,11 @@ function describe({ code, data = new Uint8Array(), encoding }: Incompatibility, 
   const { network, intervalMs, maximumSigners } = rules
   switch (code) {
     case 'version':
-      return versionPhrase(versionOfMessage(data))
+      return versionPhrase(readMessageVersion(data))
     case 'encoding':
       return `encoded with ${encoding?.differences.join(', ')}, for which older nodes ban it: this node reads them and sends them on in the usual encoding; update the software that wrote them`
     case 'wrong-network':
-      return `of the network ${networkPhrase(networkOfMessage(data))}, and this is ${network}: set the same GP_NETWORK on both`
+      return `of the network ${networkPhrase(readMessageNetwork(data))}, and this is ${network}: set the same GP_NETWORK on both`
     case 'bad-round':
       return `that this node rejects: the round does not follow from the time with rounds of ${intervalMs / 1_000} s, as here; set the same GP_FETCHPRICEINTERVAL on both`
     case 'too-many-signatures':

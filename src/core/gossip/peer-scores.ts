@@ -1,23 +1,23 @@
 import type { Components } from '../../lib/components.ts'
 import { memoize } from '../../lib/memoize.ts'
 import { RecentMap } from '../../lib/recent-map.ts'
-import { type BucketSetting, TokenBucket, TokenBuckets } from '../../lib/token-bucket.ts'
+import { type BucketOptions, TokenBucket, TokenBuckets } from '../../lib/token-bucket.ts'
 import { TimeBudget } from './signature-verifier.ts'
 import type { TrafficLimits } from './traffic-limits.ts'
 import type { Severity } from './validation-result.ts'
 
 /** Peers whose limits are kept at a time, and bans that are remembered. */
-const PEERS_LIMIT = 4_096
+const MAX_TRACKED_PEERS = 4_096
 
 /** A peer is banned when it gets more penalty points than these; they are forgiven within ten minutes. */
-const POINTS: BucketSetting = { capacity: 20, refillPerSecond: 20 / 600 }
+const POINTS: BucketOptions = { capacity: 20, refillPerSecond: 20 / 600 }
 const POINTS_OF: Readonly<Record<Severity, number>> = { mild: 2, grave: 5 }
 /** For a request that is refused as one too many: correct software waits for seconds after each. */
 const POINTS_OF_REQUEST = 20 / 128
 
 /** How long a ban lasts, the first time and at most, milliseconds; each is twice as long as the one before. */
 const FIRST_BAN_MS = 10 * 60_000
-const LONGEST_BAN_MS = 4 * 60 * 60_000
+const MAX_BAN_MS = 4 * 60 * 60_000
 const LOG_EVERY_MS = 10_000
 /** Below all thresholds of gossipsub. */
 const BANNED_SCORE = -1_000
@@ -29,7 +29,7 @@ const BYTES_OF_ONE = 8_192
 const UNKNOWN_PEERS_TIME = { burstMs: 400, share: 0.2 }
 /** Their connections: a cluster that starts needs them at once. */
 const UNKNOWN_PEERS_LIMIT = 200
-const UNKNOWN_CONNECTIONS: BucketSetting = { capacity: 64, refillPerSecond: 10 }
+const UNKNOWN_CONNECTIONS: BucketOptions = { capacity: 64, refillPerSecond: 10 }
 /** A ban of one costs so many of these: who comes back under new peer ids gets in once in four seconds. */
 const CONNECTIONS_OF_BAN = 40
 
@@ -39,12 +39,12 @@ export interface Sender {
   /** Time for verifying what it sends; undefined when there is no limit. */
   readonly budget: TimeBudget | undefined
   /** Takes note that a signature was verified which does not count. */
-  wasted(): void
+  recordWastedSignature(): void
 }
 
 export interface PeerScoresComponents extends Pick<Components, 'clock' | 'counters' | 'logger'> {
   /** The allowed signers whose newest status names a peer. Any signer can name the peer of another. */
-  readonly signersOf: (peerId: string) => readonly string[]
+  readonly getPeerSigners: (peerId: string) => readonly string[]
   /** Whether one did since this node started. */
   readonly wasSignerPeer: (peerId: string) => boolean
   readonly connectedPeers: () => readonly string[]
@@ -72,13 +72,13 @@ export class PeerScores {
   readonly #limits: () => TrafficLimits
   /** A change of the limits is rare, and everybody begins anew with it. */
   readonly #allowanceOf = memoize(({ messages }: TrafficLimits): Allowance => ({
-    messages: new TokenBuckets({ ...messages, limit: PEERS_LIMIT }),
+    messages: new TokenBuckets({ ...messages, limit: MAX_TRACKED_PEERS }),
     unknownMessages: new TokenBucket(messages, this.#nowMs()),
   }))
   readonly #unknownTime: TimeBudget
   readonly #unknownConnections: TokenBucket
-  readonly #points = new TokenBuckets<string>({ ...POINTS, limit: PEERS_LIMIT })
-  readonly #bans = new RecentMap<string, Ban>({ limit: PEERS_LIMIT })
+  readonly #points = new TokenBuckets<string>({ ...POINTS, limit: MAX_TRACKED_PEERS })
+  readonly #bans = new RecentMap<string, Ban>({ limit: MAX_TRACKED_PEERS })
   #loggedAtMs = Number.NEGATIVE_INFINITY
   #notLogged = 0
 
@@ -96,11 +96,11 @@ export class PeerScores {
 
   /** Whether the newest status of an allowed signer names a peer. */
   isSignerPeer(peerId: string): boolean {
-    return this.#components.signersOf(peerId).length > 0
+    return this.#components.getPeerSigners(peerId).length > 0
   }
 
   /** What this node adds to gossipsub's own score of a peer. */
-  scoreOf(peerId: string): number {
+  getScore(peerId: string): number {
     return this.isBanned(peerId) ? BANNED_SCORE : 0
   }
 
@@ -130,16 +130,16 @@ export class PeerScores {
   }
 
   /** Messages wait in one queue for each of these. */
-  queueOf(peerId: string): string {
+  getQueueKey(peerId: string): string {
     return this.isSignerPeer(peerId) ? peerId : 'unknown peers'
   }
 
-  senderOf(peerId: string): Sender {
+  createSender(peerId: string): Sender {
     const cause = { reason: 'waste', why: 'it sends signatures that do not count' }
     return {
       peerId,
       budget: this.isSignerPeer(peerId) ? undefined : this.#unknownTime,
-      wasted: () => this.#penalize(peerId, wastedPoints(this.#limits()), cause),
+      recordWastedSignature: () => this.#penalize(peerId, getWastedSignaturePoints(this.#limits()), cause),
     }
   }
 
@@ -155,7 +155,7 @@ export class PeerScores {
 
   /** Points count for the signer of a peer, whatever peer id it uses next. Of several signers the first pays that can. */
   #penalize(peerId: string, points: number, cause: { readonly reason: string; readonly why: string }): void {
-    const signers = this.#components.signersOf(peerId)
+    const signers = this.#components.getPeerSigners(peerId)
     const payers = signers.length > 0 ? signers : [peerId]
     if (!payers.some((payer) => this.#points.take(payer, points, this.#nowMs()))) this.#ban(peerId, cause)
   }
@@ -166,7 +166,7 @@ export class PeerScores {
     const { counters, hangUp } = this.#components
     const nowMs = this.#nowMs()
     const count = (this.#bans.get(peerId)?.count ?? 0) + 1
-    const forMs = Math.min(FIRST_BAN_MS * 2 ** (count - 1), LONGEST_BAN_MS)
+    const forMs = Math.min(FIRST_BAN_MS * 2 ** (count - 1), MAX_BAN_MS)
     this.#bans.set(peerId, { untilMs: nowMs + forMs, count })
     if (!this.isSignerPeer(peerId)) this.#unknownConnections.charge(CONNECTIONS_OF_BAN, nowMs)
     counters.add('gp_peers_expelled_total', { reason })
@@ -193,6 +193,6 @@ export class PeerScores {
 }
 
 /** The penalty for a signature that does not count. */
-function wastedPoints({ wastedSignatures: { capacity, refillPerSecond } }: TrafficLimits): number {
+function getWastedSignaturePoints({ wastedSignatures: { capacity, refillPerSecond } }: TrafficLimits): number {
   return Math.min(POINTS.capacity / capacity, POINTS.refillPerSecond / refillPerSecond)
 }

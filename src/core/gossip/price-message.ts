@@ -1,30 +1,30 @@
 import { type Err, isErr } from '../../lib/result.ts'
-import { ADDRESS_BYTES, addressFromBytes } from '../../protocol/address.ts'
+import { ADDRESS_BYTES, bytesToAddress } from '../../protocol/address.ts'
 import { equalBytes, fromHex, toHex } from '../../protocol/hex.ts'
-import { type NetworkConstants, SIGNATURES_LIMIT } from '../../protocol/network.ts'
-import { type Price, isPriceTextFault, priceFromInteger } from '../../protocol/price.ts'
+import { type NetworkConstants, MAX_SIGNATURES } from '../../protocol/network.ts'
+import { type Price, isPriceParseError, integerToPrice } from '../../protocol/price.ts'
 import { validateSignatureFormat } from '../../protocol/signature.ts'
 import {
   type Attestation,
   type PriceStatement,
   type StatementId,
-  isName,
+  isValidName,
   isPair,
-  roundAt,
+  getRoundAt,
 } from '../../protocol/statement.ts'
 import type { RejectCode } from './validation-result.ts'
 import { HEADER, WIRE_VERSION } from './header.ts'
 import { bytes, field, message, repeated, sparse, string, uint32, uint64 } from '../../lib/protobuf.ts'
 
 /** A message on the topic of prices is at most this long, bytes. */
-export const MESSAGE_BYTES_LIMIT = 65_536
-export const ATTESTATIONS_LIMIT = 256
+export const MAX_PRICE_MESSAGE_BYTES = 65_536
+export const MAX_ATTESTATIONS_PER_MESSAGE = 256
 
 /** No attestation takes more, bytes: one of 64 signatures. A message is full when it has no room for one. */
-const ATTESTATION_BYTES = 4_608
+const MAX_ATTESTATION_BYTES = 4_608
 
 /** A price below 10^36 units fits in 15 bytes; one more leaves the refusal to the price itself. */
-const PRICE_BYTES = 16
+const MAX_PRICE_BYTES = 16
 
 const AttestationMessage = message({
   pair: field(1, string),
@@ -33,14 +33,14 @@ const AttestationMessage = message({
   observedAt: field(4, uint64),
   source: field(5, string),
   proposer: field(6, bytes),
-  signatures: repeated(7, bytes, SIGNATURES_LIMIT),
+  signatures: repeated(7, bytes, MAX_SIGNATURES),
 })
 
 /** Its schema is in docs/protocol.md. */
 export const PriceMessage = message({
   ...HEADER,
   attempt: sparse(3, uint32),
-  attestations: repeated(4, AttestationMessage, ATTESTATIONS_LIMIT),
+  attestations: repeated(4, AttestationMessage, MAX_ATTESTATIONS_PER_MESSAGE),
 })
 
 /** An attestation as it is encoded: nothing in it has been checked. */
@@ -51,7 +51,7 @@ export type WireMessage = Readonly<typeof PriceMessage.absent>
 export type ShapeRules = Pick<NetworkConstants, 'network' | 'intervalMs' | 'maximumSigners'>
 
 /** An attestation whose fields are in range and whose signatures are well formed; nothing is verified yet. */
-export interface ShapedAttestation {
+export interface UnverifiedAttestation {
   readonly statement: PriceStatement
   /** The proposer's first. */
   readonly signatures: readonly Uint8Array[]
@@ -63,13 +63,16 @@ export interface ShapedAttestation {
  * @returns at least one attestation, or what is invalid without any signature being verified
  * @throws {MalformedMessageError}
  */
-export function readAttestations(data: Uint8Array, rules: ShapeRules): readonly ShapedAttestation[] | Err<RejectCode> {
+export function parsePriceMessage(
+  data: Uint8Array,
+  rules: ShapeRules,
+): readonly UnverifiedAttestation[] | Err<RejectCode> {
   const { network, attestations } = PriceMessage.decode(data)
   if (network !== rules.network) return { error: 'wrong-network' }
   if (attestations.length === 0) return { error: 'empty' }
-  const shaped: ShapedAttestation[] = []
+  const shaped: UnverifiedAttestation[] = []
   for (const wire of attestations) {
-    const one = shapeAttestation(wire, rules)
+    const one = parseWireAttestation(wire, rules)
     if (isErr(one)) return one
     shaped.push(one)
   }
@@ -77,16 +80,19 @@ export function readAttestations(data: Uint8Array, rules: ShapeRules): readonly 
 }
 
 /** Checks the fields of one attestation and converts them. */
-export function shapeAttestation(wire: WireAttestation, rules: ShapeRules): ShapedAttestation | Err<RejectCode> {
+export function parseWireAttestation(
+  wire: WireAttestation,
+  rules: ShapeRules,
+): UnverifiedAttestation | Err<RejectCode> {
   const { pair, source, signatures } = wire
   if (!isPair(pair)) return { error: 'bad-pair' }
-  if (!isName(source)) return { error: 'bad-source' }
+  if (!isValidName(source)) return { error: 'bad-source' }
   const price = priceFromBytes(wire.price)
   if (price === undefined) return { error: 'bad-price' }
   if (wire.proposer.length !== ADDRESS_BYTES) return { error: 'bad-proposer' }
   if (wire.observedAt > BigInt(Number.MAX_SAFE_INTEGER)) return { error: 'bad-time' }
   const observedAt = Number(wire.observedAt)
-  const round = roundAt(observedAt, rules.intervalMs)
+  const round = getRoundAt(observedAt, rules.intervalMs)
   if (wire.round !== BigInt(round)) return { error: 'bad-round' }
   if (signatures.length === 0) return { error: 'proposer-signature' }
   if (signatures.length > rules.maximumSigners) return { error: 'too-many-signatures' }
@@ -97,7 +103,7 @@ export function shapeAttestation(wire: WireAttestation, rules: ShapeRules): Shap
       return { error: 'duplicate-signer' }
     }
   }
-  const proposer = addressFromBytes(wire.proposer)
+  const proposer = bytesToAddress(wire.proposer)
   return { statement: { network: rules.network, pair, price, round, observedAt, source, proposer }, signatures }
 }
 
@@ -113,12 +119,16 @@ export function encodeAttestations(
   const batches: { readonly attestations: WireAttestation[]; attempt: number }[] = []
   let room = 0
   for (const attestation of attestations) {
-    const wire = wireAttestation(attestation)
+    const wire = toWireAttestation(attestation)
     let batch = batches.at(-1)
-    if (batch === undefined || room < ATTESTATION_BYTES || batch.attestations.length >= ATTESTATIONS_LIMIT) {
+    if (
+      batch === undefined ||
+      room < MAX_ATTESTATION_BYTES ||
+      batch.attestations.length >= MAX_ATTESTATIONS_PER_MESSAGE
+    ) {
       batch = { attestations: [], attempt: 0 }
       batches.push(batch)
-      room = MESSAGE_BYTES_LIMIT - ATTESTATION_BYTES
+      room = MAX_PRICE_MESSAGE_BYTES - MAX_ATTESTATION_BYTES
     }
     batch.attestations.push(wire)
     batch.attempt = Math.max(batch.attempt, attempts?.get(attestation.id) ?? 0)
@@ -129,7 +139,7 @@ export function encodeAttestations(
 }
 
 /** An attestation as it is sent, the proposer's signature first. */
-export function wireAttestation({ statement, signatures }: Attestation): WireAttestation {
+export function toWireAttestation({ statement, signatures }: Attestation): WireAttestation {
   const { pair, price, round, observedAt, source, proposer } = statement
   const rank = (signer: string): string => (signer === proposer ? '' : signer)
   const ordered = [...signatures].toSorted(([a], [b]) => (rank(a) < rank(b) ? -1 : 1))
@@ -146,9 +156,9 @@ export function wireAttestation({ statement, signatures }: Attestation): WireAtt
 
 /** Reads an unsigned big-endian integer without leading zeros; undefined when it is no price. */
 export function priceFromBytes(data: Uint8Array): Price | undefined {
-  if (data.length === 0 || data.length > PRICE_BYTES || data[0] === 0) return undefined
-  const price = priceFromInteger(BigInt(toHex(data)))
-  return isPriceTextFault(price) ? undefined : price
+  if (data.length === 0 || data.length > MAX_PRICE_BYTES || data[0] === 0) return undefined
+  const price = integerToPrice(BigInt(toHex(data)))
+  return isPriceParseError(price) ? undefined : price
 }
 
 /** The bytes that {@link priceFromBytes} reads as `price`. */

@@ -12,13 +12,13 @@ const PUBLISH_DELAY_MS = 30
 /** A busy node postpones resending, and checks this often whether it is still busy. */
 const BUSY_CHECK_MS = 1_000
 /** Resending is postponed for at most this long, so that a node that is always busy still does it. */
-export const LONGEST_POSTPONEMENT_MS = 15_000
+export const MAX_POSTPONEMENT_MS = 15_000
 /** An announcement includes the signatures of others only while a statement has at most this many. */
-export const ANNOUNCED_SIGNATURES_LIMIT = 4
+export const MAX_ANNOUNCED_SIGNATURES = 4
 
 interface PricePublisherComponents extends Pick<Components, 'clock' | 'counters' | 'logger'> {
   readonly topic: Pick<Topic, 'publish'>
-  readonly pool: { get(id: StatementId): Pick<StatementView, 'attestation' | 'phase'> | undefined }
+  readonly pool: { get(id: StatementId): Pick<StatementView, 'toAttestation' | 'phase'> | undefined }
   readonly pendingRows: Pick<PendingRows, 'flush'>
   /** Whether the process is overloaded. By default it never is. */
   readonly isBusy?: (() => boolean) | undefined
@@ -73,7 +73,7 @@ export class PricePublisher {
 
   #flushWhatIsDue(): void {
     const nowMs = this.#components.clock.now().monoMs
-    const mayPostpone = nowMs - (this.#postponedSinceMs ?? nowMs) < LONGEST_POSTPONEMENT_MS
+    const mayPostpone = nowMs - (this.#postponedSinceMs ?? nowMs) < MAX_POSTPONEMENT_MS
     if (this.#resends.size > 0 && mayPostpone && this.#components.isBusy?.() === true) {
       this.#postponedSinceMs ??= nowMs
       this.#flushing.runWithin(BUSY_CHECK_MS)
@@ -100,7 +100,7 @@ export class PricePublisher {
     pendingRows.flush()
     const attestations: Attestation[] = []
     for (const id of new Set([...this.#announcements.keys(), ...resends.keys()])) {
-      const attestation = pool.get(id)?.attestation()
+      const attestation = pool.get(id)?.toAttestation()
       if (attestation === undefined) continue
       const newSigner = resends.has(id) ? undefined : this.#announcements.get(id)
       attestations.push(newSigner === undefined ? attestation : toAnnouncement(attestation, newSigner))
@@ -129,7 +129,7 @@ export class PricePublisher {
  */
 function toAnnouncement(attestation: Attestation, newSigner: Address): Attestation {
   const { statement, signatures } = attestation
-  if (signatures.size <= ANNOUNCED_SIGNATURES_LIMIT) return attestation
+  if (signatures.size <= MAX_ANNOUNCED_SIGNATURES) return attestation
   const kept = [...signatures].filter(([signer]) => signer === newSigner || signer === statement.proposer)
   return { ...attestation, signatures: new Map(kept) }
 }

@@ -1,5 +1,5 @@
 import { isErr } from '../../lib/result.ts'
-import { type PoolView, STATEMENTS_PER_SLOT } from '../consensus/statement-pool.ts'
+import { type PoolView, MAX_STATEMENTS_PER_SLOT } from '../consensus/statement-pool.ts'
 import type { Clock } from '../../lib/clock.ts'
 import type { Address } from '../../protocol/address.ts'
 import { equalBytes } from '../../protocol/hex.ts'
@@ -10,9 +10,9 @@ import {
   type Signature,
   type SignatureSet,
   type StatementId,
-  slotOf,
+  getSlotKey,
 } from '../../protocol/statement.ts'
-import { statementId } from '../../protocol/typed-data.ts'
+import { computeStatementId } from '../../protocol/typed-data.ts'
 import type { Validator } from './inbox.ts'
 import type { Sender } from './peer-scores.ts'
 import type { SignatureVerifier } from './signature-verifier.ts'
@@ -23,14 +23,14 @@ import {
   acceptFromAuthor,
   isRejectCode,
   reject,
-  resultOfParts,
+  combineItemResults,
 } from './validation-result.ts'
 import {
-  MESSAGE_BYTES_LIMIT,
+  MAX_PRICE_MESSAGE_BYTES,
   PriceMessage,
   type ShapeRules,
-  type ShapedAttestation,
-  readAttestations,
+  type UnverifiedAttestation,
+  parsePriceMessage,
 } from './price-message.ts'
 
 export interface MessageRules extends ShapeRules {
@@ -39,7 +39,7 @@ export interface MessageRules extends ShapeRules {
 }
 
 export interface PriceValidatorComponents {
-  readonly pool: Pick<PoolView, 'get' | 'notAdded' | 'heldInSlot' | 'isContested' | 'takesSigner'>
+  readonly pool: Pick<PoolView, 'get' | 'findNotAddedReason' | 'countInSlot' | 'isContested' | 'acceptsSigner'>
   readonly verifier: SignatureVerifier
   readonly clock: Clock
   /**
@@ -48,7 +48,7 @@ export interface PriceValidatorComponents {
    */
   readonly deliver: (attestations: readonly Attestation[], options: { readonly reemit: boolean }) => void
   /** The signers that a peer belongs to. */
-  readonly signersOf: (peerId: string) => readonly Address[]
+  readonly getPeerSigners: (peerId: string) => readonly Address[]
   /** Whether all of this node's peers receive the messages that a peer publishes. By default that is unknown. */
   readonly reachesAllPeers?: ((author: string) => boolean) | undefined
   /** Is told which peer sent a signature over a statement that takes none any more; it was not verified. */
@@ -71,10 +71,10 @@ interface Finding {
 
 /** Validates messages of prices, cheap checks before expensive ones. */
 export function createPriceValidator(components: PriceValidatorComponents, rules: MessageRules): Validator {
-  const { pool, verifier, clock, deliver, signersOf, reachesAllPeers, onLate } = components
+  const { pool, verifier, clock, deliver, getPeerSigners: signersOf, reachesAllPeers, onLate } = components
 
   async function validate(data: Uint8Array, sender: Sender): Promise<ValidationResult> {
-    const attestations = readAttestations(data, rules)
+    const attestations = parsePriceMessage(data, rules)
     if (isErr(attestations)) return reject(attestations.error)
 
     const valid: Attestation[] = []
@@ -88,7 +88,7 @@ export function createPriceValidator(components: PriceValidatorComponents, rules
       }
       if (attestation !== undefined) valid.push(attestation)
     }
-    const result = resultOfParts({ isNew: valid.length > 0, left })
+    const result = combineItemResults({ isNew: valid.length > 0, left })
     if (valid.length === 0) return result
     if (result.kind !== 'accept') {
       // The message is not forwarded. If every receiver republished its valid parts although nobody is missing them, one
@@ -111,13 +111,13 @@ export function createPriceValidator(components: PriceValidatorComponents, rules
   }
 
   /** Does all that can be done without verifying a signature. */
-  async function check({ statement, signatures }: ShapedAttestation, progress: Progress): Promise<Finding> {
+  async function check({ statement, signatures }: UnverifiedAttestation, progress: Progress): Promise<Finding> {
     const { pairs, source } = rules.at(statement.round)
     if (!pairs.includes(statement.pair)) return { code: 'unknown-pair' }
     if (statement.source !== source) return { code: 'unknown-source' }
     if (!rules.signers.allows(statement.proposer, statement.round)) return { code: 'signer-not-allowed' }
 
-    const id = statementId(statement)
+    const id = computeStatementId(statement)
     if (progress.ids.has(id)) return { code: 'duplicate-statement' }
     progress.ids.add(id)
     const held = pool.get(id)
@@ -126,7 +126,7 @@ export function createPriceValidator(components: PriceValidatorComponents, rules
     )
     if (!holders.includes(undefined)) return { code: 'known' }
 
-    const notAdded = pool.notAdded(id, statement, clock.now())
+    const notAdded = pool.findNotAddedReason(id, statement, clock.now())
     const isLate = notAdded === 'late' || notAdded === 'settled'
     // A signer that signed both statements of a slot is exposed by late signatures too.
     if (notAdded !== undefined && !(isLate && pool.isContested(statement))) {
@@ -140,7 +140,12 @@ export function createPriceValidator(components: PriceValidatorComponents, rules
 
   /** @param attestation - `holders`: who made those of the signatures that are held */
   async function verify(
-    { id, statement, signatures, holders }: ShapedAttestation & { id: StatementId; holders: (Address | undefined)[] },
+    {
+      id,
+      statement,
+      signatures,
+      holders,
+    }: UnverifiedAttestation & { id: StatementId; holders: (Address | undefined)[] },
     sender: Sender,
   ): Promise<Finding> {
     const found = new Map<Address, Signature>()
@@ -164,7 +169,7 @@ export function createPriceValidator(components: PriceValidatorComponents, rules
         continue
       }
       left ??= code
-      if (verifier.remember({ id, signature }, signer)) sender.wasted()
+      if (verifier.remember({ id, signature }, signer)) sender.recordWastedSignature()
     }
     return found.size > 0
       ? { attestation: { id, statement, signatures: found }, code: left }
@@ -174,18 +179,18 @@ export function createPriceValidator(components: PriceValidatorComponents, rules
   /** Why a valid signature does not count; undefined when it does. */
   function notCounted(signer: Address, id: StatementId, { round }: PriceStatement): IgnoreCode | undefined {
     if (!rules.signers.allows(signer, round)) return 'signer-not-allowed'
-    if (pool.get(id)?.signedBy(signer) !== undefined) return 'second-signature'
-    return pool.takesSigner(round, signer) ? undefined : 'round-full'
+    if (pool.get(id)?.findSignedBy(signer) !== undefined) return 'second-signature'
+    return pool.acceptsSigner(round, signer) ? undefined : 'round-full'
   }
 
-  return { bytesLimit: MESSAGE_BYTES_LIMIT, encoding: PriceMessage, validate }
+  return { maxBytes: MAX_PRICE_MESSAGE_BYTES, encoding: PriceMessage, validate }
 }
 
 /** Whether a slot takes one more statement, after those that came before in the same message. */
-function takesPlace(statement: PriceStatement, pool: Pick<PoolView, 'heldInSlot'>, { newInSlot }: Progress): boolean {
-  const slot = slotOf(statement)
+function takesPlace(statement: PriceStatement, pool: Pick<PoolView, 'countInSlot'>, { newInSlot }: Progress): boolean {
+  const slot = getSlotKey(statement)
   const before = newInSlot.get(slot) ?? 0
-  if (pool.heldInSlot(statement) + before >= STATEMENTS_PER_SLOT) return false
+  if (pool.countInSlot(statement) + before >= MAX_STATEMENTS_PER_SLOT) return false
   newInSlot.set(slot, before + 1)
   return true
 }

@@ -6,9 +6,9 @@ import type { Address } from '../../protocol/address.ts'
 import { type Secp256k1, type SignedDigest, recoverSigner } from '../../protocol/signature.ts'
 
 /** Signatures remembered that do not count; an entry takes some 300 bytes. */
-const REMEMBERED_LIMIT = 8_192
+const MAX_REMEMBERED_SIGNATURES = 8_192
 
-export interface BudgetShare {
+export interface TimeBudgetOptions {
   /** Milliseconds of work that may be done at once. */
   readonly burstMs: number
   /** The part of one core that may be used in the long run, 0 … 1. */
@@ -20,7 +20,7 @@ export class TimeBudget {
   readonly #clock: Clock
   readonly #bucket: TokenBucket
 
-  constructor({ clock }: { readonly clock: Clock }, { burstMs, share }: BudgetShare) {
+  constructor({ clock }: { readonly clock: Clock }, { burstMs, share }: TimeBudgetOptions) {
     this.#clock = clock
     this.#bucket = new TokenBucket({ capacity: burstMs, refillPerSecond: share * 1_000 }, clock.now().monoMs)
   }
@@ -52,7 +52,7 @@ export type Recovery = ReturnType<typeof recoverSigner> | Err<'budget'>
 export class SignatureVerifier {
   readonly #curve: Secp256k1
   readonly #yieldToEventLoop: () => Promise<void>
-  readonly #notCounted = new RecentMap<string, Address>({ limit: REMEMBERED_LIMIT })
+  readonly #notCounted = new RecentMap<string, Address>({ limit: MAX_REMEMBERED_SIGNATURES })
 
   constructor(components: { readonly curve: Secp256k1; readonly yieldToEventLoop: () => Promise<void> }) {
     this.#curve = components.curve
@@ -61,7 +61,7 @@ export class SignatureVerifier {
 
   /** @param budget - @default there is no limit */
   async recover(signed: SignedDigest, budget?: VerificationBudget): Promise<Recovery> {
-    const remembered = this.#notCounted.get(keyOf(signed))
+    const remembered = this.#notCounted.get(toCacheKey(signed))
     if (remembered !== undefined) return { signer: remembered }
     if (budget?.hasTime() === false) return { error: 'budget' }
     await this.#yieldToEventLoop()
@@ -75,13 +75,13 @@ export class SignatureVerifier {
    * @returns whether it was verified for this: false when it was remembered before
    */
   remember(signed: SignedDigest, signer: Address): boolean {
-    const key = keyOf(signed)
+    const key = toCacheKey(signed)
     const isNew = !this.#notCounted.has(key)
     this.#notCounted.set(key, signer)
     return isNew
   }
 }
 
-function keyOf({ id, signature }: SignedDigest): string {
+function toCacheKey({ id, signature }: SignedDigest): string {
   return id + Buffer.from(signature).toString('latin1')
 }

@@ -1,7 +1,7 @@
 import type { ValidationResult } from './validation-result.ts'
 
 /** The topics of a network by their metric labels. The number is the protocol's version. */
-export function topicNames(network: string): Readonly<Record<'prices' | 'status' | 'refusals', string>> {
+export function getTopicNames(network: string): Readonly<Record<'prices' | 'status' | 'refusals', string>> {
   const prices = `/gossip-price/1/${network}`
   return { prices, status: `${prices}/status`, refusals: `${prices}/refusals` }
 }
@@ -22,9 +22,9 @@ export interface Topic {
    */
   publish(data: Uint8Array): Promise<number>
   /** Peers that are subscribed and receive this node's messages. */
-  peers(): number
+  countPeers(): number
   /** Those of them that messages are forwarded to as they come. */
-  meshPeers(): number
+  countMeshPeers(): number
   /** Whether all of this node's peers are known to receive the messages that the peer `author` publishes. */
   reachesAllPeers(author: string): boolean
   /** Calls `listener` whenever a peer subscribes, until the returned function is called. */

@@ -84,7 +84,7 @@ export function isRejectCode(code: string): code is RejectCode {
 export const REJECT_CODES = Object.keys(REJECT_SEVERITIES) as readonly RejectCode[]
 
 /** Why a message is ignored with the code `encoding`. */
-export interface UnusualEncoding {
+export interface NonCanonicalEncoding {
   /** What nodes of earlier versions reject in it. */
   readonly differences: readonly string[]
   /** The same message in the usual encoding, when it is to be forwarded: all in it is valid, and something new. */
@@ -95,7 +95,7 @@ export interface UnusualEncoding {
 export type ValidationResult =
   /** `fromAuthor`: its sender made it, and sends it to all of its own peers. */
   | { readonly kind: 'accept'; readonly fromAuthor?: true }
-  | { readonly kind: 'ignore'; readonly code: IgnoreCode; readonly encoding?: UnusualEncoding | undefined }
+  | { readonly kind: 'ignore'; readonly code: IgnoreCode; readonly encoding?: NonCanonicalEncoding | undefined }
   | { readonly kind: 'reject'; readonly code: RejectCode; readonly severity: Severity }
 
 export const accept: ValidationResult = { kind: 'accept' }
@@ -114,7 +114,7 @@ export function reject(code: RejectCode): ValidationResult {
  *
  * @param left - why parts were left out
  */
-export function resultOfParts({ isNew, left }: { isNew: boolean; left: readonly IgnoreCode[] }): ValidationResult {
+export function combineItemResults({ isNew, left }: { isNew: boolean; left: readonly IgnoreCode[] }): ValidationResult {
   // What there was no time for is to be validated when another peer sends it.
   const code = left.find((each) => each === 'budget') ?? left.find((each) => each !== 'known')
   if (code !== undefined) return ignore(code)
@@ -124,7 +124,7 @@ export function resultOfParts({ isNew, left }: { isNew: boolean; left: readonly 
 const NOT_VALIDATED: ReadonlySet<IgnoreCode> = new Set(['flood', 'overload', 'budget'])
 
 /** Whether there was no capacity for a message: copies of it by other peers are to be validated. */
-export function isNotValidated(result: ValidationResult): boolean {
+export function wasDroppedUnvalidated(result: ValidationResult): boolean {
   return result.kind === 'ignore' && NOT_VALIDATED.has(result.code)
 }
 

@@ -1,9 +1,9 @@
 import { type Client, DatabaseError, type QueryResultRow } from 'pg'
 import { TableUnavailableError } from '../../core/consensus/price-rows.ts'
 import type { Components } from '../../lib/components.ts'
-import { codeOf } from '../../lib/errors.ts'
+import { getErrorCode } from '../../lib/errors.ts'
 import { closeClient, connectDatabase } from './connection.ts'
-import { asUnavailable } from './database-fault.ts'
+import { toUnavailableError } from './database-fault.ts'
 import { describeDatabase } from './database-target.ts'
 import { findLockHolder } from './lock-holder.ts'
 
@@ -46,11 +46,11 @@ interface PoolOptions {
   /** How long the server may take for a statement, milliseconds; Infinity leaves it to the server. @default 30000 */
   readonly statementTimeoutMs?: number
   /** Further statements are refused while so many wait for a connection. @default any number */
-  readonly waitingLimit?: number
+  readonly maxQueueLength?: number
   /** A further setting of the server for each statement, as `row_security = off`. */
   readonly setting?: string
   /** Called when a connection breaks while it is idle. Idle ones are kept open for this. */
-  readonly onLost?: () => void
+  readonly onConnectionLost?: () => void
 }
 
 /**
@@ -93,7 +93,7 @@ export class ConnectionPool {
    * @throws {TableUnavailableError} with the error of `pg` as its cause; always after {@link close}
    */
   async query<R extends QueryResultRow>(text: string, values: readonly unknown[] = []): Promise<R[]> {
-    if (this.#queue.length === this.#options.waitingLimit) {
+    if (this.#queue.length === this.#options.maxQueueLength) {
       throw new TableUnavailableError('other', `${this.name} is asked for more than it can answer: ask again later.`)
     }
     const statement = /^-- name: (\w+)/.exec(text)?.[1]
@@ -106,9 +106,13 @@ export class ConnectionPool {
     try {
       return await running
     } catch (error) {
-      const isLate = codeOf(error) === STATEMENT_TIMEOUT
+      const isLate = getErrorCode(error) === STATEMENT_TIMEOUT
       const find = (sql: string, parameters: string[]) => this.#run<{ holder: string }>(sql, parameters)
-      throw asUnavailable(error, this.#options.url, isLate ? await findLockHolder(find, 'AccessShareLock') : undefined)
+      throw toUnavailableError(
+        error,
+        this.#options.url,
+        isLate ? await findLockHolder(find, 'AccessShareLock') : undefined,
+      )
     } finally {
       this.#running.delete(running)
       const next = this.#queue.shift()
@@ -118,7 +122,7 @@ export class ConnectionPool {
   }
 
   /** The row of a statement that always has exactly one. */
-  async one<R extends QueryResultRow>(text: string, values?: readonly unknown[]): Promise<R> {
+  async queryOne<R extends QueryResultRow>(text: string, values?: readonly unknown[]): Promise<R> {
     const [row] = await this.query<R>(text, values)
     if (row === undefined) throw new Error('the database returned no line')
     return row
@@ -150,7 +154,7 @@ export class ConnectionPool {
     this.#queue.push(turn)
     const timeout = setTimeout(() => {
       this.#queue.splice(this.#queue.indexOf(turn), 1)
-      turn.reject(asUnavailable(new Error('timeout: all connections are in use'), this.#options.url))
+      turn.reject(toUnavailableError(new Error('timeout: all connections are in use'), this.#options.url))
     }, this.#options.connectTimeoutMs ?? QUEUE_TIMEOUT_MS)
     await turn.promise.finally(() => clearTimeout(timeout))
   }
@@ -178,12 +182,12 @@ export class ConnectionPool {
   async #connect(): Promise<Client> {
     const client = await connectDatabase(this.#components, this.#options.url, {
       timeoutMs: this.#options.connectTimeoutMs,
-      answerTimeoutMs: this.#answerTimeoutMs,
+      queryTimeoutMs: this.#answerTimeoutMs,
       pipeline: true,
       signal: this.#closing.signal,
     })
     return client.on('end', () => {
-      if (this.#removeIdle(client)) this.#options.onLost?.()
+      if (this.#removeIdle(client)) this.#options.onConnectionLost?.()
     })
   }
 
@@ -199,7 +203,11 @@ export class ConnectionPool {
       void closeClient(client)
     }
     if (this.#closing.signal.aborted) end()
-    else this.#idle.set(client, this.#options.onLost === undefined ? setTimeout(end, IDLE_TIMEOUT_MS) : undefined)
+    else
+      this.#idle.set(
+        client,
+        this.#options.onConnectionLost === undefined ? setTimeout(end, IDLE_TIMEOUT_MS) : undefined,
+      )
   }
 }
 

@@ -1,15 +1,15 @@
 import { once } from 'node:events'
 import { Client, DatabaseError } from 'pg'
-import { messageOf } from '../../lib/errors.ts'
+import { getErrorMessage } from '../../lib/errors.ts'
 import { TableUnavailableError } from '../../core/consensus/price-rows.ts'
 import { type ConnectionSettings, ConnectionStringError } from '../../lib/connection-string.ts'
 import type { Logger } from '../../lib/logger.ts'
-import { passwordFromFile, tlsOptions } from './credentials.ts'
-import { MissingPasswordError, TlsError, asUnavailable, requiresTls } from './database-fault.ts'
-import { type DatabaseServer, type DatabaseTarget, readTarget } from './database-target.ts'
+import { findPasswordInFile, createTlsOptions } from './credentials.ts'
+import { MissingPasswordError, TlsError, toUnavailableError, requiresTls } from './database-fault.ts'
+import { type DatabaseServer, type DatabaseTarget, resolveDatabaseTarget } from './database-target.ts'
 
 const CONNECT_TIMEOUT_MS = 10_000
-const LONGEST_TIMEOUT_MS = 3_600_000
+const MAX_CONNECT_TIMEOUT_MS = 3_600_000
 const CLOSE_TIMEOUT_MS = 300
 /** Detects a host that has disappeared, also while an answer is awaited. */
 const KEEP_ALIVE_MS = 30_000
@@ -18,7 +18,7 @@ interface DatabaseOptions {
   /** How long one server may take to accept this client, milliseconds. @default connect_timeout, or 10000 */
   readonly timeoutMs?: number | undefined
   /** How long an answer may take, milliseconds. @default no limit */
-  readonly answerTimeoutMs?: number | undefined
+  readonly queryTimeoutMs?: number | undefined
   /** Whether statements are sent without waiting for the answers to earlier ones. @default false */
   readonly pipeline?: boolean
   /** Stops connecting when it aborts. */
@@ -39,11 +39,11 @@ export async function connectDatabase(
 ): Promise<Client & AsyncDisposable> {
   options.signal?.throwIfAborted()
   try {
-    const client = await connectToAny({ ...options, logger, target: readTarget(url) })
+    const client = await connectToAny({ ...options, logger, target: resolveDatabaseTarget(url) })
     return Object.assign(client, { [Symbol.asyncDispose]: () => closeClient(client) })
   } catch (error) {
     options.signal?.throwIfAborted()
-    if (!(error instanceof ConnectionStringError)) throw asUnavailable(error, url)
+    if (!(error instanceof ConnectionStringError)) throw toUnavailableError(error, url)
     throw new TableUnavailableError('other', `GP_DATABASEURL, --database or a PG* variable: expected ${error.message}.`)
   }
 }
@@ -184,7 +184,7 @@ async function connectTo(request: Request, server: DatabaseServer): Promise<Clie
     } catch (cause) {
       // The server may go on waiting for a password.
       connection.stream.destroy()
-      const message = messageOf(cause)
+      const message = getErrorMessage(cause)
       let error = cause
       if (isSecure === false && cause !== late) error = new TlsError('failed', message, { cause })
       else if (/SSL connection/.test(message)) error = new TlsError('not-offered', message, { cause })
@@ -227,19 +227,19 @@ function createClient({ logger, target, ...options }: Request, server: DatabaseS
     user,
     database,
     password: async () => {
-      const password = target.password ?? (await passwordFromFile(logger, server, target))
+      const password = target.password ?? (await findPasswordInFile(logger, server, target))
       if (password === undefined) throw new MissingPasswordError('the server requires a password, and none is known')
       return password
     },
     application_name: settings['application_name'] ?? 'gossip-price',
     options: settings['options'],
     pipeline: options.pipeline,
-    query_timeout: options.answerTimeoutMs,
+    query_timeout: options.queryTimeoutMs,
     keepAlive: true,
     keepAliveInitialDelayMillis: KEEP_ALIVE_MS,
     enableChannelBinding: isBound,
     // The certificate is for the name, even where the address is given beside it.
-    ssl: encrypt && { ...(address !== host && { host, servername: host }), ...tlsOptions(logger, settings) },
+    ssl: encrypt && { ...(address !== host && { host, servername: host }), ...createTlsOptions(logger, settings) },
     sslnegotiation: encrypt && settings['sslnegotiation'] === 'direct' ? 'direct' : 'postgres',
   })
   client.on('error', (error) => logger.debug('a connection to the database broke', { error }))
@@ -250,7 +250,7 @@ function createClient({ logger, target, ...options }: Request, server: DatabaseS
 /** What `connect_timeout` says; the default for 0, which is no limit to libpq, and for what no timer can wait for. */
 function connectTimeoutMs({ connect_timeout: seconds }: ConnectionSettings): number {
   const ms = 1_000 * Number(seconds)
-  return ms > 0 && ms <= LONGEST_TIMEOUT_MS ? ms : CONNECT_TIMEOUT_MS
+  return ms > 0 && ms <= MAX_CONNECT_TIMEOUT_MS ? ms : CONNECT_TIMEOUT_MS
 }
 
 /** Ends a connection whose server would take the password without proving that it is the end of the TLS connection. */

@@ -12,9 +12,9 @@ import {
 } from 'node:tls'
 import type { ConnectionSettings } from '../../lib/connection-string.ts'
 import { validateClientCertificate } from '../../lib/client-certificate.ts'
-import { codeOf } from '../../lib/errors.ts'
-import { TextError } from '../../lib/decode-text.ts'
-import { quoteForShell, readPartialText } from '../../lib/files.ts'
+import { getErrorCode } from '../../lib/errors.ts'
+import { TextFileError } from '../../lib/decode-text.ts'
+import { quoteForShell, readTextFileLeniently } from '../../lib/files.ts'
 import type { Logger } from '../../lib/logger.ts'
 import type { DatabaseServer, DatabaseTarget } from './database-target.ts'
 
@@ -22,12 +22,12 @@ import type { DatabaseServer, DatabaseTarget } from './database-target.ts'
 const OTHERS = 0o077
 
 /** The password that a file has for a server, as `HOST:PORT:DATABASE:USER:PASSWORD`; undefined when none has one. */
-export async function passwordFromFile(
+export async function findPasswordInFile(
   logger: Logger,
   { host, port }: DatabaseServer,
   { user, database, settings }: DatabaseTarget,
 ): Promise<string | undefined> {
-  const file = settings['passfile'] ?? fileInHome('.pgpass')
+  const file = settings['passfile'] ?? findPathInHome('.pgpass')
   if (file === undefined) return undefined
   const expected = [host.startsWith('/') ? 'localhost' : host, String(port), database, user]
   for (const line of await readPrivateLines(logger, file)) {
@@ -42,7 +42,7 @@ export async function passwordFromFile(
 }
 
 /** Undefined for a user without a home directory, as containers may have. */
-function fileInHome(...path: readonly string[]): string | undefined {
+function findPathInHome(...path: readonly string[]): string | undefined {
   try {
     return join(homedir(), ...path)
   } catch {
@@ -59,10 +59,10 @@ async function readPrivateLines(logger: Logger, file: string): Promise<readonly 
       warnOnce(logger, `${file} is ignored, since others may read it: chmod 600 ${quoteForShell(file)}`)
       return []
     }
-    const lines = readPartialText(file).split('\n')
+    const lines = readTextFileLeniently(file).split('\n')
     return lines.filter((line) => line !== '' && !line.startsWith('#'))
   } catch (error) {
-    if (error instanceof TextError) warnOnce(logger, error.message)
+    if (error instanceof TextFileError) warnOnce(logger, error.message)
     return []
   }
 }
@@ -79,10 +79,10 @@ export class TlsFileError extends Error {
  *
  * @throws {TlsFileError}
  */
-export function tlsOptions(logger: Logger, settings: ConnectionSettings): ConnectionOptions {
+export function createTlsOptions(logger: Logger, settings: ConnectionSettings): ConnectionOptions {
   const { sslmode = 'prefer', sslrootcert } = settings
-  const own = clientCertificate(logger, settings)
-  if (sslrootcert === 'system') return { secureContext: systemContext(own) }
+  const own = loadClientCertificate(logger, settings)
+  if (sslrootcert === 'system') return { secureContext: getSystemContext(own) }
   const isVerified = sslmode.startsWith('verify-')
   if (!isVerified && sslmode !== 'require') return { ...own, rejectUnauthorized: false }
   if (isVerified && sslrootcert !== undefined && !existsSync(sslrootcert)) {
@@ -94,13 +94,13 @@ export function tlsOptions(logger: Logger, settings: ConnectionSettings): Connec
   const ca = readSetting(logger, settings, 'sslrootcert', 'root.crt')
   if (ca === undefined) return { ...own, rejectUnauthorized: isVerified }
   if (!ca.includes('-----BEGIN ')) {
-    const file = sslrootcert ?? fileInHome('.postgresql', 'root.crt')
+    const file = sslrootcert ?? findPathInHome('.postgresql', 'root.crt')
     throw new TlsFileError(`${file}, the file of sslrootcert, holds no certificate in PEM format`)
   }
   return { ...own, ca, ...(sslmode !== 'verify-full' && { checkServerIdentity: () => undefined }) }
 }
 
-function clientCertificate(logger: Logger, settings: ConnectionSettings): SecureContextOptions {
+function loadClientCertificate(logger: Logger, settings: ConnectionSettings): SecureContextOptions {
   try {
     const cert = readSetting(logger, settings, 'sslcert', 'postgresql.crt')
     if (cert === undefined) return {}
@@ -130,15 +130,15 @@ function readSetting(
   defaultName: string,
 ): string | undefined {
   const named = settings[name]
-  const path = named ?? fileInHome('.postgresql', defaultName)
+  const path = named ?? findPathInHome('.postgresql', defaultName)
   if (path === undefined) return undefined
   try {
-    return readPartialText(path)
+    return readTextFileLeniently(path)
   } catch (cause) {
     // The home directory may be that of another user, as after `su`.
     if (named === undefined && !existsSync(path)) return undefined
-    if (codeOf(cause) !== 'ENOENT') {
-      const reason = cause instanceof TextError ? cause.reason : codeOf(cause)
+    if (getErrorCode(cause) !== 'ENOENT') {
+      const reason = cause instanceof TextFileError ? cause.reason : getErrorCode(cause)
       const where = named === undefined ? path : `${path}, which ${name} names,`
       throw new TlsFileError(`${where} cannot be read (${reason})`, { cause })
     }
@@ -150,7 +150,7 @@ function readSetting(
 const systemContexts = new Map<string, SecureContext>()
 
 /** Reading hundreds of certificates takes a tenth of a second, too long for each connection. */
-function systemContext(own: SecureContextOptions): SecureContext {
+function getSystemContext(own: SecureContextOptions): SecureContext {
   const key = JSON.stringify([own.cert, own.key])
   const context =
     systemContexts.get(key) ??

@@ -1,8 +1,8 @@
 import { DatabaseError } from 'pg'
 import { type TableUnavailableCode, TableUnavailableError } from '../../core/consensus/price-rows.ts'
-import { CodedError, codeOf } from '../../lib/errors.ts'
+import { CodedError, getErrorCode } from '../../lib/errors.ts'
 import { TlsFileError } from './credentials.ts'
-import { describeDatabase, readTarget } from './database-target.ts'
+import { describeDatabase, resolveDatabaseTarget } from './database-target.ts'
 
 /** The server and this client do not agree about TLS; when the handshake failed, the cause is Node's error. */
 export class TlsError extends CodedError<'not-offered' | 'failed' | 'unbound'> {
@@ -20,7 +20,7 @@ export function requiresTls({ message }: DatabaseError): boolean {
 }
 
 /** The schema is not the one this version writes, and this role cannot change that. */
-export function notMigrated(url: string, options?: ErrorOptions): TableUnavailableError {
+export function createNotMigratedError(url: string, options?: ErrorOptions): TableUnavailableError {
   const message =
     `The tables in ${describeDatabase(url)} are missing or old: run \`gossip-price migrate\` (from a checkout ` +
     '`npm run migrate`) with a GP_DATABASEURL whose role may create tables.'
@@ -28,7 +28,7 @@ export function notMigrated(url: string, options?: ErrorOptions): TableUnavailab
 }
 
 /** Another program uses names that the tables of this one need. */
-export function foreignTable(url: string, names: string): TableUnavailableError {
+export function createForeignTableError(url: string, names: string): TableUnavailableError {
   const message =
     `Another program has a table in ${describeDatabase(url)} whose name gossip-price needs (${names}): make a database for ` +
     'gossip-price, with CREATE DATABASE, and name it in GP_DATABASEURL.'
@@ -42,18 +42,18 @@ export function foreignTable(url: string, names: string): TableUnavailableError 
  * @param url - connection string of the database
  * @param holder - the connection whose lock was waited for
  */
-export function asUnavailable(error: unknown, url: string, holder?: string): TableUnavailableError {
+export function toUnavailableError(error: unknown, url: string, holder?: string): TableUnavailableError {
   if (error instanceof TableUnavailableError) return error
   const found = explanationsOf(error, url, holder).find(({ when }) => when)
-  const text = found?.text ?? `${describeDatabase(url)} failed (${reasonOf(error)}): look into the log of Postgres.`
+  const text = found?.text ?? `${describeDatabase(url)} failed (${getReason(error)}): look into the log of Postgres.`
   return new TableUnavailableError(found?.code ?? 'other', text, { cause: error })
 }
 
 /** What the server or the operating system said. */
-function reasonOf(error: unknown): string {
+function getReason(error: unknown): string {
   if (!(error instanceof Error)) return String(error)
   // Several addresses of one host that all fail come as one error without a message.
-  if (error.message === '') return codeOf(error)
+  if (error.message === '') return getErrorCode(error)
   // What follows in an error of TLS is advice on how to run Node.
   return error instanceof TlsError ? (error.message.split(/[;\n]/)[0] ?? '') : error.message
 }
@@ -71,17 +71,17 @@ const OF_PGPASSWORD =
 /** The first one that applies counts. */
 function explanationsOf(error: unknown, url: string, holder: string | undefined): readonly Explanation[] {
   const database = describeDatabase(url)
-  const { settings, isPasswordOfEnvironment } = readTarget(url)
+  const { settings, isPasswordFromEnvironment: isPasswordOfEnvironment } = resolveDatabaseTarget(url)
   const { sslmode = 'verify-full', sslrootcert = 'system' } = settings
   const authority = sslrootcert === 'system' ? 'that is known' : `of ${sslrootcert}`
   const password = isPasswordOfEnvironment ? OF_PGPASSWORD : 'GP_DATABASEURL, or --database'
-  const reason = reasonOf(error)
+  const reason = getReason(error)
   // SQLSTATE: https://www.postgresql.org/docs/18/errcodes-appendix.html
   const state = error instanceof DatabaseError ? (error.code ?? 'XX000') : ''
   // The reason where the state says too little: Postgres has one for several refusals, and poolers have one for all.
   const refusal = /^(?:08|28|42501|53300|XX000)/.test(state) ? reason : ''
   // Why TLS failed: a code of TlsError, or of Node and OpenSSL.
-  const tls = error instanceof TlsError ? codeOf(error.code === 'failed' ? error.cause : error) : ''
+  const tls = error instanceof TlsError ? getErrorCode(error.code === 'failed' ? error.cause : error) : ''
   return [
     {
       when: holder !== undefined,
@@ -172,13 +172,17 @@ function explanationsOf(error: unknown, url: string, holder: string | undefined)
         `The role of ${database} lacks a right (${reason}): grant it SELECT and INSERT on prices, equivocations, ` +
         'network_versions, signed_days and day_stamps, and SELECT, INSERT and UPDATE on networks and signer_quiet_periods.',
     },
-    { when: ['42P01', '42703', '42883'].includes(state), code: 'not-migrated', text: notMigrated(url).message },
+    {
+      when: ['42P01', '42703', '42883'].includes(state),
+      code: 'not-migrated',
+      text: createNotMigratedError(url).message,
+    },
     // The first table that migrations create: it is ours, or they would not have begun.
     {
       when: state === '42P07' && /\bnetworks\b/.test(reason),
       text: `${database} has tables without the list of their migrations (${reason}): restore the whole backup, or wait until it is.`,
     },
-    { when: state === '42P07', code: 'foreign-table', text: foreignTable(url, reason).message },
+    { when: state === '42P07', code: 'foreign-table', text: createForeignTableError(url, reason).message },
     { when: state === '53100', text: `The disk of ${database} is full: make room on it.` },
     {
       when: state === '25006',

@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs'
 import { userInfo } from 'node:os'
 import { join } from 'node:path'
 import process from 'node:process'
-import { type ConnectionSettings, checkSettings, parseConnectionString } from '../../lib/connection-string.ts'
+import { type ConnectionSettings, assertValidSettings, parseConnectionString } from '../../lib/connection-string.ts'
 
 export interface DatabaseServer {
   /** A name, an IP address, or the directory of a Unix-domain socket. */
@@ -21,13 +21,13 @@ export interface DatabaseTarget {
   /** Undefined: a password file may have it. */
   readonly password: string | undefined
   /** Whether the password is that of the environment variable PGPASSWORD. */
-  readonly isPasswordOfEnvironment: boolean
+  readonly isPasswordFromEnvironment: boolean
   /** The rest, by the names of libpq. */
   readonly settings: ConnectionSettings
 }
 
 /** What libpq takes from the environment where the connection string leaves it out. */
-const ENVIRONMENT = {
+const PG_VARIABLES = {
   host: 'PGHOST',
   hostaddr: 'PGHOSTADDR',
   port: 'PGPORT',
@@ -55,30 +55,30 @@ const SOCKET_DIRECTORIES = ['/var/run/postgresql', '/tmp']
  *
  * @throws {ConnectionStringError}
  */
-export function readTarget(url: string): DatabaseTarget {
+export function resolveDatabaseTarget(url: string): DatabaseTarget {
   const given = parseConnectionString(url)
-  const settings = checkSettings(withVariables(given))
-  const user = settings['user'] ?? userName()
+  const settings = assertValidSettings(addPgVariables(given))
+  const user = settings['user'] ?? getSystemUserName()
   return {
-    servers: serversOf(settings),
+    servers: parseServers(settings),
     user,
     database: settings['dbname'] ?? user,
     password: settings['password'],
-    isPasswordOfEnvironment: given['password'] === undefined && settings['password'] !== undefined,
+    isPasswordFromEnvironment: given['password'] === undefined && settings['password'] !== undefined,
     settings,
   }
 }
 
 /** A connection string with what the PG* variables of this process add, for a process that does not have them. */
-export function withEnvironment(url: string): string {
-  const settings = Object.entries(withVariables(parseConnectionString(url))).filter(([name]) => /^\w+$/.test(name))
+export function inlinePgVariables(url: string): string {
+  const settings = Object.entries(addPgVariables(parseConnectionString(url))).filter(([name]) => /^\w+$/.test(name))
   return settings.map(([name, value]) => `${name}='${value.replace(/['\\]/g, '\\$&')}'`).join(' ')
 }
 
 /** Where a database is, for people: user, host, port and name; never the password. */
 export function describeDatabase(url: string): string {
   try {
-    const { servers, user, database } = readTarget(url)
+    const { servers, user, database } = resolveDatabaseTarget(url)
     return `${user}@${servers.map(({ host, port }) => `${host}:${port}`).join(',')}/${database}`
   } catch {
     // What cannot be read cannot be redacted either.
@@ -90,24 +90,24 @@ export function describeDatabase(url: string): string {
  * Empties the PG* variables of a process, or of one that it starts: for those that use an embedded Postgres, while the
  * variables speak of another. Were they removed, `.env` could set them again.
  */
-export function forgetEnvironment(env = process.env): void {
-  for (const variable of Object.values(ENVIRONMENT)) env[variable] = ''
+export function clearPgVariables(env = process.env): void {
+  for (const variable of Object.values(PG_VARIABLES)) env[variable] = ''
 }
 
 /** The environment of this process, with the PG* variables by which `psql` connects as this program does. */
-export function libpqEnvironment(url: string): NodeJS.ProcessEnv {
-  const { user, database, settings } = readTarget(url)
+export function createLibpqEnvironment(url: string): NodeJS.ProcessEnv {
+  const { user, database, settings } = resolveDatabaseTarget(url)
   // Only Node knows no-verify, which is what libpq does without a file of authorities.
   const sslmode = settings['sslmode'] === 'no-verify' ? 'require' : settings['sslmode']
   const values: Readonly<Record<string, string | undefined>> = { ...settings, user, dbname: database, sslmode }
-  const variables = Object.entries(ENVIRONMENT).map(([name, variable]) => [variable, values[name]])
+  const variables = Object.entries(PG_VARIABLES).map(([name, variable]) => [variable, values[name]])
   // libpq would prefer the parameters of a service.
   return { ...process.env, PGSERVICE: undefined, ...Object.fromEntries(variables) }
 }
 
-function withVariables(given: ConnectionSettings): ConnectionSettings {
+function addPgVariables(given: ConnectionSettings): ConnectionSettings {
   const settings: Record<string, string> = {}
-  for (const [name, variable] of Object.entries(ENVIRONMENT)) {
+  for (const [name, variable] of Object.entries(PG_VARIABLES)) {
     const value = process.env[variable]
     if (value !== undefined && value !== '') settings[name] = value
   }
@@ -116,22 +116,22 @@ function withVariables(given: ConnectionSettings): ConnectionSettings {
   return { ...settings, ...given }
 }
 
-function serversOf({ host, hostaddr, port = '' }: ConnectionSettings): readonly DatabaseServer[] {
+function parseServers({ host, hostaddr, port = '' }: ConnectionSettings): readonly DatabaseServer[] {
   const hosts = (host ?? hostaddr ?? '').split(',')
   const addresses = hostaddr?.split(',')
   const ports = port.split(',')
   return hosts.map((each, index) => {
     const number = Number(ports.length === 1 ? ports[0] : ports[index]) || DEFAULT_PORT
-    return { host: each === '' ? localHost(number) : each, port: number, address: addresses?.[index] }
+    return { host: each === '' ? findLocalHost(number) : each, port: number, address: addresses?.[index] }
   })
 }
 
 /** Where psql would look: a socket of this machine; without one, its loopback address. */
-function localHost(port: number): string {
+function findLocalHost(port: number): string {
   return SOCKET_DIRECTORIES.find((directory) => existsSync(join(directory, `.s.PGSQL.${port}`))) ?? 'localhost'
 }
 
-function userName(): string {
+function getSystemUserName(): string {
   try {
     return userInfo().username
   } catch {

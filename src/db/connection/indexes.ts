@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Client } from 'pg'
-import { unlessAborted } from '../../lib/async.ts'
+import { raceSignal } from '../../lib/async.ts'
 import type { Logger } from '../../lib/logger.ts'
 import { connectDatabase } from './connection.ts'
-import { asUnavailable } from './database-fault.ts'
+import { toUnavailableError } from './database-fault.ts'
 
 /**
  * Indexes that only make queries faster. A new database gets them with its tables. In a large one each takes minutes, so
@@ -77,7 +77,7 @@ export async function buildIndexes(
     }
   } catch (error) {
     signal?.throwIfAborted()
-    throw asUnavailable(error, url)
+    throw toUnavailableError(error, url)
   }
 }
 
@@ -98,5 +98,5 @@ async function build(logger: Logger, url: string, { name, on }: Index, signal?: 
     'RESET statement_timeout; RESET lock_timeout',
   ]
   const done = Promise.all(statements.map((text) => client.query(text)))
-  await (signal === undefined ? done : unlessAborted(done, signal))
+  await (signal === undefined ? done : raceSignal(done, signal))
 }

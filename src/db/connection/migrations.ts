@@ -6,7 +6,7 @@ import { TableUnavailableError } from '../../core/consensus/price-rows.ts'
 import type { Logger } from '../../lib/logger.ts'
 import { PACKAGE_DIRECTORY } from '../../version.ts'
 import { connectDatabase } from './connection.ts'
-import { asUnavailable, foreignTable, notMigrated } from './database-fault.ts'
+import { toUnavailableError, createForeignTableError, createNotMigratedError } from './database-fault.ts'
 import { describeDatabase } from './database-target.ts'
 import { CREATE_INDEXES } from './indexes.ts'
 import { findLockHolder } from './lock-holder.ts'
@@ -107,20 +107,20 @@ export async function migrate(
     return applied
   } catch (error) {
     if (error instanceof DatabaseError && error.code === INSUFFICIENT_PRIVILEGE)
-      throw notMigrated(url, { cause: error })
-    throw asUnavailable(error, url)
+      throw createNotMigratedError(url, { cause: error })
+    throw toUnavailableError(error, url)
   }
 }
 
 /** @throws {TableUnavailableError} when it does, and this role may not migrate */
 async function needsMigration(logger: Logger, url: string): Promise<boolean> {
-  await using client = await connectDatabase({ logger }, url, { answerTimeoutMs: ANSWER_TIMEOUT_MS })
+  await using client = await connectDatabase({ logger }, url, { queryTimeoutMs: ANSWER_TIMEOUT_MS })
   const { pending, own } = await readLists(client)
   const isCurrent = pending.length === 0
   await requireTables(client, url, { all: isCurrent })
   if (isCurrent && own !== undefined) return false
   const may = (await client.query(MAY_MIGRATE)).rowCount === 1
-  if (!isCurrent && !may) throw notMigrated(url)
+  if (!isCurrent && !may) throw createNotMigratedError(url)
   return may
 }
 
@@ -128,7 +128,7 @@ async function needsMigration(logger: Logger, url: string): Promise<boolean> {
 async function requireTables(client: Client, url: string, { all }: { readonly all: boolean }): Promise<void> {
   const { rows } = await client.query<Record<'missing' | 'foreign', string | null>>(FIND_TABLES)
   const { missing = null, foreign = null } = rows[0] ?? {}
-  if (foreign !== null) throw foreignTable(url, foreign)
+  if (foreign !== null) throw createForeignTableError(url, foreign)
   if (!all || missing === null) return
   throw new TableUnavailableError(
     'not-migrated',

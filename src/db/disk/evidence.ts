@@ -3,14 +3,14 @@ import { mkdir, readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import type { Equivocation, EvidenceStore, SignedStatement } from '../../core/consensus/equivocation.ts'
-import { oneAtATime } from '../../lib/async.ts'
+import { createSerialQueue } from '../../lib/async.ts'
 import type { Components } from '../../lib/components.ts'
-import { readTextFile, unlessMissing, writeWhole } from '../../lib/files.ts'
+import { readTextFile, ignoreMissingFile, writeFileAtomically } from '../../lib/files.ts'
 import { isAddress } from '../../protocol/address.ts'
 import { fromHex, toHex } from '../../protocol/hex.ts'
-import { readStatement } from '../../protocol/price-rules.ts'
+import { parseStatement } from '../../protocol/price-rules.ts'
 import { isStatementId } from '../../protocol/statement.ts'
-import { type PriceTypedData, priceTypedData, typedMembers } from '../../protocol/typed-data.ts'
+import { type PriceTypedData, toPriceTypedData, messageToStatementFields } from '../../protocol/typed-data.ts'
 
 const KIND = 'equivocation'
 const VERSION = 1
@@ -24,7 +24,7 @@ export class EvidenceFormatError extends Error {
  * `<round>-<pair>-<proposer>-<signer>-<hash>.json`, addresses and hash cut to 8 digits; the hash is over network and
  * ids, so the same two statements have the same name everywhere.
  */
-export function evidenceName({ signer, slot, statements }: Equivocation): string {
+export function getEvidenceFileName({ signer, slot, statements }: Equivocation): string {
   const hash = createHash('sha256').update([slot.network, ...statements.map(({ id }) => id)].join(' '))
   const addresses = [slot.proposer, signer].map((address) => address.slice(2, 10))
   return `${[slot.round, slot.pair, ...addresses, hash.digest('hex').slice(0, 8)].join('-')}.json`
@@ -44,7 +44,7 @@ export function formatEvidence({ signer, slot, statements }: Equivocation): stri
     slot: { pair, round: `${round}`, proposer },
     statements: statements.map(({ id, statement, signature }) => ({
       id,
-      typedData: priceTypedData(statement),
+      typedData: toPriceTypedData(statement),
       signature: toHex(signature),
     })),
   }
@@ -75,7 +75,7 @@ export function parseEvidence(text: string): Equivocation {
     throw new EvidenceFormatError('it is not JSON', { cause })
   }
   try {
-    const equivocation = equivocationOf(evidence)
+    const equivocation = toEquivocation(evidence)
     // Whatever a member says beside what was read from it, it is not what this version writes.
     if (isDeepStrictEqual(JSON.parse(formatEvidence(equivocation)), evidence)) return equivocation
   } catch (cause) {
@@ -85,10 +85,10 @@ export function parseEvidence(text: string): Equivocation {
 }
 
 /** @throws for anything that is not of the shape of evidence */
-function equivocationOf({ network, signer, slot, statements }: Evidence): Equivocation {
+function toEquivocation({ network, signer, slot, statements }: Evidence): Equivocation {
   const [first, second] = statements.map(({ id, typedData, signature }): SignedStatement => {
     if (!isStatementId(id) || signature.length !== 132) throw new RangeError('no signed statement')
-    const statement = readStatement(typedMembers(network, { ...typedData.message, ...slot }))
+    const statement = parseStatement(messageToStatementFields(network, { ...typedData.message, ...slot }))
     return { id, statement, signature: fromHex(signature) }
   })
   if (first === undefined || second === undefined || !isAddress(signer)) throw new RangeError('no equivocation')
@@ -97,26 +97,26 @@ function equivocationOf({ network, signer, slot, statements }: Evidence): Equivo
 }
 
 /** Proofs kept on the disk of one node, about 5 MB of them; in an open network anybody can make more. */
-export const EVIDENCE_FILES_LIMIT = 1_000
+export const MAX_EVIDENCE_FILES = 1_000
 
 /** Where a node with this data directory keeps its evidence. */
-export function evidenceDirectory(dataDir: string): string {
+export function getEvidenceDirectory(dataDir: string): string {
   return join(dataDir, 'evidence')
 }
 
 /** The names of the files of evidence in a directory, in order of their rounds; none when there is no such directory. */
-export async function evidenceNames(directory: string): Promise<readonly string[]> {
-  const names = await readdir(directory).catch(unlessMissing)
+export async function listEvidenceFiles(directory: string): Promise<readonly string[]> {
+  const names = await readdir(directory).catch(ignoreMissingFile)
   const byRound = new Intl.Collator('en', { numeric: true })
   return (names ?? []).filter((name) => name.endsWith('.json')).toSorted(byRound.compare)
 }
 
 /** The text of a file of evidence; undefined when there is no such file. @throws {TextError} */
-export function readEvidence(file: string): string | undefined {
+export function readEvidenceFile(file: string): string | undefined {
   try {
     return readTextFile(file)
   } catch (error) {
-    return unlessMissing(error)
+    return ignoreMissingFile(error)
   }
 }
 
@@ -125,24 +125,25 @@ export function readEvidence(file: string): string | undefined {
  * `keep` resolves, which throws when the disk does not take it. When the folder is full, the equivocation is dropped and
  * counted, with one warning.
  */
-export function evidenceIn(
+export function createEvidenceStore(
   { logger, counters }: Pick<Components, 'logger' | 'counters'>,
   directory: string,
 ): EvidenceStore {
-  const inTurn = oneAtATime()
+  const inTurn = createSerialQueue()
   let hasWarned = false
   const write = async (equivocation: Equivocation): Promise<void> => {
     await mkdir(directory, { recursive: true })
-    const name = evidenceName(equivocation)
-    const names = await evidenceNames(directory)
+    const name = getEvidenceFileName(equivocation)
+    const names = await listEvidenceFiles(directory)
     if (names.includes(name)) return
-    if (names.length < EVIDENCE_FILES_LIMIT) return writeWhole(join(directory, name), formatEvidence(equivocation))
+    if (names.length < MAX_EVIDENCE_FILES)
+      return writeFileAtomically(join(directory, name), formatEvidence(equivocation))
     counters.add('gp_evidence_dropped_total')
     if (hasWarned) return
     hasWarned = true
     logger.warn(
-      `${directory} holds ${EVIDENCE_FILES_LIMIT} proofs of equivocations, and takes no more: move some elsewhere`,
+      `${directory} holds ${MAX_EVIDENCE_FILES} proofs of equivocations, and takes no more: move some elsewhere`,
     )
   }
-  return { keep: (equivocation) => inTurn(() => write(equivocation)) }
+  return { save: (equivocation) => inTurn(() => write(equivocation)) }
 }

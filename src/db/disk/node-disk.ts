@@ -2,17 +2,24 @@ import { existsSync, mkdirSync, renameSync, statSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import type { PendingRowStore } from '../../core/consensus/pending-rows.ts'
 import type { SigningHistory } from '../../core/consensus/signer.ts'
-import { OTHER_CLOCKS_AHEAD_MS } from '../../core/consensus/timing.ts'
-import type { SignedDaysMemory } from '../../days/day-ledger.ts'
+import { MAX_CLOCK_SKEW_MS } from '../../core/consensus/timing.ts'
+import type { DaySigningHistory } from '../../days/day-ledger.ts'
 import type { SavedDays } from '../../days/lasting-days.ts'
 import type { Clock } from '../../lib/clock.ts'
 import type { Components } from '../../lib/components.ts'
 import type { SavedPeers } from '../../p2p/known-peers.ts'
 import type { Address } from '../../protocol/address.ts'
-import { pendingRowsIn, signingHistoryIn } from './sqlite-attestations.ts'
-import { SqliteQuorums } from './sqlite-quorums.ts'
-import { completeDaysIn, signedDaysIn } from './sqlite-signed-days.ts'
-import { NodeDiskError, Sqlite, damaged, explain, inUse, lockFile } from './sqlite.ts'
+import { createPendingRowStore, createSigningHistory } from './sqlite-attestations.ts'
+import { QuorumHistoryStore } from './sqlite-quorums.ts'
+import { createCompleteDayStore, createSignedDayStore } from './sqlite-signed-days.ts'
+import {
+  NodeDiskError,
+  SqliteDatabase,
+  createCorruptError,
+  toNodeDiskError,
+  createInUseError,
+  lockFile,
+} from './sqlite.ts'
 
 const FILE = 'node.sqlite'
 
@@ -26,33 +33,33 @@ type DiskComponents = Pick<Components, 'clock' | 'logger'>
  */
 export class NodeDisk {
   readonly file: string
-  readonly #database: Sqlite
+  readonly #database: SqliteDatabase
   readonly #clock: Clock
   readonly pendingRows: PendingRowStore
   readonly peers: SavedPeers
-  readonly quorums: SqliteQuorums
+  readonly quorums: QuorumHistoryStore
 
   /** @throws {NodeDiskError} */
   constructor(components: DiskComponents, { directory }: { readonly directory: string }) {
     this.#clock = components.clock
     this.file = join(directory, FILE)
     this.#database = openOrReplace(components, this.file)
-    if (forgetCopiedHistory(this.#database, this.file)) {
+    if (resetHistoryIfCopied(this.#database, this.file)) {
       components.logger.warn(
         `${this.file} was copied from elsewhere, where its key may have signed since: never start the node there again`,
       )
     }
-    this.pendingRows = pendingRowsIn(this.#database)
-    this.peers = savedPeersIn(this.#database)
-    this.quorums = new SqliteQuorums(this.#database)
+    this.pendingRows = createPendingRowStore(this.#database)
+    this.peers = createPeerStore(this.#database)
+    this.quorums = new QuorumHistoryStore(this.#database)
   }
 
   /**
    * What a signer has signed; `isNew`: its key was made in this very start. Until something is recorded, each start begins a
    * history anew: between two starts, the key may have signed on another disk.
    */
-  signingHistory(signer: Address, { isNew }: { readonly isNew: boolean }): SigningHistory {
-    const completeFromMs = isNew ? 0 : Math.ceil(this.#clock.now().wallMs) + OTHER_CLOCKS_AHEAD_MS
+  openSigningHistory(signer: Address, { isNew }: { readonly isNew: boolean }): SigningHistory {
+    const completeFromMs = isNew ? 0 : Math.ceil(this.#clock.now().wallMs) + MAX_CLOCK_SKEW_MS
     const insert = `
       INSERT INTO memory (signer, complete_from_ms) VALUES (?, ?)
       ON CONFLICT (signer) DO UPDATE SET complete_from_ms = excluded.complete_from_ms
@@ -60,15 +67,15 @@ export class NodeDisk {
         AND NOT EXISTS (SELECT 1 FROM signed WHERE signed.signer = excluded.signer)
         AND NOT EXISTS (SELECT 1 FROM low_water WHERE low_water.signer = excluded.signer)`
     this.#database.write(insert, signer, completeFromMs)
-    return signingHistoryIn(this.#database, signer)
+    return createSigningHistory(this.#database, signer)
   }
 
-  completeDays(network: string): SavedDays {
-    return completeDaysIn(this.#database, network)
+  openCompleteDays(network: string): SavedDays {
+    return createCompleteDayStore(this.#database, network)
   }
 
-  signedDays(key: { readonly signer: Address; readonly network: string }): SignedDaysMemory {
-    return signedDaysIn(this.#database, key)
+  openSignedDays(key: { readonly signer: Address; readonly network: string }): DaySigningHistory {
+    return createSignedDayStore(this.#database, key)
   }
 
   /**
@@ -76,9 +83,9 @@ export class NodeDisk {
    *
    * @throws when the disk does not take them
    */
-  tryToWrite(): void {
+  checkWritable(): void {
     // SQLite does not leave this out though nothing changes.
-    this.#database.exec(`PRAGMA user_version = ${VERSIONS.length}`)
+    this.#database.exec(`PRAGMA user_version = ${SCHEMA_VERSIONS.length}`)
   }
 
   close(): void {
@@ -86,7 +93,7 @@ export class NodeDisk {
   }
 }
 
-function savedPeersIn(database: Sqlite): SavedPeers {
+function createPeerStore(database: SqliteDatabase): SavedPeers {
   return {
     load: () =>
       database
@@ -103,11 +110,11 @@ function savedPeersIn(database: Sqlite): SavedPeers {
  *
  * @returns whether it does
  */
-function forgetCopiedHistory(database: Sqlite, file: string): boolean {
+function resetHistoryIfCopied(database: SqliteDatabase, file: string): boolean {
   const inode = String(statSync(file, { bigint: true }).ino)
   // Beside the versions of the schema, so that earlier programs can open the file.
   database.exec('CREATE TABLE IF NOT EXISTS place (inode TEXT NOT NULL) STRICT')
-  const known = database.value('SELECT inode FROM place')
+  const known = database.getValue('SELECT inode FROM place')
   if (known === inode) return false
   return database.transaction(() => {
     database.exec('DELETE FROM place')
@@ -124,7 +131,7 @@ function forgetCopiedHistory(database: Sqlite, file: string): boolean {
 const APPLICATION_ID = 0x47506e64
 
 /** What each version adds to the one before; the first stands on nothing. What was released is never changed. */
-const VERSIONS: readonly string[] = [
+const SCHEMA_VERSIONS: readonly string[] = [
   `
   CREATE TABLE memory (
     signer           TEXT PRIMARY KEY,
@@ -185,32 +192,32 @@ const VERSIONS: readonly string[] = [
 ]
 
 /** Brings a database to the newest version, with all that it holds. @throws {NodeDiskError} and changes nothing then */
-function prepareSchema(database: Sqlite, file: string): void {
-  const isEmpty = database.value('SELECT count(*) FROM sqlite_schema') === 0
-  const version = isEmpty ? 0 : Number(database.value('PRAGMA user_version'))
+function prepareSchema(database: SqliteDatabase, file: string): void {
+  const isEmpty = database.getValue('SELECT count(*) FROM sqlite_schema') === 0
+  const version = isEmpty ? 0 : Number(database.getValue('PRAGMA user_version'))
   if (!isEmpty) {
-    if (database.value('PRAGMA application_id') !== APPLICATION_ID) {
+    if (database.getValue('PRAGMA application_id') !== APPLICATION_ID) {
       throw new NodeDiskError('foreign', `${file} is a database of something else`)
     }
-    if (database.value('PRAGMA quick_check(1)') !== 'ok') throw damaged(file)
-    if (version > VERSIONS.length) {
+    if (database.getValue('PRAGMA quick_check(1)') !== 'ok') throw createCorruptError(file)
+    if (version > SCHEMA_VERSIONS.length) {
       throw new NodeDiskError('newer', `${file} was written by a newer gossip-price: use that version or newer`)
     }
   }
-  for (const step of VERSIONS.slice(version)) database.exec(step)
-  if (version < VERSIONS.length) {
-    database.exec(`PRAGMA application_id = ${APPLICATION_ID}; PRAGMA user_version = ${VERSIONS.length};`)
+  for (const step of SCHEMA_VERSIONS.slice(version)) database.exec(step)
+  if (version < SCHEMA_VERSIONS.length) {
+    database.exec(`PRAGMA application_id = ${APPLICATION_ID}; PRAGMA user_version = ${SCHEMA_VERSIONS.length};`)
   }
 }
 
 /** @throws {NodeDiskError} */
-function open(file: string): Sqlite {
-  let database: Sqlite | undefined
+function open(file: string): SqliteDatabase {
+  let database: SqliteDatabase | undefined
   try {
     mkdirSync(dirname(file), { recursive: true, mode: 0o700 })
     // SQLite would silently remove such a journal: the database that it belongs to is gone.
-    if (sizeOf(file) === 0 && sizeOf(`${file}-wal`) > 0) throw damaged(file)
-    database = new Sqlite(file)
+    if (getFileSize(file) === 0 && getFileSize(`${file}-wal`) > 0) throw createCorruptError(file)
+    database = new SqliteDatabase(file)
     database.exec('PRAGMA locking_mode = EXCLUSIVE; PRAGMA synchronous = FULL;')
     // The lock is deferred to the first transaction, so this takes it and tells at once who else holds it.
     database.exec('BEGIN EXCLUSIVE')
@@ -221,16 +228,16 @@ function open(file: string): Sqlite {
     return database
   } catch (error) {
     if (database?.isOpen === true) database.close()
-    throw explain(error, file)
+    throw toNodeDiskError(error, file)
   }
 }
 
-function sizeOf(path: string): number {
+function getFileSize(path: string): number {
   return statSync(path, { throwIfNoEntry: false })?.size ?? 0
 }
 
 /** Opens the file, or a new one in its place when it cannot be used. @throws {NodeDiskError} */
-function openOrReplace({ clock, logger }: DiskComponents, file: string): Sqlite {
+function openOrReplace({ clock, logger }: DiskComponents, file: string): SqliteDatabase {
   try {
     return open(file)
   } catch (error) {
@@ -238,7 +245,7 @@ function openOrReplace({ clock, logger }: DiskComponents, file: string): Sqlite 
   }
   // Two that start at the same moment could each move aside what the other has just made.
   const release = lockFile(`${file}.lock`)
-  if (release === undefined) throw inUse(file)
+  if (release === undefined) throw createInUseError(file)
   try {
     return open(file)
   } catch (error) {
@@ -259,7 +266,7 @@ function isReplaceable(error: unknown): error is NodeDiskError {
 }
 
 /** What SQLite keeps beside a database. The database goes first: an older journal must never meet a newer one. */
-const PARTS = ['', '-wal', '-journal', '-shm']
+const FILE_SUFFIXES = ['', '-wal', '-journal', '-shm']
 
 /**
  * Renames a database to `file.reason-20250101T120000Z`, with all that SQLite keeps beside it. Nothing is overwritten.
@@ -270,7 +277,7 @@ function moveAside(file: string, reason: string, wallMs: number): string {
   const time = new Date(wallMs).toISOString().replaceAll(/[-:]|\.\d+/g, '')
   const name = `${file}.${reason}-${time}`
   let free = name
-  for (let copy = 2; PARTS.some((part) => existsSync(`${free}${part}`)); copy++) free = `${name}-${copy}`
-  for (const part of PARTS) if (existsSync(`${file}${part}`)) renameSync(`${file}${part}`, `${free}${part}`)
+  for (let copy = 2; FILE_SUFFIXES.some((part) => existsSync(`${free}${part}`)); copy++) free = `${name}-${copy}`
+  for (const part of FILE_SUFFIXES) if (existsSync(`${file}${part}`)) renameSync(`${file}${part}`, `${free}${part}`)
   return free
 }

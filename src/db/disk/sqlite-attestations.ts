@@ -1,11 +1,11 @@
-import { KEPT_MS, type PendingRowStore } from '../../core/consensus/pending-rows.ts'
+import { ROW_RETENTION_MS, type PendingRowStore } from '../../core/consensus/pending-rows.ts'
 import type { PriceRow } from '../../core/consensus/price-rows.ts'
 import type { SigningHistory } from '../../core/consensus/signer.ts'
 import type { Attestation, PriceStatement, Round, StatementId } from '../../protocol/statement.ts'
 import type { Address } from '../../protocol/address.ts'
 import { type Hex, fromHex, toHex } from '../../protocol/hex.ts'
 import type { Price } from '../../protocol/price.ts'
-import type { Sqlite } from './sqlite.ts'
+import type { SqliteDatabase } from './sqlite.ts'
 
 const COLUMNS = 'network, pair, proposer, round, id, price, observed_at, source, signatures'
 
@@ -18,13 +18,13 @@ interface AttestationRecord extends Omit<PriceStatement, 'price' | 'observedAt'>
 }
 
 /** The values of {@link COLUMNS}, in their order. */
-function valuesOf({ id, statement, signatures }: Attestation): (string | number)[] {
+function toColumnValues({ id, statement, signatures }: Attestation): (string | number)[] {
   const { network, pair, proposer, round, price, observedAt, source } = statement
   const text = JSON.stringify(Array.from(signatures, ([signer, signature]) => [signer, toHex(signature)]))
   return [network, pair, proposer, round, id, price.toString(), observedAt, source, text]
 }
 
-function attestationOf(record: AttestationRecord): Attestation {
+function toAttestation(record: AttestationRecord): Attestation {
   const { id, network, pair, round, observed_at: observedAt, source, proposer } = record
   const signatures = JSON.parse(record.signatures) as [Address, Hex][]
   return {
@@ -69,21 +69,21 @@ SELECT (page_count - freelist_count) * page_size FROM pragma_page_count, pragma_
 const IS_WAITING = `(parked IS NULL OR parked GLOB '* (SQLSTATE 2[23]???)')`
 
 /** Beyond this size of the file, the oldest rows are deleted earlier, bytes. */
-const SIZE_LIMIT = 1_000_000_000
+const MAX_FILE_BYTES = 1_000_000_000
 const DELETED_AT_ONCE_MS = 3_600_000
 
 /** The rows of a node, in its SQLite file. */
-export function pendingRowsIn(database: Sqlite): PendingRowStore {
+export function createPendingRowStore(database: SqliteDatabase): PendingRowStore {
   database.exec(CREATE_WRITTEN)
   return {
     /** A row that cannot be read is parked: it must not keep the node from starting. */
-    waiting() {
+    loadWaiting() {
       const rows: PriceRow[] = []
       const park = new Map<StatementId, string>()
       const select = `SELECT * FROM outbox WHERE ${IS_WAITING} ORDER BY observed_at, id`
       for (const record of database.all<RowRecord>(select)) {
         try {
-          rows.push(rowOf(record))
+          rows.push(toPriceRow(record))
         } catch (error) {
           park.set(record.id, `it cannot be read: ${String(error)}`)
         }
@@ -92,7 +92,7 @@ export function pendingRowsIn(database: Sqlite): PendingRowStore {
       return rows
     },
 
-    lost({ network, fromMs, untilMs }, present, limit) {
+    findLost({ network, fromMs, untilMs }, present, limit) {
       const selectIds = `
       SELECT observed_at, id FROM written WHERE observed_at >= ? AND observed_at < ? AND network = ? ORDER BY observed_at, id`
       const select = 'SELECT * FROM written WHERE observed_at = ? AND network = ? AND id = ?'
@@ -102,7 +102,7 @@ export function pendingRowsIn(database: Sqlite): PendingRowStore {
         .slice(0, limit)
         .flatMap((each) => {
           try {
-            return database.all<RowRecord>(select, each.observed_at, network, each.id).map(rowOf)
+            return database.all<RowRecord>(select, each.observed_at, network, each.id).map(toPriceRow)
           } catch {
             // It is damaged. Other nodes have it, too.
             return []
@@ -110,23 +110,26 @@ export function pendingRowsIn(database: Sqlite): PendingRowStore {
         })
     },
 
-    parked: () => Number(database.value(`SELECT count(*) FROM outbox WHERE NOT ${IS_WAITING}`)),
+    countParked: () => Number(database.getValue(`SELECT count(*) FROM outbox WHERE NOT ${IS_WAITING}`)),
 
     write({ keep, release, park }) {
       database.transaction(() => {
         for (const { attestation, lastSignedAtMs } of keep) {
-          database.run(INSERT_WAITING, ...valuesOf(attestation), Math.floor(lastSignedAtMs))
+          database.run(INSERT_WAITING, ...toColumnValues(attestation), Math.floor(lastSignedAtMs))
         }
         for (const { attestation, lastSignedAtMs } of release) {
-          database.run(INSERT_WRITTEN, ...valuesOf(attestation), Math.floor(lastSignedAtMs))
+          database.run(INSERT_WRITTEN, ...toColumnValues(attestation), Math.floor(lastSignedAtMs))
           database.run('DELETE FROM outbox WHERE id = ?', attestation.id)
         }
         for (const [id, reason] of park) {
           database.run('UPDATE outbox SET parked = ? WHERE id = ?', reason, id)
           database.run(DELETE_WRITTEN, id)
         }
-        database.run('DELETE FROM written WHERE observed_at < (SELECT max(observed_at) FROM written) - ?', KEPT_MS)
-        if (Number(database.value(SIZE)) >= SIZE_LIMIT) database.run(DELETE_OLDEST, DELETED_AT_ONCE_MS)
+        database.run(
+          'DELETE FROM written WHERE observed_at < (SELECT max(observed_at) FROM written) - ?',
+          ROW_RETENTION_MS,
+        )
+        if (Number(database.getValue(SIZE)) >= MAX_FILE_BYTES) database.run(DELETE_OLDEST, DELETED_AT_ONCE_MS)
       })
     },
   }
@@ -136,24 +139,24 @@ interface RowRecord extends AttestationRecord {
   readonly last_signed_at: number
 }
 
-function rowOf(record: RowRecord): PriceRow {
-  return { attestation: attestationOf(record), lastSignedAtMs: record.last_signed_at }
+function toPriceRow(record: RowRecord): PriceRow {
+  return { attestation: toAttestation(record), lastSignedAtMs: record.last_signed_at }
 }
 
 /** What one signer has signed, in the SQLite file of its node. @param signer - one that the table `memory` has */
-export function signingHistoryIn(database: Sqlite, signer: Address): SigningHistory {
+export function createSigningHistory(database: SqliteDatabase, signer: Address): SigningHistory {
   return {
-    completeFromMs: database.value('SELECT complete_from_ms FROM memory WHERE signer = ?', signer) as number,
+    completeFromMs: database.getValue('SELECT complete_from_ms FROM memory WHERE signer = ?', signer) as number,
 
-    signedIn({ network, pair, proposer, round }) {
+    findSignedInSlot({ network, pair, proposer, round }) {
       const select =
         'SELECT id FROM signed WHERE signer = ? AND network = ? AND pair = ? AND proposer = ? AND round = ?'
-      return database.value(select, signer, network, pair, proposer, round) as StatementId | undefined
+      return database.getValue(select, signer, network, pair, proposer, round) as StatementId | undefined
     },
 
-    lowWaterMark({ network, pair, proposer }) {
+    getLowWaterMark({ network, pair, proposer }) {
       const select = 'SELECT round FROM low_water WHERE signer = ? AND network = ? AND pair = ? AND proposer = ?'
-      return (database.value(select, signer, network, pair, proposer) ?? -1) as Round
+      return (database.getValue(select, signer, network, pair, proposer) ?? -1) as Round
     },
 
     record(attestations) {
@@ -162,15 +165,15 @@ export function signingHistoryIn(database: Sqlite, signer: Address): SigningHist
       ON CONFLICT DO UPDATE SET signatures = excluded.signatures WHERE signed.id = excluded.id`
       database.transaction(() => {
         for (const attestation of attestations) {
-          const changes = database.run(insert, signer, ...valuesOf(attestation))
+          const changes = database.run(insert, signer, ...toColumnValues(attestation))
           if (changes === 0) throw new Error(`another statement of the slot of ${attestation.id} is signed already`)
         }
       })
     },
 
-    since(network, round) {
+    loadSince(network, round) {
       const select = 'SELECT * FROM signed WHERE signer = ? AND network = ? AND round >= ?'
-      return database.all<AttestationRecord>(select, signer, network, round).map(attestationOf)
+      return database.all<AttestationRecord>(select, signer, network, round).map(toAttestation)
     },
 
     forgetBefore(network, round) {

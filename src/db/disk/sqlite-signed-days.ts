@@ -1,8 +1,8 @@
-import type { SignedDaysMemory } from '../../days/day-ledger.ts'
+import type { DaySigningHistory } from '../../days/day-ledger.ts'
 import type { SavedDays } from '../../days/lasting-days.ts'
 import type { Address } from '../../protocol/address.ts'
 import type { DayNumber, UnsignedDay } from '../../protocol/days/day-record.ts'
-import type { Sqlite } from './sqlite.ts'
+import type { SqliteDatabase } from './sqlite.ts'
 
 /** Created without a new schema version, so that release 0.2 can still open the file. */
 const CREATE = `
@@ -15,10 +15,10 @@ CREATE TABLE IF NOT EXISTS signed_days (
 ) STRICT, WITHOUT ROWID`
 
 /** Which record of each day a key has signed. */
-export function signedDaysIn(
-  database: Sqlite,
+export function createSignedDayStore(
+  database: SqliteDatabase,
   { signer, network }: { readonly signer: Address; readonly network: string },
-): SignedDaysMemory {
+): DaySigningHistory {
   database.exec(CREATE)
   return {
     load() {
@@ -43,10 +43,10 @@ CREATE TABLE IF NOT EXISTS complete_days (
 ) STRICT, WITHOUT ROWID`
 
 /** The newest ones: with 16 signers and three pairs, each has a megabyte. */
-const COMPLETE_DAYS = 14
+const MAX_COMPLETE_DAYS = 14
 
 /** The newest complete records of a network, in case that the database loses them. */
-export function completeDaysIn(database: Sqlite, network: string): SavedDays {
+export function createCompleteDayStore(database: SqliteDatabase, network: string): SavedDays {
   database.exec(CREATE_COMPLETE)
   return {
     load() {
@@ -54,7 +54,11 @@ export function completeDaysIn(database: Sqlite, network: string): SavedDays {
       return database.all<{ document: string }>(select, network).map(({ document }) => document)
     },
     find(day) {
-      const document = database.value('SELECT document FROM complete_days WHERE network = ? AND day = ?', network, day)
+      const document = database.getValue(
+        'SELECT document FROM complete_days WHERE network = ? AND day = ?',
+        network,
+        day,
+      )
       return typeof document === 'string' ? (JSON.parse(document) as Readonly<Record<string, unknown>>) : undefined
     },
     save(day, json) {
@@ -64,7 +68,7 @@ export function completeDaysIn(database: Sqlite, network: string): SavedDays {
         WHERE network = ? AND day <= (SELECT max(day) FROM complete_days WHERE network = ?) - ?`
       database.transaction(() => {
         database.run(insert, network, day, JSON.stringify(json))
-        database.run(deleteOld, network, network, COMPLETE_DAYS)
+        database.run(deleteOld, network, network, MAX_COMPLETE_DAYS)
       })
     },
   }

@@ -20,45 +20,45 @@ const CONSTRAINT = 19
 const NOTADB = 26
 
 /** SQLite's result code; undefined for any other error. */
-function resultCodeOf(error: unknown): number | undefined {
+function getResultCode(error: unknown): number | undefined {
   const { errcode } = error as { readonly errcode?: number }
   return errcode === undefined ? undefined : errcode & 0xff
 }
 
 /** What went wrong with `file`, as a sentence for an operator. */
-export function explain(cause: unknown, file: string): NodeDiskError {
+export function toNodeDiskError(cause: unknown, file: string): NodeDiskError {
   if (cause instanceof NodeDiskError) return cause
-  const code = resultCodeOf(cause)
-  if (code === BUSY) return inUse(file, { cause })
-  if (code === CORRUPT || code === NOTADB) return damaged(file, { cause })
-  if (code === FULL) return new NodeDiskError('full', diskFull(file), { cause })
+  const code = getResultCode(cause)
+  if (code === BUSY) return createInUseError(file, { cause })
+  if (code === CORRUPT || code === NOTADB) return createCorruptError(file, { cause })
+  if (code === FULL) return new NodeDiskError('full', describeFullDisk(file), { cause })
   // SQLite has several codes for what comes of a directory that cannot be written.
   if (code === READONLY || !canWriteIn(dirname(resolve(file)))) {
-    const message = `${file} cannot be written: let the user that runs this node write there, and see that the disk at ${mountPointOf(file)} is not mounted read-only`
+    const message = `${file} cannot be written: let the user that runs this node write there, and see that the disk at ${findMountPoint(file)} is not mounted read-only`
     return new NodeDiskError('read-only', message, { cause })
   }
   const message = `${file} cannot be used (${(cause as Error).message}): check GP_DATADIR`
   return new NodeDiskError('unusable', message, { cause })
 }
 
-export function inUse(file: string, options?: ErrorOptions): NodeDiskError {
+export function createInUseError(file: string, options?: ErrorOptions): NodeDiskError {
   const message = `another process uses ${file}: stop it, or give this node a GP_DATADIR of its own`
   return new NodeDiskError('in-use', message, options)
 }
 
-export function damaged(file: string, options?: ErrorOptions): NodeDiskError {
+export function createCorruptError(file: string, options?: ErrorOptions): NodeDiskError {
   const message = `${file} is damaged: it holds what this node has signed, and rows that wait for Postgres`
   return new NodeDiskError('corrupt', message, options)
 }
 
 /** What to say of a disk without space for `file`. */
-export function diskFull(file: string): string {
-  return `the disk at ${mountPointOf(file)} is full, and GP_DATADIR ${dirname(resolve(file))} is on it: free some space there`
+export function describeFullDisk(file: string): string {
+  return `the disk at ${findMountPoint(file)} is full, and GP_DATADIR ${dirname(resolve(file))} is on it: free some space there`
 }
 
 function canWriteIn(directory: string): boolean {
   try {
-    accessSync(existing(directory), constants.W_OK)
+    accessSync(findExistingAncestor(directory), constants.W_OK)
     return true
   } catch {
     return false
@@ -66,20 +66,22 @@ function canWriteIn(directory: string): boolean {
 }
 
 /** `directory`, or its nearest parent that exists. */
-function existing(directory: string): string {
-  return existsSync(directory) || dirname(directory) === directory ? directory : existing(dirname(directory))
+function findExistingAncestor(directory: string): string {
+  return existsSync(directory) || dirname(directory) === directory
+    ? directory
+    : findExistingAncestor(dirname(directory))
 }
 
 /** The highest directory above a file that is on the same disk. */
-function mountPointOf(file: string): string {
-  let directory = existing(dirname(resolve(file)))
+function findMountPoint(file: string): string {
+  let directory = findExistingAncestor(dirname(resolve(file)))
   const { dev } = statSync(directory)
   while (dirname(directory) !== directory && statSync(dirname(directory)).dev === dev) directory = dirname(directory)
   return directory
 }
 
 /** An SQLite database that prepares each statement once. */
-export class Sqlite extends DatabaseSync {
+export class SqliteDatabase extends DatabaseSync {
   readonly #statements = new Map<string, StatementSync>()
 
   all<Row>(sql: string, ...values: readonly SQLInputValue[]): Row[] {
@@ -87,7 +89,7 @@ export class Sqlite extends DatabaseSync {
   }
 
   /** The first column of the first row; undefined when there is no row. */
-  value(sql: string, ...values: readonly SQLInputValue[]): unknown {
+  getValue(sql: string, ...values: readonly SQLInputValue[]): unknown {
     return Object.values(this.#prepared(sql).get(...values) ?? {})[0]
   }
 
@@ -115,8 +117,8 @@ export class Sqlite extends DatabaseSync {
     } catch (error) {
       // SQLite has rolled some failures back by itself, a full disk among them.
       if (this.isTransaction) this.exec('ROLLBACK')
-      const code = resultCodeOf(error)
-      throw code === undefined || code === CONSTRAINT ? error : explain(error, this.location() ?? '')
+      const code = getResultCode(error)
+      throw code === undefined || code === CONSTRAINT ? error : toNodeDiskError(error, this.location() ?? '')
     }
   }
 
@@ -141,7 +143,7 @@ export function lockFile(file: string, { waitMs = 0 }: { readonly waitMs?: numbe
     return () => database?.[Symbol.dispose]()
   } catch (error) {
     database?.close()
-    if (resultCodeOf(error) === BUSY) return undefined
-    throw explain(error, file)
+    if (getResultCode(error) === BUSY) return undefined
+    throw toNodeDiskError(error, file)
   }
 }

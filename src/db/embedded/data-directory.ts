@@ -5,12 +5,12 @@ import { chmod, chown, mkdir, readFile, readdir, rename, rm, stat, writeFile } f
 import { dirname, join } from 'node:path'
 import process from 'node:process'
 import { promisify } from 'node:util'
-import { codeOf } from '../../lib/errors.ts'
-import { quoteForShell, unlessMissing, writeWhole } from '../../lib/files.ts'
+import { getErrorCode } from '../../lib/errors.ts'
+import { quoteForShell, ignoreMissingFile, writeFileAtomically } from '../../lib/files.ts'
 import { type Binaries, EmbeddedPostgresError } from './binaries.ts'
 
 /** What the directory of an embedded Postgres holds. */
-export function pathsIn(directory: string) {
+export function getServerPaths(directory: string) {
   return {
     directory,
     data: join(directory, 'data'),
@@ -26,11 +26,11 @@ export function pathsIn(directory: string) {
   } as const
 }
 
-export type ServerPaths = ReturnType<typeof pathsIn>
+export type ServerPaths = ReturnType<typeof getServerPaths>
 
 export const SUPERUSER = 'postgres'
 
-export const run = promisify(execFile)
+export const runProgram = promisify(execFile)
 
 interface Owner {
   readonly uid: number
@@ -42,7 +42,7 @@ export interface ServerUser {
   /** Undefined for the user of this process. */
   readonly owner: Owner | undefined
   /** Arguments and options for `spawn` that run a command as this user. */
-  command(file: string, args: readonly string[]): [file: string, args: string[], options: SpawnOptions]
+  wrapCommand(file: string, args: readonly string[]): [file: string, args: string[], options: SpawnOptions]
 }
 
 /**
@@ -57,20 +57,20 @@ export async function findServerUser(
 ): Promise<ServerUser> {
   // Without PGPORT, PGDATA and the like, which are meant for other servers.
   const env = { PATH: process.env['PATH'], LC_ALL: 'C', TZ: 'UTC' }
-  if (process.getuid?.() !== 0) return { owner: undefined, command: (file, args) => [file, [...args], { env }] }
-  const owner = (await ownerOf(data)) ?? (await ownerOf(directory)) ?? (await nobody())
-  const plain: ServerUser = { owner, command: (file, args) => [file, [...args], { ...owner, env }] }
+  if (process.getuid?.() !== 0) return { owner: undefined, wrapCommand: (file, args) => [file, [...args], { env }] }
+  const owner = (await findNonRootOwner(data)) ?? (await findNonRootOwner(directory)) ?? (await getNobodyUser())
+  const plain: ServerUser = { owner, wrapCommand: (file, args) => [file, [...args], { ...owner, env }] }
   const ids = [`--reuid=${owner.uid}`, `--regid=${owner.gid}`, '--clear-groups']
   // Without no_setuid_fixup access(), by which Postgres looks for its own program, ignores the capability.
   const rights = ['--inh-caps=+dac_override', '--ambient-caps=+dac_override', '--securebits=+no_setuid_fixup']
   const withCapability: ServerUser = {
     owner,
-    command: (file, args) => ['setpriv', [...ids, ...rights, '--', file, ...args], { env }],
+    wrapCommand: (file, args) => ['setpriv', [...ids, ...rights, '--', file, ...args], { env }],
   }
   let reason: unknown
   for (const user of [plain, withCapability]) {
     try {
-      await run(...user.command('/bin/sh', ['-c', 'cd "$1" && "$2" --version', 'sh', directory, postgres]))
+      await runProgram(...user.wrapCommand('/bin/sh', ['-c', 'cd "$1" && "$2" --version', 'sh', directory, postgres]))
       return user
     } catch (error) {
       reason = error
@@ -78,15 +78,15 @@ export async function findServerUser(
   }
   throw new EmbeddedPostgresError(
     'cannot-run',
-    `Postgres does not run as root, and user ${owner.uid} cannot run it in ${directory} (${whatFailed(reason)}): start this ` +
+    `Postgres does not run as root, and user ${owner.uid} cannot run it in ${directory} (${getFailureOutput(reason)}): start this ` +
       `program as a user who can read ${dirname(postgres)} and write ${directory}, or set GP_DATABASEURL to the URL of a Postgres.`,
     { cause: reason },
   )
 }
 
 /** Explains why a program of Postgres failed. @param what - the beginning of the message */
-export function failureOf(what: string, cause: unknown): EmbeddedPostgresError {
-  const reason = whatFailed(cause)
+export function toStartError(what: string, cause: unknown): EmbeddedPostgresError {
+  const reason = getFailureOutput(cause)
   const uid = /effective user ID (\d+)/.exec(reason)?.[1]
   if (uid === undefined) return new EmbeddedPostgresError('start-failed', `${what}: ${reason}`, { cause })
   return new EmbeddedPostgresError(
@@ -97,19 +97,19 @@ export function failureOf(what: string, cause: unknown): EmbeddedPostgresError {
 }
 
 /** What a program wrote to its standard error, or why it did not run. */
-function whatFailed(error: unknown): string {
+function getFailureOutput(error: unknown): string {
   const written = error instanceof Error && 'stderr' in error ? String(error.stderr).trim() : ''
   return written === '' ? String(error) : written
 }
 
 /** Undefined for root, and for what does not exist. */
-async function ownerOf(path: string): Promise<Owner | undefined> {
+async function findNonRootOwner(path: string): Promise<Owner | undefined> {
   const stats = await stat(path).catch(() => undefined)
   return stats === undefined || stats.uid === 0 ? undefined : { uid: stats.uid, gid: stats.gid }
 }
 
-async function nobody(): Promise<Owner> {
-  const [uid, gid] = await Promise.all(['-u', '-g'].map((flag) => run('id', [flag, 'nobody'])))
+async function getNobodyUser(): Promise<Owner> {
+  const [uid, gid] = await Promise.all(['-u', '-g'].map((flag) => runProgram('id', [flag, 'nobody'])))
   return { uid: Number(uid?.stdout), gid: Number(gid?.stdout) }
 }
 
@@ -119,7 +119,7 @@ async function nobody(): Promise<Owner> {
  * @throws {EmbeddedPostgresError} password-lost
  */
 export async function readPassword({ data, password }: ServerPaths): Promise<string> {
-  const kept = await readFile(password, 'utf8').catch(unlessMissing)
+  const kept = await readFile(password, 'utf8').catch(ignoreMissingFile)
   if (kept !== undefined) return kept.trim()
   throw new EmbeddedPostgresError(
     'password-lost',
@@ -132,7 +132,7 @@ export async function readPassword({ data, password }: ServerPaths): Promise<str
  *
  * @throws {EmbeddedPostgresError} start-failed, with what initdb said
  */
-export async function ensureData(paths: ServerPaths, binaries: Binaries, user: ServerUser): Promise<void> {
+export async function ensureDataDirectory(paths: ServerPaths, binaries: Binaries, user: ServerUser): Promise<void> {
   const { directory, data, password } = paths
   if (existsSync(data)) return
   const { owner } = user
@@ -141,12 +141,13 @@ export async function ensureData(paths: ServerPaths, binaries: Binaries, user: S
   for (const name of await readdir(directory)) {
     if (name.startsWith('data.making')) await rm(join(directory, name), { recursive: true })
   }
-  if (!existsSync(password)) await writeWhole(password, `${randomBytes(24).toString('hex')}\n`, { mode: 0o600 })
+  if (!existsSync(password))
+    await writeFileAtomically(password, `${randomBytes(24).toString('hex')}\n`, { mode: 0o600 })
   await mkdir(draft, { mode: 0o700 })
   const passwordCopy = join(draft, 'password')
   await writeFile(passwordCopy, await readFile(password), { mode: 0o600 })
   if (owner !== undefined) for (const path of [draft, passwordCopy]) await chown(path, owner.uid, owner.gid)
-  const initdb = user.command(binaries.initdb, [
+  const initdb = user.wrapCommand(binaries.initdb, [
     `--pgdata=${join(draft, 'data')}`,
     `--username=${SUPERUSER}`,
     `--pwfile=${passwordCopy}`,
@@ -156,10 +157,10 @@ export async function ensureData(paths: ServerPaths, binaries: Binaries, user: S
     '--no-instructions',
   ])
   try {
-    await run(...initdb)
+    await runProgram(...initdb)
     await rename(join(draft, 'data'), data)
   } catch (cause) {
-    throw failureOf(`Postgres could not initialise ${data}`, cause)
+    throw toStartError(`Postgres could not initialise ${data}`, cause)
   } finally {
     await rm(draft, { recursive: true, force: true })
   }
@@ -170,9 +171,9 @@ export async function ensureData(paths: ServerPaths, binaries: Binaries, user: S
  *
  * @throws {EmbeddedPostgresError} cannot-run
  */
-export async function requireOwner({ data }: ServerPaths): Promise<void> {
+export async function requireDataOwnership({ data }: ServerPaths): Promise<void> {
   const uid = process.getuid?.()
-  const owner = (await stat(data).catch(unlessMissing))?.uid
+  const owner = (await stat(data).catch(ignoreMissingFile))?.uid
   if (owner === undefined || owner === uid || uid === 0) return
   const hint = `run it as that user, or run as root: chown -R ${uid} ${quoteForShell(dirname(data))}`
   throw new EmbeddedPostgresError(
@@ -187,7 +188,7 @@ export async function requireOwner({ data }: ServerPaths): Promise<void> {
  *
  * @throws {EmbeddedPostgresError} cannot-run
  */
-export async function requirePermissions({ directory }: ServerPaths, { owner }: ServerUser): Promise<void> {
+export async function requirePermissionSupport({ directory }: ServerPaths, { owner }: ServerUser): Promise<void> {
   const file = join(directory, 'permissions')
   await writeFile(file, '')
   try {
@@ -196,7 +197,7 @@ export async function requirePermissions({ directory }: ServerPaths, { owner }: 
     const { uid, mode } = await stat(file)
     if ((mode & 0o777) === 0o640 && (owner === undefined || uid === owner.uid)) return
   } catch (error) {
-    if (!['EPERM', 'ENOTSUP', 'EINVAL'].includes(codeOf(error))) throw error
+    if (!['EPERM', 'ENOTSUP', 'EINVAL'].includes(getErrorCode(error))) throw error
   } finally {
     await rm(file)
   }
@@ -210,9 +211,10 @@ export async function requirePermissions({ directory }: ServerPaths, { owner }: 
 const REFUSED_MODE = 0o027
 
 /** Corrects owner and permissions of existing data, which Postgres checks, and which a restored backup may have lost. */
-export async function correctAccess({ data }: ServerPaths, { owner }: ServerUser): Promise<void> {
-  const stats = await stat(data).catch(unlessMissing)
+export async function repairDataPermissions({ data }: ServerPaths, { owner }: ServerUser): Promise<void> {
+  const stats = await stat(data).catch(ignoreMissingFile)
   if (stats === undefined) return
-  if (owner !== undefined && stats.uid !== owner.uid) await run('chown', ['-R', `${owner.uid}:${owner.gid}`, data])
+  if (owner !== undefined && stats.uid !== owner.uid)
+    await runProgram('chown', ['-R', `${owner.uid}:${owner.gid}`, data])
   if ((stats.mode & REFUSED_MODE) !== 0) await chmod(data, 0o700)
 }

@@ -1,12 +1,12 @@
 import { existsSync } from 'node:fs'
 import { chown, mkdir, readFile, readdir, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { quoteForShell, syncToDisk, unlessMissing } from '../../lib/files.ts'
+import { quoteForShell, syncToDisk, ignoreMissingFile } from '../../lib/files.ts'
 import type { Logger } from '../../lib/logger.ts'
 import { connectDatabase } from '../connection/connection.ts'
 import { migrate } from '../connection/migrations.ts'
-import { type Binaries, EmbeddedPostgresError, findBinaries, platformPackage } from './binaries.ts'
-import { type ServerPaths, failureOf, findServerUser, run } from './data-directory.ts'
+import { type Binaries, EmbeddedPostgresError, findBinaries, getPlatformPackage } from './binaries.ts'
+import { type ServerPaths, toStartError, findServerUser, runProgram } from './data-directory.ts'
 
 /** In an order that foreign keys allow. Triggers fill the table of excluded statements. */
 const TABLES = ['networks', 'network_versions', 'prices', 'equivocations', 'signed_days', 'day_stamps'] as const
@@ -17,13 +17,13 @@ const TABLES = ['networks', 'network_versions', 'prices', 'equivocations', 'sign
  *
  * @throws {EmbeddedPostgresError} other-version, with the command to run, when the program of that version is missing
  */
-export async function exportEarlierRows(logger: Logger, paths: ServerPaths, { postgres }: Binaries): Promise<void> {
+export async function exportRowsForUpgrade(logger: Logger, paths: ServerPaths, { postgres }: Binaries): Promise<void> {
   const { directory, data, rows } = paths
-  const version = (await readFile(join(data, 'PG_VERSION'), 'utf8').catch(unlessMissing))?.trim()
-  const own = /\d+/.exec((await run(postgres, ['--version'])).stdout)?.[0]
+  const version = (await readFile(join(data, 'PG_VERSION'), 'utf8').catch(ignoreMissingFile))?.trim()
+  const own = /\d+/.exec((await runProgram(postgres, ['--version'])).stdout)?.[0]
   if (version === undefined || version === own) return
   const earlier = join(directory, version)
-  const module = platformPackage()
+  const module = getPlatformPackage()
   const installed = join(earlier, 'node_modules', module, 'dist', 'index.js')
   if (!existsSync(installed)) {
     // All versions of the package are pre-releases, and a range contains only those of its first version.
@@ -49,22 +49,22 @@ export async function exportEarlierRows(logger: Logger, paths: ServerPaths, { po
     return `IF to_regclass('public.${table}') IS NOT NULL THEN COPY public.${table} TO '${file}'; END IF;`
   })
   try {
-    const copying = run(
-      ...user.command(binaries.postgres, ['--single', '-c', 'exit_on_error=on', '-D', data, 'prices']),
+    const copying = runProgram(
+      ...user.wrapCommand(binaries.postgres, ['--single', '-c', 'exit_on_error=on', '-D', data, 'prices']),
     )
     copying.child.stdin?.end(`DO $$ BEGIN ${copies.join(' ')} END $$\n`)
     await copying
   } catch (cause) {
-    throw failureOf(`Postgres ${version} could not copy the rows in ${data}`, cause)
+    throw toStartError(`Postgres ${version} could not copy the rows in ${data}`, cause)
   }
   for (const name of [...(await readdir(rows)), '']) await syncToDisk(join(rows, name))
   await rename(data, kept)
   logger.info(`the data of Postgres ${version} are kept in ${kept}`)
 }
 
-/** Adds the rows of {@link exportEarlierRows}, if there are any, to the database at `url`. */
-export async function importEarlierRows(logger: Logger, { rows }: ServerPaths, url: string): Promise<void> {
-  const tables = await readdir(rows).catch(unlessMissing)
+/** Adds the rows of {@link exportRowsForUpgrade}, if there are any, to the database at `url`. */
+export async function importRowsAfterUpgrade(logger: Logger, { rows }: ServerPaths, url: string): Promise<void> {
+  const tables = await readdir(rows).catch(ignoreMissingFile)
   if (tables === undefined) return
   await migrate({ logger }, { url })
   await using client = await connectDatabase({ logger }, url)

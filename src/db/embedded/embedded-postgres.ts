@@ -6,25 +6,25 @@ import { resolve } from 'node:path'
 import process from 'node:process'
 import { text } from 'node:stream/consumers'
 import { poll } from '../../lib/async.ts'
-import { waited } from '../../lib/back-off.ts'
+import { sleepUnlessAborted } from '../../lib/back-off.ts'
 import type { Components } from '../../lib/components.ts'
-import { codeOf } from '../../lib/errors.ts'
-import { freePort } from '../../lib/free-port.ts'
+import { getErrorCode } from '../../lib/errors.ts'
+import { findFreePort } from '../../lib/free-port.ts'
 import { connectDatabase } from '../connection/connection.ts'
 import { lockFile } from '../disk/sqlite.ts'
 import { EmbeddedPostgresError, findBinaries } from './binaries.ts'
 import {
   SUPERUSER,
   type ServerPaths,
-  correctAccess,
-  ensureData,
+  repairDataPermissions,
+  ensureDataDirectory,
   findServerUser,
-  pathsIn,
+  getServerPaths,
   readPassword,
-  requireOwner,
-  requirePermissions,
+  requireDataOwnership,
+  requirePermissionSupport,
 } from './data-directory.ts'
-import { exportEarlierRows, importEarlierRows } from './earlier-data.ts'
+import { exportRowsForUpgrade, importRowsAfterUpgrade } from './earlier-data.ts'
 import { Lease, spawnServer } from './lease.ts'
 import { type Postmaster, findPostmaster, removeStalePidFile } from './postmaster.ts'
 
@@ -81,10 +81,10 @@ export async function startEmbeddedPostgres(
   { clock, logger }: Pick<Components, 'clock' | 'logger'>,
   options: { readonly directory: string; readonly port?: number | undefined; readonly database: string },
 ): Promise<EmbeddedPostgres> {
-  const paths = pathsIn(resolve(options.directory))
+  const paths = getServerPaths(resolve(options.directory))
   const context = { clock, logger, paths, port: options.port, database: options.database }
   await mkdir(paths.directory, { recursive: true })
-  await requireOwner(paths)
+  await requireDataOwnership(paths)
   const connection = await connect(context)
   const { port } = connection.postmaster
   const facts = { port, data: paths.data }
@@ -100,8 +100,8 @@ export async function startEmbeddedPostgres(
     return (stopped ??= last.then((each) => disconnect(context, each)))
   }
   try {
-    const url = await urlOf(paths, port, options.database)
-    await importEarlierRows(logger, paths, url)
+    const url = await getServerUrl(paths, port, options.database)
+    await importRowsAfterUpgrade(logger, paths, url)
     return { url, port, stop }
   } catch (error) {
     await stop()
@@ -146,7 +146,7 @@ async function keepRunning(context: Context, connection: Connection, signal: Abo
   logger.error('Postgres ended by itself: it is started again, and its log says why', { log: paths.log })
   connection.lease?.release()
   for (let delayMs = RESTART_MS.first; ; delayMs = Math.min(2 * delayMs, RESTART_MS.longest)) {
-    if (!(await waited(context.clock, delayMs, signal))) return connection
+    if (!(await sleepUnlessAborted(context.clock, delayMs, signal))) return connection
     try {
       const again = await connect(context)
       logger.info('Postgres is up again', { port })
@@ -169,18 +169,18 @@ async function launch({ logger, clock, paths, port: wantedPort }: Context): Prom
   let lease: Lease | undefined
   try {
     if ((await findPostmaster(paths.data)) !== undefined) return undefined
-    const port = await freePort(wantedPort)
+    const port = await findFreePort(wantedPort)
     if (port === undefined) {
       const message = `Port ${wantedPort} of 127.0.0.1, meant for the embedded Postgres, is in use: stop what listens there or choose another port.`
       throw new EmbeddedPostgresError('port-in-use', message)
     }
     const binaries = await findBinaries(paths.programs)
     const user = await findServerUser(binaries, paths)
-    await requirePermissions(paths, user)
-    await correctAccess(paths, user)
+    await requirePermissionSupport(paths, user)
+    await repairDataPermissions(paths, user)
     await removeStalePidFile(paths.data)
-    await exportEarlierRows(logger, paths, binaries)
-    await ensureData(paths, binaries, user)
+    await exportRowsForUpgrade(logger, paths, binaries)
+    await ensureDataDirectory(paths, binaries, user)
     await readPassword(paths)
     const { size: start } = await stat(paths.log).catch(() => ({ size: 0 }))
     const started = await spawnServer(paths, { postgres: binaries.postgres, user, port })
@@ -196,7 +196,7 @@ async function launch({ logger, clock, paths, port: wantedPort }: Context): Prom
     lease.release()
     if (outcome === false && shell.pid !== undefined) process.kill(-shell.pid, 'SIGKILL')
     // It ends when somebody else started a server, or took its port, since that was checked.
-    if ((await findPostmaster(paths.data)) !== undefined || (await freePort(port)) === undefined) return undefined
+    if ((await findPostmaster(paths.data)) !== undefined || (await findFreePort(port)) === undefined) return undefined
     const log = (await text(createReadStream(paths.log, { start }))).slice(-LOG_TAIL_CHARACTERS).trimEnd()
     const message = `Postgres did not start on ${paths.data}. The end of ${paths.log}:\n${log}`
     throw new EmbeddedPostgresError('start-failed', message)
@@ -223,7 +223,7 @@ async function isUsable(context: Context, { postmaster: { port }, lease }: Conne
 }
 
 /** The password needs no escaping: it is hexadecimal. */
-async function urlOf(paths: ServerPaths, port: number, database: string): Promise<string> {
+async function getServerUrl(paths: ServerPaths, port: number, database: string): Promise<string> {
   return `postgres://${SUPERUSER}:${await readPassword(paths)}@127.0.0.1:${port}/${encodeURIComponent(database)}`
 }
 
@@ -233,13 +233,13 @@ const UNIQUE_VIOLATION = '23505'
 
 async function ensureDatabase({ logger, paths, database }: Context, port: number): Promise<void> {
   try {
-    const url = `${await urlOf(paths, port, 'postgres')}?sslmode=disable`
+    const url = `${await getServerUrl(paths, port, 'postgres')}?sslmode=disable`
     await using client = await connectDatabase({ logger }, url, { timeoutMs: 5_000 })
     const { rowCount } = await client.query('SELECT FROM pg_database WHERE datname = $1', [database])
     if (rowCount === 0) await client.query(`CREATE DATABASE ${client.escapeIdentifier(database)}`)
   } catch (error) {
-    if ([DUPLICATE_DATABASE, UNIQUE_VIOLATION].includes(codeOf(error))) return
-    if (codeOf(error) !== 'wrong-password') throw error
+    if ([DUPLICATE_DATABASE, UNIQUE_VIOLATION].includes(getErrorCode(error))) return
+    if (getErrorCode(error) !== 'wrong-password') throw error
     throw new EmbeddedPostgresError(
       'password-lost',
       `The Postgres on port ${port} does not take the password kept beside its data: put the right one back.`,

@@ -1,8 +1,8 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { closeSync, constants, openSync, readSync } from 'node:fs'
 import { open, stat } from 'node:fs/promises'
-import { codeOf } from '../../lib/errors.ts'
-import { type ServerPaths, type ServerUser, run } from './data-directory.ts'
+import { getErrorCode } from '../../lib/errors.ts'
+import { type ServerPaths, type ServerUser, runProgram } from './data-directory.ts'
 
 const { O_NONBLOCK, O_RDONLY, O_RDWR, O_WRONLY } = constants
 
@@ -47,7 +47,7 @@ export class Lease {
       readSync(readingEnd, new Uint8Array(1))
       return false
     } catch (error) {
-      if (codeOf(error) !== 'EAGAIN') throw error
+      if (getErrorCode(error) !== 'EAGAIN') throw error
       return true
     } finally {
       closeSync(readingEnd)
@@ -59,7 +59,7 @@ function openWritingEnd(path: string): number | undefined {
   try {
     return openSync(path, O_WRONLY | O_NONBLOCK)
   } catch (error) {
-    if (!['ENXIO', 'ENOENT'].includes(codeOf(error))) throw error
+    if (!['ENXIO', 'ENOENT'].includes(getErrorCode(error))) throw error
     return undefined
   }
 }
@@ -115,9 +115,9 @@ export async function spawnServer(
 ): Promise<{ readonly lease: Lease; readonly shell: ChildProcess }> {
   const settings = Object.entries({ ...SETTINGS, port }).flatMap(([name, value]) => ['-c', `${name}=${value}`])
   const script = ['-c', SERVE_WHILE_LEASED, 'gossip-price-postgres', postgres, '-D', data, ...settings]
-  const [file, args, options] = user.command('/bin/sh', script)
+  const [file, args, options] = user.wrapCommand('/bin/sh', script)
   const stats = await stat(pipe).catch(() => undefined)
-  if (stats?.isFIFO() !== true) await run('mkfifo', ['-m', '600', pipe])
+  if (stats?.isFIFO() !== true) await runProgram('mkfifo', ['-m', '600', pipe])
   await using logFile = await open(log, 'a', 0o600)
   // Opening one end waits for the other, except while the pipe is open for both.
   await using _bothEnds = await open(pipe, O_RDWR | O_NONBLOCK)

@@ -1,9 +1,9 @@
 import { readFile, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import process from 'node:process'
-import { codeOf } from '../../lib/errors.ts'
-import { unlessMissing } from '../../lib/files.ts'
-import { run } from './data-directory.ts'
+import { getErrorCode } from '../../lib/errors.ts'
+import { ignoreMissingFile } from '../../lib/files.ts'
+import { runProgram } from './data-directory.ts'
 
 /** The main process of a server, as its `postmaster.pid` describes it. */
 export interface Postmaster {
@@ -24,7 +24,7 @@ export async function findPostmaster(data: string): Promise<Postmaster | undefin
   // A negative number is a server in single-user mode, as while it is initialised.
   const number = Number.parseInt(lines[0] ?? '', 10)
   const pid = Math.abs(number)
-  if (!(pid > 0) || !isRunning(pid) || !(await isServerOf(data, pid))) return undefined
+  if (!(pid > 0) || !isProcessRunning(pid) || !(await isServerForData(data, pid))) return undefined
   return { pid, port: Number.parseInt(lines[3] ?? '', 10), isReady: lines[7]?.trim() === 'ready' && number > 0 }
 }
 
@@ -34,25 +34,25 @@ export async function findPostmaster(data: string): Promise<Postmaster | undefin
  */
 export async function removeStalePidFile(data: string): Promise<void> {
   const pid = Math.abs(Number.parseInt(await readPidFile(data), 10))
-  if (pid > 0 && isRunning(pid) && !(await isServerOf(data, pid))) await rm(join(data, 'postmaster.pid'))
+  if (pid > 0 && isProcessRunning(pid) && !(await isServerForData(data, pid))) await rm(join(data, 'postmaster.pid'))
 }
 
 async function readPidFile(data: string): Promise<string> {
-  return (await readFile(join(data, 'postmaster.pid'), 'utf8').catch(unlessMissing)) ?? ''
+  return (await readFile(join(data, 'postmaster.pid'), 'utf8').catch(ignoreMissingFile)) ?? ''
 }
 
 /** Whether a process of this id exists, whoever owns it. */
-export function isRunning(pid: number): boolean {
+export function isProcessRunning(pid: number): boolean {
   try {
     return process.kill(pid, 0)
   } catch (error) {
-    return codeOf(error) !== 'ESRCH'
+    return getErrorCode(error) !== 'ESRCH'
   }
 }
 
 /** When in doubt the process is the server of these data: two servers would destroy them. */
-async function isServerOf(data: string, pid: number): Promise<boolean> {
-  const command = await commandOf(pid)
+async function isServerForData(data: string, pid: number): Promise<boolean> {
+  const command = await readCommandLine(pid)
   if (command === undefined) return true
   // The processes that a server starts are called `postgres: checkpointer` and the like.
   if (!/(^|\/)postgres( |$)/.test(command)) return false
@@ -61,12 +61,12 @@ async function isServerOf(data: string, pid: number): Promise<boolean> {
   return theirs === undefined || (theirs.dev === ours?.dev && theirs.ino === ours.ino)
 }
 
-async function commandOf(pid: number): Promise<string | undefined> {
+async function readCommandLine(pid: number): Promise<string | undefined> {
   try {
     return (await readFile(`/proc/${pid}/cmdline`, 'utf8')).replaceAll('\0', ' ')
   } catch {
     // macOS has no /proc.
-    const listed = run('ps', ['-ww', '-o', 'command=', '-p', String(pid)])
+    const listed = runProgram('ps', ['-ww', '-o', 'command=', '-p', String(pid)])
     return listed.then(({ stdout }) => stdout).catch(() => undefined)
   }
 }

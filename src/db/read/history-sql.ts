@@ -1,15 +1,15 @@
 import { toHex } from '../../protocol/hex.ts'
-import { type HistoryLeaf, type UtcDay, startOf } from '../../protocol/history.ts'
+import { type HistoryLeaf, type UtcDay, getUtcDayStartMs } from '../../protocol/history.ts'
 import type { StatementId } from '../../protocol/statement.ts'
-import { millisecondsOf, time } from '../write/price-sql.ts'
+import { sqlEpochMs, sqlTimestamp } from '../write/price-sql.ts'
 
 // All of network $1, observed from $2 on and before $3, in milliseconds since the Unix epoch. Days are counted in seconds
 // since then, so the time zone of the session does not matter. The rounds $4 to $5 hold all statements of those slots.
 const WITHIN = `
-  observed_time >= ${time('$2')} AND observed_time < ${time('$3')}`
+  observed_time >= ${sqlTimestamp('$2')} AND observed_time < ${sqlTimestamp('$3')}`
 
 // A row's id alone, and what says that its slot is disputed, so that an index has all that is needed.
-export const LEAVES = `
+export const SELECT_LEAVES = `
   SELECT
     id,
     observed_time,
@@ -33,18 +33,18 @@ export const LEAVES = `
  * at which it was observed, in four bytes. `previous_ms` is when the last statement before $2 was observed; so that it
  * comes even when no day has a leaf, the result then has a row without a day.
  */
-export const DAYS = `-- name: root_days
+export const READ_HISTORY_DAYS = `-- name: root_days
 SELECT
   (
-    SELECT ${millisecondsOf('max(observed_time)')}::bigint
+    SELECT ${sqlEpochMs('max(observed_time)')}::bigint
     FROM (
-      ${(['prices', 'equivocations'] as const).map(newestBefore).join('\n      UNION ALL\n      ')}
+      ${(['prices', 'equivocations'] as const).map(selectNewestBefore).join('\n      UNION ALL\n      ')}
     ) AS newest
   ) AS previous_ms,
   day,
   leaves,
   CASE WHEN day < $6::integer THEN sha256(bytes) ELSE bytes END AS bytes,
-  ${millisecondsOf('newest')}::bigint AS newest_ms
+  ${sqlEpochMs('newest')}::bigint AS newest_ms
 FROM (
   SELECT
     day,
@@ -59,16 +59,16 @@ FROM (
     ) AS bytes
   FROM (
     SELECT *, floor(extract(epoch FROM observed_time) / 86400)::integer AS day
-    FROM (${LEAVES}) AS leaves
+    FROM (${SELECT_LEAVES}) AS leaves
   ) AS dated
   GROUP BY day
 ) AS days
 RIGHT JOIN (VALUES (true)) AS always ON true
 ORDER BY day`
 
-function newestBefore(table: 'prices' | 'equivocations'): string {
+function selectNewestBefore(table: 'prices' | 'equivocations'): string {
   return `SELECT max(observed_time) AS observed_time FROM public.${table}
-      WHERE network = $1 AND observed_time < ${time('$2')} AND observed_time >= 'epoch'`
+      WHERE network = $1 AND observed_time < ${sqlTimestamp('$2')} AND observed_time >= 'epoch'`
 }
 
 /** A leaf, and when its statement was observed, milliseconds since the Unix epoch. */
@@ -76,7 +76,7 @@ export interface DatedLeaf extends HistoryLeaf {
   readonly observedMs: number
 }
 
-export interface DayRow {
+export interface HistoryDayRow {
   readonly previous_ms: string | null
   readonly day: UtcDay | null
   readonly leaves: number
@@ -88,12 +88,12 @@ const ID_BYTES = 32
 const TIME_AT = ID_BYTES + 1
 const LEAF_BYTES = TIME_AT + 4
 
-export function* readLeaves(day: UtcDay, bytes: Buffer): Iterable<DatedLeaf> {
+export function* decodeLeaves(day: UtcDay, bytes: Buffer): Iterable<DatedLeaf> {
   for (let at = 0; at < bytes.length; at += LEAF_BYTES) {
     yield {
       id: toHex(bytes.subarray(at, at + ID_BYTES)) as StatementId,
       disputed: bytes[at + ID_BYTES] === 1,
-      observedMs: startOf(day) + bytes.readInt32BE(at + TIME_AT),
+      observedMs: getUtcDayStartMs(day) + bytes.readInt32BE(at + TIME_AT),
     }
   }
 }

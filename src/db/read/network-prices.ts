@@ -2,10 +2,10 @@ import type { Logger } from '../../lib/logger.ts'
 import { getOrInsert } from '../../lib/memoize.ts'
 import type { StatementId } from '../../protocol/statement.ts'
 import { ConnectionPool } from '../connection/connection-pool.ts'
-import { type EarlierLook, PostgresPriceReader, observedAt, readChanges } from './postgres-price-reader.ts'
-import { LIST_NETWORKS, MAY_READ_ALL } from './price-reader-sql.ts'
+import { type PreviousPoll, PostgresPriceReader, getObservedAt, readTableChanges } from './postgres-price-reader.ts'
+import { LIST_NETWORKS, CAN_READ_ALL_TABLES } from './price-reader-sql.ts'
 import type * as Prices from './price-reader.ts'
-import type { ReaderSource } from './signed-day-reader.ts'
+import type { ReaderContext } from './signed-day-reader.ts'
 
 interface ListFilter extends Prices.PriceFilter {
   /** How many at most. @default all */
@@ -13,27 +13,27 @@ interface ListFilter extends Prices.PriceFilter {
 }
 
 /** Without a network, all are read. */
-type Source = Omit<ReaderSource, 'network'> & { readonly network: string | undefined }
+type Source = Omit<ReaderContext, 'network'> & { readonly network: string | undefined }
 
 /** How many prices one statement reads. */
-const PAGE = 500
+const PAGE_SIZE = 500
 /** People at a terminal wait longer than HTTP clients. */
 const STATEMENT_TIMEOUT_MS = 60_000
 
 /** Reads the prices of all networks in a database, in pages, so that lists can be of any length. */
-export class NetworkPrices {
+export class MultiNetworkReader {
   /** The names of all networks in the database. */
   readonly networks: readonly string[]
   /** Whether the role may read more than the table `prices`, as rounds need it. */
-  readonly mayReadAll: boolean
+  readonly canReadAllTables: boolean
   readonly #source: Source
   readonly #readers = new Map<string, Prices.PriceReader>()
 
   private constructor(source: Source, networks: readonly string[]) {
     this.#source = source
     this.networks = networks
-    this.mayReadAll = source.mayReadAll
-    for (const each of networks) if ((source.network ?? each) === each) this.of(each)
+    this.canReadAllTables = source.canReadAllTables
+    for (const each of networks) if ((source.network ?? each) === each) this.getReader(each)
   }
 
   /**
@@ -43,13 +43,13 @@ export class NetworkPrices {
   static async open(
     { logger }: { readonly logger: Logger },
     { url, network }: { readonly url: string; readonly network?: string | undefined },
-  ): Promise<NetworkPrices> {
+  ): Promise<MultiNetworkReader> {
     const pool = new ConnectionPool({ logger }, { url, size: 1, statementTimeoutMs: STATEMENT_TIMEOUT_MS })
     try {
       await pool.requireAllRows()
       const networks = (await pool.query<{ network: string }>(LIST_NETWORKS)).map((row) => row.network)
-      const { may } = await pool.one<{ may: boolean }>(MAY_READ_ALL)
-      return new NetworkPrices({ logger, pool, network, mayReadAll: may }, networks)
+      const { may } = await pool.queryOne<{ may: boolean }>(CAN_READ_ALL_TABLES)
+      return new MultiNetworkReader({ logger, pool, network, canReadAllTables: may }, networks)
     } catch (error) {
       await pool.close()
       throw error
@@ -57,80 +57,82 @@ export class NetworkPrices {
   }
 
   /** The rows, newest observed first. */
-  rows({ pair, fromMs, toMs, limit = Infinity }: ListFilter): AsyncGenerator<Prices.CommittedRow> {
-    const query = { pair, fromMs, toMs, limit: Math.min(limit, PAGE) }
+  streamRows({ pair, fromMs, toMs, limit = Infinity }: ListFilter): AsyncGenerator<Prices.CommittedRow> {
+    const query = { pair, fromMs, toMs, limit: Math.min(limit, PAGE_SIZE) }
     const read = async function* (reader: Prices.PriceReader): AsyncGenerator<Prices.CommittedRow> {
       let page: Prices.PricePage | undefined
       do {
-        page = await reader.prices({ ...query, after: page?.next })
+        page = await reader.listPrices({ ...query, after: page?.next })
         yield* page.prices
       } while (page.next !== undefined)
     }
-    return this.#newestFirst(read, { timeOf: observedAt, limit })
+    return this.#newestFirst(read, { timeOf: getObservedAt, limit })
   }
 
   /** The rounds whose price was observed in that time, newest first. */
-  rounds(filter: ListFilter): AsyncGenerator<Prices.CommittedRound> {
+  streamRounds(filter: ListFilter): AsyncGenerator<Prices.CommittedRound> {
     const { pair, fromMs = -Infinity, toMs = Infinity, limit = Infinity } = filter
-    const query = { pair, limit: Math.min(limit, PAGE) }
+    const query = { pair, limit: Math.min(limit, PAGE_SIZE) }
     const read = async function* (reader: Prices.PriceReader): AsyncGenerator<Prices.CommittedRound> {
-      let after: Prices.RoundMark | undefined
+      let after: Prices.RoundPosition | undefined
       if (toMs < Infinity) {
-        const [newest] = (await reader.prices({ pair, toMs, limit: 1 })).prices
+        const [newest] = (await reader.listPrices({ pair, toMs, limit: 1 })).prices
         if (newest === undefined) return
         // No pair comes before the empty one.
         after = { round: newest.attestation.statement.round, pair: '' }
       }
       do {
-        const { rounds, next } = await reader.rounds({ ...query, after })
-        yield* rounds.filter(({ price }) => observedAt(price) >= fromMs && observedAt(price) < toMs)
-        const areOlder = rounds.length > 0 && rounds.every(({ price }) => observedAt(price) < fromMs)
+        const { rounds, next } = await reader.listRounds({ ...query, after })
+        yield* rounds.filter(({ price }) => getObservedAt(price) >= fromMs && getObservedAt(price) < toMs)
+        const areOlder = rounds.length > 0 && rounds.every(({ price }) => getObservedAt(price) < fromMs)
         after = areOlder ? undefined : next
       } while (after !== undefined)
     }
-    return this.#newestFirst(read, { timeOf: ({ price }) => observedAt(price), limit })
+    return this.#newestFirst(read, { timeOf: ({ price }) => getObservedAt(price), limit })
   }
 
   /** Reads the prices of one network. */
-  of(network: string): Prices.PriceReader {
+  getReader(network: string): Prices.PriceReader {
     return getOrInsert(this.#readers, network, () => new PostgresPriceReader({ ...this.#source, network }))
   }
 
-  /** As {@link PostgresPriceReader.changes}, also of networks that are new. */
-  async changes(since?: EarlierLook): Promise<Prices.TableChanges> {
-    const found = await readChanges(this.#source, since)
-    for (const { network } of found.written) this.of(network)
+  /** As {@link PostgresPriceReader.readChanges}, also of networks that are new. */
+  async readChanges(since?: PreviousPoll): Promise<Prices.TableChanges> {
+    const found = await readTableChanges(this.#source, since)
+    for (const { network } of found.written) this.getReader(network)
     return found
   }
 
   /** Those of these ids that the table has, oldest observed first. */
-  async pricesOf(ids: readonly StatementId[]): Promise<readonly Prices.CommittedRow[]> {
-    const found = await this.#ofAll((reader) => reader.pricesOf(ids))
-    return found.toSorted((a, b) => observedAt(a) - observedAt(b))
+  async getPricesByIds(ids: readonly StatementId[]): Promise<readonly Prices.CommittedRow[]> {
+    const found = await this.#ofAll((reader) => reader.getPricesByIds(ids))
+    return found.toSorted((a, b) => getObservedAt(a) - getObservedAt(b))
   }
 
   /** Those of these rounds that have a price, oldest first. */
-  async roundsOf(rounds: readonly Prices.RoundOfNetwork[]): Promise<readonly Prices.CommittedRound[]> {
+  async getRounds(rounds: readonly Prices.NetworkRound[]): Promise<readonly Prices.CommittedRound[]> {
     const found = await this.#ofAll((reader, network) =>
-      reader.roundsOf(rounds.filter((round) => round.network === network)),
+      reader.getRounds(rounds.filter((round) => round.network === network)),
     )
-    return found.toSorted((a, b) => observedAt(a.price) - observedAt(b.price))
+    return found.toSorted((a, b) => getObservedAt(a.price) - getObservedAt(b.price))
   }
 
   /** Ids that begin with these lower-case digits, up to three of each network. */
-  idsFrom(digits: string): Promise<readonly StatementId[]> {
-    return this.#ofAll((reader) => reader.idsFrom(digits))
+  findIdsByPrefix(digits: string): Promise<readonly StatementId[]> {
+    return this.#ofAll((reader) => reader.findIdsByPrefix(digits))
   }
 
   /** The newest round of each network and pair. */
-  latest(pair: string | undefined): Promise<readonly Prices.LatestRound[]> {
-    return this.#ofAll((reader) => reader.latest({ pair }))
+  getLatestRounds(pair: string | undefined): Promise<readonly Prices.LatestRound[]> {
+    return this.#ofAll((reader) => reader.getLatestRounds({ pair }))
   }
 
   /** All days of the range, newest first. */
-  async days(query: Prices.DayQuery): Promise<readonly (Prices.DailyPrices & { readonly network: string })[]> {
+  async listDailyPrices(
+    query: Prices.DayQuery,
+  ): Promise<readonly (Prices.DailyPrices & { readonly network: string })[]> {
     const found = await this.#ofAll(async (reader, network) =>
-      (await reader.days(query)).map((day) => Object.assign({}, day, { network })),
+      (await reader.listDailyPrices(query)).map((day) => Object.assign({}, day, { network })),
     )
     return found.toSorted((a, b) => (a.day < b.day ? 1 : a.day > b.day ? -1 : 0))
   }

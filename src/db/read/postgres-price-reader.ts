@@ -1,17 +1,17 @@
 import type { QueryResultRow } from 'pg'
-import { presentTimeZone } from '../../lib/moment.ts'
+import { getCurrentTimeZoneName } from '../../lib/moment.ts'
 import type { Address } from '../../protocol/address.ts'
-import { medianStatement } from '../../protocol/median-statement.ts'
-import { isPriceTextFault, parsePrice } from '../../protocol/price.ts'
+import { selectMedianStatement } from '../../protocol/median-statement.ts'
+import { isPriceParseError, parsePrice } from '../../protocol/price.ts'
 import type { Round, StatementId } from '../../protocol/statement.ts'
 import { ConnectionPool, type PoolComponents } from '../connection/connection-pool.ts'
-import { type RowColumns, storedRow } from '../write/stored-row.ts'
+import { type RowColumns, parseStoredRow } from '../write/stored-row.ts'
 import * as sql from './price-reader-sql.ts'
 import type * as Prices from './price-reader.ts'
-import { type ReaderSource, SignedDayReader } from './signed-day-reader.ts'
+import { type ReaderContext, SignedDayReader } from './signed-day-reader.ts'
 
 // Apart from the connections that write, so that readers do not delay them.
-const POOL = { size: 2, waitingLimit: 96, connectTimeoutMs: 3_000, statementTimeoutMs: 4_000 }
+const POOL = { size: 2, maxQueueLength: 96, connectTimeoutMs: 3_000, statementTimeoutMs: 4_000 }
 
 /** A reader with connections of its own. @param options - `url`: of a Postgres; its role needs to read only */
 export function createPostgresPriceReader(
@@ -19,7 +19,7 @@ export function createPostgresPriceReader(
   { url, network }: { readonly url: string; readonly network: string },
 ): PostgresPriceReader {
   const pool = new ConnectionPool(components, { url, ...POOL })
-  return new PostgresPriceReader({ logger: components.logger, pool, network, mayReadAll: true })
+  return new PostgresPriceReader({ logger: components.logger, pool, network, canReadAllTables: true })
 }
 
 /**
@@ -27,57 +27,62 @@ export function createPostgresPriceReader(
  * methods throw a `TableUnavailableError` when the database does not answer.
  */
 export class PostgresPriceReader extends SignedDayReader {
-  async prices({ pair, fromMs, toMs, proposer, after, limit }: Prices.PriceQuery): Promise<Prices.PricePage> {
+  async listPrices({ pair, fromMs, toMs, proposer, after, limit }: Prices.PriceQuery): Promise<Prices.PricePage> {
     // One more than asked for tells whether there is a next page.
     const values = [pair, fromMs, toMs, proposer, after?.observedAt, after?.id, limit + 1]
-    const records = await this.ask<CommittedColumns>(sql.readPrices(this.source.mayReadAll), values)
+    const records = await this.query<CommittedColumns>(sql.buildPricesQuery(this.context.canReadAllTables), values)
     const page = records.slice(0, limit)
     const last = records.length > limit ? page.at(-1) : undefined
     return { prices: this.#readable(page), next: last && { observedAt: Number(last.observed_ms), id: last.id } }
   }
 
-  async price(id: StatementId): Promise<Prices.CommittedRow | undefined> {
-    return (await this.pricesOf([id])).at(0)
+  async findPrice(id: StatementId): Promise<Prices.CommittedRow | undefined> {
+    return (await this.getPricesByIds([id])).at(0)
   }
 
   /** Those of these ids that the table has, oldest observed first. */
-  async pricesOf(ids: readonly StatementId[]): Promise<readonly Prices.CommittedRow[]> {
-    return this.#readable(await this.ask(sql.readPricesOf(this.source.mayReadAll), [ids]))
+  async getPricesByIds(ids: readonly StatementId[]): Promise<readonly Prices.CommittedRow[]> {
+    return this.#readable(await this.query(sql.buildPricesByIdsQuery(this.context.canReadAllTables), [ids]))
   }
 
   /** Up to three ids that begin with these lower-case digits, ascending. */
-  async idsFrom(digits: string): Promise<readonly StatementId[]> {
-    const found = await this.ask<{ id: StatementId }>(sql.FIND_IDS, [digits, ...sql.boundsOf(digits)])
+  async findIdsByPrefix(digits: string): Promise<readonly StatementId[]> {
+    const found = await this.query<{ id: StatementId }>(sql.FIND_IDS, [digits, ...sql.getPrefixBounds(digits)])
     return found.map(({ id }) => id)
   }
 
   /** What was written since an earlier look. @param since - @default now */
-  changes(since?: EarlierLook): Promise<Prices.TableChanges> {
-    return readChanges(this.source, since)
+  readChanges(since?: PreviousPoll): Promise<Prices.TableChanges> {
+    return readTableChanges(this.context, since)
   }
 
   /** Newest first. Rounds without a price are left out, so a page can have fewer than `limit`. */
-  async rounds({ pair, after, limit }: Prices.RoundQuery): Promise<Prices.RoundPage> {
-    const records = await this.#askForRounds<RoundRecord>(sql.readRounds, [pair, after?.round, after?.pair, limit])
+  async listRounds({ pair, after, limit }: Prices.RoundQuery): Promise<Prices.RoundPage> {
+    const records = await this.#askForRounds<RoundRecord>(sql.buildRoundsQuery, [
+      pair,
+      after?.round,
+      after?.pair,
+      limit,
+    ])
     const last = records.length < limit ? undefined : records.at(-1)
     const next = last && { round: Number(last.round) as Round, pair: last.pair }
     return { rounds: await this.#withPrices(records), next }
   }
 
   /** Those of these rounds that have a price, oldest first. */
-  async roundsOf(rounds: readonly Prices.RoundMark[]): Promise<readonly Prices.CommittedRound[]> {
+  async getRounds(rounds: readonly Prices.RoundPosition[]): Promise<readonly Prices.CommittedRound[]> {
     const values = [rounds.map(({ pair }) => pair), rounds.map(({ round }) => round)]
-    return this.#withPrices(await this.#askForRounds(sql.readRoundsOf, values))
+    return this.#withPrices(await this.#askForRounds(sql.buildGivenRoundsQuery, values))
   }
 
-  async priceAt({ pair, timeMs, maxAgeMs }: Prices.MomentQuery): Promise<Prices.PriceAtMoment> {
-    const [found] = await this.#askForRounds<MomentRecord>(sql.findRoundsAt, [pair, timeMs])
+  async getPriceAt({ pair, timeMs, maxAgeMs }: Prices.PriceAtTimeQuery): Promise<Prices.PriceAtTime> {
+    const [found] = await this.#askForRounds<RoundsAtTimeRecord>(sql.buildRoundsAtTimeQuery, [pair, timeMs])
     const { rounds = [], final = false, future = false, interval_ms: intervalMs = 0 } = found ?? {}
-    const near = await this.roundsOf(rounds.map((round) => ({ pair, round: Number(round) as Round })))
-    const last = near.findLast(({ price }) => observedAt(price) <= timeMs)
-    const next = near.find(({ price }) => observedAt(price) > timeMs)
+    const near = await this.getRounds(rounds.map((round) => ({ pair, round: Number(round) as Round })))
+    const last = near.findLast(({ price }) => getObservedAt(price) <= timeMs)
+    const next = near.find(({ price }) => getObservedAt(price) > timeMs)
     const greatestAgeMs = maxAgeMs ?? 2 * Number(intervalMs)
-    const isRecent = last !== undefined && !future && timeMs - observedAt(last.price) <= greatestAgeMs
+    const isRecent = last !== undefined && !future && timeMs - getObservedAt(last.price) <= greatestAgeMs
     return {
       pair,
       timeMs,
@@ -85,19 +90,19 @@ export class PostgresPriceReader extends SignedDayReader {
       isFinal: final,
       isFuture: future,
       maxAgeMs: greatestAgeMs,
-      beforeMs: last && observedAt(last.price),
-      afterMs: next && observedAt(next.price),
+      beforeMs: last && getObservedAt(last.price),
+      afterMs: next && getObservedAt(next.price),
     }
   }
 
   /** All days of the range up to today, newest first and then in ascending order of pair. */
-  async days({ pair, timezone, hours, from, to }: Prices.DayQuery): Promise<readonly Prices.DailyPrices[]> {
+  async listDailyPrices({ pair, timezone, hours, from, to }: Prices.DayQuery): Promise<readonly Prices.DailyPrices[]> {
     const days: Prices.DailyPrices[] = []
     let end = to
     do {
       // A year at a time, so that each query is short.
-      const values = [presentTimeZone(timezone), pair, from, end, ...(hours ?? [])]
-      const found = await this.ask<Prices.DailyPrices>(hours === undefined ? sql.READ_DAYS : sql.READ_HOURS, values)
+      const values = [getCurrentTimeZoneName(timezone), pair, from, end, ...(hours ?? [])]
+      const found = await this.query<Prices.DailyPrices>(hours === undefined ? sql.READ_DAYS : sql.READ_HOURS, values)
       days.push(...found)
       end = found.at(-1)?.day
     } while (end !== undefined && end !== from)
@@ -105,20 +110,21 @@ export class PostgresPriceReader extends SignedDayReader {
   }
 
   /** In ascending order of pair. */
-  async latest({ pair }: Pick<Prices.PriceFilter, 'pair'>): Promise<readonly Prices.LatestRound[]> {
-    const records = await this.#askForRounds<RoundRecord & { rows: readonly CommittedColumns[] }>(sql.readLatest, [
-      pair,
-    ])
+  async getLatestRounds({ pair }: Pick<Prices.PriceFilter, 'pair'>): Promise<readonly Prices.LatestRound[]> {
+    const records = await this.#askForRounds<RoundRecord & { rows: readonly CommittedColumns[] }>(
+      sql.buildLatestRoundsQuery,
+      [pair],
+    )
     return records.flatMap((record) => {
       const prices = this.#readable(record.rows)
-      const [round] = committedRounds([record], prices)
+      const [round] = toCommittedRounds([record], prices)
       return round === undefined ? [] : [{ ...round, prices }]
     })
   }
 
   /** Ends the connections, also while a query runs; idempotent. Later calls are rejected. */
   close(): Promise<void> {
-    return this.source.pool.close()
+    return this.context.pool.close()
   }
 
   /** Runs a query that reports whether rounds are final, in the variant that this database supports. */
@@ -126,36 +132,40 @@ export class PostgresPriceReader extends SignedDayReader {
     buildQuery: (hasFinality: boolean) => string,
     values: readonly unknown[],
   ): Promise<R[]> {
-    return this.ask<R>(buildQuery(await this.canRead('price_finality')), values)
+    return this.query<R>(buildQuery(await this.canRead('price_finality')), values)
   }
 
   /** Leaves out invalid rows, which only the owner of the table can write, and reports them. */
   #readable(records: readonly CommittedColumns[]): readonly Prices.CommittedRow[] {
     return records.flatMap((record) => {
-      const row = storedRow(record, (message) => this.report(message))
+      const row = parseStoredRow(record, (message) => this.warnOnce(message))
       return row === undefined ? [] : [{ ...row, excluded: record.excluded }]
     })
   }
 
   async #withPrices(records: readonly RoundRecord[]): Promise<readonly Prices.CommittedRound[]> {
-    const ids = records.flatMap((record) => medianIdOf(record) ?? [])
+    const ids = records.flatMap((record) => findMedianId(record) ?? [])
     if (ids.length === 0) return []
-    return committedRounds(records, this.#readable(await this.ask(sql.readPricesOf(false), [ids])))
+    return toCommittedRounds(records, this.#readable(await this.query(sql.buildPricesByIdsQuery(false), [ids])))
   }
 }
 
 /** What a look returned, and how many milliseconds ago it was. */
-export type EarlierLook = Pick<Prices.TableChanges, 'nowMs'> & { readonly agoMs: number }
+export type PreviousPoll = Pick<Prices.TableChanges, 'nowMs'> & { readonly agoMs: number }
 
 /** @param source - without a network, all are read */
-export function readChanges(
-  { pool, network, mayReadAll }: Pick<ReaderSource, 'pool' | 'mayReadAll'> & { readonly network?: string | undefined },
-  since: EarlierLook | undefined,
+export function readTableChanges(
+  {
+    pool,
+    network,
+    canReadAllTables: mayReadAll,
+  }: Pick<ReaderContext, 'pool' | 'canReadAllTables'> & { readonly network?: string | undefined },
+  since: PreviousPoll | undefined,
 ): Promise<Prices.TableChanges> {
-  return pool.one(sql.findChanges(mayReadAll), [network, since?.nowMs, Math.ceil(since?.agoMs ?? 0)])
+  return pool.queryOne(sql.buildChangesQuery(mayReadAll), [network, since?.nowMs, Math.ceil(since?.agoMs ?? 0)])
 }
 
-export function observedAt({ attestation }: Prices.CommittedRow): number {
+export function getObservedAt({ attestation }: Prices.CommittedRow): number {
   return attestation.statement.observedAt
 }
 
@@ -181,7 +191,7 @@ interface ProposalRecord {
 }
 
 /** Numbers come as text. */
-interface MomentRecord {
+interface RoundsAtTimeRecord {
   readonly interval_ms: string
   readonly final: boolean
   readonly future: boolean
@@ -192,22 +202,22 @@ interface MomentRecord {
  * The id of the median statement; undefined for a round without valid proposals. The view price_rounds has it, too, but
  * not in databases of earlier versions, and not every role may read it.
  */
-function medianIdOf({ proposals }: RoundRecord): StatementId | undefined {
+function findMedianId({ proposals }: RoundRecord): StatementId | undefined {
   const statements = (proposals ?? []).flatMap(({ id, price: text, source }) => {
     const price = parsePrice(text)
-    return isPriceTextFault(price) ? [] : [{ id, statement: { price, source } }]
+    return isPriceParseError(price) ? [] : [{ id, statement: { price, source } }]
   })
-  return medianStatement(statements)?.id
+  return selectMedianStatement(statements)?.id
 }
 
 /** Leaves out the rounds whose median statement is not among `rows`. */
-function committedRounds(
+function toCommittedRounds(
   records: readonly RoundRecord[],
   rows: readonly Prices.CommittedRow[],
 ): readonly Prices.CommittedRound[] {
   const byId = new Map(rows.map((row) => [row.attestation.id, row]))
   return records.flatMap((record) => {
-    const id = medianIdOf(record)
+    const id = findMedianId(record)
     const price = id && byId.get(id)
     const { pair, round, final, median } = record
     if (price === undefined || median === null || record.proposals === null) return []

@@ -1,25 +1,25 @@
 import { TableUnavailableError } from '../../core/consensus/price-rows.ts'
-import { waited } from '../../lib/back-off.ts'
+import { sleepUnlessAborted } from '../../lib/back-off.ts'
 import type { Components } from '../../lib/components.ts'
-import { partsOf } from '../../lib/lists.ts'
+import { splitIntoChunks } from '../../lib/lists.ts'
 import { RecentMap } from '../../lib/recent-map.ts'
 import type { Attestation, StatementId } from '../../protocol/statement.ts'
 import type {
   CommittedRow,
   CommittedRound,
   PriceReader,
-  RoundOfNetwork,
+  NetworkRound,
   TableChanges,
   WrittenRow,
 } from './price-reader.ts'
 
 /** How often the table is looked at, milliseconds. A node also looks at once when it learns that there are new rows. */
-export const LOOK_EVERY_MS = { command: 1_000, node: 15_000 } as const
+export const POLL_INTERVAL_MS = { command: 1_000, node: 15_000 } as const
 
 interface PriceFollowerOptions extends Pick<Components, 'clock' | 'logger'> {
   /** Those of one network, or of all. */
-  readonly prices: Pick<PriceReader, 'changes' | 'pricesOf' | 'roundsOf'>
-  readonly everyMs: number
+  readonly prices: Pick<PriceReader, 'readChanges' | 'getPricesByIds' | 'getRounds'>
+  readonly pollIntervalMs: number
   /** Rows and rounds of this pair only. @default all */
   readonly pair?: string | undefined
   /** Called with new rows, each once, oldest observed first. */
@@ -27,7 +27,7 @@ interface PriceFollowerOptions extends Pick<Components, 'clock' | 'logger'> {
   /** Called with rounds that got or changed their price, oldest first. */
   readonly onRounds?: (rounds: readonly CommittedRound[]) => void | Promise<void>
   /** More rows that are written at once, as by a restored backup, are not reported: a reset follows. @default any number */
-  readonly atMost?: number
+  readonly maxRowsPerPoll?: number
   /** Called when what was reported is outdated, and no further report will show it. */
   readonly onReset: (reason: string) => void
   /** Whether to go on; asked before each look. @default always */
@@ -79,7 +79,7 @@ export class PriceFollower {
   }
 
   /** Looks at once, since there may be something new. */
-  look(): void {
+  pollNow(): void {
     this.#hint.abort()
   }
 
@@ -105,13 +105,13 @@ export class PriceFollower {
   }
 
   async #follow(): Promise<void> {
-    const { clock, logger, everyMs, isNeeded = () => true } = this.#options
+    const { clock, logger, pollIntervalMs: everyMs, isNeeded = () => true } = this.#options
     const { signal } = this.#stopping
     let isLost = false
     for (;;) {
       const delayMs = isLost ? Math.min(RETRY_MS, everyMs) : this.#nextMs()
-      await waited(clock, LEAST_PAUSE_MS, signal)
-      await waited(clock, delayMs - LEAST_PAUSE_MS, this.#hint.signal)
+      await sleepUnlessAborted(clock, LEAST_PAUSE_MS, signal)
+      await sleepUnlessAborted(clock, delayMs - LEAST_PAUSE_MS, this.#hint.signal)
       if (signal.aborted) return
       this.#hint = new AbortController()
       if (!isNeeded()) {
@@ -138,7 +138,7 @@ export class PriceFollower {
 
   /** Milliseconds until the next look, without a hint. */
   #nextMs(): number {
-    const { clock, everyMs } = this.#options
+    const { clock, pollIntervalMs: everyMs } = this.#options
     const { monoMs } = clock.now()
     const pauseMs = Math.max(everyMs, REST * this.#tookMs)
     return Math.min(pauseMs, ...Array.from(this.#changed.values(), ({ atMs }) => atMs + COLLECT_MS - monoMs))
@@ -153,11 +153,11 @@ export class PriceFollower {
   }
 
   async #look(): Promise<void> {
-    const { clock, prices, pair, atMost = Infinity, onReset } = this.#options
+    const { clock, prices, pair, maxRowsPerPoll: atMost = Infinity, onReset } = this.#options
     const { monoMs: atMs } = clock.now()
     const last = this.#last
     const since = last && { nowMs: last.nowMs, agoMs: atMs - last.atMs }
-    const changes = await this.#read(prices.changes(since))
+    const changes = await this.#read(prices.readChanges(since))
     this.#tookMs = clock.now().monoMs - atMs
     const newOf = (kind: 'written' | 'disputed'): readonly WrittenRow[] => {
       // The first look only finds out what is there.
@@ -176,8 +176,8 @@ export class PriceFollower {
 
   async #reportRows(rows: readonly WrittenRow[]): Promise<void> {
     const { prices, onRows } = this.#options
-    for (const some of partsOf(rows, READ_AT_ONCE)) {
-      const found = onRows === undefined ? [] : await this.#read(prices.pricesOf(some.map(({ id }) => id)))
+    for (const some of splitIntoChunks(rows, READ_AT_ONCE)) {
+      const found = onRows === undefined ? [] : await this.#read(prices.getPricesByIds(some.map(({ id }) => id)))
       for (const row of some) {
         this.#rows.set(row.id, true)
         this.#note(row)
@@ -187,7 +187,7 @@ export class PriceFollower {
   }
 
   #note(round: WrittenRow): void {
-    const key = keyOf(round)
+    const key = getRoundKey(round)
     if (this.#options.onRounds === undefined || this.#changed.has(key)) return
     this.#changed.set(key, { round, atMs: this.#options.clock.now().monoMs })
   }
@@ -201,15 +201,17 @@ export class PriceFollower {
 
   async #reportRounds(rounds: readonly WrittenRow[]): Promise<void> {
     const { prices, onRounds, onReset } = this.#options
-    for (const some of partsOf(rounds, READ_AT_ONCE)) {
-      const found = await this.#read(prices.roundsOf(some))
-      const ids = new Map(found.map(({ price: { attestation } }) => [keyOf(attestation.statement), attestation.id]))
+    for (const some of splitIntoChunks(rounds, READ_AT_ONCE)) {
+      const found = await this.#read(prices.getRounds(some))
+      const ids = new Map(
+        found.map(({ price: { attestation } }) => [getRoundKey(attestation.statement), attestation.id]),
+      )
       const changed = found.filter(({ price: { attestation } }) => {
-        return this.#prices.get(keyOf(attestation.statement)) !== attestation.id
+        return this.#prices.get(getRoundKey(attestation.statement)) !== attestation.id
       })
       for (const [key, id] of ids) this.#prices.set(key, id)
-      for (const { network, pair, round } of some.filter((each) => !ids.has(keyOf(each)))) {
-        this.#prices.delete(keyOf({ network, pair, round }))
+      for (const { network, pair, round } of some.filter((each) => !ids.has(getRoundKey(each)))) {
+        this.#prices.delete(getRoundKey({ network, pair, round }))
         onReset(`round ${round} of ${pair} in ${network} has no price any more: its rows are disputed`)
       }
       if (changed.length > 0) await onRounds?.(changed)
@@ -223,6 +225,6 @@ export class PriceFollower {
   }
 }
 
-function keyOf({ network, pair, round }: RoundOfNetwork): string {
+function getRoundKey({ network, pair, round }: NetworkRound): string {
   return `${network} ${pair} ${round}`
 }

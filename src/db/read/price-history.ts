@@ -1,10 +1,10 @@
 import { hash } from 'node:crypto'
-import { oneAtATime } from '../../lib/async.ts'
+import { createSerialQueue } from '../../lib/async.ts'
 import type { Clock } from '../../lib/clock.ts'
 import type { Components } from '../../lib/components.ts'
 import { DAY_MS } from '../../lib/moment.ts'
 import { RecentMap } from '../../lib/recent-map.ts'
-import { DATE_LIMIT_MS } from '../../lib/text.ts'
+import { MAX_DATE_MS } from '../../lib/text.ts'
 import { type Hex, toHex } from '../../protocol/hex.ts'
 import {
   type UtcDay,
@@ -12,16 +12,16 @@ import {
   type HistoryLeaf,
   type HistoryRange,
   type PriceHistory,
-  covers,
-  utcDayAt,
-  startOf,
+  rangeIncludesDay,
+  getUtcDay,
+  getUtcDayStartMs,
 } from '../../protocol/history.ts'
-import { type Attestation, type Round, type StatementId, roundAt } from '../../protocol/statement.ts'
+import { type Attestation, type Round, type StatementId, getRoundAt } from '../../protocol/statement.ts'
 import { ConnectionPool } from '../connection/connection-pool.ts'
-import type { NetworkDatabase } from '../write/prepared-database.ts'
+import type { NetworkDatabaseOptions } from '../write/prepared-database.ts'
 import { STORED_COLUMNS } from '../write/price-sql.ts'
-import { type RowColumns, storedRow } from '../write/stored-row.ts'
-import { DAYS, type DatedLeaf, type DayRow, LEAVES, readLeaves } from './history-sql.ts'
+import { type RowColumns, parseStoredRow } from '../write/stored-row.ts'
+import { READ_HISTORY_DAYS, type DatedLeaf, type HistoryDayRow, SELECT_LEAVES, decodeLeaves } from './history-sql.ts'
 import type { TableEvent } from '../../core/events.ts'
 import { RECENT_ROUNDS } from '../../core/table-writer.ts'
 
@@ -32,7 +32,7 @@ const ANSWERS_LIMIT = 16
 const POOL_SIZE = 1
 // Measured: 600 ms for the 263,000 rows that five proposers write in that time.
 const DAYS_AT_ONCE = 365
-const END_DAY = utcDayAt(DATE_LIMIT_MS)
+const END_DAY = getUtcDay(MAX_DATE_MS)
 
 /** Days from `from` on and before `until`. */
 interface Days {
@@ -48,7 +48,7 @@ interface Days {
 export class PostgresPriceHistory implements PriceHistory {
   newestObservedMs: number | undefined
   readonly #clock: Clock
-  readonly #options: NetworkDatabase
+  readonly #options: NetworkDatabaseOptions
   readonly #pool: ConnectionPool
   /** Days before {@link #leavesFrom}. */
   readonly #days = new Map<UtcDay, UtcDayHash>()
@@ -62,26 +62,26 @@ export class PostgresPriceHistory implements PriceHistory {
   #rereadAtMs = Number.NEGATIVE_INFINITY
   #isReading = false
   /** So that concurrent requests cause one read. */
-  readonly #inTurn = oneAtATime()
+  readonly #inTurn = createSerialQueue()
   readonly #answers = new RecentMap<string, readonly UtcDayHash[]>({ limit: ANSWERS_LIMIT })
 
-  constructor(components: Pick<Components, 'clock' | 'counters' | 'logger'>, options: NetworkDatabase) {
+  constructor(components: Pick<Components, 'clock' | 'counters' | 'logger'>, options: NetworkDatabaseOptions) {
     this.#clock = components.clock
     this.#options = options
     this.#pool = new ConnectionPool(components, { url: options.url, size: POOL_SIZE })
   }
 
-  async days(range: HistoryRange): Promise<readonly UtcDayHash[]> {
+  async readDays(range: HistoryRange): Promise<readonly UtcDayHash[]> {
     await this.#inTurn(() => this.#refresh(range))
     const days = this.#daysIn(range)
-    const last = utcDayAt(range.untilMs)
+    const last = getUtcDay(range.untilMs)
     if (!this.#isCutOff(range)) return days
     // Only the whole day's hash is known.
     const cut = await this.#query({ fromDay: last, untilMs: range.untilMs }, last + 1)
     return [...days.filter(({ day }) => day < last), ...cut.days]
   }
 
-  knownDays(range: HistoryRange): readonly UtcDayHash[] | undefined {
+  getCachedDays(range: HistoryRange): readonly UtcDayHash[] | undefined {
     const isKnown = this.#stale === undefined && !this.#isReading && !this.#isOutdated(range)
     return isKnown && !this.#isCutOff(range) ? this.#daysIn(range) : undefined
   }
@@ -100,23 +100,23 @@ export class PostgresPriceHistory implements PriceHistory {
     }
   }
 
-  async leaves(
+  async readLeaves(
     day: UtcDay,
     range: HistoryRange,
     { after, limit }: { readonly after?: StatementId | undefined; readonly limit: number },
   ): Promise<readonly HistoryLeaf[]> {
-    if (!covers(range, day)) return []
-    const within = this.#within(startOf(day), Math.min(startOf(day) + DAY_MS, range.untilMs))
+    if (!rangeIncludesDay(range, day)) return []
+    const within = this.#within(getUtcDayStartMs(day), Math.min(getUtcDayStartMs(day) + DAY_MS, range.untilMs))
     const select = `-- name: history_leaves
       SELECT id, disputed
-      FROM (${LEAVES}) AS leaves
+      FROM (${SELECT_LEAVES}) AS leaves
       WHERE id COLLATE "C" > $6
       ORDER BY id COLLATE "C"
       LIMIT $7`
     return this.#pool.query<HistoryLeaf>(select, [...within, after ?? '', limit])
   }
 
-  async attestations(ids: readonly StatementId[]): Promise<readonly Attestation[]> {
+  async readAttestations(ids: readonly StatementId[]): Promise<readonly Attestation[]> {
     if (ids.length === 0) return []
     const select = `-- name: history_attestations
       SELECT ${STORED_COLUMNS} FROM public.prices WHERE network = $1 AND id = ANY ($2::text[])
@@ -125,7 +125,7 @@ export class PostgresPriceHistory implements PriceHistory {
     const records = await this.#pool.query<RowColumns>(select, [this.#options.network, ids])
     const distinct = new Map(records.map((record) => [record.id, record]))
     // A row that is no price cannot be proved to anybody.
-    return [...distinct.values()].flatMap((record) => storedRow(record)?.attestation ?? [])
+    return [...distinct.values()].flatMap((record) => parseStoredRow(record)?.attestation ?? [])
   }
 
   /** Ends the connection, also while a query runs; idempotent. Later queries are rejected. */
@@ -154,17 +154,20 @@ export class PostgresPriceHistory implements PriceHistory {
     // All before the read, since events can come during it.
     this.#fromDay = Math.min(fromDay, this.#fromDay)
     // Just after midnight peers still compare what ends yesterday.
-    this.#leavesFrom = utcDayAt(wallMs) - 1
+    this.#leavesFrom = getUtcDay(wallMs) - 1
     this.#rereadAtMs = monoMs + REREAD_MS
     await this.#read({ from: this.#fromDay, until: END_DAY })
   }
 
   async #read({ from, until }: Days): Promise<void> {
-    const read = await this.#query({ fromDay: from as UtcDay, untilMs: startOf(until as UtcDay) }, this.#leavesFrom)
+    const read = await this.#query(
+      { fromDay: from as UtcDay, untilMs: getUtcDayStartMs(until as UtcDay) },
+      this.#leavesFrom,
+    )
     const isRead = (day: UtcDay): boolean => day >= from && day < until
     for (const day of this.#days.keys()) if (isRead(day)) this.#days.delete(day)
     for (const day of read.days) this.#days.set(day.day, day)
-    const others = this.#leaves.filter(({ observedMs }) => !isRead(utcDayAt(observedMs)))
+    const others = this.#leaves.filter(({ observedMs }) => !isRead(getUtcDay(observedMs)))
     this.#leaves = [...others, ...read.leaves].toSorted((a, b) => (a.id < b.id ? -1 : 1))
     this.#answers.clear()
   }
@@ -181,26 +184,29 @@ export class PostgresPriceHistory implements PriceHistory {
     const days: UtcDayHash[] = []
     const leaves: DatedLeaf[] = []
     let endMs = untilMs
-    let lastDay = Math.min(utcDayAt(untilMs - 1), leavesFrom)
+    let lastDay = Math.min(getUtcDay(untilMs - 1), leavesFrom)
     for (;;) {
       const firstDay = Math.max(fromDay, lastDay - DAYS_AT_ONCE + 1) as UtcDay
-      const rows = await this.#pool.query<DayRow>(DAYS, [...this.#within(startOf(firstDay), endMs), leavesFrom])
+      const rows = await this.#pool.query<HistoryDayRow>(READ_HISTORY_DAYS, [
+        ...this.#within(getUtcDayStartMs(firstDay), endMs),
+        leavesFrom,
+      ])
       for (const { day, leaves: count, bytes, newest_ms: newest } of rows) {
         if (day === null || bytes === null) continue
         if (day < leavesFrom) days.push({ day, hash: toHex(bytes), leaves: count })
-        else for (const leaf of readLeaves(day, bytes)) leaves.push(leaf)
+        else for (const leaf of decodeLeaves(day, bytes)) leaves.push(leaf)
         if (newest !== null) this.newestObservedMs = Math.max(this.newestObservedMs ?? 0, Number(newest))
       }
       const previous = rows[0]?.previous_ms ?? null
-      if (previous === null || utcDayAt(Number(previous)) < fromDay) return { days, leaves }
-      lastDay = utcDayAt(Number(previous))
-      endMs = startOf(firstDay)
+      if (previous === null || getUtcDay(Number(previous)) < fromDay) return { days, leaves }
+      lastDay = getUtcDay(Number(previous))
+      endMs = getUtcDayStartMs(firstDay)
     }
   }
 
   #within(fromMs: number, untilMs: number): readonly unknown[] {
     const { network, intervalMs } = this.#options
-    return [network, fromMs, untilMs, roundAt(fromMs, intervalMs), roundAt(untilMs, intervalMs)]
+    return [network, fromMs, untilMs, getRoundAt(fromMs, intervalMs), getRoundAt(untilMs, intervalMs)]
   }
 
   #isOutdated({ fromDay }: HistoryRange): boolean {
@@ -209,8 +215,8 @@ export class PostgresPriceHistory implements PriceHistory {
 
   /** Whether the range ends within a day whose leaves are not in memory. */
   #isCutOff({ fromDay, untilMs }: HistoryRange): boolean {
-    const last = utcDayAt(untilMs)
-    return last >= fromDay && last < this.#leavesFrom && startOf(last) < untilMs
+    const last = getUtcDay(untilMs)
+    return last >= fromDay && last < this.#leavesFrom && getUtcDayStartMs(last) < untilMs
   }
 
   #daysIn(range: HistoryRange): readonly UtcDayHash[] {
@@ -219,18 +225,18 @@ export class PostgresPriceHistory implements PriceHistory {
     if (known !== undefined) return known
     const leaves = this.#leaves.filter(({ observedMs }) => observedMs < range.untilMs)
     const recent = Array.from(
-      Map.groupBy(leaves, ({ observedMs }) => utcDayAt(observedMs)),
+      Map.groupBy(leaves, ({ observedMs }) => getUtcDay(observedMs)),
       ([day, own]): UtcDayHash => ({ day, hash: hashOf(own), leaves: own.length }),
     )
     const days = [...this.#days.values(), ...recent]
-      .filter(({ day }) => covers(range, day))
+      .filter(({ day }) => rangeIncludesDay(range, day))
       .toSorted((a, b) => a.day - b.day)
     this.#answers.set(key, days)
     return days
   }
 
   #add(id: StatementId, observedMs: number): void {
-    const day = utcDayAt(observedMs)
+    const day = getUtcDay(observedMs)
     if (this.#isReading || day < this.#leavesFrom) return this.#touch({ from: day, until: day + 1 })
     const place = this.#leaves.findLastIndex((leaf) => leaf.id < id) + 1
     if (this.#leaves[place]?.id === id) return
@@ -241,12 +247,12 @@ export class PostgresPriceHistory implements PriceHistory {
   /** Rows of others that this node does not know are of the last rounds: those before have attestations. */
   #touchRecent(): void {
     const fromMs = this.#clock.now().wallMs - DAY_MS - RECENT_ROUNDS * this.#options.intervalMs
-    this.#touch({ from: utcDayAt(Math.max(0, fromMs)), until: END_DAY })
+    this.#touch({ from: getUtcDay(Math.max(0, fromMs)), until: END_DAY })
   }
 
   #touchRound(round: Round): void {
     const { intervalMs } = this.#options
-    this.#touch({ from: utcDayAt(round * intervalMs), until: utcDayAt((round + 1) * intervalMs - 1) + 1 })
+    this.#touch({ from: getUtcDay(round * intervalMs), until: getUtcDay((round + 1) * intervalMs - 1) + 1 })
   }
 
   /** Days may have changed. They are read again together with those between them. */

@@ -1,5 +1,5 @@
 import { ASSUMED_QUIET_PERIOD_MS, WRITE_MARGIN_MS } from '../../protocol/finality.ts'
-import { STORED_COLUMNS, millisecondsOf, time } from '../write/price-sql.ts'
+import { STORED_COLUMNS, sqlEpochMs, sqlTimestamp } from '../write/price-sql.ts'
 
 /**
  * SQL that reads prices of the network $1. An optional parameter that is null sets no condition. The statements are not
@@ -99,7 +99,7 @@ WITH RECURSIVE found AS (
 SELECT network FROM found WHERE network IS NOT NULL`
 
 /** Whether the role may read more than `prices`. Roles created for release 0.1 only needed that table. */
-export const MAY_READ_ALL = `
+export const CAN_READ_ALL_TABLES = `
 SELECT bool_and(has_table_privilege('public.' || name, 'SELECT')) AS may
 FROM unnest('{equivocations,networks,undisputed_prices}'::text[]) AS name`
 
@@ -107,7 +107,9 @@ FROM unnest('{equivocations,networks,undisputed_prices}'::text[]) AS name`
  * $2 pair, $3 from, $4 to, $5 proposer, $6 and $7 the time and id after which the page begins, $8 limit; times in
  * milliseconds. Each feed gives its newest rows in the order of the index, and the newest of those are the page.
  */
-export const readPrices = (mayReadAll: boolean): string => `-- name: ${mayReadAll ? 'read_prices' : 'read_prices_alone'}
+export const buildPricesQuery = (
+  mayReadAll: boolean,
+): string => `-- name: ${mayReadAll ? 'read_prices' : 'read_prices_alone'}
 WITH RECURSIVE ${FEEDS}
 SELECT ${committedColumns('page', mayReadAll)}
 FROM (
@@ -120,11 +122,11 @@ FROM (
       AND prices.pair = feeds.pair
       AND prices.source = feeds.source
       AND ${HAS_PLACE}
-      AND ($3::bigint IS NULL OR observed_time >= ${time('$3')})
-      AND ($4::bigint IS NULL OR observed_time < ${time('$4')})
+      AND ($3::bigint IS NULL OR observed_time >= ${sqlTimestamp('$3')})
+      AND ($4::bigint IS NULL OR observed_time < ${sqlTimestamp('$4')})
       AND ($5::text IS NULL OR first_signer = $5)
       AND ($6::bigint IS NULL OR (
-        observed_time <= ${time('$6')} AND (observed_time < ${time('$6')} OR id > $7::text)
+        observed_time <= ${sqlTimestamp('$6')} AND (observed_time < ${sqlTimestamp('$6')} OR id > $7::text)
       ))
     ORDER BY observed_time DESC, id
     LIMIT $8
@@ -146,13 +148,13 @@ LIMIT 3`
  * Bounds of the ids that begin with these digits, in the collation of any language: the index of the primary key has that
  * of the database. They differ in a decimal digit, since letters can sort as one: in Danish, aa comes after z.
  */
-export function boundsOf(digits: string): readonly [from: string, to: string] {
+export function getPrefixBounds(digits: string): readonly [from: string, to: string] {
   const [, before = '', last = ''] = /^(.*)(\d)/.exec(digits) ?? []
   return [`${before}${last}`, `${before}${(Number(last) + 1).toString(16)}`]
 }
 
 /** $2 ids. The prices of rounds are known not to be excluded, and need no more than the table `prices`. */
-export const readPricesOf = (
+export const buildPricesByIdsQuery = (
   mayReadAll: boolean,
 ): string => `-- name: ${mayReadAll ? 'read_prices_of' : 'read_prices_of_rounds'}
 SELECT ${committedColumns('prices', mayReadAll)}
@@ -165,9 +167,9 @@ ORDER BY observed_time, id`
  * and is visible when that ends. $2 is the time of that look on the clock of the database, null for the first one, and $3
  * how many milliseconds ago it was, since another server has another clock. $1 is null for all networks.
  */
-export const findChanges = (mayReadAll: boolean): string => `-- name: find_changes
+export const buildChangesQuery = (mayReadAll: boolean): string => `-- name: find_changes
 SELECT
-  ${millisecondsOf('now()')}::float8 AS "nowMs",
+  ${sqlEpochMs('now()')}::float8 AS "nowMs",
   ${writtenTo('prices')} AS written,
   ${mayReadAll ? writtenTo('equivocations') : `'[]'::json`} AS disputed`
 
@@ -181,7 +183,7 @@ function writtenTo(table: string): string {
       '[]'
     )
     FROM public.${table}
-    WHERE created_time >= least(${time('$2')}, now() - $3::bigint * interval '1 millisecond') - interval '2 minutes'
+    WHERE created_time >= least(${sqlTimestamp('$2')}, now() - $3::bigint * interval '1 millisecond') - interval '2 minutes'
       AND ($1::text IS NULL OR network = $1)
   )`
 }
@@ -217,7 +219,7 @@ CROSS JOIN LATERAL (
  * $2 pair, $3 and $4 the round and pair after which the page begins, $5 limit. A round without a price takes a place of the
  * page, so that paging goes on after it.
  */
-export const readRounds = (hasFinality: boolean): string => `-- name: read_rounds
+export const buildRoundsQuery = (hasFinality: boolean): string => `-- name: read_rounds
 WITH RECURSIVE ${FEEDS},
 places AS (
   SELECT pairs.pair, newest.round
@@ -242,12 +244,12 @@ ORDER BY place.round DESC, place.pair`
  * $2 pair, $3 a time in milliseconds. The rounds around it that have a price: the newest two up to its own round, in which
  * the price may be observed later, and the next one.
  */
-export const findRoundsAt = (hasFinality: boolean): string => `-- name: find_rounds_at
+export const buildRoundsAtTimeQuery = (hasFinality: boolean): string => `-- name: find_rounds_at
 SELECT
   interval_seconds * 1000 AS interval_ms,
   own.round < ${selectFirstOpenRound(hasFinality)} AS final,
   -- Clocks differ.
-  ${time('$3')} > now() + interval '1 minute' AS future,
+  ${sqlTimestamp('$3')} > now() + interval '1 minute' AS future,
   ARRAY(
     SELECT DISTINCT round
     FROM public.undisputed_prices
@@ -295,7 +297,7 @@ export const READ_HOURS = READ_DAYS.replace('read_days', 'read_hours').replace(
 )
 
 /** $2 pairs, $3 the round of each. */
-export const readRoundsOf = (hasFinality: boolean): string => `-- name: read_rounds_of
+export const buildGivenRoundsQuery = (hasFinality: boolean): string => `-- name: read_rounds_of
 WITH places AS (
   SELECT DISTINCT pair, round
   FROM unnest($2::text[], $3::bigint[]) AS requested (pair, round)
@@ -305,7 +307,7 @@ ${selectRoundsOfPlaces(hasFinality)}
 ORDER BY place.round, place.pair`
 
 /** $2 pair. The newest round of each pair that has an undisputed price, with all its rows. */
-export const readLatest = (hasFinality: boolean): string => `-- name: read_latest
+export const buildLatestRoundsQuery = (hasFinality: boolean): string => `-- name: read_latest
 WITH RECURSIVE ${FEEDS},
 places AS (
   SELECT pairs.pair, row.round

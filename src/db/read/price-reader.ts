@@ -1,4 +1,4 @@
-import type { Hours } from '../../lib/moment.ts'
+import type { DailyHours } from '../../lib/moment.ts'
 import type { Address } from '../../protocol/address.ts'
 import type { Round, StatementId } from '../../protocol/statement.ts'
 import type { StoredRow } from '../write/stored-row.ts'
@@ -14,19 +14,19 @@ export interface CommittedRow extends StoredRow {
 }
 
 /** Where a page of prices ends: the next begins after it, in descending time and then ascending id. */
-export interface PriceMark {
+export interface PricePosition {
   readonly observedAt: number
   readonly id: StatementId
 }
 
-export interface RoundOfNetwork {
+export interface NetworkRound {
   readonly network: string
   readonly pair: string
   readonly round: Round
 }
 
 /** Where a row belongs that was written to the table of prices or of equivocations. */
-export interface WrittenRow extends RoundOfNetwork {
+export interface WrittenRow extends NetworkRound {
   readonly id: StatementId
 }
 
@@ -49,7 +49,7 @@ export interface PriceFilter {
 
 export interface PriceQuery extends PriceFilter {
   readonly proposer?: Address | undefined
-  readonly after?: PriceMark | undefined
+  readonly after?: PricePosition | undefined
   readonly limit: number
 }
 
@@ -57,19 +57,19 @@ export interface PricePage {
   /** Newest observed first. Invalid rows are left out, so a page can have fewer than `limit`. */
   readonly prices: readonly CommittedRow[]
   /** Undefined when there is nothing after this page. */
-  readonly next: PriceMark | undefined
+  readonly next: PricePosition | undefined
 }
 
 /** Where a page of rounds ends: the next begins after it, in descending round and then ascending pair. */
-export type RoundMark = Omit<RoundOfNetwork, 'network'>
+export type RoundPosition = Omit<NetworkRound, 'network'>
 
 export interface RoundQuery {
   readonly pair?: string | undefined
-  readonly after?: RoundMark | undefined
+  readonly after?: RoundPosition | undefined
   readonly limit: number
 }
 
-export interface RoundPrice extends RoundMark {
+export interface RoundPrice extends RoundPosition {
   /** Exact decimal text: the middle price, or the mean of the two middle ones. */
   readonly median: string
   /**
@@ -90,7 +90,7 @@ export interface CommittedRound extends RoundPrice {
 export interface RoundPage {
   readonly rounds: readonly CommittedRound[]
   /** Undefined when there is nothing after this page. */
-  readonly next: RoundMark | undefined
+  readonly next: RoundPosition | undefined
 }
 
 /** The newest round of a pair that has an undisputed row. */
@@ -99,7 +99,7 @@ export interface LatestRound extends RoundPrice {
   readonly prices: readonly CommittedRow[]
 }
 
-export interface MomentQuery {
+export interface PriceAtTimeQuery {
   readonly pair: string
   /** Milliseconds since the Unix epoch. */
   readonly timeMs: number
@@ -108,7 +108,7 @@ export interface MomentQuery {
 }
 
 /** The price at a moment: the last one that was observed before or at it. */
-export interface PriceAtMoment extends MomentQuery {
+export interface PriceAtTime extends PriceAtTimeQuery {
   /** Undefined if the last price is too old, there is none, or the moment is in the future. */
   readonly price: CommittedRound | undefined
   readonly isFuture: boolean
@@ -126,7 +126,7 @@ export interface DayQuery {
   /** `UTC`, or the name of an IANA time zone. */
   readonly timezone: string
   /** Only the rounds that begin in these hours of each day. */
-  readonly hours?: Hours | undefined
+  readonly hours?: DailyHours | undefined
   /** The first day, as 2026-01-31. @default that of the first price */
   readonly from?: string | undefined
   /** The day after the last one. @default tomorrow */

@@ -1,41 +1,48 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import type { QueryResultRow } from 'pg'
-import { messageOf } from '../../lib/errors.ts'
+import { getErrorMessage } from '../../lib/errors.ts'
 import { TableUnavailableError } from '../../core/consensus/price-rows.ts'
 import { loadSecp256k1 } from '../../keys/native-secp256k1.ts'
-import { oneAtATime } from '../../lib/async.ts'
-import { partsOf } from '../../lib/lists.ts'
+import { createSerialQueue } from '../../lib/async.ts'
+import { splitIntoChunks } from '../../lib/lists.ts'
 import type { Logger } from '../../lib/logger.ts'
 import { RecentMap } from '../../lib/recent-map.ts'
 import type { Address } from '../../protocol/address.ts'
-import { readRecord, readRounds, readSignedDay } from '../../protocol/days/day-json.ts'
+import { parseDayRecord, parseRoundContents, parseSignedDay } from '../../protocol/days/day-json.ts'
 import type { DayProof, PriceDayProof, SignedRecord } from '../../protocol/days/day-proof.ts'
 import {
   type DayNumber,
   type DayRecordId,
   type RoundContent,
-  dayText,
-  pairRoot,
-  priceOfRound,
-  rootsOfPairs,
+  formatDay,
+  computePairRoot,
+  getMedianId,
+  computePairRoots,
 } from '../../protocol/days/day-record.ts'
 import type { ListedDay } from '../../protocol/days/verify-day.ts'
 import { toHex } from '../../protocol/hex.ts'
-import { merkleRoot } from '../../protocol/days/merkle-tree.ts'
-import { isPriceTextFault, priceFromInteger } from '../../protocol/price.ts'
-import { type StampSource, findStamps } from '../../protocol/stamps/day-stamps.ts'
+import { computeMerkleRoot } from '../../protocol/days/merkle-tree.ts'
+import { isPriceParseError, integerToPrice } from '../../protocol/price.ts'
+import { type TimestampSource, findTimestamps } from '../../protocol/stamps/day-stamps.ts'
 import type { Attestation, Round, StatementId } from '../../protocol/statement.ts'
-import { type PriceTypedData, statementId } from '../../protocol/typed-data.ts'
-import { type RoundsOfDay, type ProvingDay, proveDay, provePrice, proveRounds, provingDay } from './day-proofs.ts'
+import { type PriceTypedData, computeStatementId } from '../../protocol/typed-data.ts'
+import {
+  type ProvenRounds,
+  type ProvingDay,
+  proveDay,
+  provePrice,
+  proveRounds,
+  createProvingDay,
+} from './day-proofs.ts'
 import type { ConnectionPool } from '../connection/connection-pool.ts'
 import * as sql from '../write/day-sql.ts'
 
-export interface ReaderSource {
+export interface ReaderContext {
   readonly logger: Logger
   readonly pool: ConnectionPool
   readonly network: string
   /** Whether the role may read more than the table `prices`. Otherwise no row is `excluded`. */
-  readonly mayReadAll: boolean
+  readonly canReadAllTables: boolean
 }
 
 interface SignedRoundsQuery {
@@ -89,7 +96,7 @@ interface DayRow extends RecordRow {
   readonly hasNext: boolean
 }
 
-type ProvingRow = Parameters<typeof readSignedDay>[1] & { readonly historyIds: readonly DayRecordId[] }
+type ProvingRow = Parameters<typeof parseSignedDay>[1] & { readonly historyIds: readonly DayRecordId[] }
 type PriceOfDay = PriceMembers & { readonly id: StatementId }
 
 /** The newest record, and those of the last eight days. */
@@ -103,49 +110,53 @@ const REPORTED_LIMIT = 100
 
 /** Reads what proves the past prices of a network. What the role may not read is taken for missing. */
 export class SignedDayReader {
-  protected readonly source: ReaderSource
+  protected readonly context: ReaderContext
   readonly #readable = new Set<sql.OptionalTable>()
   readonly #reported = new Set<string>()
   readonly #proving = new RecentMap<DayRecordId, ProvingDay>({ limit: PROVING_LIMIT })
   /** Of all pairs in a day, so that one of them can be proven without the rounds of the others. */
   readonly #roots = new RecentMap<DayRecordId, readonly Uint8Array[]>({ limit: ROOTS_LIMIT })
   readonly #pairs = new Map<DayNumber, readonly string[]>()
-  readonly #inTurn = oneAtATime()
+  readonly #inTurn = createSerialQueue()
 
-  readonly stamps: StampSource = {
-    days: async () =>
-      (await this.#askOf<{ day: DayNumber }>('day_stamps', sql.READ_STAMPED_DAYS)).map(({ day }) => day),
+  readonly timestamps: TimestampSource = {
+    listDays: async () =>
+      (await this.#askOf<{ day: DayNumber }>('day_stamps', sql.READ_TIMESTAMPED_DAYS)).map(({ day }) => day),
     read: async (day) => {
-      const [row] = await this.#askOf<{ text: string; token: Buffer }>('day_stamps', sql.READ_STAMP, [day])
+      const [row] = await this.#askOf<{ text: string; token: Buffer }>('day_stamps', sql.READ_TIMESTAMP, [day])
       return row && { text: row.text, token: row.token.toString('base64') }
     },
-    history: async () => {
-      const rows = await this.ask<{ day: DayNumber; id: DayRecordId }>(sql.READ_HISTORY, [])
+    readHistory: async () => {
+      const rows = await this.query<{ day: DayNumber; id: DayRecordId }>(sql.READ_HISTORY, [])
       return Object.fromEntries(rows.map(({ day, id }) => [day, id]))
     },
   }
 
-  constructor(source: ReaderSource) {
-    this.source = source
+  constructor(source: ReaderContext) {
+    this.context = source
   }
 
   /** The signed versions of the network as the HTTP API has them, oldest first. */
-  versions(): Promise<readonly unknown[]> {
-    return this.#askOf('network_versions', sql.READ_VERSIONS_OF_NETWORK)
+  listVersions(): Promise<readonly unknown[]> {
+    return this.#askOf('network_versions', sql.READ_NETWORK_VERSIONS)
   }
 
   /** What the record of its day says of a price; undefined if there is none, or it does not contain the price. */
-  async dayProof(price: Pick<Attestation, 'id' | 'statement'>): Promise<PriceDayProof | undefined> {
+  async findDayProof(price: Pick<Attestation, 'id' | 'statement'>): Promise<PriceDayProof | undefined> {
     const { pair, round } = price.statement
     const [row] = await this.#read({ pair, from: round, before: round + 1, limit: 1 })
     const proven = row && (await this.#prove(row))
     const proof = proven && provePrice(price, proven)
-    const stamp = proof && (await findStamps([proof.record.day], this.stamps)).get(proof.record.day)
+    const stamp = proof && (await findTimestamps([proof.record.day], this.timestamps)).get(proof.record.day)
     return proof && stamp ? { ...proof, stamp } : proof
   }
 
   /** The newest `limit` records of the days from `first` to `last`, both included, newest first, with what proves them. */
-  async dayRecords({ first, last, limit }: Record<'first' | 'last' | 'limit', number>): Promise<readonly DayProof[]> {
+  async listDayRecords({
+    first,
+    last,
+    limit,
+  }: Record<'first' | 'last' | 'limit', number>): Promise<readonly DayProof[]> {
     const proofs: DayProof[] = []
     for (const row of await this.#askOf<RecordRow>('signed_days', sql.READ_RECORDS_OF_DAYS, [first, last, limit])) {
       const proof = await this.#proveRecord(row)
@@ -155,14 +166,14 @@ export class SignedDayReader {
   }
 
   /** The price of each round of signed days. One page at a time is hashed, so that many do not delay the node. */
-  signedRounds(query: SignedRoundsQuery): Promise<SignedRoundsPage> {
+  listSignedRounds(query: SignedRoundsQuery): Promise<SignedRoundsPage> {
     return this.#inTurn(() => this.#readPage(query))
   }
 
   /** All pairs that the network had on these signed days, also those that never had a price. */
-  async signedPairs(days: readonly DayNumber[]): Promise<readonly string[]> {
+  async listSignedPairs(days: readonly DayNumber[]): Promise<readonly string[]> {
     const unknown = days.filter((day) => !this.#pairs.has(day))
-    for (const page of partsOf(unknown, PAIRS_PAGE)) {
+    for (const page of splitIntoChunks(unknown, PAIRS_PAGE)) {
       const rows = await this.#askOf<{ day: DayNumber; pairs: string[] }>('signed_days', sql.READ_PAIRS_OF_DAYS, [page])
       for (const { day, pairs } of rows) this.#pairs.set(day, pairs)
     }
@@ -170,45 +181,45 @@ export class SignedDayReader {
   }
 
   /** Runs a statement with these values after the network. */
-  protected ask<R extends QueryResultRow>(text: string, values: readonly unknown[]): Promise<R[]> {
-    return this.source.pool.query<R>(text, [this.source.network, ...values])
+  protected query<R extends QueryResultRow>(text: string, values: readonly unknown[]): Promise<R[]> {
+    return this.context.pool.query<R>(text, [this.context.network, ...values])
   }
 
-  protected report(fault: string): void {
+  protected warnOnce(fault: string): void {
     if (this.#reported.size >= REPORTED_LIMIT || this.#reported.has(fault)) return
     this.#reported.add(fault)
-    this.source.logger.warn(fault)
+    this.context.logger.warn(fault)
   }
 
   /** Whether the table exists and this role may read it. Only a yes is cached, because a node migrates after it has started. */
   protected async canRead(table: sql.OptionalTable): Promise<boolean> {
-    if (!this.#readable.has(table) && !(await sql.mayRead(this.source.pool, table))) return false
+    if (!this.#readable.has(table) && !(await sql.canReadTable(this.context.pool, table))) return false
     this.#readable.add(table)
     return true
   }
 
   /** Returns no rows if the table can't be read. */
   async #askOf<R extends QueryResultRow>(table: sql.OptionalTable, text: string, values: unknown[] = []): Promise<R[]> {
-    return (await this.canRead(table)) ? this.ask<R>(text, values) : []
+    return (await this.canRead(table)) ? this.query<R>(text, values) : []
   }
 
   async #readPage(query: SignedRoundsQuery): Promise<SignedRoundsPage> {
     const rows = await this.#read(query)
-    let left = sql.ROUNDS_OF_PAGE
+    let left = sql.MAX_ROUNDS_PER_PAGE
     // Days whose other pairs have to be hashed, too, make a page shorter.
     const page = rows.filter(({ id, rounds, roundCount }) => {
       const isInPage = left > 0
       left -= this.#roots.has(id) ? rounds.length : roundCount
       return isInPage
     })
-    const found: RoundsOfDay[] = []
+    const found: ProvenRounds[] = []
     for (const row of page) {
       const proven = await this.#prove(row)
       if (proven !== undefined) found.push(proven)
       await nextTurn()
     }
-    const ids = found.flatMap(({ rounds }) => rounds.flatMap((round) => priceOfRound(round.ids) ?? []))
-    const priceRows = ids.length === 0 ? [] : await this.ask<PriceOfDay>(sql.READ_SIGNED_PRICES, [ids.join()])
+    const ids = found.flatMap(({ rounds }) => rounds.flatMap((round) => getMedianId(round.ids) ?? []))
+    const priceRows = ids.length === 0 ? [] : await this.query<PriceOfDay>(sql.READ_SIGNED_PRICES, [ids.join()])
     const prices = new Map(priceRows.map((row) => [row.id, row]))
     const signed = [...new Set(found.map(({ day }) => day.signed))]
     const days: SignedRoundsOfDay[] = []
@@ -230,30 +241,30 @@ export class SignedDayReader {
   }
 
   /** Undefined if the pair has no rounds that day, or the table is not what was signed. */
-  async #prove(row: DayRow): Promise<RoundsOfDay | undefined> {
+  async #prove(row: DayRow): Promise<ProvenRounds | undefined> {
     if (row.rounds.length === 0) return undefined
     const proof = await this.#proveRecord(row)
     if (proof === undefined) return undefined
     return this.#unlessDamaged(row.day, async () => {
-      const rounds = readRounds(row.rounds).toSorted((a, b) => a.round - b.round)
+      const rounds = parseRoundContents(row.rounds).toSorted((a, b) => a.round - b.round)
       return proveRounds(rounds, this.#roots.get(row.id) ?? (await this.#readRoots(row, rounds, proof)), proof)
     })
   }
 
   async #proveRecord({ record, provenBy, provenOn }: RecordRow): Promise<DayProof | undefined> {
     return this.#unlessDamaged(provenOn, async () => {
-      return proveDay(readRecord(record, this.source.network), await this.#provingDay(provenBy))
+      return proveDay(parseDayRecord(record, this.context.network), await this.#provingDay(provenBy))
     })
   }
 
   /** The roots of all pairs. @param rounds - of one of them */
   async #readRoots(row: DayRow, rounds: readonly RoundContent[], { record }: DayProof): Promise<readonly Uint8Array[]> {
-    let roots = [pairRoot(rounds)] as readonly Uint8Array[]
+    let roots = [computePairRoot(rounds)] as readonly Uint8Array[]
     if (rounds.length < row.roundCount) {
-      const [all] = await this.ask<{ readonly rounds: unknown }>(sql.READ_STORED_DAYS, [[row.day]])
-      roots = rootsOfPairs(readRounds(all?.rounds))
+      const [all] = await this.query<{ readonly rounds: unknown }>(sql.READ_STORED_DAYS, [[row.day]])
+      roots = computePairRoots(parseRoundContents(all?.rounds))
     }
-    if (toHex(merkleRoot(roots)) !== record.prices) throw new Error('its rounds are not those that were signed')
+    if (toHex(computeMerkleRoot(roots)) !== record.prices) throw new Error('its rounds are not those that were signed')
     this.#roots.set(row.id, roots)
     return roots
   }
@@ -261,25 +272,25 @@ export class SignedDayReader {
   async #provingDay(id: DayRecordId): Promise<ProvingDay> {
     const known = this.#proving.get(id)
     if (known !== undefined) return known
-    const [row] = await this.ask<ProvingRow>(sql.READ_PROVING_DAY, [id])
+    const [row] = await this.query<ProvingRow>(sql.READ_PROVING_DAY, [id])
     const { curve } = loadSecp256k1()
-    const day = provingDay(readSignedDay(curve, row ?? {}, this.source.network), row?.historyIds ?? [])
+    const day = createProvingDay(parseSignedDay(curve, row ?? {}, this.context.network), row?.historyIds ?? [])
     this.#proving.set(id, day)
     return day
   }
 
   /** @throws when its price is not in the table as it was signed */
   #priceRound({ pair, round, ids }: RoundContent, prices: ReadonlyMap<StatementId, PriceOfDay>): SignedRound {
-    const id = priceOfRound(ids)
+    const id = getMedianId(ids)
     if (id === undefined) return { round, ids, price: null }
     const row = prices.get(id)
     if (row === undefined) throw new Error(`the row ${id} is missing`)
     const { observedAt, source, proposer } = row
-    const price = priceFromInteger(BigInt(row.price))
-    const { network } = this.source
+    const price = integerToPrice(BigInt(row.price))
+    const { network } = this.context
     const isSigned =
-      !isPriceTextFault(price) &&
-      statementId({ network, pair, price, round, observedAt: Number(observedAt), source, proposer }) === id
+      !isPriceParseError(price) &&
+      computeStatementId({ network, pair, price, round, observedAt: Number(observedAt), source, proposer }) === id
     if (!isSigned) throw new Error(`the row ${id} was changed`)
     return { round, ids, price: { price: row.price, observedAt, source, proposer } }
   }
@@ -289,9 +300,9 @@ export class SignedDayReader {
       return await read()
     } catch (error) {
       if (error instanceof TableUnavailableError) throw error
-      const name = dayText(day, this.source.network)
-      const reason = messageOf(error)
-      this.report(
+      const name = formatDay(day, this.context.network)
+      const reason = getErrorMessage(error)
+      this.warnOnce(
         `prices have no proof by the record of ${name}, since the tables are not what was signed (${reason}): run gossip-price verify`,
       )
       return undefined

@@ -1,5 +1,5 @@
 import type { ConnectionPool } from '../connection/connection-pool.ts'
-import { millisecondsOf } from './price-sql.ts'
+import { sqlEpochMs } from './price-sql.ts'
 
 /** SQL that reads signed days, their stamps, and versions of the network. */
 
@@ -7,9 +7,9 @@ import { millisecondsOf } from './price-sql.ts'
 export type OptionalTable = 'signed_days' | 'day_stamps' | 'network_versions' | 'price_finality'
 
 /** Whether the database has a table, and this role may read it. */
-export async function mayRead(pool: ConnectionPool, table: OptionalTable): Promise<boolean> {
+export async function canReadTable(pool: ConnectionPool, table: OptionalTable): Promise<boolean> {
   const question = `SELECT coalesce(has_table_privilege(to_regclass('public.${table}'), 'SELECT'), false) AS may`
-  return (await pool.one<{ may: boolean }>(question)).may
+  return (await pool.queryOne<{ may: boolean }>(question)).may
 }
 
 /** The days $2 of the network $1, as {@link storedDayJson} has them. */
@@ -39,7 +39,7 @@ const PROVEN_BY = `
   CASE WHEN newest.history_days @> to_jsonb(day) THEN newest_day ELSE day END AS "provenOn"`
 
 /** How many rounds of a pair a page has; at least one day. */
-export const ROUNDS_OF_PAGE = 5_000
+export const MAX_ROUNDS_PER_PAGE = 5_000
 
 /**
  * The newest $5 days of the network $1 with rounds from $3 to before $4, or fewer, and those rounds that are of the pair $2.
@@ -71,7 +71,7 @@ FROM (
   WINDOW days AS (ORDER BY day DESC)
 ) AS days
 CROSS JOIN ${NEWEST_RECORD} AS newest
-WHERE place <= $5 AND rounds_before < ${ROUNDS_OF_PAGE}
+WHERE place <= $5 AND rounds_before < ${MAX_ROUNDS_PER_PAGE}
 ORDER BY day DESC`
 
 /** The newest $4 records of the network $1 of the days from $2 to $3. */
@@ -110,20 +110,20 @@ export const READ_SIGNED_PRICES = `-- name: read_signed_prices
 SELECT
   id,
   trim_scale(price * 1e18)::text AS price,
-  ${millisecondsOf('observed_time')}::text AS "observedAt",
+  ${sqlEpochMs('observed_time')}::text AS "observedAt",
   source,
   first_signer AS proposer
 FROM public.prices
 WHERE network = $1 AND id = ANY (string_to_array($2, ','))`
 
 /** The days of the network $1 that have a stamp. */
-export const READ_STAMPED_DAYS = `-- name: read_stamped_days
-SELECT day, ${millisecondsOf('stamped_time')}::float8 AS "timeMs"
+export const READ_TIMESTAMPED_DAYS = `-- name: read_stamped_days
+SELECT day, ${sqlEpochMs('stamped_time')}::float8 AS "timeMs"
 FROM public.day_stamps
 WHERE network = $1
 ORDER BY day`
 
-export const READ_STAMP = `-- name: read_stamp
+export const READ_TIMESTAMP = `-- name: read_stamp
 SELECT signed AS text, token FROM public.day_stamps WHERE network = $1 AND day = $2`
 
 /** The records that the newest one of the network $1 contains. */
@@ -136,7 +136,7 @@ WHERE network = $1 AND day IN (
 )`
 
 /** All versions of the network $1, as the HTTP API has them. */
-export const READ_VERSIONS_OF_NETWORK = `-- name: read_versions
+export const READ_NETWORK_VERSIONS = `-- name: read_versions
 SELECT document AS version, signatures
 FROM public.network_versions
 WHERE network = $1

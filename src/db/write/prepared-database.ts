@@ -1,13 +1,13 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { DatabaseError } from 'pg'
 import { TableUnavailableError } from '../../core/consensus/price-rows.ts'
-import { codeOf } from '../../lib/errors.ts'
+import { getErrorCode } from '../../lib/errors.ts'
 import type { Address } from '../../protocol/address.ts'
 import { ConnectionPool, type PoolComponents } from '../connection/connection-pool.ts'
 import { migrate } from '../connection/migrations.ts'
-import { millisecondsOf } from './price-sql.ts'
+import { sqlEpochMs } from './price-sql.ts'
 
-export interface NetworkDatabase {
+export interface NetworkDatabaseOptions {
   /** Connection string of a Postgres. */
   readonly url: string
   readonly network: string
@@ -54,22 +54,26 @@ WHERE registered.seconds <> EXCLUDED.seconds`
 
 /** The connections of a node to the database that it writes to. Connects when it is first asked, and whenever it has to. */
 export class PreparedDatabase {
-  protected readonly options: NetworkDatabase
+  protected readonly options: NetworkDatabaseOptions
   protected readonly pool: ConnectionPool
-  protected readonly questions: ConnectionPool
+  protected readonly probePool: ConnectionPool
   /** What the server has in common with its physical copies alone; undefined where it does not tell. */
-  protected system: string | undefined
+  protected systemIdentifier: string | undefined
   readonly #components: PoolComponents
   /** Schema and interval are checked once, until something fails: the database that comes back may be another one. */
   #prepared: Promise<void> | undefined
   #onLost: (() => void) | undefined
   #hasWarnedOfQuietPeriod = false
 
-  constructor(components: PoolComponents, options: NetworkDatabase) {
+  constructor(components: PoolComponents, options: NetworkDatabaseOptions) {
     this.#components = components
     this.options = options
     this.pool = new ConnectionPool(components, { url: options.url, size: POOL_SIZE })
-    this.questions = new ConnectionPool(components, { url: options.url, ...QUESTIONS, onLost: () => this.#onLost?.() })
+    this.probePool = new ConnectionPool(components, {
+      url: options.url,
+      ...QUESTIONS,
+      onConnectionLost: () => this.#onLost?.(),
+    })
   }
 
   watch(onLost: () => void): void {
@@ -78,12 +82,12 @@ export class PreparedDatabase {
 
   /** The clock of the database, milliseconds since the Unix epoch. */
   async nowMs(): Promise<number> {
-    return (await this.questions.one<{ ms: number }>(`SELECT ${millisecondsOf('clock_timestamp()')}::float8 AS ms`)).ms
+    return (await this.probePool.queryOne<{ ms: number }>(`SELECT ${sqlEpochMs('clock_timestamp()')}::float8 AS ms`)).ms
   }
 
   /** Ends the connections, also one whose answer is waited for; idempotent. Later calls of other methods fail. */
   async close(): Promise<void> {
-    await Promise.all([this.pool.close(), this.questions.close()])
+    await Promise.all([this.pool.close(), this.probePool.close()])
   }
 
   /** Runs a task when the tables are up to date, and the network is registered in them. */
@@ -101,7 +105,7 @@ export class PreparedDatabase {
   }
 
   /** Registers the network and its interval. */
-  protected async claimInterval(): Promise<void> {
+  protected async registerInterval(): Promise<void> {
     const { network, intervalMs } = this.options
     const claim = `-- name: claim_interval
       INSERT INTO public.networks (network, interval_seconds)
@@ -128,9 +132,9 @@ export class PreparedDatabase {
   async #prepare(): Promise<void> {
     await migrate(this.#components, this.options)
     await this.pool.requireAllRows()
-    await this.claimInterval()
+    await this.registerInterval()
     await this.#registerQuietPeriod()
-    this.system = await this.#findSystem()
+    this.systemIdentifier = await this.#findSystem()
   }
 
   async #registerQuietPeriod(): Promise<void> {
@@ -140,7 +144,7 @@ export class PreparedDatabase {
       await this.pool.query(REGISTER_QUIET_PERIOD, [network, quietPeriod.signer, quietPeriod.durationMs])
     } catch (error) {
       // A role with only the privileges that release 0.5 needed must still be able to write prices.
-      if (codeOf(error) !== 'no-permission') throw error
+      if (getErrorCode(error) !== 'no-permission') throw error
       if (this.#hasWarnedOfQuietPeriod) return
       this.#hasWarnedOfQuietPeriod = true
       this.#components.logger.warn(
@@ -153,7 +157,7 @@ export class PreparedDatabase {
   async #findSystem(): Promise<string | undefined> {
     try {
       const find = 'SELECT system_identifier::text AS system FROM pg_control_system()'
-      return (await this.questions.query<{ system: string }>(find))[0]?.system
+      return (await this.probePool.query<{ system: string }>(find))[0]?.system
     } catch (error) {
       // Some managed services have no such function.
       if ((error as Error).cause instanceof DatabaseError) return undefined
@@ -170,7 +174,7 @@ export class PreparedDatabase {
     for (;;) {
       await sleep(STANDBY_CHECK_MS, undefined, { signal: answered })
       // Without an answer, the write itself fails.
-      const waiting = await this.questions.query(findWaiting).catch(() => [])
+      const waiting = await this.probePool.query(findWaiting).catch(() => [])
       if (waiting.length === 0) continue
       throw new TableUnavailableError(
         'other',

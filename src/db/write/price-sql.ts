@@ -1,8 +1,8 @@
 /** A time in SQL from whole milliseconds since the Unix epoch: exact, unlike a fraction of seconds. */
-export const time = (ms: string): string => `'epoch'::timestamptz + ${ms}::bigint * interval '1 millisecond'`
+export const sqlTimestamp = (ms: string): string => `'epoch'::timestamptz + ${ms}::bigint * interval '1 millisecond'`
 
 /** Whole milliseconds since the Unix epoch from a time in SQL. */
-export const millisecondsOf = (moment: string): string => `floor(extract(epoch FROM ${moment}) * 1000)`
+export const sqlEpochMs = (moment: string): string => `floor(extract(epoch FROM ${moment}) * 1000)`
 
 /** The statements that write prices. Rows are parallel arrays, the parameters $2 to $10; $1 is their network. */
 
@@ -19,12 +19,12 @@ const VALUES = `
   price,
   first_signer,
   sign_data,
-  ${time('lastsigned_ms')},
+  ${sqlTimestamp('lastsigned_ms')},
   $1,
   pair,
   round,
   source,
-  ${time('observed_ms')},
+  ${sqlTimestamp('observed_ms')},
   jsonb_array_length(sign_data)`
 
 /**
@@ -89,10 +89,10 @@ export const STORED_COLUMNS = `
   price::text,
   first_signer,
   sign_data,
-  ${millisecondsOf('lastsigned_time')} AS lastsigned_ms,
-  ${millisecondsOf('created_time')} AS created_ms,
+  ${sqlEpochMs('lastsigned_time')} AS lastsigned_ms,
+  ${sqlEpochMs('created_time')} AS created_ms,
   network,
   pair,
   round,
   source,
-  ${millisecondsOf('observed_time')} AS observed_ms`
+  ${sqlEpochMs('observed_time')} AS observed_ms`

@@ -8,19 +8,19 @@ import {
   type WriteResult,
 } from '../../core/consensus/price-rows.ts'
 import type { DayTable } from '../../days/day-ledger.ts'
-import type { NewStamp, StampTable } from '../../days/day-stamper.ts'
+import type { VerifiedTimestamp, TimestampTable } from '../../days/day-stamper.ts'
 import type { IncompleteRound, RoundsTable } from '../../days/incomplete-rounds.ts'
-import type { StatementsOfRound } from '../../days/open-days.ts'
-import { type StoredDay, storedDayJson } from '../../protocol/days/day-json.ts'
+import type { RoundStatements } from '../../days/open-days.ts'
+import { type StoredDay, toStoredDayJson } from '../../protocol/days/day-json.ts'
 import type { DayNumber } from '../../protocol/days/day-record.ts'
-import { type Round, type StatementId, slotOf } from '../../protocol/statement.ts'
+import { type Round, type StatementId, getSlotKey } from '../../protocol/statement.ts'
 import type { VersionChain } from '../../protocol/members/version-chain.ts'
-import { signedVersionJson } from '../../protocol/members/version-json.ts'
-import { READ_STAMPED_DAYS, READ_STORED_DAYS } from './day-sql.ts'
+import { toSignedVersionJson } from '../../protocol/members/version-json.ts'
+import { READ_TIMESTAMPED_DAYS, READ_STORED_DAYS } from './day-sql.ts'
 import { PreparedDatabase } from './prepared-database.ts'
 import { FIND_STATEMENTS, INSERT_EQUIVOCATIONS, INSERT_PRICES } from './price-sql.ts'
 import { classifyRowError, deferDiscardedRow, isRowError } from './row-errors.ts'
-import { rowParameters } from './stored-row.ts'
+import { toRowParameters } from './stored-row.ts'
 
 // Each time another node registered another interval for a network without prices.
 const CLAIM_ATTEMPTS = 3
@@ -36,7 +36,7 @@ interface StatementsRow extends Omit<TableContents, 'committed' | 'disputed'> {
  * The tables of a network in Postgres; rows of another network are refused. Everything throws a `TableUnavailableError` when
  * the database does not answer. In SQL, $1 is the network.
  */
-export class PostgresPriceTable extends PreparedDatabase implements PriceTable, DayTable, RoundsTable, StampTable {
+export class PostgresPriceTable extends PreparedDatabase implements PriceTable, DayTable, RoundsTable, TimestampTable {
   async write(rows: readonly PriceRow[]): Promise<ReadonlyMap<StatementId, WriteResult>> {
     const { network } = this.options
     const outcomes: Outcomes = new Map()
@@ -54,10 +54,10 @@ export class PostgresPriceTable extends PreparedDatabase implements PriceTable, 
     })
   }
 
-  async contents({ from, before }: RoundRange): Promise<TableContents> {
+  async readContents({ from, before }: RoundRange): Promise<TableContents> {
     return this.whenPrepared(async () => {
-      const values = [this.options.network, from, before, this.system]
-      const found = await this.questions.one<StatementsRow>(FIND_STATEMENTS, values)
+      const values = [this.options.network, from, before, this.systemIdentifier]
+      const found = await this.probePool.queryOne<StatementsRow>(FIND_STATEMENTS, values)
       return { ...found, committed: new Set(found.committed), disputed: new Set(found.disputed) }
     })
   }
@@ -77,11 +77,11 @@ export class PostgresPriceTable extends PreparedDatabase implements PriceTable, 
       FROM jsonb_array_elements($1::jsonb) WITH ORDINALITY AS given (item, position)
       ORDER BY position
       ON CONFLICT DO NOTHING`
-    const items = JSON.stringify(chain.map((signed) => ({ id: signed.id, ...signedVersionJson(signed) })))
+    const items = JSON.stringify(chain.map((signed) => ({ id: signed.id, ...toSignedVersionJson(signed) })))
     await this.whenPrepared(() => this.pool.query(insert, [items]))
   }
 
-  signedDays(): ReturnType<DayTable['signedDays']> {
+  readSignedDays(): ReturnType<DayTable['readSignedDays']> {
     const select = `-- name: read_signed_days
       SELECT document AS record, history_days AS "historyDays", signatures
       FROM public.signed_days
@@ -90,7 +90,7 @@ export class PostgresPriceTable extends PreparedDatabase implements PriceTable, 
     return this.#ask(select, [])
   }
 
-  storedDays(days: readonly DayNumber[]): ReturnType<DayTable['storedDays']> {
+  readStoredDays(days: readonly DayNumber[]): ReturnType<DayTable['readStoredDays']> {
     return this.#ask(READ_STORED_DAYS, [days])
   }
 
@@ -101,15 +101,15 @@ export class PostgresPriceTable extends PreparedDatabase implements PriceTable, 
       SELECT $1, $2, $3, $4, $5, item -> 'record', item -> 'historyDays', item -> 'signatures', item -> 'rounds'
       FROM (SELECT $6::jsonb AS item) AS given
       ON CONFLICT DO NOTHING`
-    const values = [day.record.network, day.record.day, day.id, from, before, JSON.stringify(storedDayJson(day))]
+    const values = [day.record.network, day.record.day, day.id, from, before, JSON.stringify(toStoredDayJson(day))]
     await this.whenPrepared(() => this.pool.query(insert, values))
   }
 
-  stampedDays(): ReturnType<StampTable['stampedDays']> {
-    return this.#ask(READ_STAMPED_DAYS, [])
+  readTimestampedDays(): ReturnType<TimestampTable['readTimestampedDays']> {
+    return this.#ask(READ_TIMESTAMPED_DAYS, [])
   }
 
-  async saveStamp({ day, text, token, timeMs }: NewStamp): Promise<void> {
+  async saveTimestamp({ day, text, token, timeMs }: VerifiedTimestamp): Promise<void> {
     const insert = `-- name: insert_stamp
       INSERT INTO public.day_stamps (network, day, signed, token, stamped_time)
       VALUES ($1, $2, $3, decode($4, 'base64'), to_timestamp($5::float8 / 1000))
@@ -117,7 +117,7 @@ export class PostgresPriceTable extends PreparedDatabase implements PriceTable, 
     await this.#ask(insert, [day, text, token, timeMs])
   }
 
-  statementsBetween(from: Round, before: Round): Promise<readonly StatementsOfRound[]> {
+  readStatementsBetween(from: Round, before: Round): Promise<readonly RoundStatements[]> {
     const select = `-- name: read_statements
       SELECT pair, round::float8 AS round, source, array_agg(id ORDER BY price, id COLLATE "C") AS ids
       FROM public.undisputed_prices
@@ -126,7 +126,7 @@ export class PostgresPriceTable extends PreparedDatabase implements PriceTable, 
     return this.#ask(select, [from, before])
   }
 
-  incompleteRounds(day: DayNumber, { from, before }: RoundRange): Promise<readonly IncompleteRound[]> {
+  findIncompleteRounds(day: DayNumber, { from, before }: RoundRange): Promise<readonly IncompleteRound[]> {
     // Without the range of rounds, ids would be looked up one by one, which takes ten times as long.
     const select = `-- name: find_incomplete_rounds
       SELECT DISTINCT content ->> 'pair' AS pair, (content ->> 'round')::float8 AS round
@@ -150,10 +150,10 @@ export class PostgresPriceTable extends PreparedDatabase implements PriceTable, 
   async #insert(rows: readonly PriceRow[]): Promise<ReadonlySet<StatementId>> {
     const { network, intervalMs } = this.options
     for (let attempt = 1; attempt <= CLAIM_ATTEMPTS; attempt++) {
-      const values = [network, ...rowParameters(rows), intervalMs]
-      const answer = await this.pool.one<{ claimed: boolean; inserted: StatementId[] }>(INSERT_PRICES, values)
+      const values = [network, ...toRowParameters(rows), intervalMs]
+      const answer = await this.pool.queryOne<{ claimed: boolean; inserted: StatementId[] }>(INSERT_PRICES, values)
       if (answer.claimed) return new Set(answer.inserted)
-      await this.claimInterval()
+      await this.registerInterval()
     }
     throw new TableUnavailableError(
       'other',
@@ -218,7 +218,7 @@ export class PostgresPriceTable extends PreparedDatabase implements PriceTable, 
     }
     const losing = rows.filter(({ attestation }) => outcomes.get(attestation.id)?.kind === 'slot-taken')
     await this.#isolateErrors(losing, outcomes, async (batch) => {
-      await this.pool.query(INSERT_EQUIVOCATIONS, [network, ...rowParameters(batch)])
+      await this.pool.query(INSERT_EQUIVOCATIONS, [network, ...toRowParameters(batch)])
     })
     return rows.filter(({ attestation }) => !holders.has(attestation.id))
   }
@@ -237,7 +237,7 @@ export class PostgresPriceTable extends PreparedDatabase implements PriceTable, 
 
 /** Each id once, and slots in one order for all writers: two that wait for each other's rows would be a deadlock. */
 function inLockingOrder(rows: readonly PriceRow[]): readonly PriceRow[] {
-  const distinct = new Map(rows.map((row) => [`${slotOf(row.attestation.statement)} ${row.attestation.id}`, row]))
+  const distinct = new Map(rows.map((row) => [`${getSlotKey(row.attestation.statement)} ${row.attestation.id}`, row]))
   return Array.from(distinct)
     .toSorted(([a], [b]) => (a < b ? -1 : 1))
     .map(([, row]) => row)

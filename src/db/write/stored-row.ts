@@ -1,8 +1,8 @@
 import type { PriceRow } from '../../core/consensus/price-rows.ts'
-import { DATE_LIMIT_MS, printable } from '../../lib/text.ts'
+import { MAX_DATE_MS, escapeUnprintable } from '../../lib/text.ts'
 import type { Address } from '../../protocol/address.ts'
 import { fromHex } from '../../protocol/hex.ts'
-import { formatPrice, isPriceTextFault, parsePrice } from '../../protocol/price.ts'
+import { formatPrice, isPriceParseError, parsePrice } from '../../protocol/price.ts'
 import { type ListedSignature, type Round, type StatementId, listSignatures } from '../../protocol/statement.ts'
 
 /** A row of `prices`: the whole attestation, which can be checked without trusting the database. */
@@ -12,7 +12,7 @@ export interface StoredRow extends PriceRow {
 }
 
 /** The rows as the arrays $2 to $10 of the statements in price-sql.ts. */
-export function rowParameters(rows: readonly PriceRow[]): readonly (readonly string[])[] {
+export function toRowParameters(rows: readonly PriceRow[]): readonly (readonly string[])[] {
   const column = (textOf: (row: PriceRow) => string): string[] => rows.map(textOf)
   return [
     column(({ attestation }) => attestation.id),
@@ -43,29 +43,29 @@ export interface RowColumns {
 }
 
 /** Undefined for a row that only a table without its constraints can have, after `onFault` was called with a sentence. */
-export function storedRow(record: RowColumns, onFault?: (message: string) => void): StoredRow | undefined {
+export function parseStoredRow(record: RowColumns, onFault?: (message: string) => void): StoredRow | undefined {
   try {
     const { id, network, pair, source, first_signer: proposer } = record
     const price = parsePrice(record.price)
     const observedAt = Number(record.observed_ms)
-    if (isPriceTextFault(price) || observedAt !== nearestMoment(observedAt)) throw new RangeError('no statement')
+    if (isPriceParseError(price) || observedAt !== clampToDateRange(observedAt)) throw new RangeError('no statement')
     const statement = { network, pair, price, round: Number(record.round) as Round, observedAt, source, proposer }
     const signatures = new Map(record.sign_data.map(({ signer, signature }) => [signer, fromHex(signature)]))
     return {
       attestation: { id, statement, signatures },
       // Nobody signed these: whatever they are, the price can be proved.
-      lastSignedAtMs: nearestMoment(Number(record.lastsigned_ms)),
-      createdAtMs: nearestMoment(Number(record.created_ms)),
+      lastSignedAtMs: clampToDateRange(Number(record.lastsigned_ms)),
+      createdAtMs: clampToDateRange(Number(record.created_ms)),
     }
   } catch {
     onFault?.(
-      `the row ${printable(record.id)} of the table is no price: gossip-price verify says what is false about it`,
+      `the row ${escapeUnprintable(record.id)} of the table is no price: gossip-price verify says what is false about it`,
     )
     return undefined
   }
 }
 
 /** Postgres has times beyond those of a `Date`, and infinite ones. */
-function nearestMoment(ms: number): number {
-  return Math.min(DATE_LIMIT_MS, Math.max(-DATE_LIMIT_MS, ms))
+function clampToDateRange(ms: number): number {
+  return Math.min(MAX_DATE_MS, Math.max(-MAX_DATE_MS, ms))
 }

@@ -8,7 +8,7 @@ import {
   STATUS_INTERVAL_MS,
   STATUS_INTERVAL_PER_NODE_MS,
 } from '../../protocol/status.ts'
-import { isOwnAgent } from '../../version.ts'
+import { isGossipPriceAgent } from '../../version.ts'
 import type { IgnoreCode } from '../../core/gossip/validation-result.ts'
 
 /** Without a status for so many intervals a node counts as gone. */
@@ -61,7 +61,7 @@ export class NodeDirectory {
   }
 
   /** Whether this very status is held; asked before its signer is known. */
-  isHeld({ status, signature }: Pick<SignedStatus, 'status' | 'signature'>): boolean {
+  hasStatus({ status, signature }: Pick<SignedStatus, 'status' | 'signature'>): boolean {
     return [...(this.#signersByPeer.get(status.peerId) ?? [])].some((signer) => {
       const known = this.#nodes.get(signer)
       return known?.status.sequence === status.sequence && equalBytes(known.signature, signature)
@@ -69,7 +69,7 @@ export class NodeDirectory {
   }
 
   /** Takes a status, or says why not. */
-  take(signed: SignedStatus, { listed }: { readonly listed: boolean }): IgnoreCode | undefined {
+  add(signed: SignedStatus, { listed }: { readonly listed: boolean }): IgnoreCode | undefined {
     this.#expire()
     const { signer, status } = signed
     const { monoMs } = this.#clock.now()
@@ -82,7 +82,7 @@ export class NodeDirectory {
       const ahead = known.status.sequence - status.sequence
       // Numbers of another key, as an unlisted peer may have used before, mean nothing.
       if (known.signer === signer && ahead >= 0) return ahead === 0 ? 'known' : 'old-status'
-      if (monoMs - known.receivedAtMs < this.intervalMs() / 2) return 'too-soon'
+      if (monoMs - known.receivedAtMs < this.getStatusIntervalMs() / 2) return 'too-soon'
       this.#forget(known, { keepsPeer: listed && known.status.peerId === status.peerId })
     }
     this.#nodes.set(signer, { ...signed, listed, receivedAtMs: monoMs })
@@ -95,18 +95,18 @@ export class NodeDirectory {
   }
 
   /** The allowed signer whose fresh status names this peer id; of several the one that has done so for longest. */
-  signerOf(peerId: string): Address | undefined {
-    return this.signersOf(peerId)[0]
+  findSigner(peerId: string): Address | undefined {
+    return this.getSigners(peerId)[0]
   }
 
   /** All allowed signers whose fresh status names this peer id: any signer may name the peer of another. */
-  signersOf(peerId: string): readonly Address[] {
+  getSigners(peerId: string): readonly Address[] {
     this.#expire()
     return [...(this.#signersByPeer.get(peerId) ?? [])]
   }
 
   /** The peer ids that the fresh statuses of allowed signers name. */
-  signerPeers(): readonly string[] {
+  getSignerPeers(): readonly string[] {
     this.#expire()
     return [...this.#signersByPeer.keys()]
   }
@@ -119,7 +119,7 @@ export class NodeDirectory {
    * its connections therefore only keeps its own messages from others, or their messages from itself.
    */
   receivesFrom(peerId: string, author: string): boolean {
-    if (!this.#allStatusesMatch(author, ({ agent }) => isOwnAgent(agent))) return false
+    if (!this.#allStatusesMatch(author, ({ agent }) => isGossipPriceAgent(agent))) return false
     return (
       this.#allStatusesMatch(author, ({ report }) => report.peers.includes(peerId)) ||
       this.#allStatusesMatch(peerId, ({ report }) => report.peers.includes(author))
@@ -128,7 +128,7 @@ export class NodeDirectory {
 
   /** Whether at least one allowed signer claims a peer id, and the statuses of all that do pass the test. */
   #allStatusesMatch(peerId: string, test: (status: NodeStatus) => boolean): boolean {
-    const statuses = this.signersOf(peerId).flatMap((signer) => this.#nodes.get(signer)?.status ?? [])
+    const statuses = this.getSigners(peerId).flatMap((signer) => this.#nodes.get(signer)?.status ?? [])
     return statuses.length > 0 && statuses.every(test)
   }
 
@@ -139,20 +139,20 @@ export class NodeDirectory {
   }
 
   /** All nodes whose status is fresh. */
-  nodes(): readonly KnownNode[] {
+  getNodes(): readonly KnownNode[] {
     this.#expire()
     return [...this.#nodes.values()]
   }
 
   /** How often a node of this network sends its status, milliseconds: by the number of signers online, which all know. */
-  intervalMs(): number {
+  getStatusIntervalMs(): number {
     const nodes = this.#options.isConnected === undefined ? this.#listed : this.#nodes.size - this.#listed
     return Math.max(STATUS_INTERVAL_MS, STATUS_INTERVAL_PER_NODE_MS * nodes)
   }
 
   /** Without a status for so long a node counts as gone, milliseconds. */
-  goneAfterMs(): number {
-    return INTERVALS_UNTIL_GONE * this.intervalMs()
+  getOfflineAfterMs(): number {
+    return INTERVALS_UNTIL_GONE * this.getStatusIntervalMs()
   }
 
   /**
@@ -180,7 +180,7 @@ export class NodeDirectory {
   }
 
   #expire(): void {
-    const oldestMs = this.#clock.now().monoMs - this.goneAfterMs()
+    const oldestMs = this.#clock.now().monoMs - this.getOfflineAfterMs()
     for (const node of this.#nodes.values()) {
       if (node.receivedAtMs >= oldestMs) return
       this.#forget(node)

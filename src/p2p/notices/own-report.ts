@@ -5,17 +5,17 @@ import type { Address } from '../../protocol/address.ts'
 import type { Hex } from '../../protocol/hex.ts'
 import type { PriceHistory } from '../../protocol/history.ts'
 import type { Attestation } from '../../protocol/statement.ts'
-import { type NodeReport, REPORT_PEERS_LIMIT, REPORT_SIGNERS_LIMIT, type ReceivedCount } from '../../protocol/status.ts'
+import { type NodeReport, MAX_REPORTED_PEERS, MAX_REPORTED_SIGNERS, type ReceivedCount } from '../../protocol/status.ts'
 import type { NodeEvents } from '../../core/events.ts'
 
 /** In an open network keys cost nothing: the signers that sent something last are counted. */
 const COUNTED_SIGNERS_LIMIT = 1_024
 
-interface OwnReportOptions {
+interface LocalReportOptions {
   readonly events: NodeEvents
   readonly clock: Clock
   /** The signer of this node. */
-  readonly own: Address
+  readonly localSigner: Address
   /** The peer id of this node. */
   readonly peerId: string
   readonly connectedPeers: () => readonly string[]
@@ -29,8 +29,8 @@ interface OwnReportOptions {
 }
 
 /** @returns gives what this node reports of itself in its statuses */
-export function createReporter(options: OwnReportOptions): () => NodeReport {
-  const { events, clock, own, clockOffsetMs, pendingRows, history, historyRoot } = options
+export function createReporter(options: LocalReportOptions): () => NodeReport {
+  const { events, clock, localSigner: own, clockOffsetMs, pendingRows, history, historyRoot } = options
   const startedAtMs = clock.now().monoMs
   /** What was received of each signer from others. */
   const received = new RecentMap<Address, ReceivedCount>({ limit: COUNTED_SIGNERS_LIMIT })
@@ -62,7 +62,7 @@ export function createReporter(options: OwnReportOptions): () => NodeReport {
       clockOffsetMs: offsetMs === undefined ? undefined : Math.round(offsetMs) + 0,
       received: [...received.values()]
         .toSorted((a, b) => b.statements + b.signatures - (a.statements + a.signatures))
-        .slice(0, REPORT_SIGNERS_LIMIT)
+        .slice(0, MAX_REPORTED_SIGNERS)
         .toSorted((a, b) => (a.signer < b.signer ? -1 : 1)),
       outbox: pendingRows(),
       lastCommittedAtMs: newest(committedAtMs, history?.newestObservedMs),
@@ -77,11 +77,11 @@ export function createReporter(options: OwnReportOptions): () => NodeReport {
  * If there are too many, the list continues from this node's own id in sorted order, wrapping around. Every connection is
  * then listed by at least one of its ends, in networks of up to twice the limit.
  */
-function reportedPeers({ peerId, connectedPeers, scores }: OwnReportOptions): readonly string[] {
+function reportedPeers({ peerId, connectedPeers, scores }: LocalReportOptions): readonly string[] {
   const sorted = [...new Set(connectedPeers())].toSorted()
   const connected = [...sorted.filter((peer) => peer > peerId), ...sorted.filter((peer) => peer <= peerId)]
   const signerPeers = connected.filter((peer) => scores.isSignerPeer(peer))
-  return [...new Set([...signerPeers, ...connected])].slice(0, REPORT_PEERS_LIMIT).toSorted()
+  return [...new Set([...signerPeers, ...connected])].slice(0, MAX_REPORTED_PEERS).toSorted()
 }
 
 function newest(a: number | undefined, b: number | undefined): number | undefined {

@@ -9,9 +9,9 @@ import { priceFromBytes, priceToBytes } from '../../core/gossip/price-message.ts
 import { bytes, field, message, repeated, sparse, string, uint32, uint64 } from '../../lib/protobuf.ts'
 
 /** A message on the topic of refusals is at most this long, bytes. */
-export const REFUSAL_BYTES_LIMIT = 16_384
+export const MAX_REFUSAL_MESSAGE_BYTES = 16_384
 /** So many always fit: the longest refusal takes 160 bytes. */
-export const REFUSALS_LIMIT = 64
+export const MAX_REFUSALS_PER_MESSAGE = 64
 
 const ID_BYTES = 32
 const REASON = /^[a-z-]{1,32}$/
@@ -28,7 +28,7 @@ const OneRefusal = message({
 export const RefusalMessage = message({
   ...HEADER,
   attempt: sparse(3, uint32),
-  refusals: repeated(4, OneRefusal, REFUSALS_LIMIT),
+  refusals: repeated(4, OneRefusal, MAX_REFUSALS_PER_MESSAGE),
 })
 
 /** A refusal as it is encoded: nothing in it has been checked. */
@@ -36,9 +36,9 @@ export type WireRefusal = Readonly<typeof OneRefusal.absent>
 export type WireRefusalMessage = Readonly<typeof RefusalMessage.absent>
 
 /** A refusal whose fields are in range and whose signature is well formed; it is not verified yet. */
-export type ShapedRefusal = Omit<SignedRefusal, 'signer'>
+export type ParsedRefusal = Omit<SignedRefusal, 'signer'>
 
-/** @param refusals - of the network, 1 to {@link REFUSALS_LIMIT}, or no node accepts the message */
+/** @param refusals - of the network, 1 to {@link MAX_REFUSALS_PER_MESSAGE}, or no node accepts the message */
 export function encodeRefusalMessage(
   refusals: readonly SignedRefusal[],
   { network, attempt = 0 }: { readonly network: string; readonly attempt?: number },
@@ -60,10 +60,10 @@ export function encodeRefusalMessage(
  *
  * @param rules - the network that the message was found to name
  */
-export function shapeRefusal(
+export function parseRefusal(
   wire: WireRefusal,
   { network }: { readonly network: string },
-): ShapedRefusal | Err<RejectCode> | { readonly unknown: 'reason' } {
+): ParsedRefusal | Err<RejectCode> | { readonly unknown: 'reason' } {
   const { reason, signature } = wire
   if (wire.statement.length !== ID_BYTES) return { error: 'bad-statement' }
   if (!REASON.test(reason)) return { error: 'bad-reason' }

@@ -1,15 +1,15 @@
-import { type Objection, refusalFor } from '../../core/consensus/objection.ts'
+import { type Objection, toRefusal } from '../../core/consensus/objection.ts'
 import type { EngineEvent } from '../../core/consensus/engine.ts'
 import type { NoticeSigner } from '../../core/consensus/notice-signer.ts'
 import type { PoolView } from '../../core/consensus/statement-pool.ts'
 import type { Topic } from '../../core/gossip/topics.ts'
 import { SigningError } from '../../keys/typed-data-signer.ts'
 import type { Components } from '../../lib/components.ts'
-import { partsOf } from '../../lib/lists.ts'
+import { splitIntoChunks } from '../../lib/lists.ts'
 import type { NetworkConstants } from '../../protocol/network.ts'
 import type { SignedRefusal } from '../../protocol/refusal.ts'
 import type { StatementId } from '../../protocol/statement.ts'
-import { REFUSALS_LIMIT, encodeRefusalMessage } from './refusal-message.ts'
+import { MAX_REFUSALS_PER_MESSAGE, encodeRefusalMessage } from './refusal-message.ts'
 
 /** Refusals wait until other nodes hold their statement, and so that several can share a message. */
 const REFUSAL_DELAY_MS = 1_000
@@ -18,7 +18,7 @@ const LONGEST_DELAY_IN_ROUNDS = 0.25
 /** Refusals are repeated once while the statement has no quorum, for nodes that received it later. */
 const REFUSAL_REPEAT_MS = 20_000
 
-interface RefuserComponents extends Pick<Components, 'clock' | 'counters' | 'logger'> {
+interface RefusalPublisherComponents extends Pick<Components, 'clock' | 'counters' | 'logger'> {
   readonly noticeSigner: Pick<NoticeSigner, 'signRefusal'>
   readonly topic: Pick<Topic, 'publish'>
   readonly pool: Pick<PoolView, 'get'>
@@ -27,15 +27,15 @@ interface RefuserComponents extends Pick<Components, 'clock' | 'counters' | 'log
 }
 
 /** Tells the network why this node does not co-sign statements. */
-export class Refuser {
-  readonly #components: RefuserComponents
+export class RefusalPublisher {
+  readonly #components: RefusalPublisherComponents
   readonly #network: string
   readonly #delayMs: number
   readonly #stopping = new AbortController()
   readonly #gathered: SignedRefusal[] = []
 
   constructor(
-    components: RefuserComponents,
+    components: RefusalPublisherComponents,
     { network, intervalMs }: Pick<NetworkConstants, 'network' | 'intervalMs'>,
   ) {
     this.#components = components
@@ -46,7 +46,7 @@ export class Refuser {
   /** Signs a refusal, and publishes it if its statement has room for another one. */
   async refuse(objection: Objection, id: StatementId): Promise<void> {
     const { noticeSigner, pool, handle, clock } = this.#components
-    const refusal = refusalFor(objection, { network: this.#network, statement: id, refusedAt: clock.now().wallMs })
+    const refusal = toRefusal(objection, { network: this.#network, statement: id, refusedAt: clock.now().wallMs })
     if (refusal === undefined) return
     const signed = await noticeSigner.signRefusal(refusal).catch((error: unknown) => {
       // The remote signer has logged it.
@@ -81,7 +81,7 @@ export class Refuser {
 
   #send(refusals: readonly SignedRefusal[], attempt: number): void {
     const { topic, counters, logger } = this.#components
-    for (const batch of partsOf(refusals, REFUSALS_LIMIT)) {
+    for (const batch of splitIntoChunks(refusals, MAX_REFUSALS_PER_MESSAGE)) {
       counters.add('gp_refusals_published_total', {}, batch.length)
       topic
         .publish(encodeRefusalMessage(batch, { network: this.#network, attempt }))

@@ -1,22 +1,22 @@
 import { type Err, isErr } from '../../lib/result.ts'
 import { type Address, isAddress } from '../../protocol/address.ts'
 import { ZERO_HASH, fromHex, isHash, toHex } from '../../protocol/hex.ts'
-import { DEVIATION_SCALE, OPEN_SIGNERS_HASH, PAIRS_LIMIT, SIGNATURES_LIMIT } from '../../protocol/network.ts'
+import { DEVIATION_SCALE, OPEN_SIGNERS_HASH, MAX_PAIRS, MAX_SIGNATURES } from '../../protocol/network.ts'
 import { validateSignatureFormat } from '../../protocol/signature.ts'
-import { isCount, isName, isPair } from '../../protocol/statement.ts'
-import { type NodeReport, REPORT_PEERS_LIMIT, REPORT_SIGNERS_LIMIT, type SignedStatus } from '../../protocol/status.ts'
+import { isNonNegativeInteger, isValidName, isPair } from '../../protocol/statement.ts'
+import { type NodeReport, MAX_REPORTED_PEERS, MAX_REPORTED_SIGNERS, type SignedStatus } from '../../protocol/status.ts'
 import type { RejectCode } from '../../core/gossip/validation-result.ts'
 import { HEADER, WIRE_VERSION } from '../../core/gossip/header.ts'
 import { isAscending } from '../../lib/lists.ts'
 import * as pb from '../../lib/protobuf.ts'
 
 /** A message on the topic of status is at most this long, bytes. */
-export const STATUS_BYTES_LIMIT = 8_192
+export const MAX_STATUS_BYTES = 8_192
 
 const hex = pb.converted(pb.bytes, { absent: '0x', read: toHex, write: fromHex })
 
 const Constants = pb.message({
-  pairs: pb.repeated(1, pb.string, PAIRS_LIMIT),
+  pairs: pb.repeated(1, pb.string, MAX_PAIRS),
   source: pb.field(2, pb.string),
   intervalMs: pb.field(3, pb.uint64Number),
   quietPeriodMs: pb.field(4, pb.uint64Number),
@@ -28,7 +28,7 @@ const Constants = pb.message({
 })
 
 const Received = pb.message({
-  signer: pb.field(1, hex as unknown as pb.Type<Address>),
+  signer: pb.field(1, hex as unknown as pb.FieldType<Address>),
   statements: pb.field(2, pb.uint64Number),
   signatures: pb.field(3, pb.uint64Number),
 })
@@ -36,10 +36,10 @@ const Received = pb.message({
 /** What a node does not know is 0 or empty. */
 const Report = pb.message({
   uptimeMs: pb.field(1, pb.uint64Number),
-  peers: pb.repeated(2, pb.string, REPORT_PEERS_LIMIT),
+  peers: pb.repeated(2, pb.string, MAX_REPORTED_PEERS),
   clockKnown: pb.field(3, pb.bool),
   clockOffsetMs: pb.field(4, pb.sint64Number),
-  received: pb.repeated(5, Received, REPORT_SIGNERS_LIMIT),
+  received: pb.repeated(5, Received, MAX_REPORTED_SIGNERS),
   outbox: pb.field(6, pb.uint64Number),
   lastCommittedAtMs: pb.field(7, pb.uint64Number),
   historyRoot: pb.field(8, hex),
@@ -81,12 +81,12 @@ const AGENT = /^[\u0020-\u007e]{1,64}$/
 const SIGNER_COUNT_LIMIT = 65_535
 
 /** Checks that the fields of a status are in range and safe to print. Its signature is not verified yet. */
-export function shapeStatus(wire: WireStatus): Omit<SignedStatus, 'signer'> | Err<RejectCode> {
+export function parseStatus(wire: WireStatus): Omit<SignedStatus, 'signer'> | Err<RejectCode> {
   const { network, peerId, instance, sequence, sentAt, agent, signature } = wire
   if (!PEER_ID.test(peerId)) return { error: 'bad-peer-id' }
   if (!INSTANCE.test(instance)) return { error: 'bad-instance' }
-  if (!isCount(sequence)) return { error: 'bad-sequence' }
-  if (!isCount(sentAt)) return { error: 'bad-time' }
+  if (!isNonNegativeInteger(sequence)) return { error: 'bad-sequence' }
+  if (!isNonNegativeInteger(sentAt)) return { error: 'bad-time' }
   if (!AGENT.test(agent)) return { error: 'bad-agent' }
   if (!arePossible(wire.constants)) return { error: 'bad-constants' }
   const report = shapeReport(wire.report)
@@ -101,24 +101,29 @@ export function shapeStatus(wire: WireStatus): Omit<SignedStatus, 'signer'> | Er
 function arePossible(constants: WireConstants): boolean {
   const { pairs, source, intervalMs, quietPeriodMs, minimumSigners, maximumSigners, signerCount, signersHash } =
     constants
-  if (pairs.length === 0 || !pairs.every(isPair) || !isAscending(pairs) || !isName(source)) return false
-  if (![intervalMs, quietPeriodMs].every((ms) => ms > 0 && isCount(ms))) return false
-  if (minimumSigners === 0 || maximumSigners < minimumSigners || maximumSigners > SIGNATURES_LIMIT) return false
+  if (pairs.length === 0 || !pairs.every(isPair) || !isAscending(pairs) || !isValidName(source)) return false
+  if (![intervalMs, quietPeriodMs].every((ms) => ms > 0 && isNonNegativeInteger(ms))) return false
+  if (minimumSigners === 0 || maximumSigners < minimumSigners || maximumSigners > MAX_SIGNATURES) return false
   if (constants.maxDeviation > DEVIATION_SCALE || signerCount > SIGNER_COUNT_LIMIT) return false
   return isHash(signersHash) && (signerCount === 0) === (signersHash === OPEN_SIGNERS_HASH)
 }
 
 function shapeReport({ clockKnown, ...report }: WireReport): NodeReport | Err<RejectCode> {
   const { uptimeMs, peers, clockOffsetMs, received, outbox, lastCommittedAtMs, historyRoot } = report
-  if (!isCount(uptimeMs)) return { error: 'bad-uptime' }
+  if (!isNonNegativeInteger(uptimeMs)) return { error: 'bad-uptime' }
   if (!peers.every((peer) => LISTED_PEER_ID.test(peer)) || !isAscending(peers)) return { error: 'bad-peers' }
   if (!Number.isSafeInteger(clockOffsetMs) || (!clockKnown && clockOffsetMs !== 0)) return { error: 'bad-clock-offset' }
   const isReceivedValid = received.every(({ signer, statements, signatures }) => {
-    return isAddress(signer) && isCount(statements) && isCount(signatures) && statements + signatures > 0
+    return (
+      isAddress(signer) &&
+      isNonNegativeInteger(statements) &&
+      isNonNegativeInteger(signatures) &&
+      statements + signatures > 0
+    )
   })
   if (!isReceivedValid || !isAscending(received.map(({ signer }) => signer))) return { error: 'bad-received' }
-  if (!isCount(outbox)) return { error: 'bad-outbox' }
-  if (!isCount(lastCommittedAtMs)) return { error: 'bad-last-committed' }
+  if (!isNonNegativeInteger(outbox)) return { error: 'bad-outbox' }
+  if (!isNonNegativeInteger(lastCommittedAtMs)) return { error: 'bad-last-committed' }
   // Zeros are what is hashed where there is no root, so they cannot be one.
   const isRoot = isHash(historyRoot) && historyRoot !== ZERO_HASH
   if (historyRoot !== '0x' && !isRoot) return { error: 'bad-history-root' }

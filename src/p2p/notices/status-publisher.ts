@@ -2,7 +2,7 @@ import type { NoticeSigner } from '../../core/consensus/notice-signer.ts'
 import { SigningError } from '../../keys/typed-data-signer.ts'
 import type { Components } from '../../lib/components.ts'
 import { ScheduledTask } from '../../lib/scheduled-task.ts'
-import { type ConstantsByRound, agreedConstants, constantsAt } from '../../protocol/network.ts'
+import { type ConstantsByRound, toAgreedConstants, getConstantsAtTime } from '../../protocol/network.ts'
 import type { NodeReport, NodeStatus } from '../../protocol/status.ts'
 import type { Topic } from '../../core/gossip/topics.ts'
 import { encodeStatusMessage } from './status-message.ts'
@@ -15,7 +15,7 @@ const RETRY_MS = 1_000
 const EARLIEST_PART = 0.6
 
 interface StatusPublisherComponents extends Pick<Components, 'random' | 'clock' | 'counters' | 'logger'> {
-  readonly topic: Pick<Topic, 'publish' | 'peers' | 'onPeer'>
+  readonly topic: Pick<Topic, 'publish' | 'countPeers' | 'onPeer'>
   readonly noticeSigner: Pick<NoticeSigner, 'signStatus'>
   /** The time between two statuses now, milliseconds. */
   readonly intervalMs: () => number
@@ -65,7 +65,7 @@ export class StatusPublisher {
     const { topic, noticeSigner, clock, random, counters, logger, intervalMs, report } = this.#components
     const { wallMs, monoMs } = clock.now()
     // A remote signer may charge for every signature.
-    if (topic.peers() === 0) {
+    if (topic.countPeers() === 0) {
       this.#schedule(monoMs + RETRY_MS)
       return
     }
@@ -77,7 +77,7 @@ export class StatusPublisher {
     this.#lastSentMs = monoMs
     let recipients = 0
     try {
-      const constants = agreedConstants(constantsAt(this.#own.constants, sentAt))
+      const constants = toAgreedConstants(getConstantsAtTime(this.#own.constants, sentAt))
       const status = { ...this.#own, constants, sequence: this.#sequence, sentAt, report: report() }
       recipients = await topic.publish(encodeStatusMessage(await noticeSigner.signStatus(status)))
       counters.add('gp_statuses_published_total')

@@ -1,13 +1,19 @@
 import type { Components } from '../../lib/components.ts'
 import type { Address } from '../../protocol/address.ts'
-import { type ConstantsByRound, agreedConstants, constantsAt, differences, signerText } from '../../protocol/network.ts'
+import {
+  type ConstantsByRound,
+  toAgreedConstants,
+  getConstantsAtTime,
+  describeConstantDifferences,
+  formatSignerLabel,
+} from '../../protocol/network.ts'
 import type { NodeStatus, SignedStatus } from '../../protocol/status.ts'
-import { constantsDigest } from '../../protocol/typed-data.ts'
+import { computeConstantsDigest } from '../../protocol/typed-data.ts'
 
 /** Each warning is logged once, and so many of a kind: peers with any number of keys could fill the log. */
 const LIMITS = { key: 64, listed: 256, unlisted: 64 } as const
 
-export interface OwnKey {
+export interface LocalIdentity {
   readonly signer: Address
   readonly instance: string
   /** Called with every status that another process has signed with the key of this node. */
@@ -22,7 +28,7 @@ export interface OwnKey {
 export function createStatusWarnings(
   { clock, counters, logger }: Pick<Components, 'clock' | 'counters' | 'logger'>,
   constants: ConstantsByRound,
-  own: OwnKey | undefined,
+  own: LocalIdentity | undefined,
 ): (signed: SignedStatus, listed: boolean) => void {
   const startedAtMs = clock.now().wallMs
   const logged = { key: new Set<string>(), listed: new Set<string>(), unlisted: new Set<string>() }
@@ -45,12 +51,13 @@ export function createStatusWarnings(
     }
 
     // Its sender went by its own clock.
-    const ours = agreedConstants(constantsAt(constants, status.sentAt))
-    const digest = constantsDigest(status.constants)
-    if (digest === constantsDigest(ours) || !isFirst(listed ? 'listed' : 'unlisted', `${signer} ${digest}`)) return
+    const ours = toAgreedConstants(getConstantsAtTime(constants, status.sentAt))
+    const digest = computeConstantsDigest(status.constants)
+    if (digest === computeConstantsDigest(ours) || !isFirst(listed ? 'listed' : 'unlisted', `${signer} ${digest}`))
+      return
     counters.add('gp_other_constants_total')
     logger.warn(
-      `${signerText(constants, signer)} runs this network with other constants; all nodes must have the same: ${differences(ours, status.constants).join('; ')}`,
+      `${formatSignerLabel(constants, signer)} runs this network with other constants; all nodes must have the same: ${describeConstantDifferences(ours, status.constants).join('; ')}`,
       { peer: status.peerId, agent: status.agent },
     )
   }

@@ -1,10 +1,10 @@
 import type { Components } from '../../lib/components.ts'
 import { RecentMap } from '../../lib/recent-map.ts'
 import type { Hex } from '../../protocol/hex.ts'
-import type { NamedServer } from './history-session.ts'
+import type { DatabaseIdentity } from './history-session.ts'
 
 /** During a failover, some nodes still name the former server, milliseconds. */
-export const FAILOVER_MS = 120_000
+export const FAILOVER_GRACE_MS = 120_000
 /** Pairs of servers that are remembered. */
 const SERVERS_LIMIT = 256
 /** Copies of a database have this part of the name in common: 0x and 16 hexadecimal digits. */
@@ -12,11 +12,11 @@ const DATABASE_NAME_LENGTH = 18
 
 interface DatabaseCopiesComponents extends Pick<Components, 'clock' | 'logger'> {
   /** The server that this node writes to; undefined while it does not answer. */
-  readonly table: NamedServer
+  readonly table: DatabaseIdentity
   /** The database of this node, for people. */
   readonly database: string
   /** The signer of a peer, for people. */
-  readonly nameOf: (peerId: string) => string
+  readonly formatPeer: (peerId: string) => string
 }
 
 /**
@@ -30,7 +30,7 @@ export function watchDatabaseCopies({
   logger,
   table,
   database,
-  nameOf,
+  formatPeer: nameOf,
 }: DatabaseCopiesComponents): (peerId: string, theirs: Hex | undefined) => void {
   /** Since when two servers are in use, on the monotonic clock; undefined once that was reported. */
   const since = new RecentMap<string, number | undefined>({ limit: SERVERS_LIMIT })
@@ -42,7 +42,7 @@ export function watchDatabaseCopies({
     const { monoMs } = clock.now()
     if (!since.has(servers)) since.set(servers, monoMs)
     const sinceMs = since.get(servers)
-    if (sinceMs === undefined || monoMs - sinceMs < FAILOVER_MS) return
+    if (sinceMs === undefined || monoMs - sinceMs < FAILOVER_GRACE_MS) return
     since.set(servers, undefined)
     logger.error(
       `this node writes to ${database}, and the node of ${nameOf(peerId)} to another copy of this database, as when a former ` +

@@ -1,33 +1,39 @@
 import type { PriceRow, WriteOutcome } from '../../core/consensus/price-rows.ts'
-import { PriceMessage, type WireAttestation, shapeAttestation } from '../../core/gossip/price-message.ts'
+import { PriceMessage, type WireAttestation, parseWireAttestation } from '../../core/gossip/price-message.ts'
 import type { SignatureVerifier, VerificationBudget } from '../../core/gossip/signature-verifier.ts'
 import type { Components } from '../../lib/components.ts'
-import { partsOf } from '../../lib/lists.ts'
+import { splitIntoChunks } from '../../lib/lists.ts'
 import { MalformedMessageError } from '../../lib/protobuf.ts'
 import { isErr } from '../../lib/result.ts'
 import type { Address } from '../../protocol/address.ts'
 import type { Hex } from '../../protocol/hex.ts'
-import { type UtcDay, type UtcDayHash, type HistoryRange, type PriceHistory, covers } from '../../protocol/history.ts'
-import { type ConstantsByRound, SIGNATURES_LIMIT } from '../../protocol/network.ts'
-import { priceFaults } from '../../protocol/price-rules.ts'
+import {
+  type UtcDay,
+  type UtcDayHash,
+  type HistoryRange,
+  type PriceHistory,
+  rangeIncludesDay,
+} from '../../protocol/history.ts'
+import { type ConstantsByRound, MAX_SIGNATURES } from '../../protocol/network.ts'
+import { findPriceProblems } from '../../protocol/price-rules.ts'
 import type { Attestation, Signature, StatementId } from '../../protocol/statement.ts'
-import { statementId } from '../../protocol/typed-data.ts'
+import { computeStatementId } from '../../protocol/typed-data.ts'
 import { SyncError } from './sync-error.ts'
-import { IDS_LIMIT, LEAVES_LIMIT } from './sync-messages.ts'
-import type { Question, ResponseTo, SyncPeer } from './sync-peer.ts'
+import { MAX_IDS_PER_REQUEST, MAX_LEAVES_PER_PAGE } from './sync-messages.ts'
+import type { RequestOfKind, ResponseTo, SyncPeer } from './sync-peer.ts'
 
 /**
  * Time between two requests about history in the long run, milliseconds, and how many a session sends at first without a
  * pause: a server accepts some more of both.
  */
 const REQUEST_PAUSE_MS = 80
-export const REQUESTS_AT_FIRST = 50
+export const INITIAL_REQUEST_BURST = 50
 /** How long to wait when a server has no time, and when the time for verifying is used up, milliseconds. */
 const REFUSED_PAUSE_MS = 2_000
 const BUDGET_PAUSE_MS = 100
 
 /** The database of a node. Nodes with the same one have nothing to synchronise. */
-export interface NamedServer {
+export interface DatabaseIdentity {
   /** 0x and 32 hexadecimal digits, the same for all nodes that use the database; undefined while it is not known. */
   readonly server?: Hex | undefined
 }
@@ -35,7 +41,9 @@ export interface NamedServer {
 export interface HistorySyncComponents extends Pick<Components, 'clock' | 'counters' | 'logger'> {
   readonly constants: ConstantsByRound
   readonly history: PriceHistory
-  readonly table: NamedServer & { write(rows: readonly PriceRow[]): Promise<ReadonlyMap<StatementId, WriteOutcome>> }
+  readonly table: DatabaseIdentity & {
+    write(rows: readonly PriceRow[]): Promise<ReadonlyMap<StatementId, WriteOutcome>>
+  }
   readonly verifier: Pick<SignatureVerifier, 'recover'>
   /** Time for verifying history; undefined when there is nothing else to do. */
   readonly budget: VerificationBudget | undefined
@@ -47,7 +55,7 @@ export class HistorySession {
    * What became of the rows that it brought. Of those `disputed`, another statement holds the slot; those `refused` are
    * refused by the database; those `leftOut` have no quorum of the signers that are allowed here.
    */
-  readonly taken = { written: 0, present: 0, disputed: 0, refused: 0, leftOut: 0 }
+  readonly rowCounts = { written: 0, present: 0, disputed: 0, refused: 0, leftOut: 0 }
   readonly #components: HistorySyncComponents
   readonly #peer: SyncPeer
   /** When the next request may be sent. */
@@ -59,12 +67,12 @@ export class HistorySession {
   }
 
   /** Rows that it brought and the table has now. */
-  get gained(): number {
-    return this.taken.written + this.taken.present + this.taken.disputed
+  get storedRows(): number {
+    return this.rowCounts.written + this.rowCounts.present + this.rowCounts.disputed
   }
 
   /** The days of the peer. @throws {SyncError}, the reason of the signal */
-  async days(range: HistoryRange): Promise<readonly UtcDayHash[]> {
+  async fetchDays(range: HistoryRange): Promise<readonly UtcDayHash[]> {
     const found: UtcDayHash[] = []
     let after: UtcDay | undefined
     do {
@@ -72,7 +80,7 @@ export class HistorySession {
       const { days, more } = await this.#request({ kind: 'days', range: { ...range, fromDay } })
       const listed = days.map(({ day }) => day)
       after = this.#peer.checkPage(after, listed, more)
-      if (!listed.every((day) => covers(range, day))) throw this.#peer.blame('bad-range')
+      if (!listed.every((day) => rangeIncludesDay(range, day))) throw this.#peer.penalize('bad-range')
       found.push(...days)
     } while (after !== undefined)
     return found
@@ -84,7 +92,7 @@ export class HistorySession {
    * @param onRows - called after rows were written, with the part of the day that is done
    * @throws {SyncError}, {TableUnavailableError}, the reason of the signal
    */
-  async takeDay(day: UtcDay, range: HistoryRange, onRows: (part: number) => void): Promise<void> {
+  async syncDay(day: UtcDay, range: HistoryRange, onRows: (part: number) => void): Promise<void> {
     const own = await this.#ownIds(day, range)
     const rows = { missing: 0, taken: 0 }
     let after: StatementId | undefined
@@ -94,7 +102,7 @@ export class HistorySession {
       after = this.#peer.checkPage(after, listed, more)
       const missing = listed.filter((id) => !own.has(id))
       rows.missing += missing.length
-      for (const ids of partsOf(missing, IDS_LIMIT)) {
+      for (const ids of splitIntoChunks(missing, MAX_IDS_PER_REQUEST)) {
         const { valid, isComplete } = await this.#fetch(ids)
         if (valid.length > 0) {
           await this.#write(valid)
@@ -102,7 +110,7 @@ export class HistorySession {
           onRows(rows.taken / rows.missing)
         }
         // Rows are never removed, so a peer that lists one has it.
-        if (!isComplete) throw this.#peer.blame('withheld')
+        if (!isComplete) throw this.#peer.penalize('withheld')
       }
     } while (after !== undefined)
   }
@@ -111,10 +119,10 @@ export class HistorySession {
   async #ownIds(day: UtcDay, range: HistoryRange): Promise<ReadonlySet<StatementId>> {
     const ids = new Set<StatementId>()
     for (let after: StatementId | undefined; ;) {
-      const leaves = await this.#components.history.leaves(day, range, { after, limit: LEAVES_LIMIT })
+      const leaves = await this.#components.history.readLeaves(day, range, { after, limit: MAX_LEAVES_PER_PAGE })
       for (const { id } of leaves) ids.add(id)
       after = leaves.at(-1)?.id
-      if (leaves.length < LEAVES_LIMIT) return ids
+      if (leaves.length < MAX_LEAVES_PER_PAGE) return ids
     }
   }
 
@@ -129,22 +137,23 @@ export class HistorySession {
     const missing = new Set(ids)
     const valid: Attestation[] = []
     for (const wire of messages.flatMap((message) => this.#decode(message))) {
-      const shaped = shapeAttestation(wire, { network, intervalMs, maximumSigners: SIGNATURES_LIMIT })
-      if (isErr(shaped)) throw this.#peer.blame(shaped.error)
+      const shaped = parseWireAttestation(wire, { network, intervalMs, maximumSigners: MAX_SIGNATURES })
+      if (isErr(shaped)) throw this.#peer.penalize(shaped.error)
       const { statement } = shaped
-      const id = statementId(statement)
-      if (!missing.delete(id)) throw this.#peer.blame('not-asked')
+      const id = computeStatementId(statement)
+      if (!missing.delete(id)) throw this.#peer.penalize('not-asked')
       const all = new Map<Address, Signature>()
       for (const signature of shaped.signatures) {
         const signer = await this.#recover(id, signature)
-        if (all.size === 0 && signer !== statement.proposer) throw this.#peer.blame('proposer-signature')
-        if (all.has(signer)) throw this.#peer.blame('duplicate-signer')
+        if (all.size === 0 && signer !== statement.proposer) throw this.#peer.penalize('proposer-signature')
+        if (all.has(signer)) throw this.#peer.penalize('duplicate-signer')
         all.set(signer, signature)
       }
       const signatures = new Map([...all].filter(([signer]) => constants.signers.allows(signer, statement.round)))
       const { minimumSigners } = constants.at(statement.round)
       // Its signers may have been allowed when it was committed and not be today: nobody is to blame.
-      if (priceFaults(statement, signatures.keys(), { intervalMs, minimumSigners }).length > 0) this.taken.leftOut += 1
+      if (findPriceProblems(statement, signatures.keys(), { intervalMs, minimumSigners }).length > 0)
+        this.rowCounts.leftOut += 1
       else valid.push({ id, statement, signatures })
     }
     return { valid, isComplete: missing.size === 0 }
@@ -152,11 +161,11 @@ export class HistorySession {
 
   #decode(message: Uint8Array): readonly WireAttestation[] {
     try {
-      const { network, attestations } = PriceMessage.decodeAny(message).message
-      if (network !== this.#components.constants.network) throw this.#peer.blame('wrong-network')
+      const { network, attestations } = PriceMessage.decodeLeniently(message).message
+      if (network !== this.#components.constants.network) throw this.#peer.penalize('wrong-network')
       return attestations
     } catch (error) {
-      throw error instanceof MalformedMessageError ? this.#peer.blame('malformed') : error
+      throw error instanceof MalformedMessageError ? this.#peer.penalize('malformed') : error
     }
   }
 
@@ -166,7 +175,7 @@ export class HistorySession {
       this.#peer.signal.throwIfAborted()
       const recovered = await verifier.recover({ id, signature }, budget)
       if (!isErr(recovered)) return recovered.signer
-      if (recovered.error !== 'budget') throw this.#peer.blame(recovered.error)
+      if (recovered.error !== 'budget') throw this.#peer.penalize(recovered.error)
       await clock.sleep(BUDGET_PAUSE_MS, this.#peer.signal)
     }
   }
@@ -176,18 +185,20 @@ export class HistorySession {
     const lastSignedAtMs = clock.now().wallMs
     const outcomes = await table.write(attestations.map((attestation) => ({ attestation, lastSignedAtMs })))
     for (const { kind } of outcomes.values()) {
-      this.taken[kind === 'slot-taken' ? 'disputed' : kind] += 1
+      this.rowCounts[kind === 'slot-taken' ? 'disputed' : kind] += 1
       counters.add('gp_sync_rows_total', { outcome: kind })
     }
   }
 
-  async #request<Kind extends 'days' | 'leaves' | 'attestations'>(request: Question<Kind>): Promise<ResponseTo<Kind>> {
+  async #request<Kind extends 'days' | 'leaves' | 'attestations'>(
+    request: RequestOfKind<Kind>,
+  ): Promise<ResponseTo<Kind>> {
     const { clock } = this.#components
     for (;;) {
       const { monoMs } = clock.now()
       const waitMs = this.#nextRequestMs - monoMs
       if (waitMs > 0) await clock.sleep(waitMs, this.#peer.signal)
-      const earliestMs = monoMs - (REQUESTS_AT_FIRST - 1) * REQUEST_PAUSE_MS
+      const earliestMs = monoMs - (INITIAL_REQUEST_BURST - 1) * REQUEST_PAUSE_MS
       this.#nextRequestMs = Math.max(this.#nextRequestMs, earliestMs) + REQUEST_PAUSE_MS
       try {
         return await this.#peer.request<Kind>(request)

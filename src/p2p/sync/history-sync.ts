@@ -1,11 +1,11 @@
 import { TableUnavailableError } from '../../core/consensus/price-rows.ts'
-import { oldestOpenRound } from '../../core/consensus/timing.ts'
+import { getOldestOpenRound } from '../../core/consensus/timing.ts'
 import { RecentMap } from '../../lib/recent-map.ts'
-import { type HistoryRange, type UtcDayHash, utcDayAt, rootOf } from '../../protocol/history.ts'
+import { type HistoryRange, type UtcDayHash, getUtcDay, computeHistoryRoot } from '../../protocol/history.ts'
 import type { ConstantsByRound } from '../../protocol/network.ts'
 import type { Round } from '../../protocol/statement.ts'
 import { HistorySession, type HistorySyncComponents } from './history-session.ts'
-import type { Question, ResponseTo, SyncPeer } from './sync-peer.ts'
+import type { RequestOfKind, ResponseTo, SyncPeer } from './sync-peer.ts'
 import { SyncError } from './sync-error.ts'
 
 /** A row follows its quorum by so many quiet periods at most. */
@@ -16,7 +16,7 @@ const FRUITLESS_DAYS_LIMIT = 4_096
 /** How long rows may take into the table after the end of their round, milliseconds. */
 function writingMs(constants: Pick<ConstantsByRound, 'intervalMs' | 'at'>, wallMs: number): number {
   // The newest round that can have ended decides: rounds before it are older by more than a few quiet periods.
-  const newest = (oldestOpenRound(wallMs, constants.intervalMs) - 1) as Round
+  const newest = (getOldestOpenRound(wallMs, constants.intervalMs) - 1) as Round
   return QUIET_PERIODS * constants.at(newest).quietPeriodMs
 }
 
@@ -26,13 +26,13 @@ function writingMs(constants: Pick<ConstantsByRound, 'intervalMs' | 'at'>, wallM
  *
  * @param options - `historyMs`: how far back; Infinity is all of it
  */
-export function historyRange(
+export function getHistoryRange(
   constants: Pick<ConstantsByRound, 'intervalMs' | 'at'>,
   { wallMs, historyMs }: { readonly wallMs: number; readonly historyMs: number },
 ): HistoryRange {
   const { intervalMs } = constants
-  const untilMs = oldestOpenRound(wallMs - writingMs(constants, wallMs), intervalMs) * intervalMs
-  return { fromDay: utcDayAt(Math.max(0, wallMs - historyMs)), untilMs: Math.max(0, untilMs) }
+  const untilMs = getOldestOpenRound(wallMs - writingMs(constants, wallMs), intervalMs) * intervalMs
+  return { fromDay: getUtcDay(Math.max(0, wallMs - historyMs)), untilMs: Math.max(0, untilMs) }
 }
 
 /** How far a session is in which histories differ. */
@@ -41,7 +41,7 @@ export interface HistoryProgress {
   readonly days: number
   readonly daysDone: number
   /** What is done, 0 to 1. */
-  readonly part: number
+  readonly fraction: number
   /** Rows brought to the table. */
   readonly rows: number
 }
@@ -53,7 +53,7 @@ interface SessionOptions {
 }
 
 /** How a session of history with a peer ended. */
-export interface HistorySyncResult extends Readonly<HistorySession['taken']> {
+export interface HistorySyncResult extends Readonly<HistorySession['rowCounts']> {
   /**
    * - `same`: both hold the same
    * - `shared`: both commit to the same database
@@ -95,9 +95,9 @@ export class HistorySync {
   }
 
   /** The request that opens a session. */
-  summaryRequest(): Question<'summary'> & { readonly range: HistoryRange } {
+  createSummaryRequest(): RequestOfKind<'summary'> & { readonly range: HistoryRange } {
     const { clock, table, constants } = this.#components
-    const range = historyRange(constants, { wallMs: clock.now().wallMs, historyMs: this.#historyMs })
+    const range = getHistoryRange(constants, { wallMs: clock.now().wallMs, historyMs: this.#historyMs })
     return { kind: 'summary', range, mark: table.server }
   }
 
@@ -109,40 +109,40 @@ export class HistorySync {
     const { history, table, logger } = this.#components
     const session = new HistorySession(this.#components, peer)
     const end = (outcome: HistorySyncResult['outcome'], reason?: string): HistorySyncResult => {
-      return { ...session.taken, outcome, reason }
+      return { ...session.rowCounts, outcome, reason }
     }
     this.#sessions += 1
     try {
-      const request = this.summaryRequest()
+      const request = this.createSummaryRequest()
       const { range: asked, summary } = opened ?? { ...request, summary: await peer.request(request) }
       const { shared, mark, range, root } = summary
       if (shared || (mark !== undefined && mark === table.server)) return end('shared')
       if (range === undefined) return end('not-served')
-      if (range.fromDay < asked.fromDay || range.untilMs > asked.untilMs) throw peer.blame('bad-range')
-      const own = await history.days(range)
-      if (rootOf(own) === root) return end('same')
+      if (range.fromDay < asked.fromDay || range.untilMs > asked.untilMs) throw peer.penalize('bad-range')
+      const own = await history.readDays(range)
+      if (computeHistoryRoot(own) === root) return end('same')
 
       const ownHashes = new Map(own.map(({ day, hash }) => [day, hash]))
       const keyOf = ({ day, hash }: UtcDayHash): string => `${day} ${ownHashes.get(day) ?? ''} ${hash}`
-      const theirs = await session.days(range)
+      const theirs = await session.fetchDays(range)
       const differing = theirs.filter((day) => ownHashes.get(day.day) !== day.hash && !this.#fruitless.has(keyOf(day)))
       const report = (daysDone: number, partOfDay = 0): void => {
-        const [days, rows] = [differing.length, session.gained + session.taken.refused]
-        onProgress?.({ days, daysDone, part: (daysDone + partOfDay) / days, rows })
+        const [days, rows] = [differing.length, session.storedRows + session.rowCounts.refused]
+        onProgress?.({ days, daysDone, fraction: (daysDone + partOfDay) / days, rows })
       }
       // A new node has current prices first.
       for (const [done, day] of differing.toReversed().entries()) {
         const claim = `${day.day} ${day.hash}`
         if (!this.#claimed.has(claim)) {
           this.#claimed.add(claim)
-          const before = session.gained
+          const before = session.storedRows
           try {
-            await session.takeDay(day.day, range, (part) => report(done, part))
+            await session.syncDay(day.day, range, (part) => report(done, part))
           } catch (error) {
             this.#claimed.delete(claim)
             throw error
           }
-          if (session.gained === before) this.#fruitless.set(keyOf(day), true)
+          if (session.storedRows === before) this.#fruitless.set(keyOf(day), true)
         }
         report(done + 1)
       }

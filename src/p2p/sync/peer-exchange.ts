@@ -23,13 +23,13 @@ interface ExchangeOptions<Message, Sent> {
   /** @throws when a message is invalid */
   readonly decode: (bytes: Uint8Array) => Message
   /** What this node knows, for a peer that has sent `other`; undefined while it has sent nothing. */
-  readonly messageFor: (other: Message | undefined) => Sent | Promise<Sent>
+  readonly createMessage: (other: Message | undefined) => Sent | Promise<Sent>
   /** Whether a message tells the peer that has sent `other` anything new. */
   readonly isNewTo: (message: Sent, other: Message) => boolean
   /** Learns from a message. */
-  readonly take: (message: Message, peerId: string) => Promise<void>
+  readonly onMessage: (message: Message, peerId: string) => Promise<void>
   /** Called when a peer has answered. */
-  readonly onAnswer?: () => void
+  readonly onResponse?: () => void
 }
 
 /** Exchanges what nodes know of something with all peers: when they connect, and when there is news. */
@@ -49,10 +49,10 @@ export class PeerExchange<Message, Sent = Message> {
     this.#broadcasts = new TokenBucket(BROADCASTS, components.clock.now().monoMs)
     this.#sending = new ScheduledTask(components, () => {
       this.#broadcasts.charge(1, components.clock.now().monoMs)
-      for (const peerId of this.peers()) void this.#exchange(peerId)
+      for (const peerId of this.getPeers()) void this.#exchange(peerId)
     })
     this.#repeating = new ScheduledTask(components, () => {
-      const peers = this.peers()
+      const peers = this.getPeers()
       const peerId = peers[Math.floor(components.random() * peers.length)]
       if (peerId !== undefined) void this.#exchange(peerId)
       this.#repeatLater()
@@ -60,7 +60,7 @@ export class PeerExchange<Message, Sent = Message> {
   }
 
   /** Connected peers that take part. */
-  peers(): readonly string[] {
+  getPeers(): readonly string[] {
     return this.#streams?.peers() ?? []
   }
 
@@ -75,9 +75,9 @@ export class PeerExchange<Message, Sent = Message> {
   }
 
   /** Tells all peers what is new here. */
-  sendSoon(): void {
+  scheduleBroadcast(): void {
     if (this.#stopping.signal.aborted) return
-    this.#sending.runWithin(Math.max(GATHER_MS, this.#broadcasts.debtMs(this.#components.clock.now().monoMs)))
+    this.#sending.runWithin(Math.max(GATHER_MS, this.#broadcasts.getDebtMs(this.#components.clock.now().monoMs)))
   }
 
   stop(): void {
@@ -89,12 +89,12 @@ export class PeerExchange<Message, Sent = Message> {
   async #answer(request: Uint8Array, peerId: string): Promise<Uint8Array | undefined> {
     const amount = Math.ceil(request.length / 1_048_576)
     if (!this.#messages.take(peerId, amount, this.#components.clock.now().monoMs)) return undefined
-    const { encode, messageFor } = this.#options
+    const { encode, createMessage: messageFor } = this.#options
     return encode(await messageFor(await this.#read(request, peerId)))
   }
 
   async #exchange(peerId: string): Promise<void> {
-    const { encode, messageFor, isNewTo, onAnswer } = this.#options
+    const { encode, createMessage: messageFor, isNewTo, onResponse: onAnswer } = this.#options
     const streams = this.#streams
     if (streams === undefined) return
     const ask = async (message: Sent): Promise<Message> => {
@@ -114,7 +114,7 @@ export class PeerExchange<Message, Sent = Message> {
 
   async #read(bytes: Uint8Array, peerId: string): Promise<Message> {
     const message = this.#options.decode(bytes)
-    await this.#options.take(message, peerId)
+    await this.#options.onMessage(message, peerId)
     return message
   }
 

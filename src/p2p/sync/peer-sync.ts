@@ -3,17 +3,17 @@ import type { Components } from '../../lib/components.ts'
 import { RecentMap } from '../../lib/recent-map.ts'
 import type { Hex } from '../../protocol/hex.ts'
 import type { HistorySync, HistorySyncResult } from './history-sync.ts'
-import { type PendingSyncComponents, pendingDigest, pendingEntries, syncPending } from './pending-sync.ts'
+import { type PendingSyncComponents, computePendingDigest, getPendingEntries, syncPending } from './pending-sync.ts'
 import type { RequestStreams } from './request-streams.ts'
-import { SyncError, timeoutError } from './sync-error.ts'
+import { SyncError, createTimeoutError } from './sync-error.ts'
 import { SyncPeer, type SyncPeerComponents } from './sync-peer.ts'
 
 /**
  * Sessions at a time, and those that may take over history: this takes long, and pending statements must not wait for it.
  * Other peers wait, so many of them.
  */
-export const SESSIONS_AT_ONCE = 5
-export const HISTORY_SESSIONS_AT_ONCE = 3
+export const MAX_CONCURRENT_SESSIONS = 5
+export const MAX_CONCURRENT_HISTORY_SESSIONS = 3
 const WAITING_LIMIT = 64
 /** A session begins within this time after a peer connected, milliseconds: it has to identify this node, too. */
 export const CONNECT_JITTER_MS = 2_000
@@ -45,7 +45,7 @@ export class PeerSync {
   readonly #stopping = new AbortController()
   readonly #firstAnswer = Promise.withResolvers<void>()
   /** Resolves when the pending statements of a peer are held here, too. */
-  readonly firstAnswer = this.#firstAnswer.promise
+  readonly firstPendingSync = this.#firstAnswer.promise
   #stopListening: (() => void) | undefined
   #historySessions = 0
   #hasWarned = false
@@ -109,7 +109,7 @@ export class PeerSync {
 
   #startSessions(): void {
     for (const peerId of this.#waiting) {
-      if (this.#running.size >= SESSIONS_AT_ONCE) return
+      if (this.#running.size >= MAX_CONCURRENT_SESSIONS) return
       this.#waiting.delete(peerId)
       if (!this.#isEligible(peerId)) continue
       const session = this.#session(peerId).finally(() => {
@@ -122,7 +122,7 @@ export class PeerSync {
 
   async #session(peerId: string): Promise<void> {
     const { clock, counters, logger } = this.#components
-    const reason = (): Error => timeoutError(SESSION_TIMEOUT_MS, SESSION_TIME)
+    const reason = (): Error => createTimeoutError(SESSION_TIMEOUT_MS, SESSION_TIME)
     const limit = { clock, ms: SESSION_TIMEOUT_MS, signal: this.#stopping.signal, reason }
     try {
       const taken = await withTimeout(limit, (signal) => this.#sync(peerId, signal))
@@ -140,13 +140,13 @@ export class PeerSync {
   async #sync(peerId: string, signal: AbortSignal): Promise<number> {
     const { pending, clock, onServer } = this.#components
     const peer = new SyncPeer(this.#components, peerId, signal)
-    const history = this.#historySessions < HISTORY_SESSIONS_AT_ONCE ? this.#components.history : undefined
+    const history = this.#historySessions < MAX_CONCURRENT_HISTORY_SESSIONS ? this.#components.history : undefined
     if (history !== undefined) this.#historySessions += 1
     try {
-      const request = history?.summaryRequest()
+      const request = history?.createSummaryRequest()
       const summary = await peer.request(request ?? { kind: 'summary', range: undefined, mark: undefined })
       onServer?.(peerId, summary.mark)
-      const isSame = summary.pending === pendingDigest(pendingEntries(pending, clock.now()))
+      const isSame = summary.pending === computePendingDigest(getPendingEntries(pending, clock.now()))
       let taken = isSame ? 0 : await syncPending(this.#components, peer)
       this.#firstAnswer.resolve()
       if (history === undefined || request === undefined) return taken

@@ -2,7 +2,7 @@ import type { Stream } from '@libp2p/interface'
 import { SYNC_PROTOCOL } from './sync-messages.ts'
 import { SyncError, type SyncErrorCode } from './sync-error.ts'
 import type { HostComponents } from '../host.ts'
-import { messageStream } from '../message-stream.ts'
+import { createMessageStream } from '../message-stream.ts'
 
 /** Gives the response to a request; undefined gives none, and the stream is reset. */
 export type RequestHandler = (request: Uint8Array, peerId: string) => Promise<Uint8Array | undefined>
@@ -20,7 +20,7 @@ export interface RequestStreams {
 }
 
 /** Streams of the protocol that a connection may have open, in each direction. */
-export const STREAMS_PER_CONNECTION = 8
+export const MAX_STREAMS_PER_CONNECTION = 8
 /** A stream that a peer opened is reset after this time, milliseconds: clients wait no longer either. */
 export const STREAM_TIMEOUT_MS = 10_000
 
@@ -32,7 +32,7 @@ interface RequestProtocol {
 }
 
 /** Requests over libp2p: a stream for each, with one frame in either direction. */
-export function createSyncStreams(
+export function createRequestStreams(
   { host, clock, counters, logger }: HostComponents<'clock' | 'counters' | 'logger'>,
   { name, requestLimit, responseLimit }: RequestProtocol = SYNC_PROTOCOL,
 ): RequestStreams {
@@ -54,7 +54,7 @@ export function createSyncStreams(
     // A stream closes when the peer has closed its side, too.
     stream.addEventListener('close', cancel)
     try {
-      const messages = messageStream(stream, requestLimit)
+      const messages = createMessageStream(stream, requestLimit)
       const response = await handler((await messages.read()).slice(), peerId)
       if (response === undefined) throw new SyncError('refused', 'there is no response')
       await messages.write(response)
@@ -85,8 +85,8 @@ export function createSyncStreams(
       }
       let stream: Stream | undefined
       try {
-        stream = await connection.newStream(name, { signal, maxOutboundStreams: STREAMS_PER_CONNECTION })
-        const messages = messageStream(stream, responseLimit)
+        stream = await connection.newStream(name, { signal, maxOutboundStreams: MAX_STREAMS_PER_CONNECTION })
+        const messages = createMessageStream(stream, responseLimit)
         await messages.write(request, { signal })
         // Closes this side alone.
         await stream.close({ signal })
@@ -100,7 +100,7 @@ export function createSyncStreams(
     },
 
     serve(handler) {
-      const limits = { maxInboundStreams: STREAMS_PER_CONNECTION, maxOutboundStreams: STREAMS_PER_CONNECTION }
+      const limits = { maxInboundStreams: MAX_STREAMS_PER_CONNECTION, maxOutboundStreams: MAX_STREAMS_PER_CONNECTION }
       host
         .handle(name, (stream, { remotePeer }) => respond(stream, remotePeer.toString(), handler), limits)
         .catch((error: unknown) => logger.error('requests of peers are not served; please report this', { error }))

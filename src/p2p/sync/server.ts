@@ -1,36 +1,43 @@
 import { TableUnavailableError } from '../../core/consensus/price-rows.ts'
 import { waitAtMost } from '../../lib/async.ts'
 import type { Components } from '../../lib/components.ts'
-import { type BucketSetting, TokenBucket, TokenBuckets } from '../../lib/token-bucket.ts'
-import { type UtcDay, type HistoryRange, type PriceHistory, covers, rootOf, startOf } from '../../protocol/history.ts'
+import { type BucketOptions, TokenBucket, TokenBuckets } from '../../lib/token-bucket.ts'
+import {
+  type UtcDay,
+  type HistoryRange,
+  type PriceHistory,
+  rangeIncludesDay,
+  computeHistoryRoot,
+  getUtcDayStartMs,
+} from '../../protocol/history.ts'
 import type { ConstantsByRound } from '../../protocol/network.ts'
 import type { PeerScores } from '../../core/gossip/peer-scores.ts'
 import { REJECT_SEVERITIES } from '../../core/gossip/validation-result.ts'
 import { encodeAttestations } from '../../core/gossip/price-message.ts'
 import type { RequestHandler } from './request-streams.ts'
 import {
-  DAYS_LIMIT,
-  LEAVES_LIMIT,
-  PENDING_LIMIT,
-  type SyncAnswer,
-  decodeQuestion,
-  encodeAnswer,
+  MAX_DAYS_PER_PAGE,
+  MAX_LEAVES_PER_PAGE,
+  MAX_PENDING_PER_PAGE,
+  type SyncResponse,
+  decodeSyncRequest,
+  encodeSyncResponse,
 } from './sync-messages.ts'
-import type { NamedServer } from './history-session.ts'
-import { historyRange } from './history-sync.ts'
-import { type PendingStatements, pendingDigest, pendingEntries } from './pending-sync.ts'
-import type { Question } from './sync-peer.ts'
+import type { DatabaseIdentity } from './history-session.ts'
+import { getHistoryRange } from './history-sync.ts'
+import { type PendingStatements, computePendingDigest, getPendingEntries } from './pending-sync.ts'
+import type { RequestOfKind } from './sync-peer.ts'
 
 /**
  * Requests of one peer, and of all peers of one signer. A client that takes over a long history sends up to 12.5 a
  * second. A response counts as one request more for every {@link BYTES_PER_REQUEST} beyond the first.
  */
-export const REQUESTS_PER_PEER: BucketSetting = { capacity: 128, refillPerSecond: 16 }
+export const PEER_REQUEST_RATE: BucketOptions = { capacity: 128, refillPerSecond: 16 }
 /** The same for all peers together that are no signer's: a new peer id costs nothing. */
-export const REQUESTS_OF_UNKNOWN_PEERS: BucketSetting = { capacity: 128, refillPerSecond: 8 }
+export const UNKNOWN_PEERS_REQUEST_RATE: BucketOptions = { capacity: 128, refillPerSecond: 8 }
 export const BYTES_PER_REQUEST = 65_536
 /** Requests that wait for the database at a time. */
-export const HISTORY_REQUESTS_AT_ONCE = 4
+export const MAX_CONCURRENT_HISTORY_QUERIES = 4
 /**
  * How long a response waits for the database, milliseconds: less than clients wait, and less for a summary, which also has
  * what is pending. A large history takes some seconds to read after the start.
@@ -44,11 +51,11 @@ export interface SyncServerComponents extends Pick<Components, 'clock' | 'counte
   readonly pending: PendingStatements
   /** What is committed; undefined when this node serves no history. */
   readonly history: PriceHistory | undefined
-  readonly table: NamedServer
+  readonly table: DatabaseIdentity
   /** The allowed signers whose statuses name this peer. */
-  readonly signersOf: (peerId: string) => readonly string[]
+  readonly getSigners: (peerId: string) => readonly string[]
   readonly scores: Pick<PeerScores, 'isBanned' | 'penalizeRequest'>
-  readonly blame: PeerScores['penalize']
+  readonly penalize: PeerScores['penalize']
 }
 
 /**
@@ -57,14 +64,25 @@ export interface SyncServerComponents extends Pick<Components, 'clock' | 'counte
  * @param historyMs - how far back history is served, milliseconds; Infinity is all of it
  */
 export function createSyncServer(components: SyncServerComponents, historyMs: number): RequestHandler {
-  const { clock, counters, logger, constants, pending, history, table, signersOf, scores, blame } = components
-  const perPeer = new TokenBuckets<string>({ ...REQUESTS_PER_PEER, limit: PEERS_LIMIT })
-  const unknownPeers = new TokenBucket(REQUESTS_OF_UNKNOWN_PEERS, clock.now().monoMs)
+  const {
+    clock,
+    counters,
+    logger,
+    constants,
+    pending,
+    history,
+    table,
+    getSigners: signersOf,
+    scores,
+    penalize: blame,
+  } = components
+  const perPeer = new TokenBuckets<string>({ ...PEER_REQUEST_RATE, limit: PEERS_LIMIT })
+  const unknownPeers = new TokenBucket(UNKNOWN_PEERS_REQUEST_RATE, clock.now().monoMs)
   let historyRequests = 0
 
   async function respond(bytes: Uint8Array, peerId: string): Promise<Uint8Array | undefined> {
     if (scores.isBanned(peerId)) return undefined
-    const request = admit(peerId) ?? decodeQuestion(bytes, constants)
+    const request = admit(peerId) ?? decodeSyncRequest(bytes, constants)
     // Of what unknown peers do together none of them is guilty.
     if (request === 'flood') scores.penalizeRequest(peerId)
     if (request === 'malformed') {
@@ -97,30 +115,34 @@ export function createSyncServer(components: SyncServerComponents, historyMs: nu
   }
 
   /** @param response - or the code of a refusal */
-  function encode(question: string, response: SyncAnswer | string): Uint8Array {
+  function encode(question: string, response: SyncResponse | string): Uint8Array {
     const isRefused = typeof response === 'string'
     counters.add('gp_sync_answers_total', { question, outcome: isRefused ? response : 'answered' })
-    return encodeAnswer(isRefused ? { kind: 'refused', code: response } : response, constants)
+    return encodeSyncResponse(isRefused ? { kind: 'refused', code: response } : response, constants)
   }
 
-  async function answerTo(request: Question): Promise<SyncAnswer | 'no-history' | 'overload' | 'unavailable'> {
+  async function answerTo(request: RequestOfKind): Promise<SyncResponse | 'no-history' | 'overload' | 'unavailable'> {
     if (request.kind === 'summary') return summarize(request)
     if (request.kind === 'pending') {
       const { after = '' } = request
-      const entries = pendingEntries(pending, clock.now()).filter(({ id }) => id > after)
-      return { kind: 'pending', entries: entries.slice(0, PENDING_LIMIT), more: entries.length > PENDING_LIMIT }
+      const entries = getPendingEntries(pending, clock.now()).filter(({ id }) => id > after)
+      return {
+        kind: 'pending',
+        entries: entries.slice(0, MAX_PENDING_PER_PAGE),
+        more: entries.length > MAX_PENDING_PER_PAGE,
+      }
     }
     if (request.kind === 'content') {
-      const held = [...new Set(request.ids)].flatMap((id) => pending.get(id)?.attestation() ?? [])
+      const held = [...new Set(request.ids)].flatMap((id) => pending.get(id)?.toAttestation() ?? [])
       return { kind: 'statements', messages: encodeAttestations(held, constants) }
     }
     return history === undefined ? 'no-history' : askDatabase(() => fromHistory(history, request))
   }
 
-  async function summarize({ range, mark }: Question<'summary'>): Promise<SyncAnswer> {
+  async function summarize({ range, mark }: RequestOfKind<'summary'>): Promise<SyncResponse> {
     const summary = {
       kind: 'summary',
-      pending: pendingDigest(pendingEntries(pending, clock.now())),
+      pending: computePendingDigest(getPendingEntries(pending, clock.now())),
       shared: mark !== undefined && mark === table.server,
       mark: table.server,
       range: undefined,
@@ -129,27 +151,27 @@ export function createSyncServer(components: SyncServerComponents, historyMs: nu
     const common = range && commonRange(range)
     if (history === undefined || summary.shared || common === undefined) return summary
     // Without the database the response has no history, but what is pending.
-    const days = await askDatabase(() => history.days(common), DATABASE_TIMEOUT_MS.summary)
-    return typeof days === 'string' ? summary : { ...summary, range: common, root: rootOf(days) }
+    const days = await askDatabase(() => history.readDays(common), DATABASE_TIMEOUT_MS.summary)
+    return typeof days === 'string' ? summary : { ...summary, range: common, root: computeHistoryRoot(days) }
   }
 
   async function fromHistory(
     served: PriceHistory,
-    request: Question<'days' | 'leaves' | 'attestations'>,
-  ): Promise<SyncAnswer> {
+    request: RequestOfKind<'days' | 'leaves' | 'attestations'>,
+  ): Promise<SyncResponse> {
     if (request.kind === 'attestations') {
-      const attestations = await served.attestations([...new Set(request.ids)])
+      const attestations = await served.readAttestations([...new Set(request.ids)])
       return { kind: 'statements', messages: encodeAttestations(attestations, constants) }
     }
     const range = commonRange(request.range)
     if (request.kind === 'days') {
-      const days = range === undefined ? [] : await served.days(range)
-      return { kind: 'days', days: days.slice(0, DAYS_LIMIT), more: days.length > DAYS_LIMIT }
+      const days = range === undefined ? [] : await served.readDays(range)
+      return { kind: 'days', days: days.slice(0, MAX_DAYS_PER_PAGE), more: days.length > MAX_DAYS_PER_PAGE }
     }
     const { day, after } = request
-    if (range === undefined || !covers(range, day)) return { kind: 'leaves', leaves: [], more: false }
-    const leaves = await served.leaves(day, range, { after, limit: LEAVES_LIMIT + 1 })
-    return { kind: 'leaves', leaves: leaves.slice(0, LEAVES_LIMIT), more: leaves.length > LEAVES_LIMIT }
+    if (range === undefined || !rangeIncludesDay(range, day)) return { kind: 'leaves', leaves: [], more: false }
+    const leaves = await served.readLeaves(day, range, { after, limit: MAX_LEAVES_PER_PAGE + 1 })
+    return { kind: 'leaves', leaves: leaves.slice(0, MAX_LEAVES_PER_PAGE), more: leaves.length > MAX_LEAVES_PER_PAGE }
   }
 
   /** Asks the database, unless it has enough to do. What it says too late is left for the next request. */
@@ -157,7 +179,7 @@ export function createSyncServer(components: SyncServerComponents, historyMs: nu
     query: () => Promise<T>,
     timeoutMs = DATABASE_TIMEOUT_MS.other,
   ): Promise<T | 'overload' | 'unavailable'> {
-    if (historyRequests >= HISTORY_REQUESTS_AT_ONCE) return 'overload'
+    if (historyRequests >= MAX_CONCURRENT_HISTORY_QUERIES) return 'overload'
     historyRequests += 1
     const answer = query()
       .catch((error: unknown) => {
@@ -173,10 +195,10 @@ export function createSyncServer(components: SyncServerComponents, historyMs: nu
 
   /** What both nodes have of a range; undefined when that is nothing. */
   function commonRange(range: HistoryRange): HistoryRange | undefined {
-    const own = historyRange(constants, { wallMs: clock.now().wallMs, historyMs })
+    const own = getHistoryRange(constants, { wallMs: clock.now().wallMs, historyMs })
     const fromDay = Math.max(range.fromDay, own.fromDay) as UtcDay
     const untilMs = Math.min(range.untilMs, own.untilMs)
-    return startOf(fromDay) < untilMs ? { fromDay, untilMs } : undefined
+    return getUtcDayStartMs(fromDay) < untilMs ? { fromDay, untilMs } : undefined
   }
 
   return respond

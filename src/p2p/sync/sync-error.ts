@@ -23,6 +23,6 @@ export class SyncError extends CodedError<SyncErrorCode> {
   }
 }
 
-export function timeoutError(ms: number, reason = 'timeout'): SyncError {
+export function createTimeoutError(ms: number, reason = 'timeout'): SyncError {
   return new SyncError('timeout', `timeout after ${ms / 1_000} s`, { reason })
 }

@@ -1,9 +1,9 @@
-import { ADDRESS_BYTES, type Address, addressFromBytes } from '../../protocol/address.ts'
+import { ADDRESS_BYTES, type Address, bytesToAddress } from '../../protocol/address.ts'
 import { type Hex, fromHex, toHex, writeHex } from '../../protocol/hex.ts'
 import type { UtcDay, UtcDayHash, HistoryLeaf, HistoryRange } from '../../protocol/history.ts'
 import type { StatementId } from '../../protocol/statement.ts'
-import { HEADER, versionOfMessage } from '../../core/gossip/header.ts'
-import { SIGNATURES_LIMIT } from '../../protocol/network.ts'
+import { HEADER, readMessageVersion } from '../../core/gossip/header.ts'
+import { MAX_SIGNATURES } from '../../protocol/network.ts'
 import * as pb from '../../lib/protobuf.ts'
 
 /** The version of the sync protocol that this node speaks. */
@@ -11,21 +11,21 @@ const SYNC_VERSION = 1
 /** With the longest question and answer, bytes. */
 export const SYNC_PROTOCOL = { name: '/gossip-price/sync/1', requestLimit: 4_096, responseLimit: 262_144 } as const
 /** Statements that are asked for at a time. */
-export const IDS_LIMIT = 32
+export const MAX_IDS_PER_REQUEST = 32
 /** What one answer lists. */
-export const PENDING_LIMIT = 128
-export const DAYS_LIMIT = 1_024
-export const LEAVES_LIMIT = 2_048
+export const MAX_PENDING_PER_PAGE = 128
+export const MAX_DAYS_PER_PAGE = 1_024
+export const MAX_LEAVES_PER_PAGE = 2_048
 const LEAF_BYTES = 33
 
 const hash = hexOf<Hex>(32)
 const id = hexOf<StatementId>(32)
 const mark = hexOf<Hex>(16)
-const day = pb.uint32 as unknown as pb.Type<UtcDay>
+const day = pb.uint32 as unknown as pb.FieldType<UtcDay>
 const time = pb.converted(pb.uint64, { absent: 0, read: readTime, write: BigInt })
 const more = pb.sparse(2, pb.bool)
 const Range = pb.message<HistoryRange>({ fromDay: pb.field(1, day), untilMs: pb.field(2, time) })
-const Ids = pb.message({ ids: pb.repeated(1, id, IDS_LIMIT) })
+const Ids = pb.message({ ids: pb.repeated(1, id, MAX_IDS_PER_REQUEST) })
 
 /** What one node asks another; see docs/protocol.md. */
 const QUESTIONS = {
@@ -48,7 +48,7 @@ export interface PendingEntry {
   readonly signers: readonly Address[] | undefined
 }
 
-const Signers = joined(ADDRESS_BYTES, SIGNATURES_LIMIT, addressFromBytes, fromHex)
+const Signers = joined(ADDRESS_BYTES, MAX_SIGNATURES, bytesToAddress, fromHex)
 const Entry = pb.message({ id: pb.field(1, id), open: pb.sparse(2, pb.bool), signers: pb.optional(3, Signers) })
 const Pending = pb.converted(Entry, {
   absent: { id: id.absent, signers: undefined },
@@ -66,26 +66,26 @@ const Summary = pb.message({
   root: pb.optional(5, hash),
 })
 const Day = pb.message<UtcDayHash>({ day: pb.field(1, day), hash: pb.field(2, hash), leaves: pb.field(3, pb.uint32) })
-const Leaves = joined(LEAF_BYTES, LEAVES_LIMIT, readLeaf, writeLeaf)
+const Leaves = joined(LEAF_BYTES, MAX_LEAVES_PER_PAGE, readLeaf, writeLeaf)
 
 /** What a node is told when it asks. */
 const ANSWERS = {
   /** Why there is no other answer; chosen by the answering node, so any text. */
   refused: pb.optional(3, Refused),
   summary: pb.optional(4, Summary),
-  pending: pb.optional(5, pb.message({ entries: pb.repeated(1, Pending, PENDING_LIMIT), more })),
+  pending: pb.optional(5, pb.message({ entries: pb.repeated(1, Pending, MAX_PENDING_PER_PAGE), more })),
   /** Bytes of price messages. */
-  statements: pb.optional(6, pb.message({ messages: pb.repeated(1, pb.bytes, IDS_LIMIT) })),
-  days: pb.optional(7, pb.message({ days: pb.repeated(1, Day, DAYS_LIMIT), more })),
+  statements: pb.optional(6, pb.message({ messages: pb.repeated(1, pb.bytes, MAX_IDS_PER_REQUEST) })),
+  days: pb.optional(7, pb.message({ days: pb.repeated(1, Day, MAX_DAYS_PER_PAGE), more })),
   leaves: pb.optional(8, pb.message({ leaves: pb.field(1, Leaves), more })),
 }
 
-export type SyncQuestion = OneOf<typeof QUESTIONS>
-export type SyncAnswer = OneOf<typeof ANSWERS>
-export const { encode: encodeQuestion, decode: decodeQuestion } = codecOf(QUESTIONS)
-export const { encode: encodeAnswer, decode: decodeAnswer } = codecOf(ANSWERS, isComplete)
+export type SyncRequest = OneOf<typeof QUESTIONS>
+export type SyncResponse = OneOf<typeof ANSWERS>
+export const { encode: encodeSyncRequest, decode: decodeSyncRequest } = codecOf(QUESTIONS)
+export const { encode: encodeSyncResponse, decode: decodeSyncResponse } = codecOf(ANSWERS, isComplete)
 
-function isComplete(answer: SyncAnswer): boolean {
+function isComplete(answer: SyncResponse): boolean {
   if (answer.kind === 'pending') return answer.entries.every((entry) => entry.id !== id.absent)
   if (answer.kind === 'days') return answer.days.every((each) => each.hash !== hash.absent)
   if (answer.kind !== 'summary') return true
@@ -119,8 +119,8 @@ function codecOf<Fields extends Record<keyof Fields, Pick<pb.Field<unknown>, 'ab
     encode: (content, { network }) => Message.encode({ version: SYNC_VERSION, network, [content.kind]: content }),
     decode(data, expected) {
       try {
-        if (versionOfMessage(data) !== SYNC_VERSION) return 'version'
-        const { version: _, network, ...parts } = Message.decodeAny(data).message
+        if (readMessageVersion(data) !== SYNC_VERSION) return 'version'
+        const { version: _, network, ...parts } = Message.decodeLeniently(data).message
         const [kind, part] = Object.entries<object>(parts).find(([, value]) => value !== undefined) ?? []
         const content = part && ({ kind, ...part } as OneOf<Fields>)
         if (content !== undefined && !isValid(content)) return 'malformed'
@@ -152,7 +152,7 @@ function writeLeaf({ id: text, disputed }: HistoryLeaf): Uint8Array {
 }
 
 /** Exactly so many bytes, as hexadecimal text; `0x` when the field is absent. */
-function hexOf<T extends Hex>(length: number): pb.Type<T> {
+function hexOf<T extends Hex>(length: number): pb.FieldType<T> {
   const read = (content: Uint8Array): T => {
     if (content.length !== length) throw new RangeError(`${content.length} bytes where there should be ${length}`)
     return toHex(content) as T
@@ -166,7 +166,7 @@ function joined<T>(
   limit: number,
   read: (part: Uint8Array) => T,
   write: (value: T) => Uint8Array,
-): pb.Type<readonly T[]> {
+): pb.FieldType<readonly T[]> {
   const readAll = (content: Uint8Array): readonly T[] => {
     const count = content.length / size
     if (!Number.isInteger(count) || count > limit) throw new RangeError(`not 0 to ${limit} times ${size} bytes`)

@@ -1,12 +1,12 @@
 import { InvalidDataError } from '../../lib/errors.ts'
 import { DAY_MS } from '../../lib/moment.ts'
-import { parseIsoTime, utcText } from '../../lib/text.ts'
+import { parseIsoTime, formatUtcTime } from '../../lib/text.ts'
 import { isHash } from '../hex.ts'
 import { isSimulatedNetwork } from '../network.ts'
-import { isCount, isName, isPair, listSignatures } from '../statement.ts'
-import { readRecord } from './day-json.ts'
+import { isNonNegativeInteger, isValidName, isPair, listSignatures } from '../statement.ts'
+import { parseDayRecord } from './day-json.ts'
 import type { SignedRecord } from './day-proof.ts'
-import { type DayNumber, type DayRecordId, type SignedDay, recordsRoot } from './day-record.ts'
+import { type DayNumber, type DayRecordId, type SignedDay, computeRecordsRoot } from './day-record.ts'
 import type { ListedDay } from './verify-day.ts'
 
 /**
@@ -15,34 +15,34 @@ import type { ListedDay } from './verify-day.ts'
  */
 
 /** Which days there are, and what proves them: a {@link DayIndex}. */
-export const DAY_INDEX = 'v1/days/index.json'
+export const DAY_INDEX_PATH = 'v1/days/index.json'
 /** Has a directory with the files of each pair. */
-export const DAYS = 'v1/days'
+export const DAYS_DIRECTORY = 'v1/days'
 /** The signed versions of the network. */
-export const VERSIONS = 'v1/network/versions'
+export const VERSIONS_PATH = 'v1/network/versions'
 
 /** The prices of a pair in a day: a {@link DayFile}. */
-export function dayFile(pair: string, day: DayNumber, network: string): string {
-  return `v1/days/${pair}/${dayName(day, network)}.json`
+export function getDayFilePath(pair: string, day: DayNumber, network: string): string {
+  return `v1/days/${pair}/${formatDayName(day, network)}.json`
 }
 
 /** The date of a day. Days of simulated prices are shorter, and have their number. */
-export function dayName(day: DayNumber, network: string): string {
-  return isSimulatedNetwork(network) ? String(day) : utcText(day * DAY_MS).slice(0, 10)
+export function formatDayName(day: DayNumber, network: string): string {
+  return isSimulatedNetwork(network) ? String(day) : formatUtcTime(day * DAY_MS).slice(0, 10)
 }
 
 /** The day with this name; undefined if there is none. */
-export function dayOfName(name: string, network: string): DayNumber | undefined {
+export function parseDayName(name: string, network: string): DayNumber | undefined {
   const timeMs = parseIsoTime(`${name}T00:00:00.000Z`) ?? Number.NaN
   const day = (isSimulatedNetwork(network) ? Number(name) : timeMs / DAY_MS) as DayNumber
-  return isCount(day) && dayName(day, network) === name ? day : undefined
+  return isNonNegativeInteger(day) && formatDayName(day, network) === name ? day : undefined
 }
 
 /** What the record of a day says of a pair. The {@link DayIndex} proves the record. */
 export type DayFile = Pick<ListedDay, 'record' | 'pairPath' | 'rounds'>
 
 /** The text of a file: equal files have equal bytes, whoever wrote them. */
-export function dayFileText({ record, pairPath, rounds }: DayFile): string {
+export function serializeDayFile({ record, pairPath, rounds }: DayFile): string {
   return JSON.stringify({ record, pairPath, rounds })
 }
 
@@ -72,26 +72,26 @@ export function createDayIndex(
     signed: signed.map(({ record, signatures }) => ({ record, signatures: listSignatures(signatures) })),
     days: Object.fromEntries(newestFirst.toReversed().map(({ id, record }) => [record.day, id])),
   }
-  return newestFirst[0]?.record.history === recordsRoot(historyOf(index)) ? index : undefined
+  return newestFirst[0]?.record.history === computeRecordsRoot(getHistoryRecordIds(index)) ? index : undefined
 }
 
 /** The signed days, in ascending order. */
-export function daysOf({ days }: Pick<DayIndex, 'days'>): readonly DayNumber[] {
+export function getIndexDays({ days }: Pick<DayIndex, 'days'>): readonly DayNumber[] {
   return Object.keys(days).map(Number) as DayNumber[]
 }
 
 /** The ids of the records that the newest one contains. */
-export function historyOf(index: Pick<DayIndex, 'signed' | 'days'>): readonly DayRecordId[] {
-  return Object.values(historyByDay(index))
+export function getHistoryRecordIds(index: Pick<DayIndex, 'signed' | 'days'>): readonly DayRecordId[] {
+  return Object.values(getHistoryByDay(index))
 }
 
-export function historyByDay({ signed, days }: Pick<DayIndex, 'signed' | 'days'>): DayIndex['days'] {
+export function getHistoryByDay({ signed, days }: Pick<DayIndex, 'signed' | 'days'>): DayIndex['days'] {
   const own = new Set(signed.map(({ record }) => String(record.day)))
   return Object.fromEntries(Object.entries(days).filter(([day]) => !own.has(day)))
 }
 
-/** The text of an index: see {@link dayFileText}. */
-export function dayIndexText({ network, intervalMs, pairs, signed, days }: DayIndex): string {
+/** The text of an index: see {@link serializeDayFile}. */
+export function serializeDayIndex({ network, intervalMs, pairs, signed, days }: DayIndex): string {
   return JSON.stringify({ network, intervalMs, pairs, signed, days })
 }
 
@@ -101,12 +101,12 @@ export function dayIndexText({ network, intervalMs, pairs, signed, days }: DayIn
  * @param network - whose records they must be. @default what the index says
  * @throws {InvalidDataError} when it is malformed
  */
-export function readDayIndex(json: unknown, network?: string): DayIndex {
+export function parseDayIndex(json: unknown, network?: string): DayIndex {
   const { network: ownNetwork, intervalMs, pairs, signed, days } = (json ?? {}) as DayIndex
   const name = network ?? ownNetwork
   const isValid =
-    isName(name) &&
-    isCount(intervalMs) &&
+    isValidName(name) &&
+    isNonNegativeInteger(intervalMs) &&
     intervalMs > 0 &&
     Array.isArray(pairs) &&
     pairs.every(isPair) &&
@@ -117,7 +117,7 @@ export function readDayIndex(json: unknown, network?: string): DayIndex {
     Object.entries(days).every(([day, id]) => /^\d{1,9}$/.test(day) && isHash(id))
   if (!isValid) throw new InvalidDataError('it is no list of signed days')
   const records = signed.map((each: SignedRecord | null) => {
-    return { record: readRecord(each?.record, name), signatures: each?.signatures ?? [] }
+    return { record: parseDayRecord(each?.record, name), signatures: each?.signatures ?? [] }
   })
   return {
     network: name,

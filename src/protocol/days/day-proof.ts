@@ -1,23 +1,23 @@
 import { InvalidDataError } from '../../lib/errors.ts'
 import { type Err } from '../../lib/result.ts'
 import type { Address } from '../address.ts'
-import { readRecord } from './day-json.ts'
+import { parseDayRecord } from './day-json.ts'
 import {
   type DayNumber,
   type DayRecord,
   type DayRules,
-  areOfPresent,
-  hashOfRecord,
-  hashOfRound,
-  priceOfRound,
-  recordId,
-  signersOf,
+  hasEnoughCurrentSigners,
+  hashRecordLeaf,
+  hashRoundLeaf,
+  getMedianId,
+  computeRecordId,
+  getDaySigners,
 } from './day-record.ts'
 import { type Hex, fromHex, isHash, toHex } from '../hex.ts'
-import { rootOfPath } from './merkle-tree.ts'
+import { computeRootFromPath } from './merkle-tree.ts'
 import type { Curve } from '../signature.ts'
 import { type ListedSignature, type PriceStatement, type StatementId, isStatementId } from '../statement.ts'
-import { validSignatures } from '../members/version-json.ts'
+import { collectValidSignatures } from '../members/version-json.ts'
 
 /** A complete record with the signatures that make it so. */
 export interface SignedRecord {
@@ -45,11 +45,11 @@ export interface PriceDayProof extends DayProof {
   readonly ids: readonly StatementId[]
   /** The hashes that lead from its round to the `prices` of the record. */
   readonly path: readonly Hex[]
-  readonly stamp?: StampProof
+  readonly stamp?: TimestampProof
 }
 
 /** The timestamp of a signed record. */
-export interface DayStamp {
+export interface DayTimestamp {
   /** What was stamped: a `SignedRecord` as JSON. */
   readonly text: string
   /** The answer of the authority, in base64. */
@@ -57,18 +57,18 @@ export interface DayStamp {
 }
 
 /** The stamp of the earliest stamped record that is that of a day, or contains it. */
-export interface StampProof extends DayStamp {
+export interface TimestampProof extends DayTimestamp {
   /** The hashes that lead from the record of the day to the `history` of the stamped one; empty if that is the same. */
   readonly historyPath: readonly Hex[]
 }
 
-/** A {@link StampProof} in a file with several days, which has each stamp once. */
-export interface ListedStamp extends DayStamp {
+/** A {@link TimestampProof} in a file with several days, which has each stamp once. */
+export interface ListedTimestamp extends DayTimestamp {
   readonly days: readonly { readonly day: DayNumber; readonly historyPath: readonly Hex[] }[]
 }
 
 /** A signed record, with valid signatures of anybody. */
-export interface RecordOfSigners {
+export interface RecordWithSigners {
   readonly record: DayRecord
   readonly signers: ReadonlySet<Address>
 }
@@ -80,15 +80,15 @@ export interface RecordOfSigners {
  * @param areEnough - ends it when these have signed, since each signature takes milliseconds. @default all signatures are read
  * @throws {InvalidDataError} when it was changed or damaged
  */
-export function readSignedRecord(
+export function parseSignedRecord(
   curve: Curve,
   json: unknown,
   network: string,
   areEnough?: (signers: Iterable<Address>) => boolean,
-): RecordOfSigners {
+): RecordWithSigners {
   const { record: text, signatures: listed } = (json ?? {}) as SignedRecord
-  const record = readRecord(text, network)
-  const signers = new Set(validSignatures(curve, recordId(record), listed, areEnough).keys())
+  const record = parseDayRecord(text, network)
+  const signers = new Set(collectValidSignatures(curve, computeRecordId(record), listed, areEnough).keys())
   if (signers.size === 0) throw new InvalidDataError('nobody has signed the record of a day')
   return { record, signers }
 }
@@ -99,11 +99,11 @@ export function readSignedRecord(
  * @param json - a {@link DayProof}, without `signed`: nothing of it is trusted
  * @throws {InvalidDataError} when it is not
  */
-export function verifyRecordIn(signed: DayRecord, json: unknown): DayRecord {
+export function verifyRecordInclusion(signed: DayRecord, json: unknown): DayRecord {
   const { record: text, historyPath } = (json ?? {}) as DayProof
-  const record = readRecord(text, signed.network)
-  const id = recordId(record)
-  if (id !== recordId(signed) && pathRoot(hashOfRecord(id), historyPath) !== signed.history) {
+  const record = parseDayRecord(text, signed.network)
+  const id = computeRecordId(record)
+  if (id !== computeRecordId(signed) && computeRootFromHexPath(hashRecordLeaf(id), historyPath) !== signed.history) {
     throw new InvalidDataError('the signed record does not contain that of its day')
   }
   return record
@@ -118,11 +118,11 @@ export function validateDaySigners(
   signers: Iterable<Address>,
   rules: DayRules,
 ): Err | undefined {
-  const { has, needed } = signersOf(day, rules)
+  const { isSigner: has, requiredSignatures: needed } = getDaySigners(day, rules)
   const counted = Array.from(signers).filter(has)
   if (counted.length < needed)
     return { error: `${counted.length} of the signers have signed the record of a day, not ${needed}` }
-  return areOfPresent(counted, rules) ? undefined : { error: ONLY_FORMER_SIGNERS }
+  return hasEnoughCurrentSigners(counted, rules) ? undefined : { error: ONLY_FORMER_SIGNERS }
 }
 
 /**
@@ -133,24 +133,24 @@ export function validateDaySigners(
  * @returns `price`: it is the price of its round; `proposal`: the price is another one of its statements
  * @throws {InvalidDataError} when the record does not contain the price
  */
-export function verifyPriceDay(
+export function verifyPriceInclusion(
   signed: DayRecord,
   { id, statement }: { readonly id: StatementId; readonly statement: Pick<PriceStatement, 'pair' | 'round'> },
   json: unknown,
 ): 'price' | 'proposal' {
   const { ids, path } = (json ?? {}) as PriceDayProof
-  const record = verifyRecordIn(signed, json)
+  const record = verifyRecordInclusion(signed, json)
   const { pair, round } = statement
   const isListed = Array.isArray(ids) && ids.every(isStatementId) && ids.includes(id)
-  if (!isListed || pathRoot(hashOfRound({ pair, round, ids }), path) !== record.prices) {
+  if (!isListed || computeRootFromHexPath(hashRoundLeaf({ pair, round, ids }), path) !== record.prices) {
     throw new InvalidDataError('the record of its day does not contain it')
   }
-  return priceOfRound(ids) === id ? 'price' : 'proposal'
+  return getMedianId(ids) === id ? 'price' : 'proposal'
 }
 
 /** The root to which a path leads that is not trusted. @throws {InvalidDataError} when it is malformed */
-export function pathRoot(hash: Uint8Array, path: unknown): Hex {
+export function computeRootFromHexPath(hash: Uint8Array, path: unknown): Hex {
   if (!Array.isArray(path) || !path.every(isHash))
     throw new InvalidDataError('a path to the record of its day is malformed')
-  return toHex(rootOfPath(hash, path.map(fromHex)))
+  return toHex(computeRootFromPath(hash, path.map(fromHex)))
 }

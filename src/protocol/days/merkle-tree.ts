@@ -18,17 +18,17 @@ export function hashLeaf(value: Uint8Array): Uint8Array {
 const leaf = new Uint8Array(32)
 
 /** The root over some hashes, in any order; at least one. */
-export function merkleRoot(hashes: readonly Uint8Array[]): Uint8Array {
-  return nodesOf(hashes).at(-1) as Uint8Array
+export function computeMerkleRoot(hashes: readonly Uint8Array[]): Uint8Array {
+  return buildTree(hashes).at(-1) as Uint8Array
 }
 
 /**
- * The hashes that lead from one of these hashes to their root: see {@link rootOfPath}.
+ * The hashes that lead from one of these hashes to their root: see {@link computeRootFromPath}.
  *
  * @throws {InvalidDataError} when it is none of them
  */
-export function merklePath(hashes: readonly Uint8Array[], from: Uint8Array): readonly Uint8Array[] {
-  const nodes = keptNodesOf(hashes)
+export function computeMerklePath(hashes: readonly Uint8Array[], from: Uint8Array): readonly Uint8Array[] {
+  const nodes = buildTreeCached(hashes)
   const path: Uint8Array[] = []
   let index = nodes.findIndex((node) => equalBytes(node, from))
   if (index === -1 || index >= hashes.length) throw new InvalidDataError('the tree does not contain this hash')
@@ -37,13 +37,13 @@ export function merklePath(hashes: readonly Uint8Array[], from: Uint8Array): rea
 }
 
 /** The root of a tree that contains a hash. */
-export function rootOfPath(hash: Uint8Array, path: readonly Uint8Array[]): Uint8Array {
+export function computeRootFromPath(hash: Uint8Array, path: readonly Uint8Array[]): Uint8Array {
   return path.reduce(hashPair, hash)
 }
 
 /** First the given hashes, then the hash of each two in turn, until one is left: the root. */
-function nodesOf(hashes: readonly Uint8Array[]): readonly Uint8Array[] {
-  const nodes = hashes.toSorted(compare)
+function buildTree(hashes: readonly Uint8Array[]): readonly Uint8Array[] {
+  const nodes = hashes.toSorted(compareHashes)
   for (let index = 0; index < nodes.length - 1; index += 2) {
     nodes.push(hashPair(nodes[index] as Uint8Array, nodes[index + 1] as Uint8Array))
   }
@@ -51,10 +51,10 @@ function nodesOf(hashes: readonly Uint8Array[]): readonly Uint8Array[] {
 }
 
 /** Only for paths: V8 frees the values of a `WeakMap` late, and most trees are needed once, for their root. */
-const keptNodesOf = /* @__PURE__ */ memoize(nodesOf)
+const buildTreeCached = /* @__PURE__ */ memoize(buildTree)
 
 function hashPair(a: Uint8Array, b: Uint8Array): Uint8Array {
-  const isAscending = compare(a, b) < 0
+  const isAscending = compareHashes(a, b) < 0
   joined.set(isAscending ? a : b)
   joined.set(isAscending ? b : a, 32)
   return keccak256(joined)
@@ -62,7 +62,7 @@ function hashPair(a: Uint8Array, b: Uint8Array): Uint8Array {
 
 const joined = new Uint8Array(64)
 
-function compare(a: Uint8Array, b: Uint8Array): number {
+function compareHashes(a: Uint8Array, b: Uint8Array): number {
   for (let index = 0; index < 32; index++) {
     const difference = (a[index] ?? 0) - (b[index] ?? 0)
     if (difference !== 0) return difference

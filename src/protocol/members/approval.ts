@@ -2,7 +2,7 @@ import type { Address } from '../address.ts'
 import { type DataToSign, Struct } from '../eip712.ts'
 import type { Hex } from '../hex.ts'
 import type { VersionId } from './network-version.ts'
-import type { Signed } from '../statement.ts'
+import type { VerifiedSignature } from '../statement.ts'
 
 /**
  * What a member says when its operator approves a change: the first phase of the agreement on a version. Who approves an
@@ -16,7 +16,7 @@ export interface Approval {
   readonly number: number
   /** The member that started the attempt, and creates its version. */
   readonly leader: Address
-  /** The `changeId` of what is approved. */
+  /** The `getChangeId` of what is approved. */
   readonly change: Hex
   /** The last version that the member has signed in this place; 0 when there is none. */
   readonly signedNumber: number
@@ -24,7 +24,7 @@ export interface Approval {
   readonly signedChange: Hex
 }
 
-export interface SignedApproval extends Signed {
+export interface SignedApproval extends VerifiedSignature {
   readonly approval: Approval
 }
 
@@ -32,6 +32,6 @@ const APPROVAL = /* @__PURE__ */ new Struct('Approval', {
   Approval: 'bytes32 parent, uint64 number, address leader, bytes32 change, uint64 signedNumber, bytes32 signedChange',
 })
 
-export function approvalData(approval: Approval): DataToSign {
-  return APPROVAL.toSign(approval.network, approval)
+export function getApprovalData(approval: Approval): DataToSign {
+  return APPROVAL.getDataToSign(approval.network, approval)
 }

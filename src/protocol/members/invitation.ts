@@ -2,12 +2,12 @@ import { multiaddr } from '@multiformats/multiaddr'
 import { bech32m } from '@scure/base'
 import { InvalidDataError } from '../../lib/errors.ts'
 import { type Result } from '../../lib/result.ts'
-import { ADDRESS_BYTES, addressFromBytes } from '../address.ts'
+import { ADDRESS_BYTES, bytesToAddress } from '../address.ts'
 import { encodeUtf8 } from '../../lib/text.ts'
 import { fromHex, toHex } from '../hex.ts'
 import type { VersionId } from './network-version.ts'
 import type { TrustRoot } from './version-chain.ts'
-import { isName } from '../statement.ts'
+import { isValidName } from '../statement.ts'
 
 /** What a node needs to join a network. With a `networkKey`, it is secret. */
 export interface Invitation {
@@ -104,12 +104,12 @@ function decode(bytes: Uint8Array): Invitation | undefined {
     const network = new TextDecoder().decode(takeText())
     const pin: Invitation['pin'] =
       (flags & PINS_VERSION) === 0
-        ? { kind: 'founder', founder: addressFromBytes(take(ADDRESS_BYTES)) }
+        ? { kind: 'founder', founder: bytesToAddress(take(ADDRESS_BYTES)) }
         : { kind: 'version', id: toHex(take(VERSION_ID_BYTES)) as VersionId }
     const networkKey = (flags & HAS_NETWORK_KEY) === 0 ? undefined : take(NETWORK_KEY_BYTES).slice()
     const addresses: string[] = []
     while (offset < bytes.length) addresses.push(multiaddr(takeText()).toString())
-    const isKnown = flags <= (PINS_VERSION | HAS_NETWORK_KEY) && isName(network)
+    const isKnown = flags <= (PINS_VERSION | HAS_NETWORK_KEY) && isValidName(network)
     return isKnown ? { network, pin, addresses, networkKey } : undefined
   } catch {
     return undefined

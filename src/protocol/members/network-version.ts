@@ -53,8 +53,8 @@ export const NETWORK_VERSION = /* @__PURE__ */ new Struct('NetworkVersion', {
 })
 
 /** Hashing a long list of members takes milliseconds. */
-export const versionId: (version: NetworkVersion) => VersionId = memoize(
-  (version) => NETWORK_VERSION.digest(version.network, version) as VersionId,
+export const getVersionId: (version: NetworkVersion) => VersionId = memoize(
+  (version) => NETWORK_VERSION.computeDigest(version.network, version) as VersionId,
 )
 
 /** What members decide on: all of a version that can change, without its number and first round. */
@@ -71,7 +71,7 @@ export interface NetworkChange extends Pick<
  *
  * @param first - version; undefined if there is none
  */
-export function defaultPairFirst(
+export function sortDefaultPairFirst(
   pairs: readonly string[],
   first: Pick<NetworkVersion, 'pairs'> | undefined,
 ): readonly string[] {
@@ -85,20 +85,20 @@ const CHANGE = /* @__PURE__ */ new Struct('Change', {
 })
 
 /** Equal for equal changes. */
-export const changeId: (change: NetworkChange) => Hex = memoize((change) => {
+export const getChangeId: (change: NetworkChange) => Hex = memoize((change) => {
   const members = change.members.toSorted((a, b) => (a.signer < b.signer ? -1 : 1))
   return toHex(CHANGE.hash({ ...change, pairs: change.pairs.toSorted(), members }))
 })
 
 /** The change that leads to a version, whatever was before. */
-export const changeOf: (version: NetworkVersion) => NetworkChange = memoize((version) => {
+export const getVersionChange: (version: NetworkVersion) => NetworkChange = memoize((version) => {
   const { pairs, source, quietPeriod, minimum, deviation, members } = version
   const current = members.filter(({ toRound }) => toRound === 0).map(({ signer, name }) => ({ signer, name }))
   return { pairs, source, quietPeriod, minimum, deviation, members: current }
 })
 
-export function changeIdOf(version: NetworkVersion): Hex {
-  return changeId(changeOf(version))
+export function getVersionChangeId(version: NetworkVersion): Hex {
+  return getChangeId(getVersionChange(version))
 }
 
 /** The version that follows `parent` by a change. Who could sign in earlier rounds stays as it was. */
@@ -126,7 +126,7 @@ export function applyChange(
     ...parent,
     ...rest,
     pairs: pairs.toSorted(),
-    parent: parent.number === 0 ? NO_VERSION : versionId(parent),
+    parent: parent.number === 0 ? NO_VERSION : getVersionId(parent),
     number,
     firstRound,
     members: [...kept, ...joined].toSorted(compareMembers),
@@ -134,7 +134,7 @@ export function applyChange(
 }
 
 /** What a network that is configured by variables has in place of a version before its first one. */
-export function configuredVersion(constants: NetworkConstants): NetworkVersion {
+export function createConfiguredVersion(constants: NetworkConstants): NetworkVersion {
   return {
     network: constants.network,
     number: 0,
@@ -152,7 +152,7 @@ export function configuredVersion(constants: NetworkConstants): NetworkVersion {
 }
 
 /** The constants that a version gives to its rounds. */
-export const constantsOf: (version: NetworkVersion) => NetworkConstants = memoize((version) => {
+export const getVersionConstants: (version: NetworkVersion) => NetworkConstants = memoize((version) => {
   return {
     network: version.network,
     pairs: version.pairs,
@@ -162,17 +162,17 @@ export const constantsOf: (version: NetworkVersion) => NetworkConstants = memoiz
     minimumSigners: version.minimum,
     maximumSigners: version.maximum,
     maxDeviation: BigInt(version.deviation),
-    signers: createSignerSet(signerEntries(version)),
+    signers: createSignerSet(toSignerEntries(version)),
   }
 })
 
 /** What a version calls a signer; undefined when it has no name. */
-export function nameIn(version: NetworkVersion | undefined, signer: Address): string | undefined {
+export function findMemberName(version: NetworkVersion | undefined, signer: Address): string | undefined {
   return version?.members.findLast((member) => member.signer === signer)?.name || undefined
 }
 
 /** The members as GP_SIGNERS has them. */
-export function signerEntries({ members }: Pick<NetworkVersion, 'members'>): readonly SignerEntry[] {
+export function toSignerEntries({ members }: Pick<NetworkVersion, 'members'>): readonly SignerEntry[] {
   return members.map(({ signer, fromRound, toRound }) => ({
     address: signer,
     fromRound: fromRound === 0 ? undefined : fromRound,

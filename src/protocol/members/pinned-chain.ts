@@ -1,28 +1,28 @@
 import { getOrInsert } from '../../lib/memoize.ts'
 import { isErr } from '../../lib/result.ts'
 import type { Address } from '../address.ts'
-import { type NetworkConstants, signerText } from '../network.ts'
+import { type NetworkConstants, formatSignerLabel } from '../network.ts'
 import {
   type NetworkVersion,
   type VersionId,
   NO_VERSION,
-  configuredVersion,
-  nameIn,
-  versionId,
+  createConfiguredVersion,
+  findMemberName,
+  getVersionId,
 } from './network-version.ts'
 import type { Curve } from '../signature.ts'
 import {
   type SignedVersion,
   type VersionChain,
-  contradictionIn,
-  electorsOf,
-  preferredChain,
+  findContradiction,
+  getElectors,
+  selectPreferredChain,
   validateSuccessor,
 } from './version-chain.ts'
-import { type SignedVersionJson, readSignedVersion, readVersion, signedVersionJson } from './version-json.ts'
+import { type SignedVersionJson, parseSignedVersion, parseNetworkVersion, toSignedVersionJson } from './version-json.ts'
 
 /** Why no versions are trusted. */
-export interface ChainFault {
+export interface ChainError {
   /** What is wrong, and what to do. */
   readonly error: string
   /** Two versions that follow the same one, and contradict each other. */
@@ -56,13 +56,13 @@ interface Supplied {
  * @returns why there is none, when the pinned version or one before it is missing, or when versions contradict each other;
  *   otherwise a chain without the signatures of versions up to the pinned one
  */
-export function pinnedChain(
+export function buildPinnedChain(
   curve: Curve,
   items: readonly unknown[],
   pin: VersionId,
   known: VersionChain = [],
-): VersionChain | ChainFault {
-  const supplied = byId([...known.map(signedVersionJson), ...items])
+): VersionChain | ChainError {
+  const supplied = byId([...known.map(toSignedVersionJson), ...items])
   // Earlier versions follow from the pinned one by their hashes: their signatures, each of which takes a millisecond or
   // two in a browser, make no difference.
   const start: SignedVersion[] = []
@@ -76,14 +76,14 @@ export function pinnedChain(
 }
 
 /** The same for a network that variables configured at first: its versions that follow from these constants. */
-export function configuredChain(
+export function buildConfiguredChain(
   curve: Curve,
   items: readonly unknown[],
   constants: NetworkConstants,
   known: VersionChain = [],
-): VersionChain | ChainFault {
-  const root = { id: NO_VERSION, version: configuredVersion(constants), signatures: new Map() }
-  const supplied = byId([...known.map(signedVersionJson), ...items])
+): VersionChain | ChainError {
+  const root = { id: NO_VERSION, version: createConfiguredVersion(constants), signatures: new Map() }
+  const supplied = byId([...known.map(toSignedVersionJson), ...items])
   const chain = longestChain(curve, supplied, { start: [root], known: [root, ...known] })
   return isErr(chain) ? chain : chain.slice(1)
 }
@@ -91,9 +91,9 @@ export function configuredChain(
 function byId(items: readonly unknown[]): ReadonlyMap<VersionId, Supplied> {
   const supplied = new Map<VersionId, Supplied>()
   for (const json of items) {
-    const version = readVersion((json as Partial<SignedVersionJson> | null)?.version)
+    const version = parseNetworkVersion((json as Partial<SignedVersionJson> | null)?.version)
     if (isErr(version)) continue
-    getOrInsert(supplied, versionId(version), () => ({ version, copies: [] })).copies.push(json)
+    getOrInsert(supplied, getVersionId(version), () => ({ version, copies: [] })).copies.push(json)
   }
   return supplied
 }
@@ -102,10 +102,10 @@ function longestChain(
   curve: Curve,
   supplied: ReadonlyMap<VersionId, Supplied>,
   { start, known }: { readonly start: VersionChain; readonly known: VersionChain },
-): VersionChain | ChainFault {
+): VersionChain | ChainError {
   const followerOf = (parent: SignedVersion, { copies }: Supplied): SignedVersion | undefined => {
     for (const json of copies) {
-      const next = readSignedVersion(curve, json, electorsOf(parent.version))
+      const next = parseSignedVersion(curve, json, getElectors(parent.version))
       if (!isErr(next) && validateSuccessor(parent.version, next) === undefined) return next
     }
     return undefined
@@ -119,28 +119,28 @@ function longestChain(
   }
   let best = start
   for (const chain of chainsFrom(start)) {
-    if (contradictionIn(known, chain) !== undefined) continue
-    const place = contradictionIn(best, chain)
+    if (findContradiction(known, chain) !== undefined) continue
+    const place = findContradiction(best, chain)
     if (place !== undefined) return contradiction(best, chain, place)
-    best = preferredChain(best, chain) ?? best
+    best = selectPreferredChain(best, chain) ?? best
   }
   return best
 }
 
 /** @param place - of the first versions that contradict each other */
-function contradiction(one: VersionChain, other: VersionChain, place: number): ChainFault {
+function contradiction(one: VersionChain, other: VersionChain, place: number): ChainError {
   const [parent, ...versions] = [one[place - 1], one[place], other[place]] as [SignedVersion, ...SignedVersion[]]
-  const nameOf = (signer: Address): string | undefined => nameIn(parent.version, signer)
+  const nameOf = (signer: Address): string | undefined => findMemberName(parent.version, signer)
   const rivals = versions.map(({ id, signatures }) => {
-    const signers = electorsOf(parent.version).filter((elector) => signatures.has(elector))
-    return { id, signedBy: signers.map((signer) => signerText({ nameOf }, signer)).join(', ') }
+    const signers = getElectors(parent.version).filter((elector) => signatures.has(elector))
+    return { id, signedBy: signers.map((signer) => formatSignerLabel({ getSignerName: nameOf }, signer)).join(', ') }
   })
   const described = rivals.map(({ id, signedBy }) => `${id}, signed by ${signedBy}`)
   return { error: `two versions of the network contradict each other: ${described.join('; and ')}: ${ADVICE}`, rivals }
 }
 
 /** What is wrong with the versions of one supplier, if those of all contradict each other; undefined if nothing is. */
-export function dissentOf(items: readonly unknown[], { error, rivals = [] }: ChainFault): string | undefined {
+export function describeDissent(items: readonly unknown[], { error, rivals = [] }: ChainError): string | undefined {
   const supplied = byId(items)
   const [own, ...others] = rivals.filter(({ id }) => supplied.has(id))
   if (own === undefined || others.length > 0) return own && error

@@ -8,11 +8,11 @@ import {
   type VersionId,
   NO_VERSION,
   applyChange,
-  changeIdOf,
-  changeOf,
-  constantsOf,
-  nameIn,
-  versionId,
+  getVersionChangeId,
+  getVersionChange,
+  getVersionConstants,
+  findMemberName,
+  getVersionId,
 } from './network-version.ts'
 import type { PriceRules } from '../price-rules.ts'
 import type { Round, SignatureSet } from '../statement.ts'
@@ -37,12 +37,12 @@ export type TrustRoot =
 export type VersionChain = readonly SignedVersion[]
 
 /** Who decides on the version that follows `parent`: its members, without former ones. */
-export function electorsOf(parent: NetworkVersion): readonly Address[] {
-  return changeOf(parent).members.map(({ signer }) => signer)
+export function getElectors(parent: NetworkVersion): readonly Address[] {
+  return getVersionChange(parent).members.map(({ signer }) => signer)
 }
 
 /** How many members of a network must approve a change of it: more than half of them, and at least the quorum. */
-export function neededApprovals({ minimum, members }: Pick<NetworkChange, 'minimum' | 'members'>): number {
+export function getApprovalsNeeded({ minimum, members }: Pick<NetworkChange, 'minimum' | 'members'>): number {
   return Math.max(minimum, Math.floor(members.length / 2) + 1)
 }
 
@@ -52,10 +52,10 @@ export function validateSuccessor(parent: NetworkVersion, next: SignedVersion): 
   if (version.number <= parent.number) return { error: 'its number is not above that of its parent' }
   if (version.firstRound <= parent.firstRound) return { error: 'its first round is not after that of its parent' }
   // Also compares all that must not change: name, interval, maximum and the signers of earlier rounds.
-  if (versionId(applyChange(parent, changeOf(version), version)) !== id)
+  if (getVersionId(applyChange(parent, getVersionChange(version), version)) !== id)
     return { error: 'it changes what cannot change' }
-  const signed = electorsOf(parent).filter((elector) => next.signatures.has(elector)).length
-  const needed = neededApprovals(changeOf(parent))
+  const signed = getElectors(parent).filter((elector) => next.signatures.has(elector)).length
+  const needed = getApprovalsNeeded(getVersionChange(parent))
   return signed < needed ? { error: `${signed} of its ${needed} signatures are there` } : undefined
 }
 
@@ -83,7 +83,7 @@ export function validateChain(chain: VersionChain, root: TrustRoot): Err | undef
 function validateFirstVersion(first: SignedVersion, root: TrustRoot): Err | undefined {
   if (root.kind === 'version') return undefined
   if (root.kind === 'configured') return validateSuccessor(root.version, first)
-  const members = electorsOf(first.version)
+  const members = getElectors(first.version)
   if (!members.includes(root.founder)) return { error: 'the founder is not a member' }
   if (members.length < first.version.minimum) return { error: 'it names fewer members than a quorum takes' }
   const missing = members.filter((signer) => !first.signatures.has(signer)).length
@@ -100,8 +100,8 @@ const REPEAT_MS = 7 * DAY_MS
  *
  * @returns undefined when they contradict each other, which takes dishonest members: then the known chain stays
  */
-export function preferredChain(known: VersionChain, other: VersionChain): VersionChain | undefined {
-  if (contradictionIn(known, other) !== undefined) return undefined
+export function selectPreferredChain(known: VersionChain, other: VersionChain): VersionChain | undefined {
+  if (findContradiction(known, other) !== undefined) return undefined
   if (other.length !== known.length) return other.length > known.length ? other : known
   return (other.at(-1)?.version.number ?? 0) > (known.at(-1)?.version.number ?? 0) ? other : known
 }
@@ -113,12 +113,12 @@ export function isSettled(chain: VersionChain, round: Round): boolean {
 }
 
 /** The first place in which two trusted chains have versions that honest members cannot both have signed. */
-export function contradictionIn(one: VersionChain, other: VersionChain): number | undefined {
+export function findContradiction(one: VersionChain, other: VersionChain): number | undefined {
   const place = one.findIndex(({ id, version }, index) => {
     const rival = other[index]
     if (rival === undefined || rival.id === id) return false
     const laterMs = Math.abs(rival.version.firstRound - version.firstRound) * version.interval
-    return changeIdOf(rival.version) !== changeIdOf(version) || laterMs > REPEAT_MS
+    return getVersionChangeId(rival.version) !== getVersionChangeId(version) || laterMs > REPEAT_MS
   })
   return place < 0 ? undefined : place
 }
@@ -129,7 +129,7 @@ export function contradictionIn(one: VersionChain, other: VersionChain): number 
  *
  * @param options - `chain`: the versions at any time, of which there must be one; `configured`: the constants before them
  */
-export function constantsByRound({
+export function createConstantsByRound({
   chain,
   configured,
 }: {
@@ -138,7 +138,7 @@ export function constantsByRound({
 }): ConstantsByRound {
   const newest = (): NetworkConstants => {
     const last = chain().at(-1)
-    const constants = last === undefined ? configured : constantsOf(last.version)
+    const constants = last === undefined ? configured : getVersionConstants(last.version)
     if (constants === undefined) throw new Error('a network without a version has no constants')
     return constants
   }
@@ -156,24 +156,26 @@ export function constantsByRound({
         return newest().signers.entries
       },
       allows: (signer, round) => newest().signers.allows(signer, round),
-      sizeAt: (round) => newest().signers.sizeAt(round),
-      signersAt: (round) => newest().signers.signersAt(round),
+      getSizeAt: (round) => newest().signers.getSizeAt(round),
+      getSignersAt: (round) => newest().signers.getSignersAt(round),
     },
     at(round) {
       const version = chain().findLast(({ version: { firstRound } }) => firstRound <= round)?.version
-      if (version !== undefined) return constantsOf(version)
-      return configured ?? constantsOf((chain()[0] as SignedVersion).version)
+      if (version !== undefined) return getVersionConstants(version)
+      return configured ?? getVersionConstants((chain()[0] as SignedVersion).version)
     },
-    nameOf: (signer) => nameIn(chain().at(-1)?.version, signer),
+    getSignerName: (signer) => findMemberName(chain().at(-1)?.version, signer),
   }
 }
 
 /** The rules of each round for whoever verifies prices by the versions of their network, of which there must be one. */
-export function rulesByRound(chain: VersionChain): (round: Round) => PriceRules & { readonly minimumSigners: number } {
+export function createRulesByRound(
+  chain: VersionChain,
+): (round: Round) => PriceRules & { readonly minimumSigners: number } {
   return (round) => {
     const valid = chain.findLast(({ version }) => version.firstRound <= round)
     const { version } = (valid ?? chain[0]) as SignedVersion
-    const constants = constantsOf(version)
+    const constants = getVersionConstants(version)
     const { intervalMs, signers, minimumSigners } = constants
     // What the network had before its first version, nobody has signed.
     return { intervalMs, signers, minimumSigners, feed: valid && constants }

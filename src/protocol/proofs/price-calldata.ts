@@ -1,7 +1,7 @@
 import { type Result } from '../../lib/result.ts'
 import type { PriceDayProof } from '../days/day-proof.ts'
-import { hashOfIds, priceOfRound } from '../days/day-record.ts'
-import { hashText } from '../eip712.ts'
+import { hashStatementIds, getMedianId } from '../days/day-record.ts'
+import { hashString } from '../eip712.ts'
 import { type Hex, toHex } from '../hex.ts'
 import {
   type Attestation,
@@ -21,10 +21,10 @@ interface SubmittedPrice {
 }
 
 /** The data of a transaction that submits a price to a feed contract: the ABI encoding of a call to `submit`. */
-export function priceCalldata({ statement, signatures }: SubmittedPrice): Hex {
+export function encodeSubmitCalldata({ statement, signatures }: SubmittedPrice): Hex {
   const { price, observedAt, proposer } = statement
-  const compact = listSignatures(signatures).map(compactSignature)
-  return `${toHex(hashText(SUBMIT).subarray(0, 4))}${encode([price, observedAt, proposer, compact])}`
+  const compact = listSignatures(signatures).map(toCompactSignature)
+  return `${toHex(hashString(SUBMIT).subarray(0, 4))}${abiEncode([price, observedAt, proposer, compact])}`
 }
 
 /**
@@ -32,14 +32,14 @@ export function priceCalldata({ statement, signatures }: SubmittedPrice): Hex {
  *
  * @param day - what the record of its day says of the price; undefined without one
  */
-export function pastPriceData(
+export function createPastPriceProof(
   { id, statement }: Pick<Attestation, 'id' | 'statement'>,
   day: PriceDayProof | undefined,
 ): Result<Hex> {
   if (day === undefined) {
     return { error: 'no signed record contains this price: it is of today, disputed, or older than the first record' }
   }
-  const price = priceOfRound(day.ids)
+  const price = getMedianId(day.ids)
   if (price !== id) return { error: `this is another proposal of its round, whose price is ${price}` }
   return encodePastPrice(statement, day)
 }
@@ -49,27 +49,27 @@ export function encodePastPrice(
   { price, round, observedAt, source, proposer }: PriceStatement,
   { ids, path, record, historyPath, signed }: PriceDayProof,
 ): Hex {
-  const ofPrice = [price, round, observedAt, toHex(hashText(source)), proposer]
-  const ofDay = [ids, path, record.day, toHex(hashOfIds(record.closes)), record.history]
-  const ofSigned = [signed.record.day, signed.record.prices, toHex(hashOfIds(signed.record.closes))]
-  const compact = signed.signatures.map(compactSignature)
-  return `0x${encode([...ofPrice, ...ofDay, historyPath, ...ofSigned, compact])}`
+  const ofPrice = [price, round, observedAt, toHex(hashString(source)), proposer]
+  const ofDay = [ids, path, record.day, toHex(hashStatementIds(record.closes)), record.history]
+  const ofSigned = [signed.record.day, signed.record.prices, toHex(hashStatementIds(signed.record.closes))]
+  const compact = signed.signatures.map(toCompactSignature)
+  return `0x${abiEncode([...ofPrice, ...ofDay, historyPath, ...ofSigned, compact])}`
 }
 
 /** The ABI encoding, without `0x`, of numbers and of lists whose items are encoded. */
-function encode(members: readonly (bigint | number | Hex | readonly Hex[])[]): string {
+function abiEncode(members: readonly (bigint | number | Hex | readonly Hex[])[]): string {
   let lists = ''
   const words = members.map((member) => {
-    if (typeof member !== 'object') return word(member)
+    if (typeof member !== 'object') return encodeWord(member)
     const offset = members.length * 32 + lists.length / 2
-    lists += word(member.length) + member.map((item) => item.slice(2)).join('')
-    return word(offset)
+    lists += encodeWord(member.length) + member.map((item) => item.slice(2)).join('')
+    return encodeWord(offset)
   })
   return words.join('') + lists
 }
 
 /** Without `0x`. */
-function word(value: bigint | number | Hex): string {
+function encodeWord(value: bigint | number | Hex): string {
   return BigInt(value).toString(16).padStart(64, '0')
 }
 
@@ -78,7 +78,7 @@ function word(value: bigint | number | Hex): string {
  *
  * @see https://eips.ethereum.org/EIPS/eip-2098
  */
-function compactSignature({ signature }: ListedSignature): Hex {
+function toCompactSignature({ signature }: ListedSignature): Hex {
   const [r, s, v] = [signature.slice(0, 66), signature.slice(66, 130), signature.slice(130)]
-  return `${r as Hex}${word(BigInt(`0x${s}`) | (v === '1c' ? 1n << 255n : 0n))}`
+  return `${r as Hex}${encodeWord(BigInt(`0x${s}`) | (v === '1c' ? 1n << 255n : 0n))}`
 }

@@ -3,20 +3,27 @@ import { memoize } from '../../lib/memoize.ts'
 import type { Address } from '../address.ts'
 import {
   type ListedDayProof,
-  type ListedStamp,
+  type ListedTimestamp,
   type SignedRecord,
-  readSignedRecord,
+  parseSignedRecord,
   validateDaySigners,
-  verifyRecordIn,
+  verifyRecordInclusion,
 } from '../days/day-proof.ts'
-import { type DayRecord, recordId } from '../days/day-record.ts'
+import { type DayRecord, computeRecordId } from '../days/day-record.ts'
 import { parsePrice } from '../price.ts'
-import { readStatement } from '../price-rules.ts'
+import { parseStatement } from '../price-rules.ts'
 import { recoverAddress } from '../recover-address.ts'
-import { type PriceStatement, isName, isPair } from '../statement.ts'
+import { type PriceStatement, isValidName, isPair } from '../statement.ts'
 import type { ProvenPrice } from '../days/verify-day.ts'
-import { statementId } from '../typed-data.ts'
-import { FORMER, type ReaderRules, type RecordOfPrice, type SignedPrice, dayRules, judgePrice } from './verify-price.ts'
+import { computeStatementId } from '../typed-data.ts'
+import {
+  FORMER_SIGNERS_NOTE,
+  type ReaderRules,
+  type RecordEvidence,
+  type SignedPrice,
+  createDayRules,
+  evaluatePrice,
+} from './verify-price.ts'
 
 /** What all files with several prices of a pair have. */
 export interface ListProof {
@@ -24,11 +31,11 @@ export interface ListProof {
   readonly pair: string
   /** The records that prove those of all days, each once. */
   readonly signed: readonly SignedRecord[]
-  readonly stamps?: readonly ListedStamp[]
+  readonly stamps?: readonly ListedTimestamp[]
 }
 
 /** The members of a statement, with the price as decimal text. */
-export type PriceText = Pick<PriceStatement, 'round' | 'observedAt' | 'source' | 'proposer'> & {
+export type PriceFields = Pick<PriceStatement, 'round' | 'observedAt' | 'source' | 'proposer'> & {
   readonly price: string
 }
 
@@ -63,13 +70,13 @@ export interface FoundPrice {
   /** Whether this price counts, or there is none. `signed`: another one can count until the day is signed. */
   readonly shown: 'proven' | 'no-price' | 'no-record' | 'signed' | 'unproven'
   /** The records that show it. */
-  readonly provenBy: readonly RecordOfPrice[]
+  readonly provenBy: readonly RecordEvidence[]
 }
 
 /** A record, and why it counts. */
-export interface ReadRecord {
+export interface ProvenRecord {
   readonly record: DayRecord
-  readonly by: RecordOfPrice
+  readonly evidence: RecordEvidence
 }
 
 /**
@@ -78,9 +85,14 @@ export interface ReadRecord {
  * @returns what reads those that they prove
  * @throws {InvalidDataError} when the file was changed or damaged
  */
-export function readRecords({ network, pair, signed, stamps }: ListProof): (proof: ListedDayProof) => ReadRecord {
-  if (!isName(network) || !isPair(pair) || !Array.isArray(signed)) throw new InvalidDataError('it is incomplete')
-  const records = signed.map((each) => readSignedRecord({ recover: recoverAddress }, each, network))
+export function createRecordVerifier({
+  network,
+  pair,
+  signed,
+  stamps,
+}: ListProof): (proof: ListedDayProof) => ProvenRecord {
+  if (!isValidName(network) || !isPair(pair) || !Array.isArray(signed)) throw new InvalidDataError('it is incomplete')
+  const records = signed.map((each) => parseSignedRecord({ recover: recoverAddress }, each, network))
   const stampOfDay = new Map<unknown, object>()
   // A price is valid whatever its stamp is.
   for (const stamp of [stamps ?? []].flat()) {
@@ -89,23 +101,23 @@ export function readRecords({ network, pair, signed, stamps }: ListProof): (proo
   return (proof) => {
     const by = records[proof.signedBy]
     if (by === undefined) throw new InvalidDataError('a signed record is missing')
-    const record = verifyRecordIn(by.record, proof)
-    const own = { day: record.day, id: recordId(record), stamp: stampOfDay.get(record.day) }
-    return { record, by: { ...own, role: 'price', signedDay: by.record.day, signers: by.signers } }
+    const record = verifyRecordInclusion(by.record, proof)
+    const own = { day: record.day, id: computeRecordId(record), stamp: stampOfDay.get(record.day) }
+    return { record, evidence: { ...own, role: 'price', signedDay: by.record.day, signers: by.signers } }
   }
 }
 
 /** @throws {InvalidDataError} when a member is invalid */
-export function readPriceText(
-  { price, round, observedAt, source, proposer }: PriceText,
+export function parsePriceFields(
+  { price, round, observedAt, source, proposer }: PriceFields,
   { network, pair }: Pick<ListProof, 'network' | 'pair'>,
 ): ProvenPrice {
-  const statement = readStatement({ network, pair, price: parsePrice(price), round, observedAt, source, proposer })
-  return { id: statementId(statement), statement }
+  const statement = parseStatement({ network, pair, price: parsePrice(price), round, observedAt, source, proposer })
+  return { id: computeStatementId(statement), statement }
 }
 
 /** Who has signed prices of a file, or records that have them. */
-export function signersIn({ prices }: PriceList): ReadonlySet<Address> {
+export function getListSigners({ prices }: PriceList): ReadonlySet<Address> {
   const signed = prices.flatMap((each) => [...each.prices, ...each.provenBy])
   return new Set(signed.flatMap(({ signers }) => Array.from(signers)))
 }
@@ -120,63 +132,66 @@ export interface ListVerdict {
   /** Those of the reader's signers who confirm a price. */
   readonly signers: readonly Address[]
   /** The fewest that confirm one. */
-  readonly fewest: number
+  readonly minSignerCount: number
   /** Why some do not count; undefined if all do. */
-  readonly fault: string | undefined
+  readonly problem: string | undefined
   /** The days whose last price could be another one, or that could have one; undefined without any. */
   readonly unproven: string | undefined
   /** What a reader has to know of others. */
   readonly notes: readonly string[]
 }
 
-export function judgeList({ prices: listed, unprovenBefore = [] }: PriceList, rulesAt: ReaderRules): ListVerdict {
-  const verdictOf = memoize((price: SignedPrice) => judgePrice(price, rulesAt))
+export function evaluatePriceList(
+  { prices: listed, unprovenBefore = [] }: PriceList,
+  rulesAt: ReaderRules,
+): ListVerdict {
+  const verdictOf = memoize((price: SignedPrice) => evaluatePrice(price, rulesAt))
   const prices = [...new Set(listed.flatMap((each) => each.prices))]
-  const rules = prices[0] && dayRules(prices[0].statement, rulesAt)
-  const recordFault = memoize(({ signedDay, signers }: RecordOfPrice) =>
+  const rules = prices[0] && createDayRules(prices[0].statement, rulesAt)
+  const recordFault = memoize(({ signedDay, signers }: RecordEvidence) =>
     rules === undefined
       ? 'no price shows the length of rounds'
       : validateDaySigners({ day: signedDay }, signers, rules)?.error,
   )
   const judged = listed.map(({ texts: [at], prices: own, shown, provenBy }) => {
     const unproven = provenBy.map(recordFault).find((fault) => fault !== undefined)
-    const ofPrice = own.map((price) => verdictOf(price).fault?.message).find((fault) => fault !== undefined)
+    const ofPrice = own.map((price) => verdictOf(price).problem?.message).find((fault) => fault !== undefined)
     // A later round without a price has to be proven, too.
     const reason = ofPrice ?? (shown === 'proven' ? unproven : undefined)
     const counted = unproven === undefined ? shown : 'unproven'
     return { at, reason, result: reason === undefined ? counted : ('fault' as const), own }
   })
   const note = (text: string, result: ListedResult): string | undefined =>
-    noteOf(
+    formatNote(
       text,
       judged.flatMap((each) => (each.result === result ? each.at : [])),
     )
   const ofFormer = judged.flatMap(({ at, own }) => (own.some((price) => verdictOf(price).note !== undefined) ? at : []))
   const fault = note('prices that are not proven', 'fault')
   const notes = [
-    noteOf('it does not prove that these days had no price', unprovenBefore),
+    formatNote('it does not prove that these days had no price', unprovenBefore),
     note('no price', 'no-price'),
     note('the day has no signed record, so that nothing proves its last price', 'no-record'),
     note('signed, but another price can count until the day is signed', 'signed'),
-    noteOf(FORMER, ofFormer),
+    formatNote(FORMER_SIGNERS_NOTE, ofFormer),
   ]
   const verdicts = prices.map(verdictOf)
   const confirming = verdicts.map(({ role, signers, recordSigners }) => (role === undefined ? signers : recordSigners))
   return {
     results: judged.map(({ result }) => result),
     signers: [...new Set(confirming.flat())],
-    fewest: Math.min(...confirming.map(({ length }) => length)),
-    fault: fault && `${fault} (${judged.find(({ reason }) => reason !== undefined)?.reason})`,
+    minSignerCount: Math.min(...confirming.map(({ length }) => length)),
+    problem: fault && `${fault} (${judged.find(({ reason }) => reason !== undefined)?.reason})`,
     unproven: note('it does not prove the last price of these days', 'unproven'),
     notes: notes.filter((each) => each !== undefined),
   }
 }
 
-function noteOf(text: string, found: readonly string[]): string | undefined {
+function formatNote(text: string, found: readonly string[]): string | undefined {
   if (found.length === 0) return undefined
   const range = `${found.length} ${found[0]?.includes(' ') ? 'times' : 'days'} from ${found[0]} to ${found.at(-1)}`
-  return `${text}: ${found.length > NAMED ? range : found.join(', ')}`
+  return `${text}: ${found.length > MAX_LISTED_LABELS ? range : found.join(', ')}`
 }
 
 /** Times and days that are named one by one. */
-const NAMED = 3
+const MAX_LISTED_LABELS = 3

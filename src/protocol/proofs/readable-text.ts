@@ -1,5 +1,5 @@
-import { localText, readMoment } from '../../lib/moment.ts'
-import { counted, enumerated } from '../../lib/text.ts'
+import { formatLocalTime, parseTime } from '../../lib/moment.ts'
+import { formatCount, formatList } from '../../lib/text.ts'
 import type { Address } from '../address.ts'
 import type { Member } from '../members/network-version.ts'
 
@@ -14,38 +14,38 @@ const DATE = /* @__PURE__ */ new Intl.DateTimeFormat('en-GB', {
 })
 
 /** A decimal number with all its decimals, as `3,059.10`. Other texts stay as they are. */
-export function readableNumber(text: string): string {
+export function formatReadableNumber(text: string): string {
   return /^\d+(?:\.\d+)?$/.test(text) ? NUMBER.format(text as `${number}`) : text
 }
 
 /** `21 December 2026 at 23:25 UTC`. */
-export function readableTime(ms: number): string {
-  const time = localText(ms, 'UTC').slice(11, 16)
+export function formatReadableTime(ms: number): string {
+  const time = formatLocalTime(ms, 'UTC').slice(11, 16)
   return `${DATE.format(ms)} at ${time} UTC`
 }
 
 /** A text with its days and times in words, as `2026-12-21` and `2026-12-21T23:25:01Z`. */
-export function readableMoments(text: string): string {
+export function spellOutDates(text: string): string {
   return text.replaceAll(/\b\d{4}-\d\d-\d\d(?:T[\d:]+Z)?/g, (moment) => {
-    const ms = readMoment(moment) ?? 0
-    return moment.endsWith('Z') ? readableTime(ms) : DATE.format(ms)
+    const ms = parseTime(moment) ?? 0
+    return moment.endsWith('Z') ? formatReadableTime(ms) : DATE.format(ms)
   })
 }
 
 /** As UTC+05:30. */
-export function offsetText(offset: number): string {
-  const size = localText(Math.abs(offset), 'UTC').slice(11, 16)
+export function formatUtcOffset(offset: number): string {
+  const size = formatLocalTime(Math.abs(offset), 'UTC').slice(11, 16)
   return `UTC${offset < 0 ? '-' : '+'}${size}`
 }
 
 /** A signed source, as `Coinbase`. @param names - those in it */
-export function readableSource(names: readonly string[]): string {
-  const text = enumerated(names.map((name) => `${name.charAt(0).toUpperCase()}${name.slice(1)}`))
+export function formatReadableSource(names: readonly string[]): string {
+  const text = formatList(names.map((name) => `${name.charAt(0).toUpperCase()}${name.slice(1)}`))
   return names.length === 1 ? text : `${text} (median)`
 }
 
 /** Signers by their names, which others chose. Those without one are counted. @param members - of their network */
-export function readableSigners(
+export function formatSignerNames(
   signers: Iterable<Address>,
   members: readonly Pick<Member, 'signer' | 'name'>[] = [],
 ): string {
@@ -54,6 +54,6 @@ export function readableSigners(
   // Arabic or Hebrew would otherwise change the order of the text around it.
   const named = all.flatMap((name) => (name === '' ? [] : `\u2068${name}\u2069`))
   const others = all.length - named.length
-  const rest = counted(others, named.length === 0 ? 'signer' : 'other signer')
-  return enumerated(others === 0 ? named : [...named, rest])
+  const rest = formatCount(others, named.length === 0 ? 'signer' : 'other signer')
+  return formatList(others === 0 ? named : [...named, rest])
 }

@@ -6,7 +6,7 @@ import { fromBase64 } from '../hex.ts'
  */
 
 /** Its stamps are qualified ones in the European Union. */
-export const STAMP_SERVER = 'http://timestamp.sectigo.com/qualified'
+export const DEFAULT_TIMESTAMP_SERVER = 'http://timestamp.sectigo.com/qualified'
 
 /** "Sectigo Qualified Time Stamping CA R35", as in the trusted list of Spain. It is valid until October 2035. */
 const SECTIGO = `
@@ -53,6 +53,6 @@ HTLSoCtU7ZpXwdv6EM8Zt4tKG48BtieVU+i2iW1bvGjUI+iLUaJW+fCmgKDWHrO8Dw9TdSmq6hN35N6M
  *
  * @param others - those of the reader, in base64
  */
-export function stampRoots(others: readonly string[] = []): readonly Uint8Array[] {
+export function getTimestampRoots(others: readonly string[] = []): readonly Uint8Array[] {
   return [SECTIGO, DIGICERT, ...others].map(fromBase64)
 }

@@ -1,4 +1,4 @@
-import { printable } from '../../lib/text.ts'
+import { escapeUnprintable } from '../../lib/text.ts'
 import { equalBytes } from '../hex.ts'
 import { verifySignature } from './algorithms.ts'
 import type { Certificate } from './certificate.ts'
@@ -39,7 +39,9 @@ export async function verifyCertificatePath(signer: Certificate, options: PathOp
     if (problem === undefined && unsupported === undefined) return
     firstError ??= unsupported ?? new InvalidChainError(`its certificate chain is invalid: ${problem}`)
   }
-  throw firstError ?? new UnknownAuthorityError(`${printable(getAuthorityName(signer))} is not a trusted authority`)
+  throw (
+    firstError ?? new UnknownAuthorityError(`${escapeUnprintable(getAuthorityName(signer))} is not a trusted authority`)
+  )
 }
 
 export function getAuthorityName({ subject }: Certificate): string {

@@ -1,4 +1,4 @@
-import { printable } from '../../lib/text.ts'
+import { escapeUnprintable } from '../../lib/text.ts'
 import { type Certificate, isValidAt } from './certificate.ts'
 import { satisfiesPolicyConstraints } from './certificate-policies.ts'
 import { type GeneralName, isNameAllowed } from './names.ts'
@@ -81,5 +81,5 @@ function listNames({ subject, subjectAltName = [] }: Certificate): readonly Gene
 }
 
 function formatName({ subject }: Certificate): string {
-  return `"${printable(subject.commonName ?? subject.organizationName ?? '')}"`
+  return `"${escapeUnprintable(subject.commonName ?? subject.organizationName ?? '')}"`
 }

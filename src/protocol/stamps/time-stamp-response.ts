@@ -25,7 +25,7 @@ import {
  * RFC 5652 (SignedData and SignerInfo) and RFC 5035 (the signing certificate).
  */
 
-export interface TimeStampToken {
+export interface TimestampToken {
   readonly tstInfo: TstInfo
   /** The encoded `tstInfo`, whose hash is the signer's `messageDigest`. */
   readonly eContent: Uint8Array
@@ -65,7 +65,7 @@ const GRANTED_WITH_MODS = 1
 const NOT_A_TIMESTAMP = 'it is not a timestamp'
 
 /** @throws {InvalidDataError} if the response is malformed or contains no timestamp */
-export function parseTimeStampResponse(response: Uint8Array): TimeStampToken {
+export function parseTimestampResponse(response: Uint8Array): TimestampToken {
   const [statusInfo, timeStampToken] = readChildren(parseElement(response))
   const [status] = readChildren(statusInfo)
   if (readCount(status) > GRANTED_WITH_MODS) throw new InvalidDataError('the server rejected the request')

@@ -4,21 +4,21 @@ import { type Hex, equalBytes, fromHex, toHex } from '../hex.ts'
 import { computeDigest, getHashName, verifySignature } from './algorithms.ts'
 import { type Certificate, isValidAt, parseCertificate } from './certificate.ts'
 import { getAuthorityName, verifyCertificatePath } from './path-building.ts'
-import { type EssCertId, parseTimeStampResponse } from './time-stamp-response.ts'
+import { type EssCertId, parseTimestampResponse } from './time-stamp-response.ts'
 
 /**
  * An RFC 3161 timestamp: an authority outside the network has signed a hash together with the current time.
  *
  * @see https://www.rfc-editor.org/rfc/rfc3161
  */
-export interface TimeStamp {
+export interface Timestamp {
   /** Milliseconds since the Unix epoch. */
   readonly timeMs: number
   /** The organization in the signer's certificate, for example "DigiCert, Inc." */
   readonly authority: string
 }
 
-export interface StampTrust {
+export interface TimestampTrust {
   /** `crypto.subtle`, which browsers don't provide to pages that are served over plain HTTP. */
   readonly subtle: SubtleCrypto | undefined
   /** The trust anchors, in DER. They don't have to be self-signed. */
@@ -37,7 +37,7 @@ const parseAnchor = /* @__PURE__ */ memoize(parseCertificate)
  * @param hash - the SHA-256 hash of the data
  * @param nonce - 8 random bytes that the response must repeat. The first must be from 0x01 to 0x7f, as DER requires.
  */
-export function timeStampRequest(hash: Hex, nonce: Hex): Uint8Array {
+export function encodeTimestampRequest(hash: Hex, nonce: Hex): Uint8Array {
   const version = '020101'
   const hashAlgorithm = '300d06096086480165030402010500'
   const messageImprint = `3031${hashAlgorithm}0420${hash.slice(2)}`
@@ -53,13 +53,13 @@ export function timeStampRequest(hash: Hex, nonce: Hex): Uint8Array {
  * @param nonce - the nonce of the request, if this is the response to a request that we have just sent
  * @throws {InvalidDataError} unless it is a timestamp for this data from a trusted authority. See `stamp-errors.ts` for subclasses.
  */
-export async function readTimeStamp(
+export async function verifyTimestampResponse(
   response: Uint8Array,
   data: Uint8Array,
-  { subtle, roots, nonce }: StampTrust & { readonly nonce?: Hex },
-): Promise<TimeStamp> {
+  { subtle, roots, nonce }: TimestampTrust & { readonly nonce?: Hex },
+): Promise<Timestamp> {
   if (subtle === undefined) throw new InvalidDataError('browsers can verify it only over HTTPS and in local files')
-  const { tstInfo, eContent, certificates, signerInfo } = parseTimeStampResponse(response)
+  const { tstInfo, eContent, certificates, signerInfo } = parseTimestampResponse(response)
 
   const { hashAlgorithm, hashedMessage } = tstInfo.messageImprint
   const dataHash = await computeDigest(subtle, getHashName(hashAlgorithm), data)

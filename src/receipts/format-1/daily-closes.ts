@@ -3,7 +3,7 @@ import { isSimulatedNetwork } from '../../protocol/network.ts'
 import { formatPrice } from '../../protocol/price.ts'
 import type { ListedPrice, PriceList } from '../../protocol/proofs/price-list.ts'
 import type { ClosesProof } from '../../protocol/proofs/verify-daily-closes.ts'
-import { possibleSeconds } from '../../protocol/statement.ts'
+import { inferIntervalSeconds } from '../../protocol/statement.ts'
 import { DAY_MS, formatDateTime, formatLongDate, formatMonth, splitPair } from './format-values.ts'
 import { type ListContent, renderListPage, renderPriceCells } from './list-page.ts'
 import { type Markup, joinLines, markFact, markup } from './markup.ts'
@@ -77,7 +77,7 @@ function buildRows({ proof, list }: ListContent<ClosesProof>): readonly Row[] {
 function findRoundMs({ prices }: PriceList): number {
   const statement = prices.flatMap((entry) => entry.prices)[0]?.statement
   if (statement === undefined) throw new RangeError('none of its simulated days has a price')
-  const [seconds] = possibleSeconds(statement.round, statement.observedAt)
+  const [seconds] = inferIntervalSeconds(statement.round, statement.observedAt)
   return 1_000 * seconds
 }
 

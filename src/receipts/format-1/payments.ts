@@ -1,6 +1,6 @@
 /** The proof of the prices at the times of some payments, in format 1. FROZEN: see `markup.ts`. */
 import type { ZoneOffset } from '../../lib/moment.ts'
-import { type Price, formatPrice, meanPrice } from '../../protocol/price.ts'
+import { type Price, formatPrice, computeMeanPrice } from '../../protocol/price.ts'
 import type { ListedPrice } from '../../protocol/proofs/price-list.ts'
 import type { MomentsProof } from '../../protocol/proofs/verify-moments.ts'
 import { DAY_MS, formatDateTime, formatLongTime, formatOffset, shortenId, splitPair } from './format-values.ts'
@@ -46,7 +46,7 @@ function renderRow(entry: ListedPrice, offsets: Offsets): Markup {
   const header = markup`<th scope="row">${requested}${offsets.length > 0 && renderOffset(offsetLabel)}</th>`
   const [first] = entry.prices
   if (entry.rule === 'mean' || first === undefined) {
-    const mean = meanPrice(entry.prices.map(({ statement }) => statement.price)) as Price
+    const mean = computeMeanPrice(entry.prices.map(({ statement }) => statement.price)) as Price
     return markup`<tr>${header}${renderPriceCells(entry, formatPrice(mean))}<td class="observed"><span data-fact="time" class="shown">mean</span></td>${renderIdCell('–')}</tr>`
   }
   const { price, observedAt } = first.statement

@@ -1,9 +1,9 @@
 /** Compares the page of a file without a format number with its signed data. FROZEN: see `read-legacy-file.ts`. */
 import type { Address } from '../../protocol/address.ts'
-import { type Member, type NetworkVersion, versionId } from '../../protocol/members/network-version.ts'
+import { type Member, type NetworkVersion, getVersionId } from '../../protocol/members/network-version.ts'
 import { formatPrice } from '../../protocol/price.ts'
 import { type FilePrices, type PageDifference, getNetwork } from '../../protocol/proofs/file-prices.ts'
-import { signersIn } from '../../protocol/proofs/price-list.ts'
+import { getListSigners } from '../../protocol/proofs/price-list.ts'
 import type { SignedPrice } from '../../protocol/proofs/verify-price.ts'
 import type { DatedRecord } from '../../protocol/stamps/verify-stamps.ts'
 import { type Placeholders, collapseWhitespace, findUnknownContent, readText } from './page-parts.ts'
@@ -94,7 +94,7 @@ function buildHeadlineValues({ prices, table }: LegacyFile): Values {
 }
 
 function listSigners(prices: FilePrices): Iterable<Address> {
-  return prices.kind === 'price' ? prices.price.signers : signersIn(prices.list)
+  return prices.kind === 'price' ? prices.price.signers : getListSigners(prices.list)
 }
 
 /** The order of the values matters, because a string in a sentence is replaced with its last placeholder. */
@@ -105,7 +105,7 @@ export function buildPlaceholders(html: string, file: LegacyFile, versions: read
   const values: Values = {
     signers: [wording.formatSigners(listSigners(prices), versions.at(-1)?.members ?? [])],
     name: versions.flatMap(listNames),
-    fingerprint: versions.map(versionId),
+    fingerprint: versions.map(getVersionId),
     network: [network],
     pair: [pair],
     base: [base],

@@ -2,10 +2,10 @@
  * Reads the HTML files of releases 0.2 to 0.5, which have no format number. FROZEN: no later release writes such files, so
  * this folder never needs to change. It has its own copy of all the wording that it compares them with.
  */
-import { DAY_MS, type ZoneOffset, localText } from '../../lib/moment.ts'
-import { parseIsoTime, parseJson } from '../../lib/text.ts'
+import { DAY_MS, type ZoneOffset, formatLocalTime } from '../../lib/moment.ts'
+import { parseIsoTime, tryParseJson } from '../../lib/text.ts'
 import { isSimulatedNetwork } from '../../protocol/network.ts'
-import { type Price, formatPrice, meanPrice, parsePrice } from '../../protocol/price.ts'
+import { type Price, formatPrice, computeMeanPrice, parsePrice } from '../../protocol/price.ts'
 import {
   type FilePrices,
   type PageDifference,
@@ -14,9 +14,9 @@ import {
   getNetwork,
 } from '../../protocol/proofs/file-prices.ts'
 import type { ListedPrice, PriceList } from '../../protocol/proofs/price-list.ts'
-import { type ClosesProof, readCloses } from '../../protocol/proofs/verify-daily-closes.ts'
-import { type MomentsProof, readMoments } from '../../protocol/proofs/verify-moments.ts'
-import { readSignedPrice } from '../../protocol/proofs/verify-price.ts'
+import { type ClosesProof, verifyClosesProof } from '../../protocol/proofs/verify-daily-closes.ts'
+import { type MomentsProof, verifyMomentsProof } from '../../protocol/proofs/verify-moments.ts'
+import { verifySignedPrice } from '../../protocol/proofs/verify-price.ts'
 import { formatDayLabel, formatDayNumber, formatIsoTime } from './wording.ts'
 
 export interface LegacyFile {
@@ -55,7 +55,7 @@ export function readLegacyFile(html: string): LegacyFile | undefined {
   if (isSimulatedNetwork(getNetwork(content.prices)) && !SIMULATED_WARNING.test(html)) {
     throw new RangeError('it does not say that its prices are simulated')
   }
-  const versions = parseJson(findTexts(html, 'id="versions"')[0] ?? '[]')
+  const versions = tryParseJson(findTexts(html, 'id="versions"')[0] ?? '[]')
   if (versions === undefined) throw new RangeError('its member list is malformed')
   return { ...content, versions: [versions].flat() }
 }
@@ -66,8 +66,8 @@ function readContent(html: string): Content | undefined {
   const [closes] = findTexts(html, 'id="closes"')
   const [moments] = findTexts(html, 'id="moments"')
   try {
-    if (closes !== undefined) return readClosesFile(html, parseJson(closes) as ClosesProof)
-    if (moments !== undefined) return readPaymentsFile(html, parseJson(moments) as MomentsProof)
+    if (closes !== undefined) return readClosesFile(html, tryParseJson(closes) as ClosesProof)
+    if (moments !== undefined) return readPaymentsFile(html, tryParseJson(moments) as MomentsProof)
     return readReceipt(html)
   } catch (error) {
     // Untrusted JSON of the wrong shape makes the verifiers fail with a TypeError.
@@ -90,7 +90,7 @@ function readReceipt(html: string): Content | undefined {
     proposer: findText('proposer'),
   }
   const signers = findTexts(html, 'class="signer"')
-  const price = readSignedPrice({
+  const price = verifySignedPrice({
     id: findText('id'),
     statement,
     signatures: signers.map((signer, index) => ({ signer, signature: signatures[index] ?? '' })),
@@ -103,7 +103,7 @@ function readReceipt(html: string): Content | undefined {
 }
 
 function readClosesFile(html: string, proof: ClosesProof): Content {
-  const prices: SeveralPrices = { kind: 'closes', list: readCloses(proof) }
+  const prices: SeveralPrices = { kind: 'closes', list: verifyClosesProof(proof) }
   const { list } = prices
   const anyPrice = findFirstPrice(prices)?.statement
   const buildTable = (formatDay: (day: number) => string): LegacyTable => {
@@ -142,9 +142,9 @@ function readPaymentsFile(html: string, proof: MomentsProof): Content {
 }
 
 function readPayments(proof: MomentsProof, displayed: readonly string[]): Content {
-  const list = readMoments(proof)
+  const list = verifyMomentsProof(proof)
   const offsets = proof.timeZone === 'UTC' ? undefined : proof.offsets
-  const formatTime = (ms: number): string => localText(ms, offsets ?? proof.timeZone)
+  const formatTime = (ms: number): string => formatLocalTime(ms, offsets ?? proof.timeZone)
   const rows = list.prices.map((entry) => buildPaymentRow(entry, formatTime))
   const table = { header: [proof.timeZone], rows, offsets: offsets ?? [] }
   return { prices: { kind: 'moments', list }, table, difference: compareTable(displayed, list, table) }
@@ -154,7 +154,12 @@ function buildPaymentRow({ at, rule, prices }: ListedPrice, formatTime: (ms: num
   const requested = typeof at === 'number' ? formatTime(at) : at
   const [first] = prices
   if (rule === 'mean' || first === undefined) {
-    return [requested, formatPrice(meanPrice(prices.map(({ statement }) => statement.price)) as Price), 'mean', '–']
+    return [
+      requested,
+      formatPrice(computeMeanPrice(prices.map(({ statement }) => statement.price)) as Price),
+      'mean',
+      '–',
+    ]
   }
   return [requested, formatPrice(first.statement.price), formatTime(first.statement.observedAt), first.id.slice(0, 10)]
 }

@@ -6,7 +6,7 @@ import type { Address } from '../../protocol/address.ts'
 import type { Member } from '../../protocol/members/network-version.ts'
 import { isSimulatedNetwork } from '../../protocol/network.ts'
 import type { DatedRecord } from '../../protocol/stamps/verify-stamps.ts'
-import { type PriceStatement, possibleSeconds } from '../../protocol/statement.ts'
+import { type PriceStatement, inferIntervalSeconds } from '../../protocol/statement.ts'
 
 const MONTHS = 'January February March April May June July August September October November December'.split(' ')
 const MAX_LIST_ITEMS = 4
@@ -45,7 +45,7 @@ export function formatDayNumber(day: number, network: string): string {
 
 /** Since release 0.4, a simulated day is labeled with its start time, which follows from any price of the network. */
 export function formatDayLabel(day: number, { network, round, observedAt }: PriceStatement): string {
-  const [shortest, longest] = possibleSeconds(round, observedAt)
+  const [shortest, longest] = inferIntervalSeconds(round, observedAt)
   if (!isSimulatedNetwork(network) || shortest !== longest) return formatDayNumber(day, network)
   return formatIsoTime(day * ROUNDS_PER_SIMULATED_DAY * 1_000 * shortest).replace(':00Z', 'Z')
 }
@@ -71,7 +71,7 @@ export function formatSigners(signers: Iterable<Address>, members: readonly Memb
 
 /** Returns what the script of a file said about its timestamps, which remains in a copy that a browser has saved. */
 export function formatTimestampNote(records: readonly DatedRecord[], network: string): string {
-  const hasProblem = records.some(({ fault }) => fault !== undefined)
+  const hasProblem = records.some(({ problem: fault }) => fault !== undefined)
   const sentences = [
     hasProblem ? 'A time-stamp in this file cannot be confirmed here.' : undefined,
     describeStampedDays(records),

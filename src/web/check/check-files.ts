@@ -1,13 +1,13 @@
 /** Checks the files that the reader has chosen, and relates them to each other. */
-import { takeTurns } from '../../lib/async.ts'
+import { createBrowserTimeSlice } from '../../lib/async.ts'
 import type { ComparedTables } from '../../payments/bound-tables.ts'
 import { matchTables } from '../../payments/match-tables.ts'
 import type { NamedBytes } from '../../payments/table-file.ts'
 import type { PriceList } from '../../protocol/proofs/price-list.ts'
-import type { StampReader } from '../../protocol/stamps/verify-stamps.ts'
+import type { TimestampVerifierOptions } from '../../protocol/stamps/verify-stamps.ts'
 import { type FileResult, checkFile } from '../../receipts/check-file.ts'
 import { type FoundRecord, findConflictingRecords, locateRecords } from '../../receipts/conflicting-records.ts'
-import { LARGEST_PROOF_MB, NoPriceError, TABLE, readDocuments } from '../../receipts/other-files.ts'
+import { MAX_PROOF_FILE_MB, NoPriceError, TABLE_FILE_MESSAGE, readDocuments } from '../../receipts/other-files.ts'
 import { MissingVersionsError, type PageTrust } from './trust.ts'
 
 /** A file that contains a proof, or one line of a file with several. */
@@ -30,28 +30,28 @@ export interface UncheckedFile {
 
 export type CheckedFile = CheckedProof | UncheckedFile
 
-const UNMATCHED_TABLE =
+const UNMATCHED_TABLE_REASON =
   'this table belongs to none of these proofs, so its values are not proven. It needs the column "Proof code", and the proof that was created with it'
 
 /** Checks files against one set of trusted signers. It remembers their records, to notice conflicts with later files. */
 export class CheckSession {
   readonly trust: PageTrust
-  readonly #stampTrust: StampReader
+  readonly #stampTrust: TimestampVerifierOptions
   readonly #records: FoundRecord[] = []
 
-  constructor(trust: PageTrust, stampRoots: StampReader['roots']) {
+  constructor(trust: PageTrust, stampRoots: TimestampVerifierOptions['roots']) {
     this.trust = trust
-    this.#stampTrust = { subtle: crypto.subtle, roots: stampRoots, takeTurn: takeTurns() }
+    this.#stampTrust = { subtle: crypto.subtle, roots: stampRoots, yieldToEventLoop: createBrowserTimeSlice() }
   }
 
-  async check(file: File): Promise<readonly CheckedFile[]> {
+  async checkFile(file: File): Promise<readonly CheckedFile[]> {
     const { name } = file
-    if (file.size > LARGEST_PROOF_MB * 2 ** 20) return [{ name, reason: 'it is larger than any proof' }]
+    if (file.size > MAX_PROOF_FILE_MB * 2 ** 20) return [{ name, reason: 'it is larger than any proof' }]
     let bytes: Uint8Array | undefined
     try {
       bytes = new Uint8Array(await file.arrayBuffer())
       const texts = readDocuments(bytes)
-      const options = { resolveTrust: this.trust.resolveTrust, stampTrust: this.#stampTrust }
+      const options = { resolveTrust: this.trust.resolveTrust, timestampTrust: this.#stampTrust }
       const results = await Promise.all(texts.map((text) => checkFile(text, options)))
       return results.map((result, index) => {
         return { name: texts.length === 1 ? name : `${name}, line ${index + 1}`, file, result }
@@ -63,7 +63,7 @@ export class CheckSession {
   }
 
   /** Attaches each table to its proof, and marks the files whose records contradict each other. */
-  async relate(files: readonly CheckedFile[]): Promise<readonly CheckedFile[]> {
+  async crossCheck(files: readonly CheckedFile[]): Promise<readonly CheckedFile[]> {
     const proofs = files.filter((file) => 'result' in file)
     const candidates = files.flatMap((file) => ('result' in file ? [] : (file.content ?? [])))
     const lists = proofs.flatMap((proof) => getPaymentsList(proof) ?? [])
@@ -74,10 +74,12 @@ export class CheckSession {
     return files.flatMap((file): CheckedFile | readonly [] => {
       if (!('result' in file)) {
         if (file.content !== undefined && !unmatched.includes(file.content)) return []
-        return file.reason === TABLE && lists.length > 0 ? { ...file, reason: UNMATCHED_TABLE } : file
+        return file.reason === TABLE_FILE_MESSAGE && lists.length > 0
+          ? { ...file, reason: UNMATCHED_TABLE_REASON }
+          : file
       }
       const list = getPaymentsList(file)
-      const conflict = findRival(recordsByProof.get(file) ?? [], conflicts)
+      const conflict = findConflictingRecord(recordsByProof.get(file) ?? [], conflicts)
       return { ...file, tables: list && comparisons.get(list), conflict }
     })
   }
@@ -91,7 +93,7 @@ function listRecords({ name, result }: CheckedProof): readonly FoundRecord[] {
   return result.status === 'invalid' ? [] : locateRecords(result.records, name, result.dayRules.network)
 }
 
-function findRival(
+function findConflictingRecord(
   records: readonly FoundRecord[],
   conflicts: readonly (readonly FoundRecord[])[],
 ): FoundRecord | undefined {

@@ -1,19 +1,19 @@
 /** Turns the findings about a file into the single verdict that the check page displays for it. */
-import { namesInSource } from '../../exchanges/exchanges.ts'
-import { asSentence, counted } from '../../lib/text.ts'
+import { splitSignedSource } from '../../exchanges/exchanges.ts'
+import { toSentence, formatCount } from '../../lib/text.ts'
 import type { Address } from '../../protocol/address.ts'
 import { isSimulatedNetwork } from '../../protocol/network.ts'
 import { formatPrice } from '../../protocol/price.ts'
 import { type FilePrices, getNetwork } from '../../protocol/proofs/file-prices.ts'
 import type { ListedResult } from '../../protocol/proofs/price-list.ts'
 import {
-  readableMoments,
-  readableNumber,
-  readableSigners,
-  readableSource,
-  readableTime,
+  spellOutDates,
+  formatReadableNumber,
+  formatSignerNames,
+  formatReadableSource,
+  formatReadableTime,
 } from '../../protocol/proofs/readable-text.ts'
-import { describeStamps } from '../../protocol/stamps/verify-stamps.ts'
+import { describeTimestamps } from '../../protocol/stamps/verify-stamps.ts'
 import type { InvalidFile, SignedFile } from '../../receipts/check-file.ts'
 import { describeDifference, describeNames, describeUnsignedInputs } from '../../receipts/describe-findings.ts'
 import type { CheckedFile, CheckedProof } from './check-files.ts'
@@ -45,10 +45,10 @@ const RESULT_LABELS: Readonly<Record<ListedResult, string>> = {
   fault: '✕',
 }
 
-const STAMP_WORDS = { one: 'the prices', several: 'the prices', timeText: readableTime }
+const STAMP_WORDS = { singular: 'the prices', plural: 'the prices', formatTime: formatReadableTime }
 
 export function describeFile(file: CheckedFile, trust: PageTrust): FileDescription {
-  if (!('result' in file)) return { state: 'unknown', title: 'Not checked', explanation: asSentence(file.reason) }
+  if (!('result' in file)) return { state: 'unknown', title: 'Not checked', explanation: toSentence(file.reason) }
   const { result } = file
   if (result.status === 'invalid') return describeInvalidFile(result, trust)
   const verdict = findProblem(file, result) ?? findCaveat(result, trust) ?? { state: 'good', title: 'Genuine' }
@@ -63,7 +63,7 @@ export function describeFile(file: CheckedFile, trust: PageTrust): FileDescripti
 }
 
 function describeInvalidFile({ code, message, prices }: InvalidFile, trust: PageTrust): FileDescription {
-  const reason = asSentence(message)
+  const reason = toSentence(message)
   if (code === 'no-price') return { state: 'unknown', title: 'No signed price', explanation: 'All its days are empty.' }
   if (code === 'changed-fact') {
     return {
@@ -85,14 +85,14 @@ function describeInvalidFile({ code, message, prices }: InvalidFile, trust: Page
   }
   const advice = "Don't rely on this file. If the signers have changed since it was created, ask for a new one."
   const signers = trust.source === 'pasted' ? 'your signers' : `the signers of ${getNetwork(prices)}`
-  const explanation = `${readableMoments(reason)} ${advice}`
+  const explanation = `${spellOutDates(reason)} ${advice}`
   return { state: 'bad', title: `Invalid: not signed by enough of ${signers}`, explanation, price }
 }
 
 /** Finds what makes a properly signed file unusable. */
 function findProblem({ conflict, tables }: CheckedProof, result: SignedFile): Verdict | undefined {
   if (conflict !== undefined) {
-    const explanation = `The signers signed two different records for ${readableMoments(conflict.name)}. The other one is in ${conflict.place}. Don't rely on either file, keep both as evidence, and tell the members of the network.`
+    const explanation = `The signers signed two different records for ${spellOutDates(conflict.name)}. The other one is in ${conflict.place}. Don't rely on either file, keep both as evidence, and tell the members of the network.`
     return { state: 'bad', title: 'Invalid: the signers signed two histories', explanation }
   }
   if (tables?.isRight === false) {
@@ -101,7 +101,7 @@ function findProblem({ conflict, tables }: CheckedProof, result: SignedFile): Ve
   }
   const { difference } = result
   if (difference !== undefined) {
-    const finding = asSentence(describeDifference(difference))
+    const finding = toSentence(describeDifference(difference))
     if (difference.kind === 'newer-format') {
       const explanation = `${finding} Rely on the signed values below, or use a newer check page.`
       return { state: 'warn', title: 'Not proven: newer file format', explanation }
@@ -110,7 +110,7 @@ function findProblem({ conflict, tables }: CheckedProof, result: SignedFile): Ve
     return { state: 'warn', title: 'Not proven: the page has other content', explanation }
   }
   if (result.kind === 'price' || result.verdict.unproven === undefined) return undefined
-  const explanation = readableMoments(asSentence(result.verdict.unproven))
+  const explanation = spellOutDates(toSentence(result.verdict.unproven))
   return { state: 'warn', title: 'Not proven: some days have no proof', explanation }
 }
 
@@ -141,16 +141,16 @@ function describePrices(prices: FilePrices, label: string): FileDescription['pri
   const start = `${label}1 ${base}${isSimulated ? ' (simulated)' : ''}`
   if (prices.kind === 'price') {
     const { price, source, observedAt } = prices.price.statement
-    const place = isSimulated ? '' : `at ${readableSource(namesInSource(source))} `
-    const amount = `${readableNumber(formatPrice(price))} ${quote}`
-    return { before: `${start} was`, amount, after: `${place}on ${readableTime(observedAt)}` }
+    const place = isSimulated ? '' : `at ${formatReadableSource(splitSignedSource(source))} `
+    const amount = `${formatReadableNumber(formatPrice(price))} ${quote}`
+    return { before: `${start} was`, amount, after: `${place}on ${formatReadableTime(observedAt)}` }
   }
   const entries = prices.list.prices
-  const [first, last] = [entries[0], entries.at(-1)].map((entry) => readableMoments(entry?.texts[0].slice(0, 10) ?? ''))
+  const [first, last] = [entries[0], entries.at(-1)].map((entry) => spellOutDates(entry?.texts[0].slice(0, 10) ?? ''))
   const count = entries.filter((entry) => entry.prices.length > 0).length
   return {
     before: `${start} in ${quote}`,
-    amount: counted(count, prices.kind === 'closes' ? 'closing price' : 'price'),
+    amount: formatCount(count, prices.kind === 'closes' ? 'closing price' : 'price'),
     after: first === last ? `on ${first}` : `from ${first} to ${last}`,
   }
 }
@@ -162,7 +162,7 @@ function listRows(prices: FilePrices, results?: readonly ListedResult[]): FileDe
   const quote = pair.split('-')[1] ?? ''
   const header = prices.kind === 'closes' ? ['Day', quote, 'Time (UTC)'] : [`Time (${about[0]})`, quote, 'Observed']
   const rows = entries.map(({ texts: [at, price, time = ''] }, index) => {
-    const cells = [at, readableNumber(price), time]
+    const cells = [at, formatReadableNumber(price), time]
     return results === undefined ? cells : cells.concat(RESULT_LABELS[results[index] ?? 'fault'])
   })
   return [results === undefined ? header : [...header, 'Proof'], ...rows]
@@ -184,12 +184,12 @@ function describeEvidence(result: SignedFile, trust: PageTrust): string {
 /** Names are used only if a fingerprint confirms them. */
 function describeSigners(signers: readonly Address[], result: SignedFile, trust: PageTrust): string {
   if (trust.source === 'nobody') return signers.join(', ')
-  return readableSigners(signers, result.trustedVersions?.at(-1)?.version.members)
+  return formatSignerNames(signers, result.trustedVersions?.at(-1)?.version.members)
 }
 
 function listNotes(result: SignedFile): readonly string[] {
   const list = result.kind === 'price' ? undefined : result.list
-  const { texts, faults } = describeStamps(result.records, STAMP_WORDS)
+  const { texts, faults } = describeTimestamps(result.records, STAMP_WORDS)
   const isOpenRound = result.kind === 'price' && result.verdict.role === undefined
   const notes = [
     describeNames(result.nameStatus) ?? [],
@@ -202,5 +202,5 @@ function listNotes(result: SignedFile): readonly string[] {
     faults,
     "signatures don't prove that a source reported the true market price",
   ]
-  return notes.flat().map((note) => readableMoments(asSentence(note)))
+  return notes.flat().map((note) => spellOutDates(toSentence(note)))
 }

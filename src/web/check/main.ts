@@ -1,21 +1,21 @@
 /** The script of the page that checks proof files. */
 import '../page/early.js'
-import type { CheckedNetwork } from '../../api/check-page.ts'
-import { counted } from '../../lib/text.ts'
-import { stampRoots } from '../../protocol/stamps/authorities.ts'
-import { byId, setText, showText } from '../dashboard/dom.ts'
+import type { CheckPageNetwork } from '../../api/check-page.ts'
+import { formatCount } from '../../lib/text.ts'
+import { getTimestampRoots } from '../../protocol/stamps/authorities.ts'
+import { getElement, setText, showText } from '../dashboard/dom.ts'
 import { initDropZone } from '../site/drop-zone.ts'
 import { initThemeButton } from '../site/header.ts'
 import { type CheckedFile, CheckSession, getPaymentsList } from './check-files.ts'
 import { describeFile } from './describe-file.ts'
-import { formatTitle, renderFile, summarize } from './result-view.ts'
+import { formatTitle, renderFile, summarizeVerdicts } from './result-view.ts'
 import { createBuiltInTrust, parsePastedTrust } from './trust.ts'
 
-const page = JSON.parse(byId('network').textContent) as CheckedNetwork
-const results = byId('results')
-const summary = byId('summary')
-const trustList = byId('list', HTMLTextAreaElement)
-const trustMinimum = byId('minimum', HTMLInputElement)
+const page = JSON.parse(getElement('network').textContent) as CheckPageNetwork
+const results = getElement('results')
+const summary = getElement('summary')
+const trustList = getElement('list', HTMLTextAreaElement)
+const trustMinimum = getElement('minimum', HTMLInputElement)
 
 /** Undefined while the pasted text has a mistake. Falling back to the page's own signers would mislead the reader. */
 let session: CheckSession | undefined
@@ -30,7 +30,7 @@ function applyTrust(): void {
   const text = trustList.value.trim()
   const trust = text === '' ? createBuiltInTrust(page) : parsePastedTrust(text, trustMinimum.valueAsNumber, page)
   showText('trust-error', 'error' in trust ? trust.error : '')
-  session = 'error' in trust ? undefined : new CheckSession(trust, stampRoots(page.stampRoots))
+  session = 'error' in trust ? undefined : new CheckSession(trust, getTimestampRoots(page.stampRoots))
 }
 
 async function checkFiles(files: readonly File[], { isNew }: { readonly isNew: boolean }): Promise<void> {
@@ -44,10 +44,10 @@ async function checkFiles(files: readonly File[], { isNew }: { readonly isNew: b
 
   const checked: CheckedFile[] = []
   for (const [index, file] of files.entries()) {
-    setText(summary, `Checking ${index + 1} of ${counted(files.length, 'file')}…`)
+    setText(summary, `Checking ${index + 1} of ${formatCount(files.length, 'file')}…`)
     // This lets the browser paint the progress before the check keeps it busy.
     await new Promise((resolve) => setTimeout(resolve))
-    checked.push(...(await activeSession.check(file)))
+    checked.push(...(await activeSession.checkFile(file)))
     if (checkNumber !== checkCount) return
   }
   const hasProof = checked.some((file) => 'result' in file)
@@ -56,7 +56,7 @@ async function checkFiles(files: readonly File[], { isNew }: { readonly isNew: b
     paymentProofs = []
     return checkFiles([...earlierProofs, ...files], { isNew })
   }
-  const related = await activeSession.relate(checked)
+  const related = await activeSession.crossCheck(checked)
   if (checkNumber !== checkCount) return
   paymentProofs = related.flatMap((file) => ('result' in file && getPaymentsList(file) ? file.file : []))
   showResults(related, activeSession)
@@ -66,7 +66,7 @@ async function checkFiles(files: readonly File[], { isNew }: { readonly isNew: b
 
 function showResults(files: readonly CheckedFile[], { trust }: CheckSession): void {
   const described = files.map((file) => ({ file, description: describeFile(file, trust) }))
-  const overall = summarize(described)
+  const overall = summarizeVerdicts(described)
   results.replaceChildren(...described.map(renderFile))
   setText(summary, formatTitle(overall))
   // A single card is its own summary, but screen readers still need the announcement.
@@ -80,8 +80,8 @@ function showFailure(error: unknown): void {
   )
 }
 
-const dropZone = byId('drop')
-const trustSection = byId('trust')
+const dropZone = getElement('drop')
+const trustSection = getElement('trust')
 applyTrust()
 initThemeButton()
 initDropZone(dropZone, (files) => void checkFiles(files, { isNew: true }).catch(showFailure))
@@ -91,4 +91,4 @@ trustSection.addEventListener('input', () => {
 })
 dropZone.hidden = false
 trustSection.hidden = false
-byId('broken').hidden = true
+getElement('broken').hidden = true

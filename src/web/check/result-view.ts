@@ -1,4 +1,4 @@
-import { enumerated } from '../../lib/text.ts'
+import { formatList } from '../../lib/text.ts'
 import type { ComparedTables } from '../../payments/bound-tables.ts'
 import { type Content, el } from '../dashboard/dom.ts'
 import { type CheckedFile, getPaymentsList } from './check-files.ts'
@@ -9,10 +9,10 @@ export interface DescribedFile {
   readonly description: FileDescription
 }
 
-const SIGNS: Readonly<Record<Verdict['state'], string>> = { good: '✓', warn: '!', bad: '✕', unknown: '?' }
+const VERDICT_SYMBOLS: Readonly<Record<Verdict['state'], string>> = { good: '✓', warn: '!', bad: '✕', unknown: '?' }
 
 /** The overall verdict is as bad as the worst one. */
-export function summarize(files: readonly DescribedFile[]): Verdict {
+export function summarizeVerdicts(files: readonly DescribedFile[]): Verdict {
   const findNames = (...states: readonly Verdict['state'][]): readonly string[] =>
     files.filter(({ description }) => states.includes(description.state)).map(({ file }) => file.name)
   const [only] = files
@@ -22,14 +22,14 @@ export function summarize(files: readonly DescribedFile[]): Verdict {
   if (invalid.length + doubtful.length === 0) return { state: 'good', title: `All ${files.length} files are genuine.` }
   const findings = [
     `${findNames('good').length} of ${files.length} files passed.`,
-    invalid.length === 0 ? [] : `Invalid: ${enumerated(invalid)}.`,
-    doubtful.length === 0 ? [] : `Not confirmed: ${enumerated(doubtful)}.`,
+    invalid.length === 0 ? [] : `Invalid: ${formatList(invalid)}.`,
+    doubtful.length === 0 ? [] : `Not confirmed: ${formatList(doubtful)}.`,
   ]
   return { state: invalid.length > 0 ? 'bad' : 'warn', title: findings.flat().join(' ') }
 }
 
 export function formatTitle({ state, title }: Verdict): string {
-  return `${SIGNS[state]} ${title}`
+  return `${VERDICT_SYMBOLS[state]} ${title}`
 }
 
 export function renderFile({ file, description }: DescribedFile): HTMLElement {

@@ -1,13 +1,13 @@
 /** Whose signatures the check page accepts: those of its own network, or those that the reader has pasted. Never a file's. */
-import type { CheckedNetwork } from '../../api/check-page.ts'
+import type { CheckPageNetwork } from '../../api/check-page.ts'
 import { InvalidDataError } from '../../lib/errors.ts'
 import { isErr } from '../../lib/result.ts'
 import type { VersionId } from '../../protocol/members/network-version.ts'
-import { pinnedChain } from '../../protocol/members/pinned-chain.ts'
-import { type SignedVersion, type VersionChain, rulesByRound } from '../../protocol/members/version-chain.ts'
+import { buildPinnedChain } from '../../protocol/members/pinned-chain.ts'
+import { type SignedVersion, type VersionChain, createRulesByRound } from '../../protocol/members/version-chain.ts'
 import type { PriceRules } from '../../protocol/price-rules.ts'
 import { recoverAddress } from '../../protocol/recover-address.ts'
-import { type SignerEntry, createSignerSet, parseSigner } from '../../protocol/signer-set.ts'
+import { type SignerEntry, createSignerSet, parseSignerEntry } from '../../protocol/signer-set.ts'
 import type { CheckOptions, Trust } from '../../receipts/check-file.ts'
 
 export interface PageTrust {
@@ -21,11 +21,11 @@ export class MissingVersionsError extends Error {
   override readonly name = 'MissingVersionsError'
 }
 
-export function createBuiltInTrust({ network, client, versions }: CheckedNetwork): PageTrust {
+export function createBuiltInTrust({ network, client, versions }: CheckPageNetwork): PageTrust {
   if (client === null) return { source: 'nobody', resolveTrust: () => trustSigners({}, network) }
   const { pin, signers = [], minimum = 1, intervalMs } = client
   if (pin === undefined) {
-    const entries = signers.map(parseSigner).filter((entry): entry is SignerEntry => !('expected' in entry))
+    const entries = signers.map(parseSignerEntry).filter((entry): entry is SignerEntry => !('expected' in entry))
     const trust = trustSigners({ signers: createSignerSet(entries), minimumSigners: minimum, intervalMs }, network)
     return { source: entries.length === 0 ? 'nobody' : 'page', resolveTrust: () => trust }
   }
@@ -48,7 +48,7 @@ export function createBuiltInTrust({ network, client, versions }: CheckedNetwork
 export function parsePastedTrust(
   text: string,
   minimumSigners: number,
-  page: CheckedNetwork,
+  page: CheckPageNetwork,
 ): PageTrust | { readonly error: string } {
   const [fingerprint] = /0x[0-9a-f]{64}(?![0-9a-z])/.exec(text.toLowerCase()) ?? []
   if (fingerprint !== undefined) {
@@ -56,7 +56,7 @@ export function parsePastedTrust(
   }
   const entries: SignerEntry[] = []
   for (const word of text.match(/0x[\w@-]*/g) ?? []) {
-    const entry = parseSigner(word)
+    const entry = parseSignerEntry(word)
     if ('expected' in entry) return { error: `${word} should be a fingerprint or ${entry.expected}.` }
     entries.push(entry)
   }
@@ -68,7 +68,7 @@ export function parsePastedTrust(
   return { source: 'pasted', resolveTrust: () => trust }
 }
 
-function trustFingerprint(fingerprint: string, fileVersions: readonly unknown[], page: CheckedNetwork): Trust {
+function trustFingerprint(fingerprint: string, fileVersions: readonly unknown[], page: CheckPageNetwork): Trust {
   const chain = findChain([...page.versions, ...fileVersions], fingerprint) ?? findChain(page.versions, fingerprint)
   if (chain !== undefined) return trustChain(chain)
   if (fileVersions.length === 0) {
@@ -82,13 +82,13 @@ function trustFingerprint(fingerprint: string, fileVersions: readonly unknown[],
 }
 
 function findChain(versions: readonly unknown[], fingerprint: string): VersionChain | undefined {
-  const chain = pinnedChain({ recover: recoverAddress }, versions, fingerprint as VersionId)
+  const chain = buildPinnedChain({ recover: recoverAddress }, versions, fingerprint as VersionId)
   return isErr(chain) ? undefined : chain
 }
 
 function trustChain(versions: VersionChain): Trust {
   const { network } = (versions[0] as SignedVersion).version
-  const getRules = rulesByRound(versions)
+  const getRules = createRulesByRound(versions)
   return { network, versions, getRules: (price) => (price.network === network ? getRules(price.round) : undefined) }
 }
 

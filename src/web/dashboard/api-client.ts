@@ -1,4 +1,4 @@
-const ATTEMPTS = 4
+const DEFAULT_MAX_ATTEMPTS = 4
 const TIMEOUT_MS = 15_000
 
 /**
@@ -8,7 +8,7 @@ const TIMEOUT_MS = 15_000
  * @param attempts - 1 for callers that show why it failed, and try again themselves
  * @throws {Error} with the detail of the problem, and the problem as its cause; or when there is no answer
  */
-export async function fetchJson<T>(path: string, attempts = ATTEMPTS): Promise<T> {
+export async function fetchJson<T>(path: string, attempts = DEFAULT_MAX_ATTEMPTS): Promise<T> {
   for (let attempt = 1; ; attempt++) {
     const response = await fetch(`.${path}`, {
       headers: { accept: 'application/json' },
@@ -31,12 +31,12 @@ export async function fetchJson<T>(path: string, attempts = ATTEMPTS): Promise<T
 }
 
 /** A path with those members of a query that have a value. */
-export function pathOf(path: string, query: Readonly<Record<string, string | number | null | undefined>>): string {
+export function buildPath(path: string, query: Readonly<Record<string, string | number | null | undefined>>): string {
   const members = Object.entries(query).filter(([, value]) => value !== undefined && value !== null)
   return `${path}?${new URLSearchParams(members.map(([name, value]) => [name, `${value}`]))}`
 }
 
 /** The message of an error, to follow a colon; those of the API are whole sentences. */
-export function errorText(error: unknown): string {
+export function formatError(error: unknown): string {
   return (error instanceof Error ? error.message : 'no response').replace(/\.$/, '')
 }

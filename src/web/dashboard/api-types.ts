@@ -8,7 +8,7 @@ export type RoundJson = ApiJson<'Round'> & {
   /** Its prices, if they are signed and not in the database yet. */
   readonly unstored?: readonly ProvedPrice[]
 }
-export type PriceOfRound = Pick<RoundJson, 'pair' | 'round' | 'price' | 'id' | 'time' | 'final' | 'unstored'>
+export type RoundPrice = Pick<RoundJson, 'pair' | 'round' | 'price' | 'id' | 'time' | 'final' | 'unstored'>
 export type RoundPage = ApiJson<'RoundPage'>
 export type PendingStatement = ApiJson<'Statement'>
 /** Why a statement, or a round with its statements, has the result that it has. */

@@ -1,29 +1,29 @@
-import { counted } from '../../lib/text.ts'
+import { formatCount } from '../../lib/text.ts'
 import type { RoundJson } from './api-types.ts'
-import { DAY, HOUR } from './format.ts'
-import { decimalsOf, displayPrice } from './price-text.ts'
+import { DAY_MS, HOUR_MS } from './format.ts'
+import { chooseDecimals, formatDisplayPrice } from './price-text.ts'
 
 /** The selectable time ranges; null has no limit. */
-export const RANGES = [
-  { id: '1h', label: '1 h', name: '1 hour', spanMs: HOUR },
-  { id: '6h', label: '6 h', name: '6 hours', spanMs: 6 * HOUR },
-  { id: '24h', label: '24 h', name: '24 hours', spanMs: DAY },
-  { id: '7d', label: '7 d', name: '7 days', spanMs: 7 * DAY },
+export const TIME_RANGES = [
+  { id: '1h', label: '1 h', name: '1 hour', spanMs: HOUR_MS },
+  { id: '6h', label: '6 h', name: '6 hours', spanMs: 6 * HOUR_MS },
+  { id: '24h', label: '24 h', name: '24 hours', spanMs: DAY_MS },
+  { id: '7d', label: '7 d', name: '7 days', spanMs: 7 * DAY_MS },
   { id: 'all', label: 'All', name: 'all prices', spanMs: null },
 ] as const
 
-export type RangeId = (typeof RANGES)[number]['id']
+export type RangeId = (typeof TIME_RANGES)[number]['id']
 
-export function rangeOf(id: string | null): (typeof RANGES)[number] {
-  return RANGES.find((range) => range.id === id) ?? RANGES[2]
+export function getTimeRange(id: string | null): (typeof TIME_RANGES)[number] {
+  return TIME_RANGES.find((range) => range.id === id) ?? TIME_RANGES[2]
 }
 
 /** Of the API; and how many a chart loads at most. */
 export const ROUNDS_PER_PAGE = 500
-export const ROUNDS_LIMIT = 10_000
+export const MAX_LOADED_ROUNDS = 10_000
 
 /** When the price of a round was observed. A false row can have any time, and is shown within its round. */
-export function observedMs({ time, startTime, endTime }: RoundJson): number {
+export function getObservedMs({ time, startTime, endTime }: RoundJson): number {
   return Math.max(Date.parse(startTime), Math.min(Date.parse(time), Date.parse(endTime)))
 }
 
@@ -33,33 +33,41 @@ export interface TimeWindow {
 }
 
 /** The chart is at least that wide. */
-const MINIMUM_ROUNDS = 3
+const MIN_VISIBLE_ROUNDS = 3
 /** Space before the first and after the newest round, as a share of the width. */
-const MARGIN = 0.02
+const MARGIN_FRACTION = 0.02
 
 /**
  * The window of a range: from its start, or from the oldest round, to now, or to the newest round when a clock is behind.
  *
  * @param rounds - newest first
  */
-export function windowOf(range: RangeId, rounds: readonly RoundJson[], nowMs: number, intervalMs: number): TimeWindow {
+export function computeWindow(
+  range: RangeId,
+  rounds: readonly RoundJson[],
+  nowMs: number,
+  intervalMs: number,
+): TimeWindow {
   const [newest] = rounds
   const oldest = rounds.at(-1)
-  const lastMs = newest === undefined ? nowMs : Math.max(nowMs, observedMs(newest))
-  const firstMs = oldest === undefined ? lastMs : observedMs(oldest)
-  const widthMs = Math.min(rangeOf(range).spanMs ?? Infinity, Math.max(lastMs - firstMs, MINIMUM_ROUNDS * intervalMs))
-  return { fromMs: lastMs - widthMs * (1 + MARGIN), toMs: lastMs + widthMs * MARGIN }
+  const lastMs = newest === undefined ? nowMs : Math.max(nowMs, getObservedMs(newest))
+  const firstMs = oldest === undefined ? lastMs : getObservedMs(oldest)
+  const widthMs = Math.min(
+    getTimeRange(range).spanMs ?? Infinity,
+    Math.max(lastMs - firstMs, MIN_VISIBLE_ROUNDS * intervalMs),
+  )
+  return { fromMs: lastMs - widthMs * (1 + MARGIN_FRACTION), toMs: lastMs + widthMs * MARGIN_FRACTION }
 }
 
 /** Changes the width of a window around its middle, within `outer`. */
-export function zoomed({ fromMs, toMs }: TimeWindow, factor: number, outer: TimeWindow): TimeWindow {
+export function zoomWindow({ fromMs, toMs }: TimeWindow, factor: number, outer: TimeWindow): TimeWindow {
   const width = Math.min((toMs - fromMs) * factor, outer.toMs - outer.fromMs)
   const start = Math.min(Math.max((fromMs + toMs - width) / 2, outer.fromMs), outer.toMs - width)
   return { fromMs: start, toMs: start + width }
 }
 
 /** Two lists of rounds as one, newest first; of a round in both, the one from `newer`. */
-export function mergedRounds(newer: readonly RoundJson[], older: readonly RoundJson[]): readonly RoundJson[] {
+export function mergeRounds(newer: readonly RoundJson[], older: readonly RoundJson[]): readonly RoundJson[] {
   const byNumber = new Map([...older, ...newer].map((round) => [round.round, round]))
   return [...byNumber.values()].toSorted((a, b) => b.round - a.round)
 }
@@ -71,7 +79,7 @@ export interface Gap {
 }
 
 /** A price, or a gap where rounds have none, which interrupts the line. */
-export interface Point {
+export interface ChartPoint {
   readonly entry: RoundJson | Gap
   /** When the price was observed, or the middle of the gap. */
   readonly ms: number
@@ -85,41 +93,41 @@ export interface Point {
  * @param rounds - of one pair, newest first
  * @param ended - the newest round that should have a price
  */
-export function chartPoints(rounds: readonly RoundJson[], ended = 0): readonly Point[] {
-  const points = rounds.toReversed().flatMap((entry, at, ascending): readonly Point[] => {
+export function computeChartPoints(rounds: readonly RoundJson[], ended = 0): readonly ChartPoint[] {
+  const points = rounds.toReversed().flatMap((entry, at, ascending): readonly ChartPoint[] => {
     const before = ascending[at - 1]
-    const price = { entry, ms: observedMs(entry), reachMs: 0 }
+    const price = { entry, ms: getObservedMs(entry), reachMs: 0 }
     return before === undefined || before.round + 1 === entry.round
       ? [price]
-      : [gapAfter(before, entry.round - 1, price.ms), price]
+      : [createGapPoint(before, entry.round - 1, price.ms), price]
   })
   const [newest] = rounds
   if (newest === undefined || newest.round >= ended) return points
   const lengthMs = Date.parse(newest.endTime) - Date.parse(newest.startTime)
-  return [...points, gapAfter(newest, ended, Date.parse(newest.endTime) + (ended - newest.round) * lengthMs)]
+  return [...points, createGapPoint(newest, ended, Date.parse(newest.endTime) + (ended - newest.round) * lengthMs)]
 }
 
-function gapAfter(round: RoundJson, last: number, endMs: number): Point {
-  const startMs = observedMs(round)
+function createGapPoint(round: RoundJson, last: number, endMs: number): ChartPoint {
+  const startMs = getObservedMs(round)
   return { entry: { first: round.round + 1, last }, ms: (startMs + endMs) / 2, reachMs: (endMs - startMs) / 2 }
 }
 
 /** The point at a time, or next to it. */
-export function nearest(points: readonly Point[], timeMs: number): Point | undefined {
-  const distance = ({ ms, reachMs }: Point): number => Math.max(0, Math.abs(ms - timeMs) - reachMs)
+export function findNearestPoint(points: readonly ChartPoint[], timeMs: number): ChartPoint | undefined {
+  const distance = ({ ms, reachMs }: ChartPoint): number => Math.max(0, Math.abs(ms - timeMs) - reachMs)
   const before = points.findLast(({ ms }) => ms < timeMs)
   const after = points.find(({ ms }) => ms >= timeMs)
   return before !== undefined && (after === undefined || distance(before) < distance(after)) ? before : after
 }
 
 /** The rounds in a window, and the next one on both sides, which the line of the chart leads to. @param rounds - newest first */
-export function roundsAround(rounds: readonly RoundJson[], { fromMs, toMs }: TimeWindow): readonly RoundJson[] {
+export function selectRoundsAround(rounds: readonly RoundJson[], { fromMs, toMs }: TimeWindow): readonly RoundJson[] {
   const newest = rounds.findIndex(({ startTime }) => Date.parse(startTime) < toMs)
   const older = rounds.findIndex(({ startTime }) => Date.parse(startTime) < fromMs)
   return newest === -1 ? [] : rounds.slice(Math.max(0, newest - 1), older === -1 ? undefined : older + 1)
 }
 
-export interface Extent {
+export interface PriceExtent {
   readonly first: RoundJson
   readonly last: RoundJson
   readonly low: RoundJson
@@ -128,8 +136,8 @@ export interface Extent {
 }
 
 /** The first, last, lowest and highest of the rounds in a window; undefined when there is none. */
-export function extentOf(rounds: readonly RoundJson[], { fromMs, toMs }: TimeWindow): Extent | undefined {
-  const inWindow = rounds.filter((round) => observedMs(round) >= fromMs && observedMs(round) <= toMs)
+export function computeExtent(rounds: readonly RoundJson[], { fromMs, toMs }: TimeWindow): PriceExtent | undefined {
+  const inWindow = rounds.filter((round) => getObservedMs(round) >= fromMs && getObservedMs(round) <= toMs)
   const [last] = inWindow
   const first = inWindow.at(-1)
   if (first === undefined || last === undefined) return undefined
@@ -139,10 +147,10 @@ export function extentOf(rounds: readonly RoundJson[], { fromMs, toMs }: TimeWin
 }
 
 /** The chart as text, for screen readers. */
-export function chartSummary(extent: Extent | undefined): string {
+export function describeChart(extent: PriceExtent | undefined): string {
   if (extent === undefined) return 'No prices in this time range.'
   const { first, last, low, high, count } = extent
   const prices = [first, last, low, high].map(({ price }) => price)
-  const [from, to, lowest, highest] = prices.map((price) => displayPrice(price, decimalsOf(prices)))
-  return `${counted(count, 'price')}: from ${from} to ${to}, lowest ${lowest}, highest ${highest}.`
+  const [from, to, lowest, highest] = prices.map((price) => formatDisplayPrice(price, chooseDecimals(prices)))
+  return `${formatCount(count, 'price')}: from ${from} to ${to}, lowest ${lowest}, highest ${highest}.`
 }

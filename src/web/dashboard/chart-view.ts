@@ -1,30 +1,30 @@
 import type { RoundJson } from './api-types.ts'
 import {
-  type Extent,
-  type Point,
-  RANGES,
-  ROUNDS_LIMIT,
+  type PriceExtent,
+  type ChartPoint,
+  TIME_RANGES,
+  MAX_LOADED_ROUNDS,
   type TimeWindow,
-  chartPoints,
-  chartSummary,
-  extentOf,
-  nearest,
-  windowOf,
-  zoomed,
+  computeChartPoints,
+  describeChart,
+  computeExtent,
+  findNearestPoint,
+  computeWindow,
+  zoomWindow,
 } from './chart-data.ts'
-import { announce, byId, el, patch, setAttributes, setText, svg } from './dom.ts'
+import { announce, getElement, el, patchChildren, setAttributes, setText, svg } from './dom.ts'
 import { formatTime, formatWindow } from './format.ts'
-import { gapText, lastShownRound } from './missing-rounds.ts'
-import { zoomChoices } from './page-link.ts'
-import { type Page, type PageState, constantsOf, missingBefore, shownRounds } from './page-state.ts'
-import { type Drawing, type Level, drawChart } from './price-chart.ts'
-import { decimalsIn, displayPrice } from './price-text.ts'
-import { openRoundNumber } from './round-details.ts'
+import { describeGap, getLastVisibleRound } from './missing-rounds.ts'
+import { toZoomChanges } from './page-link.ts'
+import { type Page, type PageState, getConstants, findUnloadedBeforeMs, getVisibleRounds } from './page-state.ts'
+import { type ChartGeometry, type PriceLevel, drawChart } from './price-chart.ts'
+import { chooseDecimalsForRounds, formatDisplayPrice } from './price-text.ts'
+import { openRoundByNumber } from './round-details.ts'
 
 /** A shorter way is a click. */
-const DRAG_PIXELS = 4
+const MIN_DRAG_PIXELS = 4
 /** A finger does not touch the same place twice. */
-const FINGER_PIXELS = 24
+const TAP_TOLERANCE_PIXELS = 24
 
 /**
  * Shows the chart with its range buttons, and the price that a pointer or the keyboard has selected.
@@ -32,23 +32,23 @@ const FINGER_PIXELS = 24
  * @returns `resize`: draws the chart for a new size of its element at once
  */
 export function createChartView(page: Page) {
-  const box = byId('chart')
-  let points: readonly Point[] = []
-  let extent: Extent | undefined
-  let drawn: Drawing | undefined
-  let selected: Point | undefined
+  const box = getElement('chart')
+  let points: readonly ChartPoint[] = []
+  let extent: PriceExtent | undefined
+  let drawn: ChartGeometry | undefined
+  let selected: ChartPoint | undefined
   /** Where the pointer was pressed and where it is, pixels. */
   let drag: { readonly from: number; readonly to: number } | undefined
   /** Whether the pointer opens what it points at; a finger selects it first. */
   let isOpening = false
-  const zoomTo = (window?: TimeWindow): void => page.choose(zoomChoices(window))
-  const ranges = RANGES.map(({ id, label, name }) => {
+  const zoomTo = (window?: TimeWindow): void => page.navigate(toZoomChanges(window))
+  const ranges = TIME_RANGES.map(({ id, label, name }) => {
     const input = el('input', { type: 'radio', name: 'range', value: id, 'aria-label': name })
-    input.addEventListener('change', () => page.choose({ range: id, ...zoomChoices() }))
-    byId('ranges').append(el('label', {}, input, el('span', {}, label)))
+    input.addEventListener('change', () => page.navigate({ range: id, ...toZoomChanges() }))
+    getElement('ranges').append(el('label', {}, input, el('span', {}, label)))
     return input
   })
-  byId('zoom-reset').addEventListener('click', () => zoomTo())
+  getElement('zoom-reset').addEventListener('click', () => zoomTo())
   box.addEventListener('keydown', onKey)
   box.addEventListener('blur', () => select(undefined))
   box.addEventListener('pointerdown', onDown)
@@ -66,11 +66,12 @@ export function createChartView(page: Page) {
   new ResizeObserver(draw).observe(box)
 
   function render(next: Page): void {
-    const isNew = shownRounds(next) !== shownRounds(page) || lastShownRound(next) !== lastShownRound(page)
+    const isNew =
+      getVisibleRounds(next) !== getVisibleRounds(page) || getLastVisibleRound(next) !== getLastVisibleRound(page)
     page = next
     for (const input of ranges) input.checked = page.zoom === null && input.value === page.range
-    byId('zoom-reset').hidden = page.zoom === null
-    if (isNew) points = chartPoints(shownRounds(page), lastShownRound(page))
+    getElement('zoom-reset').hidden = page.zoom === null
+    if (isNew) points = computeChartPoints(getVisibleRounds(page), getLastVisibleRound(page))
     if (isNew || hasMoved()) draw()
     // The reason for a gap may have arrived.
     else select(selected)
@@ -78,36 +79,36 @@ export function createChartView(page: Page) {
 
   /** Whether the chart would look different if it was drawn again. */
   function hasMoved(): boolean {
-    const { fromMs, toMs } = shownWindow(page)
+    const { fromMs, toMs } = getVisibleWindow(page)
     return drawn === undefined || Math.abs(drawn.left(fromMs)) >= 1 || Math.abs(drawn.left(toMs) - drawn.width) >= 1
   }
 
   function draw(): void {
-    const window = shownWindow(page)
-    extent = extentOf(shownRounds(page), window)
+    const window = getVisibleWindow(page)
+    extent = computeExtent(getVisibleRounds(page), window)
     const newest = extent?.last ?? page.rounds[0]
     // When it is hidden, it is drawn as soon as its size is known.
     if (newest !== undefined && box.clientWidth > 0) {
       const { low = newest, high = newest } = extent ?? {}
-      drawn = drawChart(points, window, [Number(low.price), Number(high.price)], levelOf(page, newest))
+      drawn = drawChart(points, window, [Number(low.price), Number(high.price)], toPriceLevel(page, newest))
     }
-    if (newest !== undefined) setText(byId('chart-summary'), chartSummary(extent))
+    if (newest !== undefined) setText(getElement('chart-summary'), describeChart(extent))
     select(visible().find(({ ms }) => ms === selected?.ms))
   }
 
-  function visible(): readonly Point[] {
-    const { fromMs, toMs } = shownWindow(page)
+  function visible(): readonly ChartPoint[] {
+    const { fromMs, toMs } = getVisibleWindow(page)
     return points.filter(({ ms }) => ms >= fromMs && ms <= toMs)
   }
 
   /** Selects a point, and marks it; without one, the newest price. */
-  function select(point: Point | undefined): void {
+  function select(point: ChartPoint | undefined): void {
     selected = point
-    const pointed = point !== undefined && 'price' in point.entry ? levelOf(page, point.entry) : undefined
-    const text = point && pointText(page, point)
+    const pointed = point !== undefined && 'price' in point.entry ? toPriceLevel(page, point.entry) : undefined
+    const text = point && describePoint(page, point)
     // A text above the chart would move it under the finger.
     const isInChart = matchMedia('(hover: none)').matches || pointed === undefined
-    setText(byId('readout'), text === undefined || isInChart ? extentText(page, extent) : text)
+    setText(getElement('readout'), text === undefined || isInChart ? describeExtent(page, extent) : text)
     if (drawn === undefined) return
     const { left, top, width, height, newest } = drawn
     const { value, label } = pointed ?? newest
@@ -115,7 +116,7 @@ export function createChartView(page: Page) {
     const selection = drag && { x: Math.min(drag.from, drag.to), width: Math.abs(drag.to - drag.from), height }
     setAttributes(box, { '--x': `${x.toFixed(1)}px`, '--y': `${y.toFixed(1)}px` })
     setAttributes(box, { '--width': `${width}px`, '--height': `${height}px` })
-    patch(byId('marks'), [
+    patchChildren(getElement('marks'), [
       svg('svg', { 'aria-hidden': 'true' }, svg('rect', { ...selection, fill: 'var(--ink)', opacity: 0.08 })),
       el('div', { class: pointed ? 'level pointed' : 'level', hidden: y < 0 || y > height }, el('span', {}, label)),
       pointed && el('div', { class: 'hair' }),
@@ -125,20 +126,20 @@ export function createChartView(page: Page) {
 
   function openSelected(): void {
     const { entry } = selected ?? {}
-    if (entry !== undefined) openRoundNumber(page, 'first' in entry ? entry.first : entry.round)
+    if (entry !== undefined) openRoundByNumber(page, 'first' in entry ? entry.first : entry.round)
   }
 
   /** Where a pointer is, pixels, and the point next to it. */
-  function placeOf({ clientX }: PointerEvent): readonly [x: number, point: Point | undefined] {
+  function placeOf({ clientX }: PointerEvent): readonly [x: number, point: ChartPoint | undefined] {
     const x = Math.min(Math.max(0, clientX - box.getBoundingClientRect().left), drawn?.width ?? 0)
-    return [x, drawn && nearest(points, drawn.timeAt(x))]
+    return [x, drawn && findNearestPoint(points, drawn.timeAt(x))]
   }
 
   function onDown(event: PointerEvent): void {
     if (event.button !== 0) return
     const [x, point] = placeOf(event)
     drag = { from: x, to: x }
-    const isNear = selected !== undefined && Math.abs((drawn?.left(selected.ms) ?? 0) - x) < FINGER_PIXELS
+    const isNear = selected !== undefined && Math.abs((drawn?.left(selected.ms) ?? 0) - x) < TAP_TOLERANCE_PIXELS
     const isMarked = event.pointerType === 'touch' && (isNear || point === selected)
     isOpening = isMarked || event.pointerType !== 'touch'
     if (!isMarked) select(point)
@@ -147,7 +148,7 @@ export function createChartView(page: Page) {
   function onMove(event: PointerEvent): void {
     const [x, point] = placeOf(event)
     if (drag !== undefined) {
-      if (Math.abs(x - drag.from) < DRAG_PIXELS) return
+      if (Math.abs(x - drag.from) < MIN_DRAG_PIXELS) return
       box.setPointerCapture(event.pointerId)
       drag = { ...drag, to: x }
     }
@@ -159,7 +160,7 @@ export function createChartView(page: Page) {
     const { from = x } = drag ?? {}
     drag = undefined
     select(selected)
-    if (event.type === 'pointercancel' || drawn === undefined || Math.abs(x - from) < DRAG_PIXELS) return
+    if (event.type === 'pointercancel' || drawn === undefined || Math.abs(x - from) < MIN_DRAG_PIXELS) return
     isOpening = false
     zoomTo({ fromMs: drawn.timeAt(Math.min(x, from)), toMs: drawn.timeAt(Math.max(x, from)) })
   }
@@ -184,50 +185,50 @@ export function createChartView(page: Page) {
     event.preventDefault()
   }
 
-  function goTo(point: Point | undefined): void {
+  function goTo(point: ChartPoint | undefined): void {
     if (point === undefined) return
     select(point)
-    announce(pointText(page, point))
+    announce(describePoint(page, point))
   }
 
   /** Zooms around the selected point, or else around the middle. */
   function zoomBy(factor: number): void {
-    const { fromMs, toMs } = shownWindow(page)
+    const { fromMs, toMs } = getVisibleWindow(page)
     const shiftMs = selected === undefined ? 0 : selected.ms - (fromMs + toMs) / 2
-    const full = shownWindow({ ...page, zoom: null })
+    const full = getVisibleWindow({ ...page, zoom: null })
     // Once zoomed, the time before the selected range can be reached, too.
     const widest = page.zoom === null ? full : { ...full, fromMs: Math.min(full.fromMs, 2 * fromMs - toMs) }
-    zoomTo(zoomed({ fromMs: fromMs + shiftMs, toMs: toMs + shiftMs }, factor, widest))
+    zoomTo(zoomWindow({ fromMs: fromMs + shiftMs, toMs: toMs + shiftMs }, factor, widest))
   }
 
   return { render, resize: draw }
 }
 
-function shownWindow(state: PageState): TimeWindow {
-  const { intervalMs, quietPeriodMs } = constantsOf(state)
+function getVisibleWindow(state: PageState): TimeWindow {
+  const { intervalMs, quietPeriodMs } = getConstants(state)
   // Later prices cannot be committed yet: the chart would end in a gap.
-  return state.zoom?.window ?? windowOf(state.range, state.rounds, state.nowMs - quietPeriodMs, intervalMs)
+  return state.zoom?.window ?? computeWindow(state.range, state.rounds, state.nowMs - quietPeriodMs, intervalMs)
 }
 
-function levelOf({ rounds }: PageState, { price }: RoundJson): Level {
-  return { value: Number(price), label: displayPrice(price, decimalsIn(rounds)) }
+function toPriceLevel({ rounds }: PageState, { price }: RoundJson): PriceLevel {
+  return { value: Number(price), label: formatDisplayPrice(price, chooseDecimalsForRounds(rounds)) }
 }
 
-function pointText(page: Page, { entry }: Point): string {
-  if ('price' in entry) return `${formatTime(Date.parse(entry.time), page.nowMs)}: ${levelOf(page, entry).label}`
-  const from = formatTime(entry.first * constantsOf(page).intervalMs, page.nowMs)
-  return `${from}: ${gapText(entry, page.reasonOf(entry.first))}`
+function describePoint(page: Page, { entry }: ChartPoint): string {
+  if ('price' in entry) return `${formatTime(Date.parse(entry.time), page.nowMs)}: ${toPriceLevel(page, entry).label}`
+  const from = formatTime(entry.first * getConstants(page).intervalMs, page.nowMs)
+  return `${from}: ${describeGap(entry, page.getFailureReason(entry.first))}`
 }
 
 /** The lowest and the highest price, or why they are not known. */
-function extentText(state: PageState, extent: Extent | undefined): string {
+function describeExtent(state: PageState, extent: PriceExtent | undefined): string {
   const { zoom, isLoaded, tableError } = state
   const range = zoom === null ? '' : `${formatWindow(zoom.window)}: `
-  if (!isLoaded || missingBefore(state) !== undefined) {
+  if (!isLoaded || findUnloadedBeforeMs(state) !== undefined) {
     return `${range}${tableError === null ? 'loading…' : 'low and high unavailable'}`
   }
   if (extent === undefined) return `${range}no prices`
-  const [low, high] = [extent.low, extent.high].map((round) => levelOf(state, round).label)
-  const isCut = extent.count >= ROUNDS_LIMIT
+  const [low, high] = [extent.low, extent.high].map((round) => toPriceLevel(state, round).label)
+  const isCut = extent.count >= MAX_LOADED_ROUNDS
   return `${range}${isCut ? `latest ${extent.count.toLocaleString('en')} prices, ` : ''}low ${low}, high ${high}`
 }

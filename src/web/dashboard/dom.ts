@@ -5,17 +5,19 @@ export type Content = Node | string | false | null | undefined | readonly Conten
  * `true` is an attribute without a value; `false` and undefined leave it out. A list has the names of classes, of which those that
  * are `false` are left out. Names with `--` are variables for the style sheet.
  */
-type Attributes = Readonly<Record<string, string | number | boolean | undefined | readonly (string | false)[] | Action>>
+type Attributes = Readonly<
+  Record<string, string | number | boolean | undefined | readonly (string | false)[] | ClickHandler>
+>
 
 /** What a click does: the value of `onclick`. */
-export type Action = (event: MouseEvent) => void
+export type ClickHandler = (event: MouseEvent) => void
 
 export function el<Tag extends keyof HTMLElementTagNameMap>(
   tag: Tag,
   attributes: Attributes = {},
   ...children: readonly Content[]
 ): HTMLElementTagNameMap[Tag] {
-  return filled(document.createElement(tag), attributes, children)
+  return populateElement(document.createElement(tag), attributes, children)
 }
 
 export function svg(
@@ -23,19 +25,19 @@ export function svg(
   attributes: Attributes,
   ...children: readonly Content[]
 ): SVGElement {
-  return filled(document.createElementNS('http://www.w3.org/2000/svg', tag), attributes, children)
+  return populateElement(document.createElementNS('http://www.w3.org/2000/svg', tag), attributes, children)
 }
 
-function filled<E extends HTMLElement | SVGElement>(element: E, attributes: Attributes, content: Content): E {
+function populateElement<E extends HTMLElement | SVGElement>(element: E, attributes: Attributes, content: Content): E {
   setAttributes(element, attributes)
-  element.append(...nodesOf(content))
+  element.append(...toNodes(content))
   return element
 }
 
-export function nodesOf(content: Content): readonly Node[] {
+export function toNodes(content: Content): readonly Node[] {
   if (content instanceof Node) return [content]
   if (!content) return []
-  return typeof content === 'string' ? [new Text(content)] : content.flatMap(nodesOf)
+  return typeof content === 'string' ? [new Text(content)] : content.flatMap(toNodes)
 }
 
 export function setAttributes(element: HTMLElement | SVGElement, attributes: Attributes): void {
@@ -52,9 +54,9 @@ export function setAttributes(element: HTMLElement | SVGElement, attributes: Att
  * Shows new content in an element. A node that is there already, by its tag and its `data-key` or `id`, is changed only where it
  * differs: the focus and selected text stay, and screen readers announce nothing else.
  */
-export function patch(parent: Node, ...content: readonly Content[]): void {
-  const unused = Map.groupBy(Array.from(parent.childNodes), identityOf)
-  const children = nodesOf(content).map((next) => patched(unused.get(identityOf(next))?.shift(), next))
+export function patchChildren(parent: Node, ...content: readonly Content[]): void {
+  const unused = Map.groupBy(Array.from(parent.childNodes), getNodeIdentity)
+  const children = toNodes(content).map((next) => patchNode(unused.get(getNodeIdentity(next))?.shift(), next))
   for (const node of [...unused.values()].flat()) node.remove()
   children.forEach((child, at) => {
     if (parent.childNodes[at] !== child) parent.insertBefore(child, parent.childNodes[at] ?? null)
@@ -63,11 +65,11 @@ export function patch(parent: Node, ...content: readonly Content[]): void {
 
 const isElement = (node: Node): node is HTMLElement | SVGElement => node instanceof Element
 
-function identityOf(node: Node): string {
+function getNodeIdentity(node: Node): string {
   return isElement(node) ? `${node.tagName} ${node.getAttribute('data-key') ?? node.id}` : 'text'
 }
 
-function patched(present: Node | undefined, next: Node): Node {
+function patchNode(present: Node | undefined, next: Node): Node {
   if (present === undefined) return next
   if (present.nodeValue !== next.nodeValue) present.nodeValue = next.nodeValue
   if (!isElement(present) || !isElement(next)) return present
@@ -80,7 +82,7 @@ function patched(present: Node | undefined, next: Node): Node {
     if (name === 'style') present.style.cssText = next.style.cssText
     else setAttributes(present, { [name]: next.getAttribute(name) ?? undefined })
   }
-  patch(present, Array.from(next.childNodes))
+  patchChildren(present, Array.from(next.childNodes))
   return present
 }
 
@@ -91,14 +93,14 @@ export function setText(element: Element, text: string): void {
 
 /** Shows a text in an element of the page, which is hidden without one. */
 export function showText(id: string, text: string, attributes: Attributes = {}): void {
-  setAttributes(byId(id), { ...attributes, hidden: text === '' })
-  setText(byId(id), text)
+  setAttributes(getElement(id), { ...attributes, hidden: text === '' })
+  setText(getElement(id), text)
 }
 
 /** @throws {Error} when the page has no such element */
-export function byId(id: string): HTMLElement
-export function byId<E extends Element>(id: string, kind: new () => E): E
-export function byId(id: string, kind: new () => Element = HTMLElement): Element {
+export function getElement(id: string): HTMLElement
+export function getElement<E extends Element>(id: string, kind: new () => E): E
+export function getElement(id: string, kind: new () => Element = HTMLElement): Element {
   const found = document.getElementById(id)
   if (found instanceof kind) return found
   throw new Error(`the page has no ${id}`)
@@ -106,5 +108,5 @@ export function byId(id: string, kind: new () => Element = HTMLElement): Element
 
 /** Announces a message to screen readers. */
 export function announce(message: string): void {
-  setText(byId('announcer'), message)
+  setText(getElement('announcer'), message)
 }

@@ -1,10 +1,10 @@
 import type { LiveEvent } from './api-types.ts'
 
-const KINDS = ['price', 'round', 'statement', 'signature', 'refusal', 'node', 'peer', 'health', 'reset'] as const
-const FIRST_RETRY_MS = 1_000
-const LONGEST_RETRY_MS = 15_000
+const EVENT_KINDS = ['price', 'round', 'statement', 'signature', 'refusal', 'node', 'peer', 'health', 'reset'] as const
+const MIN_RETRY_DELAY_MS = 1_000
+const MAX_RETRY_DELAY_MS = 15_000
 /** A node sends a status of another one more often than that. */
-const SILENCE_MS = 20_000
+const MAX_SILENCE_MS = 20_000
 const LIVENESS_TIMEOUT_MS = 5_000
 
 /** An event, or what became of the stream. When it is open again, events may have been missed. */
@@ -15,14 +15,14 @@ export type StreamMessage = LiveEvent | { readonly kind: 'open' | 'lost'; readon
  * node refuses is opened again with back-off, and one that is silent is replaced when the node does not respond.
  */
 export function openEventStream(tell: (message: StreamMessage) => void): void {
-  let retryMs = FIRST_RETRY_MS
+  let retryMs = MIN_RETRY_DELAY_MS
   let receivedAtMs = Date.now()
   let current = open()
 
   function open(): EventSource {
     const source = new EventSource('./v1/stream')
     source.addEventListener('open', () => {
-      retryMs = FIRST_RETRY_MS
+      retryMs = MIN_RETRY_DELAY_MS
       receivedAtMs = Date.now()
       tell({ kind: 'open' })
     })
@@ -32,9 +32,9 @@ export function openEventStream(tell: (message: StreamMessage) => void): void {
       setTimeout(() => {
         if (source === current) current = open()
       }, retryMs)
-      retryMs = Math.min(retryMs * 2, LONGEST_RETRY_MS)
+      retryMs = Math.min(retryMs * 2, MAX_RETRY_DELAY_MS)
     })
-    for (const kind of KINDS) {
+    for (const kind of EVENT_KINDS) {
       source.addEventListener(kind, ({ data }: MessageEvent<string>) => {
         receivedAtMs = Date.now()
         tell({ kind, data: JSON.parse(data) as unknown } as LiveEvent)
@@ -44,7 +44,7 @@ export function openEventStream(tell: (message: StreamMessage) => void): void {
   }
 
   setInterval(() => {
-    if (Date.now() - receivedAtMs < SILENCE_MS) return
+    if (Date.now() - receivedAtMs < MAX_SILENCE_MS) return
     const askedAtMs = Date.now()
     receivedAtMs = askedAtMs
     fetch('./livez', { cache: 'no-store', signal: AbortSignal.timeout(LIVENESS_TIMEOUT_MS) }).catch(() => {
@@ -60,7 +60,7 @@ export function openEventStream(tell: (message: StreamMessage) => void): void {
 type WorkerMessage = StreamMessage | { readonly kind: 'event'; readonly event: LiveEvent }
 
 /** Of the tabs that show this node. Others of the same host can be below other paths. */
-export function streamChannel(): BroadcastChannel {
+export function createStreamChannel(): BroadcastChannel {
   return new BroadcastChannel(new URL('.', import.meta.url).href)
 }
 
@@ -71,7 +71,7 @@ export function streamChannel(): BroadcastChannel {
 export function watchEvents(listener: (message: StreamMessage) => void): void {
   if (typeof SharedWorker === 'undefined') return openEventStream(listener)
   const receive = ({ data }: MessageEvent<WorkerMessage>): void => listener(data.kind === 'event' ? data.event : data)
-  const channel = streamChannel()
+  const channel = createStreamChannel()
   channel.addEventListener('message', receive)
   const worker = new SharedWorker(new URL('./stream-worker.js', import.meta.url), { type: 'module' })
   worker.port.addEventListener('message', receive)

@@ -1,10 +1,10 @@
-import { counted } from '../../lib/text.ts'
-import { countdown, duration, timeCell } from './format.ts'
+import { formatCount } from '../../lib/text.ts'
+import { formatCountdown, formatDuration, formatTableTime } from './format.ts'
 import type { LiveRound, RoundPhase, SignerInRound, SignerStatus } from './live-round.ts'
-import { CONDITION_TEXTS, NOT_SIGNING } from './node-text.ts'
-import { type PageState, constantsOf } from './page-state.ts'
-import { decimalsIn, displayPrice } from './price-text.ts'
-import { attendanceOf } from './signers.ts'
+import { CONDITION_LABELS, NOT_SIGNING_LABEL } from './node-text.ts'
+import { type PageState, getConstants } from './page-state.ts'
+import { chooseDecimalsForRounds, formatDisplayPrice } from './price-text.ts'
+import { getSignerAvailability } from './signers.ts'
 
 const STATUS_LABELS: Readonly<Record<Exclude<SignerStatus, 'offline'>, string>> = {
   waiting: 'waiting',
@@ -17,7 +17,7 @@ const STATUS_LABELS: Readonly<Record<Exclude<SignerStatus, 'offline'>, string>> 
   disputed: 'disputed',
   rejected: 'not written',
   'no-proposal': 'no proposal',
-  'not-signing': NOT_SIGNING,
+  'not-signing': NOT_SIGNING_LABEL,
 }
 
 const NORMAL_STATUSES: ReadonlySet<SignerStatus> = new Set(['waiting', 'proposed', 'quorum', 'written', 'co-signed'])
@@ -28,12 +28,12 @@ export function needsAttention({ status }: SignerInRound): boolean {
 }
 
 export function getStatusLabel({ status, condition }: SignerInRound): string {
-  if (status === 'offline' || (status === 'waiting' && condition === 'unknown')) return CONDITION_TEXTS[condition]
+  if (status === 'offline' || (status === 'waiting' && condition === 'unknown')) return CONDITION_LABELS[condition]
   return STATUS_LABELS[status]
 }
 
 export function formatProposedPrice({ price }: SignerInRound, { rounds }: PageState): string | undefined {
-  return price === undefined ? undefined : displayPrice(price, decimalsIn(rounds))
+  return price === undefined ? undefined : formatDisplayPrice(price, chooseDecimalsForRounds(rounds))
 }
 
 /** For example `proposed 3,021.46, quorum reached`, or just `offline`. */
@@ -61,12 +61,15 @@ const CURRENT_STEPS: Readonly<Record<Exclude<RoundPhase, 'blocked'>, number>> = 
 /** The five steps from a proposal to a row in the database. */
 export function listSteps(round: LiveRound, state: PageState): readonly RoundStep[] {
   const { phase, proposalCount, signatureCount, signers } = round
-  const { minimumSigners, quietPeriodMs } = constantsOf(state)
+  const { minimumSigners, quietPeriodMs } = getConstants(state)
   const steps = [
     { name: 'Proposed', value: `${proposalCount} of ${signers.length}` },
     { name: 'Signed', value: `${signatureCount} of ${signers.length}` },
     { name: 'Quorum', value: `${minimumSigners} needed` },
-    { name: 'Quiet period', value: phase === 'quiet' ? countdown(round.quietLeftMs) : duration(quietPeriodMs) },
+    {
+      name: 'Quiet period',
+      value: phase === 'quiet' ? formatCountdown(round.quietLeftMs) : formatDuration(quietPeriodMs),
+    },
     { name: 'Written', value: formatWriteTime(round, state) },
   ]
   const currentStep = phase === 'blocked' ? Math.min(proposalCount, 1) : CURRENT_STEPS[phase]
@@ -84,17 +87,17 @@ function formatWriteTime({ phase, result }: LiveRound, { prices }: PageState): s
   if (row === undefined) return 'done'
   // The panel's heading has the date if the round was not today.
   const writtenAtMs = Date.parse(row.createdTime)
-  return timeCell(writtenAtMs, writtenAtMs)
+  return formatTableTime(writtenAtMs, writtenAtMs)
 }
 
 /** What is happening in the round, in one sentence. */
 export function describePhase(round: LiveRound, state: PageState): string {
-  const { minimumSigners } = constantsOf(state)
+  const { minimumSigners } = getConstants(state)
   switch (round.phase) {
     case 'waiting':
       return 'No signer has proposed a price yet.'
     case 'blocked':
-      return `Waiting for signers: ${attendanceOf(state).present} online, ${minimumSigners} needed.`
+      return `Waiting for signers: ${getSignerAvailability(state).onlineCount} online, ${minimumSigners} needed.`
     case 'proposed':
     case 'signing':
       return describeSigning(round, minimumSigners)
@@ -111,7 +114,7 @@ function describeSigning({ phase, signers, signatureCount }: LiveRound, minimumS
   const statuses = new Set(signers.map(({ status }) => status))
   if (statuses.has('unsigned') && !statuses.has('proposed')) return 'No proposal has enough signatures.'
   if (phase === 'proposed') return 'Signers are checking the proposals.'
-  return `A quorum needs ${counted(minimumSigners - signatureCount, 'more signature')}.`
+  return `A quorum needs ${formatCount(minimumSigners - signatureCount, 'more signature')}.`
 }
 
 function describeResult(proposalCount: number): string {

@@ -1,8 +1,8 @@
-import { roundAt } from '../../protocol/statement.ts'
+import { getRoundAt } from '../../protocol/statement.ts'
 import type { PendingStatement, RoundJson } from './api-types.ts'
 import type { NodeCondition } from './node-text.ts'
-import { type PageState, constantsOf, quietLeftMs } from './page-state.ts'
-import { attendanceOf, getPriceProblems, isNotSigning, isStarting } from './signers.ts'
+import { type PageState, getConstants, getQuietLeftMs } from './page-state.ts'
+import { getSignerAvailability, getPriceProblems, isNotSigning, isStarting } from './signers.ts'
 
 /**
  * How far a round has come:
@@ -72,10 +72,10 @@ const PROPOSAL_PRIORITY: readonly ProposalStatus[] = [
 export function getLiveRound(state: PageState): LiveRound | null {
   const sourceDelayMs = getSourceDelayMs(state)
   if (sourceDelayMs === undefined) return null
-  const { intervalMs, minimumSigners } = constantsOf(state)
-  const attendance = attendanceOf(state)
-  const isBlocked = attendance.present < minimumSigners
-  const dueRound = roundAt(state.nowMs - sourceDelayMs - GRACE_MS, intervalMs)
+  const { intervalMs, minimumSigners } = getConstants(state)
+  const attendance = getSignerAvailability(state)
+  const isBlocked = attendance.onlineCount < minimumSigners
+  const dueRound = getRoundAt(state.nowMs - sourceDelayMs - GRACE_MS, intervalMs)
   const known = listKnownStatements(state)
   const number = chooseRound(state, known, { dueRound, isBlocked })
 
@@ -86,7 +86,7 @@ export function getLiveRound(state: PageState): LiveRound | null {
   const proposers = new Set([...statements.map(({ proposer }) => proposer), ...(result?.proposers ?? [])])
   // A signer that has gone offline after signing still counts towards the quorum.
   const possibleSigners = attendance.signers.filter(
-    (address) => coSigners.has(address) || !attendance.absent.includes(address),
+    (address) => coSigners.has(address) || !attendance.offline.includes(address),
   )
   const phase = getPhase(state, { leading, result, canReachQuorum: possibleSigners.length >= minimumSigners })
 
@@ -98,7 +98,7 @@ export function getLiveRound(state: PageState): LiveRound | null {
     spareSigners: state.network?.signers === null ? Infinity : attendance.signers.length - minimumSigners,
     areProposalsOverdue: result !== undefined || (number <= dueRound && expectsPrices(state)),
   }
-  const lastStartedRound = phase === 'written' ? number : roundAt(state.nowMs - sourceDelayMs, intervalMs)
+  const lastStartedRound = phase === 'written' ? number : getRoundAt(state.nowMs - sourceDelayMs, intervalMs)
   return {
     number,
     phase,
@@ -107,7 +107,7 @@ export function getLiveRound(state: PageState): LiveRound | null {
     signatureCount: result?.signers.length ?? leading?.signers.length ?? 0,
     leading,
     result,
-    quietLeftMs: phase === 'quiet' && leading !== undefined ? quietLeftMs(state, leading) : 0,
+    quietLeftMs: phase === 'quiet' && leading !== undefined ? getQuietLeftMs(state, leading) : 0,
     nextRoundInMs: (lastStartedRound + 1) * intervalMs + sourceDelayMs - state.nowMs,
   }
 }
@@ -227,7 +227,7 @@ export function hasQuorum({ phase }: PendingStatement): boolean {
 
 /** The time until a statement with a quorum is due to be written. */
 function getWaitMs(state: PageState, statement: PendingStatement): number {
-  return statement.phase === 'committed' ? 0 : quietLeftMs(state, statement)
+  return statement.phase === 'committed' ? 0 : getQuietLeftMs(state, statement)
 }
 
 function listSigners({ signers }: PendingStatement): readonly string[] {

@@ -2,62 +2,69 @@ import { initThemeButton, markCurrentPage } from '../site/header.ts'
 import { renderChartPlaceholder } from './chart-placeholder.ts'
 import { createChartView } from './chart-view.ts'
 import { createDialog } from './dialog.ts'
-import { announce, byId, patch, showText } from './dom.ts'
+import { announce, getElement, patchChildren, showText } from './dom.ts'
 import { watchEvents } from './event-stream.ts'
-import { SECOND, formatDate } from './format.ts'
+import { SECOND_MS, formatDateTime } from './format.ts'
 import { renderHeader } from './header-view.ts'
 import { getLiveRound } from './live-round.ts'
-import { initNetworkPage, renderNetwork } from './network-page.ts'
+import { initNetworkPage, renderNetworkPage } from './network-page.ts'
 import { createStore } from './page-data.ts'
-import { type Choices, linkChoice, linkFault, linkTo, readLink } from './page-link.ts'
-import { type Page, constantsOf } from './page-state.ts'
+import { type LinkChanges, pushLinkChanges, validatePageLink, buildPageUrl, parsePageLink } from './page-link.ts'
+import { type Page, getConstants } from './page-state.ts'
 import { openPastPrices } from './past-prices.ts'
-import { roundsSection, sourcesSection } from './price-tables.ts'
-import { decimalsIn, priceWithSign } from './price-text.ts'
-import { noticeText, renderIntro, renderPrice } from './price-view.ts'
-import { openMoment, openRound } from './round-details.ts'
+import { drawRecentPrices, drawSourceTable } from './price-tables.ts'
+import { chooseDecimalsForRounds, formatPriceWithSymbol } from './price-text.ts'
+import { getNotice, renderIntro, renderPrice } from './price-view.ts'
+import { openPriceAtTime, openPriceDialog } from './round-details.ts'
 import { initRoundPanel, renderRoundPanel } from './round-panel.ts'
 import { drawSignerTable } from './signer-table.ts'
 import { withUnstoredRounds } from './unstored-rounds.ts'
-import { usageParts } from './usage.ts'
+import { loadUsageExamples } from './usage.ts'
 
 const REFRESH_INTERVAL_MS = 30_000
 /** The page appears when all is loaded, so that nothing moves; or after this time. */
-const LOADING_LIMIT_MS = 1_000
+const MAX_LOADING_MS = 1_000
 /** Data is loaded when the event stream is open, so that no event is missed in between; or after this time. */
-const STREAM_LIMIT_MS = 300
+const MAX_STREAM_WAIT_MS = 300
 
-const store = createStore(readLink(), render)
-const dialog = createDialog(currentPage, () => history.replaceState(null, '', linkTo({ at: null })))
-const chart = createChartView(currentPage())
+const store = createStore(parsePageLink(), render)
+const dialog = createDialog(getCurrentPage, () => history.replaceState(null, '', buildPageUrl({ at: null })))
+const chart = createChartView(getCurrentPage())
 /** The moment that the address names, until its price is shown. */
-let linkedMs = readLink().atMs
+let linkedMs = parsePageLink().atMs
 let announcedRound = 0
 
-function currentPage(): Page {
+function getCurrentPage(): Page {
   const { checker, update, reasonOf } = store
-  return { ...withUnstoredRounds(store.current()), checker, update, reasonOf, choose, open: dialog.show }
+  return {
+    ...withUnstoredRounds(store.current()),
+    checker,
+    update,
+    getFailureReason: reasonOf,
+    navigate: choose,
+    openDialog: dialog.show,
+  }
 }
 
 function render(): void {
-  const page = currentPage()
+  const page = getCurrentPage()
   const { network, pair, isShown } = page
   renderHeader(page)
   dialog.update()
   if (network === null) return
-  const fault = linkFault(location.search, constantsOf(page).pairs)
+  const fault = validatePageLink(location.search, getConstants(page).pairs)
   showText('link-fault', fault ?? '')
   const isNetwork = network.role === 'bootstrap' || page.isNetworkPage
   markCurrentPage(isNetwork ? 'network' : 'price')
-  byId('loading').hidden = isShown
-  byId('price').hidden = !isShown || isNetwork
-  byId('network').hidden = !isShown || !isNetwork
+  getElement('loading').hidden = isShown
+  getElement('price').hidden = !isShown || isNetwork
+  getElement('network').hidden = !isShown || !isNetwork
   if (isShown && pair !== null && linkedMs !== undefined) {
-    if (fault === undefined) openMoment(page, linkedMs)
+    if (fault === undefined) openPriceAtTime(page, linkedMs)
     linkedMs = undefined
   }
   renderPrice(page)
-  if (isNetwork) renderNetwork(page, network)
+  if (isNetwork) renderNetworkPage(page, network)
   else renderPricePage(page)
 }
 
@@ -68,15 +75,15 @@ function renderPricePage(page: Page): void {
   renderRoundPanel(page, round)
   renderChartPlaceholder(page, round)
   chart.render(page)
-  const notice = noticeText(page, round)
+  const notice = getNotice(page, round)
   showText('notice', notice)
-  patch(byId('lists'), roundsSection(page), drawSignerTable(page), sourcesSection(page, notice))
+  patchChildren(getElement('lists'), drawRecentPrices(page), drawSignerTable(page), drawSourceTable(page, notice))
 }
 
 /** Renders just after each full second, so that countdowns neither skip a second nor show one twice. */
 function renderEverySecond(): void {
   store.update()
-  setTimeout(renderEverySecond, SECOND - (store.current().nowMs % SECOND))
+  setTimeout(renderEverySecond, SECOND_MS - (store.current().nowMs % SECOND_MS))
 }
 
 function followHash(): void {
@@ -84,30 +91,30 @@ function followHash(): void {
 }
 
 /** Shows something else, which the address names from then on; always with the pair, since there can be others later. */
-function choose(choices: Choices): void {
-  linkChoice({ pair: store.current().pair, at: null, ...choices })
+function choose(choices: LinkChanges): void {
+  pushLinkChanges({ pair: store.current().pair, at: null, ...choices })
   followLink()
 }
 
 /** Shows what the address names. */
 function followLink(): void {
-  const link = readLink()
+  const link = parsePageLink()
   store.select(link)
   if (link.atMs === undefined) dialog.close()
-  else openMoment(currentPage(), link.atMs)
+  else openPriceAtTime(getCurrentPage(), link.atMs)
 }
 
 initThemeButton()
-initNetworkPage(currentPage)
-initRoundPanel(currentPage)
+initNetworkPage(getCurrentPage)
+initRoundPanel(getCurrentPage)
 followHash()
-byId('pair').addEventListener('change', () => choose({ pair: byId('pair', HTMLSelectElement).value }))
-byId('proof').addEventListener('click', () => openRound(currentPage(), currentPage().rounds[0]))
-byId('past').addEventListener('click', () => openPastPrices(currentPage()))
-byId('use').addEventListener('click', () => {
+getElement('pair').addEventListener('change', () => choose({ pair: getElement('pair', HTMLSelectElement).value }))
+getElement('proof').addEventListener('click', () => openPriceDialog(getCurrentPage(), getCurrentPage().rounds[0]))
+getElement('past').addEventListener('click', () => openPastPrices(getCurrentPage()))
+getElement('use').addEventListener('click', () => {
   const { network, pair } = store.current()
   if (network !== null && pair !== null)
-    dialog.show(() => ({ title: 'Use this price', load: () => usageParts(network, pair) }))
+    dialog.show(() => ({ title: 'Use this price', load: () => loadUsageExamples(network, pair) }))
 })
 addEventListener('popstate', followLink)
 for (const event of ['beforeprint', 'afterprint']) {
@@ -116,7 +123,7 @@ for (const event of ['beforeprint', 'afterprint']) {
     // The chart is drawn for the width of the paper.
     document.documentElement.classList.toggle('printing', isPrinting)
     chart.resize()
-    showText('printed', isPrinting ? `${formatDate(store.current().nowMs)}, ${location.href}` : '')
+    showText('printed', isPrinting ? `${formatDateTime(store.current().nowMs)}, ${location.href}` : '')
   })
 }
 addEventListener('hashchange', () => {
@@ -125,7 +132,7 @@ addEventListener('hashchange', () => {
   if (store.current().isNetworkPage) store.refresh()
   render()
   scrollTo(0, 0)
-  byId(byId('price').hidden ? 'network' : 'price').focus({ preventScroll: true })
+  getElement(getElement('price').hidden ? 'network' : 'price').focus({ preventScroll: true })
 })
 
 watchEvents((message) => {
@@ -134,11 +141,11 @@ watchEvents((message) => {
   const { pair, rounds } = store.current()
   if (kind !== 'round' || data.pair !== pair || data.round <= announcedRound) return
   announcedRound = data.round
-  announce(`New price: ${pair} ${priceWithSign(data, decimalsIn(rounds))}`)
+  announce(`New price: ${pair} ${formatPriceWithSymbol(data, chooseDecimalsForRounds(rounds))}`)
 })
 setInterval(store.refresh, REFRESH_INTERVAL_MS)
-setTimeout(() => store.update({ isShown: true }), LOADING_LIMIT_MS)
+setTimeout(() => store.update({ isShown: true }), MAX_LOADING_MS)
 renderEverySecond()
 setTimeout(() => {
   if (store.current().connection !== 'live') store.loadAll()
-}, STREAM_LIMIT_MS)
+}, MAX_STREAM_WAIT_MS)

@@ -1,10 +1,10 @@
-import { type Content, byId, patch, svg } from './dom.ts'
-import { shortHex, signerText, truncateName } from './format.ts'
+import { type Content, getElement, patchChildren, svg } from './dom.ts'
+import { shortenHex, formatSigner, truncateName } from './format.ts'
 import { formatProposedPrice, getStatusLabel, needsAttention, summarizeSigner } from './live-round-labels.ts'
 import type { LiveRound, SignerInRound, SignerStatus } from './live-round.ts'
 import { type MeshLayout, type MeshPoint, layOutMesh, listConnections } from './mesh-layout.ts'
-import { type Page, constantsOf } from './page-state.ts'
-import { openSigner } from './signer-dialog.ts'
+import { type Page, getConstants } from './page-state.ts'
+import { openSignerDialog } from './signer-dialog.ts'
 
 const CHECK = 'M-4.2 0.3L-1.3 3.2L4.3-3'
 const CROSS = 'M-3.4-3.4L3.4 3.4M3.4-3.4L-3.4 3.4'
@@ -48,7 +48,7 @@ let drawnKey = ''
 
 /** Lets the keyboard activate the signers, which are SVG elements and not native buttons. */
 export function initMesh(): void {
-  byId('mesh').addEventListener('keydown', (event) => {
+  getElement('mesh').addEventListener('keydown', (event) => {
     if (event.key !== 'Enter' && event.key !== ' ') return
     event.preventDefault()
     event.target?.dispatchEvent(new MouseEvent('click'))
@@ -70,10 +70,12 @@ export function renderMesh(page: Page, round: LiveRound): void {
   const layout = layOutMesh(nodes.length)
   const signers = layout.points.map((point, index) => {
     const node = nodes[index]
-    return node && drawSigner(node, point, { layout, round: round.number, open: () => openSigner(page, node.address) })
+    return (
+      node && drawSigner(node, point, { layout, round: round.number, open: () => openSignerDialog(page, node.address) })
+    )
   })
   const attributes = { viewBox: layout.viewBox, role: 'group', 'aria-label': 'Signers', 'data-labels': layout.labels }
-  patch(byId('mesh'), svg('svg', attributes, drawConnections(connections, layout), signers))
+  patchChildren(getElement('mesh'), svg('svg', attributes, drawConnections(connections, layout), signers))
 }
 
 function toMeshNode(signer: SignerInRound, page: Page): MeshNode {
@@ -84,10 +86,10 @@ function toMeshNode(signer: SignerInRound, page: Page): MeshNode {
   return {
     address,
     status,
-    progress: getProgress(signer, constantsOf(page).minimumSigners),
+    progress: getProgress(signer, getConstants(page).minimumSigners),
     name: names?.[address],
     detail: price ?? getStatusLabel(signer),
-    description: `${signerText(address, names)}${self}: ${summarizeSigner(signer, page)}`,
+    description: `${formatSigner(address, names)}${self}: ${summarizeSigner(signer, page)}`,
     needsAttention: needsAttention(signer),
   }
 }
@@ -147,7 +149,7 @@ function drawSigner(node: MeshNode, point: MeshPoint, { layout, round, open }: S
 /** The name, and below it the proposed price or the problem. */
 function drawDetailedLabel(node: MeshNode, { x, angle }: MeshPoint, { nodeRadius }: MeshLayout): Content {
   const distance = nodeRadius + LABEL_GAP
-  const name = node.name === undefined ? shortHex(node.address) : truncateName(node.name, NAME_LENGTHS.detailed)
+  const name = node.name === undefined ? shortenHex(node.address) : truncateName(node.name, NAME_LENGTHS.detailed)
   let position = { x: Math.sign(x) * distance, y: -3, 'text-anchor': x > 0 ? 'start' : 'end' }
   if (x === 0) position = { x: 0, y: angle < 0 ? -distance - 17 : distance + 12, 'text-anchor': 'middle' }
   // Long prices get a smaller font instead of being cut off.

@@ -1,9 +1,9 @@
-import { isExchange, namesInSource } from '../../exchanges/exchanges.ts'
-import { counted, enumerated } from '../../lib/text.ts'
+import { isExchange, splitSignedSource } from '../../exchanges/exchanges.ts'
+import { formatCount, formatList } from '../../lib/text.ts'
 import { UNISWAP } from '../../protocol/uniswap-v3.ts'
 import { formatInterval } from './format.ts'
 import type { PageState } from './page-state.ts'
-import { signersAt } from './signers.ts'
+import { getSignersAt } from './signers.ts'
 
 /** A piece of the introduction. The network's own values are emphasized. */
 export type IntroPart = string | { readonly emphasis: string }
@@ -14,14 +14,14 @@ export function describeNetwork(state: PageState): readonly IntroPart[] {
   if (!network?.constants) return []
   const { intervalMs, minimumSigners, source } = network.constants
   const schedule = `Every ${formatInterval(intervalMs)}, `
-  const sourceNames = namesInSource(source)
+  const sourceNames = splitSignedSource(source)
   const origin = [
     sourceNames.length > 1 ? 'the median price from ' : 'this price from ',
     { emphasis: formatSource(sourceNames, network.simulated) },
   ]
-  const signerCount = signersAt(state, nowMs)?.length
+  const signerCount = getSignersAt(state, nowMs)?.length
   if (signerCount === undefined) {
-    const quorum = { emphasis: counted(minimumSigners, 'signature') }
+    const quorum = { emphasis: formatCount(minimumSigners, 'signature') }
     const rule = [' and publish it once it has ', quorum, ', which anyone can provide.']
     return [schedule, 'the nodes of this ', { emphasis: 'open network' }, ' fetch ', ...origin, ...rule]
   }
@@ -42,7 +42,7 @@ export function describeNetwork(state: PageState): readonly IntroPart[] {
 }
 
 function formatSource(names: readonly string[], isSimulated: boolean): string {
-  if (!isSimulated) return enumerated(names.map(formatSourceName))
+  if (!isSimulated) return formatList(names.map(formatSourceName))
   return names.length === 1 ? 'a simulated exchange' : `${names.length} simulated exchanges`
 }
 

@@ -1,20 +1,20 @@
 import type { SeenNode } from './api-types.ts'
 import { type Content, svg } from './dom.ts'
-import { type SignerNames, shortHex, shortPeerId, truncateName } from './format.ts'
-import { CONDITION_TEXTS, bootstrapState, conditionOf } from './node-text.ts'
+import { type SignerNames, shortenHex, shortenPeerId, truncateName } from './format.ts'
+import { CONDITION_LABELS, getBootstrapState, getNodeCondition } from './node-text.ts'
 import type { PageState } from './page-state.ts'
 
 /** The side of the square in which nodes are placed, and the radius of their circle. */
-export const SIZE = 370
-export const RADIUS = 128
-const WIDTH = 480
+export const DIAGRAM_SIZE = 370
+export const CIRCLE_RADIUS = 128
+const VIEW_BOX_WIDTH = 480
 /** With more links, they are paler. */
-const DENSE = 30
+const DENSE_LINK_COUNT = 30
 /** Of a node; less when there are many, so that they do not touch. */
-const MAXIMUM_RADIUS = 9
-const CLEARANCE = 0.34
+const MAX_NODE_RADIUS = 9
+const NODE_RADIUS_TO_SPACING = 0.34
 /** Peers without a status: those that most nodes report. Limited, since a node can report any. */
-const SILENT_LIMIT = 8
+const MAX_SILENT_PEERS = 8
 
 /** The position of a node in the diagram, in units of its view box. */
 interface PlacedNode {
@@ -39,54 +39,54 @@ interface PlacedLink {
   readonly isRelayed: boolean
 }
 
-const keyOf = (part: Element): string => part.getAttribute('data-key') ?? ''
-const endsOf = (link: Element): readonly string[] => keyOf(link).split(' ')
+const getKey = (part: Element): string => part.getAttribute('data-key') ?? ''
+const getLinkEnds = (link: Element): readonly string[] => getKey(link).split(' ')
 
 /** Lets the links of a node, and the nodes at their ends, stand out; none when undefined. */
-export function highlight(parent: HTMLElement, key = ''): void {
-  for (const link of parent.querySelectorAll('.link')) link.classList.toggle('near', endsOf(link).includes(key))
-  const near = new Set(Array.from(parent.querySelectorAll('.link.near')).flatMap(endsOf))
-  for (const node of parent.querySelectorAll('.node')) node.classList.toggle('near', near.has(keyOf(node)))
+export function highlightLinks(parent: HTMLElement, key = ''): void {
+  for (const link of parent.querySelectorAll('.link')) link.classList.toggle('near', getLinkEnds(link).includes(key))
+  const near = new Set(Array.from(parent.querySelectorAll('.link.near')).flatMap(getLinkEnds))
+  for (const node of parent.querySelectorAll('.node')) node.classList.toggle('near', near.has(getKey(node)))
   parent.classList.toggle('pointed', near.size > 0)
 }
 
 /** The network as a diagram. The table beside it has the same information for keyboards and screen readers. */
-export function networkPicture(state: PageState, summary: string, open: (key: string) => void): SVGElement {
-  const nodes = placedNodes(state)
-  const links = placedLinks(state, nodes)
-  const labelled = labelledNodes(nodes)
-  const size = Math.min(MAXIMUM_RADIUS, (CLEARANCE * 2 * Math.PI * RADIUS) / nodes.length)
+export function drawNetworkDiagram(state: PageState, summary: string, open: (key: string) => void): SVGElement {
+  const nodes = layOutNodes(state)
+  const links = layOutLinks(state, nodes)
+  const labelled = selectLabeledNodes(nodes)
+  const size = Math.min(MAX_NODE_RADIUS, (NODE_RADIUS_TO_SPACING * 2 * Math.PI * CIRCLE_RADIUS) / nodes.length)
   const groups = nodes.map((node) => {
-    const attributes = { class: classesOf(node), 'data-key': node.key, onclick: () => open(node.key) }
-    const name = labelled.includes(node) && label(node, state.network?.names)
-    return svg('g', attributes, nodeShapes(node, size), name)
+    const attributes = { class: getNodeClasses(node), 'data-key': node.key, onclick: () => open(node.key) }
+    const name = labelled.includes(node) && drawLabel(node, state.network?.names)
+    return svg('g', attributes, drawNodeShapes(node, size), name)
   })
   // Between the highest and the lowest node, which is not the centre of the circle when their number is odd.
   const heights = nodes.map(({ y }) => y)
-  const middle = nodes.length === 0 ? SIZE / 2 : (Math.min(...heights) + Math.max(...heights)) / 2
-  const viewBox = `${(SIZE - WIDTH) / 2} ${Math.round(middle - SIZE / 2)} ${WIDTH} ${SIZE}`
-  const classes = ['picture', links.length > DENSE && 'dense']
+  const middle = nodes.length === 0 ? DIAGRAM_SIZE / 2 : (Math.min(...heights) + Math.max(...heights)) / 2
+  const viewBox = `${(DIAGRAM_SIZE - VIEW_BOX_WIDTH) / 2} ${Math.round(middle - DIAGRAM_SIZE / 2)} ${VIEW_BOX_WIDTH} ${DIAGRAM_SIZE}`
+  const classes = ['picture', links.length > DENSE_LINK_COUNT && 'dense']
   const attributes = { viewBox, role: 'img', class: classes, 'aria-label': `Diagram of the network: ${summary}` }
-  return svg('svg', attributes, links.map(linkPath), groups)
+  return svg('svg', attributes, links.map(drawLink), groups)
 }
 
 /** Arranges the nodes in a circle by signer, with this node on top: the same network always has the same layout. */
-export function placedNodes(state: PageState): readonly PlacedNode[] {
-  const keys = [...[...state.nodes.keys()].toSorted(), ...silentPeers(state)]
+export function layOutNodes(state: PageState): readonly PlacedNode[] {
+  const keys = [...[...state.nodes.keys()].toSorted(), ...listSilentPeers(state)]
   const ownKey = state.network?.self ?? state.selfPeerId ?? ''
   const top = Math.max(0, keys.indexOf(ownKey))
   return keys.map((key, at) => {
     const angle = (2 * Math.PI * (at - top)) / keys.length - Math.PI / 2
     const [cos, sin] = [Math.cos(angle), Math.sin(angle)]
-    const [x, y] = [SIZE / 2 + RADIUS * cos, SIZE / 2 + RADIUS * sin]
+    const [x, y] = [DIAGRAM_SIZE / 2 + CIRCLE_RADIUS * cos, DIAGRAM_SIZE / 2 + CIRCLE_RADIUS * sin]
     const node = state.nodes.get(key)?.node
-    const bootstrap = node === undefined ? bootstrapState(key, state) : undefined
+    const bootstrap = node === undefined ? getBootstrapState(key, state) : undefined
     return { key, node, bootstrap, isSelf: key === ownKey, x, y, cos, sin }
   })
 }
 
 /** Peers that send no status: those that nodes report, bootstrap nodes, and maybe this one. */
-function silentPeers({ nodes, network, bootstraps, selfPeerId }: PageState): readonly string[] {
+function listSilentPeers({ nodes, network, bootstraps, selfPeerId }: PageState): readonly string[] {
   const { links = [] } = network ?? {}
   const known = new Set(Array.from(nodes.values(), ({ node }) => node.peerId))
   const certain = new Set([...bootstraps.keys(), ...(selfPeerId === null ? [] : [selfPeerId])])
@@ -99,12 +99,12 @@ function silentPeers({ nodes, network, bootstraps, selfPeerId }: PageState): rea
   const reported = [...reports]
     .filter(([peerId]) => !known.has(peerId) && !certain.has(peerId))
     .toSorted((a, b) => b[1] - a[1] || (a[0] < b[0] ? -1 : 1))
-    .slice(0, SILENT_LIMIT)
+    .slice(0, MAX_SILENT_PEERS)
   return [...reported.map(([peerId]) => peerId), ...certain].filter((peerId) => !known.has(peerId)).toSorted()
 }
 
 /** A link that both ends report is drawn once. */
-export function placedLinks({ network }: PageState, nodes: readonly PlacedNode[]): readonly PlacedLink[] {
+export function layOutLinks({ network }: PageState, nodes: readonly PlacedNode[]): readonly PlacedLink[] {
   // Another signer may claim the peer id of this node, whose links are its own.
   const claims = nodes.toSorted((a, b) => Number(a.isSelf) - Number(b.isSelf))
   const places = new Map(claims.map((placed) => [placed.node?.peerId ?? placed.key, placed]))
@@ -119,23 +119,25 @@ export function placedLinks({ network }: PageState, nodes: readonly PlacedNode[]
   return [...found.values()]
 }
 
-function linkPath({ from, to, isRelayed }: PlacedLink): SVGElement {
+function drawLink({ from, to, isRelayed }: PlacedLink): SVGElement {
   const isDead = from.node?.state === 'gone' || to.node?.state === 'gone'
   // Curves towards the centre keep links apart from each other.
-  const [bendX, bendY] = [(from.x + to.x) / 2, (from.y + to.y) / 2].map((half) => half + (SIZE / 2 - half) * 0.35)
+  const [bendX, bendY] = [(from.x + to.x) / 2, (from.y + to.y) / 2].map(
+    (half) => half + (DIAGRAM_SIZE / 2 - half) * 0.35,
+  )
   const d = `M${from.x} ${from.y}Q${bendX} ${bendY} ${to.x} ${to.y}`
   const classes = ['link', isDead ? 'dead' : isRelayed && 'relayed']
   return svg('path', { class: classes, 'data-key': `${from.key} ${to.key}`, d })
 }
 
-function classesOf({ node, bootstrap, isSelf }: PlacedNode): readonly (string | false)[] {
-  const condition = node && conditionOf(node)
+function getNodeClasses({ node, bootstrap, isSelf }: PlacedNode): readonly (string | false)[] {
+  const condition = node && getNodeCondition(node)
   const kind = condition ?? (bootstrap === undefined ? 'silent' : `bootstrap ${bootstrap}`)
   return ['node', kind, condition === 'here' && node?.connection === 'indirect' && 'indirect', isSelf && 'self']
 }
 
-function nodeShapes({ node, bootstrap, x, y, isSelf }: PlacedNode, size: number): Content {
-  const condition = node && conditionOf(node)
+function drawNodeShapes({ node, bootstrap, x, y, isSelf }: PlacedNode, size: number): Content {
+  const condition = node && getNodeCondition(node)
   const centre = { cx: x, cy: y }
   const radius = node === undefined ? 0.55 * size : size
   const diamond = `M${x} ${y - size}l${size} ${size}l${-size} ${size}l${-size} ${-size}z`
@@ -153,7 +155,7 @@ function nodeShapes({ node, bootstrap, x, y, isSelf }: PlacedNode, size: number)
 }
 
 /** With more nodes, only those that differ from others have a label. */
-const LABELLED = 16
+const MAX_NODES_WITH_LABELS = 16
 /** Of a label with two lines. */
 const LABEL_WIDTH = 95
 const LABEL_HEIGHT = 32
@@ -161,13 +163,13 @@ const TEXT_HEIGHT = 15
 /** Between the centre of a node and its label. */
 const LABEL_GAP = 18
 /** More characters do not fit beside the diagram. */
-const NAME_LENGTH = 15
+const MAX_NAME_LENGTH = 15
 
 /** Nodes with a label. Of many, these are the ones with a problem, this one and bootstrap nodes, unless it covers another one. */
-export function labelledNodes(nodes: readonly PlacedNode[]): readonly PlacedNode[] {
-  if (nodes.length <= LABELLED) return nodes
+export function selectLabeledNodes(nodes: readonly PlacedNode[]): readonly PlacedNode[] {
+  if (nodes.length <= MAX_NODES_WITH_LABELS) return nodes
   const ranked = [
-    ...nodes.filter(({ node }) => node !== undefined && conditionOf(node) !== 'here'),
+    ...nodes.filter(({ node }) => node !== undefined && getNodeCondition(node) !== 'here'),
     ...nodes.filter(({ isSelf }) => isSelf),
     ...nodes.filter(({ bootstrap }) => bootstrap),
   ]
@@ -180,12 +182,12 @@ export function labelledNodes(nodes: readonly PlacedNode[]): readonly PlacedNode
   return labelled
 }
 
-function label(placed: PlacedNode, names: SignerNames = {}): SVGElement {
+function drawLabel(placed: PlacedNode, names: SignerNames = {}): SVGElement {
   const { node, key, x, y, cos, sin } = placed
   const known = names[node?.signer ?? '']
-  const short = known && truncateName(known, NAME_LENGTH)
-  const name = short ?? (node === undefined ? shortPeerId(key) : shortHex(node.signer))
-  const second = secondLine(placed)
+  const short = known && truncateName(known, MAX_NAME_LENGTH)
+  const name = short ?? (node === undefined ? shortenPeerId(key) : shortenHex(node.signer))
+  const second = formatLabelDetail(placed)
   // Away from the centre: beside its node, or near the top and the bottom above or below it.
   const half = (second === '' ? 0.5 : 1) * TEXT_HEIGHT
   const [labelX, top] = [x + LABEL_GAP * cos, y + (LABEL_GAP + half * Math.abs(sin)) * sin - half]
@@ -197,13 +199,13 @@ function label(placed: PlacedNode, names: SignerNames = {}): SVGElement {
 }
 
 /** What distinguishes a node from the others. */
-function secondLine({ node, bootstrap, isSelf }: PlacedNode): string {
-  const condition = node === undefined ? bootstrap : conditionOf(node)
+function formatLabelDetail({ node, bootstrap, isSelf }: PlacedNode): string {
+  const condition = node === undefined ? bootstrap : getNodeCondition(node)
   const parts = [
     isSelf ? 'this node' : node?.listed === false && 'observer',
     bootstrap && 'bootstrap',
     condition === undefined && !isSelf && 'no status',
-    condition !== 'here' && condition !== 'connected' && condition && CONDITION_TEXTS[condition],
+    condition !== 'here' && condition !== 'connected' && condition && CONDITION_LABELS[condition],
   ]
   return parts.filter(Boolean).join(', ')
 }

@@ -9,15 +9,22 @@ import type {
   SeenNode,
   SignedDaysJson,
 } from './api-types.ts'
-import { ROUNDS_LIMIT, type RangeId, type TimeWindow, mergedRounds, rangeOf, roundsAround } from './chart-data.ts'
+import {
+  MAX_LOADED_ROUNDS,
+  type RangeId,
+  type TimeWindow,
+  mergeRounds,
+  getTimeRange,
+  selectRoundsAround,
+} from './chart-data.ts'
 import type { DialogContent } from './dialog.ts'
 import type { StreamMessage } from './event-stream.ts'
-import { DAY } from './format.ts'
-import { type Choices, pairAmong } from './page-link.ts'
+import { DAY_MS } from './format.ts'
+import { type LinkChanges, choosePair } from './page-link.ts'
 import { isDecimal } from './price-text.ts'
 import type { RowChecker } from './row-checker.ts'
 
-export interface HeldNode {
+export interface NodeSnapshot {
   readonly node: SeenNode
   readonly receivedAtMs: number
 }
@@ -40,12 +47,12 @@ export interface PageState {
   /** Of this page's node. */
   readonly selfPeerId: string | null
   /** By signer. */
-  readonly nodes: ReadonlyMap<string, HeldNode>
+  readonly nodes: ReadonlyMap<string, NodeSnapshot>
   /** By peer id. */
   readonly bootstraps: ReadonlyMap<string, BootstrapNode>
   /** Those that are not committed, and when this page received them: their countdowns start there. */
   readonly statements: readonly PendingStatement[]
-  readonly statementsAtMs: number
+  readonly statementsLoadedAtMs: number
   /**
    * The statements of the selected pair that were committed, disputed or expired most recently, as their last event
    * described them. The node stops listing a statement shortly before it reports the row, and this bridges the gap.
@@ -66,9 +73,9 @@ export interface PageState {
   /** Of the selected pair, newest first. */
   readonly rounds: readonly RoundJson[]
   /** Whether there are no older ones. */
-  readonly isWhole: boolean
+  readonly hasOldestRound: boolean
   /** How many rounds the table shows. */
-  readonly lines: number
+  readonly tableRowCount: number
   /** Whether the network page is open instead of the price page. */
   readonly isNetworkPage: boolean
   /** The rounds on the network page that the user has expanded or collapsed. */
@@ -84,21 +91,21 @@ export interface Page extends PageState {
   readonly checker: RowChecker
   readonly update: (changes: Partial<PageState>) => void
   /** Why a round has no price; empty until that is known. */
-  readonly reasonOf: (round: number) => string
+  readonly getFailureReason: (round: number) => string
   /** Changes the address of the page, and shows what it names. */
-  readonly choose: (choices: Choices) => void
+  readonly navigate: (choices: LinkChanges) => void
   /** Opens the dialog. @param contentOf - called again whenever the page is rendered; undefined when there is nothing newer */
-  readonly open: (contentOf: (page: Page) => DialogContent | undefined) => void
+  readonly openDialog: (contentOf: (page: Page) => DialogContent | undefined) => void
 }
 
 /** With values that do no harm while the constants are unknown. */
-export function constantsOf({ network }: PageState) {
+export function getConstants({ network }: PageState) {
   return { pairs: [], intervalMs: 1, quietPeriodMs: 0, minimumSigners: 0, ...network?.constants }
 }
 
 /** Until a statement is committed; Infinity without a quorum. */
-export function quietLeftMs(
-  { nowMs, statementsAtMs }: PageState,
+export function getQuietLeftMs(
+  { nowMs, statementsLoadedAtMs: statementsAtMs }: PageState,
   { signers, minimum, quietEndsInMs }: PendingStatement,
 ): number {
   return signers.length < minimum ? Infinity : Math.max(0, statementsAtMs + (quietEndsInMs ?? 0) - nowMs)
@@ -114,18 +121,18 @@ export interface Zoom {
 }
 
 /** What the chart and the list show, newest first. */
-export function shownRounds({ zoom, rounds }: PageState): readonly RoundJson[] {
+export function getVisibleRounds({ zoom, rounds }: PageState): readonly RoundJson[] {
   return zoom?.rounds ?? rounds
 }
 
 /** Fewer prices make no chart. */
-const FEW = 3
+const MIN_CHART_PRICES = 3
 
-export function hasFewPrices({ isLoaded, rounds }: PageState): boolean {
-  return isLoaded && rounds.length < FEW
+export function hasTooFewPricesForChart({ isLoaded, rounds }: PageState): boolean {
+  return isLoaded && rounds.length < MIN_CHART_PRICES
 }
 
-export const LINES = 5
+export const DEFAULT_TABLE_ROWS = 5
 
 const MIN_PRICES = 20
 const MAX_PRICES = 250
@@ -142,7 +149,12 @@ export function getPricesLimit({ isNetworkPage, network, nodes }: PageState): nu
 }
 
 /** Of a pair whose rounds are not loaded yet. */
-export const NO_ROUNDS = { isLoaded: false, rounds: [], isWhole: true, lines: LINES } as const
+export const NO_ROUNDS = {
+  isLoaded: false,
+  rounds: [],
+  hasOldestRound: true,
+  tableRowCount: DEFAULT_TABLE_ROWS,
+} as const
 
 export const EMPTY_STATE: PageState = {
   nowMs: 0,
@@ -153,7 +165,7 @@ export const EMPTY_STATE: PageState = {
   nodes: new Map(),
   bootstraps: new Map(),
   statements: [],
-  statementsAtMs: 0,
+  statementsLoadedAtMs: 0,
   settledStatements: [],
   prices: [],
   signedDays: [],
@@ -169,7 +181,7 @@ export const EMPTY_STATE: PageState = {
 }
 
 /** The state after a message of the stream. Statements, of which several change at once, are loaded again. */
-export function afterEvent(state: PageState, { kind, data }: StreamMessage): PageState {
+export function applyEvent(state: PageState, { kind, data }: StreamMessage): PageState {
   const { network, pair, nodes, nowMs } = state
   if (kind === 'open' || kind === 'lost') return { ...state, connection: kind === 'open' ? 'live' : 'lost' }
   if (kind === 'price') return withPrice(state, data)
@@ -182,24 +194,24 @@ export function afterEvent(state: PageState, { kind, data }: StreamMessage): Pag
 
 const SETTLED_PHASES: ReadonlySet<string> = new Set(['committed', 'disputed', 'expired'])
 /** Enough for two rounds of a large network. */
-const SETTLED_LIMIT = 128
+const MAX_SETTLED_STATEMENTS = 128
 
 function withSettledStatement(state: PageState, statement: PendingStatement): PageState {
   if (!SETTLED_PHASES.has(statement.phase)) return state
   const others = state.settledStatements.filter(({ id }) => id !== statement.id)
-  return { ...state, settledStatements: [statement, ...others].slice(0, SETTLED_LIMIT) }
+  return { ...state, settledStatements: [statement, ...others].slice(0, MAX_SETTLED_STATEMENTS) }
 }
 
-const orderOf = ({ observedTime, id }: PriceJson): string => `${observedTime} ${id}`
+const getSortKey = ({ observedTime, id }: PriceJson): string => `${observedTime} ${id}`
 
 function withPrice(state: PageState, price: PriceJson): PageState {
   const prices = [price, ...state.prices.filter(({ id }) => id !== price.id)]
-  const newestFirst = prices.toSorted((a, b) => (orderOf(a) < orderOf(b) ? 1 : -1))
+  const newestFirst = prices.toSorted((a, b) => (getSortKey(a) < getSortKey(b) ? 1 : -1))
   return { ...state, prices: newestFirst.slice(0, getPricesLimit(state)) }
 }
 
 /** Anybody may claim to be a bootstrap node. */
-const BOOTSTRAPS_LIMIT = 4
+const MAX_BOOTSTRAP_NODES = 4
 
 /** The state with the network and the peers as loaded. Bootstrap nodes that have left are still shown. */
 export function withNetwork(state: PageState, network: Network, { peerId: selfPeerId, peers }: Peers): PageState {
@@ -213,22 +225,26 @@ export function withNetwork(state: PageState, network: Network, { peerId: selfPe
     network,
     selfPeerId,
     nodes: new Map(network.nodes.map((node) => [node.signer, { node, receivedAtMs: state.nowMs }])),
-    bootstraps: new Map([...bootstraps].slice(0, BOOTSTRAPS_LIMIT)),
-    pair: pairAmong(network.constants?.pairs ?? [], state.pair),
+    bootstraps: new Map([...bootstraps].slice(0, MAX_BOOTSTRAP_NODES)),
+    pair: choosePair(network.constants?.pairs ?? [], state.pair),
   }
 }
 
 /** The state zoomed to a window, with those of its prices that are there; without one, it shows the range. */
 export function withZoom(state: PageState, window: TimeWindow | undefined): PageState {
   const zoom = window === undefined ? null : { window, rounds: [], isLoaded: false }
-  return withZoomedRounds({ ...state, lines: LINES, zoom }, state.rounds, state.isLoaded && state.isWhole)
+  return withZoomedRounds(
+    { ...state, tableRowCount: DEFAULT_TABLE_ROWS, zoom },
+    state.rounds,
+    state.isLoaded && state.hasOldestRound,
+  )
 }
 
 /** The state with further rounds of the window that it is zoomed to. @param isLoaded - whether there are no others to load */
 export function withZoomedRounds(state: PageState, further: readonly RoundJson[], isLoaded: boolean): PageState {
   if (state.zoom === null) return state
   const { window } = state.zoom
-  const rounds = roundsAround(mergedRounds(further, state.zoom.rounds), window)
+  const rounds = selectRoundsAround(mergeRounds(further, state.zoom.rounds), window)
   const isWhole = Date.parse(rounds.at(-1)?.startTime ?? '') < window.fromMs
   return { ...state, zoom: { window, rounds, isLoaded: isLoaded || isWhole } }
 }
@@ -236,18 +252,26 @@ export function withZoomedRounds(state: PageState, further: readonly RoundJson[]
 /** The state with the newest rounds. When more were missed than a page has, the list is replaced, so that it has no gap. */
 export function withNewestRounds(state: PageState, { rounds, next }: RoundPage): PageState {
   const isMissing = next !== null && (rounds.at(-1)?.round ?? 0) > (state.rounds[0]?.round ?? -1)
-  return isMissing ? { ...withRounds({ ...state, rounds: [] }, rounds), isWhole: false } : withRounds(state, rounds)
+  return isMissing
+    ? { ...withRounds({ ...state, rounds: [] }, rounds), hasOldestRound: false }
+    : withRounds(state, rounds)
 }
 
 /**
  * The time before which the page lacks rounds: of the part of the past that it shows, or else of the selected range and the last
  * 24 hours; undefined if it has all.
  */
-export function missingBefore({ zoom, range, rounds, isWhole, nowMs }: PageState): number | undefined {
+export function findUnloadedBeforeMs({
+  zoom,
+  range,
+  rounds,
+  hasOldestRound: isWhole,
+  nowMs,
+}: PageState): number | undefined {
   if (zoom !== null && !zoom.isLoaded) return Date.parse(zoom.rounds.at(-1)?.startTime ?? '') || zoom.window.toMs
   const oldestMs = Date.parse(rounds.at(-1)?.startTime ?? '')
-  const spanMs = Math.max(rangeOf(range).spanMs ?? Infinity, DAY)
-  return isWhole || rounds.length >= ROUNDS_LIMIT || !(oldestMs > nowMs - spanMs) ? undefined : oldestMs
+  const spanMs = Math.max(getTimeRange(range).spanMs ?? Infinity, DAY_MS)
+  return isWhole || rounds.length >= MAX_LOADED_ROUNDS || !(oldestMs > nowMs - spanMs) ? undefined : oldestMs
 }
 
 /** The state with the rounds that it lacked. */
@@ -255,14 +279,14 @@ export function withOlderRounds(state: PageState, { rounds, next }: RoundPage): 
   const valid = rounds.filter(({ price }) => isDecimal(price))
   const isLast = next === null || valid.length === 0
   const { zoom } = state
-  if (zoom === null || zoom.isLoaded) return { ...withRounds(state, valid), isWhole: isLast }
-  return withZoomedRounds(state, valid, isLast || zoom.rounds.length + valid.length >= ROUNDS_LIMIT)
+  if (zoom === null || zoom.isLoaded) return { ...withRounds(state, valid), hasOldestRound: isLast }
+  return withZoomedRounds(state, valid, isLast || zoom.rounds.length + valid.length >= MAX_LOADED_ROUNDS)
 }
 
 /** The state with further rounds; those with invalid prices are left out. */
 export function withRounds(state: PageState, rounds: RoundPage['rounds']): PageState {
   const valid = rounds.filter(({ price }) => isDecimal(price))
-  const next = { ...state, rounds: mergedRounds(valid, state.rounds) }
+  const next = { ...state, rounds: mergeRounds(valid, state.rounds) }
   const { toMs = 0 } = state.zoom?.window ?? {}
   // Later ones would seem to follow a gap.
   const zoomed = valid.filter(({ startTime }) => Date.parse(startTime) < toMs)

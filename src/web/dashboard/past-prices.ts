@@ -1,9 +1,9 @@
-import { dayCalendar } from './day-calendar.ts'
-import { paragraph } from './dialog.ts'
+import { createDayCalendar } from './day-calendar.ts'
+import { createParagraph } from './dialog.ts'
 import { type Content, el } from './dom.ts'
-import { MINUTE, zoneOf } from './format.ts'
-import { linkedTime } from './page-link.ts'
-import { type Page, constantsOf } from './page-state.ts'
+import { MINUTE_MS, formatTimeZone } from './format.ts'
+import { formatLinkTime } from './page-link.ts'
+import { type Page, getConstants } from './page-state.ts'
 import { describeOverdueDay } from './signed-days.ts'
 
 /** Opens the dialog for finding a past price, either by entering a time or by picking a day in the calendar. */
@@ -14,17 +14,21 @@ export function openPastPrices(page: Page): void {
   const setDay = (day: string): void => {
     input.value = `${day}T${input.value.split('T')[1] ?? '00:00'}`
   }
-  const load = async (): Promise<Content> => [await dayCalendar(page, setDay), explainSignedDays(page)]
-  page.open((current) => {
+  const load = async (): Promise<Content> => [await createDayCalendar(page, setDay), explainSignedDays(page)]
+  page.openDialog((current) => {
     const overdue = describeOverdueDay(current)
-    return { title: `Past prices of ${page.pair ?? ''}`, parts: [form, overdue && paragraph(overdue, 'bad')], load }
+    return {
+      title: `Past prices of ${page.pair ?? ''}`,
+      body: [form, overdue && createParagraph(overdue, 'bad')],
+      load,
+    }
   })
 }
 
 /** The field starts at the current time, so that the user only changes the part that differs. */
 function createTimeInput(page: Page): HTMLInputElement {
   // Rounds that aren't whole minutes have prices between the minutes.
-  const hasSeconds = constantsOf(page).intervalMs % MINUTE !== 0
+  const hasSeconds = getConstants(page).intervalMs % MINUTE_MS !== 0
   // The Swedish locale formats local times like ISO 8601.
   const now = new Date(page.nowMs).toLocaleString('sv').replace(' ', 'T')
   return el('input', {
@@ -38,16 +42,16 @@ function createTimeInput(page: Page): HTMLInputElement {
   })
 }
 
-function createForm({ choose, nowMs }: Page, input: HTMLInputElement): HTMLElement {
+function createForm({ navigate: choose, nowMs }: Page, input: HTMLInputElement): HTMLElement {
   const form = el('form', { id: 'at-form' }, [
     el('label', { for: 'at', class: 'strong' }, 'Price at'),
     input,
     el('button', { type: 'submit' }, 'Show price'),
-    el('span', { id: 'at-zone', class: 'soft' }, `Your time zone: ${zoneOf(nowMs)}`),
+    el('span', { id: 'at-zone', class: 'soft' }, `Your time zone: ${formatTimeZone(nowMs)}`),
   ])
   form.addEventListener('submit', (event) => {
     event.preventDefault()
-    choose({ at: linkedTime(new Date(input.value).getTime()) })
+    choose({ at: formatLinkTime(new Date(input.value).getTime()) })
   })
   return form
 }
@@ -57,5 +61,5 @@ function explainSignedDays({ network }: Page): Content {
   if (network === null || network.signers === null) return null
   const period = network.simulated ? 'every 60 rounds' : 'each day (UTC)'
   const rule = `After ${period}, the signers sign a record of all prices in that period. From then on, nobody can add, remove or change a price.`
-  return paragraph(rule, 'soft')
+  return createParagraph(rule, 'soft')
 }

@@ -7,7 +7,7 @@ import { isLoopback } from '../../lib/loopback.ts'
  * @param url - of the node
  * @param node - `addresses`: its multiaddrs; `pin`: the hash of the network, which the page verifies
  */
-export function peerPageLink(
+export function buildPeerPageLink(
   url: string,
   { addresses, pin }: { readonly addresses: readonly string[]; readonly pin: string },
 ): { readonly link: string; readonly isLocal: boolean } {

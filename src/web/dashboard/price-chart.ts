@@ -1,15 +1,15 @@
-import type { Point, TimeWindow } from './chart-data.ts'
-import { type Content, byId, patch, svg } from './dom.ts'
-import { DAY, HOUR, MINUTE, SECOND, priceLabels, timeLabel, zoneOf } from './format.ts'
+import type { ChartPoint, TimeWindow } from './chart-data.ts'
+import { type Content, getElement, patchChildren, svg } from './dom.ts'
+import { DAY_MS, HOUR_MS, MINUTE_MS, SECOND_MS, formatPriceTicks, formatTimeTick, formatTimeZone } from './format.ts'
 
 /** A price that is marked on the axis. */
-export interface Level {
+export interface PriceLevel {
   readonly value: number
   readonly label: string
 }
 
 /** Where times and prices are in a chart, pixels. */
-export interface Drawing {
+export interface ChartGeometry {
   readonly left: (ms: number) => number
   readonly top: (price: number) => number
   readonly timeAt: (x: number) => number
@@ -17,7 +17,7 @@ export interface Drawing {
   readonly width: number
   readonly height: number
   /** The newest price in the window, marked unless the pointer is at another one. */
-  readonly newest: Level
+  readonly newest: PriceLevel
 }
 
 /**
@@ -26,20 +26,20 @@ export interface Drawing {
  * @param extent - the lowest and the highest price in the window
  */
 export function drawChart(
-  points: readonly Point[],
+  points: readonly ChartPoint[],
   window: TimeWindow,
   extent: readonly [low: number, high: number],
-  newest: Level,
-): Drawing {
-  const { clientWidth, clientHeight } = byId('chart')
-  const em = parseFloat(getComputedStyle(byId('chart')).fontSize)
-  const [low, high] = padded(extent)
+  newest: PriceLevel,
+): ChartGeometry {
+  const { clientWidth, clientHeight } = getElement('chart')
+  const em = parseFloat(getComputedStyle(getElement('chart')).fontSize)
+  const [low, high] = padPriceRange(extent)
   // Leaves room for half a label at the top.
   const [margin, plotHeight] = [0.7 * em, clientHeight - 3 * em]
-  const prices = priceTicks(low, high, plotHeight / (3.5 * em))
-  const labels = priceLabels(prices.values, prices.step)
+  const prices = computePriceTicks(low, high, plotHeight / (3.5 * em))
+  const labels = formatPriceTicks(prices.values, prices.step)
   const width = clientWidth - em * (1.4 + 0.6 * Math.max(...[...labels, newest.label].map(({ length }) => length)))
-  const times = timeTicks(window, width / (7 * em))
+  const times = computeTimeTicks(window, width / (7 * em))
   const left = (ms: number): number => ((ms - window.fromMs) / (window.toMs - window.fromMs)) * width
   const top = (price: number): number => margin + ((high - price) / (high - low)) * plotHeight
   const timeAt = (x: number): number => window.fromMs + (x / width) * (window.toMs - window.fromMs)
@@ -52,21 +52,25 @@ export function drawChart(
     return [svg('line', { x2: width, y1: y, y2: y, stroke: 'var(--rule)' }), text]
   })
   const timeAxis = times.values.map((ms) => {
-    const [x, label] = [left(ms), timeLabel(ms, times.step)]
+    const [x, label] = [left(ms), formatTimeTick(ms, times.step)]
     // Labels at the edges would be cut, or cover the time zone.
     const half = 0.3 * em * label.length
     const isCut = x < half || x + half > width + 0.5 * em
     return svg('text', { x, y: clientHeight - 0.6 * em, 'text-anchor': 'middle' }, !isCut && label)
   })
-  const zone = svg('text', { x: width + 0.7 * em, y: clientHeight - 0.6 * em }, zoneOf(window.toMs))
+  const zone = svg('text', { x: width + 0.7 * em, y: clientHeight - 0.6 * em }, formatTimeZone(window.toMs))
   // It cuts what is outside of the window.
-  const plot = svg('svg', { width, height: drawing.height }, paths(points, drawing))
-  patch(byId('drawing', SVGElement), svg('g', { fill: 'var(--ink-soft)' }, priceAxis, timeAxis, zone), plot)
+  const plot = svg('svg', { width, height: drawing.height }, drawSeries(points, drawing))
+  patchChildren(
+    getElement('drawing', SVGElement),
+    svg('g', { fill: 'var(--ink-soft)' }, priceAxis, timeAxis, zone),
+    plot,
+  )
   return drawing
 }
 
 /** The line and the area below it, both interrupted where prices are missing, and these gaps. */
-function paths(points: readonly Point[], { left, top, height }: Drawing): Content {
+function drawSeries(points: readonly ChartPoint[], { left, top, height }: ChartGeometry): Content {
   const runs: string[][] = [[]]
   const gaps: string[] = []
   for (const { entry, ms, reachMs } of points) {
@@ -94,17 +98,17 @@ function paths(points: readonly Point[], { left, top, height }: Drawing): Conten
   ]
 }
 
-function padded([low, high]: readonly [number, number]): readonly [number, number] {
+function padPriceRange([low, high]: readonly [number, number]): readonly [number, number] {
   // A change of a cent must not look like a crash.
   const margin = Math.max((high - low) * 0.12, Math.abs(high) * 0.0001) || 1
   return [low - margin, high + margin]
 }
 
 /** Between the labels of a time axis, milliseconds. */
-const TIME_STEPS = [
-  ...[SECOND, MINUTE].flatMap((unit) => [1, 2, 5, 10, 15, 30].map((count) => count * unit)),
-  ...[1, 2, 4, 6, 8, 12].map((hours) => hours * HOUR),
-  ...[1, 2, 7, 14, 28, 91, 182, 365].map((days) => days * DAY),
+const TIME_STEPS_MS = [
+  ...[SECOND_MS, MINUTE_MS].flatMap((unit) => [1, 2, 5, 10, 15, 30].map((count) => count * unit)),
+  ...[1, 2, 4, 6, 8, 12].map((hours) => hours * HOUR_MS),
+  ...[1, 2, 7, 14, 28, 91, 182, 365].map((days) => days * DAY_MS),
 ]
 
 interface Ticks {
@@ -112,24 +116,24 @@ interface Ticks {
   readonly step: number
 }
 
-function ticks(from: number, to: number, step: number): Ticks {
+function computeTicks(from: number, to: number, step: number): Ticks {
   const first = Math.ceil(from / step)
   const count = Math.max(0, Math.floor(to / step) - first + 1)
   return { values: Array.from({ length: count }, (_, at) => (first + at) * step), step }
 }
 
 /** Round prices. @param limit - how many at most */
-export function priceTicks(low: number, high: number, limit: number): Ticks {
+export function computePriceTicks(low: number, high: number, limit: number): Ticks {
   const least = (high - low) / Math.max(1, limit)
   const power = 10 ** Math.floor(Math.log10(least))
   const step = [1, 2, 2.5, 5].map((factor) => factor * power).find((each) => each >= least) ?? 10 * power
-  return ticks(low, high, step)
+  return computeTicks(low, high, step)
 }
 
 /** Round times of the local time zone, milliseconds since the Unix epoch. @param limit - how many at most */
-export function timeTicks({ fromMs, toMs }: TimeWindow, limit: number): Ticks {
+export function computeTimeTicks({ fromMs, toMs }: TimeWindow, limit: number): Ticks {
   const least = (toMs - fromMs) / Math.max(1, limit)
-  const step = TIME_STEPS.find((each) => each >= least) ?? Math.ceil(least / DAY) * DAY
-  const offset = new Date(toMs).getTimezoneOffset() * MINUTE
-  return { values: ticks(fromMs - offset, toMs - offset, step).values.map((value) => value + offset), step }
+  const step = TIME_STEPS_MS.find((each) => each >= least) ?? Math.ceil(least / DAY_MS) * DAY_MS
+  const offset = new Date(toMs).getTimezoneOffset() * MINUTE_MS
+  return { values: computeTicks(fromMs - offset, toMs - offset, step).values.map((value) => value + offset), step }
 }

@@ -1,17 +1,23 @@
-import { asSentence, counted } from '../../lib/text.ts'
+import { toSentence, formatCount } from '../../lib/text.ts'
 import { fetchJson } from './api-client.ts'
 import type { Explanation, PendingStatement } from './api-types.ts'
-import { type DialogContent, button, list, paragraph } from './dialog.ts'
+import { type DialogContent, createButton, createList, createParagraph } from './dialog.ts'
 import { type Content, el } from './dom.ts'
-import { formatTime, localText, signerText } from './format.ts'
+import { formatTime, localizeMessage, formatSigner } from './format.ts'
 import { formatProposedPrice } from './live-round-labels.ts'
 import { type SignerInRound, getLiveRound } from './live-round.ts'
-import { nodeDetails } from './node-text.ts'
-import { type Page, type PageState, constantsOf } from './page-state.ts'
-import { explainMissedRounds, historyBar, historyText, listMissedRounds, signerHistory } from './signer-history.ts'
+import { getNodeDialog } from './node-text.ts'
+import { type Page, type PageState, getConstants } from './page-state.ts'
+import {
+  explainMissedRounds,
+  drawHistoryBar,
+  describeHistory,
+  listMissedRounds,
+  computeSignerHistory,
+} from './signer-history.ts'
 
 /** Opens the dialog that explains what a signer did in the live round, and why it missed earlier rounds. */
-export function openSigner({ open }: Page, address: string): void {
+export function openSignerDialog({ openDialog: open }: Page, address: string): void {
   open((page) => getSignerDialog(page, address))
 }
 
@@ -20,9 +26,11 @@ function getSignerDialog(page: Page, address: string): DialogContent | undefined
   const signer = round?.signers.find((candidate) => candidate.address === address)
   if (round === null || signer === undefined) return undefined
   const [status = '', ...reasons] = explainStatus(signer, page)
-  const history = signerHistory(page, address)
+  const history = computeSignerHistory(page, address)
   const missedRounds = listMissedRounds(history)
-  const detailsButton = button('Node details', () => page.open((current) => nodeDetails(current, address)))
+  const detailsButton = createButton('Node details', () =>
+    page.openDialog((current) => getNodeDialog(current, address)),
+  )
   detailsButton.id = 'node-details'
   const hasRoundReasons = signer.status === 'unsigned' || signer.status === 'no-proposal'
   const load = async (): Promise<Content> => [
@@ -32,14 +40,14 @@ function getSignerDialog(page: Page, address: string): DialogContent | undefined
     page.nodes.has(address) && el('p', { class: 'actions' }, detailsButton),
   ]
   return {
-    title: `Signer ${signerText(address, page.network?.names)}${address === page.network?.self ? ' (this node)' : ''}`,
-    parts: [
-      paragraph(address, 'address'),
-      paragraph(status, 'strong'),
-      list(reasons),
+    title: `Signer ${formatSigner(address, page.network?.names)}${address === page.network?.self ? ' (this node)' : ''}`,
+    body: [
+      createParagraph(address, 'address'),
+      createParagraph(status, 'strong'),
+      createList(reasons),
       el('h3', {}, 'Recent rounds'),
-      el('div', {}, historyBar(history)),
-      paragraph(`It ${historyText(history)}.`),
+      el('div', {}, drawHistoryBar(history)),
+      createParagraph(`It ${describeHistory(history)}.`),
     ],
     load,
     version: JSON.stringify([hasRoundReasons && [round.number, signer.statement?.refusals.length], missedRounds]),
@@ -47,15 +55,15 @@ function getSignerDialog(page: Page, address: string): DialogContent | undefined
 }
 
 function drawReasons(title: string, reasons: readonly string[]): Content {
-  return reasons.length > 0 && [el('h3', {}, title), list(reasons.map((reason) => localText(reason)))]
+  return reasons.length > 0 && [el('h3', {}, title), createList(reasons.map((reason) => localizeMessage(reason)))]
 }
 
 /** A sentence about the signer's status in the live round, followed by the reasons that the page already knows. */
 function explainStatus(signer: SignerInRound, state: PageState): readonly string[] {
   const { address, statement } = signer
   const proposed = `It proposed ${formatProposedPrice(signer, state)}`
-  const signatures = `${statement?.signers.length} of the ${constantsOf(state).minimumSigners} required signatures`
-  const refusals = statement?.refusals.map(({ sentence }) => localText(sentence, state.nowMs)) ?? []
+  const signatures = `${statement?.signers.length} of the ${getConstants(state).minimumSigners} required signatures`
+  const refusals = statement?.refusals.map(({ sentence }) => localizeMessage(sentence, state.nowMs)) ?? []
   switch (signer.status) {
     case 'offline':
       return explainOffline(signer, state)
@@ -106,16 +114,16 @@ function explainNoProposal(address: string, { network, pair }: PageState): reado
   const problems = (network?.sources ?? []).flatMap((source) =>
     source.pair === pair && source.problem !== null ? [source.problem] : [],
   )
-  if (address === network?.self && problems.length > 0) return problems.map(asSentence)
+  if (address === network?.self && problems.length > 0) return problems.map(toSentence)
   const cause =
     'A signer makes no proposal if it cannot fetch the price, or if it has just started or stopped. Its log has the reason.'
   if (problems.length === 0) return [cause]
-  return [cause, `This node has problems with ${counted(problems.length, 'source')}: ${problems.join('; ')}.`]
+  return [cause, `This node has problems with ${formatCount(problems.length, 'source')}: ${problems.join('; ')}.`]
 }
 
 function explainNotSigning(address: string, { network, nowMs }: PageState): readonly string[] {
   const entries = network?.health.notSigning.filter(({ signer }) => signer === address) ?? []
-  return entries.map(({ sentence }) => localText(sentence, nowMs))
+  return entries.map(({ sentence }) => localizeMessage(sentence, nowMs))
 }
 
 /** Loads the reasons that only the node knows: who ignored the signer's proposal, or why it ignored the others. */

@@ -1,12 +1,12 @@
-import { rangesOf } from '../../lib/ranges.ts'
-import { counted } from '../../lib/text.ts'
+import { groupIntoRanges } from '../../lib/ranges.ts'
+import { formatCount } from '../../lib/text.ts'
 import { fetchJson } from './api-client.ts'
 import type { Explanation } from './api-types.ts'
 import { svg } from './dom.ts'
-import { timeText } from './format.ts'
-import { endedRound, fetchReason } from './missing-rounds.ts'
-import { type PageState, constantsOf } from './page-state.ts'
-import { signersAt } from './signers.ts'
+import { formatRoundTime } from './format.ts'
+import { getLastEndedRound, fetchFailureReason } from './missing-rounds.ts'
+import { type PageState, getConstants } from './page-state.ts'
+import { getSignersAt } from './signers.ts'
 
 /** What a signer did in a round: `none` when the round has no price at all, `absent` when it could not sign, or nothing is known. */
 type RoundState = 'signed' | 'missed' | 'none' | 'absent'
@@ -19,15 +19,15 @@ interface SignerHistory {
   readonly states: readonly RoundState[]
 }
 
-export function signerHistory(state: PageState, signer: string): SignerHistory {
+export function computeSignerHistory(state: PageState, signer: string): SignerHistory {
   const { rounds } = state
-  const last = Math.max(endedRound(state), rounds[0]?.round ?? 0)
+  const last = Math.max(getLastEndedRound(state), rounds[0]?.round ?? 0)
   const first = last - HISTORY_LENGTH + 1
   const byNumber = new Map(rounds.slice(0, HISTORY_LENGTH).map((round) => [round.round, round]))
   const oldest = rounds.at(-1)?.round ?? Infinity
   const stateOf = (number: number): RoundState => {
     const round = byNumber.get(number)
-    const isAllowed = signersAt(state, number * constantsOf(state).intervalMs)?.includes(signer) ?? true
+    const isAllowed = getSignersAt(state, number * getConstants(state).intervalMs)?.includes(signer) ?? true
     if (!isAllowed || number < oldest) return 'absent'
     return round === undefined ? 'none' : round.signers.includes(signer) ? 'signed' : 'missed'
   }
@@ -35,9 +35,9 @@ export function signerHistory(state: PageState, signer: string): SignerHistory {
 }
 
 /** The same in words. */
-export function historyText({ states }: SignerHistory): string {
+export function describeHistory({ states }: SignerHistory): string {
   const count = (state: RoundState): number => states.filter((each) => each === state).length
-  const signed = `signed ${count('signed')} of the last ${counted(states.length - count('absent'), 'round')}`
+  const signed = `signed ${count('signed')} of the last ${formatCount(states.length - count('absent'), 'round')}`
   const none = count('none') === 0 ? '' : `, and the other ${count('none')} had no price at all`
   return `${signed} and missed ${count('missed')}${none}`
 }
@@ -49,39 +49,43 @@ const MARKS = [
   { state: 'none', height: 2, fill: 'var(--control)' },
 ] as const
 
-export function historyBar(history: SignerHistory): SVGElement {
+export function drawHistoryBar(history: SignerHistory): SVGElement {
   const { states } = history
   const paths = MARKS.map(({ state, height, fill }) => {
     const marks = states.map((each, at) => (each === state ? `M${3 * at} ${12 - height}h2v${height}h-2z` : ''))
     return svg('path', { fill, d: marks.join('') })
   })
   const size = { viewBox: `0 0 ${3 * states.length} 12`, preserveAspectRatio: 'none' }
-  return svg('svg', { class: 'rounds-bar', ...size, role: 'img', 'aria-label': historyText(history) }, paths)
+  return svg('svg', { class: 'rounds-bar', ...size, role: 'img', 'aria-label': describeHistory(history) }, paths)
 }
 
 /** Consecutive rounds in which nothing was signed, for the same reason as far as is known. */
-interface Run {
+interface MissedRun {
   readonly state: 'missed' | 'none'
   readonly first: number
   readonly last: number
 }
 
 /** Only the newest runs are explained, because each takes a request. */
-const RUNS_LIMIT = 8
+const MAX_EXPLAINED_RUNS = 8
 
-export function listMissedRounds({ first, states }: SignerHistory): readonly Run[] {
+export function listMissedRounds({ first, states }: SignerHistory): readonly MissedRun[] {
   const runs = (['missed', 'none'] as const).flatMap((state) => {
     const rounds = states.flatMap((each, at) => (each === state ? first + at : []))
-    return rangesOf(rounds).map(({ first: from, last }): Run => ({ state, first: from, last }))
+    return groupIntoRanges(rounds).map(({ first: from, last }): MissedRun => ({ state, first: from, last }))
   })
-  return runs.toSorted((a, b) => b.last - a.last).slice(0, RUNS_LIMIT)
+  return runs.toSorted((a, b) => b.last - a.last).slice(0, MAX_EXPLAINED_RUNS)
 }
 
 /** Loads one line for each run, with its time and the reason why the signer did not sign. */
-export async function explainMissedRounds(runs: readonly Run[], signer: string, state: PageState): Promise<string[]> {
-  const { intervalMs } = constantsOf(state)
-  const formatRound = (round: number): string => timeText(round * intervalMs, intervalMs, state.nowMs)
-  const explainRun = async (run: Run): Promise<string> => {
+export async function explainMissedRounds(
+  runs: readonly MissedRun[],
+  signer: string,
+  state: PageState,
+): Promise<string[]> {
+  const { intervalMs } = getConstants(state)
+  const formatRound = (round: number): string => formatRoundTime(round * intervalMs, intervalMs, state.nowMs)
+  const explainRun = async (run: MissedRun): Promise<string> => {
     const reason = await fetchRunReason(run, signer, state)
     const time =
       run.first === run.last ? formatRound(run.first) : `${formatRound(run.first)} to ${formatRound(run.last)}`
@@ -90,8 +94,12 @@ export async function explainMissedRounds(runs: readonly Run[], signer: string, 
   return Promise.all(runs.map(explainRun))
 }
 
-async function fetchRunReason({ state, last }: Run, signer: string, { pair, rounds }: PageState): Promise<string> {
-  if (state === 'none') return `no price: ${await fetchReason(pair, last)}.`
+async function fetchRunReason(
+  { state, last }: MissedRun,
+  signer: string,
+  { pair, rounds }: PageState,
+): Promise<string> {
+  if (state === 'none') return `no price: ${await fetchFailureReason(pair, last)}.`
   const { statements = [] } = await fetchJson<Explanation>(`/v1/rounds/${last}/why`)
   const round = rounds.find((each) => each.round === last)
   const missing = statements.find(({ id }) => id === round?.id)?.missing ?? []

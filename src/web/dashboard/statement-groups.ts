@@ -1,20 +1,20 @@
-import { counted } from '../../lib/text.ts'
+import { formatCount } from '../../lib/text.ts'
 import type { PendingStatement, PriceJson } from './api-types.ts'
-import { paragraph } from './dialog.ts'
+import { createParagraph } from './dialog.ts'
 import { type Content, el } from './dom.ts'
-import { countdown, timeCell, timeText, zoneOf } from './format.ts'
+import { formatCountdown, formatTableTime, formatRoundTime, formatTimeZone } from './format.ts'
 import { hasQuorum, isPassedOver } from './live-round.ts'
-import { LISTED_ROUNDS, type Page, type PageState, constantsOf, getPricesLimit, quietLeftMs } from './page-state.ts'
-import { decimalsOf, displayPrice, isDecimal } from './price-text.ts'
-import { CHECK_TEXTS } from './price-tables.ts'
-import { statementContent } from './round-details.ts'
-import { checkState, rowOfPrice } from './row-checker.ts'
-import { type Line, section, signerCell, table } from './table-view.ts'
+import { LISTED_ROUNDS, type Page, type PageState, getConstants, getPricesLimit, getQuietLeftMs } from './page-state.ts'
+import { chooseDecimals, formatDisplayPrice, isDecimal } from './price-text.ts'
+import { CHECK_LABELS } from './price-tables.ts'
+import { getStatementDialog } from './round-details.ts'
+import { getCheckState, priceToRow } from './row-checker.ts'
+import { type TableRow, createSection, createSignerCell, createTable } from './table-view.ts'
 
 /** The newest round starts out expanded, unless its statements would push the other rounds off the screen. */
-const AUTO_EXPAND_LIMIT = 8
+const MAX_AUTO_EXPANDED_STATEMENTS = 8
 /** The browser verifies this many of the newest rows, and older ones only when their round is expanded. */
-const ALWAYS_VERIFIED = 20
+const ALWAYS_VERIFIED_ROWS = 20
 
 export interface StatementGroup {
   readonly round: number
@@ -51,9 +51,9 @@ export function groupStatements(state: PageState): readonly StatementGroup[] {
 /** The recent rounds, one line each. A line expands to the round's statements. */
 export function drawStatementGroups(page: Page): HTMLElement {
   const groups = groupStatements(page).map((group, index) => drawGroup(page, group, index === 0))
-  const help = `Each signer proposes one statement per pair and round. Times are in ${zoneOf(page.nowMs)}.`
-  const content = groups.length > 0 ? el('ul', { id: 'statements' }, groups) : paragraph('No statements yet.')
-  return section('statements', 'Recent rounds', paragraph(help, 'soft'), content)
+  const help = `Each signer proposes one statement per pair and round. Times are in ${formatTimeZone(page.nowMs)}.`
+  const content = groups.length > 0 ? el('ul', { id: 'statements' }, groups) : createParagraph('No statements yet.')
+  return createSection('statements', 'Recent rounds', createParagraph(help, 'soft'), content)
 }
 
 /** A statement with its status, as a row of the table and as part of its round's summary. */
@@ -69,18 +69,18 @@ interface Entry {
 function drawGroup(page: Page, group: StatementGroup, isNewest: boolean): HTMLElement {
   const { round, pending, written } = group
   const isExpanded =
-    page.expandedRounds.get(round) ?? (isNewest && pending.length + written.length <= AUTO_EXPAND_LIMIT)
+    page.expandedRounds.get(round) ?? (isNewest && pending.length + written.length <= MAX_AUTO_EXPANDED_STATEMENTS)
   const agreedPairs = new Set([...written, ...pending.filter(hasQuorum)].map(({ pair }) => pair))
   const entries = [
     ...written.map((price) => getWrittenEntry(page, price, isExpanded)),
     ...pending.map((statement) => getPendingEntry(page, statement, agreedPairs.has(statement.pair))),
   ]
-  const { intervalMs } = constantsOf(page)
+  const { intervalMs } = getConstants(page)
   const id = `round-${round}`
   const toggle = (): void => page.update({ expandedRounds: new Map(page.expandedRounds).set(round, !isExpanded) })
   const attributes = { type: 'button', id: `${id}-title`, 'aria-expanded': String(isExpanded), onclick: toggle }
   const heading = el('button', attributes, [
-    el('span', { class: 'group-time' }, timeText(round * intervalMs, intervalMs, page.nowMs)),
+    el('span', { class: 'group-time' }, formatRoundTime(round * intervalMs, intervalMs, page.nowMs)),
     el('span', { class: 'group-round soft' }, `Round ${round}`),
     el('span', { class: 'group-prices' }, summarizePrices(group)),
     el('span', { class: 'group-status' }, summarizeEntries(entries, group.isIncomplete)),
@@ -89,9 +89,9 @@ function drawGroup(page: Page, group: StatementGroup, isNewest: boolean): HTMLEl
 }
 
 function getWrittenEntry(page: Page, price: PriceJson, isShown: boolean): Entry {
-  const isVerified = isShown || page.prices.indexOf(price) < ALWAYS_VERIFIED
-  const check = isVerified ? checkState(page.checker.check(rowOfPrice(price))) : 'waiting'
-  const status = `${CHECK_TEXTS[check]}${price.disputed ? ', disputed' : ''}`
+  const isVerified = isShown || page.prices.indexOf(price) < ALWAYS_VERIFIED_ROWS
+  const check = isVerified ? getCheckState(page.checker.check(priceToRow(price))) : 'waiting'
+  const status = `${CHECK_LABELS[check]}${price.disputed ? ', disputed' : ''}`
   if (check === 'false') return { statement: price, state: check, status, category: 'invalid' }
   if (price.disputed) return { statement: price, state: 'disputed', status, category: 'disputed' }
   return { statement: price, state: check, status, category: 'written' }
@@ -105,15 +105,15 @@ function getPendingEntry(state: PageState, statement: PendingStatement, hasAgree
   }
   if (phase === 'parked')
     return { statement, state: 'failed', status: 'rejected by the database', category: 'rejected' }
-  const leftMs = quietLeftMs(state, statement)
+  const leftMs = getQuietLeftMs(state, statement)
   if (leftMs === Infinity) {
     if (isPassedOver(statement, hasAgreement, state.nowMs)) {
       return { statement, state: 'failed', status: 'not signed', category: 'not signed' }
     }
-    const status = `needs ${counted(minimum - signers.length, 'more signature')}`
+    const status = `needs ${formatCount(minimum - signers.length, 'more signature')}`
     return { ...entry, status, category: 'collecting signatures' }
   }
-  const status = leftMs > 0 ? `quiet period, ${countdown(leftMs)}` : 'being written'
+  const status = leftMs > 0 ? `quiet period, ${formatCountdown(leftMs)}` : 'being written'
   return { ...entry, status, category: 'with a quorum' }
 }
 
@@ -121,12 +121,12 @@ function getPendingEntry(state: PageState, statement: PendingStatement, hasAgree
 function summarizePrices({ pending, written }: StatementGroup): string {
   const statements = written.length > 0 ? written : pending
   const pairs = new Set([...pending, ...written].map(({ pair }) => pair))
-  if (pairs.size > 1) return counted(pairs.size, 'pair')
+  if (pairs.size > 1) return formatCount(pairs.size, 'pair')
   const prices = statements.map(({ price }) => price).filter(isDecimal)
   const ascending = prices.toSorted((a, b) => Number(a) - Number(b))
-  const decimals = decimalsOf(prices)
-  const low = displayPrice(ascending[0] ?? '', decimals)
-  const high = displayPrice(ascending.at(-1) ?? '', decimals)
+  const decimals = chooseDecimals(prices)
+  const low = formatDisplayPrice(ascending[0] ?? '', decimals)
+  const high = formatDisplayPrice(ascending.at(-1) ?? '', decimals)
   return low === high ? low : `${low} to ${high}`
 }
 
@@ -151,26 +151,26 @@ function summarizeEntries(entries: readonly Entry[], isIncomplete: boolean): Con
 
 function drawTable(page: Page, id: string, entries: readonly Entry[]): HTMLElement {
   const names = page.network?.names
-  const { pairs } = constantsOf(page)
+  const { pairs } = getConstants(page)
   // The order doesn't depend on the status, so rows stay in place while a round progresses.
   const sorted = entries.toSorted(
     ({ statement: a }, { statement: b }) =>
       a.pair.localeCompare(b.pair) || Number(a.price) - Number(b.price) || a.proposer.localeCompare(b.proposer),
   )
-  const lines = sorted.map(({ statement, state, status }): Line => {
+  const lines = sorted.map(({ statement, state, status }): TableRow => {
     const { pair, proposer, signers } = statement
-    const price = displayPrice(statement.price)
+    const price = formatDisplayPrice(statement.price)
     const isOnlyPair = pairs.length === 1 && pairs[0] === pair
-    const name = signerCell(proposer, names)
+    const name = createSignerCell(proposer, names)
     const cells = [
       name,
       [!isOnlyPair && el('span', { class: 'pair-label' }, `${pair} `), price],
       String(signers.length),
-      timeCell(Date.parse(statement.observedTime), page.nowMs),
+      formatTableTime(Date.parse(statement.observedTime), page.nowMs),
       status,
     ]
     const label = `${name.textContent} proposed ${pair} ${price}, ${status}. Show details`
-    const open = (): void => page.open((current) => statementContent(current, statement.id))
+    const open = (): void => page.openDialog((current) => getStatementDialog(current, statement.id))
     return { key: statement.id, state, cells, button: { label, open } }
   })
   const columns = {
@@ -180,5 +180,5 @@ function drawTable(page: Page, id: string, entries: readonly Entry[]): HTMLEleme
     Observed: 'number from-tablet',
     Status: 'check',
   }
-  return table(id, columns, lines)
+  return createTable(id, columns, lines)
 }

@@ -1,8 +1,8 @@
-import { type StreamMessage, openEventStream, streamChannel } from './event-stream.ts'
+import { type StreamMessage, openEventStream, createStreamChannel } from './event-stream.ts'
 
 /** Holds the event stream for all tabs of a browser, for as long as one of them is open. */
 
-const channel = streamChannel()
+const channel = createStreamChannel()
 let state: StreamMessage | undefined
 
 // A tab that is opened later is told how the stream is.

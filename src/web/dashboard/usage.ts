@@ -1,9 +1,9 @@
 import { fetchJson } from './api-client.ts'
 import type { Network } from './api-types.ts'
-import { copyBlock, paragraph } from './dialog.ts'
+import { createCopyBlock, createParagraph } from './dialog.ts'
 import { type Content, el, svg } from './dom.ts'
 import { encodeQR } from 'qr'
-import { peerPageLink } from './peer-page-link.ts'
+import { buildPeerPageLink } from './peer-page-link.ts'
 
 /** The programs in `examples/`, in the order in which they are shown. */
 const EXAMPLES = [
@@ -14,22 +14,22 @@ const EXAMPLES = [
 ] as const
 
 /** How to read the newest price, ready to be copied. */
-export async function usageParts(network: Network, pair: string): Promise<Content> {
+export async function loadUsageExamples(network: Network, pair: string): Promise<Content> {
   const node = new URL('.', location.href).href
-  const isPair = `network = ${quoted(network.network)} AND pair = ${quoted(pair)}`
+  const isPair = `network = ${quoteSqlString(network.network)} AND pair = ${quoteSqlString(pair)}`
   return [
-    network.simulated && paragraph('These prices are simulated. Use them only for testing.'),
-    paragraph('Prices are exact decimal strings. Parse them as decimals, not as floating-point numbers.'),
-    copyBlock('curl', `curl '${node}v1/prices/latest?pair=${encodeURIComponent(pair)}'`),
-    copyBlock('SQL', `SELECT price, time FROM current_price\nWHERE ${isPair};`),
-    await phoneParts(node, network),
-    await exampleParts(node, network, pair),
+    network.simulated && createParagraph('These prices are simulated. Use them only for testing.'),
+    createParagraph('Prices are exact decimal strings. Parse them as decimals, not as floating-point numbers.'),
+    createCopyBlock('curl', `curl '${node}v1/prices/latest?pair=${encodeURIComponent(pair)}'`),
+    createCopyBlock('SQL', `SELECT price, time FROM current_price\nWHERE ${isPair};`),
+    await loadPhoneSection(node, network),
+    await loadVerifyingExamples(node, network, pair),
     el('p', {}, 'For all routes, events and proof formats, see the ', el('a', { href: 'docs' }, 'API reference'), '.'),
   ]
 }
 
 /** Programs that verify the signatures. In an open network there is no list of signers to verify them with. */
-async function exampleParts(
+async function loadVerifyingExamples(
   node: string,
   { network, signers, constants, client }: Network,
   pair: string,
@@ -45,45 +45,45 @@ async function exampleParts(
   ]
   return [
     el('h3', {}, 'Programs that verify the signatures'),
-    copyBlock(
+    createCopyBlock(
       'Verified price in JavaScript',
       `import { latestPrice } from 'gossip-price/client'\n\nconst { price } = await latestPrice(${JSON.stringify(pair)}, ${options})`,
     ),
-    paragraph(
+    createParagraph(
       'Save a program in an empty directory, and set these variables in a terminal there. The first lines of the program say what to install. ' +
         'The list of signers comes from this node, so compare it with one that you trust.',
     ),
-    copyBlock('Variables', variables.join('\n')),
+    createCopyBlock('Variables', variables.join('\n')),
     ...EXAMPLES.filter(([name]) => name !== 'invoice.js' || pairs.includes('ETH-USD')).map(([name, title]) =>
-      copyBlock(`${title}: ${name.replace('.ipynb', '.py')}`, code[name]?.trim() ?? ''),
+      createCopyBlock(`${title}: ${name.replace('.ipynb', '.py')}`, code[name]?.trim() ?? ''),
     ),
   ]
 }
 
-function quoted(text: string): string {
+function quoteSqlString(text: string): string {
   return `'${text.replaceAll("'", "''")}'`
 }
 
-const BORDER = 4
+const QR_CODE_BORDER = 4
 
 /** A link and a QR code for the page of browser peers; none while the hash of the network is unknown. */
-async function phoneParts(node: string, { pin }: Network): Promise<Content> {
+async function loadPhoneSection(node: string, { pin }: Network): Promise<Content> {
   if (typeof pin !== 'string') return []
   const { addresses } = await fetchJson<{ readonly addresses: readonly string[] }>('/v1/peers')
-  const { link, isLocal } = peerPageLink(node, { addresses, pin })
+  const { link, isLocal } = buildPeerPageLink(node, { addresses, pin })
   const text = isLocal
     ? 'This node only accepts connections from its own machine. Set GP_HTTPADDR=0.0.0.0:8080 to get a QR code for phones here.'
     : 'Scan this code with a phone on the same network. Its browser then joins as a peer and verifies prices itself.'
   return [
     el('h3', {}, 'Follow prices on a phone'),
-    paragraph(text),
-    !isLocal && qrCode(link),
+    createParagraph(text),
+    !isLocal && drawQrCode(link),
     el('p', {}, el('a', { href: link }, 'Open it in this browser')),
   ]
 }
 
-function qrCode(text: string): SVGElement {
-  const rows = encodeQR(text, 'raw', { ecc: 'low', border: BORDER })
+function drawQrCode(text: string): SVGElement {
+  const rows = encodeQR(text, 'raw', { ecc: 'low', border: QR_CODE_BORDER })
   const d = rows.flatMap((row, y) => row.flatMap((isDark, x) => (isDark ? `M${x} ${y}h1v1h-1z` : []))).join('')
   const viewBox = `0 0 ${rows.length} ${rows.length}`
   const attributes = { class: 'qr-code', viewBox, role: 'img', 'aria-label': 'QR code of the link below' }

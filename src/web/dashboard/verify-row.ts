@@ -1,16 +1,16 @@
 import { isInvalidData } from '../../lib/errors.ts'
 import { isErr } from '../../lib/result.ts'
-import { asSentence } from '../../lib/text.ts'
+import { toSentence } from '../../lib/text.ts'
 import type { Address } from '../../protocol/address.ts'
 import type { VersionId } from '../../protocol/members/network-version.ts'
-import { pinnedChain } from '../../protocol/members/pinned-chain.ts'
-import { rulesByRound } from '../../protocol/members/version-chain.ts'
-import { type SignedVersionJson, readChain, signedVersionJson } from '../../protocol/members/version-json.ts'
+import { buildPinnedChain } from '../../protocol/members/pinned-chain.ts'
+import { createRulesByRound } from '../../protocol/members/version-chain.ts'
+import { type SignedVersionJson, parseVersionChain, toSignedVersionJson } from '../../protocol/members/version-json.ts'
 import { nobleSecp256k1 } from '../../protocol/noble-secp256k1.ts'
 import { parsePrice } from '../../protocol/price.ts'
 import type { PriceRules } from '../../protocol/price-rules.ts'
-import { type PriceRole, judgePrice, readSignedPrice } from '../../protocol/proofs/verify-price.ts'
-import { reportedSignerSet } from '../../protocol/signer-set.ts'
+import { type PriceRole, evaluatePrice, verifySignedPrice } from '../../protocol/proofs/verify-price.ts'
+import { parseReportedSigners } from '../../protocol/signer-set.ts'
 import type { Round } from '../../protocol/statement.ts'
 import type { Network, ProvedPrice } from './api-types.ts'
 
@@ -20,7 +20,7 @@ interface RowRules extends PriceRules {
 }
 
 /** Undefined while nothing is known of the network: the row is not checked against it. */
-type RulesAt = ((round: Round) => RowRules) | undefined
+type RulesLookup = ((round: Round) => RowRules) | undefined
 
 /** A row as the page shows it. */
 export interface RowToVerify extends ProvedPrice {
@@ -41,27 +41,28 @@ export interface RowResult {
   readonly note?: string | undefined
 }
 
-export function invalidRow(fault: string): RowResult {
+export function createInvalidResult(fault: string): RowResult {
   return { fault, signers: [] }
 }
 
 /** Verifies a row with its proof, from its own fields, as receipts do. @returns a result for any input; never throws */
-export function verifyRow(row: RowToVerify, rulesAt: RulesAt = () => ({})): RowResult {
+export function verifyRow(row: RowToVerify, rulesAt: RulesLookup = () => ({})): RowResult {
   try {
     const { signatures, signedDay } = row.proof
     const statement = { ...row, price: parsePrice(row.price), observedAt: Date.parse(row.observedTime) }
-    const price = readSignedPrice({ id: row.id, statement, signatures, signedDay })
+    const price = verifySignedPrice({ id: row.id, statement, signatures, signedDay })
     const { network = row.network } = rulesAt(price.statement.round)
-    if (network !== row.network) return invalidRow(`It belongs to the network ${row.network}, not to ${network}.`)
-    const { fault, signers, role, note } = judgePrice(price, rulesAt)
-    if (fault !== undefined) return invalidRow(asSentence(fault.message))
+    if (network !== row.network)
+      return createInvalidResult(`It belongs to the network ${row.network}, not to ${network}.`)
+    const { problem: fault, signers, role, note } = evaluatePrice(price, rulesAt)
+    if (fault !== undefined) return createInvalidResult(toSentence(fault.message))
     if (role === 'proposal' && row.isPriceOfRound === true) {
-      return invalidRow('The signed record of this day has a different price for this round.')
+      return createInvalidResult('The signed record of this day has a different price for this round.')
     }
     const needsRecord = role !== undefined && signers.length < price.signers.length
-    return { signers: needsRecord ? price.signers : signers, role, needsRecord, note: note && asSentence(note) }
+    return { signers: needsRecord ? price.signers : signers, role, needsRecord, note: note && toSentence(note) }
   } catch (error) {
-    return invalidRow(asSentence(isInvalidData(error) ? error.message : 'its proof is malformed'))
+    return createInvalidResult(toSentence(isInvalidData(error) ? error.message : 'its proof is malformed'))
   }
 }
 
@@ -75,14 +76,14 @@ export interface PinnedVersions {
 
 export interface PinnedRules {
   /** The rules of a round; or why there are none, when the versions do not follow from the pinned one. */
-  readonly at: NonNullable<RulesAt> | string
+  readonly at: NonNullable<RulesLookup> | string
   /** All that follow from it. */
   readonly verified: readonly SignedVersionJson[]
 }
 
-export function pinnedRules({ pin, versions, known }: PinnedVersions): PinnedRules {
-  const before = readChain(nobleSecp256k1, known)
-  const chain = pinnedChain(nobleSecp256k1, versions, pin.toLowerCase() as VersionId, isErr(before) ? [] : before)
+export function computePinnedRules({ pin, versions, known }: PinnedVersions): PinnedRules {
+  const before = parseVersionChain(nobleSecp256k1, known)
+  const chain = buildPinnedChain(nobleSecp256k1, versions, pin.toLowerCase() as VersionId, isErr(before) ? [] : before)
   if (isErr(chain)) {
     const isMissing = chain.rivals === undefined
     const problem = isMissing
@@ -90,9 +91,9 @@ export function pinnedRules({ pin, versions, known }: PinnedVersions): PinnedRul
       : 'This node has invalid network versions'
     return { at: `${problem}: ${chain.error}.`, verified: [] }
   }
-  const rulesOf = rulesByRound(chain)
+  const rulesOf = createRulesByRound(chain)
   const network = chain[0]?.version.network ?? ''
-  return { at: (round) => ({ network, ...rulesOf(round) }), verified: chain.map(signedVersionJson) }
+  return { at: (round) => ({ network, ...rulesOf(round) }), verified: chain.map(toSignedVersionJson) }
 }
 
 /** What a node says of its network. */
@@ -100,10 +101,10 @@ export type ReportedConstants = Pick<Network, 'network' | 'signers'> &
   Pick<NonNullable<Network['constants']>, 'minimumSigners' | 'intervalMs'>
 
 /** The rules of all rounds by the constants of now. Pairs and source may have been others before. */
-export function reportedRules({ network, signers, minimumSigners, intervalMs }: ReportedConstants): RowRules {
-  const set = reportedSignerSet(signers)
+export function toReportedRules({ network, signers, minimumSigners, intervalMs }: ReportedConstants): RowRules {
+  const set = parseReportedSigners(signers)
   // A list without a valid signer is no open network.
-  const allows = (signer: Address, round: Round): boolean => set.signersAt(round).includes(signer)
+  const allows = (signer: Address, round: Round): boolean => set.getSignersAt(round).includes(signer)
   const listed = { ...set, open: false, allows }
   return { network, minimumSigners, intervalMs, signers: signers === null ? undefined : listed }
 }

@@ -3,9 +3,9 @@ import {
   type PinnedVersions,
   type ReportedConstants,
   type RowToVerify,
-  invalidRow,
-  pinnedRules,
-  reportedRules,
+  createInvalidResult,
+  computePinnedRules,
+  toReportedRules,
   verifyRow,
 } from './verify-row.ts'
 
@@ -20,11 +20,11 @@ let rules: PinnedRules | undefined
 /** Verifies rows in a thread of its own: a signature takes milliseconds, on a phone tens of them. */
 self.addEventListener('message', ({ data }: MessageEvent<WorkerRequest>) => {
   if ('pin' in data) {
-    rules = pinnedRules(data)
+    rules = computePinnedRules(data)
     self.postMessage(rules.verified)
     return
   }
-  const reported = data.constants === null ? {} : reportedRules(data.constants)
+  const reported = data.constants === null ? {} : toReportedRules(data.constants)
   const at = rules?.at ?? (() => reported)
-  self.postMessage(typeof at === 'string' ? invalidRow(at) : verifyRow(data.row, at))
+  self.postMessage(typeof at === 'string' ? createInvalidResult(at) : verifyRow(data.row, at))
 })

@@ -1,11 +1,11 @@
 import { initThemeButton } from '../site/header.ts'
-import { copyButton } from './dialog.ts'
+import { createCopyButton } from './dialog.ts'
 
 /** The script of the page that a node shows until its network has members. */
 
-const ID = 'waiting-room'
+const WAITING_ROOM_ID = 'waiting-room'
 /** People wait for what changes there. */
-const REFRESH_MS = 3_000
+const REFRESH_INTERVAL_MS = 3_000
 
 let shown = ''
 
@@ -15,16 +15,16 @@ async function refresh(): Promise<void> {
   const text = response?.ok === true ? await response.text() : shown
   if (text === shown) return
   shown = text
-  const next = new DOMParser().parseFromString(text, 'text/html').getElementById(ID)
+  const next = new DOMParser().parseFromString(text, 'text/html').getElementById(WAITING_ROOM_ID)
   if (next === null) location.reload()
-  else document.getElementById(ID)?.replaceWith(withCopyButtons(next))
+  else document.getElementById(WAITING_ROOM_ID)?.replaceWith(addCopyButtons(next))
 }
 
-function withCopyButtons(main: HTMLElement): HTMLElement {
-  for (const text of main.querySelectorAll('pre')) text.before(copyButton(text, 'Copy'))
+function addCopyButtons(main: HTMLElement): HTMLElement {
+  for (const text of main.querySelectorAll('pre')) text.before(createCopyButton(text, 'Copy'))
   return main
 }
 
 initThemeButton()
 await refresh()
-setInterval(() => void refresh(), REFRESH_MS)
+setInterval(() => void refresh(), REFRESH_INTERVAL_MS)

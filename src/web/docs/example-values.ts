@@ -1,7 +1,7 @@
 import type { ApiJson } from '../../api/schemas.ts'
-import { DAY_INDEX, dayName } from '../../protocol/days/day-files.ts'
+import { DAY_INDEX_PATH, formatDayName } from '../../protocol/days/day-files.ts'
 import type { DayNumber } from '../../protocol/days/day-record.ts'
-import { STAMP_LIST } from '../../protocol/stamps/day-stamps.ts'
+import { TIMESTAMP_LIST_PATH } from '../../protocol/stamps/day-stamps.ts'
 import type { ExampleValues } from './displayed-document.ts'
 
 /** The reference waits for the examples, so a slow database must not hold it up for long. */
@@ -11,8 +11,8 @@ const TIMEOUT_MS = 3_000
 export async function findExampleValues(): Promise<ExampleValues> {
   const [latest, dayIndex, stampedDays] = await Promise.all([
     fetchOptional<ApiJson<'Latest'>>('v1/prices/latest'),
-    fetchOptional<ApiJson<'DayIndex'>>(DAY_INDEX),
-    fetchOptional<ApiJson<'StampedDays'>>(STAMP_LIST),
+    fetchOptional<ApiJson<'DayIndex'>>(DAY_INDEX_PATH),
+    fetchOptional<ApiJson<'StampedDays'>>(TIMESTAMP_LIST_PATH),
   ])
   const price = latest?.latest[0]
   const signedDay = Object.keys(dayIndex?.days ?? {}).at(-1)
@@ -22,7 +22,7 @@ export async function findExampleValues(): Promise<ExampleValues> {
     pair: price?.pair,
     round: price?.round,
     time: price?.time,
-    day: signedDay && `${dayName(Number(signedDay) as DayNumber, dayIndex?.network ?? '')}.json`,
+    day: signedDay && `${formatDayName(Number(signedDay) as DayNumber, dayIndex?.network ?? '')}.json`,
     stamp: stampedDay && `${stampedDay}.json`,
   }
 }

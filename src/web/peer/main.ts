@@ -1,37 +1,37 @@
 import { sha256 } from '@noble/hashes/sha2.js'
 import type { ConnectedPeer } from '../../p2p/connected-peers.ts'
 import type { Hex } from '../../protocol/hex.ts'
-import { versionId } from '../../protocol/members/network-version.ts'
-import { errorText, fetchJson } from '../dashboard/api-client.ts'
+import { getVersionId } from '../../protocol/members/network-version.ts'
+import { formatError, fetchJson } from '../dashboard/api-client.ts'
 import type { Network } from '../dashboard/api-types.ts'
-import { byId, setText } from '../dashboard/dom.ts'
-import { DAY, HOUR } from '../dashboard/format.ts'
-import { linkChoice, linkedHash } from '../dashboard/page-link.ts'
+import { getElement, setText } from '../dashboard/dom.ts'
+import { DAY_MS, HOUR_MS } from '../dashboard/format.ts'
+import { pushLinkChanges, parseLinkFingerprint } from '../dashboard/page-link.ts'
 import { initThemeButton } from '../site/header.ts'
 import { PeerDatabase } from './database.ts'
-import { askNetworkKey, forgetNetworkKey } from './network-key.ts'
-import { renderPeer } from './peer-view.ts'
+import { promptForNetworkKey, forgetNetworkKey } from './network-key.ts'
+import { renderPeerPage } from './peer-view.ts'
 import { startPricePeer } from './price-peer.ts'
 import { PriceStore } from './price-store.ts'
 import { type PinnedNetwork, TrustedNetwork } from './trusted-network.ts'
 
 /** Prices that are kept, and fetched when they are missing: so many rounds, but no more days than these. */
-const ROUNDS = 1_000
-const DAYS = 7
+const MAX_HISTORY_ROUNDS = 1_000
+const MAX_HISTORY_DAYS = 7
 const RENDER_INTERVAL_MS = 1_000
 const KEY_TIMEOUT_MS = 15_000
 
-provideSha256()
+polyfillSha256()
 initThemeButton()
 const database = new PeerDatabase()
 
 /** The network that the link names, else the stored one, else the one that the node of the page reports. */
-async function findTrust(): Promise<PinnedNetwork> {
+async function resolveTrustedNetwork(): Promise<PinnedNetwork> {
   // `location.hash` is also empty when a link was cut off after its #.
   const [, text = null] = location.href.split('#', 2)
-  const pinned = linkedHash(text)
-  const known = await database.value<PinnedNetwork>('trust')
-  const ids: readonly Hex[] = known?.versions.map(({ version }) => versionId(version)) ?? []
+  const pinned = parseLinkFingerprint(text)
+  const known = await database.getValue<PinnedNetwork>('trust')
+  const ids: readonly Hex[] = known?.versions.map(({ version }) => getVersionId(version)) ?? []
   if (known !== undefined && (pinned === null || [known.pin, ...ids].includes(pinned))) {
     // A newer hash decides which of two versions is true.
     const isNewer = pinned !== null && ids.indexOf(pinned) > ids.indexOf(known.pin)
@@ -41,7 +41,7 @@ async function findTrust(): Promise<PinnedNetwork> {
     await database.setValue('trust', confirmed)
     return confirmed
   }
-  const trust = await askNode(pinned)
+  const trust = await fetchNetworkFromNode(pinned)
   // What counts follows from the trusted hash, and so do the prices that are kept.
   const { versions } = new TrustedNetwork(trust)
   await database.clear()
@@ -49,7 +49,7 @@ async function findTrust(): Promise<PinnedNetwork> {
   return trust
 }
 
-async function askNode(pinned: Hex | null): Promise<PinnedNetwork> {
+async function fetchNetworkFromNode(pinned: Hex | null): Promise<PinnedNetwork> {
   const [network, versions] = await Promise.all([
     fetchJson<Network>('/v1/network'),
     fetchJson<PinnedNetwork['versions']>('/v1/network/versions'),
@@ -62,12 +62,12 @@ async function askNode(pinned: Hex | null): Promise<PinnedNetwork> {
 }
 
 async function start(): Promise<void> {
-  const trust = await findTrust()
+  const trust = await resolveTrustedNetwork()
   const network = new TrustedNetwork(trust)
   const { constants } = network
   let peers: readonly ConnectedPeer[] = []
   const render = (): void => {
-    renderPeer({ trust, constants, store, peers }, Date.now())
+    renderPeerPage({ trust, constants, store, peers }, Date.now())
     const { contradiction } = network
     if (contradiction === undefined) return
     showProblem(
@@ -76,22 +76,22 @@ async function start(): Promise<void> {
     )
   }
   const store = await PriceStore.open(database, () => render())
-  const historyMs = Math.min(ROUNDS * constants.intervalMs, DAYS * DAY)
-  const deleteOld = (): void => void store.forgetBefore(Date.now() - historyMs - DAY).catch(reportError)
+  const historyMs = Math.min(MAX_HISTORY_ROUNDS * constants.intervalMs, MAX_HISTORY_DAYS * DAY_MS)
+  const deleteOld = (): void => void store.deleteBefore(Date.now() - historyMs - DAY_MS).catch(reportError)
   deleteOld()
-  setInterval(deleteOld, HOUR)
+  setInterval(deleteOld, HOUR_MS)
   setInterval(render, RENDER_INTERVAL_MS)
   render()
 
   void compareWithNode(trust, network)
   const isPrivate = trust.network.private
-  const networkKey = isPrivate ? await askNetworkKey() : undefined
+  const networkKey = isPrivate ? await promptForNetworkKey() : undefined
   await startPricePeer({
     network,
     store,
     networkKey,
     historyMs,
-    address: addressOf(location),
+    address: toMultiaddr(location),
     onPeers(now) {
       peers = now
       render()
@@ -100,12 +100,12 @@ async function start(): Promise<void> {
   })
   // A wrong key looks like a node that does not answer.
   setTimeout(() => {
-    if (isPrivate && peers.length === 0) void askNetworkKey({ isAgain: true }).then(() => location.reload())
+    if (isPrivate && peers.length === 0) void promptForNetworkKey({ isAgain: true }).then(() => location.reload())
   }, KEY_TIMEOUT_MS)
 }
 
 /** The multiaddr of the node that serves the page. */
-function addressOf({ hostname, port, protocol }: Location): string {
+function toMultiaddr({ hostname, port, protocol }: Location): string {
   const isSecure = protocol === 'https:'
   const host = hostname.replace(/^\[(.*)\]$/, '$1')
   const kind = host.includes(':') ? 'ip6' : /^[\d.]+$/.test(host) ? 'ip4' : 'dns'
@@ -115,48 +115,50 @@ function addressOf({ hostname, port, protocol }: Location): string {
 /** The variables of a network can change without a signed version: only the person in front of the page can accept that. */
 async function compareWithNode({ pin }: PinnedNetwork, network: TrustedNetwork): Promise<void> {
   try {
-    const now = await askNode(null)
+    const now = await fetchNetworkFromNode(null)
     network.update(now.versions)
     if (now.versions.length > 0 || now.pin === pin) return
     showProblem('This node now reports signers or settings that differ from the ones you trusted.')
-    const button = byId('trust-node')
+    const button = getElement('trust-node')
     button.hidden = false
-    button.addEventListener('click', () => void forget())
+    button.addEventListener('click', () => void forgetNetwork())
   } catch {
     // The node is unreachable or doesn't know the signers, so the page keeps using the stored network.
   }
 }
 
 function showProblem(text: string): void {
-  byId('problem').hidden = false
-  setText(byId('problem-text'), text)
+  getElement('problem').hidden = false
+  setText(getElement('problem-text'), text)
 }
 
 /** Deletes all stored data, as before the first visit. */
-async function forget(): Promise<void> {
+async function forgetNetwork(): Promise<void> {
   await database.clear()
   forgetNetworkKey()
   history.replaceState(null, '', location.pathname)
   location.reload()
 }
 
-byId('forget').addEventListener('click', () => void forget())
-byId('pair').addEventListener('change', () => linkChoice({ pair: byId('pair', HTMLSelectElement).value }))
+getElement('forget').addEventListener('click', () => void forgetNetwork())
+getElement('pair').addEventListener('change', () =>
+  pushLinkChanges({ pair: getElement('pair', HTMLSelectElement).value }),
+)
 addEventListener('hashchange', () => location.reload())
 // Browsers have service workers on secure pages and on this machine only.
 if ('serviceWorker' in navigator) {
   navigator.serviceWorker.register('peer-worker.js', { scope: './peer' }).catch(reportError)
 }
 start().catch((error: unknown) => {
-  setText(byId('summary'), 'Not connected')
-  showProblem(`${errorText(error)}.`)
+  setText(getElement('summary'), 'Not connected')
+  showProblem(`${formatError(error)}.`)
 })
 
 /**
  * Browsers have `crypto.subtle` on secure pages only, and pages of a local network come over HTTP. All that libp2p needs of
  * it there is SHA-256, since it has code of its own for signatures.
  */
-function provideSha256(): void {
+function polyfillSha256(): void {
   const subtle = crypto.subtle as SubtleCrypto | undefined
   if (subtle !== undefined) return
   Object.defineProperty(crypto, 'subtle', {

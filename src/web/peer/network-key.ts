@@ -1,19 +1,19 @@
 import { fromHex } from '../../protocol/hex.ts'
-import { byId, setText } from '../dashboard/dom.ts'
+import { getElement, setText } from '../dashboard/dom.ts'
 
-const STORED = 'gossip-price-network-key'
+const STORAGE_KEY = 'gossip-price-network-key'
 
 /**
  * Asks for the key of a private network. It stays in this tab: pages and links never contain it.
  *
  * @param options - `isAgain`: no node could be reached with the stored one
  */
-export async function askNetworkKey({ isAgain = false } = {}): Promise<Uint8Array> {
-  const known = sessionStorage.getItem(STORED)
+export async function promptForNetworkKey({ isAgain = false } = {}): Promise<Uint8Array> {
+  const known = sessionStorage.getItem(STORAGE_KEY)
   if (known !== null && !isAgain) return fromHex(known)
-  const form = byId('key-form', HTMLFormElement)
-  const input = byId('key', HTMLInputElement)
-  const note = byId('key-note', HTMLElement)
+  const form = getElement('key-form', HTMLFormElement)
+  const input = getElement('key', HTMLInputElement)
+  const note = getElement('key-note', HTMLElement)
   form.hidden = false
   if (isAgain) setText(note, 'Cannot connect. Either the key is wrong, or no node is reachable.')
   else if (!isSecureContext) {
@@ -31,7 +31,7 @@ export async function askNetworkKey({ isAgain = false } = {}): Promise<Uint8Arra
       return
     }
     const key = `0x${digits.toLowerCase()}`
-    sessionStorage.setItem(STORED, key)
+    sessionStorage.setItem(STORAGE_KEY, key)
     form.hidden = true
     resolve(fromHex(key))
   })
@@ -39,5 +39,5 @@ export async function askNetworkKey({ isAgain = false } = {}): Promise<Uint8Arra
 }
 
 export function forgetNetworkKey(): void {
-  sessionStorage.removeItem(STORED)
+  sessionStorage.removeItem(STORAGE_KEY)
 }

@@ -2,11 +2,11 @@ import { webSockets } from '@libp2p/websockets'
 import { generateKeyPair } from '@libp2p/crypto/keys'
 import { Engine, type EngineEvent } from '../../core/consensus/engine.ts'
 import type { PriceRow } from '../../core/consensus/price-rows.ts'
-import { engineRules } from '../../core/consensus/statement-state.ts'
+import { createEngineRules } from '../../core/consensus/statement-state.ts'
 import { createTimeSlice } from '../../lib/async.ts'
 import { systemClock as clock } from '../../lib/clock.ts'
 import type { Logger } from '../../lib/logger.ts'
-import { unmeasured } from '../../lib/measurements.ts'
+import { noopMetrics } from '../../lib/measurements.ts'
 import type { ConnectedPeer } from '../../p2p/connected-peers.ts'
 import { createTopic } from '../../p2p/gossip-topic.ts'
 import { createHost } from '../../p2p/host.ts'
@@ -18,12 +18,12 @@ import { createPriceValidator } from '../../core/gossip/price-validator.ts'
 import { SignatureVerifier, TimeBudget } from '../../core/gossip/signature-verifier.ts'
 import { HistorySync } from '../../p2p/sync/history-sync.ts'
 import { PeerSync } from '../../p2p/sync/peer-sync.ts'
-import { createSyncStreams } from '../../p2p/sync/request-streams.ts'
-import { topicNames } from '../../core/gossip/topics.ts'
-import { trafficLimits } from '../../core/gossip/traffic-limits.ts'
-import { relayTransport } from '../../p2p/transports.ts'
-import { MEMBERS_PROTOCOL, encodeMembers, offeredVersions } from '../../members/members-message.ts'
-import { constantsAt } from '../../protocol/network.ts'
+import { createRequestStreams } from '../../p2p/sync/request-streams.ts'
+import { getTopicNames } from '../../core/gossip/topics.ts'
+import { getTrafficLimits } from '../../core/gossip/traffic-limits.ts'
+import { createRelayTransport } from '../../p2p/transports.ts'
+import { MEMBERS_PROTOCOL, encodeMembersMessage, decodeUnverifiedVersions } from '../../members/members-message.ts'
+import { getConstantsAtTime } from '../../protocol/network.ts'
 import { nobleSecp256k1 as curve } from '../../protocol/noble-secp256k1.ts'
 import { BROWSER_AGENT } from '../../version.ts'
 import type { PriceStore } from './price-store.ts'
@@ -77,20 +77,20 @@ interface PricePeerOptions {
 export async function startPricePeer(options: PricePeerOptions): Promise<void> {
   const { network, store, onPeers } = options
   const { constants } = network
-  const { counters } = unmeasured
+  const { counters } = noopMetrics
   const components = { clock, counters, logger, random: Math.random }
 
   const scores = new PeerScores(
     {
       ...components,
-      signersOf: () => [],
+      getPeerSigners: () => [],
       wasSignerPeer: () => false,
       connectedPeers: () => [],
       hangUp: (peerId) => host.services.connectedPeers.disconnect(peerId),
     },
-    () => trafficLimits(constantsAt(constants, clock.now().wallMs)),
+    () => getTrafficLimits(getConstantsAtTime(constants, clock.now().wallMs)),
   )
-  const name = topicNames(constants.network).prices
+  const name = getTopicNames(constants.network).prices
   const host = await createHost(components, {
     privateKey: await generateKeyPair('Ed25519'),
     listen: [],
@@ -98,14 +98,14 @@ export async function startPricePeer(options: PricePeerOptions): Promise<void> {
     networkKey: options.networkKey,
     access: scores,
     gossipsub: { topics: [name] },
-    clientTransports: [webSockets(), relayTransport()],
+    clientTransports: [webSockets(), createRelayTransport()],
   })
   const { connectedPeers } = host.services
   const showPeers = (): void => onPeers(connectedPeers.peers())
   connectedPeers.watch(showPeers)
   host.addEventListener('peer:identify', showPeers)
 
-  const engine = new Engine(engineRules(constants))
+  const engine = new Engine(createEngineRules(constants))
   let cancelTick: (() => void) | undefined
   const handle = (event: EngineEvent): void => {
     for (const effect of engine.handle(event, clock.now())) {
@@ -113,7 +113,7 @@ export async function startPricePeer(options: PricePeerOptions): Promise<void> {
       if (effect.kind === 'keep') void store.write([effect.row])
       if (effect.kind === 'commit') void commit(effect.row)
     }
-    const delayMs = engine.nextDelayMs(clock.now())
+    const delayMs = engine.getNextTickDelayMs(clock.now())
     cancelTick?.()
     cancelTick = delayMs === undefined ? undefined : clock.after(delayMs, () => handle({ kind: 'tick' }))
   }
@@ -124,7 +124,7 @@ export async function startPricePeer(options: PricePeerOptions): Promise<void> {
   const yieldToEventLoop = createTimeSlice(clock, () => clock.sleep(0))
   const verifier = new SignatureVerifier({ curve, yieldToEventLoop })
   const inbox = new Inbox(
-    { ...components, scores, incompatiblePeers: { validated: () => undefined } },
+    { ...components, scores, incompatiblePeers: { recordValidation: () => undefined } },
     {
       topic: createTopic({ ...components, host }, name),
       label: 'prices',
@@ -133,7 +133,7 @@ export async function startPricePeer(options: PricePeerOptions): Promise<void> {
           clock,
           verifier,
           pool: engine.pool,
-          signersOf: () => [],
+          getPeerSigners: () => [],
           deliver(attestations) {
             for (const attestation of attestations) handle({ kind: 'received', attestation, reemit: false })
           },
@@ -149,8 +149,8 @@ export async function startPricePeer(options: PricePeerOptions): Promise<void> {
     {
       ...components,
       constants,
-      streams: createSyncStreams({ ...components, host }),
-      blame: (peerId, fault) => scores.penalize(peerId, fault),
+      streams: createRequestStreams({ ...components, host }),
+      penalize: (peerId, fault) => scores.penalize(peerId, fault),
       pending: engine.pool,
       receive: (data, peerId) => inbox.receive(data, peerId),
       isBanned: (peerId) => scores.isBanned(peerId),
@@ -161,11 +161,11 @@ export async function startPricePeer(options: PricePeerOptions): Promise<void> {
   )
 
   // Nodes send changes of the members. Relays only serve peers with a protocol of this network, such as this one.
-  createSyncStreams({ ...components, host }, MEMBERS_PROTOCOL).serve(async (message) => {
-    if (network.update(offeredVersions(message, constants.network))) options.onVersions()
-    const newest = network.newest ?? null
+  createRequestStreams({ ...components, host }, MEMBERS_PROTOCOL).serve(async (message) => {
+    if (network.update(decodeUnverifiedVersions(message, constants.network))) options.onVersions()
+    const newest = network.newestVersionId ?? null
     const pending = { changes: [], approvals: [], proposed: [] }
-    return encodeMembers({ network: constants.network, newest, versions: [], pending, requests: [] })
+    return encodeMembersMessage({ network: constants.network, newest, versions: [], pending, requests: [] })
   })
 
   inbox.start()

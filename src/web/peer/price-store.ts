@@ -1,6 +1,6 @@
 import { sha256 } from '@noble/hashes/sha2.js'
 import type { PriceRow, PriceTable, WriteOutcome } from '../../core/consensus/price-rows.ts'
-import { medianStatement } from '../../protocol/median-statement.ts'
+import { selectMedianStatement } from '../../protocol/median-statement.ts'
 import { fromHex, toHex } from '../../protocol/hex.ts'
 import {
   type UtcDay,
@@ -8,10 +8,10 @@ import {
   type HistoryLeaf,
   type HistoryRange,
   type PriceHistory,
-  utcDayAt,
-  startOf,
+  getUtcDay,
+  getUtcDayStartMs,
 } from '../../protocol/history.ts'
-import { type Attestation, type StatementId, slotOf } from '../../protocol/statement.ts'
+import { type Attestation, type StatementId, getSlotKey } from '../../protocol/statement.ts'
 import type { PeerDatabase } from './database.ts'
 
 /** Statements with a quorum, in memory, and their history. */
@@ -26,7 +26,7 @@ export class StatementHistory implements PriceHistory {
 
   /** Of several statements in a slot, nobody can rely on any. */
   isDisputed({ statement }: Attestation): boolean {
-    return (this.#slots.get(slotOf(statement))?.size ?? 0) > 1
+    return (this.#slots.get(getSlotKey(statement))?.size ?? 0) > 1
   }
 
   /** Adds a statement, or replaces its signatures. @returns as for a row of a table */
@@ -34,23 +34,23 @@ export class StatementHistory implements PriceHistory {
     const { id, statement } = attestation
     const isPresent = this.#rows.has(id)
     this.#rows.set(id, attestation)
-    const slot = this.#slots.get(slotOf(statement)) ?? new Set()
-    this.#slots.set(slotOf(statement), slot.add(id))
+    const slot = this.#slots.get(getSlotKey(statement)) ?? new Set()
+    this.#slots.set(getSlotKey(statement), slot.add(id))
     const [holder] = slot
     return holder !== id ? 'slot-taken' : isPresent ? 'present' : 'written'
   }
 
   remove({ id, statement }: Attestation): void {
     this.#rows.delete(id)
-    this.#slots.delete(slotOf(statement))
+    this.#slots.delete(getSlotKey(statement))
   }
 
-  async days(range: HistoryRange): Promise<readonly UtcDayHash[]> {
-    return this.knownDays(range)
+  async readDays(range: HistoryRange): Promise<readonly UtcDayHash[]> {
+    return this.getCachedDays(range)
   }
 
-  knownDays(range: HistoryRange): readonly UtcDayHash[] {
-    const days = Map.groupBy(this.#within(range), ({ statement }) => utcDayAt(statement.observedAt))
+  getCachedDays(range: HistoryRange): readonly UtcDayHash[] {
+    const days = Map.groupBy(this.#within(range), ({ statement }) => getUtcDay(statement.observedAt))
     return [...days]
       .toSorted(([a], [b]) => a - b)
       .map(([day, rows]) => {
@@ -61,23 +61,25 @@ export class StatementHistory implements PriceHistory {
       })
   }
 
-  async leaves(
+  async readLeaves(
     day: UtcDay,
     range: HistoryRange,
     { after, limit }: { readonly after?: StatementId | undefined; readonly limit: number },
   ): Promise<readonly HistoryLeaf[]> {
-    const rows = this.#within(range).filter(({ statement }) => utcDayAt(statement.observedAt) === day)
+    const rows = this.#within(range).filter(({ statement }) => getUtcDay(statement.observedAt) === day)
     return this.#leavesOf(rows)
       .filter(({ id }) => after === undefined || id > after)
       .slice(0, limit)
   }
 
-  async attestations(ids: readonly StatementId[]): Promise<readonly Attestation[]> {
+  async readAttestations(ids: readonly StatementId[]): Promise<readonly Attestation[]> {
     return ids.flatMap((id) => this.#rows.get(id) ?? [])
   }
 
   #within({ fromDay, untilMs }: HistoryRange): readonly Attestation[] {
-    return this.all.filter(({ statement: { observedAt } }) => observedAt >= startOf(fromDay) && observedAt < untilMs)
+    return this.all.filter(
+      ({ statement: { observedAt } }) => observedAt >= getUtcDayStartMs(fromDay) && observedAt < untilMs,
+    )
   }
 
   #leavesOf(rows: readonly Attestation[]): readonly HistoryLeaf[] {
@@ -100,12 +102,12 @@ export class PriceStore extends StatementHistory implements Pick<PriceTable, 'wr
 
   static async open(database: PeerDatabase, onChange: () => void): Promise<PriceStore> {
     const store = new PriceStore(database, onChange)
-    for (const attestation of await database.prices()) store.add(attestation)
+    for (const attestation of await database.getPrices()) store.add(attestation)
     return store
   }
 
   /** The statements with the prices of the newest rounds of a pair, newest first. */
-  medians(pair: string, limit: number): readonly Attestation[] {
+  getLatestRoundPrices(pair: string, limit: number): readonly Attestation[] {
     const rounds = Map.groupBy(
       this.all.filter((row) => row.statement.pair === pair && !this.isDisputed(row)),
       ({ statement }) => statement.round,
@@ -113,7 +115,7 @@ export class PriceStore extends StatementHistory implements Pick<PriceTable, 'wr
     return [...rounds]
       .toSorted(([a], [b]) => b - a)
       .slice(0, limit)
-      .flatMap(([, rows]) => medianStatement(rows) ?? [])
+      .flatMap(([, rows]) => selectMedianStatement(rows) ?? [])
   }
 
   /** Never fails: without the database of the browser, prices last until the page is closed. */
@@ -121,14 +123,14 @@ export class PriceStore extends StatementHistory implements Pick<PriceTable, 'wr
     const attestations = rows.map(({ attestation }) => attestation)
     const outcomes = new Map(attestations.map((attestation) => [attestation.id, { kind: this.add(attestation) }]))
     this.#onChange()
-    await this.#database.changePrices({ put: attestations }).catch((error: unknown) => reportError(error))
+    await this.#database.updatePrices({ put: attestations }).catch((error: unknown) => reportError(error))
     return outcomes
   }
 
   /** Deletes what was observed before `timeMs`. */
-  async forgetBefore(timeMs: number): Promise<void> {
+  async deleteBefore(timeMs: number): Promise<void> {
     const old = this.all.filter(({ statement }) => statement.observedAt < timeMs)
     for (const attestation of old) this.remove(attestation)
-    await this.#database.changePrices({ remove: old.map(({ id }) => id) })
+    await this.#database.updatePrices({ remove: old.map(({ id }) => id) })
   }
 }

@@ -1,16 +1,20 @@
 import { isErr } from '../../lib/result.ts'
 import type { Hex } from '../../protocol/hex.ts'
-import { type ConstantsByRound, type NetworkConstants, agreedConstants } from '../../protocol/network.ts'
+import { type ConstantsByRound, type NetworkConstants, toAgreedConstants } from '../../protocol/network.ts'
 import type { VersionId } from '../../protocol/members/network-version.ts'
 import { nobleSecp256k1 } from '../../protocol/noble-secp256k1.ts'
-import { configuredChain, pinnedChain } from '../../protocol/members/pinned-chain.ts'
-import { reportedSignerSet } from '../../protocol/signer-set.ts'
+import { buildConfiguredChain, buildPinnedChain } from '../../protocol/members/pinned-chain.ts'
+import { parseReportedSigners } from '../../protocol/signer-set.ts'
 import type { Round } from '../../protocol/statement.ts'
-import { constantsDigest } from '../../protocol/typed-data.ts'
-import { type VersionChain, constantsByRound, preferredChain } from '../../protocol/members/version-chain.ts'
-import { type SignedVersionJson, signedVersionJson } from '../../protocol/members/version-json.ts'
+import { computeConstantsDigest } from '../../protocol/typed-data.ts'
+import {
+  type VersionChain,
+  createConstantsByRound,
+  selectPreferredChain,
+} from '../../protocol/members/version-chain.ts'
+import { type SignedVersionJson, toSignedVersionJson } from '../../protocol/members/version-json.ts'
 import type { Network } from '../dashboard/api-types.ts'
-import { shortHex } from '../dashboard/format.ts'
+import { shortenHex } from '../dashboard/format.ts'
 
 /** The network that the user trusts, as it is stored in the browser. */
 export interface PinnedNetwork {
@@ -37,24 +41,24 @@ export class TrustedNetwork {
   /** @throws {Error} when the description does not have the trusted hash */
   constructor({ pin, network, versions }: Pick<PinnedNetwork, 'pin' | 'network' | 'versions'>) {
     this.#pin = pin
-    const constants = constantsOf(network)
-    this.#configured = constants && constantsDigest(agreedConstants(constants)) === pin ? constants : undefined
+    const constants = toNetworkConstants(network)
+    this.#configured = constants && computeConstantsDigest(toAgreedConstants(constants)) === pin ? constants : undefined
     const fault = this.#take(versions)
     if (this.contradiction !== undefined) throw new Error(`This node cannot be trusted: ${this.contradiction}`)
     if (fault !== undefined && this.#configured === undefined) {
       throw new Error(
-        `This node's network does not match the fingerprint ${shortHex(pin)} (${fault}). ` +
+        `This node's network does not match the fingerprint ${shortenHex(pin)} (${fault}). ` +
           'Check that you opened the complete link, or ask its sender for a new one',
       )
     }
-    this.constants = constantsByRound({ chain: () => this.#chain, configured: this.#configured })
+    this.constants = createConstantsByRound({ chain: () => this.#chain, configured: this.#configured })
   }
 
   get versions(): readonly SignedVersionJson[] {
-    return this.#chain.map(signedVersionJson)
+    return this.#chain.map(toSignedVersionJson)
   }
 
-  get newest(): VersionId | undefined {
+  get newestVersionId(): VersionId | undefined {
     return this.#chain.at(-1)?.id
   }
 
@@ -72,28 +76,28 @@ export class TrustedNetwork {
       if (this.#chain.length > 0) chain = this.#follow(versions, this.#chain)
     }
     if (isErr(chain)) return chain.error
-    this.#chain = preferredChain(this.#chain, chain) ?? this.#chain
+    this.#chain = selectPreferredChain(this.#chain, chain) ?? this.#chain
     return undefined
   }
 
-  #follow(versions: readonly SignedVersionJson[], known: VersionChain): ReturnType<typeof pinnedChain> {
+  #follow(versions: readonly SignedVersionJson[], known: VersionChain): ReturnType<typeof buildPinnedChain> {
     const all = [...this.versions, ...versions]
     return this.#configured === undefined
-      ? pinnedChain(nobleSecp256k1, all, this.#pin as VersionId, known)
-      : configuredChain(nobleSecp256k1, all, this.#configured, known)
+      ? buildPinnedChain(nobleSecp256k1, all, this.#pin as VersionId, known)
+      : buildConfiguredChain(nobleSecp256k1, all, this.#configured, known)
   }
 }
 
 /** Who may sign in a round, with their names: not those who have left, or begin later. */
-export function signerLines(constants: ConstantsByRound, round: Round): readonly string[] {
+export function formatSignerList(constants: ConstantsByRound, round: Round): readonly string[] {
   return constants.signers
-    .signersAt(round)
-    .map((signer) => [signer, constants.nameOf(signer)].filter(Boolean).join(' '))
+    .getSignersAt(round)
+    .map((signer) => [signer, constants.getSignerName(signer)].filter(Boolean).join(' '))
 }
 
 /** @returns undefined for a bootstrap node that knows none */
-function constantsOf({ network, constants, signers }: Network): NetworkConstants | undefined {
+function toNetworkConstants({ network, constants, signers }: Network): NetworkConstants | undefined {
   if (constants === null) return undefined
   const maxDeviation = BigInt(Math.round(Number(constants.maxDeviationPercent) * 10 ** 7))
-  return { ...constants, network, maxDeviation, signers: reportedSignerSet(signers) }
+  return { ...constants, network, maxDeviation, signers: parseReportedSigners(signers) }
 }

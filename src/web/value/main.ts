@@ -1,19 +1,19 @@
 import type { PinOptions, PriceOptions, SignerOptions } from '../../client/client.d.ts'
-import { asSentence } from '../../lib/text.ts'
+import { toSentence } from '../../lib/text.ts'
 import { type MappingFile, formatMappingFile, parseMappingFile } from '../../payments/mapping-file.ts'
 import type { Mapping } from '../../payments/mapping.ts'
 import type { PaymentTable } from '../../payments/payments.ts'
 import { QuestionError } from '../../payments/questions.ts'
 import { createMappingFile } from '../../payments/read-files.ts'
-import { type NamedBytes, requireSize } from '../../payments/table-file.ts'
+import { type NamedBytes, requireFileSizeLimit } from '../../payments/table-file.ts'
 import { type OpenedPayments, type ValueRequest, openPayments, valueFiles } from '../../payments/value-files.ts'
-import { PAYMENT_TIME_ZONE_TEXT, parsePaymentTimeZone } from '../../payments/zones.ts'
+import { PAYMENT_TIME_ZONE_DESCRIPTION, parsePaymentTimeZone } from '../../payments/zones.ts'
 import { createMomentsPage } from '../../receipts/write-file.ts'
 import { fetchJson } from '../dashboard/api-client.ts'
-import { type Content, byId, el, nodesOf } from '../dashboard/dom.ts'
+import { type Content, getElement, el, toNodes } from '../dashboard/dom.ts'
 import { initDropZone } from '../site/drop-zone.ts'
 import { type HeaderNetwork, initThemeButton, showNetworkInHeader } from '../site/header.ts'
-import { clearQuestions, readQuestionAnswers, replaceOptions, showQuestions } from './questions-view.ts'
+import { clearQuestions, readQuestionAnswers, replaceFlagsWithLabels, showQuestions } from './questions-view.ts'
 import { createReview } from './review-view.ts'
 
 /** The page that values payments: choose files, answer questions, review the mapping, and confirm. Files never leave the browser. */
@@ -24,12 +24,12 @@ interface NetworkResponse extends HeaderNetwork {
   readonly client: SignerOptions | PinOptions | null
 }
 
-const form = byId('form', HTMLFormElement)
-const continueButton = byId('continue', HTMLButtonElement)
-const review = byId('review')
-const confirmButton = byId('confirm', HTMLButtonElement)
-const result = byId('result')
-const mappingInput = byId('mapping-file', HTMLInputElement)
+const form = getElement('form', HTMLFormElement)
+const continueButton = getElement('continue', HTMLButtonElement)
+const review = getElement('review')
+const confirmButton = getElement('confirm', HTMLButtonElement)
+const result = getElement('result')
+const mappingInput = getElement('mapping-file', HTMLInputElement)
 /** The id of each setting is the name of an option of the command. */
 const settings = Array.from(
   form.querySelectorAll<HTMLInputElement | HTMLSelectElement>('.fields :is(input:not([type=file]), select)'),
@@ -61,7 +61,7 @@ async function runStep(step: () => Promise<() => void>): Promise<void> {
 }
 
 function showError(error: unknown): void {
-  if (!(error instanceof QuestionError)) return showResult('bad', replaceOptions((error as Error).message))
+  if (!(error instanceof QuestionError)) return showResult('bad', replaceFlagsWithLabels((error as Error).message))
   result.replaceChildren()
   hideReview()
   showQuestions(error.questions)
@@ -74,7 +74,7 @@ function hideReview(): void {
 }
 
 async function readFile(file: File): Promise<NamedBytes> {
-  requireSize(file.name, file.size)
+  requireFileSizeLimit(file.name, file.size)
   return { name: file.name, bytes: new Uint8Array(await file.arrayBuffer()) }
 }
 
@@ -83,11 +83,11 @@ async function createRequest(): Promise<ValueRequest> {
   const answers = { ...readQuestionAnswers(form), ...Object.fromEntries(filledSettings) }
   const timezone = answers.timezone && parsePaymentTimeZone(answers.timezone)
   if (answers.timezone !== undefined && timezone === undefined) {
-    throw new Error(`Cannot use the time zone "${answers.timezone}". It should be ${PAYMENT_TIME_ZONE_TEXT}.`)
+    throw new Error(`Cannot use the time zone "${answers.timezone}". It should be ${PAYMENT_TIME_ZONE_DESCRIPTION}.`)
   }
   const { client: trust, constants } = await network
   if (trust === null) throw new Error("This node doesn't report who signs its prices.")
-  const [rates] = await Promise.all(Array.from(byId('rates', HTMLInputElement).files ?? [], readFile))
+  const [rates] = await Promise.all(Array.from(getElement('rates', HTMLInputElement).files ?? [], readFile))
   return {
     answers: { ...answers, timezone },
     mappingFile: mappingHistory.at(-1) ?? loadedMapping,
@@ -115,12 +115,12 @@ async function readPayments(): Promise<void> {
     return () => {
       const wasHidden = review.hidden
       reviewed = opened
-      byId('review-tables').replaceChildren(...nodesOf(createReview(opened.files, changeMapping)))
-      byId('undo').hidden = mappingHistory.length < 2
+      getElement('review-tables').replaceChildren(...toNodes(createReview(opened.files, changeMapping)))
+      getElement('undo').hidden = mappingHistory.length < 2
       review.hidden = false
       continueButton.hidden = true
       confirmButton.classList.add('primary')
-      if (wasHidden) byId('review-title').focus()
+      if (wasHidden) getElement('review-title').focus()
       else
         Array.from(review.querySelectorAll('select'))
           .find((select) => select.dataset['key'] === focusedKey)
@@ -138,7 +138,7 @@ function changeMapping(changedTable: PaymentTable, mapping: Mapping): void {
   mappingHistory = [...mappingHistory.slice(0, -1), createMappingFile(reviewed.files), createMappingFile(changedFiles)]
   // The answers are part of the mapping now. If they stayed, they would undo the change.
   clearQuestions()
-  byId('types', HTMLInputElement).value = ''
+  getElement('types', HTMLInputElement).value = ''
   void readPayments()
 }
 
@@ -167,13 +167,13 @@ async function valueReviewed(opened: OpenedPayments): Promise<() => void> {
   }
   // The remedies are options of the command. On the page, the review offers them.
   const refused = summary.refused.map((line) =>
-    el('span', { class: 'bad' }, asSentence(replaceOptions(line.replace(/\. Use --.*/, '')))),
+    el('span', { class: 'bad' }, toSentence(replaceFlagsWithLabels(line.replace(/\. Use --.*/, '')))),
   )
   return () => {
     const state = refused.length === 0 ? 'good' : 'bad'
     const warning =
       refused.length === 0 ? [] : ['This total leaves out the following rows, which have no price:', ...refused]
-    const details = [summary.proof, summary.counts, ...valued.notes].map(asSentence).join(' ')
+    const details = [summary.proof, summary.counts, ...valued.notes].map(toSentence).join(' ')
     showResult(state, el('strong', {}, summary.value), ...warning, details, el('span', { class: 'actions' }, links))
     confirmButton.classList.remove('primary')
     result.scrollIntoView({ block: 'nearest' })
@@ -189,15 +189,15 @@ async function restart(files: readonly File[]): Promise<void> {
       chosenFiles.length === 0 ? settings : settings.filter(({ id }) => id === 'pair' || id === 'currency')
     for (const setting of settings) if (!keptSettings.includes(setting)) setting.value = ''
     chosenFiles = tables
-    byId('chosen').textContent = tables.map(({ name }) => name).join(', ')
-    byId('choose').classList.remove('primary')
+    getElement('chosen').textContent = tables.map(({ name }) => name).join(', ')
+    getElement('choose').classList.remove('primary')
   }
   mappingHistory = []
   clearQuestions()
   hideReview()
   await runStep(async () => {
     if (mappingFile !== undefined) {
-      requireSize(mappingFile.name, mappingFile.size)
+      requireFileSizeLimit(mappingFile.name, mappingFile.size)
       setLoadedMapping(parseMappingFile(mappingFile.name, await mappingFile.text()), mappingFile.name)
     }
     return () => void readPayments()
@@ -206,8 +206,8 @@ async function restart(files: readonly File[]): Promise<void> {
 
 function setLoadedMapping(mapping: MappingFile | undefined, name = ''): void {
   loadedMapping = mapping
-  byId('mapping-name').textContent = name
-  byId('mapping-loaded').hidden = mapping === undefined
+  getElement('mapping-name').textContent = name
+  getElement('mapping-loaded').hidden = mapping === undefined
   result.replaceChildren()
 }
 
@@ -217,41 +217,41 @@ form.addEventListener('submit', (event) => {
 })
 // A review must never be confirmed with settings other than those it was made with.
 form.addEventListener('change', ({ target }) => {
-  const isFileChoice = target === mappingInput || target === byId('file')
+  const isFileChoice = target === mappingInput || target === getElement('file')
   if (!isFileChoice && !review.hidden) void readPayments()
 })
 confirmButton.addEventListener('click', () => {
   const opened = reviewed
   if (opened !== undefined) void runStep(async () => valueReviewed(opened))
 })
-byId('undo').addEventListener('click', () => {
+getElement('undo').addEventListener('click', () => {
   mappingHistory = mappingHistory.slice(0, -1)
   void readPayments()
 })
-byId('save-mapping').addEventListener('click', () => {
+getElement('save-mapping').addEventListener('click', () => {
   if (reviewed === undefined) return
   const content = formatMappingFile(createMappingFile(reviewed.files, loadedMapping))
   createDownloadLink(addSuffix(reviewed.files[0]?.name ?? '', '-mapping', '.json'), content, 'application/json').click()
 })
-byId('load-mapping').addEventListener('click', () => mappingInput.click())
+getElement('load-mapping').addEventListener('click', () => mappingInput.click())
 mappingInput.addEventListener('change', () => {
   const files = Array.from(mappingInput.files ?? [])
   mappingInput.value = ''
   if (files.length > 0) void restart(files)
 })
-byId('remove-mapping').addEventListener('click', () => {
+getElement('remove-mapping').addEventListener('click', () => {
   setLoadedMapping(undefined)
   void restart([])
 })
 initThemeButton()
-initDropZone(byId('drop'), (files) => void restart(files))
+initDropZone(getElement('drop'), (files) => void restart(files))
 
 const timeZones = ['UTC', Intl.DateTimeFormat().resolvedOptions().timeZone, ...Intl.supportedValuesOf('timeZone')]
-byId('zones').append(...timeZones.map((name) => el('option', { value: name })))
+getElement('zones').append(...timeZones.map((name) => el('option', { value: name })))
 try {
   const { constants, ...headerNetwork } = await network
   showNetworkInHeader(headerNetwork)
-  byId('pair').append(...(constants?.pairs ?? []).map((pair) => el('option', {}, pair)))
+  getElement('pair').append(...(constants?.pairs ?? []).map((pair) => el('option', {}, pair)))
 } catch (error) {
   showResult('bad', `The node doesn't respond: ${(error as Error).message}`)
 }

@@ -1,14 +1,14 @@
-import { asSentence } from '../../lib/text.ts'
+import { toSentence } from '../../lib/text.ts'
 import type { Answers, Question } from '../../payments/questions.ts'
-import { byId, el } from '../dashboard/dom.ts'
+import { getElement, el } from '../dashboard/dom.ts'
 
 /** Shows the open questions of a mapping as form fields, whose names are the options of the command. */
 
-const section = byId('questions')
-const list = byId('question-list')
+const section = getElement('questions')
+const list = getElement('question-list')
 
 /** How answers are labelled, by option. Other answers come from the user's file and are shown as they are. */
-const LABELS: Readonly<Record<string, string>> = {
+const ANSWER_LABELS: Readonly<Record<string, string>> = {
   'rule moment': 'The price at that time',
   'rule close': "The day's last price",
   'rule mean': "The day's mean price",
@@ -35,7 +35,7 @@ const OPTION_NAMES: Readonly<Record<string, string>> = {
 }
 
 /** Messages mention the options of the command. On the page, they refer to the matching fields. */
-export function replaceOptions(message: string): string {
+export function replaceFlagsWithLabels(message: string): string {
   const withoutSent = message.replace(' (--sent all changes that)', '')
   return withoutSent.replace(/--(\w+)/g, (option, id: string) => {
     const label = document.getElementById(id)?.closest('label')?.firstChild?.textContent?.trim()
@@ -59,7 +59,7 @@ export function showQuestions(questions: readonly Question[]): void {
 
 function createFieldset(name: string, questions: readonly Question[]): HTMLFieldSetElement {
   const { option, kind } = questions[0] as Question
-  const legend = el('legend', {}, questions.map(({ text }) => asSentence(replaceOptions(text))).join(' '))
+  const legend = el('legend', {}, questions.map(({ text }) => toSentence(replaceFlagsWithLabels(text))).join(' '))
   if (option === 'timezone') {
     return el(
       'fieldset',
@@ -76,7 +76,7 @@ function createFieldset(name: string, questions: readonly Question[]): HTMLField
   const isColumnPerTable = questions.length > 1 && ['time', 'amount', 'out', 'asset'].includes(option)
   const type = kind === 'several' || isColumnPerTable || answers.size === 1 ? 'checkbox' : 'radio'
   const choices = Array.from(answers, (value) => {
-    const label = LABELS[`${option} ${option === 'treat' ? value.split('=').at(-1) : value}`] ?? value
+    const label = ANSWER_LABELS[`${option} ${option === 'treat' ? value.split('=').at(-1) : value}`] ?? value
     return el('label', {}, el('input', { type, name, value }), ` ${label}`)
   })
   return el('fieldset', { 'data-name': name }, legend, choices)

@@ -1,16 +1,16 @@
-import { asSentence, counted } from '../../lib/text.ts'
+import { toSentence, formatCount } from '../../lib/text.ts'
 import { matchAsset } from '../../payments/assets.ts'
 import { type Mapping, TREATMENTS, type Treatment } from '../../payments/mapping.ts'
 import { formatGrouped } from '../../payments/money.ts'
 import type { PaymentTable } from '../../payments/payments.ts'
 import type { PaymentFile } from '../../payments/read-files.ts'
 import { type RowGroup, changeTreatment, groupRows, overrideRows } from '../../payments/review.ts'
-import { OVERRIDE_AMOUNT, isOverrideTime } from '../../payments/row-overrides.ts'
+import { OVERRIDE_AMOUNT_PATTERN, isOverrideTime } from '../../payments/row-overrides.ts'
 import { describeTable, describeUnreadSheets } from '../../payments/summary.ts'
 import { formatRowCells } from '../../payments/columns.ts'
-import { formatRows } from '../../payments/table.ts'
+import { formatRowNumbers } from '../../payments/table.ts'
 import { type Content, el } from '../dashboard/dom.ts'
-import { replaceOptions } from './questions-view.ts'
+import { replaceFlagsWithLabels } from './questions-view.ts'
 
 /** Called with a table's mapping after the user changed it. */
 export type MappingListener = (table: PaymentTable, mapping: Mapping) => void
@@ -31,7 +31,7 @@ export function createReview(files: readonly PaymentFile[], onChange: MappingLis
 }
 
 function createTableReview(table: PaymentTable, onChange: MappingListener): HTMLElement {
-  const facts = describeTable(table).map((text) => el('li', {}, asSentence(replaceOptions(text))))
+  const facts = describeTable(table).map((text) => el('li', {}, toSentence(replaceFlagsWithLabels(text))))
   const header = el(
     'tr',
     {},
@@ -66,7 +66,7 @@ function createGroupLine(group: RowGroup, onChange: MappingListener): HTMLElemen
   const name = [asset, label].filter(Boolean).join(' ')
   const select = el(
     'select',
-    { 'aria-label': `Treatment of ${name}, ${formatRows(rows)}`, 'data-key': `${table.name} ${rows[0]}` },
+    { 'aria-label': `Treatment of ${name}, ${formatRowNumbers(rows)}`, 'data-key': `${table.name} ${rows[0]}` },
     choices.map(([value, text]) => el('option', { value, selected: value === treatment }, text)),
   )
   select.addEventListener('change', () => {
@@ -78,7 +78,7 @@ function createGroupLine(group: RowGroup, onChange: MappingListener): HTMLElemen
     el(
       'small',
       { class: treatment === 'refused' ? 'bad' : 'soft' },
-      asSentence(`${formatRows(rows)}: ${replaceOptions(reason)}`),
+      toSentence(`${formatRowNumbers(rows)}: ${replaceFlagsWithLabels(reason)}`),
     )
   return el(
     'tr',
@@ -88,7 +88,7 @@ function createGroupLine(group: RowGroup, onChange: MappingListener): HTMLElemen
       'td',
       { class: 'numeric count' },
       rows.length.toLocaleString('en'),
-      el('span', { class: 'unit' }, counted(rows.length, 'row').replace(/^\S+/, '')),
+      el('span', { class: 'unit' }, formatCount(rows.length, 'row').replace(/^\S+/, '')),
     ),
     el('td', { class: 'numeric' }, formatGrouped(sum)),
     el('td', {}, select),
@@ -115,7 +115,7 @@ function createRowForm(table: PaymentTable, onChange: MappingListener): HTMLElem
     preview.textContent = readCells().join(' · ')
     row.setCustomValidity(readCells().length > 0 ? '' : 'Enter the number of a row that is not empty.')
     amount.setCustomValidity(
-      amount.value === '' || OVERRIDE_AMOUNT.test(amount.value.trim()) ? '' : 'Enter a number such as -0.5.',
+      amount.value === '' || OVERRIDE_AMOUNT_PATTERN.test(amount.value.trim()) ? '' : 'Enter a number such as -0.5.',
     )
     time.setCustomValidity(
       time.value === '' || isOverrideTime(time.value.trim()) ? '' : 'Enter a time such as 2026-11-05 14:05.',
